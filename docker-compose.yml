@@ -29,7 +29,13 @@ x-node: &node
   depends_on: { promhive: { condition: service_healthy } }
 x-alertmanager: &alertmanager
   <<: *promhive
-  healthcheck: { test: [CMD, promhive, tool, check, ready, '--url=http://localhost:9093'], interval: 10s, timeout: 15s, start_period: 1m }
+  healthcheck:
+    {
+      test: [CMD, promhive, tool, check, ready, '--url=http://localhost:9093'],
+      interval: 10s,
+      timeout: 15s,
+      start_period: 1m,
+    }
 
 services:
   nats-1:
@@ -98,7 +104,11 @@ services:
     image: grafana/grafana:12.1.1
     restart: unless-stopped
     ports: ['127.0.0.1:3000:3000']
-    volumes: ['grafana:/var/lib/grafana', './examples/compose/grafana.yml:/etc/grafana/provisioning/datasources/promhive.yml:ro']
+    volumes:
+      [
+        'grafana:/var/lib/grafana',
+        './examples/compose/grafana.yml:/etc/grafana/provisioning/datasources/promhive.yml:ro',
+      ]
 
 volumes:
   nats-1: {}

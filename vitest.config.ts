@@ -16,7 +16,9 @@ const longest = [
   'compatibility/interface',
 ]
 
-/** Files that mostly wait for other programs come before those that only compute, so that no core is idle at the end. */
+/**
+ * Files that mostly wait for other programs come before those that only compute, so that no core is idle at the end.
+ */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification): number => {
@@ -42,10 +44,12 @@ export default defineConfig({
     // FUZZ: seconds for which each test of test/fuzz draws inputs
     testTimeout: 120_000 + 3_000 * Number(process.env['FUZZ'] ?? 0),
     hookTimeout: 60_000,
-    // A poll returns as soon as it succeeds, so a long deadline costs nothing, and the default of a second fails on a busy machine
+    // A poll returns as soon as it succeeds, so a long deadline costs nothing, and the default of a second fails on a
+    // busy machine
     expect: { poll: { timeout: 30_000 } },
     pool: 'forks',
-    // Node loads all files itself, as in production, so tests cannot import JSX. Vite would make each use of an import a call of a getter
+    // Node loads all files itself, as in production, so tests cannot import JSX. Vite would make each use of an import
+    // a call of a getter
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Without the cache, each process and each storage thread would strip the types of hundreds of files again
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/node') },
@@ -55,6 +59,9 @@ export default defineConfig({
     maxWorkers: 4,
     sequence: { sequencer: LongestFirst },
     reporters: [process.env['CI'] ? 'default' : 'dot', './test/support/runner/summary-reporter.ts'],
-    projects: Array.from(filesByTier(), ([name, include]) => ({ extends: true, test: { name, include, ...tierOptions[name] } })),
+    projects: Array.from(filesByTier(), ([name, include]) => ({
+      extends: true,
+      test: { name, include, ...tierOptions[name] },
+    })),
   },
 })

@@ -1,5 +1,6 @@
-// Sends and receives the messages that protocols/bus/subjects.ts declares. Only this file calls the untyped methods of a Bus, and gives
-// the bodies their types (test/tidy/messages.test.ts). Bodies are not validated, because only nodes of the hive publish on these subjects.
+// Sends and receives the messages that protocols/bus/subjects.ts declares. Only this file calls the untyped methods of
+// a Bus, and gives the bodies their types (test/tidy/messages.test.ts). Bodies are not validated, because only nodes of
+// the hive publish on these subjects.
 import type { RequestSubject, StreamSubject, Topic } from '../protocols/bus/subject.ts'
 import type { Bus, BusReply } from './ports.ts'
 
@@ -11,12 +12,21 @@ export function publish<Message>(bus: Bus, topic: Topic<Message>, message: NoInf
   bus.publish(topic, { body: message })
 }
 
-export function subscribe<Message>(bus: Bus, topic: Topic<Message>, handler: (message: NoInfer<Message>) => void): Unsubscribe {
+export function subscribe<Message>(
+  bus: Bus,
+  topic: Topic<Message>,
+  handler: (message: NoInfer<Message>) => void,
+): Unsubscribe {
   return bus.subscribe(topic, ({ body }) => handler(body as Message))
 }
 
 /** Throws as `Bus.request` does. */
-export async function sendRequest<Q, A>(bus: Bus, subject: RequestSubject<Q, A>, request: NoInfer<Q>, deadlineMs: number): Promise<A> {
+export async function sendRequest<Q, A>(
+  bus: Bus,
+  subject: RequestSubject<Q, A>,
+  request: NoInfer<Q>,
+  deadlineMs: number,
+): Promise<A> {
   return (await bus.request(subject, { body: request }, deadlineMs)).body as A
 }
 
@@ -26,7 +36,11 @@ export function notify<Q>(bus: Bus, subject: RequestSubject<Q, null>, request: N
 }
 
 /** Responds with the handler's result, or with its error. A result that is no promise is sent at once. */
-export function serve<Q, A>(bus: Bus, subject: RequestSubject<Q, A>, handler: (request: Q) => NoInfer<A | Promise<A>>): Unsubscribe {
+export function serve<Q, A>(
+  bus: Bus,
+  subject: RequestSubject<Q, A>,
+  handler: (request: Q) => NoInfer<A | Promise<A>>,
+): Unsubscribe {
   return bus.subscribe(subject, ({ body }, reply) => {
     const response = handler(body as Q)
     if (!(response instanceof Promise)) return reply.send({ body: response })
@@ -62,7 +76,10 @@ export function servePieces<Q, Piece>(
     }
     reply.end()
   }
-  return bus.subscribe(subject, ({ body }, reply) => void respond(body as Q, reply).catch((thrown: unknown) => reply.fail(thrown)))
+  return bus.subscribe(
+    subject,
+    ({ body }, reply) => void respond(body as Q, reply).catch((thrown: unknown) => reply.fail(thrown)),
+  )
 }
 
 /** Joins the pieces of a response that `serveBytes` has sent. */
@@ -87,5 +104,6 @@ export function serveBytes<Q, Bytes extends Uint8Array>(
 }
 
 function* piecesOf(bytes: Uint8Array): Iterable<Uint8Array> {
-  for (let start = 0; start < bytes.length; start += pieceBytes) yield new Uint8Array(bytes.subarray(start, start + pieceBytes))
+  for (let start = 0; start < bytes.length; start += pieceBytes)
+    yield new Uint8Array(bytes.subarray(start, start + pieceBytes))
 }

@@ -1,4 +1,5 @@
-// Carries a LogReadFailure in an error: Log adapters throw it from `read`, and readers extract the failure with `readFailureOf`.
+// Carries a LogReadFailure in an error: Log adapters throw it from `read`, and readers extract the failure with
+// `readFailureOf`.
 import { PromhiveError, type ErrorCode } from '../src/base/errors.ts'
 import type { LogReadFailure } from './ports.ts'
 
@@ -10,11 +11,15 @@ const codes: Readonly<Record<LogReadFailure['kind'], ErrorCode>> = {
 
 /** @param from the requested offset. */
 export function readFailed(shard: number, from: number, failure: LogReadFailure): PromhiveError {
-  return new PromhiveError(codes[failure.kind], `cannot read the log of shard ${shard} from offset ${from}: ${reason(failure)}`, {
-    shard,
-    from,
-    failure,
-  })
+  return new PromhiveError(
+    codes[failure.kind],
+    `cannot read the log of shard ${shard} from offset ${from}: ${reason(failure)}`,
+    {
+      shard,
+      from,
+      failure,
+    },
+  )
 }
 
 /** The failure in an error that `read` has thrown; null for other errors. */

@@ -1,6 +1,6 @@
-// Tracks the first and last offset of each shard's shared log, as far as one node knows them. It also detects that NATS has lost records:
-// an append then gets an offset that was already used. Readers past that offset would miss the new record, so the append counts as
-// `ambiguous` until the log is restarted.
+// Tracks the first and last offset of each shard's shared log, as far as one node knows them. It also detects that NATS
+// has lost records: an append then gets an offset that was already used. Readers past that offset would miss the new
+// record, so the append counts as `ambiguous` until the log is restarted.
 import type { AppendOutcome } from './ports.ts'
 import type { Offset, ShardId } from '../src/model/ids.ts'
 
@@ -43,7 +43,10 @@ export class SharedEnds {
     const known = this.#known(shard)
     known.high = Math.max(known.high, offset)
   }
-  /** Records where the current log begins. If its predecessor began at a higher offset, on other servers, that log's end is forgotten. */
+  /**
+   * Records where the current log begins. If its predecessor began at a higher offset, on other servers, that log's end
+   * is forgotten.
+   */
   begins(shard: ShardId, first: Offset): void {
     const known = this.#known(shard)
     if (known.begin > first) known.high = 0
@@ -59,7 +62,10 @@ export class SharedEnds {
   acknowledged(shard: ShardId, offset: Offset, heard: number): AppendOutcome {
     if (offset <= heard) {
       this.#known(shard).isLost = true
-      return { kind: 'ambiguous', why: `the log has lost its end: it gave offset ${offset} again, after ${heard} had been durable` }
+      return {
+        kind: 'ambiguous',
+        why: `the log has lost its end: it gave offset ${offset} again, after ${heard} had been durable`,
+      }
     }
     this.delivered(shard, offset)
     return { kind: 'ok', offset }

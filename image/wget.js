@@ -1,6 +1,6 @@
-// The `wget` of the images, whose base has none. Health checks and reload hooks that were written for Prometheus' images call it.
-// It makes one request, with those options of BusyBox's wget that such commands use, and refuses other options.
-// Exit code: 0 for a response with a status of 2xx, otherwise 1.
+// The `wget` of the images, whose base has none. Health checks and reload hooks that were written for Prometheus'
+// images call it. It makes one request, with those options of BusyBox's wget that such commands use, and refuses other
+// options. Exit code: 0 for a response with a status of 2xx, otherwise 1.
 import { createWriteStream } from 'node:fs'
 import { posix } from 'node:path'
 import { finished, pipeline } from 'node:stream/promises'
@@ -28,7 +28,8 @@ const options = /** @type {const} */ ({
 /** @typedef {ReturnType<typeof parseArgs<{ options: typeof options }>>['values']} Values */
 
 /**
- * Sends a request and follows redirects. Headers are sent only to the origin that the user named, because they may have credentials.
+ * Sends a request and follows redirects. Headers are sent only to the origin that the user named, because they may have
+ * credentials.
  * @param {URL} first @param {Values} values
  */
 async function responseOf(first, values) {
@@ -53,7 +54,8 @@ async function responseOf(first, values) {
     const response = await new Promise((resolve, reject) => sent.on('response', resolve).on('error', reject).end(body))
     const { httpVersion, statusCode = 0, statusMessage, headers } = response
     const status = `HTTP/${httpVersion} ${statusCode} ${statusMessage}`
-    if (values['server-response']) for (const line of [status, ...Object.entries(headers).map((one) => one.join(': '))]) report(`  ${line}`)
+    if (values['server-response'])
+      for (const line of [status, ...Object.entries(headers).map((one) => one.join(': '))]) report(`  ${line}`)
     if (statusCode < 300) return response
     response.destroy()
     if (statusCode >= 400 || headers.location === undefined) throw new Error(`server returned error: ${status}`)
@@ -80,7 +82,10 @@ async function main() {
   const path = values['output-document']
   if (path === '-') return pipeline(response, process.stdout)
   // Only -O overwrites a file
-  return pipeline(response, createWriteStream(path ?? (posix.basename(url.pathname) || 'index.html'), { flags: path ? 'w' : 'wx' }))
+  return pipeline(
+    response,
+    createWriteStream(path ?? (posix.basename(url.pathname) || 'index.html'), { flags: path ? 'w' : 'wx' }),
+  )
 }
 
 await main().catch((/** @type {NodeJS.ErrnoException} */ thrown) => {

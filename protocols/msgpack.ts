@@ -1,5 +1,6 @@
-// MessagePack for records, snapshots and messages between nodes. Nothing else uses msgpackr, because it writes −0 as the integer 0, and
-// PromQL tells them apart, for example in the sum of a histogram. Here −0 is written as an ordinary float, which every decoder reads.
+// MessagePack for records, snapshots and messages between nodes. Nothing else uses msgpackr, because it writes −0 as
+// the integer 0, and PromQL tells them apart, for example in the sum of a histogram. Here −0 is written as an ordinary
+// float, which every decoder reads.
 import { addExtension, Packr } from 'msgpackr/pack'
 import { freeColumn } from '../src/base/short-lived-columns.ts'
 
@@ -22,7 +23,10 @@ export function msgpackCodec(sharesObjects = false): Msgpack {
   }
 }
 
-/** Frees a large result of `pack` at once, unless earlier results share its buffer. The result must not be used afterwards. */
+/**
+ * Frees a large result of `pack` at once, unless earlier results share its buffer. The result must not be used
+ * afterwards.
+ */
 export function freePacked(bytes: Uint8Array): void {
   if (bytes.length > keptBytesMax && bytes.byteOffset === 0) freeColumn(bytes)
 }

@@ -1,5 +1,5 @@
-// Protobuf messages for paths that are not hot: protobufjs encodes and decodes them from their definitions. It makes an object for each
-// message and each 64-bit number, so code that handles samples uses remote/protobuf.ts instead.
+// Protobuf messages for paths that are not hot: protobufjs encodes and decodes them from their definitions. It makes an
+// object for each message and each 64-bit number, so code that handles samples uses remote/protobuf.ts instead.
 import protobuf, { type Root } from 'protobufjs'
 import { messageOf, PromhiveError } from '../src/base/errors.ts'
 
@@ -7,11 +7,14 @@ import { messageOf, PromhiveError } from '../src/base/errors.ts'
 export type Int64 = Readonly<{ toBigInt(): bigint }>
 
 export type MessageType<Decoded> = Readonly<{
-  /** Field names are in camel case. A 64-bit integer may be a number, a bigint or a string. The result has its own memory. */
+  /**
+   * Field names are in camel case. A 64-bit integer may be a number, a bigint or a string. The result has its own
+   * memory.
+   */
   encode: (message: object) => Uint8Array
   /**
-   * Missing fields have their defaults, which is null for messages. Bytes are views of the input, and so are the unknown fields in
-   * `$unknowns`. @throws PromhiveError DECODE
+   * Missing fields have their defaults, which is null for messages. Bytes are views of the input, and so are the
+   * unknown fields in `$unknowns`. @throws PromhiveError DECODE
    */
   decode: (bytes: Uint8Array) => Decoded
 }>
@@ -26,14 +29,18 @@ class WellFormedWriter extends protobuf.Writer {
   }
 }
 
-/** @param definitions messages and enums in the syntax of a .proto file. They are parsed on first use, not at the start. */
+/**
+ * @param definitions messages and enums in the syntax of a .proto file. They are parsed on first use, not at the start.
+ */
 export function protoFile(definitions: string): <Decoded = never>(name: string) => MessageType<Decoded> {
   let root: Root | null = null
   return <Decoded>(name: string) => {
     let known: protobuf.Type | null = null
-    const type = (): protobuf.Type => (known ??= (root ??= protobuf.parse(header + definitions).root.resolveAll().root).lookupType(name))
+    const type = (): protobuf.Type =>
+      (known ??= (root ??= protobuf.parse(header + definitions).root.resolveAll().root).lookupType(name))
     return {
-      encode: (message) => new Uint8Array(type().encode(type().fromObject(message), new WellFormedWriter()).finish(true)),
+      encode: (message) =>
+        new Uint8Array(type().encode(type().fromObject(message), new WellFormedWriter()).finish(true)),
       decode(bytes) {
         const reader = new protobuf.Reader(bytes)
         reader.discardUnknown = false

@@ -1,10 +1,12 @@
-// An Alertmanager that only uses ports: it takes alerts, notifies, and applies configurations. server.ts adds sockets, files and signals.
+// An Alertmanager that only uses ports: it takes alerts, notifies, and applies configurations. server.ts adds sockets,
+// files and signals.
 //
 //   POST alerts ─▶ store (merged) ─▶ inhibitor ─▶ routing tree ─▶ groups ─▶ pipeline ─▶ receivers
 //
-// This class has everything that survives a change of the configuration: alerts, silences, the notification log, the connection to peers,
-// and decisions. Each saved configuration runs beside that of the file, with a tree and a pipeline of its own. Merging them into one
-// would be shorter, but then tenants would share templates and credentials, and each save would interrupt the retries of all of them.
+// This class has everything that survives a change of the configuration: alerts, silences, the notification log, the
+// connection to peers, and decisions. Each saved configuration runs beside that of the file, with a tree and a pipeline
+// of its own. Merging them into one would be shorter, but then tenants would share templates and credentials, and each
+// save would interrupt the retries of all of them.
 import { compareGroups, Dispatcher } from '../route/dispatcher.ts'
 import type { ActorRuntime } from '../runtime/runtime.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -33,7 +35,13 @@ import type { RunningSends } from '../../src/alerting/notifying/running-sends.ts
 import type { Receiver } from '../../src/alerting/notification.ts'
 import type { AlertGroup } from '../../src/alerting/routing/alert-group.ts'
 import type { Route } from '../../src/alerting/routing/route.ts'
-import { effectiveRouting, mixingRoutes, noTenancy, type ConfigOwner, type Tenancy } from '../../src/alerting/routing/tenancy.ts'
+import {
+  effectiveRouting,
+  mixingRoutes,
+  noTenancy,
+  type ConfigOwner,
+  type Tenancy,
+} from '../../src/alerting/routing/tenancy.ts'
 import type { NotificationLog, Peer, Silences } from '../../src/alerting/shared-state.ts'
 import type { AlertmanagerConfig } from '../../src/config/alertmanager/alertmanager-config.ts'
 import { printGoDuration } from '../../src/model/go-duration.ts'
@@ -115,7 +123,9 @@ class PostRequest {
   readonly problems: string[] = []
   /** The names of the alerts for which there was no memory. */
   readonly overflow: string[] = []
-  /** Keys of the alerts that later requests have updated while this one paused. Its own versions of them are outdated. */
+  /**
+   * Keys of the alerts that later requests have updated while this one paused. Its own versions of them are outdated.
+   */
   readonly superseded = new Set<string>()
 }
 const alertsPerSlice = 1_000
@@ -181,7 +191,9 @@ export class Alertmanager {
   }
   /** The saved configurations by their owners. */
   get saved(): ReadonlyMap<string, AlertmanagerConfig> {
-    return new Map([...this.#running].flatMap(([owner, { config }]) => (owner === null ? [] : [[owner, config] as const])))
+    return new Map(
+      [...this.#running].flatMap(([owner, { config }]) => (owner === null ? [] : [[owner, config] as const])),
+    )
   }
   get tenancy(): Tenancy {
     return this.#tenancy
@@ -208,7 +220,9 @@ export class Alertmanager {
   }
   /** The configurations that apply to the alerts of a tenant. */
   #runningFor(tenant: string): Running[] {
-    return (tenant === '' ? [null, ''] : [null, '', tenant]).map((owner) => this.#running.get(owner)).filter((one) => one !== undefined)
+    return (tenant === '' ? [null, ''] : [null, '', tenant])
+      .map((owner) => this.#running.get(owner))
+      .filter((one) => one !== undefined)
   }
   #inhibitionOf(alert: AlertIdentity, nowMs: number): Inhibition | null {
     for (const { inhibitor } of this.#runningFor(this.#tenantOf(alert.labels))) {
@@ -218,7 +232,10 @@ export class Alertmanager {
     return null
   }
 
-  /** Applies a configuration. Groups of unchanged routes keep their schedule. Throws if a receiver is invalid, and then changes nothing. */
+  /**
+   * Applies a configuration. Groups of unchanged routes keep their schedule. Throws if a receiver is invalid, and then
+   * changes nothing.
+   */
   apply(config: AlertmanagerConfig, owner: ConfigOwner = null): void {
     this.#followTenancy()
     this.#run(config, owner)
@@ -243,7 +260,10 @@ export class Alertmanager {
       try {
         this.#run(config, owner)
       } catch (thrown) {
-        this.#deps.logger.error({ err: messageOf(thrown) }, 'Routes do not follow the new scope_label until the next successful reload')
+        this.#deps.logger.error(
+          { err: messageOf(thrown) },
+          'Routes do not follow the new scope_label until the next successful reload',
+        )
       }
     }
   }
@@ -258,12 +278,20 @@ export class Alertmanager {
     for (const warning of config.warnings) logger.warn({}, warning)
     for (const { key, parent, repeatIntervalMs } of tree.all()) {
       if (repeatIntervalMs <= log.retentionMs || repeatIntervalMs === parent?.repeatIntervalMs) continue
-      const logFields = { route: key, repeatInterval: printGoDuration(repeatIntervalMs), retention: printGoDuration(log.retentionMs) }
-      logger.warn(logFields, 'repeat_interval exceeds --data.retention: notifications repeat after the retention already')
+      const logFields = {
+        route: key,
+        repeatInterval: printGoDuration(repeatIntervalMs),
+        retention: printGoDuration(log.retentionMs),
+      }
+      logger.warn(
+        logFields,
+        'repeat_interval exceeds --data.retention: notifications repeat after the retention already',
+      )
     }
     const { label } = this.#tenancy
     const [mixing] = mixingRoutes(tree, label)
-    if (mixing !== undefined) logger.warn({ route: mixing.key, label }, 'Tenants share notifications: group_by lacks their label')
+    if (mixing !== undefined)
+      logger.warn({ route: mixing.key, label }, 'Tenants share notifications: group_by lacks their label')
 
     const before = this.#running.get(owner)
     const inhibitor = new Inhibitor(inhibitRules)
@@ -285,7 +313,11 @@ export class Alertmanager {
     for (const alert of alerts) inhibitor.add(alert)
     before?.pipeline.leave()
     const startMs = this.#startedMonotonicMs + startDelayMs
-    const dispatcher = new Dispatcher(tree, { runtime, clock, pipeline, decisions, events, startMs }, before?.dispatcher ?? null)
+    const dispatcher = new Dispatcher(
+      tree,
+      { runtime, clock, pipeline, decisions, events, startMs },
+      before?.dispatcher ?? null,
+    )
     dispatcher.add(alerts)
     dispatcher.forgetBefore()
     notificationMetrics.configured(opened.receivers)
@@ -294,7 +326,11 @@ export class Alertmanager {
     for (const route of tree.all()) this.#partsOfRoute.set(route, parts)
     this.#running.set(owner, { ...parts, config, inhibitor, pipeline, dispatcher, receivers })
     if (owner === null)
-      this.#metrics.configured({ receivers: used.size, integrations: receivers.length, inhibitionRules: config.inhibitRules.length })
+      this.#metrics.configured({
+        receivers: used.size,
+        integrations: receivers.length,
+        inhibitionRules: config.inhibitRules.length,
+      })
     if (before !== undefined) this.#retire(before)
   }
 
@@ -346,7 +382,10 @@ export class Alertmanager {
     return problems
   }
 
-  /** Stores and routes versions of alerts that need no merging, such as those of another node. Returns the ones that fit the limits. */
+  /**
+   * Stores and routes versions of alerts that need no merging, such as those of another node. Returns the ones that fit
+   * the limits.
+   */
   replace(alerts: readonly Alert[]): readonly Alert[] {
     const nowMs = this.nowMs()
     const request = new PostRequest()
@@ -382,7 +421,11 @@ export class Alertmanager {
     const own = this.#running.get(this.#tenantOf(posted.labels))?.config.saved
     const resolveTimeoutMs = own?.resolveTimeoutMs ?? this.config.resolveTimeoutMs
     const nowMs = this.nowMs()
-    const alert = completeAlert(posted, { nowMs, resolveTimeoutMs, identityOf: (labels) => this.store.identityOf(labels) })
+    const alert = completeAlert(posted, {
+      nowMs,
+      resolveTimeoutMs,
+      identityOf: (labels) => this.store.identityOf(labels),
+    })
     this.#metrics.received(isResolved(alert, nowMs))
     const problem = checkAlert(alert, this.options.matcherMode)
     if (problem !== null) {
@@ -444,7 +487,9 @@ export class Alertmanager {
   }
   /** Flushes a group now. Returns false if there is no group with this key. */
   async flushNow(key: string): Promise<boolean> {
-    return (await Promise.all(Array.from(this.#running.values(), ({ dispatcher }) => dispatcher.flushNow(key)))).includes(true)
+    return (
+      await Promise.all(Array.from(this.#running.values(), ({ dispatcher }) => dispatcher.flushNow(key)))
+    ).includes(true)
   }
   /** The labels of the group's route, evaluated for its present alerts. */
   routeLabels(group: AlertGroup): Labels {

@@ -3,7 +3,8 @@
 //   notifications wait   after a start or a stall, until the other nodes of a hive have sent their state
 //   alerts are renewed   until the server's rules run, and while a node that may be evaluating rules cannot be reached
 //
-// If --alertmanager.cluster.listen-address is set too, a node has the same name in both clusters, and their members form one order.
+// If --alertmanager.cluster.listen-address is set too, a node has the same name in both clusters, and their members
+// form one order.
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
 import { gossipGauges } from '../../cluster/gossip/metrics.ts'
 import { newName } from '../../cluster/gossip/peer.ts'
@@ -22,7 +23,10 @@ export type EmbeddedPeerDependencies = Readonly<{
   /** The peer in Alertmanager's own protocol, or `lonePeer`. */
   gossip: Peer
   hive: GossipHive | null
-  /** Whether earlier notifications may have had alerts that were not stored. New ones then wait until the rules have found these alerts. */
+  /**
+   * Whether earlier notifications may have had alerts that were not stored. New ones then wait until the rules have
+   * found these alerts.
+   */
   lacksAlerts: boolean
   clock: Clock
   random: Random
@@ -34,15 +38,20 @@ export type EmbeddedPeerDependencies = Readonly<{
 const pollEveryMs = 1_000
 /** If no poll ran for this long, the process was suspended or its clock was set. */
 const stallMs = 3_000
-/** After a shorter stall, rules do not send their alerts again, so waiting for a confirmation would only delay pages. */
+/**
+ * After a shorter stall, rules do not send their alerts again, so waiting for a confirmation would only delay pages.
+ */
 const freezeMs = 60_000
 /** Exchanging all states can itself stall an overloaded node, so it follows only one stall in this time. */
 const reconnectEveryMs = 60_000
 /** How long notifications wait for nodes that do not respond. */
 const settleMsMax = 15_000
-/** The first peers wait whole turns. All others share one more turn, because they are needed only if all of these fail. */
+/**
+ * The first peers wait whole turns. All others share one more turn, because they are needed only if all of these fail.
+ */
 const wholeTurns = 2
-const absentNotice = 'Some nodes lack --alertmanager.config.file: the alerts of their rule groups do not reach this Alertmanager.'
+const absentNotice =
+  'Some nodes lack --alertmanager.config.file: the alerts of their rule groups do not reach this Alertmanager.'
 
 export class EmbeddedPeer implements Peer {
   readonly name: string
@@ -58,7 +67,10 @@ export class EmbeddedPeer implements Peer {
   #notBeforeMs: number
   #settling: PromiseWithResolvers<void> | null = Promise.withResolvers()
   #reconnectedMs = -Infinity
-  /** The nodes that were already unreachable before a short stall. A survivor must not wait for a dead machine after each one. */
+  /**
+   * The nodes that were already unreachable before a short stall. A survivor must not wait for a dead machine after
+   * each one.
+   */
   #unawaited: readonly string[] = []
   #resumedMs: number
   /** On the monotonic clock. */
@@ -79,13 +91,19 @@ export class EmbeddedPeer implements Peer {
   start(alerts: DurableAlerts, others: readonly GossipedState[]): void {
     const { gossip, hive, clock, metrics } = this.#deps
     this.#alerts = alerts
-    // Names sort by the start of the process, so a node that restarts becomes the last to notify, and the first one rarely changes
+    // Names sort by the start of the process, so a node that restarts becomes the last to notify, and the first one
+    // rarely changes
     const peer = (this.#hive = hive && new HivePeer(this.name, hive, [alerts, ...others], clock))
     if (peer !== null && gossip === lonePeer) {
-      const counts = { members: () => this.members().length, failed: () => this.missing().length, queued: () => peer.queued }
+      const counts = {
+        members: () => this.members().length,
+        failed: () => this.missing().length,
+        queued: () => peer.queued,
+      }
       gossipGauges(metrics, { ...counts, name: this.name, position: () => this.position(), health: counts.failed })
     }
-    // Not at once, so that the server can add the saved configurations, whose inhibitions apply to the restored alerts too
+    // Not at once, so that the server can add the saved configurations, whose inhibitions apply to the restored alerts
+    // too
     this.#timer = clock.after(pollEveryMs, () => this.#poll())
   }
 

@@ -46,16 +46,25 @@ export class AlertmanagerMetrics {
 
   constructor(metrics: MetricsRegistry, options: MetricsOptions) {
     this.#options = options
-    const received = metrics.counter('alertmanager_alerts_received_total', 'The total number of received alerts.', ['status', 'version'])
+    const received = metrics.counter('alertmanager_alerts_received_total', 'The total number of received alerts.', [
+      'status',
+      'version',
+    ])
     this.#firing = received.labels('firing', 'v2')
     this.#resolved = received.labels('resolved', 'v2')
-    this.#invalid = metrics.counter('alertmanager_alerts_invalid_total', 'The total number of received alerts that were invalid.', ['version']).labels('v2') // prettier-ignore
+    this.#invalid = metrics
+      .counter('alertmanager_alerts_invalid_total', 'The total number of received alerts that were invalid.', [
+        'version',
+      ])
+      .labels('v2')
     this.#limited = metrics.counter(
       'alertmanager_alerts_limited_total',
       'Total number of alerts that were dropped due to per alert name limit or the limit of their memory',
       options.alertNames ? ['alertname'] : [],
     )
-    metrics.gauge('alertmanager_alerts_per_alert_limit', 'Current limit on number of alerts per alert name').set(options.alertsPerNameMax)
+    metrics
+      .gauge('alertmanager_alerts_per_alert_limit', 'Current limit on number of alerts per alert name')
+      .set(options.alertsPerNameMax)
     this.#receivers = metrics.gauge('alertmanager_receivers', 'Number of configured receivers.')
     this.#integrations = metrics.gauge('alertmanager_integrations', 'Number of configured integrations.')
     this.#inhibitionRules = metrics.gauge('alertmanager_inhibition_rules', 'Number of configured inhibition rules.')
@@ -71,7 +80,8 @@ export class AlertmanagerMetrics {
       ['subscriber'],
     )
     this.#handedOver = [handedOver.labels('dispatcher'), handedOver.labels('inhibitor')]
-    // These are always 0, because creating a group cannot fail and their number is not limited. Rules that watch them find a series
+    // These are always 0, because creating a group cannot fail and their number is not limited. Rules that watch them
+    // find a series
     for (const [name, help] of groupFailureCounters) metrics.counter(name, help)
     metrics.collect(() => this.#collect())
   }
@@ -98,9 +108,18 @@ export class AlertmanagerMetrics {
 
   #collect(): MetricFamily[] {
     const groups = this.#options.groups()
-    const gauge = (name: string, help: string, samples: MetricFamily['samples']): MetricFamily => ({ name, help, kind: 'gauge', samples })
+    const gauge = (name: string, help: string, samples: MetricFamily['samples']): MetricFamily => ({
+      name,
+      help,
+      kind: 'gauge',
+      samples,
+    })
     return [
-      gauge('alertmanager_alerts', 'How many alerts by state.', this.#options.groupKeys ? this.#byGroup(groups) : this.#byState(groups)),
+      gauge(
+        'alertmanager_alerts',
+        'How many alerts by state.',
+        this.#options.groupKeys ? this.#byGroup(groups) : this.#byState(groups),
+      ),
       gauge('alertmanager_dispatcher_aggregation_groups', 'Number of active aggregation groups', [
         { suffix: '', labels: [], value: groups.length },
       ]),
@@ -134,6 +153,7 @@ export class AlertmanagerMetrics {
 
   *#statesOf(group: AlertGroup): Generator<[AlertIdentity, State]> {
     const nowMs = this.#options.nowMs()
-    for (const alert of group.alerts()) if (!isResolved(alert, nowMs)) yield [alert.identity, group.stateOf(alert.identity)]
+    for (const alert of group.alerts())
+      if (!isResolved(alert, nowMs)) yield [alert.identity, group.stateOf(alert.identity)]
   }
 }

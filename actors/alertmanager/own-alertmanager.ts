@@ -16,7 +16,12 @@ export type OwnAlertmanager = StoredAlerts &
     listensAt?: (url: string) => boolean
   }>
 
-export function ownAlertmanager(alertmanager: Alertmanager, peer: EmbeddedPeer, lacksAlerts: boolean, logger: Logger): OwnAlertmanager {
+export function ownAlertmanager(
+  alertmanager: Alertmanager,
+  peer: EmbeddedPeer,
+  lacksAlerts: boolean,
+  logger: Logger,
+): OwnAlertmanager {
   const isFiring = ({ labels }: OutgoingAlert): boolean => {
     const known = alertmanager.store.get(alertmanager.store.identityOf(labels))
     return known !== undefined && !hasEnded(known)

@@ -1,9 +1,9 @@
-// Tells whether this node's wall clock is wrong, by comparing it with the times in the heartbeats of the other nodes. The majority is
-// right. Without a majority, as in a hive of two, the clock that has run longest without a jump is right, but only a large difference
-// counts.
+// Tells whether this node's wall clock is wrong, by comparing it with the times in the heartbeats of the other nodes.
+// The majority is right. Without a majority, as in a hive of two, the clock that has run longest without a jump is
+// right, but only a large difference counts.
 //
-// The other clocks are stored relative to this node's monotonic clock, so a jump of this node's wall clock is noticed at once, before any
-// sample gets a wrong timestamp.
+// The other clocks are stored relative to this node's monotonic clock, so a jump of this node's wall clock is noticed
+// at once, before any sample gets a wrong timestamp.
 import { largest } from '../../src/base/extremes.ts'
 import { printDuration } from '../../src/model/duration.ts'
 import type { NodeId } from '../../src/model/ids.ts'
@@ -11,12 +11,18 @@ import type { Clock } from '../../src/ports/clock.ts'
 import { busyPollMs, heartbeatDueMs, unresponsiveMs } from './timers.ts'
 import type { ClockReading } from '../../protocols/bus/heartbeat.ts'
 
-/** A clock is judged by the least delayed of this many heartbeats, because a stalled NATS server may deliver many of them late. */
+/**
+ * A clock is judged by the least delayed of this many heartbeats, because a stalled NATS server may deliver many of
+ * them late.
+ */
 const heartbeatsKept = 30
 const skewHeartbeatsMin = 5
 /** Clocks that are closer than this agree. */
 export const toleranceMs = 10_000
-/** The tolerance when there is no majority. With a larger difference, one node would reject the other's samples as too far ahead. */
+/**
+ * The tolerance when there is no majority. With a larger difference, one node would reject the other's samples as too
+ * far ahead.
+ */
 const tieToleranceMs = 600_000
 /** How long a wrong clock stays in doubt when no node is left to compare it with. */
 const doubtMs = 24 * 3_600_000
@@ -30,8 +36,8 @@ export class ClockCheck {
   readonly #startMs: number
   readonly #heard = new Map<NodeId, Heard>()
   /**
-   * How long this node's last heartbeat took to come back. Other nodes' heartbeats may be equally late, which would make their clocks look
-   * slow.
+   * How long this node's last heartbeat took to come back. Other nodes' heartbeats may be equally late, which would
+   * make their clocks look slow.
    */
   #delayMs = 0
   #lastLeadMs: number
@@ -96,12 +102,17 @@ export class ClockCheck {
 
   /** Describes the error of this node's clock; null unless the clock is known to be wrong. */
   get problem(): string | null {
-    const { agreeing = [], others = [] } = Object.groupBy(this.#witnesses, (one) => (this.#agrees(one) ? 'agreeing' : 'others'))
+    const { agreeing = [], others = [] } = Object.groupBy(this.#witnesses, (one) =>
+      this.#agrees(one) ? 'agreeing' : 'others',
+    )
     const trustOf = (group: readonly Heard[]): number => largest(group.map(({ reading }) => reading.trustedMs))
     for (const { leadMs } of others) {
       const group = others.filter((one) => Math.abs(one.leadMs - leadMs) < toleranceMs)
       const skewMs = Math.abs(leadMs - this.#leadMs)
-      const ownTrustMs = Math.max(trustOf(agreeing), this.#hasJumped ? 0 : this.#clock.monotonicMs() - this.#trustedSinceMs)
+      const ownTrustMs = Math.max(
+        trustOf(agreeing),
+        this.#hasJumped ? 0 : this.#clock.monotonicMs() - this.#trustedSinceMs,
+      )
       const winsTie = skewMs > tieToleranceMs && trustOf(group) > ownTrustMs
       if (group.length + Number(winsTie) <= agreeing.length + 1) continue
       const direction = leadMs > this.#leadMs ? 'behind' : 'ahead of'
@@ -115,13 +126,18 @@ export class ClockCheck {
     return node === this.#own ? this.problem !== null : this.#heard.get(node)?.reading.isClockWrong === true
   }
 
-  /** Whether the clock is wrong, or was wrong at its last comparison. Irreversible work must not rely on such a clock. */
+  /**
+   * Whether the clock is wrong, or was wrong at its last comparison. Irreversible work must not rely on such a clock.
+   */
   get isDoubted(): boolean {
     return this.#clock.monotonicMs() < this.#doubtedUntilMs || this.problem !== null
   }
 
-  /** Resolves when heartbeats of `nodes` other nodes have arrived, or two heartbeat intervals after this node started. */
+  /**
+   * Resolves when heartbeats of `nodes` other nodes have arrived, or two heartbeat intervals after this node started.
+   */
   async whenCompared(nodes: number): Promise<void> {
-    while (this.#heard.size < nodes && this.#clock.monotonicMs() < this.#startMs + 2 * heartbeatDueMs) await this.#clock.sleep(busyPollMs)
+    while (this.#heard.size < nodes && this.#clock.monotonicMs() < this.#startMs + 2 * heartbeatDueMs)
+      await this.#clock.sleep(busyPollMs)
   }
 }

@@ -1,4 +1,5 @@
-// The changes to the table by which an operator drains nodes, or takes one back. Each returns null if there is nothing to change.
+// The changes to the table by which an operator drains nodes, or takes one back. Each returns null if there is nothing
+// to change.
 import { nodeOf, type ClusterNode, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { hasLeft, type NodeState } from '../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../src/base/errors.ts'

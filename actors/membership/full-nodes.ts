@@ -1,5 +1,6 @@
-// Tracks the nodes that can store no samples, because NATS accepts no records and their own disk has no room for the spool. Both happen at
-// once when a node shares its disk with the only NATS server. The table cannot change then, so each node leaves them out by itself.
+// Tracks the nodes that can store no samples, because NATS accepts no records and their own disk has no room for the
+// spool. Both happen at once when a node shares its disk with the only NATS server. The table cannot change then, so
+// each node leaves them out by itself.
 import type { Logger } from '../../src/base/logger.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -35,7 +36,9 @@ export class FullNodes {
     else this.#nodes.delete(node)
   }
 
-  /** Only room ends the state: a node without work writes nothing, and so would not notice whether NATS has recovered. */
+  /**
+   * Only room ends the state: a node without work writes nothing, and so would not notice whether NATS has recovered.
+   */
   checkOwnDisk(freeBytes: number): void {
     const nowMs = this.#clock.monotonicMs()
     const hasRoom = freeBytes >= freeBytesMin
@@ -43,7 +46,10 @@ export class FullNodes {
 
     if (!this.has(this.#own) && !hasRoom && this.isNatsRefusing()) {
       this.#nodes.add(this.#own)
-      this.#logger.warn({ free_bytes: freeBytes }, 'The disk is full and NATS accepts no records: this node offers its work to others')
+      this.#logger.warn(
+        { free_bytes: freeBytes },
+        'The disk is full and NATS accepts no records: this node offers its work to others',
+      )
     } else if (this.has(this.#own) && nowMs - this.#lastFullMs >= recoveryMs) {
       this.#nodes.delete(this.#own)
       this.#logger.info({}, 'The disk has room, and this node takes work again')

@@ -1,5 +1,5 @@
-// Stores a node's permanent identity, so that it rejoins its hive as the same member after a restart. The file has the hive's random id,
-// the hive's name and the node's number.
+// Stores a node's permanent identity, so that it rejoins its hive as the same member after a restart. The file has the
+// hive's random id, the hive's name and the node's number.
 //
 //   ‹data›/promhive/member.json   {hive, called, number}
 //   ‹data›/promhive/epoch         the highest epoch of this node that is known here

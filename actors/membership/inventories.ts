@@ -1,5 +1,5 @@
-// While the nodes of a hive have different configurations, each polls the others for their inventories: the targets and rule groups that
-// they have. While all have the same configuration, nothing is sent.
+// While the nodes of a hive have different configurations, each polls the others for their inventories: the targets and
+// rule groups that they have. While all have the same configuration, nothing is sent.
 import type { NodeId } from '../../src/model/ids.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -20,7 +20,10 @@ export class Inventories {
   readonly #known = new Map<NodeId, Known>()
   readonly #polling = new Set<NodeId>()
   #nodes: readonly NodeId[] = []
-  /** The snapshot of this node's inventory that other nodes get. This node uses the same snapshot, so that all nodes agree. */
+  /**
+   * The snapshot of this node's inventory that other nodes get. This node uses the same snapshot, so that all nodes
+   * agree.
+   */
   #listing: InventoryListing | null = null
   readonly stop: () => void
 
@@ -41,14 +44,18 @@ export class Inventories {
     return this.#known.get(node)?.inventory ?? null
   }
 
-  /** Refreshes the inventories of these nodes, and forgets all others. @param isOlder whether a node's version has no inventories. */
+  /**
+   * Refreshes the inventories of these nodes, and forgets all others.
+   * @param isOlder whether a node's version has no inventories.
+   */
   poll(nodes: readonly NodeId[], isOlder: (node: NodeId) => boolean): void {
     this.#nodes = nodes
     for (const node of this.#known.keys()) if (!nodes.includes(node)) this.#known.delete(node)
     this.#listing = nodes.includes(this.#own) ? listingOf(this.#items()) : null
     if (this.#listing !== null && this.#listing.checksum !== this.#known.get(this.#own)?.checksum)
       this.#known.set(this.#own, knownOf(this.#listing))
-    for (const node of nodes) if (node !== this.#own && !this.#polling.has(node)) void this.#refresh(node, isOlder(node))
+    for (const node of nodes)
+      if (node !== this.#own && !this.#polling.has(node)) void this.#refresh(node, isOlder(node))
   }
 
   async #refresh(node: NodeId, isOlder: boolean): Promise<void> {
@@ -68,7 +75,12 @@ export class Inventories {
 
   /** Null if nothing has changed. */
   async #request(node: NodeId): Promise<Known | null> {
-    const listing = await sendRequest(this.#bus, subjects.inventory(node), this.#known.get(node)?.checksum ?? null, viewDeadlineMs)
+    const listing = await sendRequest(
+      this.#bus,
+      subjects.inventory(node),
+      this.#known.get(node)?.checksum ?? null,
+      viewDeadlineMs,
+    )
     return listing === null ? null : knownOf(listing)
   }
 }

@@ -1,5 +1,6 @@
-// Makes a node a member at startup. It reads the hive's table from NATS, founds the hive by writing a first table if there is none, and
-// then adds or updates its own entry. A returning member does not wait for NATS: it can start from the table on its disk.
+// Makes a node a member at startup. It reads the hive's table from NATS, founds the hive by writing a first table if
+// there is none, and then adds or updates its own entry. A returning member does not wait for NATS: it can start from
+// the table on its disk.
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { largest } from '../../src/base/extremes.ts'
@@ -28,11 +29,17 @@ export type MembershipOptions = Readonly<{
   zone: string | null
   /** Where others reach this node's HTTP server. */
   address: string
-  /** Returns the current address and the SHA-256 of the HTTP server's certificate ('' for none). Default: `address`, no certificate. */
+  /**
+   * Returns the current address and the SHA-256 of the HTTP server's certificate ('' for none). Default: `address`, no
+   * certificate.
+   */
   reachedBy?: () => ReachedBy
   /** The node's memory for series. Default: no limit. */
   headBytes?: number
-  /** Moves existing samples in the data directory aside, so that the node can join an existing hive; null if there are none. */
+  /**
+   * Moves existing samples in the data directory aside, so that the node can join an existing hive; null if there are
+   * none.
+   */
   setDataAside: (() => Promise<void>) | null
   /** False if the hive is known to exist, so that empty NATS servers must not lead to a new one. Default: true. */
   mayFound?: boolean
@@ -44,42 +51,74 @@ export type MembershipOptions = Readonly<{
 }>
 export type Joined = Readonly<{ number: NodeId; localTable: LocalTable; wasDrained: boolean }>
 export type ReachedBy = Required<Pick<ClusterNode, 'address' | 'certificate'>>
-export type MembershipDependencies = Readonly<{ table: Table; bus: Bus; clock: Clock; random: Random; disk: Disk; logger: Logger }>
+export type MembershipDependencies = Readonly<{
+  table: Table
+  bus: Bus
+  clock: Clock
+  random: Random
+  disk: Disk
+  logger: Logger
+}>
 
 const joinDeadlineMs = 60_000
 const nodesMax = 64
 
-/** Founds a hive if NATS has none, joins the existing one, or rejoins it as the same node. Throws with the reason if it cannot. */
+/**
+ * Founds a hive if NATS has none, joins the existing one, or rejoins it as the same node. Throws with the reason if it
+ * cannot.
+ */
 export async function join(options: MembershipOptions, deps: MembershipDependencies): Promise<Joined> {
   const { directory } = options
   makeDurableDirectory(deps.disk, directory)
   const known = readIdentity(deps.disk, directory)
   const localTable = new LocalTable({ ...deps, path: `${directory}/table.json` }, known !== null)
   if (known !== null && known.called !== options.hive)
-    throw new PromhiveError('CONFIG_INVALID', `cannot join hive ${options.hive}: ${directory} belongs to hive ${known.called}`)
-  const showsDrain = (table: ClusterTable | null): boolean => known !== null && table !== null && hasLeft(nodeOf(table, known.number))
-  // Check the saved table first: if this node was restored while it was down, the table in NATS no longer shows the drain
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot join hive ${options.hive}: ${directory} belongs to hive ${known.called}`,
+    )
+  const showsDrain = (table: ClusterTable | null): boolean =>
+    known !== null && table !== null && hasLeft(nodeOf(table, known.number))
+  // Check the saved table first: if this node was restored while it was down, the table in NATS no longer shows the
+  // drain
   const wasDrained = showsDrain(localTable.table)
   let found: ClusterTable | null
   try {
-    found = await untilAvailable(deps, () => localTable.refresh(), known !== null && localTable.table !== null ? 0 : joinDeadlineMs)
+    found = await untilAvailable(
+      deps,
+      () => localTable.refresh(),
+      known !== null && localTable.table !== null ? 0 : joinDeadlineMs,
+    )
   } catch (thrown) {
     // A returning member can start without NATS, from the table on its disk.
-    if (known === null || localTable.table === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
+    if (
+      known === null ||
+      localTable.table === null ||
+      !(thrown instanceof PromhiveError) ||
+      thrown.code !== 'UNAVAILABLE'
+    )
+      throw thrown
     deps.logger.warn({ err: messageOf(thrown) }, 'NATS is down: this node starts with the table it has kept')
     return { number: known.number, localTable, wasDrained }
   }
   // Two hives of one name merge by themselves, unless this node has lost its table, or both use the same streams.
   const other = localTable.foreign ?? found
   const own = localTable.table
-  if (known !== null && other !== null && other.hive !== known.hive && (own === other || scopeOf(own!) === scopeOf(other)))
+  if (
+    known !== null &&
+    other !== null &&
+    other.hive !== known.hive &&
+    (own === other || scopeOf(own!) === scopeOf(other))
+  )
     throw new PromhiveError(
       'CONFIG_INVALID',
       `cannot join hive ${options.hive}: ${directory} belongs to another one of this name: use the servers it was on, or another data directory. ` +
         'If a new node has founded that hive, see "A new node on empty servers" in docs/runbook.md',
     )
-  // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts then searches for the hive.
-  if (found === null && known !== null && localTable.table !== null) return { number: known.number, localTable, wasDrained }
+  // The hive may have moved to other NATS servers. A member starts as during an outage, and lost-table.ts then searches
+  // for the hive.
+  if (found === null && known !== null && localTable.table !== null)
+    return { number: known.number, localTable, wasDrained }
   if (found === null && (options.mayFound === false || (await isAnybodyHere(deps)))) {
     deps.logger.warn({}, 'NATS has lost the table of the hive: this node waits until a member gives it back')
     found = await untilAvailable(
@@ -103,7 +142,8 @@ export async function join(options: MembershipOptions, deps: MembershipDependenc
   localTable.keep()
   writeIdentity(deps.disk, directory, { hive: localTable.table!.hive, called: options.hive, number })
   const name = nodeOf(localTable.table!, number)?.name ?? options.name
-  if (name !== options.name) deps.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
+  if (name !== options.name)
+    deps.logger.warn({ node: name, wanted: options.name }, 'Another node of the hive has this name')
   return { number, localTable, wasDrained: wasDrained || showsDrain(found) }
 }
 
@@ -141,21 +181,28 @@ export function reachedBy({ address, reachedBy: now }: MembershipOptions): Reach
  * Adds this node to the table, or updates its entry. The founding node gets a replica of every shard and all the work.
  * @returns the node's number; null if the hive already has other nodes, and this one must first move its data aside.
  */
-async function enter(localTable: LocalTable, options: MembershipOptions, known: Identity | null): Promise<number | null> {
+async function enter(
+  localTable: LocalTable,
+  options: MembershipOptions,
+  known: Identity | null,
+): Promise<number | null> {
   const { name, zone } = options
   const { address, certificate } = reachedBy(options)
   let number = known?.number ?? 0
   let isTooLate = false
   await localTable.change((table) => {
-    // A node without an identity may already have an entry, if it missed the response to its write or lost its disk. The node reuses the
-    // entry's number, because the shards assigned to that number would otherwise have no node.
+    // A node without an identity may already have an entry, if it missed the response to its write or lost its disk.
+    // The node reuses the entry's number, because the shards assigned to that number would otherwise have no node.
     const before =
-      known === null ? table.nodes.find((one) => one.name === name && one.address === address && !hasLeft(one)) : nodeOf(table, number)
+      known === null
+        ? table.nodes.find((one) => one.name === name && one.address === address && !hasLeft(one))
+        : nodeOf(table, number)
     isTooLate = known === null && options.setDataAside !== null && before === undefined && table.nodes.length > 0
     if (isTooLate) return null
     if (before !== undefined) number = before.number
     if (before === undefined || hasLeft(before)) checkRoom(table, name, 'CONFIG_INVALID')
-    if (before === undefined) number = Math.max(known?.number ?? 0, 1 + Math.max(0, largest(table.nodes.map((node) => node.number))))
+    if (before === undefined)
+      number = Math.max(known?.number ?? 0, 1 + Math.max(0, largest(table.nodes.map((node) => node.number))))
     const isTaken = table.nodes.some((node) => node.name === name && node.number !== number && !hasLeft(node))
     const state = before?.state === 'draining' ? 'draining' : 'member'
     const node: ClusterNode = {
@@ -173,7 +220,10 @@ async function enter(localTable: LocalTable, options: MembershipOptions, known: 
     const isFirst = table.nodes.length === 0
     return {
       nodes: [...table.nodes.filter((other) => other.number !== number), node].sort((a, b) => a.number - b.number),
-      ...(isFirst && { rows: table.rows.map(() => ({ ready: [number], learning: [] })), work: table.work.map(() => number) }),
+      ...(isFirst && {
+        rows: table.rows.map(() => ({ ready: [number], learning: [] })),
+        work: table.work.map(() => number),
+      }),
     }
   }, joinDeadlineMs)
   return isTooLate ? null : number
@@ -188,7 +238,9 @@ export function checkRoom(table: ClusterTable, name: string, code: 'CONFIG_INVAL
     )
 }
 
-/** Whether any member of the hive is connected to these NATS servers. If none is, NATS fails the request immediately. */
+/**
+ * Whether any member of the hive is connected to these NATS servers. If none is, NATS fails the request immediately.
+ */
 async function isAnybodyHere({ bus }: MembershipDependencies): Promise<boolean> {
   try {
     await sendRequest(bus, subjects.anyMember, null, replyMs)
@@ -214,8 +266,10 @@ async function untilAvailable<T>(
     try {
       return await work()
     } catch (thrown) {
-      if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs) throw thrown
-      if (thrown.message !== logged) logger.warn({ why: thrown.message }, 'NATS is not ready for this node, which waits')
+      if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs)
+        throw thrown
+      if (thrown.message !== logged)
+        logger.warn({ why: thrown.message }, 'NATS is not ready for this node, which waits')
       logged = thrown.message
       await clock.sleep(pollEveryMs)
     }

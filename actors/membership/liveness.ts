@@ -1,6 +1,6 @@
-// Tracks the heartbeats of all nodes, to tell which are alive and which shards they claim to lead. A node also receives its own heartbeats
-// through NATS. When its own heartbeats stop arriving, the node is partitioned and cannot know which others are down, so their states are
-// frozen until it reconnects.
+// Tracks the heartbeats of all nodes, to tell which are alive and which shards they claim to lead. A node also receives
+// its own heartbeats through NATS. When its own heartbeats stop arriving, the node is partitioned and cannot know which
+// others are down, so their states are frozen until it reconnects.
 import type { Clock } from '../../src/ports/clock.ts'
 import { ClockCheck } from './clock-check.ts'
 import { partitionedMs } from './timers.ts'
@@ -19,7 +19,10 @@ export class Liveness {
   readonly #claimedMs: number[] = []
   /** Since when this node has been partitioned; null while it is connected. */
   #partitionedMs: number | null = null
-  /** When this node started or last reconnected. Heartbeats that it missed before then do not count against their senders. */
+  /**
+   * When this node started or last reconnected. Heartbeats that it missed before then do not count against their
+   * senders.
+   */
   #listeningMs: number
   readonly clocks: ClockCheck
 
@@ -73,14 +76,17 @@ export class Liveness {
   }
 
   /**
-   * The shards that a node last claimed to lead; undefined if none of its heartbeats has arrived since this node started or reconnected.
+   * The shards that a node last claimed to lead; undefined if none of its heartbeats has arrived since this node
+   * started or reconnected.
    */
   ledShardsOf(node: NodeId): readonly number[] | undefined {
     const heard = this.#heard.get(node)
     return heard === undefined || heard.atMs < this.#listeningMs ? undefined : heard.heartbeat.firsts
   }
 
-  /** Wall time, by this node's clock, at which a node was last known to work; its heartbeat may have arrived much later. */
+  /**
+   * Wall time, by this node's clock, at which a node was last known to work; its heartbeat may have arrived much later.
+   */
   lastSignMs(node: NodeId): number {
     const heartbeat = this.#heard.get(node)?.heartbeat
     return heartbeat === undefined ? -Infinity : heartbeat.wallMs - (heartbeat.idleMs ?? 0) - this.clocks.skewMs(node)
@@ -91,7 +97,10 @@ export class Liveness {
     return node === this.#own ? 0 : this.sinceHeartbeatMs(node) + (this.#heard.get(node)?.heartbeat.idleMs ?? 0)
   }
 
-  /** The time since a node's last heartbeat. It stops growing while this node is partitioned, and restarts at 0 on reconnection. */
+  /**
+   * The time since a node's last heartbeat. It stops growing while this node is partitioned, and restarts at 0 on
+   * reconnection.
+   */
   sinceHeartbeatMs(node: NodeId): number {
     if (node === this.#own) return 0
     const untilMs = this.isPartitioned ? this.#partitionedMs! : this.#clock.monotonicMs()

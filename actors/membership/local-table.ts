@@ -1,5 +1,6 @@
-// Holds the newest version of the hive's table that this node knows, and saves it to disk so that the node can start and answer queries
-// while NATS is unavailable. Changes are written to NATS by compare-and-set; a node that loses a race retries on the newer table.
+// Holds the newest version of the hive's table that this node knows, and saves it to disk so that the node can start
+// and answer queries while NATS is unavailable. Changes are written to NATS by compare-and-set; a node that loses a
+// race retries on the newer table.
 //
 //   ‹data›/promhive/table.json   {check, table}
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
@@ -18,10 +19,16 @@ import { readState, writeState, type StateFormat } from '../../src/ports/state-f
 
 export type LocalTableDependencies = Readonly<{ table: Table; disk: Disk; clock: Clock; logger: Logger; path: string }>
 
-const format: StateFormat<Readonly<{ table: string }>> = { shape: object({ table: text }), checked: ({ table }) => table }
+const format: StateFormat<Readonly<{ table: string }>> = {
+  shape: object({ table: text }),
+  checked: ({ table }) => table,
+}
 /** Members read the table every few seconds (lost-table.ts), so a longer time without a response is a NATS outage. */
 const outageMs = 10_000
-/** Added to the revision of a restored table, so that members that still change the old table never reach the restored revision. */
+/**
+ * Added to the revision of a restored table, so that members that still change the old table never reach the restored
+ * revision.
+ */
 export const revisionsAhead = 1_000_000
 
 export class LocalTable {
@@ -30,12 +37,18 @@ export class LocalTable {
   #table: ClusterTable | null
   /** The version of the value last seen in NATS, which the next compare-and-set expects; 0 if there was no value. */
   #version = 0
-  /** The table last seen in NATS: null if there was none, undefined if the value is unreadable or NATS has not responded yet. */
+  /**
+   * The table last seen in NATS: null if there was none, undefined if the value is unreadable or NATS has not responded
+   * yet.
+   */
   #served: ClusterTable | null | undefined
   /** The value that was decoded last. */
   #decoded: Readonly<{ bytes: Uint8Array; table: ClusterTable }> | null = null
   #unwatch: (() => void) | null = null
-  /** Whether the table is saved to disk. Only members save it, so that a data directory refused by one hive can still join another. */
+  /**
+   * Whether the table is saved to disk. Only members save it, so that a data directory refused by one hive can still
+   * join another.
+   */
   #isKept: boolean
   isDiskSlow: () => boolean = () => false
   /** When NATS last responded to a read, and when NATS first responded after its last outage. */
@@ -106,7 +119,10 @@ export class LocalTable {
     this.#unwatch = null
   }
 
-  /** Reads the table from NATS; null if it is missing. Throws UNAVAILABLE, or what `decodeTable` throws for an unreadable table. */
+  /**
+   * Reads the table from NATS; null if it is missing. Throws UNAVAILABLE, or what `decodeTable` throws for an
+   * unreadable table.
+   */
   async refresh(): Promise<ClusterTable | null> {
     const value = await this.#deps.table.read()
     const nowMs = this.#deps.clock.monotonicMs()
@@ -121,8 +137,8 @@ export class LocalTable {
   }
 
   /**
-   * Writes the first table of a hive, or restores one that NATS has lost. Returns false if another node was faster. Throws UNAVAILABLE if
-   * the outcome is unknown.
+   * Writes the first table of a hive, or restores one that NATS has lost. Returns false if another node was faster.
+   * Throws UNAVAILABLE if the outcome is unknown.
    */
   async found(table: ClusterTable): Promise<boolean> {
     assertTable(table)
@@ -141,8 +157,8 @@ export class LocalTable {
   }
 
   /**
-   * Changes the table: `step` gets the newest one and returns the fields to change, or null if there is nothing to change. Retries
-   * until the table is written, or throws UNAVAILABLE after `deadlineMs`.
+   * Changes the table: `step` gets the newest one and returns the fields to change, or null if there is nothing to
+   * change. Retries until the table is written, or throws UNAVAILABLE after `deadlineMs`.
    */
   async change(step: (table: ClusterTable) => Partial<ClusterTable> | null, deadlineMs: number): Promise<void> {
     const { clock, table } = this.#deps
@@ -151,8 +167,10 @@ export class LocalTable {
       this.#checkFence()
       try {
         if (this.#served === undefined) await this.refresh()
-        // Only lost-table.ts may restore the table, because it first checks that the hive has not moved to other NATS servers.
-        if (this.isMissing) throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: NATS has lost it')
+        // Only lost-table.ts may restore the table, because it first checks that the hive has not moved to other NATS
+        // servers.
+        if (this.isMissing)
+          throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: NATS has lost it')
         const known = this.#table ?? (await this.refresh())
         if (known === null) throw new PromhiveError('UNAVAILABLE', 'cannot change the table of the hive: there is none')
         const changed = step(known)
@@ -169,8 +187,10 @@ export class LocalTable {
         }
         await this.refresh()
       } catch (thrown) {
-        // Retrying is safe even if the write may have succeeded: `step` sees in the newest table whether its change was made.
-        if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs) throw thrown
+        // Retrying is safe even if the write may have succeeded: `step` sees in the newest table whether its change was
+        // made.
+        if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE' || clock.monotonicMs() >= endMs)
+          throw thrown
         await clock.sleep(retryMs)
         await this.refresh().catch(() => {})
       }
@@ -198,18 +218,20 @@ export class LocalTable {
 
   /** Caches the last result, because the table is read every few seconds and rarely changes. */
   #decode(bytes: Uint8Array): ClusterTable {
-    if (this.#decoded === null || Buffer.compare(this.#decoded.bytes, bytes) !== 0) this.#decoded = { bytes, table: decodeTable(bytes) }
+    if (this.#decoded === null || Buffer.compare(this.#decoded.bytes, bytes) !== 0)
+      this.#decoded = { bytes, table: decodeTable(bytes) }
     return this.#decoded.table
   }
 
   #adopt(given: ClusterTable): void {
     const table = this.#table === null ? given : withShardsOf(given, this.#table)
     // A member stays with its hive. A node that is still joining takes whichever hive NATS has now.
-    const isStale = table.hive === this.#table?.hive ? table.revision <= this.#table.revision : this.#table !== null && this.#isKept
+    const isStale =
+      table.hive === this.#table?.hive ? table.revision <= this.#table.revision : this.#table !== null && this.#isKept
     if (isStale) return
     assertTable(table)
-    // Saving blocks the main thread, so on a slow disk this node would look dead just while it hands over its leadership. A restart can do
-    // without such a change, like a node that was down during it.
+    // Saving blocks the main thread, so on a slow disk this node would look dead just while it hands over its
+    // leadership. A restart can do without such a change, like a node that was down during it.
     const maySkip = this.#table !== null && this.isDiskSlow() && withoutRoles(table) === withoutRoles(this.#table)
     this.#table = table
     if (this.#isKept && !maySkip) this.#save()
@@ -234,7 +256,11 @@ function withoutRoles(table: ClusterTable): string {
   return JSON.stringify({ ...table, revision: 0, work: [], rows })
 }
 
-export function readSavedTable({ disk, path, logger }: Pick<LocalTableDependencies, 'disk' | 'path' | 'logger'>): ClusterTable | null {
+export function readSavedTable({
+  disk,
+  path,
+  logger,
+}: Pick<LocalTableDependencies, 'disk' | 'path' | 'logger'>): ClusterTable | null {
   try {
     const file = readState(disk, path, format)
     if (typeof file === 'string') throw new Error(file)

@@ -1,7 +1,7 @@
-// Restores the hive's table when this node's NATS servers do not have it. Either NATS has lost its data, or the hive has moved to
-// other servers, so the node counts as partitioned and queries the other members by HTTP. If none of them is connected to servers with the
-// table, this node writes its saved table to NATS. The write also replaces the table of a younger hive of the same name, whose nodes then
-// join this one.
+// Restores the hive's table when this node's NATS servers do not have it. Either NATS has lost its data, or the hive
+// has moved to other servers, so the node counts as partitioned and queries the other members by HTTP. If none of them
+// is connected to servers with the table, this node writes its saved table to NATS. The write also replaces the table
+// of a younger hive of the same name, whose nodes then join this one.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -12,9 +12,9 @@ import { unresponsiveMs } from './timers.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 
 /**
- * Queries all other members by HTTP, and adopts the newest table among theirs. `hearing` counts the members that are connected to NATS
- * servers with the table. `unresponsive` lists those that did not respond. `groups` has, for each member whose servers lack the table, the
- * members whose heartbeats it receives.
+ * Queries all other members by HTTP, and adopts the newest table among theirs. `hearing` counts the members that are
+ * connected to NATS servers with the table. `unresponsive` lists those that did not respond. `groups` has, for each
+ * member whose servers lack the table, the members whose heartbeats it receives.
  */
 export type FindOthers = () => Promise<
   Readonly<{ hearing: number; unresponsive: readonly NodeId[]; groups: readonly (readonly number[])[] }>
@@ -82,7 +82,11 @@ export class LostTable {
       if (found.revision < own.revision || found.rows.length < own.rows.length) await localTable.change(() => ({}), 0)
       return
     }
-    if (!this.#hasWarned) this.#logger.warn({ hive: own.hive }, 'These NATS servers do not have the table of the hive: this node looks for the others') // prettier-ignore
+    if (!this.#hasWarned)
+      this.#logger.warn(
+        { hive: own.hive },
+        'These NATS servers do not have the table of the hive: this node looks for the others',
+      )
     this.#hasWarned = true
     if (this.others === null) return
     const { hearing, unresponsive, groups } = await this.others()
@@ -91,7 +95,12 @@ export class LostTable {
     // If the members are spread over several NATS clusters without a table, only the largest group restores it.
     const isElsewhere = hearing > 0 || groups.some((group) => !group.includes(this.#own) && isBefore(group, here))
     if (isElsewhere) this.#elsewhereMs = nowMs
-    if (isElsewhere || !here.includes(this.#own) || (unresponsive.length > 0 && nowMs - this.#elsewhereMs < unresponsiveMsMax)) return
+    if (
+      isElsewhere ||
+      !here.includes(this.#own) ||
+      (unresponsive.length > 0 && nowMs - this.#elsewhereMs < unresponsiveMsMax)
+    )
+      return
     // another node may have restored it meanwhile
     if (!localTable.isMissing) return
     const table = localTable.table!

@@ -1,4 +1,5 @@
-// The life cycle of one process as a member of a hive. node-membership.ts sends the events, from the table and from heartbeats.
+// The life cycle of one process as a member of a hive. node-membership.ts sends the events, from the table and from
+// heartbeats.
 //
 //   joining ──admitted──▶ active ◀──▶ draining ──▶ left ──restored by an operator──▶ joining
 //   from each of these: superseded, displaced
@@ -19,8 +20,9 @@ export const memberMachine = setup({ types: { events: {} as MemberEvent } }).cre
   id: 'member',
   initial: 'joining',
   states: {
-    // The node takes no writes until an established member knows of it. During a NATS outage, nodes answer queries without a warning if
-    // they reach every member in their own table, so they would miss the samples of a node that their table does not list.
+    // The node takes no writes until an established member knows of it. During a NATS outage, nodes answer queries
+    // without a warning if they reach every member in their own table, so they would miss the samples of a node that
+    // their table does not list.
     joining: { on: { admitted: 'active', ...fences } },
     active: { tags: 'admitted', on: { draining: 'draining', left: 'left', ...fences } },
     // Other nodes are taking over this node's replicas and work.
@@ -34,14 +36,20 @@ export const memberMachine = setup({ types: { events: {} as MemberEvent } }).cre
   },
 })
 
-/** Whether a node has a replica or work. Only admitted nodes assign replicas and work, so a node that has some is an established member. */
+/**
+ * Whether a node has a replica or work. Only admitted nodes assign replicas and work, so a node that has some is an
+ * established member.
+ */
 export function isEstablished({ rows, work }: ClusterTable, node: NodeId): boolean {
-  return work.includes(node) || rows.some(({ ready, learning, partial = [] }) => [...ready, ...learning, ...partial].includes(node))
+  return (
+    work.includes(node) ||
+    rows.some(({ ready, learning, partial = [] }) => [...ready, ...learning, ...partial].includes(node))
+  )
 }
 
 /**
- * Whether a node is admitted without a heartbeat of an established member: it is established itself, or all established members are lost
- * and drained. By draining a lost node, an operator declares that it will not come back.
+ * Whether a node is admitted without a heartbeat of an established member: it is established itself, or all established
+ * members are lost and drained. By draining a lost node, an operator declares that it will not come back.
  */
 export function needsNoAdmission(table: ClusterTable, node: NodeId, isLost: (node: NodeId) => boolean): boolean {
   return (

@@ -1,5 +1,5 @@
-// The interface through which the rest of a node sees the hive: the table, which nodes are alive, who leads each shard, and which work is
-// this node's. node-membership.ts implements it.
+// The interface through which the rest of a node sees the hive: the table, which nodes are alive, who leads each shard,
+// and which work is this node's. node-membership.ts implements it.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { DiskReport, ScrapeTrouble, SlowPart, WorkCosts } from '../../protocols/bus/heartbeat.ts'
 import { DiskSpace } from '../../cluster/placement/disk-space.ts'
@@ -16,16 +16,19 @@ import type { NodeId, ShardId } from '../../src/model/ids.ts'
 export interface WorkShare {
   isOwn(item: WorkItem): boolean
   /**
-   * For an item that this node has just taken over, the wall time since which its scrapes or evaluations may be missing; otherwise
-   * Infinity.
+   * For an item that this node has just taken over, the wall time since which its scrapes or evaluations may be
+   * missing; otherwise Infinity.
    */
   missedFromMs?(item: WorkItem): number
   /**
-   * Whether an item is changing owner. Two nodes may then write samples for the same time, and the samples that reach the log first are
-   * kept.
+   * Whether an item is changing owner. Two nodes may then write samples for the same time, and the samples that reach
+   * the log first are kept.
    */
   isMoving?(item: WorkItem): boolean
-  /** Whether the nodes' configurations give an item different keys, as they do while a change to a target's labels is rolled out. */
+  /**
+   * Whether the nodes' configurations give an item different keys, as they do while a change to a target's labels is
+   * rolled out.
+   */
   hasDifferentKeys?(item: WorkItem): boolean
   /** Calls the handler when this node may have gained or lost items. Returns a function that unsubscribes. */
   onChange(handler: () => void): () => void
@@ -43,15 +46,18 @@ export type KnownWork = Readonly<{
 }>
 
 /**
- * The shard leader, which acknowledges records and answers queries: the first live node with an in-sync replica. If all such nodes are
- * down, returns the first of them; 0 if there is none.
+ * The shard leader, which acknowledges records and answers queries: the first live node with an in-sync replica. If all
+ * such nodes are down, returns the first of them; 0 if there is none.
  */
 export function leaderOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: ShardId): NodeId {
   const ready = membership.table.rows[shard]?.ready ?? []
   return ready.find((node) => node === membership.number || membership.isAlive(node)) ?? ready[0] ?? 0
 }
 
-/** The node that acknowledges a shard's records to their writers: its leader, or a live partial replica if the leader is down. */
+/**
+ * The node that acknowledges a shard's records to their writers: its leader, or a live partial replica if the leader is
+ * down.
+ */
 export function acknowledgerOf(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>, shard: ShardId): NodeId {
   const isThere = (node: NodeId): boolean => node === membership.number || membership.isAlive(node)
   const leader = leaderOf(membership, shard)
@@ -60,7 +66,10 @@ export function acknowledgerOf(membership: Pick<Membership, 'number' | 'table' |
 
 /** Whether this node is the live member with the lowest number, which does the tasks that only one node should do. */
 export function isPlanner(membership: Pick<Membership, 'number' | 'table' | 'isAlive'>): boolean {
-  return membership.table.nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number === membership.number
+  return (
+    membership.table.nodes.find(({ number, state }) => state === 'member' && membership.isAlive(number))?.number ===
+    membership.number
+  )
 }
 
 /** Whether the planner may give a node work. */
@@ -82,21 +91,31 @@ export interface Membership {
   /** This node's number in the hive. */
   readonly number: NodeId
   /**
-   * Whether this node had left the hive before this start. The members do not keep deletions for a node that has left, so it may have
-   * missed some.
+   * Whether this node had left the hive before this start. The members do not keep deletions for a node that has left,
+   * so it may have missed some.
    */
   readonly wasDrained: boolean
   readonly table: ClusterTable
   readonly work: WorkShare
   readonly clocks: Pick<ClockCheck, 'problem' | 'isWrong' | 'isDoubted' | 'whenCompared'>
   readonly fullNodes: Pick<FullNodes, 'has' | 'hear' | 'isNatsRefusing'>
-  /** Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the table. */
+  /**
+   * Whether this node is disconnected from the hive: not even its own heartbeats arrive, or its NATS servers lack the
+   * table.
+   */
   readonly isPartitioned: boolean
-  /** Whether this node is partitioned and may take over no work (unreached-nodes.ts), so that some may be left undone. */
+  /**
+   * Whether this node is partitioned and may take over no work (unreached-nodes.ts), so that some may be left undone.
+   */
   readonly isIsolated: boolean
-  /** Whether a node is dead or unreachable, and the nodes on this side do its work. Unlike `isAlive`, this works without NATS. */
+  /**
+   * Whether a node is dead or unreachable, and the nodes on this side do its work. Unlike `isAlive`, this works without
+   * NATS.
+   */
   isTakenOver(node: NodeId): boolean
-  /** Whether an established member knows that this node has joined, so that it may accept writes (member-machine.ts). */
+  /**
+   * Whether an established member knows that this node has joined, so that it may accept writes (member-machine.ts).
+   */
   readonly isAdmitted: boolean
   /** Set once this process must stop acting as a member, with the reason in words. `onChange` reports it. */
   readonly fence: Readonly<{ kind: Fence; why: string }> | null
@@ -108,22 +127,31 @@ export interface Membership {
   incarnate(newest: number, hasEnded: boolean): number
   /** The result of `incarnate`; 0 until that is called. */
   readonly epoch: number
-  /** Reports that an incarnation of this node with the given epoch exists. A higher epoch than its own fences this process. */
+  /**
+   * Reports that an incarnation of this node with the given epoch exists. A higher epoch than its own fences this
+   * process.
+   */
   noteEpoch(epoch: number): void
   /** For how long this node has been receiving its own heartbeats through NATS without interruption. */
   readonly connectedForMs: number
   /**
-   * For how long heartbeats of all nodes have arrived without a gap. If this node missed heartbeats, the others probably missed this node's
-   * too.
+   * For how long heartbeats of all nodes have arrived without a gap. If this node missed heartbeats, the others
+   * probably missed this node's too.
    */
   readonly steadyMs: number
   /** Adopts a table received from another node, if it is newer. */
   learn(table: ClusterTable): void
   /** Sets the source of this node's targets and rule groups. */
   offerWork?(work: KnownWork): void
-  /** Announces that this node has stopped scraping and evaluating rules, so that others take over before its shutdown is complete. */
+  /**
+   * Announces that this node has stopped scraping and evaluating rules, so that others take over before its shutdown is
+   * complete.
+   */
   endWork?(): void
-  /** False once a node has been unresponsive for some seconds. The result is frozen while this node receives no heartbeats at all. */
+  /**
+   * False once a node has been unresponsive for some seconds. The result is frozen while this node receives no
+   * heartbeats at all.
+   */
   isAlive(node: NodeId): boolean
   /** What is slow about a live node that gives its work and its leadership to others; undefined for all other nodes. */
   slowPartOf(node: NodeId): SlowPart | undefined
@@ -131,17 +159,32 @@ export interface Membership {
   reportSyncsBy(syncMs: () => number): void
   /** The time since a node's last heartbeat; 0 for this node. */
   sinceHeartbeatMs(node: NodeId): number
-  /** Whether another process may still believe that it leads a shard, and so answer queries without checking the end of the log. */
+  /**
+   * Whether another process may still believe that it leads a shard, and so answer queries without checking the end of
+   * the log.
+   */
   isClaimed(shard: ShardId): boolean
   /** The time since another node's heartbeat last claimed leadership of a shard. */
   unclaimedMs(shard: ShardId): number
-  /** Calls the handler when the table changes, or a node stops or resumes its heartbeats. Returns a function that unsubscribes. */
+  /**
+   * Calls the handler when the table changes, or a node stops or resumes its heartbeats. Returns a function that
+   * unsubscribes.
+   */
   onChange(handler: () => void): () => void
-  /** Marks this node's replica as in-sync once it has caught up with the log. Does nothing if the node is no longer a learner. */
+  /**
+   * Marks this node's replica as in-sync once it has caught up with the log. Does nothing if the node is no longer a
+   * learner.
+   */
   promote(shard: ShardId): Promise<void>
-  /** Changes a shard's logs in the table (cluster/placement/later-logs.ts). @param step returns null if no change is necessary. */
+  /**
+   * Changes a shard's logs in the table (cluster/placement/later-logs.ts).
+   * @param step returns null if no change is necessary.
+   */
   changeLogs?(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void>
-  /** Adds the shard that a split has created (cluster/placement/plan-splits.ts). @param step returns null if no change is necessary. */
+  /**
+   * Adds the shard that a split has created (cluster/placement/plan-splits.ts).
+   * @param step returns null if no change is necessary.
+   */
   addShard(step: (table: ClusterTable) => Partial<ClusterTable> | null): Promise<void>
   /** Makes the hive split its shards until it has this many. Throws BAD_REQUEST if it cannot. */
   reshard(shards: number): Promise<void>
@@ -159,7 +202,10 @@ export interface Membership {
   readonly here?: readonly NodeId[] | undefined
   /** Sets the function that queries the other members by HTTP while this node is partitioned. */
   findOthersBy?(others: FindOthers): void
-  /** Marks this node as a learner again, because its replica lacks records that the log no longer has and must be rebuilt. */
+  /**
+   * Marks this node as a learner again, because its replica lacks records that the log no longer has and must be
+   * rebuilt.
+   */
   demote(shard: ShardId): Promise<void>
   /** Removes this node's partial replica from the table, once an in-sync replica of the shard responds again. */
   dropPartial(shard: ShardId): Promise<void>

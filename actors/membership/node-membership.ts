@@ -1,5 +1,5 @@
-// Implements a node's membership in the hive. Every second, the node publishes a heartbeat, and works out from the table and the others'
-// heartbeats which shards it leads and which work it owns (work-assigner.ts).
+// Implements a node's membership in the hive. Every second, the node publishes a heartbeat, and works out from the
+// table and the others' heartbeats which shards it leads and which work it owns (work-assigner.ts).
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import { smallest } from '../../src/base/extremes.ts'
@@ -103,7 +103,11 @@ export class NodeMembership implements Membership {
   #isFetchingTable = false
   #stopped = false
 
-  private constructor({ number, localTable, wasDrained }: Joined, options: MembershipOptions, deps: MembershipDependencies) {
+  private constructor(
+    { number, localTable, wasDrained }: Joined,
+    options: MembershipOptions,
+    deps: MembershipDependencies,
+  ) {
     this.number = number
     this.wasDrained = wasDrained
     this.#headBytes = headBytesOf(options)
@@ -154,7 +158,10 @@ export class NodeMembership implements Membership {
     for (let waitedMs = 0; membership.#life.state === 'joining' && waitedMs < admissionWaitMs; waitedMs += busyPollMs)
       await deps.clock.sleep(busyPollMs)
     if (membership.#life.state === 'joining')
-      deps.logger.warn({}, 'No member of the hive has contact: this node takes no writes until one has, or all are drained')
+      deps.logger.warn(
+        {},
+        'No member of the hive has contact: this node takes no writes until one has, or all are drained',
+      )
     return membership
   }
 
@@ -179,7 +186,8 @@ export class NodeMembership implements Membership {
   }
 
   /**
-   * The new epoch exceeds the current Unix time in seconds and all known epochs. It is written to the table as soon as NATS is available.
+   * The new epoch exceeds the current Unix time in seconds and all known epochs. It is written to the table as soon as
+   * NATS is available.
    */
   incarnate(newest: number, hasEnded: boolean): number {
     const { disk, clock, random } = this.#deps
@@ -227,16 +235,22 @@ export class NodeMembership implements Membership {
     const { table, number } = this
     const { state, incarnation: claimed } = nodeOf(table, number) ?? { state: 'left' }
     const own = this.#incarnation
-    if (own !== null && claimed !== undefined && claimed.epoch >= own.epoch && claimed.id !== own.id) this.#supersede(claimed.epoch)
+    if (own !== null && claimed !== undefined && claimed.epoch >= own.epoch && claimed.id !== own.id)
+      this.#supersede(claimed.epoch)
     const { foreign } = this.#localTable
     if (foreign !== null && isOlder(foreign, table))
       this.#fence('displaced', 'an older hive of the same name has returned, and this node joins it')
     if (this.#life.send({ type: state }) && this.#life.state === 'joining') this.#joinedRevision = table.revision
-    if (this.#life.state === 'joining' && needsNoAdmission(table, number, (node) => this.sinceHeartbeatMs(node) > lostMs))
+    if (
+      this.#life.state === 'joining' &&
+      needsNoAdmission(table, number, (node) => this.sinceHeartbeatMs(node) > lostMs)
+    )
       this.#life.send({ type: 'admitted' })
   }
 
-  /** Whether JetStream is not responding. A NATS server without quorum still relays core messages, such as heartbeats. */
+  /**
+   * Whether JetStream is not responding. A NATS server without quorum still relays core messages, such as heartbeats.
+   */
   isLogUnresponsive: () => boolean = () => false
 
   /** Whether this node may lack samples that other nodes write. */
@@ -289,7 +303,8 @@ export class NodeMembership implements Membership {
     if (this.isPartitioned) return false
     if (this.#deps.clock.monotonicMs() < this.#predecessorUntilMs) return true
     const { nodes, rows } = this.table
-    const claims = (node: NodeId): boolean => this.#liveness.ledShardsOf(node)?.includes(shard) ?? rows[shard]!.ready.includes(node)
+    const claims = (node: NodeId): boolean =>
+      this.#liveness.ledShardsOf(node)?.includes(shard) ?? rows[shard]!.ready.includes(node)
     return nodes.some(({ number }) => number !== this.number && this.isAlive(number) && claims(number))
   }
 
@@ -302,7 +317,9 @@ export class NodeMembership implements Membership {
     return () => void this.#handlers.delete(handler)
   }
 
-  /** Sets the checksum of the configuration, after it has been applied. This node takes no work before the first call. */
+  /**
+   * Sets the checksum of the configuration, after it has been applied. This node takes no work before the first call.
+   */
   configure(checksum: string): void {
     this.#assigner.configure(checksum)
   }
@@ -329,7 +346,10 @@ export class NodeMembership implements Membership {
     const { number } = this
     return this.#changeRow(shard, ({ ready, learning, ...row }) =>
       learning.includes(number)
-        ? withoutPartial({ ...row, ready: [...ready, number], learning: learning.filter((node) => node !== number) }, number)
+        ? withoutPartial(
+            { ...row, ready: [...ready, number], learning: learning.filter((node) => node !== number) },
+            number,
+          )
         : null,
     )
   }
@@ -337,13 +357,17 @@ export class NodeMembership implements Membership {
   demote(shard: ShardId): Promise<void> {
     const { number } = this
     return this.#changeRow(shard, ({ ready, learning, ...row }) =>
-      ready.includes(number) ? { ...row, ready: ready.filter((node) => node !== number), learning: [...learning, number] } : null,
+      ready.includes(number)
+        ? { ...row, ready: ready.filter((node) => node !== number), learning: [...learning, number] }
+        : null,
     )
   }
 
   dropPartial(shard: ShardId): Promise<void> {
     const { number } = this
-    return this.#changeRow(shard, (row) => (row.partial?.includes(number) === true ? withoutPartial(row, number) : null))
+    return this.#changeRow(shard, (row) =>
+      row.partial?.includes(number) === true ? withoutPartial(row, number) : null,
+    )
   }
 
   changeLogs(shard: ShardId, step: (row: TableRow) => TableRow | null): Promise<void> {
@@ -383,7 +407,10 @@ export class NodeMembership implements Membership {
     await this.#localTable.refresh()
   }
 
-  /** Marks nodes to leave once others have their shards and work. Throws NOT_FOUND, or BAD_REQUEST if no member would remain. */
+  /**
+   * Marks nodes to leave once others have their shards and work. Throws NOT_FOUND, or BAD_REQUEST if no member would
+   * remain.
+   */
   async drain(nodes: NodeId | readonly NodeId[]): Promise<void> {
     await this.#localTable.change((table) => withDraining(table, [nodes].flat()), changeDeadlineMs)
   }
@@ -419,7 +446,10 @@ export class NodeMembership implements Membership {
     this.#localTable.close()
   }
 
-  #changeRow(shard: ShardId, step: (row: ClusterTable['rows'][number]) => ClusterTable['rows'][number] | null): Promise<void> {
+  #changeRow(
+    shard: ShardId,
+    step: (row: ClusterTable['rows'][number]) => ClusterTable['rows'][number] | null,
+  ): Promise<void> {
     return this.#localTable.change((table) => {
       const row = step(table.rows[shard]!)
       return row === null ? null : { rows: table.rows.with(shard, { ...table.rows[shard], ...row }) }
@@ -444,8 +474,8 @@ export class NodeMembership implements Membership {
   }
 
   /**
-   * A slow node's reads of the table may all time out. It would then keep its work, and its claims would hold back the acks of the new
-   * leaders. So it also polls the other nodes, whose responses bring their table.
+   * A slow node's reads of the table may all time out. It would then keep its work, and its claims would hold back the
+   * acks of the new leaders. So it also polls the other nodes, whose responses bring their table.
    */
   async #fetchTableIfSlow(): Promise<void> {
     if (this.#isFetchingTable || this.#slow.report().slow === undefined) return
@@ -477,7 +507,8 @@ export class NodeMembership implements Membership {
   }
 
   #hear(heartbeat: Heartbeat): void {
-    // NATS servers without the table may not be the ones that the hive uses, so their heartbeats must not count for liveness.
+    // NATS servers without the table may not be the ones that the hive uses, so their heartbeats must not count for
+    // liveness.
     if (this.#localTable.isMissing) return this.#lost.hear(heartbeat.number)
     const { number, epoch } = heartbeat
     if (number === this.number) this.noteEpoch(epoch ?? 0)
@@ -486,7 +517,11 @@ export class NodeMembership implements Membership {
     this.fullNodes.hear(number, heartbeat.isFull === true)
     this.#assigner.hear(heartbeat)
     this.#slow.hear(heartbeat)
-    if (this.#life.state === 'joining' && knowsOfJoin(heartbeat, this.#joinedRevision) && isEstablished(this.table, number))
+    if (
+      this.#life.state === 'joining' &&
+      knowsOfJoin(heartbeat, this.#joinedRevision) &&
+      isEstablished(this.table, number)
+    )
       this.#life.send({ type: 'admitted' })
     this.#unreached.hear(heartbeat.number)
     const skewMs = this.clocks.skewMs(heartbeat.number)
@@ -496,7 +531,10 @@ export class NodeMembership implements Membership {
     else {
       this.#skewed.add(heartbeat.number)
       const name = nodeOf(this.table, heartbeat.number)?.name ?? heartbeat.number
-      this.#deps.logger.warn({ node: name, skew_ms: Math.round(skewMs) }, 'The clocks of two nodes are more than a second apart')
+      this.#deps.logger.warn(
+        { node: name, skew_ms: Math.round(skewMs) },
+        'The clocks of two nodes are more than a second apart',
+      )
     }
   }
 
@@ -521,14 +559,20 @@ export class NodeMembership implements Membership {
     for (const handler of this.#handlers) handler()
   }
 
-  /** Sends a heartbeat at once when this node loses leadership of a shard, because the new leader acknowledges nothing until then. */
+  /**
+   * Sends a heartbeat at once when this node loses leadership of a shard, because the new leader acknowledges nothing
+   * until then.
+   */
   #announceLeadership(): void {
     const before = this.#ledShards
     this.#ledShards = [...this.table.rows.keys()].filter((shard) => leaderOf(this, shard) === this.number)
     if (!this.#stopped && before.some((shard) => !this.#ledShards.includes(shard))) this.#sendHeartbeat()
   }
 
-  /** Logs which nodes have stopped or resumed sending heartbeats. Does nothing on a partitioned node, which receives no heartbeats. */
+  /**
+   * Logs which nodes have stopped or resumed sending heartbeats. Does nothing on a partitioned node, which receives no
+   * heartbeats.
+   */
   #logUnresponsive(): void {
     if (this.isPartitioned) return
     const nowMs = this.#deps.clock.monotonicMs()
@@ -549,7 +593,10 @@ export class NodeMembership implements Membership {
     }
   }
 
-  /** Keeps this node's entry in the table up to date: its incarnation, and the address and certificate by which others reach it. */
+  /**
+   * Keeps this node's entry in the table up to date: its incarnation, and the address and certificate by which others
+   * reach it.
+   */
   async #publishEntry(): Promise<void> {
     if (this.#isPublishingEntry) return
     const { address, certificate } = this.#reachedBy()
@@ -561,9 +608,17 @@ export class NodeMembership implements Membership {
       const incarnation = this.#incarnation ?? entry?.incarnation
       if (entry === undefined || this.fence !== null) return null
       const isReached = entry.address === address && entry.certificate === certificate
-      if (isReached && entry.reads === reads && entry.headBytes === headBytes && entry.incarnation?.id === incarnation?.id) return null
+      if (
+        isReached &&
+        entry.reads === reads &&
+        entry.headBytes === headBytes &&
+        entry.incarnation?.id === incarnation?.id
+      )
+        return null
       return {
-        nodes: table.nodes.map((node) => (node === entry ? { ...entry, address, certificate, reads, headBytes, incarnation } : node)),
+        nodes: table.nodes.map((node) =>
+          node === entry ? { ...entry, address, certificate, reads, headBytes, incarnation } : node,
+        ),
       }
     }
     if (change(this.table) === null) return

@@ -1,5 +1,5 @@
-// Shares work with older nodes during an upgrade. Releases up to 0.3 place targets by their full keys. Nodes of 0.1 also have no
-// inventories, and share work only with nodes that send the same checksum of the configuration.
+// Shares work with older nodes during an upgrade. Releases up to 0.3 place targets by their full keys. Nodes of 0.1
+// also have no inventories, and share work only with nodes that send the same checksum of the configuration.
 import { groupItem, targetItem, type Inventory, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { channels, statusSubject, type Channel } from '../../protocols/bus/control.ts'
@@ -17,8 +17,8 @@ export function currentHeartbeat(sent: SentHeartbeat): Heartbeat {
 }
 
 /**
- * Whether the sender knows of a node that joined at this revision. Early builds of 0.1 send no revision, and count as knowing, so that the
- * new node does not wait for them.
+ * Whether the sender knows of a node that joined at this revision. Early builds of 0.1 send no revision, and count as
+ * knowing, so that the new node does not wait for them.
  */
 export function knowsOfJoin({ revision }: Heartbeat, joinedRevision: number): boolean {
   return revision === 0 || revision >= joinedRevision
@@ -34,26 +34,35 @@ export function sharesByChecksum(heartbeat: Heartbeat | undefined): boolean {
 }
 
 /** For this node's heartbeats: the checksum of an older node, if one takes work. */
-export function checksumForOlder(own: string, candidates: readonly NodeId[], liveness: Liveness): Pick<SentHeartbeat, 'configuration'> {
+export function checksumForOlder(
+  own: string,
+  candidates: readonly NodeId[],
+  liveness: Liveness,
+): Pick<SentHeartbeat, 'configuration'> {
   const older = candidates.map((node) => liveness.latestOf(node)).find(sharesByChecksum)
   return { configuration: older === undefined || own === '' ? own : older.checksum }
 }
 
 /**
- * After a reload, an older node does all work until the others send its new checksum. In that case, this function assigns all work to the
- * older node, and returns true. The caller then takes its own work back, which pauses its rule groups for one handover, so that they do not
- * run on both nodes.
+ * After a reload, an older node does all work until the others send its new checksum. In that case, this function
+ * assigns all work to the older node, and returns true. The caller then takes its own work back, which pauses its rule
+ * groups for one handover, so that they do not run on both nodes.
  * @param before the node's checksum before this heartbeat.
  */
-export function yieldsToOlder(heartbeat: Heartbeat, before: string | undefined, work: OwnWork, slots: readonly NodeId[]): boolean {
+export function yieldsToOlder(
+  heartbeat: Heartbeat,
+  before: string | undefined,
+  work: OwnWork,
+  slots: readonly NodeId[],
+): boolean {
   if (!sharesByChecksum(heartbeat) || [before, ''].includes(heartbeat.checksum)) return false
   work.update({ slots, candidates: [{ number: heartbeat.number, inventory: null, failingJobs: [] }] })
   return true
 }
 
 /**
- * Builds an inventory from an older node's status pages; null if it equals `before`. The pages list only the work that the node currently
- * runs, and other nodes must not take that work.
+ * Builds an inventory from an older node's status pages; null if it equals `before`. The pages list only the work that
+ * the node currently runs, and other nodes must not take that work.
  */
 export async function inventoryOfOlder(
   bus: Bus,
@@ -66,7 +75,9 @@ export async function inventoryOfOlder(
       for (const one of piece) names.set(itemOf(one).nameHash!, [])
     })
   await add(channels.ruleGroups, groupItem)
-  await add(channels.activeTargets, ({ scrapePool, scrapeUrl }) => targetItem(scrapePool, { url: scrapeUrl, labels: [], key: '' }))
+  await add(channels.activeTargets, ({ scrapePool, scrapeUrl }) =>
+    targetItem(scrapePool, { url: scrapeUrl, labels: [], key: '' }),
+  )
   const isUnchanged = before?.names.size === names.size && names.keys().every((hash) => before.names.has(hash))
   return isUnchanged ? null : { checksum: null, inventory: { names, keys: new Set() } }
 }

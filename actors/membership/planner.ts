@@ -1,5 +1,6 @@
-// The planner is the live member with the lowest number. It reassigns shards and work when nodes join, leave or fail, by the functions in
-// cluster/placement/. Two planners at once are harmless, because the table changes by compare-and-set.
+// The planner is the live member with the lowest number. It reassigns shards and work when nodes join, leave or fail,
+// by the functions in cluster/placement/. Two planners at once are harmless, because the table changes by
+// compare-and-set.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { planPartial } from '../../cluster/placement/plan-partial.ts'
 import { planWork, type SlotWeights } from '../../cluster/placement/plan-work.ts'
@@ -24,11 +25,13 @@ export type PlannerDependencies = Pick<MembershipDependencies, 'clock' | 'logger
     isNeeded: (node: NodeId) => boolean
   }>
 
-/** How often the balance of work and disk space is checked while neither the table nor the set of live nodes changes. */
+/**
+ * How often the balance of work and disk space is checked while neither the table nor the set of live nodes changes.
+ */
 const levelEveryMs = 30_000
 /**
- * Planning pauses for this long after a NATS outage: a node that was isolated together with its NATS server kept receiving its own
- * heartbeats, and considers all other nodes lost until their heartbeats arrive again.
+ * Planning pauses for this long after a NATS outage: a node that was isolated together with its NATS server kept
+ * receiving its own heartbeats, and considers all other nodes lost until their heartbeats arrive again.
  */
 const listenMs = 2 * heartbeatEveryMs
 
@@ -48,18 +51,22 @@ export class Planner {
     if (this.#isPlanning || !this.#mayPlan || !isPlanner(membership)) return
     const { table } = membership
     const space = diskSpaceOf(membership)
-    const liveness = table.nodes.map(({ number }) => `${membership.isAlive(number)} ${this.#isThere(number)} ${space.isFull(number)}`)
+    const liveness = table.nodes.map(
+      ({ number }) => `${membership.isAlive(number)} ${this.#isThere(number)} ${space.isFull(number)}`,
+    )
     const slow = table.nodes.map(({ number }) => membership.slowPartOf(number))
     const held = table.nodes.filter(({ number, state }) => state === 'draining' && isNeeded(number))
     const inputs = [table.revision, pinned().size, held.length, ...liveness, ...slow].join()
     if (this.#settled?.inputs === inputs && clock.monotonicMs() < this.#settled.untilMs) return
-    if (this.#next(table) === null) return void (this.#settled = { inputs, untilMs: clock.monotonicMs() + levelEveryMs })
+    if (this.#next(table) === null)
+      return void (this.#settled = { inputs, untilMs: clock.monotonicMs() + levelEveryMs })
     this.#isPlanning = true
     try {
       await localTable.change((newest) => (this.#mayPlan ? this.#next(newest) : null), heartbeatEveryMs)
     } catch (thrown) {
       const isUnavailable = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'
-      if (!isUnavailable) logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')
+      if (!isUnavailable)
+        logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: planning failed')
     } finally {
       this.#isPlanning = false
     }
@@ -80,7 +87,10 @@ export class Planner {
     assertPlan(table, rows)
     const work = planWork(table, (node) => isFitForWork(membership, node), weights(), { pinned: pinned() })
     const isEmpty = ({ number, state }: ClusterNode): boolean =>
-      state === 'draining' && !isEstablished({ ...table, rows, work }, number) && !isNeeded(number) && !runsNats(table.nats, number)
+      state === 'draining' &&
+      !isEstablished({ ...table, rows, work }, number) &&
+      !isNeeded(number) &&
+      !runsNats(table.nats, number)
     if (rows === table.rows && work === table.work && !table.nodes.some(isEmpty)) return null
     return { rows, work, nodes: table.nodes.map((node) => (isEmpty(node) ? { ...node, state: 'left' } : node)) }
   }

@@ -1,5 +1,6 @@
-// Measures the round trips to the other nodes without any message of its own: each heartbeat echoes the send time of one other node's
-// heartbeat. The time includes the network, NATS and the main threads of both nodes, and does not depend on their wall clocks.
+// Measures the round trips to the other nodes without any message of its own: each heartbeat echoes the send time of
+// one other node's heartbeat. The time includes the network, NATS and the main threads of both nodes, and does not
+// depend on their wall clocks.
 import type { LatencyReport } from '../../protocols/bus/heartbeat.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -23,10 +24,14 @@ export class RoundTrips {
     const atMs = this.#clock.monotonicMs()
     this.#offsetsMs.set(node, sentMs - atMs)
     // An echo from the future is meant for an earlier process of this node.
-    if (echo?.node === this.#own && echo.sentMs <= atMs) this.#measured.set(node, { roundTripMs: atMs - echo.sentMs, atMs })
+    if (echo?.node === this.#own && echo.sentMs <= atMs)
+      this.#measured.set(node, { roundTripMs: atMs - echo.sentMs, atMs })
   }
 
-  /** @param peers the other live nodes, by number. All nodes rotate through theirs in step, so that each gets about one echo a second. */
+  /**
+   * @param peers the other live nodes, by number. All nodes rotate through theirs in step, so that each gets about one
+   * echo a second.
+   */
   report(peers: readonly NodeId[]): Pick<LatencyReport, 'sentMs' | 'echo'> {
     const sentMs = this.#clock.monotonicMs()
     const turn = peers.filter((node) => node < this.#own).length + Math.round(this.#clock.nowMs() / heartbeatEveryMs)

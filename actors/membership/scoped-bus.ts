@@ -1,5 +1,5 @@
-// Restricts the bus to one hive. Two hives of the same name can meet on the same NATS servers, and their nodes have the same numbers, so
-// each would otherwise take the other's heartbeats and acks for its own.
+// Restricts the bus to one hive. Two hives of the same name can meet on the same NATS servers, and their nodes have the
+// same numbers, so each would otherwise take the other's heartbeats and acks for its own.
 import type { Bus } from '../../cluster/ports.ts'
 
 /** @param scope see `scopeOf`. */

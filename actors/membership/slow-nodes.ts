@@ -1,8 +1,9 @@
-// Finds nodes that are alive but much slower than the rest. Every write waits for the leaders of its shards, and every query for all
-// nodes, so one such node would slow down the whole hive. The planner moves its leadership and its work to others. It keeps its replicas.
+// Finds nodes that are alive but much slower than the rest. Every write waits for the leaders of its shards, and every
+// query for all nodes, so one such node would slow down the whole hive. The planner moves its leadership and its work
+// to others. It keeps its replicas.
 //
-// Each node publishes its round trip time and the duration of its syncs, and declares itself slow when a majority has been much quicker
-// for some seconds. So nothing moves if all nodes are equally slow, or in a hive of two.
+// Each node publishes its round trip time and the duration of its syncs, and declares itself slow when a majority has
+// been much quicker for some seconds. So nothing moves if all nodes are equally slow, or in a hive of two.
 import type { Heartbeat, LatencyReport, SlowPart } from '../../protocols/bus/heartbeat.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { NodeId } from '../../src/model/ids.ts'
@@ -18,11 +19,14 @@ const measures = [
   { part: 'network', key: 'roundTripMs', leastMs: 250 },
 ] as const
 const slowFactor = 4
-/** The number of successive checks, a heartbeat apart. Elapsed time would not do, because a single freeze would count as lasting. */
+/**
+ * The number of successive checks, a heartbeat apart. Elapsed time would not do, because a single freeze would count as
+ * lasting.
+ */
 const checksLeast = 10
 /**
- * How long a slow node must be quick before it gets work again. The time doubles with each relapse, because the work itself may be what
- * slows the node down. It starts over after the longest of these times without a relapse.
+ * How long a slow node must be quick before it gets work again. The time doubles with each relapse, because the work
+ * itself may be what slows the node down. It starts over after the longest of these times without a relapse.
  */
 const recoveryMs = { first: 120_000, max: 3_600_000 } as const
 
@@ -60,7 +64,12 @@ export class SlowNodes {
   /** Makes this part of the next heartbeat. */
   report(): LatencyReport {
     const peers = this.#members.filter((node) => node !== this.#node.number && this.#node.isAlive(node))
-    return { ...this.#roundTrips.report(peers), roundTripMs: this.#roundTrips.medianMs, syncMs: this.syncMs(), slow: this.#ownPart }
+    return {
+      ...this.#roundTrips.report(peers),
+      roundTripMs: this.#roundTrips.medianMs,
+      syncMs: this.syncMs(),
+      slow: this.#ownPart,
+    }
   }
 
   /** To be called before every regular heartbeat. */
@@ -73,11 +82,17 @@ export class SlowNodes {
     const own = this.report()
     const slow = measures.find(({ key, leastMs }) => {
       const ownMs = own[key] ?? 0
-      return ownMs > leastMs && reports.filter((report) => slowFactor * (report?.[key] ?? Infinity) < ownMs).length >= majority
+      return (
+        ownMs > leastMs &&
+        reports.filter((report) => slowFactor * (report?.[key] ?? Infinity) < ownMs).length >= majority
+      )
     })
     this.#judge(slow?.part)
-    const declared = alive.flatMap((node, i) => (reports[i]?.slow === undefined ? [] : [[node, reports[i].slow] as const]))
-    // A majority must remain to do the work, so dead nodes count against the limit. A planner of an older release would move nothing.
+    const declared = alive.flatMap((node, i) =>
+      reports[i]?.slow === undefined ? [] : [[node, reports[i].slow] as const],
+    )
+    // A majority must remain to do the work, so dead nodes count against the limit. A planner of an older release would
+    // move nothing.
     this.#parts = new Map(reports.includes(undefined) ? [] : declared.slice(0, Math.max(0, alive.length - majority)))
   }
 
@@ -92,7 +107,10 @@ export class SlowNodes {
       if (this.#ownPart === undefined) {
         const isRelapse = nowMs - this.#recoveredMs < recoveryMs.max
         this.#recoveryMs = isRelapse ? Math.min(2 * this.#recoveryMs, recoveryMs.max) : recoveryMs.first
-        this.#logger.warn({ part, recovery_ms: this.#recoveryMs }, 'This node is much slower than the others, and offers them its work')
+        this.#logger.warn(
+          { part, recovery_ms: this.#recoveryMs },
+          'This node is much slower than the others, and offers them its work',
+        )
       }
       this.#ownPart = part
       this.#recoveredMs = nowMs + this.#recoveryMs

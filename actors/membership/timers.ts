@@ -6,7 +6,10 @@ import { assert } from '../../src/base/assert.ts'
 export const heartbeatEveryMs = 1_000
 /** A node whose last heartbeat is older than this has missed one. */
 export const heartbeatDueMs = 1.1 * heartbeatEveryMs
-/** After this long without its own heartbeats or without a response from JetStream, a node must assume that it is missing writes. */
+/**
+ * After this long without its own heartbeats or without a response from JetStream, a node must assume that it is
+ * missing writes.
+ */
 export const partitionedMs = 3 * heartbeatEveryMs
 /** Time without a heartbeat after which others take over a node's targets, rule groups and leadership. */
 export const unresponsiveMs = 5 * heartbeatEveryMs
@@ -57,6 +60,7 @@ export const pollEveryMs = 1_000
 export const slowRetryMs = 2_000
 export const housekeepingEveryMs = 10_000
 /**
- * A problem is logged after this long, so that a short one causes no message, and the same problem in all shards causes only one message.
+ * A problem is logged after this long, so that a short one causes no message, and the same problem in all shards causes
+ * only one message.
  */
 export const logAfterMs = 10_000

@@ -1,7 +1,8 @@
-// Detects dead nodes during a NATS outage, when there are no heartbeats and their targets and rule groups would be left to nobody.
-// Partitioned nodes poll each other by HTTP. If none is connected to NATS, they take over the work of the nodes that do not respond,
-// provided that they have an in-sync replica of every shard, or are at least half of the hive. An unresponsive node may be alive behind a
-// network partition and do the work too, which does less harm than alerting rules that nobody evaluates.
+// Detects dead nodes during a NATS outage, when there are no heartbeats and their targets and rule groups would be left
+// to nobody. Partitioned nodes poll each other by HTTP. If none is connected to NATS, they take over the work of the
+// nodes that do not respond, provided that they have an in-sync replica of every shard, or are at least half of the
+// hive. An unresponsive node may be alive behind a network partition and do the work too, which does less harm than
+// alerting rules that nobody evaluates.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -27,7 +28,10 @@ export class UnreachedNodes {
     this.#logger = logger
   }
 
-  /** Whether a node was found dead, so that others do its work. After the outage, this holds until its next heartbeat arrives. */
+  /**
+   * Whether a node was found dead, so that others do its work. After the outage, this holds until its next heartbeat
+   * arrives.
+   */
   has(node: NodeId): boolean {
     return this.#down.has(node)
   }
@@ -60,7 +64,11 @@ export class UnreachedNodes {
     for (const { number, name } of nodes) {
       if (hearing > 0 || !unresponsive.includes(number)) this.hear(number)
       else if (!this.#failingSinceMs.has(number)) this.#failingSinceMs.set(number, startMs)
-      else if (mayTakeOver && !this.has(number) && this.#clock.monotonicMs() - this.#failingSinceMs.get(number)! > unresponsiveMs) {
+      else if (
+        mayTakeOver &&
+        !this.has(number) &&
+        this.#clock.monotonicMs() - this.#failingSinceMs.get(number)! > unresponsiveMs
+      ) {
         this.#down.add(number)
         this.#logger.warn({ node: name }, 'NATS is down, and a node does not respond: others do its work')
       }

@@ -1,5 +1,5 @@
-// Decides which nodes are candidates for targets and rule groups, from their heartbeats and configurations, and keeps this node's share
-// of the work (work-share.ts) up to date with them.
+// Decides which nodes are candidates for targets and rule groups, from their heartbeats and configurations, and keeps
+// this node's share of the work (work-share.ts) up to date with them.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { NodeId } from '../../src/model/ids.ts'
@@ -68,11 +68,13 @@ export class WorkAssigner {
   hear(heartbeat: Heartbeat): void {
     const { number, costs } = heartbeat
     if (costs !== undefined)
-      for (const kind of ['groups', 'targets'] as const) this.#costs[kind].note(costs[kind], this.#deps.clock.monotonicMs())
+      for (const kind of ['groups', 'targets'] as const)
+        this.#costs[kind].note(costs[kind], this.#deps.clock.monotonicMs())
     const checksum = this.configurationOf(number)
     const lastSignMs = this.#liveness.lastSignMs(number)
     this.#liveness.hear(heartbeat)
-    // A starting process has no checksum yet. Its work moves at once, so that the scrapes missed during the restart are made up for.
+    // A starting process has no checksum yet. Its work moves at once, so that the scrapes missed during the restart are
+    // made up for.
     if (checksum !== '' && this.configurationOf(number) === '' && this.#deps.clock.nowMs() - lastSignMs < lostMs)
       this.assign({ node: number, stoppedMs: lastSignMs - unwrittenMs })
     if (!yieldsToOlder(heartbeat, checksum, this.work, this.#node.table.work)) return
@@ -85,7 +87,10 @@ export class WorkAssigner {
     return node === this.#node.number ? this.checksum : this.#liveness.latestOf(node)?.checksum
   }
 
-  /** The checksum of this node's configuration; '' if it takes no work, because it is starting, is fenced or has a wrong clock. */
+  /**
+   * The checksum of this node's configuration; '' if it takes no work, because it is starting, is fenced or has a wrong
+   * clock.
+   */
   get checksum(): string {
     return this.#node.fence !== null || this.#liveness.clocks.problem !== null ? '' : this.#configuration
   }
@@ -96,8 +101,9 @@ export class WorkAssigner {
   }
 
   /**
-   * The nodes that take work. A node without a heartbeat so far is assumed to take work, unless this node receives no heartbeats at all.
-   * Nodes that can store nothing take it only if all are like that, so that alerting rules are still evaluated.
+   * The nodes that take work. A node without a heartbeat so far is assumed to take work, unless this node receives no
+   * heartbeats at all. Nodes that can store nothing take it only if all are like that, so that alerting rules are still
+   * evaluated.
    */
   get #candidates(): NodeId[] {
     const takesWork = (node: NodeId): boolean => {
@@ -147,10 +153,14 @@ export class WorkAssigner {
     return { groups: groups.weights(this.known.groups(), slots), targets: targets.weights(this.#targets, slots) }
   }
 
-  /** The slots of rule groups that have just moved. Each move pauses a group, so a group that kept moving would never be evaluated. */
+  /**
+   * The slots of rule groups that have just moved. Each move pauses a group, so a group that kept moving would never be
+   * evaluated.
+   */
   get pinnedSlots(): ReadonlySet<number> {
     const moved = this.work.movedSlots
-    const slots = moved.size === 0 ? [] : this.known.groups().map(({ keyHash }) => keyHash % this.#node.table.work.length)
+    const slots =
+      moved.size === 0 ? [] : this.known.groups().map(({ keyHash }) => keyHash % this.#node.table.work.length)
     return new Set(slots.filter((slot) => moved.has(slot)))
   }
 
@@ -188,7 +198,8 @@ export class WorkAssigner {
     const idleMs = Math.max(this.#liveness.idleMs(node), this.#deps.unreached.idleMs(node))
     if (idleMs <= 2 * heartbeatEveryMs || idleMs >= lostMs) return Infinity
     const nowMs = this.#deps.clock.nowMs()
-    // If this process was suspended, heartbeats arrived late, and the other node stopped earlier than their arrival suggests.
+    // If this process was suspended, heartbeats arrived late, and the other node stopped earlier than their arrival
+    // suggests.
     const lastSignMs = this.#liveness.lastSignMs(node)
     return Math.min(nowMs - idleMs, nowMs - lastSignMs < lostMs ? lastSignMs : Infinity) - unwrittenMs
   }

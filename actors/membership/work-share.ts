@@ -1,20 +1,33 @@
-// Follows the assignment of work over time, because nodes learn of a change at slightly different moments. During a handover, both nodes
-// scrape a target, since a duplicate scrape does no harm while a missed one leaves a gap. Neither evaluates a rule group, since two
-// evaluations would contradict each other, and the new owner can evaluate the missed intervals late.
+// Follows the assignment of work over time, because nodes learn of a change at slightly different moments. During a
+// handover, both nodes scrape a target, since a duplicate scrape does no harm while a missed one leaves a gap. Neither
+// evaluates a rule group, since two evaluations would contradict each other, and the new owner can evaluate the missed
+// intervals late.
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Clock } from '../../src/ports/clock.ts'
-import { hasDifferentKeys, ownerOf, type Assignment, type Candidate, type WorkItem } from '../../cluster/placement/work-owner.ts'
+import {
+  hasDifferentKeys,
+  ownerOf,
+  type Assignment,
+  type Candidate,
+  type WorkItem,
+} from '../../cluster/placement/work-owner.ts'
 import type { WorkShare } from './membership.ts'
 import { heartbeatEveryMs } from './timers.ts'
 
-/** The time that another node may need to learn of a change (one heartbeat) and to end a running evaluation (two seconds). */
+/**
+ * The time that another node may need to learn of a change (one heartbeat) and to end a running evaluation (two
+ * seconds).
+ */
 const handoverMs = heartbeatEveryMs + 2_000
 /** For this long after a move, the previous owner's samples may still arrive, or missed evaluations may be repeated. */
 const movingMs = 10_000
 /** Missed work is made up for if it begins this soon after a move. Targets may take a while to be discovered. */
 const historyMs = 60_000
 
-/** A node that has restarted too quickly to become unresponsive, and the wall time at which its previous process stopped working. */
+/**
+ * A node that has restarted too quickly to become unresponsive, and the wall time at which its previous process stopped
+ * working.
+ */
 export type Restart = Readonly<{ node: NodeId; stoppedMs: number }>
 
 type PastAssignment = {
@@ -22,9 +35,14 @@ type PastAssignment = {
   /** When the assignment was replaced, by the monotonic and the wall clock. */
   readonly endMs: number
   readonly endWallMs: number
-  /** By candidate: the wall time at which that node stopped working; Infinity if it worked until the assignment ended. */
+  /**
+   * By candidate: the wall time at which that node stopped working; Infinity if it worked until the assignment ended.
+   */
   readonly stoppedMs: ReadonlyMap<NodeId, number>
-  /** The restart that ended the assignment. The handover still applies, because the previous process may be running on another machine. */
+  /**
+   * The restart that ended the assignment. The handover still applies, because the previous process may be running on
+   * another machine.
+   */
   readonly restart: Restart | undefined
   isHandingOver: boolean
 }
@@ -57,7 +75,11 @@ export class OwnWork implements WorkShare {
     const last = this.#lastElsewhere(item, historyMs)
     if (last === undefined) return Infinity
     const owner = ownerOf(last.assignment, item)
-    return Math.min(last.endWallMs, last.stoppedMs.get(owner) ?? Infinity, last.restart?.node === owner ? last.restart.stoppedMs : Infinity)
+    return Math.min(
+      last.endWallMs,
+      last.stoppedMs.get(owner) ?? Infinity,
+      last.restart?.node === owner ? last.restart.stoppedMs : Infinity,
+    )
   }
 
   isMoving(item: WorkItem): boolean {
@@ -72,7 +94,11 @@ export class OwnWork implements WorkShare {
   get movedSlots(): ReadonlySet<number> {
     const sinceMs = this.#clock.monotonicMs() - movingMs
     const recent = this.#past.filter(({ endMs }) => endMs > sinceMs)
-    return new Set(recent.flatMap(({ assignment: { slots } }) => [...slots.keys()].filter((i) => slots[i] !== this.#current.slots[i])))
+    return new Set(
+      recent.flatMap(({ assignment: { slots } }) =>
+        [...slots.keys()].filter((i) => slots[i] !== this.#current.slots[i]),
+      ),
+    )
   }
 
   onChange(handler: () => void): () => void {
@@ -117,7 +143,11 @@ export class OwnWork implements WorkShare {
 
 function isSameAssignment(a: Assignment, b: Assignment): boolean {
   if (!isSameList(a.machines ?? [], b.machines ?? [], (one, other) => one.name === other.name)) return false
-  return a.usesFullKeys === b.usesFullKeys && isSameList(a.slots, b.slots) && isSameList(a.candidates, b.candidates, isSameCandidate)
+  return (
+    a.usesFullKeys === b.usesFullKeys &&
+    isSameList(a.slots, b.slots) &&
+    isSameList(a.candidates, b.candidates, isSameCandidate)
+  )
 }
 
 function isSameList<T>(a: readonly T[], b: readonly T[], isSame: (a: T, b: T) => boolean = Object.is): boolean {

@@ -8,4 +8,6 @@ import { channel } from '../../protocols/bus/control.ts'
 export const assignAlerting = channel<AlertingOptions<RelabelRule>, null>('notifier.assign')
 
 /** Passes on all targets that discovery has found for an entry of `alerting.alertmanagers`. */
-export const discoveredAlertmanagers = channel<Readonly<{ entry: string; groups: readonly TargetGroup[] }>, null>('notifier.discovered')
+export const discoveredAlertmanagers = channel<Readonly<{ entry: string; groups: readonly TargetGroup[] }>, null>(
+  'notifier.discovered',
+)

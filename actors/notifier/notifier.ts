@@ -1,5 +1,5 @@
-// Delivers the alerts of rules to Alertmanagers. It follows the entries of `alerting.alertmanagers` and their discovery, and keeps a queue
-// (send-queue.ts) for each Alertmanager, so that a slow one does not delay the others.
+// Delivers the alerts of rules to Alertmanagers. It follows the entries of `alerting.alertmanagers` and their
+// discovery, and keeps a queue (send-queue.ts) for each Alertmanager, so that a slow one does not delay the others.
 import { relabelAlerts } from '../../src/notifier/alert-relabel.ts'
 import type { OutgoingAlert } from '../../src/notifier/alert.ts'
 import { alertmanagerTargets } from '../../src/notifier/alertmanager-targets.ts'
@@ -39,7 +39,12 @@ export type NotifierDependencies<R> = Readonly<{
 const ownLabel = 'embedded'
 
 /** `relabel`: the entry's own alert_relabel_configs. */
-export type AlertmanagerConnection = Readonly<{ url: string; client: HttpClient; timeoutMs: number; relabel: Relabel | null }>
+export type AlertmanagerConnection = Readonly<{
+  url: string
+  client: HttpClient
+  timeoutMs: number
+  relabel: Relabel | null
+}>
 
 /** An entry of `alerting.alertmanagers`, with the Alertmanagers that discovery has found. */
 type Entry<R> = {
@@ -77,7 +82,8 @@ export class Notifier<R> {
   }
 
   /**
-   * Applies a configuration. Unchanged entries keep their Alertmanagers and queues; new ones have no Alertmanagers until `setTargets`.
+   * Applies a configuration. Unchanged entries keep their Alertmanagers and queues; new ones have no Alertmanagers
+   * until `setTargets`.
    */
   apply(options: AlertingOptions<R>): void {
     if (this.#stopped) return
@@ -101,12 +107,16 @@ export class Notifier<R> {
     this.#countDiscovered()
   }
 
-  /** Sets all targets that discovery has found for an entry. Ignores unknown keys, because the configuration may have changed meanwhile. */
+  /**
+   * Sets all targets that discovery has found for an entry. Ignores unknown keys, because the configuration may have
+   * changed meanwhile.
+   */
   setTargets(key: string, groups: readonly TargetGroup[]): void {
     const entry = this.#entries.get(key)
     if (entry === undefined || this.#stopped) return
     const { active, dropped, problems } = alertmanagerTargets(groups, entry.options, entry.relabel)
-    for (const problem of problems) this.#deps.logger.error({ entry: key, err: problem }, 'Creating discovered Alertmanagers failed')
+    for (const problem of problems)
+      this.#deps.logger.error({ entry: key, err: problem }, 'Creating discovered Alertmanagers failed')
     entry.dropped = dropped
     entry.ownUrls = active.filter((url) => this.#deps.own?.listensAt?.(url) === true)
 
@@ -163,7 +173,10 @@ export class Notifier<R> {
     )
   }
 
-  /** Accepts no more alerts. Resolves when the queues are drained (or dropped, depending on the flag) and connections are closed. */
+  /**
+   * Accepts no more alerts. Resolves when the queues are drained (or dropped, depending on the flag) and connections
+   * are closed.
+   */
   async stop(): Promise<void> {
     this.#stopped = true
     for (const entry of this.#entries.values()) this.#close(entry)
@@ -220,7 +233,9 @@ export class Notifier<R> {
   }
 
   #leave(done: Promise<void>): Promise<void> {
-    const settled = done.catch((thrown: unknown) => this.#deps.logger.warn({ err: String(thrown) }, 'Closing an Alertmanager failed'))
+    const settled = done.catch((thrown: unknown) =>
+      this.#deps.logger.warn({ err: String(thrown) }, 'Closing an Alertmanager failed'),
+    )
     this.#leaving.add(settled)
     void settled.then(() => this.#leaving.delete(settled))
     return settled

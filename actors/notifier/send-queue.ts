@@ -1,4 +1,5 @@
-// Queues the alerts for one Alertmanager, and posts them in batches. A batch that fails is dropped and counted, not retried.
+// Queues the alerts for one Alertmanager, and posts them in batches. A batch that fails is dropped and counted, not
+// retried.
 import { AlertQueue } from '../../src/notifier/alert-queue.ts'
 import type { OutgoingAlert } from '../../src/notifier/alert.ts'
 import type { NotifierMetrics } from '../../src/notifier/notifier-metrics.ts'
@@ -30,7 +31,8 @@ export type SendQueueDependencies = Readonly<{
 }>
 
 /**
- * Owns the queue, which therefore survives a failure of the machine that empties it. Source: prometheus notifier/sendloop.go.
+ * Owns the queue, which therefore survives a failure of the machine that empties it. Source: prometheus
+ * notifier/sendloop.go.
  */
 export class SendQueue implements SendWork {
   readonly url: string
@@ -64,7 +66,8 @@ export class SendQueue implements SendWork {
       logger.warn({ alertmanager: url, count: dropped }, 'Alert notification queue full, dropping alerts')
     }
     this.#showLength()
-    // One waiting message is enough, because the machine sends everything that is queued, and also checks the queue after a restart.
+    // One waiting message is enough, because the machine sends everything that is queued, and also checks the queue
+    // after a restart.
     if (this.#actor.waitingMessages === 0) this.#actor.send({ type: 'work' })
   }
 
@@ -111,7 +114,8 @@ export class SendQueue implements SendWork {
       timeoutMs,
       bodyBytesMax: responseBytesMax,
     })
-    if (status < 200 || status > 299) throw new PromhiveError('UNAVAILABLE', `bad response status ${status}`, { url, status })
+    if (status < 200 || status > 299)
+      throw new PromhiveError('UNAVAILABLE', `bad response status ${status}`, { url, status })
   }
 
   #showLength(): void {

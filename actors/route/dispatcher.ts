@@ -1,4 +1,5 @@
-// Passes alerts to the routes that they match. Each configuration has its own dispatcher, which takes over the groups of the previous one.
+// Passes alerts to the routes that they match. Each configuration has its own dispatcher, which takes over the groups
+// of the previous one.
 import type { Alert } from '../../src/alerting/alerts/alert.ts'
 import { compareLabelSets } from '../../src/alerting/alerts/alert.ts'
 import type { AlertGroup } from '../../src/alerting/routing/alert-group.ts'
@@ -10,12 +11,16 @@ export class Dispatcher {
   readonly tree: Route
   readonly #routes: ReadonlyMap<Route, RouteActor>
 
-  /** @param before the dispatcher that a reload replaces. Routes with the same matchers and receiver keep their schedules. */
+  /**
+   * @param before the dispatcher that a reload replaces. Routes with the same matchers and receiver keep their
+   * schedules.
+   */
   constructor(tree: Route, deps: RouteDependencies, before: Dispatcher | null) {
     this.tree = tree
     const old = Map.groupBy(before === null ? [] : before.#routes.values(), (actor) => takeoverKey(actor.route))
     const routes = new Map<Route, RouteActor>()
-    for (const route of tree.all()) routes.set(route, new RouteActor(route, deps, old.get(takeoverKey(route))?.shift() ?? null))
+    for (const route of tree.all())
+      routes.set(route, new RouteActor(route, deps, old.get(takeoverKey(route))?.shift() ?? null))
     this.#routes = routes
   }
 
@@ -64,7 +69,9 @@ export function compareGroups(a: AlertGroup, b: AlertGroup): number {
   return compareLabelSets(a.labels, b.labels) || compareText(a.route.receiver, b.route.receiver)
 }
 
-/** Like the notification log, this ignores the position of a route. Routes with the same key are paired in their order. */
+/**
+ * Like the notification log, this ignores the position of a route. Routes with the same key are paired in their order.
+ */
 function takeoverKey({ key, receiver }: Route): string {
   return JSON.stringify([key, receiver])
 }

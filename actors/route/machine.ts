@@ -12,8 +12,8 @@ export interface RouteWork {
 }
 
 /**
- * Keeps the schedule of a route. Alerts are added by function calls, because a request may have thousands. The machine gets `changed` when
- * another group is the next one to be due.
+ * Keeps the schedule of a route. Alerts are added by function calls, because a request may have thousands. The machine
+ * gets `changed` when another group is the next one to be due.
  *
  *   idle ──changed──▶ waiting ──the next group is due──▶ flushed ──▶ waiting | idle if there are no more groups
  *   stop ──▶ leaving: waits for running notifications ──▶ stopped (final)

@@ -1,5 +1,6 @@
-// The actor for one route of Alertmanager's routing tree. It groups alerts by the route's `group_by` labels, and flushes each group to the
-// notification pipeline: first after `group_wait`, then every `group_interval`. A group that is empty after a flush is removed.
+// The actor for one route of Alertmanager's routing tree. It groups alerts by the route's `group_by` labels, and
+// flushes each group to the notification pipeline: first after `group_wait`, then every `group_interval`. A group that
+// is empty after a flush is removed.
 import { isResolved, type Alert } from '../../src/alerting/alerts/alert.ts'
 import { alertGrouped } from '../../src/alerting/events/event-data.ts'
 import type { EventRecorder } from '../../src/alerting/events/recorder.ts'
@@ -70,7 +71,8 @@ export class RouteActor implements RouteWork {
     const labels = this.route.groupLabels(alert.identity.labels)
     const key = labelsKey(labels)
     let entry = this.#groups.get(key)
-    if (entry === undefined) this.#groups.set(key, (entry = { group: new AlertGroup(this.route, labels), flushing: null, flushedMs: null }))
+    if (entry === undefined)
+      this.#groups.set(key, (entry = { group: new AlertGroup(this.route, labels), flushing: null, flushedMs: null }))
     if (!entry.group.add(alert)) return
     const joined = this.#joined.get(entry)
     if (joined === undefined) this.#joined.set(entry, [alert])
@@ -136,9 +138,9 @@ export class RouteActor implements RouteWork {
   }
 
   /**
-   * Returns the monotonic time of a new group's first flush: `group_wait` after the start of its first alert, which all peers know. If this
-   * time has passed, the group may be older than this process or configuration. Then it continues with its earlier schedule, so that peers
-   * stay synchronized and nobody is notified early.
+   * Returns the monotonic time of a new group's first flush: `group_wait` after the start of its first alert, which all
+   * peers know. If this time has passed, the group may be older than this process or configuration. Then it continues
+   * with its earlier schedule, so that peers stay synchronized and nobody is notified early.
    */
   #firstDueMs(group: AlertGroup, alerts: readonly Alert[], nowMs: number, monotonicMs: number): number {
     const startsAtMs = alerts.reduce((first, { startsAt }) => Math.min(first, startsAt.ms), nowMs)

@@ -1,16 +1,22 @@
-// The state machine that decides when a rule group is evaluated. A slot is a scheduled evaluation time. See `ruleGroup` for the states.
+// The state machine that decides when a rule group is evaluated. A slot is a scheduled evaluation time. See `ruleGroup`
+// for the states.
 import { assign, fromPromise, setup } from 'xstate'
 import { slotBefore } from '../../src/rules/slots.ts'
 
-/** The rule group that the machine controls; GroupState in src/rules is one. `evaluate` rejects only because of bugs. */
+/**
+ * The rule group that the machine controls; GroupState in src/rules is one. `evaluate` rejects only because of bugs.
+ */
 export interface GroupWork {
   /**
-   * Whether an evaluation since the last `lastSlot` call was quick or could not read samples. If so, a late group is not simply too slow,
-   * and may catch up.
+   * Whether an evaluation since the last `lastSlot` call was quick or could not read samples. If so, a late group is
+   * not simply too slow, and may catch up.
    */
   readonly canCatchUp: boolean
   evaluate(slotMs: number): Promise<void>
-  /** The last slot since `sinceMs` that another node has evaluated; null if this is unknown. Rejects if the storage is unavailable. */
+  /**
+   * The last slot since `sinceMs` that another node has evaluated; null if this is unknown. Rejects if the storage is
+   * unavailable.
+   */
   lastSlot(sinceMs: number): Promise<number | null>
   /** Counts slots that were skipped, for example because an evaluation took too long. */
   missed(slots: number): void
@@ -23,11 +29,15 @@ export type RuleGroupInput = Readonly<{
   intervalMs: number
   phaseMs: number
   nowMs: () => number
-  /** The progress of a machine that failed or was replaced. Later slots count as missed, except for the latest, which is evaluated. */
+  /**
+   * The progress of a machine that failed or was replaced. Later slots count as missed, except for the latest, which is
+   * evaluated.
+   */
   before: RuleGroupProgress | null
   /**
-   * If the group is taken over from another node, the approximate time of its last evaluation there; otherwise null. The exact time is
-   * looked up in the samples that the group wrote. All later slots are then evaluated, each at its own timestamp.
+   * If the group is taken over from another node, the approximate time of its last evaluation there; otherwise null.
+   * The exact time is looked up in the samples that the group wrote. All later slots are then evaluated, each at its
+   * own timestamp.
    */
   takenOverMs: number | null
   /** Whether other nodes may evaluate the group instead of this one. */
@@ -64,11 +74,12 @@ const lookupsMax = 6
 const lookupRetryMs = 1_000
 
 /**
- * The schedule of a rule group. Slots are at `phaseMs + k * intervalMs`; the first one is the next after the start. If an evaluation takes
- * longer than the interval, the latest slot that has passed is evaluated immediately, and those in between count as missed.
- * In a hive, slots that passed while the group moved between nodes or its node was stalled are evaluated late, one after the other;
- * `lookingBack` finds the last one that any node evaluated. A group that is always too slow still misses slots.
- * If the wall clock is set back by more than an interval, the group continues with the slots of the new time.
+ * The schedule of a rule group. Slots are at `phaseMs + k * intervalMs`; the first one is the next after the start. If
+ * an evaluation takes longer than the interval, the latest slot that has passed is evaluated immediately, and those in
+ * between count as missed. In a hive, slots that passed while the group moved between nodes or its node was stalled are
+ * evaluated late, one after the other; `lookingBack` finds the last one that any node evaluated. A group that is always
+ * too slow still misses slots. If the wall clock is set back by more than an interval, the group continues with the
+ * slots of the new time.
  *
  *   lookingBack, if another node had the group ──▶ waiting ──slots have passed──▶ lookingBack
  *   waiting ──slot──▶ evaluating ──done──▶ waiting
@@ -83,11 +94,14 @@ export const ruleGroup = setup({
   },
   actors: {
     evaluate: fromPromise<void, { work: GroupWork; slotMs: number }>(({ input }) => input.work.evaluate(input.slotMs)),
-    lastSlot: fromPromise<number | null, { work: GroupWork; sinceMs: number }>(({ input }) => input.work.lastSlot(input.sinceMs)),
+    lastSlot: fromPromise<number | null, { work: GroupWork; sinceMs: number }>(({ input }) =>
+      input.work.lastSlot(input.sinceMs),
+    ),
   },
   delays: {
     // The wait is never longer than one interval, even if the wall clock changes.
-    untilSlot: ({ context: { slotMs, intervalMs, nowMs } }) => Math.min(intervalMs, Math.max(0, slotMs + intervalMs - nowMs())),
+    untilSlot: ({ context: { slotMs, intervalMs, nowMs } }) =>
+      Math.min(intervalMs, Math.max(0, slotMs + intervalMs - nowMs())),
   },
   actions: {
     resumeAfterLookup: assign(({ context }, lastMs: number | null) => {
@@ -157,7 +171,10 @@ export const ruleGroup = setup({
       },
     },
     waiting: {
-      on: { stop: 'stopped', evaluate: { target: 'answering', actions: assign({ onEvaluated: ({ event }) => event.done }) } },
+      on: {
+        stop: 'stopped',
+        evaluate: { target: 'answering', actions: assign({ onEvaluated: ({ event }) => event.done }) },
+      },
       after: {
         untilSlot: [
           { guard: 'slotsHavePassed', target: 'lookingBack', actions: 'fallBack' },

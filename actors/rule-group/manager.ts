@@ -75,7 +75,10 @@ const takeoverMs = 8_000
 const movedWaitMs = 2_000
 const pollEveryMs = 5_000
 
-/** `actor` is null until the manager starts, because the schedule begins then. `state` is replaced after the machine has failed. */
+/**
+ * `actor` is null until the manager starts, because the schedule begins then. `state` is replaced after the machine has
+ * failed.
+ */
 type Running = {
   state: GroupState
   readonly definition: string
@@ -91,8 +94,8 @@ type Wanted = Readonly<{ definition: string; isTakenOver: boolean; state: GroupS
 type Namesakes = ReadonlyMap<string, number>
 
 /**
- * Runs all rule groups of a configuration. A reload does not interrupt unchanged groups, passes the state of changed ones to their
- * successors, and marks the series of removed ones stale after two of their intervals.
+ * Runs all rule groups of a configuration. A reload does not interrupt unchanged groups, passes the state of changed
+ * ones to their successors, and marks the series of removed ones stale after two of their intervals.
  * Source: prometheus rules/manager.go.
  */
 export class RuleManager {
@@ -115,7 +118,20 @@ export class RuleManager {
 
   constructor(deps: RuleManagerDependencies) {
     this.#deps = deps
-    const { query, batches, selectLast, appender, clock, logger, tracer, flags, features, share, store, ownAlertmanager } = deps
+    const {
+      query,
+      batches,
+      selectLast,
+      appender,
+      clock,
+      logger,
+      tracer,
+      flags,
+      features,
+      share,
+      store,
+      ownAlertmanager,
+    } = deps
     this.#environment = {
       query,
       ...(batches && { batch: batches.query, batchCostMax: batches.costMax }),
@@ -144,7 +160,8 @@ export class RuleManager {
       ...(share !== undefined && { isMoving: (group) => share.isMoving?.(groupItem(group)) === true }),
       notify: (expr, alerts, rule) => deps.send(alerts.map((alert) => outgoing(alert, expr, flags.externalUrl, rule))),
     }
-    this.#selectors = deps.selectors && new SelectorChecks({ ...deps.selectors, clock, logger, features, metrics: deps.metrics })
+    this.#selectors =
+      deps.selectors && new SelectorChecks({ ...deps.selectors, clock, logger, features, metrics: deps.metrics })
     this.#unshare = deps.share?.onChange(() => {
       this.#release((group) => !deps.share!.isOwn(groupItem(group)))
       // The expressions have been parsed before, so this cannot fail
@@ -153,8 +170,9 @@ export class RuleManager {
   }
 
   /**
-   * Applies a configuration. Resolves when replaced and removed groups have stopped. Rejects with PROMQL_PARSE if an expression is invalid,
-   * and then changes nothing. Before `start`, groups are only prepared. After `stop`, nothing happens.
+   * Applies a configuration. Resolves when replaced and removed groups have stopped. Rejects with PROMQL_PARSE if an
+   * expression is invalid, and then changes nothing. Before `start`, groups are only prepared. After `stop`, nothing
+   * happens.
    */
   apply(options: RuleManagerOptions): Promise<void> {
     return this.#changes.run(() => this.#apply(options))
@@ -168,14 +186,18 @@ export class RuleManager {
     this.#selectors?.start()
   }
 
-  /** Between slots, resends alerts that are about to expire, and runs the groups that a downtime has left without samples. */
+  /**
+   * Between slots, resends alerts that are about to expire, and runs the groups that a downtime has left without
+   * samples.
+   */
   #pollLater(): void {
     const { clock } = this.#deps
     const startMs = clock.monotonicMs()
     if (this.#stopped) return
     this.#poll = clock.after(pollEveryMs, () => {
       // Nothing is resent after this node has stalled, because another node may have resolved the alerts meanwhile.
-      if (clock.monotonicMs() - startMs < 2 * pollEveryMs) for (const { state } of this.#groups.values()) state.sendExpiring()
+      if (clock.monotonicMs() - startMs < 2 * pollEveryMs)
+        for (const { state } of this.#groups.values()) state.sendExpiring()
       for (const group of this.#groups.values()) void this.#runIfMissed(group)
       this.#pollLater()
     })
@@ -186,7 +208,10 @@ export class RuleManager {
     if (await state.hasMissed(slotMs)) actor?.send({ type: 'evaluate', done: () => {} })
   }
 
-  /** Stops all groups, and cancels running queries. No staleness markers are written, because the series continue after a restart. */
+  /**
+   * Stops all groups, and cancels running queries. No staleness markers are written, because the series continue after
+   * a restart.
+   */
   stop(): Promise<void> {
     this.#stopped = true
     this.#unshare?.()
@@ -249,7 +274,10 @@ export class RuleManager {
     )
   }
 
-  /** How a pause names a file. A PrometheusRule has the same path everywhere, and another namespace may use its name at any time. */
+  /**
+   * How a pause names a file. A PrometheusRule has the same path everywhere, and another namespace may use its name at
+   * any time.
+   */
   #endingOf(name: string, file: string): string {
     return file.startsWith(resourceFilePrefix) ? file : shortestEnding(name, file, this.#namesakes)
   }
@@ -307,7 +335,9 @@ export class RuleManager {
   }
 
   /** Does the long part of applying a configuration, while the running groups continue. */
-  *#prepare(options: RuleManagerOptions): Steps<{ wanted: Map<string, Wanted>; namesakes: Namesakes; addresses: RuleAddress[] }> {
+  *#prepare(
+    options: RuleManagerOptions,
+  ): Steps<{ wanted: Map<string, Wanted>; namesakes: Namesakes; addresses: RuleAddress[] }> {
     const { share, flags } = this.#deps
     const before = new Set(this.#options?.groups.map(groupKey))
     const namesakes = namesakesOf(options.groups)
@@ -325,9 +355,15 @@ export class RuleManager {
       const mayHaveRun = this.#options === null || flags.restoreNewRuleGroups || isTakenOver
       // Rules of an unchanged file are the same objects
       const definition =
-        running?.state.options === group && running.state.intervalMs === intervalMs ? running.definition : definitionOf(group, intervalMs)
+        running?.state.options === group && running.state.intervalMs === intervalMs
+          ? running.definition
+          : definitionOf(group, intervalMs)
       const rules = running?.definition === definition ? null : yield* openRules(group, this.#environment)
-      wanted.set(key, { definition, isTakenOver, state: rules && new GroupState(group, intervalMs, mayHaveRun, this.#environment, rules) })
+      wanted.set(key, {
+        definition,
+        isTakenOver,
+        state: rules && new GroupState(group, intervalMs, mayHaveRun, this.#environment, rules),
+      })
     }
     return { wanted, namesakes, addresses }
   }
@@ -337,8 +373,8 @@ export class RuleManager {
   }
 
   /**
-   * Stops the groups that have moved to another node. Their new owner waits only for a few seconds, so this must not queue behind other
-   * changes, nor wait for an evaluation: a slow one is cancelled, and the new owner repeats it.
+   * Stops the groups that have moved to another node. Their new owner waits only for a few seconds, so this must not
+   * queue behind other changes, nor wait for an evaluation: a slow one is cancelled, and the new owner repeats it.
    */
   #release(hasMoved: (group: RuleGroup) => boolean): void {
     for (const [key, group] of this.#groups) {
@@ -380,7 +416,8 @@ export class RuleManager {
           phaseMs,
           nowMs: () => clock.nowMs(),
           before:
-            failed?.snapshot.context ?? (group.replacedSlotMs === undefined ? null : { slotMs: group.replacedSlotMs, evaluations: 0 }),
+            failed?.snapshot.context ??
+            (group.replacedSlotMs === undefined ? null : { slotMs: group.replacedSlotMs, evaluations: 0 }),
           takenOverMs,
           isShared,
         }
@@ -397,7 +434,10 @@ export class RuleManager {
     group.state.close()
   }
 
-  /** Writes staleness markers for a removed group, but only after two intervals, because another rule may continue its series. */
+  /**
+   * Writes staleness markers for a removed group, but only after two intervals, because another rule may continue its
+   * series.
+   */
   #endSeriesLater(state: GroupState): void {
     const { clock } = this.#deps
     const stoppedMs = clock.nowMs()
@@ -412,7 +452,8 @@ export class RuleManager {
 function namesakesOf(groups: readonly RuleGroup[]): Namesakes {
   const counts = new Map<string, number>()
   for (const { name, file } of groups)
-    for (const key of pathEndings(file).map((ending) => groupKey({ file: ending, name }))) counts.set(key, (counts.get(key) ?? 0) + 1)
+    for (const key of pathEndings(file).map((ending) => groupKey({ file: ending, name })))
+      counts.set(key, (counts.get(key) ?? 0) + 1)
   return counts
 }
 
@@ -421,7 +462,9 @@ function sharedName({ name, file }: RuleGroup, namesakes: Namesakes): string {
   return groupKey({ file: shortestEnding(name, file, namesakes), name })
 }
 
-/** The shortest end of a path that distinguishes the groups with this name, because nodes may use different directories. */
+/**
+ * The shortest end of a path that distinguishes the groups with this name, because nodes may use different directories.
+ */
 function shortestEnding(name: string, file: string, namesakes: Namesakes): string {
   return pathEndings(file).find((ending) => (namesakes.get(groupKey({ file: ending, name })) ?? 0) <= 1) ?? file
 }

@@ -2,7 +2,11 @@ import { escapeQuery } from '../../src/base/escapes.ts'
 import type { OutgoingAlert } from '../../src/notifier/alert.ts'
 import type { SentAlert } from '../../src/rules/alerting-rule.ts'
 
-/** Converts an alert of a rule to what Alertmanagers get. @param expr the rule's expression. @param rule see AlertOrigin. */
+/**
+ * Converts an alert of a rule to what Alertmanagers get.
+ * @param expr the rule's expression.
+ * @param rule see AlertOrigin.
+ */
 export function outgoing(alert: SentAlert, expr: string, externalUrl: string, rule?: string): OutgoingAlert {
   const { labels, activeAtMs, beganAtMs, firedAtMs, seenAtMs, hasExpired } = alert
   return {

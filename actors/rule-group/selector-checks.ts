@@ -1,7 +1,8 @@
 // Finds the rules of this node that cannot have a result, because a selector finds nothing (src/rules/selectors/).
 //
-// The checks run beside the evaluations, once in thirty intervals. Counting series in the evaluations was rejected: it would say nothing
-// of the time before a start, and a selector with a long range would hide a vanished metric for as long.
+// The checks run beside the evaluations, once in thirty intervals. Counting series in the evaluations was rejected: it
+// would say nothing of the time before a start, and a selector with a long range would hide a vanished metric for as
+// long.
 import type { EmptySelector, RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -108,10 +109,16 @@ export class SelectorChecks {
   }
 
   #periodMs(): number {
-    return Math.min(Math.max(intervalsPerPeriod * (this.#wanted?.options.intervalMs ?? 0), periodMsRange[0]), periodMsRange[1])
+    return Math.min(
+      Math.max(intervalsPerPeriod * (this.#wanted?.options.intervalMs ?? 0), periodMsRange[0]),
+      periodMsRange[1],
+    )
   }
 
-  /** A round checks the selectors that are due: new ones, those that have just become empty, and once in a period all others. */
+  /**
+   * A round checks the selectors that are due: new ones, those that have just become empty, and once in a period all
+   * others.
+   */
   #roundMs(): number {
     return this.#periodMs() / roundsPerPeriod
   }
@@ -147,7 +154,10 @@ export class SelectorChecks {
         const need = before?.needs.get(expr) ?? needOf(readExpression(expr, this.#deps.features).expr)
         checks.needs.set(expr, need)
         for (const { matchers } of selectorNeeds(need))
-          checks.watches.set(matchersKey(matchers), before?.watches.get(matchersKey(matchers)) ?? new SelectorWatch(matchers))
+          checks.watches.set(
+            matchersKey(matchers),
+            before?.watches.get(matchersKey(matchers)) ?? new SelectorWatch(matchers),
+          )
         yield
       }
     }
@@ -162,7 +172,10 @@ export class SelectorChecks {
     this.#applied = configuration
   }
 
-  /** Reads one after the other, so that evaluations never queue behind more than one read. @returns whether any selector was due. */
+  /**
+   * Reads one after the other, so that evaluations never queue behind more than one read.
+   * @returns whether any selector was due.
+   */
   async #checkDue(): Promise<boolean> {
     const { clock, logger, reads, lookbackMs, features } = this.#deps
     const { signal } = this.#abort
@@ -192,7 +205,8 @@ export class SelectorChecks {
     const series: string[][] = []
     for (const group of this.#applied?.own ?? [])
       for (const rule of group.rules) {
-        for (const { vanished } of this.#findings(group, rule)) if (vanished) series.push([groupKey(group), rule.name, vanished.metric])
+        for (const { vanished } of this.#findings(group, rule))
+          if (vanished) series.push([groupKey(group), rule.name, vanished.metric])
         yield
       }
     this.#vanished.clear()

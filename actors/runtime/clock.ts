@@ -1,5 +1,5 @@
-// Adapts the Clock port for XState: `createActor(machine, { clock: xstateClock(clock) })`. Every `after` of a machine then follows the
-// injected clock, which is virtual in tests and in the simulator.
+// Adapts the Clock port for XState: `createActor(machine, { clock: xstateClock(clock) })`. Every `after` of a machine
+// then follows the injected clock, which is virtual in tests and in the simulator.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 
 /** XState's `Clock` interface; the timer id that XState passes back is our Timer. */

@@ -1,5 +1,5 @@
-// Sends and handles typed requests over the bus. A node handles a bounded number at a time; each request has a deadline, and all are
-// counted. A node sends requests to itself in the same way as to another node.
+// Sends and handles typed requests over the bus. A node handles a bounded number at a time; each request has a
+// deadline, and all are counted. A node sends requests to itself in the same way as to another node.
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import { limits } from '../../src/base/limits.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -10,7 +10,9 @@ import { notify, sendRequest, serve } from '../../cluster/messaging.ts'
 
 export type ControlDependencies = Readonly<{ bus: Bus; node: string; logger: Logger; metrics: MetricsRegistry }>
 
-/** A node applies a configuration only when evaluations and requests under the old one have ended, which may take long. */
+/**
+ * A node applies a configuration only when evaluations and requests under the old one have ended, which may take long.
+ */
 export const assignDeadlineMs = 300_000
 
 export class ControlPlane {
@@ -24,15 +26,21 @@ export class ControlPlane {
     this.#deps = deps
     this.node = deps.node
     const { metrics } = deps
-    this.#answered = metrics.counter('promhive_control_requests_total', 'Questions and orders this node was sent over the bus.', [
-      'channel',
-    ])
-    this.#failed = metrics.counter('promhive_control_requests_failed_total', 'Those of them that were rejected or failed.', ['channel'])
+    this.#answered = metrics.counter(
+      'promhive_control_requests_total',
+      'Questions and orders this node was sent over the bus.',
+      ['channel'],
+    )
+    this.#failed = metrics.counter(
+      'promhive_control_requests_failed_total',
+      'Those of them that were rejected or failed.',
+      ['channel'],
+    )
   }
 
   /**
-   * Handles requests on a channel, and returns a function that unsubscribes. Errors go back to the caller. Any error that is not a
-   * PromhiveError is a bug, and is also logged.
+   * Handles requests on a channel, and returns a function that unsubscribes. Errors go back to the caller. Any error
+   * that is not a PromhiveError is a bug, and is also logged.
    */
   handle<Q, A>(channel: Channel<Q, A>, handler: (request: Q) => A | Promise<A>): () => void {
     const { bus, logger } = this.#deps
@@ -66,8 +74,8 @@ export class ControlPlane {
   }
 
   /**
-   * Sends a request to a node, by default this one. Rejects with the handler's error, with UNAVAILABLE if no node is listening, or with
-   * QUERY_TIMEOUT after the deadline.
+   * Sends a request to a node, by default this one. Rejects with the handler's error, with UNAVAILABLE if no node is
+   * listening, or with QUERY_TIMEOUT after the deadline.
    */
   request<Q, A>(channel: Channel<Q, A>, request: Q, deadlineMs = channel.deadlineMs, node = this.node): Promise<A> {
     return sendRequest(this.#deps.bus, subjectOf(node, channel), request, deadlineMs)

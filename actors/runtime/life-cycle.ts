@@ -1,5 +1,5 @@
-// Steps a state machine that has no timers and no actions, and only says which state follows which. Unlike an actor it has no mailbox: the
-// owner sees the new state as soon as `send` returns, and does the work that belongs to it.
+// Steps a state machine that has no timers and no actions, and only says which state follows which. Unlike an actor it
+// has no mailbox: the owner sees the new state as soon as `send` returns, and does the work that belongs to it.
 import {
   initialTransition,
   transition,

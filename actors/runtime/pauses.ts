@@ -1,5 +1,6 @@
-// Tracks the targets and rule groups that users have paused until a given time. Each pause or resume request is kept as an order, and the
-// latest order wins. Every node of a hive stores all orders on its own disk, so that they survive reloads, restarts and failovers.
+// Tracks the targets and rule groups that users have paused until a given time. Each pause or resume request is kept as
+// an order, and the latest order wins. Every node of a hive stores all orders on its own disk, so that they survive
+// reloads, restarts and failovers.
 //
 //   ‹data›/promhive/pauses.json
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
@@ -28,29 +29,41 @@ export class Pauses {
     this.#path = `${deps.dataDirectory}/promhive/pauses.json`
     const { disk, logger } = deps
     try {
-      if (disk.exists(this.#path)) for (const pause of fileShape(JSON.parse(utf8Text(disk.read(this.#path))), '')) this.#set(pause)
+      if (disk.exists(this.#path))
+        for (const pause of fileShape(JSON.parse(utf8Text(disk.read(this.#path))), '')) this.#set(pause)
     } catch (thrown) {
       if (isShortage(thrown)) throw thrown
-      logger.error({ path: this.#path, err: messageOf(thrown) }, 'The file cannot be read: targets and rule groups are not paused any more')
+      logger.error(
+        { path: this.#path, err: messageOf(thrown) },
+        'The file cannot be read: targets and rule groups are not paused any more',
+      )
     }
   }
 
-  /** All orders that may still matter. This includes those that ended a pause, because another node may have missed them. */
+  /**
+   * All orders that may still matter. This includes those that ended a pause, because another node may have missed
+   * them.
+   */
   all(): readonly Pause[] {
     return [...this.#pauses.values()]
   }
 
-  /** The end of the pause of a target or rule group; 0 if it is not paused. @param ones all texts by which an order can name it. */
+  /**
+   * The end of the pause of a target or rule group; 0 if it is not paused.
+   * @param ones all texts by which an order can name it.
+   */
   untilMs(of: Pause['kind'], name: string, ...ones: readonly string[]): number {
     if (this.#pauses.size === 0) return 0
     // Of the orders for this item and the one for all items with this name, the latest wins.
-    const [pause] = [...ones, ''].flatMap((one) => this.#pauses.get(keyOf(of, name, one)) ?? []).sort((a, b) => b.orderedMs - a.orderedMs)
+    const [pause] = [...ones, '']
+      .flatMap((one) => this.#pauses.get(keyOf(of, name, one)) ?? [])
+      .sort((a, b) => b.orderedMs - a.orderedMs)
     return pause !== undefined && pause.untilMs > this.#deps.clock.nowMs() ? pause.untilMs : 0
   }
 
   /**
-   * Applies orders, unless a later one for the same item is known. They are on disk when this returns. If the write throws, they still
-   * apply, so that a full disk does not keep a rule group paused, and the next call writes them.
+   * Applies orders, unless a later one for the same item is known. They are on disk when this returns. If the write
+   * throws, they still apply, so that a full disk does not keep a rule group paused, and the next call writes them.
    */
   take(orders: readonly Pause[]): void {
     const { disk, clock, dataDirectory } = this.#deps
@@ -58,7 +71,8 @@ export class Pauses {
     if (newer.length === 0 && !this.#isUnsaved) return
     this.#isUnsaved = true
     for (const order of newer) this.#set(order)
-    for (const [key, { orderedMs }] of this.#pauses) if (orderedMs + pauseMsMax < clock.nowMs()) this.#pauses.delete(key)
+    for (const [key, { orderedMs }] of this.#pauses)
+      if (orderedMs + pauseMsMax < clock.nowMs()) this.#pauses.delete(key)
     makeDurableDirectory(disk, `${dataDirectory}/promhive`)
     replaceFile(disk, this.#path, utf8Bytes(JSON.stringify(this.all())))
     this.#isUnsaved = false

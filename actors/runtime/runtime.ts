@@ -1,5 +1,5 @@
-// Starts and stops actors. An actor is an XState machine with a mailbox, to which the runtime adds the injected clock, metrics, and
-// restarts after failures (supervised.ts).
+// Starts and stops actors. An actor is an XState machine with a mailbox, to which the runtime adds the injected clock,
+// metrics, and restarts after failures (supervised.ts).
 import type { AnyStateMachine } from 'xstate'
 import { assert } from '../../src/base/assert.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -43,7 +43,9 @@ export class ActorRuntime {
     const { metrics } = deps
     this.#metrics = {
       running: metrics.gauge('promhive_actors', 'Actors by kind.', ['kind']),
-      messages: metrics.counter('promhive_actor_messages_total', 'Messages actors took from their mailboxes.', ['kind']),
+      messages: metrics.counter('promhive_actor_messages_total', 'Messages actors took from their mailboxes.', [
+        'kind',
+      ]),
       refused: metrics.counter(
         'promhive_actor_messages_refused_total',
         'Messages rejected because a mailbox was full or its actor had ended.',
@@ -51,7 +53,11 @@ export class ActorRuntime {
       ),
       restarts: metrics.counter('promhive_actor_restarts_total', 'Restarts of actors after a failure.', ['kind']),
       // Dashboards and rules that were written for earlier releases refer to it
-      snapshotFailures: metrics.counter('promhive_actor_snapshot_failures_total', 'Always 0, because actors save no snapshots.', ['kind']),
+      snapshotFailures: metrics.counter(
+        'promhive_actor_snapshot_failures_total',
+        'Always 0, because actors save no snapshots.',
+        ['kind'],
+      ),
     }
   }
 
@@ -102,7 +108,8 @@ export class ActorRuntime {
   }
 
   /**
-   * Stops all actors one after the other, the last started first; actors of one kind that were started in a row stop together.
+   * Stops all actors one after the other, the last started first; actors of one kind that were started in a row stop
+   * together.
    * @returns ids of the actors that had not ended by the deadline.
    */
   async stop(deadlineMs: number): Promise<string[]> {
@@ -116,7 +123,8 @@ export class ActorRuntime {
       while (actors.length > 0 && actors[0]!.kind === together[0]!.kind) together.push(actors.shift()!)
       await Promise.all(
         together.map(async (actor) => {
-          if (!(await actor.stop(Math.max(0, endMs - clock.monotonicMs()))) && clock.monotonicMs() >= endMs) late.push(actor.id)
+          if (!(await actor.stop(Math.max(0, endMs - clock.monotonicMs()))) && clock.monotonicMs() >= endMs)
+            late.push(actor.id)
         }),
       )
     }

@@ -3,8 +3,9 @@
 //   running ──machine fails──▶ waiting ──back-off──▶ running         running ──final state──▶ done
 //   stop ──▶ done if the machine finishes on its stop event | stopped by force after the deadline, or if it has no stop event
 //
-// The back-off grows with each failure (back-off.ts), and is reset after a period without any. On a restart, the `input` function gets the
-// state in which the machine failed, and whether it had also failed shortly before, because that state may be the cause.
+// The back-off grows with each failure (back-off.ts), and is reset after a period without any. On a restart, the
+// `input` function gets the state in which the machine failed, and whether it had also failed shortly before, because
+// that state may be the cause.
 import {
   createActor,
   type Actor,
@@ -22,7 +23,10 @@ import { limits } from '../../src/base/limits.ts'
 import { backOffMs, restartDefault, type RestartPolicy } from '../../src/base/back-off.ts'
 import type { MachineClock } from './clock.ts'
 
-/** The state a machine failed in. `again`: the machine had also failed shortly before, so the state itself may be the reason. */
+/**
+ * The state a machine failed in. `again`: the machine had also failed shortly before, so the state itself may be the
+ * reason.
+ */
 export type FailedState<M extends AnyStateMachine> = Readonly<{ snapshot: SnapshotFrom<M>; again: boolean }>
 
 export type ActorSpec<M extends AnyStateMachine> = Readonly<{
@@ -78,8 +82,9 @@ export interface ActorHandle<M extends AnyStateMachine> extends Known {
   /** The machine's state; null while there is none. */
   snapshot(): SnapshotFrom<M> | null
   /**
-   * Sends an event to the machine. A running machine takes it before this returns; while the machine is busy or not running, the event
-   * waits in the mailbox. Returns false, and counts the event as refused, if the mailbox is full or the actor has ended.
+   * Sends an event to the machine. A running machine takes it before this returns; while the machine is busy or not
+   * running, the event waits in the mailbox. Returns false, and counts the event as refused, if the mailbox is full or
+   * the actor has ended.
    */
   send(event: EventFromLogic<M>): boolean
   /** Resolves when the actor is done or stopped. */
@@ -195,7 +200,8 @@ export class SupervisedActor<M extends AnyStateMachine> implements ActorHandle<M
         if (this.#actor === actor) this.#fail(thrown)
       },
       complete: () => {
-        if (this.#actor === actor && (actor.getSnapshot() as AnyMachineSnapshot).status === 'done') void this.#end('done')
+        if (this.#actor === actor && (actor.getSnapshot() as AnyMachineSnapshot).status === 'done')
+          void this.#end('done')
       },
     })
     actor.start()

@@ -1,5 +1,5 @@
-// Judges from the last scrapes of a node whether it may have lost its route to the targets. Such a node still reaches its own machine, and
-// usually the other machines of the hive, so successes there say nothing.
+// Judges from the last scrapes of a node whether it may have lost its route to the targets. Such a node still reaches
+// its own machine, and usually the other machines of the hive, so successes there say nothing.
 import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import { splitHostPort } from '../../src/model/net/address.ts'
 import { isLoopbackUrl, machineOf } from '../../src/model/net/url.ts'
@@ -44,6 +44,7 @@ export function summarizeScrapes(
     if (reached.size > 1) return { suspicious: [], outcome: 'some-succeed' }
   }
 
-  if (hasSucceeded) return { suspicious: failed.filter(({ target }) => !reached.has(placeOf(target.url))), outcome: 'some-succeed' }
+  if (hasSucceeded)
+    return { suspicious: failed.filter(({ target }) => !reached.has(placeOf(target.url))), outcome: 'some-succeed' }
   return { suspicious: failed, outcome: failed.every(isOfHive) ? 'none' : 'all-fail' }
 }

@@ -1,4 +1,5 @@
-// The state machine of a scrape job. It passes discovery updates and reloads to the pool (pool.ts), under the runtime's supervision.
+// The state machine of a scrape job. It passes discovery updates and reloads to the pool (pool.ts), under the runtime's
+// supervision.
 import { fromCallback, sendTo, setup, type AnyEventObject } from 'xstate'
 import type { TargetGroup } from '../../src/model/target-group.ts'
 import type { JobDependencies } from '../../src/scrape/dependencies.ts'
@@ -8,15 +9,24 @@ export type PoolEvent =
   | { type: 'sync'; groups: readonly TargetGroup[] }
   | { type: 'reload'; job: JobDependencies }
   | { type: 'dissolve' }
-  /** The `work` actor sends `paused` if a sync is unfinished. It gets `resume` after other work of the thread has run. */
+  /**
+   * The `work` actor sends `paused` if a sync is unfinished. It gets `resume` after other work of the thread has run.
+   */
   | { type: 'paused' | 'resume' }
 
-/** `groups` returns the latest target groups from discovery. `isRestart` is true if the machine restarts after a failure. */
-export type PoolInput = Readonly<{ pool: ScrapePool; groups: () => readonly TargetGroup[] | undefined; isRestart: boolean }>
+/**
+ * `groups` returns the latest target groups from discovery. `isRestart` is true if the machine restarts after a
+ * failure.
+ */
+export type PoolInput = Readonly<{
+  pool: ScrapePool
+  groups: () => readonly TargetGroup[] | undefined
+  isRestart: boolean
+}>
 
 /**
- * Controls the scraping of one job. The pool does the work. The targets are actors of their own, so they are scraped even while this
- * machine is restarted.
+ * Controls the scraping of one job. The pool does the work. The targets are actors of their own, so they are scraped
+ * even while this machine is restarted.
  *
  *   scraping ──sync | reload──▶ scraping
  *   scraping ──paused──▶ scraping (resumes after a turn of the event loop)

@@ -1,5 +1,5 @@
-// Manages all scraping of a process. Takes the jobs of a configuration and the target groups from discovery, and has a pool for each job.
-// It also serves the API's requests about targets.
+// Manages all scraping of a process. Takes the jobs of a configuration and the target groups from discovery, and has a
+// pool for each job. It also serves the API's requests about targets.
 import type { Cancellation } from '../../src/base/cancel.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -109,9 +109,9 @@ export class ScrapeManager {
   }
 
   /**
-   * Applies the jobs of a configuration. Unchanged jobs are not interrupted. Changed jobs keep the targets and series that the change does
-   * not affect. Rejects with CONFIG_INVALID if a job cannot be set up; the others are still applied. Calls must not overlap.
-   * After `stop`, no further job is applied.
+   * Applies the jobs of a configuration. Unchanged jobs are not interrupted. Changed jobs keep the targets and series
+   * that the change does not affect. Rejects with CONFIG_INVALID if a job cannot be set up; the others are still
+   * applied. Calls must not overlap. After `stop`, no further job is applied.
    */
   async applyConfig(jobs: readonly ScrapeOptions[]): Promise<void> {
     if (this.#stopped) return
@@ -148,18 +148,22 @@ export class ScrapeManager {
         if (known === undefined) metrics.scrapePoolsFailed.inc()
         else metrics.poolReloadsFailed.inc()
         problems.push(`${options.jobName}: ${messageOf(thrown)}`)
-        this.#setup.logger.error({ scrape_pool: options.jobName, err: messageOf(thrown) }, 'error reloading scrape pool')
+        this.#setup.logger.error(
+          { scrape_pool: options.jobName, err: messageOf(thrown) },
+          'error reloading scrape pool',
+        )
       }
       yield
     }
     // Only now, because discovery reports the targets of removed jobs until the configuration is applied
     for (const [name] of removed) this.#groups.delete(name)
-    if (problems.length > 0) throw new PromhiveError('CONFIG_INVALID', `cannot apply scrape configuration: ${problems.join('; ')}`)
+    if (problems.length > 0)
+      throw new PromhiveError('CONFIG_INVALID', `cannot apply scrape configuration: ${problems.join('; ')}`)
   }
 
   /**
-   * Sets all target groups of a job. They are applied at once the first time, and later at most once per discovery reload interval.
-   * Unchanged groups should be the same objects, because then they are not processed again.
+   * Sets all target groups of a job. They are applied at once the first time, and later at most once per discovery
+   * reload interval. Unchanged groups should be the same objects, because then they are not processed again.
    */
   updateTargets(jobName: string, groups: readonly TargetGroup[]): void {
     const first = !this.#groups.has(jobName)
@@ -216,7 +220,9 @@ export class ScrapeManager {
   pause(order: Pause): readonly ActiveTarget[] {
     this.#setup.pauses?.take([order])
     const paused = this.#jobs.get(order.of)?.pool.active() ?? []
-    return paused.filter(({ target }) => order.one === '' || order.one === target.url).map((scrape) => this.#status(order.of, scrape))
+    return paused
+      .filter(({ target }) => order.one === '' || order.one === target.url)
+      .map((scrape) => this.#status(order.of, scrape))
   }
 
   /** @param pool '' for all pools. */
@@ -279,7 +285,8 @@ export class ScrapeManager {
 
   #job(pool: string): Job {
     const job = this.#jobs.get(pool)
-    if (job === undefined) throw new PromhiveError('NOT_FOUND', `unable to find a scrape config with the name ${JSON.stringify(pool)}`)
+    if (job === undefined)
+      throw new PromhiveError('NOT_FOUND', `unable to find a scrape config with the name ${JSON.stringify(pool)}`)
     return job
   }
 
@@ -310,12 +317,20 @@ export class ScrapeManager {
     job.client = client
     job.actor.send({ type: 'reload', job: this.#jobDependencies(options, client) })
     if (!sameClient)
-      void oldClient.close().catch((thrown: unknown) => this.#setup.logger.warn({ err: messageOf(thrown) }, 'cannot close HTTP client'))
+      void oldClient
+        .close()
+        .catch((thrown: unknown) => this.#setup.logger.warn({ err: messageOf(thrown) }, 'cannot close HTTP client'))
   }
 
   #jobDependencies(options: ScrapeOptions, client: HttpClient): ReturnType<typeof jobDependencies> {
-    const log = options.scrapeFailureLogFile === '' ? null : (this.#failureLogs.get(options.scrapeFailureLogFile) ?? null)
-    return jobDependencies(options, client, log, this.#setup.logger.child({ component: 'scrape manager', scrape_pool: options.jobName }))
+    const log =
+      options.scrapeFailureLogFile === '' ? null : (this.#failureLogs.get(options.scrapeFailureLogFile) ?? null)
+    return jobDependencies(
+      options,
+      client,
+      log,
+      this.#setup.logger.child({ component: 'scrape manager', scrape_pool: options.jobName }),
+    )
   }
 
   #openFailureLogs(jobs: readonly ScrapeOptions[]): void {
@@ -359,7 +374,10 @@ export class ScrapeManager {
     for (const name of this.#jobs.keys()) this.#sync(name)
   }
 
-  /** Syncs jobs at once, unless this turn of the event loop has had its slice: after a reload, discovery reports all jobs one by one. */
+  /**
+   * Syncs jobs at once, unless this turn of the event loop has had its slice: after a reload, discovery reports all
+   * jobs one by one.
+   */
   #syncSoon(jobNames: readonly string[]): void {
     const { clock } = this.#setup
     for (const name of jobNames) this.#unsynced.add(name)
@@ -387,7 +405,9 @@ export class ScrapeManager {
     this.#dissolving = this.#dissolving.filter((job) => {
       if (job.pool.leavingCount > 0) return true
       void job.actor.stop(0)
-      void job.client.close().catch((thrown: unknown) => this.#setup.logger.warn({ err: messageOf(thrown) }, 'cannot close HTTP client'))
+      void job.client
+        .close()
+        .catch((thrown: unknown) => this.#setup.logger.warn({ err: messageOf(thrown) }, 'cannot close HTTP client'))
       return false
     })
   }

@@ -1,8 +1,9 @@
-// Holds the targets of one scrape job. It relabels discovered groups, starts an actor for each new target, and retires targets that have
-// disappeared. Its state machine (machine.ts) decides when. A slot is a scheduled scrape time. In a hive, only its owner scrapes a target.
+// Holds the targets of one scrape job. It relabels discovered groups, starts an actor for each new target, and retires
+// targets that have disappeared. Its state machine (machine.ts) decides when. A slot is a scheduled scrape time. In a
+// hive, only its owner scrapes a target.
 //
-// Many new targets are relabelled and started in steps. Otherwise scrapes would wait for seconds, and so would the node's heartbeats, so
-// that the hive would give its work to other nodes, which then would stall too.
+// Many new targets are relabelled and started in steps. Otherwise scrapes would wait for seconds, and so would the
+// node's heartbeats, so that the hive would give its work to other nodes, which then would stall too.
 import { assert } from '../../src/base/assert.ts'
 import { Cancel } from '../../src/base/cancel.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -49,8 +50,8 @@ export type SlotDependencies = Readonly<{
 /** Limit of simultaneous scrapes that users have requested. */
 const askedTogether = 32
 /**
- * How much later another node may start a target that continues the series of a removed one, for example with another path. The staleness
- * markers wait for its first samples, so that the storage refuses them as out of order.
+ * How much later another node may start a target that continues the series of a removed one, for example with another
+ * path. The staleness markers wait for its first samples, so that the storage refuses them as out of order.
  */
 const successorDelayMs = 5_000
 /** The number of targets that one step relabels, and that it starts. A group is always relabelled as a whole. */
@@ -70,9 +71,14 @@ export class ScrapePool {
   /** New targets that a later step starts. */
   readonly #unstarted = new Map<string, Target>()
   #groups: readonly TargetGroup[] = []
-  /** A sync that has relabelled only the first groups so far. The targets of the previous sync are scraped meanwhile. */
+  /**
+   * A sync that has relabelled only the first groups so far. The targets of the previous sync are scraped meanwhile.
+   */
   #syncing: Readonly<{ startMs: number; relabelled: RelabelledGroup[] }> | null = null
-  /** The targets of each group under the present configuration. Discovery hands over the same object for a group until it changes. */
+  /**
+   * The targets of each group under the present configuration. Discovery hands over the same object for a group until
+   * it changes.
+   */
   #populated = new WeakMap<TargetGroup, RelabelledGroup>()
   #relabelled: readonly RelabelledGroup[] = []
   /** If not '', every scrape fails with this text. */
@@ -80,8 +86,9 @@ export class ScrapePool {
   #dissolved = false
   #hasHadTargets = false
   /**
-   * Targets that a reload or discovery has added to a running job, so they have missed no slot. One may continue the series of another URL.
-   * A scrape for a past slot would then put current values before older ones, and with an out-of-order window counters would seem reset.
+   * Targets that a reload or discovery has added to a running job, so they have missed no slot. One may continue the
+   * series of another URL. A scrape for a past slot would then put current values before older ones, and with an
+   * out-of-order window counters would seem reset.
    */
   readonly #added = new WeakSet<Target>()
 
@@ -97,7 +104,9 @@ export class ScrapePool {
     return this.#job
   }
 
-  /** Applies target groups. Unchanged targets continue, new ones start at their next slot, and missing ones are retired. */
+  /**
+   * Applies target groups. Unchanged targets continue, new ones start at their next slot, and missing ones are retired.
+   */
   sync(groups: readonly TargetGroup[]): void {
     this.#groups = groups
     this.#unstarted.clear()
@@ -140,7 +149,8 @@ export class ScrapePool {
         targets += group.targets.length
         found = this.#populate(group)
       }
-      // The targets of other nodes are dropped right after relabelling, because short-lived objects are cheap to garbage-collect.
+      // The targets of other nodes are dropped right after relabelling, because short-lived objects are cheap to
+      // garbage-collect.
       if (share !== null) found.divide(shareChanges(), isOwn, handOver)
       relabelled.push(found)
     }
@@ -180,7 +190,8 @@ export class ScrapePool {
     const { options, logger } = this.#job
     const found = new RelabelledGroup(this.#job, group, this.#slotting.share !== null)
     this.#populated.set(group, found)
-    for (const problem of found.problems) logger.error({ scrape_pool: options.jobName, err: problem }, 'Creating target failed')
+    for (const problem of found.problems)
+      logger.error({ scrape_pool: options.jobName, err: problem }, 'Creating target failed')
     return found
   }
 
@@ -193,7 +204,8 @@ export class ScrapePool {
     this.#populated = new WeakMap()
     metrics.poolTargetLimit.labels(job.options.jobName).set(job.options.targetLimit)
     this.sync(this.#groups)
-    // The previous HTTP client and failure log are being closed, so targets cannot wait for the end of the sync to get the new ones.
+    // The previous HTTP client and failure log are being closed, so targets cannot wait for the end of the sync to get
+    // the new ones.
     if (this.#syncing !== null) for (const { scrape } of this.#active.values()) scrape.reconfigure(job, scrape.target)
     for (const { scrape } of this.#handedOver) scrape.reconfigure(job, scrape.target)
     metrics.reloadLength.labels(labelOfInterval(job.options.intervalMs)).observe((clock.monotonicMs() - startMs) / 1000)
@@ -206,9 +218,13 @@ export class ScrapePool {
     else this.sync(groups)
   }
 
-  /** Stops scraping at once. Writes no staleness markers, because the series continue after a restart, or on another node. */
+  /**
+   * Stops scraping at once. Writes no staleness markers, because the series continue after a restart, or on another
+   * node.
+   */
   stop(): void {
-    for (const member of [...this.#active.values(), ...this.#leaving.values(), ...this.#handedOver]) this.#release(member)
+    for (const member of [...this.#active.values(), ...this.#leaving.values(), ...this.#handedOver])
+      this.#release(member)
     this.#active.clear()
     this.#leaving.clear()
     this.#cancelSync()
@@ -225,7 +241,10 @@ export class ScrapePool {
     for (const durations of [metrics.syncLength, metrics.syncLengthHistogram]) durations.remove(jobName)
   }
 
-  /** Ends the scraping of a job that was removed from the configuration. The series of all targets end with staleness markers. */
+  /**
+   * Ends the scraping of a job that was removed from the configuration. The series of all targets end with staleness
+   * markers.
+   */
   dissolve(): void {
     if (!this.#dissolved) this.#removeMetrics()
     this.#dissolved = true
@@ -250,7 +269,10 @@ export class ScrapePool {
     return this.#relabelled.flatMap(({ items }) => items)
   }
 
-  /** The samples per second of each target that this node has scraped. The request itself takes as long as about 2,000 samples. */
+  /**
+   * The samples per second of each target that this node has scraped. The request itself takes as long as about 2,000
+   * samples.
+   */
   get costs(): ItemCost[] {
     return Array.from(this.#active.values(), ({ scrape: { target, health, lastSamples } }) => [
       targetItem(this.#job.options.jobName, target).keyHash,
@@ -282,7 +304,10 @@ export class ScrapePool {
     )
   }
 
-  /** Scrapes this node's targets with the URL now, or all if it is ''. Resolves to these targets when the scrapes are done. */
+  /**
+   * Scrapes this node's targets with the URL now, or all if it is ''. Resolves to these targets when the scrapes are
+   * done.
+   */
   async scrapeNow(url: string): Promise<readonly TargetScrape[]> {
     const asked = [...this.#active.values()].filter((member) => url === '' || member.scrape.target.url === url)
     for (let i = 0; i < asked.length; i += askedTogether) {
@@ -302,7 +327,8 @@ export class ScrapePool {
   dropped(): readonly Labels[] {
     const { keepDroppedTargets } = this.#job.options
     const kept: Labels[] = []
-    for (const group of this.#relabelled) for (const labels of group.dropped()) if (kept.push(labels) === keepDroppedTargets) return kept
+    for (const group of this.#relabelled)
+      for (const labels of group.dropped()) if (kept.push(labels) === keepDroppedTargets) return kept
     return kept
   }
 
@@ -311,10 +337,12 @@ export class ScrapePool {
   }
 
   /**
-   * Gives up a target that another node has taken over. That node does not know the series of the previous scrape, so this one scrapes
-   * once more, to end those that have vanished. They would otherwise stay in queries for the whole lookback.
+   * Gives up a target that another node has taken over. That node does not know the series of the previous scrape, so
+   * this one scrapes once more, to end those that have vanished. They would otherwise stay in queries for the whole
+   * lookback.
    *
-   * If that node may give the target other labels, all series may vanish, so the target is retired like one that discovery has removed.
+   * If that node may give the target other labels, all series may vanish, so the target is retired like one that
+   * discovery has removed.
    */
   #handOver(target: Target): void {
     for (const members of [this.#active, this.#leaving]) {
@@ -327,7 +355,10 @@ export class ScrapePool {
     }
   }
 
-  /** Retires handed-over targets that the job no longer has. Their new owner has not scraped them yet, so it cannot end their series. */
+  /**
+   * Retires handed-over targets that the job no longer has. Their new owner has not scraped them yet, so it cannot end
+   * their series.
+   */
   #retireHandedOver(remaining: readonly WorkItem[]): void {
     const keys = new Set(remaining.map(({ keyHash }) => keyHash))
     for (const member of this.#handedOver) {
@@ -359,13 +390,15 @@ export class ScrapePool {
   }
 
   /**
-   * Continues the targets whose key has changed only by options, such as the interval. If they were replaced, the staleness markers of
-   * the old target would interrupt the series, and make later samples with lagging timestamps out of order.
+   * Continues the targets whose key has changed only by options, such as the interval. If they were replaced, the
+   * staleness markers of the old target would interrupt the series, and make later samples with lagging timestamps out
+   * of order.
    */
   #keepRescheduled(): void {
     if (this.#unstarted.size === 0) return
     const missing = new Map<string, Member>()
-    for (const member of this.#active.values()) if (!member.present) missing.set(keyWithoutOptions(member.scrape.target), member)
+    for (const member of this.#active.values())
+      if (!member.present) missing.set(keyWithoutOptions(member.scrape.target), member)
     if (missing.size === 0) return
     for (const target of this.#unstarted.values()) {
       const member = missing.get(keyWithoutOptions(target))
@@ -444,7 +477,10 @@ export class ScrapePool {
     })
   }
 
-  /** Replaces the scrape state of a target whose machine has failed, because its cached series layout may have caused the failure. */
+  /**
+   * Replaces the scrape state of a target whose machine has failed, because its cached series layout may have caused
+   * the failure.
+   */
   #renew(member: Member, thrown: unknown): void {
     const { target } = member.scrape
     member.ended.cancel()
@@ -476,7 +512,10 @@ export class ScrapePool {
     void member.actor.stop(0)
   }
 
-  /** The number of targets of all nodes. Finding those that discovery reports twice takes time, so it is only done above the limit. */
+  /**
+   * The number of targets of all nodes. Finding those that discovery reports twice takes time, so it is only done above
+   * the limit.
+   */
   #countOfHive(reported: number): number {
     const { targetLimit } = this.#job.options
     if (targetLimit === 0 || reported <= targetLimit) return reported

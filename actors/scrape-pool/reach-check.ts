@@ -1,8 +1,9 @@
-// Hands the targets of a node that cannot reach them to the other nodes of its hive. Failed scrapes alone cannot tell that from a real
-// outage, so the node asks another one to request some of the targets. Scrapes never wait for this, and record `up` 0 meanwhile.
+// Hands the targets of a node that cannot reach them to the other nodes of its hive. Failed scrapes alone cannot tell
+// that from a real outage, so the node asks another one to request some of the targets. Scrapes never wait for this,
+// and record `up` 0 meanwhile.
 //
-// The node gives up its failing jobs in the same way as jobs that it cannot discover (cluster/placement/work-owner.ts). That needs no
-// majority, and the node keeps them if no other one can take them.
+// The node gives up its failing jobs in the same way as jobs that it cannot discover (cluster/placement/work-owner.ts).
+// That needs no majority, and the node keeps them if no other one can take them.
 import { sendRequest, serve } from '../../cluster/messaging.ts'
 import { targetItem } from '../../cluster/placement/work-owner.ts'
 import type { Bus } from '../../cluster/ports.ts'
@@ -102,7 +103,9 @@ export class ReachCheck {
     const parts = Math.ceil(suspicious.length / probesMax)
     const part = Math.floor(this.#rounds / Math.max(1, this.#peers.length)) % parts
     const sample = suspicious.filter((_, i) => i % parts === part)
-    const { reached, isScraping } = await this.#askPeer(sample.map(({ job, target }) => targetItem(job, target).keyHash))
+    const { reached, isScraping } = await this.#askPeer(
+      sample.map(({ job, target }) => targetItem(job, target).keyHash),
+    )
     this.#isFailing = outcome === 'all-fail' && isScraping
     if (reached.length === 0) return
 
@@ -113,14 +116,18 @@ export class ReachCheck {
 
     const jobs = new Set([...suspicious, ...this.#summary().suspicious].map(({ job }) => job))
     this.#handOver = { jobs, targets, confirmedMs: this.#deps.clock.monotonicMs(), successes: 0 }
-    this.#deps.logger.warn({ jobs: [...jobs] }, 'This node cannot reach targets that another node reaches, and offers the others its jobs')
+    this.#deps.logger.warn(
+      { jobs: [...jobs] },
+      'This node cannot reach targets that another node reaches, and offers the others its jobs',
+    )
   }
 
   async #tryReturning(handOver: HandOver): Promise<void> {
     const { clock, logger } = this.#deps
     const isReached = (await this.#reached(handOver.targets)).length > 0
     handOver.successes = isReached ? handOver.successes + 1 : 0
-    if (!isReached && (await this.#askPeer(handOver.targets)).reached.length > 0) handOver.confirmedMs = clock.monotonicMs()
+    if (!isReached && (await this.#askPeer(handOver.targets)).reached.length > 0)
+      handOver.confirmedMs = clock.monotonicMs()
 
     // Without NATS, no peer can confirm anything, and the jobs could not be handed over again
     if (this.#deps.membership.isPartitioned) handOver.confirmedMs = clock.monotonicMs()

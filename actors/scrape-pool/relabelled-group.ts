@@ -1,5 +1,6 @@
-// The targets of one discovered group after relabelling. Every node of a hive relabels all targets, because their labels decide who owns
-// them. But it keeps only the hashes of a target that another node owns, and relabels that target again if it takes it over.
+// The targets of one discovered group after relabelling. Every node of a hive relabels all targets, because their
+// labels decide who owns them. But it keeps only the hashes of a target that another node owns, and relabels that
+// target again if it takes it over.
 import { targetItem, type WorkItem } from '../../cluster/placement/work-owner.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import { isLoopbackUrl } from '../../src/model/net/url.ts'
@@ -37,14 +38,17 @@ export class RelabelledGroup {
       if ('problem' in found) problems.push(found.problem)
       // Without any labels, the target's series could not be distinguished from those of other targets
       else if ('dropped' in found || found.target.labels.length === 0) dropped.push(index)
-      else if (isShared) shared.push({ index, item: targetItem(job.options.jobName, found.target), target: found.target })
+      else if (isShared)
+        shared.push({ index, item: targetItem(job.options.jobName, found.target), target: found.target })
       else own.push(found.target)
     }
     this.#own = compact(own)
     this.#shared = compact(shared)
     this.#dropped = compact(dropped)
     this.problems = compact(problems)
-    this.loopbackUrls = job.options.http.proxyUrl ? none : compact(shared.map(({ target }) => target!.url).filter(isLoopbackUrl))
+    this.loopbackUrls = job.options.http.proxyUrl
+      ? none
+      : compact(shared.map(({ target }) => target!.url).filter(isLoopbackUrl))
   }
 
   /** The targets that this node scrapes. In a hive, `divide` must have been called. */
@@ -72,12 +76,14 @@ export class RelabelledGroup {
   }
 
   *dropped(): Iterable<Labels> {
-    for (const index of this.#dropped) yield discoveredLabels(this.#job.options, this.#group.targets[index]!, this.#group.labels)
+    for (const index of this.#dropped)
+      yield discoveredLabels(this.#job.options, this.#group.targets[index]!, this.#group.labels)
   }
 
   /**
    * Finds this node's targets, unless it has done so for this assignment already.
-   * @param assignment a number that changes whenever `isOwn` may. @param handOver gets each target that this node may have scraped so far.
+   * @param assignment a number that changes whenever `isOwn` may. @param handOver gets each target that this node may
+   * have scraped so far.
    */
   divide(assignment: number, isOwn: (item: WorkItem) => boolean, handOver: (target: Target) => void): void {
     if (assignment === this.#assignment) return
@@ -94,8 +100,14 @@ export class RelabelledGroup {
   }
 
   #targetAt(index: number): Target {
-    const found = populateTarget(this.#job.options, this.#job.relabeling, this.#group.targets[index]!, this.#group.labels)
-    if (!('target' in found)) throw new Error(`BUG: target ${index} of ${this.#group.source} was relabelled differently a second time`)
+    const found = populateTarget(
+      this.#job.options,
+      this.#job.relabeling,
+      this.#group.targets[index]!,
+      this.#group.labels,
+    )
+    if (!('target' in found))
+      throw new Error(`BUG: target ${index} of ${this.#group.source} was relabelled differently a second time`)
     return found.target
   }
 }

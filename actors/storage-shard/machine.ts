@@ -1,8 +1,10 @@
-// The state machine of one shard in its storage worker. It only decides when snapshots and blocks are written; the data is in shard.ts.
+// The state machine of one shard in its storage worker. It only decides when snapshots and blocks are written; the data
+// is in shard.ts.
 import { setup } from 'xstate'
 
 /**
- * A shard replays its log, and then alternates between periodic snapshots and cuts. Every cut is followed by a snapshot.
+ * A shard replays its log, and then alternates between periodic snapshots and cuts. Every cut is followed by a
+ * snapshot.
  *
  *   starting ──▶ replaying, or ready if an earlier machine has reached this state
  *   replaying ──caughtUp──▶ ready ──after untilSnapshot──▶ snapshotting ──snapshotEnded──▶ ready
@@ -12,13 +14,16 @@ import { setup } from 'xstate'
  *   from any state: close ──▶ closed (final), with a last snapshot; abandon ──▶ abandoned (final), when another node or thread has it
  *
  * While replaying, `windowPassed` starts a cut only if the shard is far behind, and the state does not change.
- * Records are applied in every state, without waiting for the machine. `snapshotOffsetMs` staggers the snapshots of a worker's shards.
+ * Records are applied in every state, without waiting for the machine. `snapshotOffsetMs` staggers the snapshots of a
+ * worker's shards.
  */
 export const storageShard = setup({
   types: {
     input: {} as ShardMachineInput,
     context: {} as ShardMachineInput,
-    events: {} as { type: 'caughtUp' | 'logGrew' | 'snapshotEnded' | 'windowPassed' | 'cutEnded' | 'close' | 'abandon' },
+    events: {} as {
+      type: 'caughtUp' | 'logGrew' | 'snapshotEnded' | 'windowPassed' | 'cutEnded' | 'close' | 'abandon'
+    },
   },
   actions: {
     snapshot: ({ context }) => context.snapshot(),
@@ -37,9 +42,15 @@ export const storageShard = setup({
   on: { close: '.closed', abandon: '.abandoned' },
   states: {
     starting: { always: [{ guard: ({ context }) => context.isReplaying, target: 'replaying' }, { target: 'ready' }] },
-    replaying: { on: { caughtUp: 'ready', windowPassed: { guard: ({ context }) => context.isFarBehind(), actions: 'cut' } } },
+    replaying: {
+      on: { caughtUp: 'ready', windowPassed: { guard: ({ context }) => context.isFarBehind(), actions: 'cut' } },
+    },
     ready: { after: { untilSnapshot: 'snapshotting' }, on: { logGrew: 'snapshotting', windowPassed: 'cutting' } },
-    snapshotting: { entry: 'snapshot', exit: 'giveUpSnapshot', on: { snapshotEnded: 'ready', windowPassed: 'cutting' } },
+    snapshotting: {
+      entry: 'snapshot',
+      exit: 'giveUpSnapshot',
+      on: { snapshotEnded: 'ready', windowPassed: 'cutting' },
+    },
     cutting: { entry: 'cut', on: { cutEnded: 'snapshotting' } },
     closed: { type: 'final', entry: 'lastSnapshot' },
     abandoned: { type: 'final' },

@@ -1,5 +1,6 @@
-// Dispatches a storage worker's requests to their handlers, and sends the responses. Requests that arrive while another one runs are
-// queued, and one starts per turn of the event loop. A long request pauses for them and for records (tasks.ts).
+// Dispatches a storage worker's requests to their handlers, and sends the responses. Requests that arrive while another
+// one runs are queued, and one starts per turn of the event loop. A long request pauses for them and for records
+// (tasks.ts).
 import { PromhiveError } from '../../src/base/errors.ts'
 import { hiveShardsMax } from '../../protocols/bus/shard-numbers.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -59,7 +60,10 @@ export class RequestDispatcher {
     if (this.#waiting.length === 1) this.#nextTurn(this.#beginNext)
   }
 
-  /** The port delivers messages in order. After a long request they are all taken at once, so that records and rules can pass the rest. */
+  /**
+   * The port delivers messages in order. After a long request they are all taken at once, so that records and rules can
+   * pass the rest.
+   */
   #beginNow(request: WorkerRequest): void {
     const { ports, setup, takeMessages } = this.#deps
     const startMs = ports.clock.monotonicMs()
@@ -104,7 +108,8 @@ export class RequestDispatcher {
       this.#deps.hinted.noteDamage(thrown)
       // A read that has met new damage starts over. It then skips that damage, and its caller knows of the loss.
       const isNewDamage = damage.note(thrown) && damage.found > found
-      if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0)) this.take(request, true)
+      if (isNewDamage && (request.op === operations.query.name || spansOf(request.op, request.body).length > 0))
+        this.take(request, true)
       else this.#fail(request, thrown)
     }
     const isUrgent = memory.pool.isOfRule(request.reservation)
@@ -144,7 +149,13 @@ export class RequestDispatcher {
     const { log, send } = this.#deps
     if (thrown instanceof PromhiveError) {
       const losses = lossesOf(thrown)
-      send({ kind: 'failure', id, code: thrown.code, message: thrown.message, detail: losses.length > 0 ? { losses } : {} })
+      send({
+        kind: 'failure',
+        id,
+        code: thrown.code,
+        message: thrown.message,
+        detail: losses.length > 0 ? { losses } : {},
+      })
       return
     }
     const error = thrown instanceof Error ? thrown : new Error(String(thrown))

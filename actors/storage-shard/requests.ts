@@ -1,5 +1,6 @@
-// The handlers of a storage worker's operations (../../src/storage/shared/operations.ts). A plain function sees one consistent state,
-// because records are applied only between requests. A generator pauses while records are applied, so it must read the head through a view.
+// The handlers of a storage worker's operations (../../src/storage/shared/operations.ts). A plain function sees one
+// consistent state, because records are applied only between requests. A generator pauses while records are applied, so
+// it must read the head through a view.
 import { TemporaryHead } from '../../src/storage/worker/hints/temporary-head.ts'
 import { ChunkStore } from '../../src/tsdb/head/chunk-store.ts'
 import { smallest } from '../../src/base/extremes.ts'
@@ -61,9 +62,17 @@ import { assert } from '../../src/base/assert.ts'
 
 type HandOverHandler = RequestHandler<RequestOf<typeof handOver>, ResponseOf<typeof handOver>>
 
-export function workerRequests(state: WorkerState): Handlers & RepairHandlers & Readonly<{ handOver: HandOverHandler }> {
+export function workerRequests(
+  state: WorkerState,
+): Handlers & RepairHandlers & Readonly<{ handOver: HandOverHandler }> {
   const handOver: HandOverHandler = ({ isTrial }) => ({ body: saveForOthers(state, isTrial) })
-  return { ...queryRequests(state), ...seriesRequests(state), ...adminRequests(state), ...repairRequests(state), handOver }
+  return {
+    ...queryRequests(state),
+    ...seriesRequests(state),
+    ...adminRequests(state),
+    ...repairRequests(state),
+    handOver,
+  }
 }
 
 function saveForOthers(state: WorkerState, isTrial: boolean): HandedOver | string {
@@ -76,7 +85,8 @@ function saveForOthers(state: WorkerState, isTrial: boolean): HandedOver | strin
   return { status: status(state), queried: queried.state(), scrub: state.scrub.state() }
 }
 
-type SeriesOperation = 'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'
+type SeriesOperation =
+  'labelNames' | 'labelValues' | 'series' | 'listed' | 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars'
 
 /** Memory of a label value in the set and list that are made of it, in this thread and in the main thread. */
 const labelValueBytes = 150
@@ -100,7 +110,8 @@ function seriesRequests(state: WorkerState): Handlers<SeriesOperation> {
     const add = (list: Iterable<string>): void => {
       for (const value of list) reserveValues(found.add(value).size)
     }
-    for (const one of [head, ...hinted.heads()]) add(labelValues(one, name, compiled(request), startMs, endMs, reserveValues))
+    for (const one of [head, ...hinted.heads()])
+      add(labelValues(one, name, compiled(request), startMs, endMs, reserveValues))
     add(blocks.labelValues(name, compiled(request), startMs, endMs, reserveValues))
     return [...found].sort(compareText)
   }
@@ -163,8 +174,8 @@ function cut<T>(list: T[], limit: number): T[] {
 }
 
 /**
- * The time ranges for which a label response without selectors stays valid. It depends only on whether the range overlaps the head, which
- * grows only at its end, and on which blocks it overlaps.
+ * The time ranges for which a label response without selectors stays valid. It depends only on whether the range
+ * overlaps the head, which grows only at its end, and on which blocks it overlaps.
  */
 function holdsFor({ setup, head, blocks }: WorkerState, { startMs, endMs }: SelectRequest): Holds | null {
   if (head.minTime > endMs || head.maxTime < startMs || startMs > endMs) return null
@@ -201,13 +212,18 @@ function lastFloats(source: SeriesSource, { matchers, startMs, endMs }: RangeReq
   return { labels, times: Float64Array.from(times), values: Float64Array.from(values) }
 }
 
-function samples(source: SeriesSource, { matchers, startMs, endMs, samplesMax }: SamplesRequest, context: RequestContext): SeriesColumns[] {
+function samples(
+  source: SeriesSource,
+  { matchers, startMs, endMs, samplesMax }: SamplesRequest,
+  context: RequestContext,
+): SeriesColumns[] {
   const set = source.select({ matchers, startMs, endMs, reserve: (bytes) => context.memory.reserve(bytes) })
   const out: SeriesColumns[] = []
   const columns = new SampleColumns()
   let total = 0
   for (let i = 0; i < set.length; i++) {
-    if ((i & 255) === 0 && context.cancelled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
+    if ((i & 255) === 0 && context.cancelled())
+      throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
     set.read(i, columns)
     if (columns.length === 0) continue
     total += columns.length
@@ -232,10 +248,12 @@ function exemplars(
   shards: Uint8Array | null,
 ): SeriesWithExemplars[] {
   const wanted = new Set<number>()
-  for (const selector of matchers) for (const series of selectSeries(head, compileMatchers(selector), shards)) wanted.add(series)
-  return Array.from(ring.select(wanted, startMs, endMs), ([series, list]) => ({ seriesLabels: head.labels(series), exemplars: list })).sort(
-    (a, b) => compareLabels(a.seriesLabels, b.seriesLabels),
-  )
+  for (const selector of matchers)
+    for (const series of selectSeries(head, compileMatchers(selector), shards)) wanted.add(series)
+  return Array.from(ring.select(wanted, startMs, endMs), ([series, list]) => ({
+    seriesLabels: head.labels(series),
+    exemplars: list,
+  })).sort((a, b) => compareLabels(a.seriesLabels, b.seriesLabels))
 }
 
 type AdminOperation = Exclude<keyof Operations, SeriesOperation | QueryOperation>
@@ -299,7 +317,9 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       const { maxTime, cutUntil, minTime } = shards.get(shard)!
       const fromMs = shards.get(shard)!.oldestSince(offset)
       const firstMs = Math.min(minTime, smallest(blocks.parts(null).map((part) => part.minTime)))
-      return { body: { fromMs: fromMs === -Infinity ? firstMs : fromMs, toMs: maxTime === -Infinity ? cutUntil : maxTime } }
+      return {
+        body: { fromMs: fromMs === -Infinity ? firstMs : fromMs, toMs: maxTime === -Infinity ? cutUntil : maxTime },
+      }
     },
     save: ({ shard }) => ({ body: state.save(shards.get(shard)!) }),
     split: (request) => ({ body: split(state, request) }),
@@ -325,7 +345,11 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
       compaction.start()
       const response: MaintainResponse = {
         blocks: blocks.inOrder().map((block) => ({ meta: block.meta, sizeBytes: blocks.sizeOf(block) })),
-        heads: Array.from(shards.values(), (shard) => ({ shard: shard.id, fromMs: uncutFromMs(shard), newestMs: shard.maxTime })),
+        heads: Array.from(shards.values(), (shard) => ({
+          shard: shard.id,
+          fromMs: uncutFromMs(shard),
+          newestMs: shard.maxTime,
+        })),
         headBytes: head.chunks.chunkBytes,
         series: head.live,
         staleSeries: endedSeries(head),
@@ -364,7 +388,10 @@ function adminRequests(state: WorkerState): Handlers<AdminOperation> {
   }
 }
 
-function linkShard(state: WorkerState, { shard, directory, withManifest }: RequestOf<Operations['linkShard']>): CopiedFile[] {
+function linkShard(
+  state: WorkerState,
+  { shard, directory, withManifest }: RequestOf<Operations['linkShard']>,
+): CopiedFile[] {
   const { ports, setup, blocks, manifests } = state
   const files = [
     ...linkShardFiles(ports.disk, setup.dataDirectory, shard, directory),
@@ -372,7 +399,10 @@ function linkShard(state: WorkerState, { shard, directory, withManifest }: Reque
     ...offerOlderProgress(ports.disk, directory, manifests.of(shard).deletedUntil),
   ]
   if (withManifest)
-    return [...files, { name: 'shard/manifest', bytes: writeManifest(ports.disk, `${directory}/shard`, manifests.of(shard)) }]
+    return [
+      ...files,
+      { name: 'shard/manifest', bytes: writeManifest(ports.disk, `${directory}/shard`, manifests.of(shard)) },
+    ]
   // An older release would take the copy for complete.
   refuseLosses(manifests.losses.filter((loss) => loss.shard === shard && loss.isCovered !== true))
   return files
@@ -383,12 +413,18 @@ function split(state: WorkerState, { shard: id, modulus, child }: RequestOf<Oper
   assert(child === null || child === id + modulus / 2, `shard ${child} is not the child of ${id} at modulus ${modulus}`)
   const shard = shards.get(id)
   if (shard === undefined) throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: it has been dropped`)
-  if (!saveNow(state, shard)) throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: its snapshot cannot be written`)
+  if (!saveNow(state, shard))
+    throw new PromhiveError('UNAVAILABLE', `cannot split shard ${id}: its snapshot cannot be written`)
   const own = [...blocks.of(id)].filter(({ meta }) => !isForeign(meta))
   // A replica that replays a split from an older snapshot may have blocks that already lack the child's series.
   const hasChild = child !== null && own.every(({ meta }) => meta.shard!.generation < modulus)
   if (hasChild)
-    linkChild(ports.disk, setup.dataDirectory, { shard: id, blocks: own, manifest: state.manifests.of(id), hive: setup.hive }, child)
+    linkChild(
+      ports.disk,
+      setup.dataDirectory,
+      { shard: id, blocks: own, manifest: state.manifests.of(id), hive: setup.hive },
+      child,
+    )
   state.compaction.unsavedSplits.add(shard)
   narrowShard(shard, modulus)
   hinted.narrow(shard)
@@ -401,8 +437,8 @@ function saveNow({ cuts, save }: WorkerState, shard: Shard): boolean {
 }
 
 /**
- * The start of the oldest window that has samples in the head. Late samples, which are cut after the rest of their window, move it back by
- * one window at most, so that a backfill does not stop all uploads.
+ * The start of the oldest window that has samples in the head. Late samples, which are cut after the rest of their
+ * window, move it back by one window at most, so that a backfill does not stop all uploads.
  */
 function uncutFromMs({ id, head, minTime, windowStart }: Shard): number {
   if (minTime === Infinity) return Infinity

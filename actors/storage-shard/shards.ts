@@ -1,5 +1,5 @@
-// Manages the open shards of a storage worker: applies and acks their records, handles the main thread's other messages about shards, and
-// runs a state machine for each (machine.ts).
+// Manages the open shards of a storage worker: applies and acks their records, handles the main thread's other messages
+// about shards, and runs a state machine for each (machine.ts).
 import { assert } from '../../src/base/assert.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { HistogramMetric } from '../../src/base/metrics.ts'
@@ -56,7 +56,10 @@ export class WorkerShards {
   readonly #machines = new Map<number, ActorHandle<typeof storageShard>>()
   /** Shards that have replayed their log. */
   readonly #caughtUp = new Set<number>()
-  /** What this worker has applied. A sum over the shards would jump when one is loaded, and fall when one moves to another node. */
+  /**
+   * What this worker has applied. A sum over the shards would jump when one is loaded, and fall when one moves to
+   * another node.
+   */
   readonly counters = { totals: new Array<number>(countsLength).fill(0), histogramsAppended: 0, replicaDuplicates: 0 }
   readonly #startedMs: number
 
@@ -131,7 +134,8 @@ export class WorkerShards {
         this.#caughtUp.add(given.shard)
         this.#of(given.shard).recent = this.#deps.recent
         this.#machines.get(given.shard)!.send({ type: 'caughtUp' })
-        // a replay cuts windows only if the head grows too large, so that blocks rarely contain samples that later records delete
+        // a replay cuts windows only if the head grows too large, so that blocks rarely contain samples that later
+        // records delete
         if (cuts.canCut(this.#of(given.shard))) this.#machines.get(given.shard)!.send({ type: 'windowPassed' })
         return
       case 'adopt':
@@ -149,7 +153,10 @@ export class WorkerShards {
     return this.#deps.shards.get(id)!
   }
 
-  /** The lost records may have had any sample that the shard would accept, up to now. A hive accounts for them in its table. */
+  /**
+   * The lost records may have had any sample that the shard would accept, up to now. A hive accounts for them in its
+   * table.
+   */
   #noteSkip({ id, minValidMs, maxTime }: Shard): void {
     const { setup, clock, manifests } = this.#deps
     if (setup.hive !== undefined || setup.forgetsChunks === true) return
@@ -253,7 +260,15 @@ export class WorkerShards {
     })
     for (let i = 0; i < countsLength; i++) this.counters.totals[i]! += counts[i]!
     const { head } = this.#deps
-    send({ kind: 'applied', offsets, refusals: refused, areStored, headBytes: headBytes(head), series: head.live, recordBytes })
+    send({
+      kind: 'applied',
+      offsets,
+      refusals: refused,
+      areStored,
+      headBytes: headBytes(head),
+      series: head.live,
+      recordBytes,
+    })
   }
 }
 

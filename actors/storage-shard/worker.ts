@@ -1,5 +1,6 @@
-// The entry point of a storage worker: loads its shards, wires up the head, blocks, background jobs and request handlers, and handles the
-// main thread's messages. It runs in a worker thread, or inline in the simulator, so its disk, clock and port are injected.
+// The entry point of a storage worker: loads its shards, wires up the head, blocks, background jobs and request
+// handlers, and handles the main thread's messages. It runs in a worker thread, or inline in the simulator, so its
+// disk, clock and port are injected.
 //
 //   load each shard's newest valid snapshot ─▶ send `opened` ─▶ replay records ─▶ receive `caughtUp` ─▶ ready
 import type { Logger } from '../../src/base/logger.ts'
@@ -59,14 +60,20 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const { chunks } = head
   const exemplars = new ExemplarRing(setup.exemplarsMax)
   const shards = new Map<number, Shard>()
-  const schedule = new SnapshotSchedule(clock, { tailUs: setup.snapshotTailUs, quietMs: setup.snapshotQuietMs }, (id) => open.grew(id))
+  const schedule = new SnapshotSchedule(clock, { tailUs: setup.snapshotTailUs, quietMs: setup.snapshotQuietMs }, (id) =>
+    open.grew(id),
+  )
   const loader = new ShardLoader({ disk, setup, log, head, exemplars, shards, manifests, schedule, send })
   loader.loadFirst()
 
   head.onLabels = onChange
   const jobs = new WorkerJobs(clock, setup.sliceMs)
   const ofBlocks = { disk, clock, jobs, setup, log, metrics: new BlockMetrics() }
-  const hinted: HintedRecords = new HintedRecords({ ...ofBlocks, shards, openBlock: (path) => blocks.openTemporary(path) })
+  const hinted: HintedRecords = new HintedRecords({
+    ...ofBlocks,
+    shards,
+    openBlock: (path) => blocks.openTemporary(path),
+  })
   const onReload = (): void => damage.reconcile()
   const blocks = new WorkerBlocks({ ...ofBlocks, views: head.views, shards, manifests, hinted, onChange, onReload })
   const damage: BlockDamage = new BlockDamage({ ...ofBlocks, shards, blocks, manifests })
@@ -76,9 +83,23 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
   const passOn: BlockDeletionsDependencies['passOn'] = (given) => send({ kind: 'foreignDeletions', deletions: given })
   const isInHive = setup.hive !== undefined
   const deletions = new BlockDeletions({ ...ofBlocks, isInHive, blocks, manifests, damage, passOn, hasCutsAhead })
-  const compaction = new BlockCompaction({ ...ofBlocks, blocks, deletions, damage, isReplaying: () => open.isReplaying })
+  const compaction = new BlockCompaction({
+    ...ofBlocks,
+    blocks,
+    deletions,
+    damage,
+    isReplaying: () => open.isReplaying,
+  })
   const cuts = new HeadCuts({ ...ofBlocks, blocks, deletions, onCut: () => compaction.start() })
-  const snapshots = new WorkerSnapshots({ ...ofBlocks, dataDirectory: setup.dataDirectory, chunks, deletions, manifests, schedule, send })
+  const snapshots = new WorkerSnapshots({
+    ...ofBlocks,
+    dataDirectory: setup.dataDirectory,
+    chunks,
+    deletions,
+    manifests,
+    schedule,
+    send,
+  })
 
   const metrics = new MetricsRegistry()
   const recent = new RecentSamples(head, clock, setup.hive !== undefined)
@@ -153,8 +174,8 @@ export function startWorker(port: WorkerPort, setup: WorkerSetup, ports: WorkerP
     },
   })
   /**
-   * Ends the worker after a message was only partly handled, which may leave a shard without its blocks or without part of a record. The
-   * exception alone would not end it, because the paused request further up the call stack catches it.
+   * Ends the worker after a message was only partly handled, which may leave a shard without its blocks or without part
+   * of a record. The exception alone would not end it, because the paused request further up the call stack catches it.
    */
   const fail = (thrown: unknown): never => {
     hasFailed = true
@@ -191,7 +212,8 @@ function openHead(setup: WorkerSetup, { disk }: WorkerPorts, log: Logger, manife
       const { shard, path, why } = problem
       if (lost === undefined) return log.error(problem, 'cannot write full head chunks: they stay in memory')
       log.error(problem, 'head chunks are damaged and set aside: the rest is served')
-      if (problem.chunks > 0) manifests.addLoss(shard, { ...lost, id: `${path} ${lost.endMs}`, cause: `${path} is damaged: ${why}` })
+      if (problem.chunks > 0)
+        manifests.addLoss(shard, { ...lost, id: `${path} ${lost.endMs}`, cause: `${path} is damaged: ${why}` })
       manifests.save(shard)
     },
     setup.headSegmentBytes,

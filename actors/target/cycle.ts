@@ -1,6 +1,7 @@
-// The scrape loop of a target: it waits for a slot (a scheduled scrape time), scrapes, and repeats. It is not part of the target's state
-// machine, because transitions, timers and child actors for each scrape would be too expensive with a hundred thousand targets. The machine
-// (machine.ts) owns the loop, and is notified when the loop has stopped after `leave`.
+// The scrape loop of a target: it waits for a slot (a scheduled scrape time), scrapes, and repeats. It is not part of
+// the target's state machine, because transitions, timers and child actors for each scrape would be too expensive with
+// a hundred thousand targets. The machine (machine.ts) owns the loop, and is notified when the loop has stopped after
+// `leave`.
 import type { Timer } from '../../src/ports/clock.ts'
 import type { SlotTimers } from './slot-timers.ts'
 
@@ -28,7 +29,8 @@ export class ScrapeCycle {
 
   /**
    * Starts the cycle.
-   * @param missedFromMs the time since which no node has scraped the target. If a slot has passed since then, it is scraped at once.
+   * @param missedFromMs the time since which no node has scraped the target. If a slot has passed since then, it is
+   * scraped at once.
    * @param scrape does one scrape. If it rejects, `failed` gets the error, and the cycle continues.
    * @param rested called once after `leave`, when no scrape is running.
    */
@@ -58,7 +60,10 @@ export class ScrapeCycle {
     this.#wait()
   }
 
-  /** Scrapes once now. If a scrape is running, another follows it, because it may predate the change that the user wants to see. */
+  /**
+   * Scrapes once now. If a scrape is running, another follows it, because it may predate the change that the user wants
+   * to see.
+   */
   scrapeNow(done: () => void): void {
     ;(this.#asked ??= []).push(done)
     if (!this.#scraping) this.#beginNow()
@@ -97,7 +102,9 @@ export class ScrapeCycle {
     this.#timer = null
     // If the timer came late by an interval or more, or the clock was set back meanwhile, the latest slot is scraped
     const latestMs = slotBefore(this.#slots, this.#timers.nowMs())
-    return this.#begin(latestMs > this.slotMs || this.slotMs - latestMs > this.#slots.intervalMs ? latestMs : this.slotMs)
+    return this.#begin(
+      latestMs > this.slotMs || this.slotMs - latestMs > this.#slots.intervalMs ? latestMs : this.slotMs,
+    )
   }
 
   #beginNow(): void {
@@ -134,7 +141,10 @@ export class ScrapeCycle {
     else this.#waitAfterScrape()
   }
 
-  /** A scrape whose timeout equals the interval ends just after the next slot. That slot is scraped late instead of being skipped. */
+  /**
+   * A scrape whose timeout equals the interval ends just after the next slot. That slot is scraped late instead of
+   * being skipped.
+   */
   #waitAfterScrape(): void {
     const nowMs = this.#timers.nowMs()
     const latestMs = slotBefore(this.#slots, nowMs)
@@ -154,7 +164,10 @@ export function slotBefore({ intervalMs, offsetMs }: Slots, nowMs: number): numb
   return Math.floor((nowMs - offsetMs) / intervalMs) * intervalMs + offsetMs
 }
 
-/** The first slot after both `nowMs` and `lastMs`. If the clock was set back by more than an interval, `lastMs` is ignored. */
+/**
+ * The first slot after both `nowMs` and `lastMs`. If the clock was set back by more than an interval, `lastMs` is
+ * ignored.
+ */
 export function nextSlot(slots: Slots, nowMs: number, lastMs: number): number {
   const next = slotBefore(slots, nowMs) + slots.intervalMs
   return next <= lastMs && lastMs - next < slots.intervalMs ? next + slots.intervalMs : next

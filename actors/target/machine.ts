@@ -1,5 +1,5 @@
-// The state machine for the life cycle of a scrape target, from its first scrape to the staleness markers after its removal.
-// A slot is a scheduled scrape time.
+// The state machine for the life cycle of a scrape target, from its first scrape to the staleness markers after its
+// removal. A slot is a scheduled scrape time.
 import { assign, fromCallback, fromPromise, sendTo, setup, type AnyEventObject } from 'xstate'
 import { nextSlot, ScrapeCycle, type Slots } from './cycle.ts'
 import type { SlotTimers } from './slot-timers.ts'
@@ -15,25 +15,32 @@ export type TargetInput = Slots &
   Readonly<{
     work: TargetWork
     timers: SlotTimers
-    /** For a target taken over from another node, the time since which it has not been scraped. Infinity if no scrape was missed. */
+    /**
+     * For a target taken over from another node, the time since which it has not been scraped. Infinity if no scrape
+     * was missed.
+     */
     missedFromMs: number
     /** Added to the delay of the staleness markers. */
     graceMs?: number
   }>
 type Context = TargetInput & {
-  /** The last slot that the cycle scraped, once it has stopped. While the target is leaving, the first slot that is not scraped. */
+  /**
+   * The last slot that the cycle scraped, once it has stopped. While the target is leaving, the first slot that is not
+   * scraped.
+   */
   slotMs: number
   scrapes: number
 }
 
 /** Messages to the cycle of a target. It responds to `leave` with `rested`, unless `return` comes first. */
-export type CycleOrder = { type: 'leave' } | { type: 'return' } | { type: 'slots'; slots: Slots } | { type: 'scrape'; done: () => void }
+export type CycleOrder =
+  { type: 'leave' } | { type: 'return' } | { type: 'slots'; slots: Slots } | { type: 'scrape'; done: () => void }
 export type CycleRested = { type: 'rested'; slotMs: number; scrapes: number }
 type CycleFailed = { type: 'failed'; thrown: unknown }
 
 /**
- * The state of a scrape target. The cycle (cycle.ts) does the regular scrapes by itself, without this machine. If a scrape rejects, the
- * machine fails, and its supervisor restarts it.
+ * The state of a scrape target. The cycle (cycle.ts) does the regular scrapes by itself, without this machine. If a
+ * scrape rejects, the machine fails, and its supervisor restarts it.
  *
  *   scraping ──slots──▶ other slots from now on (a running scrape is finished)
  *   scraping ──scrape──▶ one additional scrape now
@@ -50,24 +57,26 @@ export const target = setup({
     events: {} as { type: 'release' } | CycleOrder | CycleRested | CycleFailed,
   },
   actors: {
-    cycle: fromCallback<AnyEventObject, TargetInput>(({ input: { work, timers, missedFromMs, ...slots }, receive, sendBack }) => {
-      const cycle = new ScrapeCycle(
-        slots,
-        timers,
-        (slotMs) => work.scrape(slotMs),
-        () => sendBack({ type: 'rested', slotMs: cycle.scrapedMs, scrapes: cycle.scrapes }),
-        (thrown) => sendBack({ type: 'failed', thrown }),
-        missedFromMs,
-      )
-      receive((event) => {
-        const order = event as CycleOrder
-        if (order.type === 'leave') cycle.leave()
-        else if (order.type === 'return') cycle.stay()
-        else if (order.type === 'slots') cycle.changeSlots(order.slots)
-        else if (order.type === 'scrape') cycle.scrapeNow(order.done)
-      })
-      return () => cycle.stop()
-    }),
+    cycle: fromCallback<AnyEventObject, TargetInput>(
+      ({ input: { work, timers, missedFromMs, ...slots }, receive, sendBack }) => {
+        const cycle = new ScrapeCycle(
+          slots,
+          timers,
+          (slotMs) => work.scrape(slotMs),
+          () => sendBack({ type: 'rested', slotMs: cycle.scrapedMs, scrapes: cycle.scrapes }),
+          (thrown) => sendBack({ type: 'failed', thrown }),
+          missedFromMs,
+        )
+        receive((event) => {
+          const order = event as CycleOrder
+          if (order.type === 'leave') cycle.leave()
+          else if (order.type === 'return') cycle.stay()
+          else if (order.type === 'slots') cycle.changeSlots(order.slots)
+          else if (order.type === 'scrape') cycle.scrapeNow(order.done)
+        })
+        return () => cycle.stop()
+      },
+    ),
     end: fromPromise<void, { work: TargetWork; timeMs: number }>(({ input: { work, timeMs } }) => work.end(timeMs)),
   },
   actions: {
@@ -114,7 +123,11 @@ export const target = setup({
         return: { actions: 'pass' },
         scrape: { actions: 'pass' },
         rested: [
-          { guard: ({ context, event }) => context.scrapes + event.scrapes > 0, target: 'leaving', actions: 'keepRest' },
+          {
+            guard: ({ context, event }) => context.scrapes + event.scrapes > 0,
+            target: 'leaving',
+            actions: 'keepRest',
+          },
           { target: 'released' },
         ],
       },

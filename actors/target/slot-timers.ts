@@ -1,9 +1,11 @@
-// Batches scrapes by giving targets the same slot (scheduled scrape time). If a process wakes up once for ten targets, each scrape costs
-// over a third less than if it wakes up for each of them.
+// Batches scrapes by giving targets the same slot (scheduled scrape time). If a process wakes up once for ten targets,
+// each scrape costs over a third less than if it wakes up for each of them.
 //
-//   SlotSteps   chooses the spacing of slots for new targets: about ten share a slot, and slots are at most half a second apart.
-//   SlotTimers  runs one timer for each slot, and starts its scrapes one after the other. Concurrent scrapes would wait for each other,
-//               here and in an exporter that serves several targets, and would be reported as slower than they are.
+//   SlotSteps   chooses the spacing of slots for new targets: about ten share a slot, and slots are at most half a
+//               second apart.
+//   SlotTimers  runs one timer for each slot, and starts its scrapes one after the other. Concurrent scrapes would wait
+//               for each other, here and in an exporter that serves several targets, and would be reported as slower
+//               than they are.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 
 /** The possible spacings of slots, in milliseconds. Each divides a second. */
@@ -12,8 +14,8 @@ const sharing = 10
 /** An interval has at least this number of slots, so that targets with short intervals are distributed too. */
 const slotsPerInterval = 10
 /**
- * Fewer slots in a hive, because each node scrapes only some of the targets. With the same number, each node would wake up as often for
- * fewer targets.
+ * Fewer slots in a hive, because each node scrapes only some of the targets. With the same number, each node would wake
+ * up as often for fewer targets.
  */
 const slotsPerIntervalOfHive = 4
 /** A larger shift between the wall clock and the monotonic clock means that the wall clock was set. */
@@ -34,12 +36,15 @@ export class SlotSteps {
     let perMs = 0
     for (const each of this.#perMs.values()) perMs += each
     // In a hive, no rates are set, because slots must be the same on all nodes
-    const most = perMs > 0 ? Math.min(intervalMs / slotsPerInterval, sharing / perMs) : intervalMs / slotsPerIntervalOfHive
+    const most =
+      perMs > 0 ? Math.min(intervalMs / slotsPerInterval, sharing / perMs) : intervalMs / slotsPerIntervalOfHive
     return steps.find((step) => step <= most) ?? 1
   }
 }
 
-/** The next task waits at most this long for the previous one, which by then is probably just waiting for a slow target. */
+/**
+ * The next task waits at most this long for the previous one, which by then is probably just waiting for a slow target.
+ */
 const aloneMs = 5
 
 /** Resolves when the task is done. Must neither throw nor reject. */
@@ -58,13 +63,17 @@ export class SlotTimers {
     return this.#clock.nowMs()
   }
 
-  /** Runs the task at this wall-clock time, or soon if that has passed. Tasks for the same time start one after the other. */
+  /**
+   * Runs the task at this wall-clock time, or soon if that has passed. Tasks for the same time start one after the
+   * other.
+   */
   at(slotMs: number, task: Task): Timer {
     const delayMs = Math.max(0, slotMs - this.#clock.nowMs())
     const dueMs = this.#clock.monotonicMs() + delayMs
     const known = this.#waiting.get(slotMs)
     if (known === undefined) return this.#join(slotMs, this.#share(slotMs, delayMs, dueMs), task)
-    // If the wall clock has been set since the shared timer started, that timer is wrong for this task, which gets its own.
+    // If the wall clock has been set since the shared timer started, that timer is wrong for this task, which gets its
+    // own.
     if (Math.abs(known.dueMs - dueMs) < clockSetMs) return this.#join(slotMs, known, task)
     return this.#clock.after(delayMs, () => void task())
   }

@@ -7,7 +7,8 @@ defaultRules:
   disabled: {}
 grafana:
   dashboards: { enabled: false, label: grafana_dashboard, labelValue: '1', annotations: { grafana_folder: Kubernetes } }
-  datasource: { enabled: false, label: grafana_datasource, labelValue: '1', name: Promhive, uid: promhive, isDefault: false }
+  datasource:
+    { enabled: false, label: grafana_datasource, labelValue: '1', name: Promhive, uid: promhive, isDefault: false }
 prometheus-node-exporter:
   enabled: false
   image: { registry: quay.io, repository: prometheus/node-exporter, tag: v1.12.1 }

@@ -1,5 +1,5 @@
-// Implements the Bus within one process, as a queue that is drained asynchronously. Messages are delivered in the order they were sent,
-// never during the call that sends them, and their bodies are not copied.
+// Implements the Bus within one process, as a queue that is drained asynchronously. Messages are delivered in the order
+// they were sent, never during the call that sends them, and their bodies are not copied.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 import type { Bus, BusMessage, BusReply } from '../ports.ts'
@@ -12,7 +12,10 @@ const deliveriesPerSlice = 2048
 type Handler = (message: BusMessage, reply: ReplyTarget) => void
 type Delivery = { subject: string; message: BusMessage; target: ReplyTarget }
 
-/** @param onHandlerError gets the errors of handlers for which no requester waits. By default they become uncaught errors. */
+/**
+ * @param onHandlerError gets the errors of handlers for which no requester waits. By default they become uncaught
+ * errors.
+ */
 export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subject: string) => void = uncaught): Bus {
   const subjects = new Subjects<Handler>()
   let queue: Delivery[] = []
@@ -46,7 +49,9 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
     const receivers: Listener<Handler>[] = plain.slice()
     for (const group of queues) receivers.push(group.members[group.turn++ % group.members.length]!)
     if (receivers.length === 0)
-      return target.fail(new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: nobody listens`, { subject }))
+      return target.fail(
+        new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: nobody listens`, { subject }),
+      )
     // A buffer can only be transferred to one receiver.
     const given = receivers.length === 1 || message.transfer === undefined ? message : { body: message.body }
     const replies = target === noReply ? null : claims(target, receivers.length)
@@ -54,7 +59,12 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
       const reply = replies === null ? noReply : replies[i]!
       try {
         if (receiver.active) receiver.handler(given, reply)
-        else reply.fail(new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: the responder has gone`, { subject }))
+        else
+          reply.fail(
+            new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: the responder has gone`, {
+              subject,
+            }),
+          )
       } catch (thrown) {
         if (reply.wanted) reply.fail(thrown)
         else onHandlerError(thrown, subject)
@@ -68,9 +78,12 @@ export function embeddedBus(clock: Clock, onHandlerError: (thrown: unknown, subj
 
   return {
     publish: (subject, message) => send(subject, message, noReply),
-    subscribe: (subject, handler: (message: BusMessage, reply: BusReply) => void, group) => listen(subject, handler, group ?? null),
-    request: (subject, message, deadlineMs) => requestOne(clock, subject, deadlineMs, (target) => send(subject, message, target)),
-    stream: (subject, message, deadlineMs) => requestMany(clock, subject, deadlineMs, (target) => send(subject, message, target)),
+    subscribe: (subject, handler: (message: BusMessage, reply: BusReply) => void, group) =>
+      listen(subject, handler, group ?? null),
+    request: (subject, message, deadlineMs) =>
+      requestOne(clock, subject, deadlineMs, (target) => send(subject, message, target)),
+    stream: (subject, message, deadlineMs) =>
+      requestMany(clock, subject, deadlineMs, (target) => send(subject, message, target)),
   }
 }
 

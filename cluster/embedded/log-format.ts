@@ -1,8 +1,9 @@
-// Encodes and decodes the files of the write-ahead log (log.ts). All numbers are little-endian; a 64-bit number is a safe integer ≥ 0,
-// stored as two halves with the low one first.
+// Encodes and decodes the files of the write-ahead log (log.ts). All numbers are little-endian; a 64-bit number is a
+// safe integer ≥ 0, stored as two halves with the low one first.
 //
 // Segment file NNNNNNNN.log, at most limits.walSegmentBytes:
-//   magic 'PHLG' <4b> | version 2 <4b> | segment number <8b> | CRC-32C of the 16 bytes before <4b> | zeros <4b> | records …
+//   magic 'PHLG' <4b> | version 2 <4b> | segment number <8b> | CRC-32C of the 16 bytes before <4b> | zeros <4b> |
+//   records …
 //
 // Record, starting at a multiple of 8:
 //   0   header CRC      u32   CRC-32C of bytes 4 to 64
@@ -16,17 +17,19 @@
 //   40  sequence        u64
 //   48  offset          u64
 //   56  batch start     u32   file position of the first record of the batch
-//   60  position        u32   of this header in the file, which distinguishes it from similar bytes in the body of a record
+//   60  position        u32   of this header in the file, which distinguishes it from similar bytes in the body of a
+//                             record
 //   64  body, then zeros to a multiple of 8
 //
 // Version 1 can be read as well. It has no packed records.
 //
-// The header has its own checksum, so that damage in a body only affects this record, and the next ones are still found.
-// A batch is written only when the previous one is on disk, so a record of a later batch proves that all earlier batches were synced.
-// Therefore, invalid bytes before a later batch are damage, while invalid bytes within the last batch are an incomplete write that was
-// never acknowledged.
+// The header has its own checksum, so that damage in a body only affects this record, and the next ones are still
+// found. A batch is written only when the previous one is on disk, so a record of a later batch proves that all earlier
+// batches were synced. Therefore, invalid bytes before a later batch are damage, while invalid bytes within the last
+// batch are an incomplete write that was never acknowledged.
 //
-// The first record of a segment is a table (shard 0xFFFFFFFF) with the state of the log, per shard, at the start of the segment.
+// The first record of a segment is a table (shard 0xFFFFFFFF) with the state of the log, per shard, at the start of the
+// segment.
 //   shards u32 | zeros u32 | per shard: shard u32 | zeros u32 | first offset u64 | last offset u64
 import { assert } from '../../src/base/assert.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
@@ -116,8 +119,19 @@ export function encodeRecordHead(bytes: Uint8Array, view: DataView, at: number, 
 }
 
 /** Null if there is no complete, undamaged header of `position` at `at`. Does not check the body. */
-export function decodeRecordHead(bytes: Uint8Array, view: DataView, at: number, end: number, position: number): RecordHead | null {
-  if (at + recordHeadBytes > end || view.getUint32(at + 4, true) !== recordMagic || view.getUint32(at + 60, true) !== position) return null
+export function decodeRecordHead(
+  bytes: Uint8Array,
+  view: DataView,
+  at: number,
+  end: number,
+  position: number,
+): RecordHead | null {
+  if (
+    at + recordHeadBytes > end ||
+    view.getUint32(at + 4, true) !== recordMagic ||
+    view.getUint32(at + 60, true) !== position
+  )
+    return null
   if (view.getUint32(at, true) !== crc32c(bytes, at + 4, at + recordHeadBytes)) return null
   return {
     bodyBytes: view.getUint32(at + 8, true),

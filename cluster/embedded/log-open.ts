@@ -1,5 +1,5 @@
-// Opens the write-ahead log: finds the segments, indexes their records, and tells an incomplete last write from damage (see log-format.ts).
-// `openLog`, for writing, removes the incomplete write; `viewLog`, for reading only, skips it.
+// Opens the write-ahead log: finds the segments, indexes their records, and tells an incomplete last write from damage
+// (see log-format.ts). `openLog`, for writing, removes the incomplete write; `viewLog`, for reading only, skips it.
 import { crc32c } from '../../src/base/crc32c.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Disk, DiskFile } from '../../src/ports/disk.ts'
@@ -57,7 +57,10 @@ export async function openLog(
   return opened
 }
 
-/** Opens the log without changing anything, so another process may be writing to it. The caller closes the segments' files. */
+/**
+ * Opens the log without changing anything, so another process may be writing to it. The caller closes the segments'
+ * files.
+ */
 export async function viewLog(disk: Disk, directory: string, pause: () => Promise<void>): Promise<OpenedLog> {
   const numbers = segmentNumbers(disk, directory)
   await takeUnfinished(disk, directory, numbers, pause)
@@ -73,7 +76,11 @@ function segmentNumbers(disk: Disk, directory: string): number[] {
     .sort((a, b) => a - b)
 }
 
-type IndexOptions = Readonly<{ mode: 'read' | 'append'; pause: () => Promise<void>; onProgress: (progress: LogProgress) => void }>
+type IndexOptions = Readonly<{
+  mode: 'read' | 'append'
+  pause: () => Promise<void>
+  onProgress: (progress: LogProgress) => void
+}>
 
 async function indexSegments(
   disk: Disk,
@@ -92,7 +99,8 @@ async function indexSegments(
       const version = wrong === null ? segmentVersionOf(head) : null
       const segment: Segment = { number, file, version, size: file.size(), lastWithin: new Map() }
       opened.segments.push(segment)
-      if (wrong !== null && /version/.test(wrong)) throw new PromhiveError('STORAGE_CORRUPT', `cannot open ${path}: ${wrong}`, { path })
+      if (wrong !== null && /version/.test(wrong))
+        throw new PromhiveError('STORAGE_CORRUPT', `cannot open ${path}: ${wrong}`, { path })
       if (wrong !== null) opened.damage.push(`${path}: ${wrong}`)
       await indexSegment(opened, segment, i === numbers.length - 1, pause)
     }
@@ -104,10 +112,15 @@ async function indexSegments(
 }
 
 /**
- * Removes unfinished segments from the end of `numbers`, and returns them, newest first. A crash while a segment is being created leaves a
- * file with neither a table nor a record, in which nothing was acknowledged.
+ * Removes unfinished segments from the end of `numbers`, and returns them, newest first. A crash while a segment is
+ * being created leaves a file with neither a table nor a record, in which nothing was acknowledged.
  */
-async function takeUnfinished(disk: Disk, directory: string, numbers: number[], pause: () => Promise<void>): Promise<number[]> {
+async function takeUnfinished(
+  disk: Disk,
+  directory: string,
+  numbers: number[],
+  pause: () => Promise<void>,
+): Promise<number[]> {
   const unfinished: number[] = []
   while (numbers.length > 0) {
     const file = disk.open(`${directory}/${segmentName(numbers.at(-1)!)}`, 'read')
@@ -145,7 +158,12 @@ export function shardIndex(shards: Map<number, ShardIndex>, shard: number): Shar
 
 type Found = { head: RecordHead; bodyGood: boolean } | { hole: number; end: number }
 
-async function indexSegment(opened: OpenedLog, segment: Segment, last: boolean, pause: () => Promise<void>): Promise<void> {
+async function indexSegment(
+  opened: OpenedLog,
+  segment: Segment,
+  last: boolean,
+  pause: () => Promise<void>,
+): Promise<void> {
   const { shards } = opened
   const table = readTable(segment.file)
   const oldest = opened.segments.length === 1
@@ -160,7 +178,8 @@ async function indexSegment(opened: OpenedLog, segment: Segment, last: boolean, 
     if (head.kind === kindTable) return
     const index = shardIndex(shards, head.shard)
     if (oldest && table === null && segment.number > 1 && index.last === 0) index.base = head.offset // how much went before is unknown
-    if (head.offset <= index.last) opened.damage.push(`${segment.file.path}: offset ${head.offset} of shard ${head.shard} comes twice`)
+    if (head.offset <= index.last)
+      opened.damage.push(`${segment.file.path}: offset ${head.offset} of shard ${head.shard} comes twice`)
     else index.add(segment, head.offset, head.position, head.bodyBytes)
   }
   const damaged = (start: number, end: number): void =>
@@ -172,7 +191,10 @@ async function indexSegment(opened: OpenedLog, segment: Segment, last: boolean, 
   const found: Found[] = []
   await scanSegment(
     segment.file,
-    { record: (head) => void found.push({ head, bodyGood: true }), hole: (hole, end) => void found.push({ hole, end }) },
+    {
+      record: (head) => void found.push({ head, bodyGood: true }),
+      hole: (hole, end) => void found.push({ hole, end }),
+    },
     pause,
   )
   checkLastBatch(segment.file, found)
@@ -183,7 +205,8 @@ async function indexSegment(opened: OpenedLog, segment: Segment, last: boolean, 
   }
   const cut = found[torn]
   if (cut === undefined) return
-  // The batch numbers of the removed records are not reused, so that leftover bytes can never be mistaken for a later batch.
+  // The batch numbers of the removed records are not reused, so that leftover bytes can never be mistaken for a later
+  // batch.
   for (const item of found.slice(torn)) if ('head' in item) opened.batch = Math.max(opened.batch, item.head.batch)
   const size = 'hole' in cut ? cut.hole : cut.head.position
   opened.tornBytes = segment.size - size
@@ -204,8 +227,8 @@ function checkLastBatch(file: DiskFile, found: readonly Found[]): void {
 }
 
 /**
- * The index of the first invalid record or gap in an incomplete last batch; found.length if there is none. Invalid bytes belong to an
- * incomplete write only if no header of a later batch follows them.
+ * The index of the first invalid record or gap in an incomplete last batch; found.length if there is none. Invalid
+ * bytes belong to an incomplete write only if no header of a later batch follows them.
  */
 function tornFrom(found: readonly Found[]): number {
   let torn = found.length
@@ -220,7 +243,8 @@ function tornFrom(found: readonly Found[]): number {
       }
       if (item.bodyGood) continue
     }
-    const inLastBatch = lastBatch === -1 || ('hole' in item ? item.hole >= lastBatchStart : item.head.batch === lastBatch)
+    const inLastBatch =
+      lastBatch === -1 || ('hole' in item ? item.hole >= lastBatchStart : item.head.batch === lastBatch)
     if (!inLastBatch) break // damage, and so is every bad place before it
     torn = i
   }

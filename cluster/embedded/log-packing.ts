@@ -1,5 +1,6 @@
-// Compresses records for the write-ahead log with Snappy or Zstandard, as Prometheus' flags configure. Even if compression is off, records
-// with many names of new series are compressed, because these shrink to a quarter at little cost.
+// Compresses records for the write-ahead log with Snappy or Zstandard, as Prometheus' flags configure. Even if
+// compression is off, records with many names of new series are compressed, because these shrink to a quarter at little
+// cost.
 // tidy: node: Zstandard is a computation of Node's
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { announcementBytesOf } from '../../protocols/bus/write-batch.ts'

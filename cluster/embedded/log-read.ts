@@ -1,5 +1,5 @@
-// Reads records back from the write-ahead log. Neighbouring records of a shard are fetched with one disk read, and every checksum is
-// verified.
+// Reads records back from the write-ahead log. Neighbouring records of a shard are fetched with one disk read, and
+// every checksum is verified.
 import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { LogReadFailure, LogRecord } from '../ports.ts'
@@ -9,7 +9,10 @@ import { unpackRecord } from './log-packing.ts'
 
 /** Largest size of one read, unless a single record is larger. */
 const spanBytesMax = 512 << 10
-/** Labels compress so well that the records of one read can be many times as large. A span ends when they reach this size. */
+/**
+ * Labels compress so well that the records of one read can be many times as large. A span ends when they reach this
+ * size.
+ */
 const unpackedBytesMax = 2 << 20
 /** Reading across a gap of this size is cheaper than a separate read. */
 const gapBytesMax = 4 << 10
@@ -21,8 +24,8 @@ export class LogReader {
   }
 
   /**
-   * Reads the record at `from`, and the following ones up to `to` that are near it in the file. Uncompressed records share one new buffer.
-   * A damaged record ends the span; if it is the first one, it is returned as the failure.
+   * Reads the record at `from`, and the following ones up to `to` that are near it in the file. Uncompressed records
+   * share one new buffer. A damaged record ends the span; if it is the first one, it is returned as the failure.
    */
   span(shard: number, from: number, to: number): { records: LogRecord[] } | { failure: LogReadFailure } {
     const index = this.#shards.get(shard)
@@ -64,13 +67,19 @@ export class LogReader {
         if (i > 0) break
         const where = `${run.segment.file.path} at ${position}`
         return {
-          failure: { kind: 'corrupt', offset: from, why: head === null ? `bad header in ${where}` : `checksum does not match in ${where}` },
+          failure: {
+            kind: 'corrupt',
+            offset: from,
+            why: head === null ? `bad header in ${where}` : `checksum does not match in ${where}`,
+          },
         }
       }
       const record = unpackRecord(head.kind, bytes.subarray(at + recordHeadBytes, at + recordHeadBytes + length))
       if (typeof record === 'string') {
         if (i > 0) break
-        return { failure: { kind: 'corrupt', offset: from, why: `${record} in ${run.segment.file.path} at ${position}` } }
+        return {
+          failure: { kind: 'corrupt', offset: from, why: `${record} in ${run.segment.file.path} at ${position}` },
+        }
       }
       unpackedBytes += record.length
       records.push({ offset: head.offset, publisher: head.publisher, sequence: head.sequence, bytes: record })

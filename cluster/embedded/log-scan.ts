@@ -1,7 +1,15 @@
-// Scans the record headers of a segment when the write-ahead log is opened. After invalid bytes, it searches for the next valid header, so
-// that damage does not hide the records behind it.
+// Scans the record headers of a segment when the write-ahead log is opened. After invalid bytes, it searches for the
+// next valid header, so that damage does not hide the records behind it.
 import type { DiskFile } from '../../src/ports/disk.ts'
-import { decodeRecordHead, recordBytes, recordHeadBytes, recordMagic, segmentHeadBytes, viewOf, type RecordHead } from './log-format.ts'
+import {
+  decodeRecordHead,
+  recordBytes,
+  recordHeadBytes,
+  recordMagic,
+  segmentHeadBytes,
+  viewOf,
+  type RecordHead,
+} from './log-format.ts'
 
 const windowBytesMin = 4 << 10
 const windowBytesMax = 1 << 20
@@ -77,7 +85,10 @@ class Window {
     return decodeRecordHead(this.#bytes, this.#view, position - this.#start, this.#filled, position)
   }
 
-  /** Position of the next undamaged header, from `position` on, whose record fits into the file; otherwise the end of the file. */
+  /**
+   * Position of the next undamaged header, from `position` on, whose record fits into the file; otherwise the end of
+   * the file.
+   */
   nextHead(position: number): number {
     for (let at = position; at + recordHeadBytes <= this.#end; at += 8) {
       this.#hold(at, recordHeadBytes)

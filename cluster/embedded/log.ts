@@ -1,12 +1,13 @@
-// The write-ahead log of a single machine. All shards share one sequence of segment files (log-format.ts), in which each record is tagged
-// with its shard. Appends are committed in batches, so that many of them share one sync:
+// The write-ahead log of a single machine. All shards share one sequence of segment files (log-format.ts), in which
+// each record is tagged with its shard. Appends are committed in batches, so that many of them share one sync:
 //
 //   append ─▶ queue ─▶ batch ─▶ writeSynced ─▶ index ─▶ append resolves, followers get the same bytes
 //               ▲        │                         records that arrive in the meantime form the next batch
 //               └────────┘
 //
-// A failed batch is removed from the file before anything else is written, so a record that was not acknowledged as `ok` or `ambiguous` is
-// not in the log. Records get their offsets when their batch is written, so a rejected record leaves no gap.
+// A failed batch is removed from the file before anything else is written, so a record that was not acknowledged as
+// `ok` or `ambiguous` is not in the log. Records get their offsets when their batch is written, so a rejected record
+// leaves no gap.
 import { assert } from '../../src/base/assert.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -66,8 +67,8 @@ export interface EmbeddedLog extends Log, LogFiles {}
 const batchBytesMax = 8 << 20
 const batchRecordsMax = 4096
 /**
- * Appends are rejected while more bytes than this are queued. A publisher has only one append per shard in flight, so only a bug or a
- * hanging disk can reach the limit.
+ * Appends are rejected while more bytes than this are queued. A publisher has only one append per shard in flight, so
+ * only a bug or a hanging disk can reach the limit.
  */
 const queuedBytesMax = 256 << 20
 /** Records up to this size are copied into one buffer with their headers; larger ones are written without copying. */
@@ -85,7 +86,12 @@ type Waiting = {
   resolve: (outcome: AppendOutcome) => void
 }
 
-type Follower = { next: number; live: boolean; handler: (record: LogRecord) => void; failed: (why: LogReadFailure) => void }
+type Follower = {
+  next: number
+  live: boolean
+  handler: (record: LogRecord) => void
+  failed: (why: LogReadFailure) => void
+}
 
 /** Opens or creates the log. Throws PromhiveError if the directory can't be used. Damage is not fatal: see `damage`. */
 export async function openEmbeddedLog(options: EmbeddedLogOptions): Promise<EmbeddedLog> {
@@ -134,16 +140,30 @@ class DiskLog implements EmbeddedLog {
     this.#reader = new LogReader(this.#shards)
   }
 
-  append(shard: number, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome> {
+  append(
+    shard: number,
+    record: Uint8Array,
+    id: Readonly<{ publisher: number; sequence: number }>,
+  ): Promise<AppendOutcome> {
     assert(Number.isInteger(shard) && shard >= 0 && shard < tableShard, `shard ${shard}`)
-    if (record.length > limits.walRecordBytesMax) return Promise.resolve({ kind: 'tooBig', bytesMax: limits.walRecordBytesMax })
+    if (record.length > limits.walRecordBytesMax)
+      return Promise.resolve({ kind: 'tooBig', bytesMax: limits.walRecordBytesMax })
     if (this.#closed) return Promise.resolve({ kind: 'unavailable', why: 'the log is closed' })
     if (this.#queuedBytes > queuedBytesMax)
       return Promise.resolve({ kind: 'unavailable', why: `${this.#queuedBytes} bytes are waiting for the disk` })
     return new Promise((resolve) => {
       const { body, kind } = packRecord(record, this.#compression)
       this.savedBytes += record.length - body.length
-      this.#queue.push({ shard, record, body, kind, crc: crc32c(body), publisher: id.publisher, sequence: id.sequence, resolve })
+      this.#queue.push({
+        shard,
+        record,
+        body,
+        kind,
+        crc: crc32c(body),
+        publisher: id.publisher,
+        sequence: id.sequence,
+        resolve,
+      })
       this.#queuedBytes += record.length
       // The commit begins in a microtask, so that all appends of one turn share it.
       this.#committing ??= Promise.resolve().then(() => this.#commitAll())
@@ -181,7 +201,12 @@ class DiskLog implements EmbeddedLog {
   }
 
   /** Feeds a follower from the disk until it has caught up. From then on, `#publish` passes it each new record. */
-  async #catchUp(shard: number, follower: Follower, followers: Set<Follower>, room?: () => Promise<void>): Promise<void> {
+  async #catchUp(
+    shard: number,
+    follower: Follower,
+    followers: Set<Follower>,
+    room?: () => Promise<void>,
+  ): Promise<void> {
     await room?.()
     while (followers.has(follower) && !this.#closed) {
       const end = this.end(shard)
@@ -190,7 +215,9 @@ class DiskLog implements EmbeddedLog {
         return
       }
       const span =
-        follower.next > end ? ({ failure: { kind: 'regressed', last: end } } as const) : this.#reader.span(shard, follower.next, end)
+        follower.next > end
+          ? ({ failure: { kind: 'regressed', last: end } } as const)
+          : this.#reader.span(shard, follower.next, end)
       if ('failure' in span) {
         followers.delete(follower)
         follower.failed(span.failure)
@@ -231,8 +258,8 @@ class DiskLog implements EmbeddedLog {
       this.#segments.shift()
       segment.file.close()
       for (const [id, last] of segment.lastWithin) this.#shards.get(id)!.drop(segment, last + 1)
-      // Syncing after each removal, oldest first, ensures that a crash never leaves a gap. A segment that reappears after a crash is
-      // removed again by the next trim.
+      // Syncing after each removal, oldest first, ensures that a crash never leaves a gap. A segment that reappears
+      // after a crash is removed again by the next trim.
       await disk.syncNames(directory)
     }
   }
@@ -260,18 +287,23 @@ class DiskLog implements EmbeddedLog {
     while (this.#queue.length > 0) {
       let bytes = 0
       let count = 0
-      while (count < this.#queue.length && count < batchRecordsMax && bytes < batchBytesMax) bytes += this.#queue[count++]!.record.length
+      while (count < this.#queue.length && count < batchRecordsMax && bytes < batchBytesMax)
+        bytes += this.#queue[count++]!.record.length
       const batch = this.#queue.splice(0, count)
       this.#queuedBytes -= bytes
       const startMs = this.#options.nowMs?.() ?? 0
       const outcome = await this.#commit(batch)
       if (outcome !== null) for (const item of batch) item.resolve(outcome)
-      else if (this.#options.onCommit !== undefined) this.#options.onCommit((this.#options.nowMs?.() ?? 0) - startMs, count)
+      else if (this.#options.onCommit !== undefined)
+        this.#options.onCommit((this.#options.nowMs?.() ?? 0) - startMs, count)
     }
     this.#committing = null
   }
 
-  /** Writes a batch. Returns null if it is durable and its appends have been resolved, or else the outcome for all of them. */
+  /**
+   * Writes a batch. Returns null if it is durable and its appends have been resolved, or else the outcome for all of
+   * them.
+   */
   async #commit(batch: readonly Waiting[]): Promise<AppendOutcome | null> {
     try {
       if (this.#unrepaired) await this.#repair()
@@ -310,8 +342,8 @@ class DiskLog implements EmbeddedLog {
   }
 
   /**
-   * Creates a new segment. Its header, table and directory entry are synced before the first record is written, asynchronously, so that a
-   * slow disk delays only the log.
+   * Creates a new segment. Its header, table and directory entry are synced before the first record is written,
+   * asynchronously, so that a slow disk delays only the log.
    */
   async #begin(): Promise<Segment> {
     const { disk, directory } = this.#options
@@ -360,14 +392,18 @@ class DiskLog implements EmbeddedLog {
     return segment
   }
 
-  /** Copies headers, small records and padding into the staging buffer. Large records are written in between, from their own memory. */
+  /**
+   * Copies headers, small records and padding into the staging buffer. Large records are written in between, from their
+   * own memory.
+   */
   #place(batch: readonly Waiting[], segment: Segment): { parts: Uint8Array[]; offsets: number[]; bytes: number } {
     const number = ++this.#batch
     const parts: Uint8Array[] = []
     const offsets: number[] = []
     const lasts = new Map<number, number>()
     let staged = 0
-    for (const { body } of batch) staged += body.length > copiedBytesMax ? recordHeadBytes + 8 : recordBytes(body.length)
+    for (const { body } of batch)
+      staged += body.length > copiedBytesMax ? recordHeadBytes + 8 : recordBytes(body.length)
     if (staged > this.#staging.length) {
       this.#staging = new Uint8Array(staged * 2)
       this.#stagingView = new DataView(this.#staging.buffer)
@@ -425,7 +461,12 @@ class DiskLog implements EmbeddedLog {
     batch.forEach((item, i) => {
       const followers = this.#followers.get(item.shard)
       if (followers === undefined) return
-      const record: LogRecord = { offset: offsets[i]!, publisher: item.publisher, sequence: item.sequence, bytes: item.record }
+      const record: LogRecord = {
+        offset: offsets[i]!,
+        publisher: item.publisher,
+        sequence: item.sequence,
+        bytes: item.record,
+      }
       for (const follower of followers) {
         if (!follower.live || follower.next !== record.offset) continue
         follower.next++

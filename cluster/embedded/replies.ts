@@ -1,5 +1,5 @@
-// The request/response machinery that the embedded and the NATS bus share. Responders write to a ReplyTarget, and the requester reads from
-// it, with a deadline, flow control and cancellation.
+// The request/response machinery that the embedded and the NATS bus share. Responders write to a ReplyTarget, and the
+// requester reads from it, with a deadline, flow control and cancellation.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { BusMessage, BusReply } from '../ports.ts'
@@ -10,7 +10,10 @@ export interface ReplyTarget extends BusReply {
   onUnwanted(notify: () => void): void
 }
 
-/** With this many unread responses, `room` makes the responder wait. A stream that does not wait fails at `aheadMessagesMax`. */
+/**
+ * With this many unread responses, `room` makes the responder wait. A stream that does not wait fails at
+ * `aheadMessagesMax`.
+ */
 export const windowMessages = 32
 const aheadMessagesMax = 16_384
 
@@ -24,7 +27,10 @@ export const noReply: ReplyTarget = {
   onUnwanted: (notify) => notify(),
 }
 
-/** Creates a reply for each of several responders to one request. The first that responds wins, and the others are cancelled. */
+/**
+ * Creates a reply for each of several responders to one request. The first that responds wins, and the others are
+ * cancelled.
+ */
 export function claims(target: ReplyTarget, responders: number): ReplyTarget[] {
   if (responders === 1) return [target]
   let owner: ReplyTarget | null = null
@@ -90,7 +96,9 @@ class Replies implements ReplyTarget {
   send(message: BusMessage): void {
     if (!this.wanted) return
     if (this.#ready.length >= aheadMessagesMax)
-      return this.#finish(new PromhiveError('QUERY_LIMIT', `the responder is ${aheadMessagesMax} responses ahead of the reader`, {}))
+      return this.#finish(
+        new PromhiveError('QUERY_LIMIT', `the responder is ${aheadMessagesMax} responses ahead of the reader`, {}),
+      )
     this.#ready.push(message)
     this.#wakeUp()
   }
@@ -114,7 +122,8 @@ class Replies implements ReplyTarget {
     for (;;) {
       const message = this.#ready.shift()
       if (message !== undefined) {
-        if (this.#rooms.length > 0 && this.#ready.length < windowMessages) for (const resolve of this.#rooms.splice(0)) resolve()
+        if (this.#rooms.length > 0 && this.#ready.length < windowMessages)
+          for (const resolve of this.#rooms.splice(0)) resolve()
         return message
       }
       if (this.#ended) {
@@ -145,7 +154,10 @@ class Replies implements ReplyTarget {
   }
 }
 
-/** Implements `Bus.request`, as `requestMany` implements `Bus.stream`. @param request sends the request to its responders. */
+/**
+ * Implements `Bus.request`, as `requestMany` implements `Bus.stream`.
+ * @param request sends the request to its responders.
+ */
 export async function requestOne(
   clock: Clock,
   subject: string,
@@ -157,7 +169,11 @@ export async function requestOne(
     request(responses)
     const response = await responses.next()
     if (response === null)
-      throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: the responder ended without a response`, { subject })
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `cannot send a request to ${subject}: the responder ended without a response`,
+        { subject },
+      )
     return response
   } finally {
     responses.leave()

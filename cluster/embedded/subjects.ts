@@ -1,5 +1,5 @@
-// Matches subjects to the subscriptions of the embedded bus, and caches the results. As in NATS, patterns are dot-separated words, in which
-// `*` stands for one word and a final `>` for one or more.
+// Matches subjects to the subscriptions of the embedded bus, and caches the results. As in NATS, patterns are
+// dot-separated words, in which `*` stands for one word and a final `>` for one or more.
 import { assert } from '../../src/base/assert.ts'
 
 export type Listener<H> = {

@@ -9,11 +9,14 @@ import type { GossipOptions } from './options.ts'
 /** `host:port`, `[v6]:port`, `:port`. @throws PromhiveError CONFIG_INVALID */
 export function parseAddress(text: string, what: string): NodeAddress {
   const address = addressOrNull(text)
-  if (address === null) throw new PromhiveError('CONFIG_INVALID', `invalid ${what}: address ${text}: host and port are wanted`)
+  if (address === null)
+    throw new PromhiveError('CONFIG_INVALID', `invalid ${what}: address ${text}: host and port are wanted`)
   return address
 }
 
-/** Chosen as in Alertmanager: the configured address, else the one listened on, else a private address of this machine. */
+/**
+ * Chosen as in Alertmanager: the configured address, else the one listened on, else a private address of this machine.
+ */
 export async function advertisedAddress(
   options: GossipOptions,
   bound: NodeAddress,
@@ -39,5 +42,7 @@ export async function advertisedAddress(
 }
 
 function isPrivate(address: string): boolean {
-  return /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|f[cd][0-9a-f]{2}:)/i.test(address)
+  return /^(10\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|f[cd][0-9a-f]{2}:)/i.test(
+    address,
+  )
 }

@@ -1,5 +1,5 @@
-// The queue of messages to be gossiped. Each is sent in several rounds, because packets may get lost, and those sent least often go first.
-// A message about a member replaces an earlier one about the same member.
+// The queue of messages to be gossiped. Each is sent in several rounds, because packets may get lost, and those sent
+// least often go first. A message about a member replaces an earlier one about the same member.
 type Item = { about: string; bytes: Uint8Array; sent: number }
 
 /** The number of rounds in which each message is sent. */

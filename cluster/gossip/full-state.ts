@@ -1,5 +1,6 @@
-// Encodes all shared states (silences and the notification log) in one message, for a full exchange with a peer. If that would be larger
-// than peers accept, only a part of each is sent. The part starts at a random entry, so repeated exchanges cover everything.
+// Encodes all shared states (silences and the notification log) in one message, for a full exchange with a peer. If
+// that would be larger than peers accept, only a part of each is sent. The part starts at a random entry, so repeated
+// exchanges cover everything.
 import { encodeFullState, type StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import type { Rng } from '../../src/base/rng.ts'
@@ -9,7 +10,9 @@ export function fittingState(parts: readonly StatePart[], bytesMax: number, rng:
   // This leaves room for each part's key and length fields.
   const free = bytesMax - 64 * parts.length
   if (bytes <= free) return encodeFullState(parts)
-  return encodeFullState(parts.map(({ key, data }) => ({ key, data: someOf(data, Math.floor((free * data.length) / bytes), rng) })))
+  return encodeFullState(
+    parts.map(({ key, data }) => ({ key, data: someOf(data, Math.floor((free * data.length) / bytes), rng) })),
+  )
 }
 
 function someOf(data: Uint8Array, bytesMax: number, rng: Rng): Uint8Array {

@@ -1,10 +1,22 @@
-// Implements one member of a cluster that speaks HashiCorp's memberlist protocol, as Alertmanager does. It dispatches incoming messages,
-// and gossips changes to a few random members. To make up for lost messages, it regularly exchanges its full state with one other member (a
-// push-pull).
+// Implements one member of a cluster that speaks HashiCorp's memberlist protocol, as Alertmanager does. It dispatches
+// incoming messages, and gossips changes to a few random members. To make up for lost messages, it regularly exchanges
+// its full state with one other member (a push-pull).
 import {
-  compoundOverhead, decodeMessage, decodePacket, encodeMessage, encodePacket, type Message, type NodeAddress, type PingMessage,
-} from '../../protocols/memberlist/messages.ts' // prettier-ignore
-import { encodePushPull, encodeStreamMessage, type PushPull, type StreamMessage } from '../../protocols/memberlist/streams.ts'
+  compoundOverhead,
+  decodeMessage,
+  decodePacket,
+  encodeMessage,
+  encodePacket,
+  type Message,
+  type NodeAddress,
+  type PingMessage,
+} from '../../protocols/memberlist/messages.ts'
+import {
+  encodePushPull,
+  encodeStreamMessage,
+  type PushPull,
+  type StreamMessage,
+} from '../../protocols/memberlist/streams.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Rng } from '../../src/base/rng.ts'
@@ -38,7 +50,9 @@ export type GossipDependencies = Readonly<{
 
 /** The largest packet that Prometheus' Alertmanager accepts. The label and checksum must fit into it, too. */
 const packetBytes = 1400
-/** The maximum number of packets per member and round, because Prometheus' Alertmanager queues at most 1,024 messages. */
+/**
+ * The maximum number of packets per member and round, because Prometheus' Alertmanager queues at most 1,024 messages.
+ */
 const packetsMax = 16
 /** Each round of gossip goes to this many random members, or to more if many peers are configured. */
 const fanOutMin = 3
@@ -202,13 +216,20 @@ export class Gossip {
 
   /** Exchanges all data with another member. @throws PromhiveError if it does not respond, or violates the protocol */
   async exchange(to: NodeAddress, join: boolean): Promise<void> {
-    const response = await this.#request(to, this.#encodeAll(join, this.#deps.options.label), this.#deps.options.tcpTimeoutMs)
+    const response = await this.#request(
+      to,
+      this.#encodeAll(join, this.#deps.options.label),
+      this.#deps.options.tcpTimeoutMs,
+    )
     if (response.kind === 'error') throw new PromhiveError('UNAVAILABLE', `remote error: ${response.message}`)
     if (response.kind !== 'pushPull') throw new PromhiveError('DECODE', `a peer answered with ${response.kind}`)
     this.#merge(response)
   }
 
-  /** Pings an address over a stream; returns whether the member there has the ping's name. @throws PromhiveError if nothing responds */
+  /**
+   * Pings an address over a stream; returns whether the member there has the ping's name.
+   * @throws PromhiveError if nothing responds
+   */
   async ping(ping: PingMessage, to: NodeAddress, timeoutMs: number): Promise<boolean> {
     const stream = await this.#wire.open(to, timeoutMs)
     try {

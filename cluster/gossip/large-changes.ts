@@ -1,5 +1,5 @@
-// Sends changes that are too large for a gossip packet directly to every member, over a stream. Changes that arrive during a send are
-// batched into the next one.
+// Sends changes that are too large for a gossip packet directly to every member, over a stream. Changes that arrive
+// during a send are batched into the next one.
 import { encodePart } from '../../protocols/alertmanager/cluster.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -47,7 +47,9 @@ export class LargeChanges {
         bytes += this.#waiting[count++]!.length
       this.#waitingBytes -= bytes
       const part = encodePart({ key: this.#key, data: Buffer.concat(this.#waiting.splice(0, count)) })
-      await Promise.all(this.#gossip.members.others(Infinity).map(({ name, address }) => this.#sendTo(name, address, part)))
+      await Promise.all(
+        this.#gossip.members.others(Infinity).map(({ name, address }) => this.#sendTo(name, address, part)),
+      )
     }
     this.#running = false
   }

@@ -1,11 +1,18 @@
-// Tracks the state of every member of the gossip cluster, by memberlist's rules. Messages about a member carry its incarnation number, and
-// are ignored if that is outdated. A member that hears it is suspected or dead refutes this by announcing a higher number.
+// Tracks the state of every member of the gossip cluster, by memberlist's rules. Messages about a member carry its
+// incarnation number, and are ignored if that is outdated. A member that hears it is suspected or dead refutes this by
+// announcing a higher number.
 //
 //   alive ──suspected──▶ suspect ──not refuted in time──▶ dead ──30 s──▶ forgotten
 //     ▲  ◀──newer incarnation──┘ ◀────newer incarnation────┘        left: announced by the member itself
 //
 // Source: memberlist's state.go and suspicion.go.
-import type { AliveMessage, DeadMessage, Message, NodeAddress, SuspectMessage } from '../../protocols/memberlist/messages.ts'
+import type {
+  AliveMessage,
+  DeadMessage,
+  Message,
+  NodeAddress,
+  SuspectMessage,
+} from '../../protocols/memberlist/messages.ts'
 import { versions } from '../../protocols/memberlist/messages.ts'
 import type { NodeEntry, NodeState } from '../../protocols/memberlist/streams.ts'
 import type { Rng } from '../../src/base/rng.ts'
@@ -91,10 +98,14 @@ export class Members {
   find(name: string): (MemberNode & Readonly<{ state: NodeState; incarnation: number }>) | undefined {
     return this.#entries.get(name)
   }
-  /** Up to `most` other members in random order, without the one named `but`. 'live' includes suspected members; 'alive' does not. */
+  /**
+   * Up to `most` other members in random order, without the one named `but`. 'live' includes suspected members; 'alive'
+   * does not.
+   */
   others(most: number, which: 'alive' | 'live' = 'live', but = ''): MemberNode[] {
     const wanted = Array.from(this.#entries.values()).filter(
-      (entry) => entry !== this.#self && entry.name !== but && (which === 'alive' ? entry.state === 'alive' : isHere(entry)),
+      (entry) =>
+        entry !== this.#self && entry.name !== but && (which === 'alive' ? entry.state === 'alive' : isHere(entry)),
     )
     for (let i = 0; i < Math.min(most, wanted.length - 1); i++) {
       const j = i + this.#rng.below(wanted.length - i)
@@ -105,14 +116,26 @@ export class Members {
   /** Members that were recently declared dead: they still receive messages, so that they can refute this. */
   lateDead(): MemberNode[] {
     const nowMs = this.#clock.monotonicMs()
-    return Array.from(this.#entries.values()).filter(({ state, changedMs }) => state === 'dead' && nowMs - changedMs <= deadMs)
+    return Array.from(this.#entries.values()).filter(
+      ({ state, changedMs }) => state === 'dead' && nowMs - changedMs <= deadMs,
+    )
   }
   /** All known members, for a push-pull. */
   entries(): NodeEntry[] {
-    return Array.from(this.#entries.values(), ({ name, address, meta, incarnation, state, versions: vsn }) => ({ name, address, meta, incarnation, state, versions: vsn })) // prettier-ignore
+    return Array.from(this.#entries.values(), ({ name, address, meta, incarnation, state, versions: vsn }) => ({
+      name,
+      address,
+      meta,
+      incarnation,
+      state,
+      versions: vsn,
+    }))
   }
 
-  /** Merges another member's list. Members that it considers dead are only suspected here, so that they can still refute it. */
+  /**
+   * Merges another member's list. Members that it considers dead are only suspected here, so that they can still refute
+   * it.
+   */
   merge(nodes: readonly NodeEntry[]): void {
     for (const node of nodes) {
       const { name, incarnation, state } = node
@@ -132,7 +155,16 @@ export class Members {
     const wasHere = entry !== undefined && isHere(entry)
     if (entry === undefined) {
       if (this.#entries.size >= membersMax) return
-      entry = { name: node, address, meta, versions: spoken, incarnation, state: 'alive', changedMs: 0, suspicion: null }
+      entry = {
+        name: node,
+        address,
+        meta,
+        versions: spoken,
+        incarnation,
+        state: 'alive',
+        changedMs: 0,
+        suspicion: null,
+      }
       this.#entries.set(node, entry)
     }
     this.#calm(entry)
@@ -147,7 +179,8 @@ export class Members {
   #heardOfSelf({ incarnation, address }: AliveMessage): void {
     const self = this.#self
     if (this.#leaving || incarnation < self.incarnation) return
-    if (address.host !== self.address.host || address.port !== self.address.port) this.#events.conflict(self.name, self.address, address)
+    if (address.host !== self.address.host || address.port !== self.address.port)
+      this.#events.conflict(self.name, self.address, address)
     else if (incarnation > self.incarnation) this.#refute(incarnation)
   }
 
@@ -183,7 +216,10 @@ export class Members {
     }
   }
 
-  /** Counts another member's suspicion, which shortens the timeout. Returns false if it was already counted, or enough have been. */
+  /**
+   * Counts another member's suspicion, which shortens the timeout. Returns false if it was already counted, or enough
+   * have been.
+   */
   #confirm(entry: Entry, suspicion: Suspicion, from: string): boolean {
     const { wanted, leastMs, startMs } = suspicion
     const count = suspicion.from.size // the confirmations including this one, because the first suspicion is not a confirmation

@@ -24,16 +24,35 @@ export type GossipMetrics = Readonly<{
 }>
 
 /** Read when metrics are gathered. */
-export type GossipGauges = Readonly<{ name: string; members: () => number; failed: () => number; position: () => number; health: () => number; queued: () => number }> // prettier-ignore
+export type GossipGauges = Readonly<{
+  name: string
+  members: () => number
+  failed: () => number
+  position: () => number
+  health: () => number
+  queued: () => number
+}>
 
 const cluster = 'alertmanager_cluster'
 
 export function gossipGauges(metrics: MetricsRegistry, gauges: GossipGauges): void {
-  metrics.gauge(`${cluster}_peer_info`, "A metric with a constant '1' value labeled by peer name.", ['peer']).labels(gauges.name).set(1)
+  metrics
+    .gauge(`${cluster}_peer_info`, "A metric with a constant '1' value labeled by peer name.", ['peer'])
+    .labels(gauges.name)
+    .set(1)
   const members = metrics.gauge(`${cluster}_members`, 'Number indicating current number of members in cluster.')
-  const failed = metrics.gauge(`${cluster}_failed_peers`, 'Number indicating the current number of failed peers in the cluster.')
-  const position = metrics.gauge('alertmanager_peer_position', 'Position the Alertmanager instance believes it is in. The position determines its behavior in the cluster.') // prettier-ignore
-  const health = metrics.gauge(`${cluster}_health_score`, "Health score of the cluster. Lower values are better and zero means 'totally healthy'.") // prettier-ignore
+  const failed = metrics.gauge(
+    `${cluster}_failed_peers`,
+    'Number indicating the current number of failed peers in the cluster.',
+  )
+  const position = metrics.gauge(
+    'alertmanager_peer_position',
+    'Position the Alertmanager instance believes it is in. The position determines its behavior in the cluster.',
+  )
+  const health = metrics.gauge(
+    `${cluster}_health_score`,
+    "Health score of the cluster. Lower values are better and zero means 'totally healthy'.",
+  )
   const queued = metrics.gauge(`${cluster}_messages_queued`, 'Number of cluster messages which are queued.')
   metrics.collect(() => {
     members.set(gauges.members())
@@ -51,25 +70,54 @@ export function gossipMetrics(metrics: MetricsRegistry, gauges: GossipGauges): G
   const seconds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5]
   const made: GossipMetrics = {
     received: counter(`${cluster}_messages_received_total`, 'Total number of cluster messages received.', ['msg_type']),
-    receivedBytes: counter(`${cluster}_messages_received_size_total`, 'Total size of cluster messages received.', ['msg_type']),
+    receivedBytes: counter(`${cluster}_messages_received_size_total`, 'Total size of cluster messages received.', [
+      'msg_type',
+    ]),
     sent: counter(`${cluster}_messages_sent_total`, 'Total number of cluster messages sent.', ['msg_type']),
     sentBytes: counter(`${cluster}_messages_sent_size_total`, 'Total size of cluster messages sent.', ['msg_type']),
     pruned: counter(`${cluster}_messages_pruned_total`, 'Total number of cluster messages pruned.'),
     alive: counter(`${cluster}_alive_messages_total`, 'Total number of received alive messages.', ['peer']),
-    pings: metrics.histogram(`${cluster}_pings_seconds`, 'Histogram of latencies for ping messages.', seconds, ['peer']),
-    conflicts: counter(`${cluster}_peer_name_conflicts_total`, 'Total number of times two live members had the same name.'),
+    pings: metrics.histogram(`${cluster}_pings_seconds`, 'Histogram of latencies for ping messages.', seconds, [
+      'peer',
+    ]),
+    conflicts: counter(
+      `${cluster}_peer_name_conflicts_total`,
+      'Total number of times two live members had the same name.',
+    ),
     joined: counter(`${cluster}_peers_joined_total`, 'A counter of the number of peers that have joined.'),
     left: counter(`${cluster}_peers_left_total`, 'A counter of the number of peers that have left.'),
     updated: counter(`${cluster}_peers_update_total`, 'A counter of the number of peers that have updated metadata.'),
     reconnections: counter(`${cluster}_reconnections_total`, 'A counter of the number of cluster peer reconnections.'),
-    reconnectionsFailed: counter(`${cluster}_reconnections_failed_total`, 'A counter of the number of failed cluster peer reconnection attempts.'), // prettier-ignore
+    reconnectionsFailed: counter(
+      `${cluster}_reconnections_failed_total`,
+      'A counter of the number of failed cluster peer reconnection attempts.',
+    ),
     refreshes: counter(`${cluster}_refresh_join_total`, 'A counter of the number of cluster peer joined via refresh.'),
-    refreshesFailed: counter(`${cluster}_refresh_join_failed_total`, 'A counter of the number of failed cluster peer joined attempts via refresh.'), // prettier-ignore
-    largeSent: counter('alertmanager_oversized_gossip_message_sent_total', 'Number of oversized gossip message sent.', ['key']),
-    largeFailed: counter('alertmanager_oversized_gossip_message_failure_total', 'Number of oversized gossip message sends that failed.', ['key']), // prettier-ignore
-    largeDropped: counter('alertmanager_oversized_gossip_message_dropped_total', 'Number of oversized gossip messages that were dropped due to a full message queue.', ['key']), // prettier-ignore
-    largeSeconds: metrics.histogram('alertmanager_oversize_gossip_message_duration_seconds', 'Duration of oversized gossip message requests.', [...seconds, 1, 2.5, 5, 10], ['key']), // prettier-ignore
+    refreshesFailed: counter(
+      `${cluster}_refresh_join_failed_total`,
+      'A counter of the number of failed cluster peer joined attempts via refresh.',
+    ),
+    largeSent: counter('alertmanager_oversized_gossip_message_sent_total', 'Number of oversized gossip message sent.', [
+      'key',
+    ]),
+    largeFailed: counter(
+      'alertmanager_oversized_gossip_message_failure_total',
+      'Number of oversized gossip message sends that failed.',
+      ['key'],
+    ),
+    largeDropped: counter(
+      'alertmanager_oversized_gossip_message_dropped_total',
+      'Number of oversized gossip messages that were dropped due to a full message queue.',
+      ['key'],
+    ),
+    largeSeconds: metrics.histogram(
+      'alertmanager_oversize_gossip_message_duration_seconds',
+      'Duration of oversized gossip message requests.',
+      [...seconds, 1, 2.5, 5, 10],
+      ['key'],
+    ),
   }
-  for (const type of ['full_state', 'update']) for (const metric of [made.received, made.receivedBytes, made.sent, made.sentBytes]) metric.labels(type) // prettier-ignore
+  for (const type of ['full_state', 'update'])
+    for (const metric of [made.received, made.receivedBytes, made.sent, made.sentBytes]) metric.labels(type)
   return made
 }

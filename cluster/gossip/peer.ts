@@ -1,5 +1,6 @@
-// The entry point of this folder: a peer in a cluster of Alertmanagers, which may include Prometheus' own. It shares silences and the
-// notification log with the others, and knows its position among them, which decides how long it waits before it notifies.
+// The entry point of this folder: a peer in a cluster of Alertmanagers, which may include Prometheus' own. It shares
+// silences and the notification log with the others, and knows its position among them, which decides how long it waits
+// before it notifies.
 //
 //   a state changes ─▶ up to 700 bytes: gossip │ larger: a stream to each peer ─▶ the other peer merges what is newer
 //   all states ◀── exchanged with one other peer, by default every minute ──▶
@@ -90,7 +91,9 @@ export class GossipPeer {
     )
   }
 
-  /** Waits until no more members join, so that a peer that starts knows its position and which notifications were sent. */
+  /**
+   * Waits until no more members join, so that a peer that starts knows its position and which notifications were sent.
+   */
   async #settle(): Promise<void> {
     const startMs = this.#clock.monotonicMs()
     const intervalMs = this.#options.gossipIntervalMs * 10
@@ -103,7 +106,10 @@ export class GossipPeer {
       count = now
     }
     this.#isReady = true
-    this.#logger.info({ members: count, elapsedMs: Math.round(this.#clock.monotonicMs() - startMs) }, 'Gossip settled; proceeding')
+    this.#logger.info(
+      { members: count, elapsedMs: Math.round(this.#clock.monotonicMs() - startMs) },
+      'Gossip settled; proceeding',
+    )
   }
 
   /** Leaves the cluster and closes. */
@@ -159,7 +165,9 @@ export async function openPeer(options: GossipOptions, deps: PeerDependencies): 
       payload: {
         encode() {
           const all = fittingState(
-            states.filter(({ isTransient }) => isTransient !== true).map((state) => ({ key: state.key, data: state.encode() })),
+            states
+              .filter(({ isTransient }) => isTransient !== true)
+              .map((state) => ({ key: state.key, data: state.encode() })),
             stateBytesMax,
             random,
           )

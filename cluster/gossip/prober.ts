@@ -2,8 +2,15 @@
 //
 //   ping ──no ack in time──▶ indirect pings through others, and a ping over a stream ──no ack within the interval──▶ suspected
 //
-// If the other members do not respond either, this member is probably the faulty one, and waits longer before it suspects anybody.
-import type { AckMessage, IndirectPingMessage, Message, NodeAddress, PingMessage } from '../../protocols/memberlist/messages.ts'
+// If the other members do not respond either, this member is probably the faulty one, and waits longer before it
+// suspects anybody.
+import type {
+  AckMessage,
+  IndirectPingMessage,
+  Message,
+  NodeAddress,
+  PingMessage,
+} from '../../protocols/memberlist/messages.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 import type { MemberNode, Members } from './members.ts'

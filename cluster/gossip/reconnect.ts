@@ -1,8 +1,9 @@
-// Joins the configured peers, and keeps trying to reach missing ones: configured peers, whose names are resolved again each time, and
-// members that were lost.
+// Joins the configured peers, and keeps trying to reach missing ones: configured peers, whose names are resolved again
+// each time, and members that were lost.
 //
-// The address of a lost member may now belong to another machine, in a cloud even to a peer of another cluster. Therefore, that machine
-// must confirm its name before it receives any data. Configured addresses are joined without this check.
+// The address of a lost member may now belong to another machine, in a cloud even to a peer of another cluster.
+// Therefore, that machine must confirm its name before it receives any data. Configured addresses are joined without
+// this check.
 import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -139,7 +140,8 @@ export class Reconnector {
     const configured = new Set(this.#missing)
     await Promise.all(
       Array.from(this.#gone, async ([text, { name, address, sinceMs }]) => {
-        if (reconnectTimeoutMs > 0 && this.#clock.monotonicMs() - sinceMs > reconnectTimeoutMs) return void this.#gone.delete(text)
+        if (reconnectTimeoutMs > 0 && this.#clock.monotonicMs() - sinceMs > reconnectTimeoutMs)
+          return void this.#gone.delete(text)
         if (configured.has(text) || this.#closed) return
         try {
           if (await this.#ping(name, address)) {
@@ -147,7 +149,10 @@ export class Reconnector {
             this.#metrics.reconnections.inc()
           } else if (this.#gone.get(text)?.name === name) {
             this.#gone.delete(text)
-            this.#logger.debug({ peer: name, addr: text }, 'Another machine now has the address of a lost peer: it is no longer tried')
+            this.#logger.debug(
+              { peer: name, addr: text },
+              'Another machine now has the address of a lost peer: it is no longer tried',
+            )
           }
         } catch (thrown) {
           this.#metrics.reconnectionsFailed.inc()

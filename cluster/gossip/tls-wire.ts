@@ -1,5 +1,5 @@
-// The gossip transport over mutual TLS, compatible with Alertmanager's. There is no UDP: packets to a member are sent as frames on one
-// shared connection, and each stream gets a connection of its own.
+// The gossip transport over mutual TLS, compatible with Alertmanager's. There is no UDP: packets to a member are sent
+// as frames on one shared connection, and each stream gets a connection of its own.
 import { decodeTlsFrame, encodeTlsFrame } from '../../protocols/alertmanager/tls-frame.ts'
 import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -52,7 +52,8 @@ export async function openTlsWire(
   const listener = await sockets.listen(at, (stream) => void receive(stream), tls.server)
   const from = printAddress(listener.address)
   const lines = new Map<string, PacketLine>()
-  const connect = (to: NodeAddress, timeoutMs: number): Promise<Stream> => sockets.connect({ ...to, timeoutMs, tls: tls.client })
+  const connect = (to: NodeAddress, timeoutMs: number): Promise<Stream> =>
+    sockets.connect({ ...to, timeoutMs, tls: tls.client })
 
   return {
     address: listener.address,
@@ -119,12 +120,16 @@ class PacketLine {
     this.#waiting.push(frame)
     if (!this.#writing) void this.#write()
   }
-  /** Writes packets one by one, each in its own TLS record: Prometheus' Alertmanager loses data after a packet in the same record. */
+  /**
+   * Writes packets one by one, each in its own TLS record: Prometheus' Alertmanager loses data after a packet in the
+   * same record.
+   */
   async #write(): Promise<void> {
     this.#writing = true
     try {
       const stream = await this.#stream
-      for (let frame = this.#waiting.shift(); frame !== undefined; frame = this.#waiting.shift()) await stream.write(frame)
+      for (let frame = this.#waiting.shift(); frame !== undefined; frame = this.#waiting.shift())
+        await stream.write(frame)
     } catch {
       this.close()
     }
@@ -162,18 +167,27 @@ function withHead(stream: Stream, head: Uint8Array): Stream {
 }
 
 function tlsMetrics(metrics: MetricsRegistry) {
-  const counter = (name: string, help: string, labels: string[] = []) => metrics.counter(`alertmanager_tls_transport_${name}`, help, labels)
+  const counter = (name: string, help: string, labels: string[] = []) =>
+    metrics.counter(`alertmanager_tls_transport_${name}`, help, labels)
   return {
     packetsSent: counter(
       'packet_bytes_sent_total',
       'The number of packet bytes sent to outgoing connections (excluding internal metadata).',
     ),
-    packetsReceived: counter('packet_bytes_received_total', 'The number of packet bytes received from incoming connections (excluding internal metadata).'), // prettier-ignore
+    packetsReceived: counter(
+      'packet_bytes_received_total',
+      'The number of packet bytes received from incoming connections (excluding internal metadata).',
+    ),
     streamsSent: counter('stream_connections_sent_total', 'The number of stream connections sent.'),
     streamsReceived: counter('stream_connections_received_total', 'The number of stream connections received.'),
-    readErrors: counter('read_errors_total', 'The number of errors encountered while reading from incoming connections.'),
-    writeErrors: counter('write_errors_total', 'The number of errors encountered while writing to outgoing connections.', [
-      'connection_type',
-    ]),
+    readErrors: counter(
+      'read_errors_total',
+      'The number of errors encountered while reading from incoming connections.',
+    ),
+    writeErrors: counter(
+      'write_errors_total',
+      'The number of errors encountered while writing to outgoing connections.',
+      ['connection_type'],
+    ),
   }
 }

@@ -1,4 +1,5 @@
-// The transport between gossip members: packets go over UDP, and streams over TCP on the same port. tls-wire.ts is the TLS variant.
+// The transport between gossip members: packets go over UDP, and streams over TCP on the same port. tls-wire.ts is the
+// TLS variant.
 import type { NodeAddress } from '../../protocols/memberlist/messages.ts'
 import { decodeStreamMessage, type StreamMessage } from '../../protocols/memberlist/streams.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -14,7 +15,10 @@ export interface Wire {
   close(): Promise<void>
 }
 
-export type WireEvents = Readonly<{ packet: (packet: Uint8Array, from: NodeAddress) => void; stream: (stream: Stream) => void }>
+export type WireEvents = Readonly<{
+  packet: (packet: Uint8Array, from: NodeAddress) => void
+  stream: (stream: Stream) => void
+}>
 
 /** With port 0, this many ports are tried, because the one that the system picks for TCP may be in use for UDP. */
 const portAttempts = 10

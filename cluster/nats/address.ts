@@ -1,5 +1,5 @@
-// Parses NATS addresses as users type them, such as `nats://user:password@host:4222,nats://other:4222`. Credentials are returned
-// separately, so that the addresses can be logged.
+// Parses NATS addresses as users type them, such as `nats://user:password@host:4222,nats://other:4222`. Credentials are
+// returned separately, so that the addresses can be logged.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { Secret } from '../../src/base/secret.ts'
 import { fromLegacyIpv4 } from '../../src/model/net/legacy-ipv4.ts'
@@ -17,11 +17,13 @@ export function parseNatsAddresses(text: string): NatsAddresses {
   for (const [index, part] of parts.entries()) {
     if (part === '') continue
     const full = /^[a-z]+:\/\//i.test(part) ? part : `nats://${part}`
-    // Anything before the last @ may be a secret, so error messages omit it. That @ is in a later part if the secret has a comma.
+    // Anything before the last @ may be a secret, so error messages omit it. That @ is in a later part if the secret
+    // has a comma.
     const mayBeSecret = parts.slice(index + 1).some((later) => later.includes('@'))
     const shown = mayBeSecret ? `number ${index + 1}` : full.replace(/\/\/.*@/, '//')
     const hint = mayBeSecret ? '; a comma in credentials must be written as %2C' : ''
-    const bad = (why: string): PromhiveError => new PromhiveError('CONFIG_INVALID', `cannot use the NATS address ${shown}: ${why}${hint}`)
+    const bad = (why: string): PromhiveError =>
+      new PromhiveError('CONFIG_INVALID', `cannot use the NATS address ${shown}: ${why}${hint}`)
     // URL only validates the host and port for schemes that it knows, so the address is parsed as http.
     const url = parseHttpUrl(full.replace(/^[a-z]+:/i, 'http:'))
     if (url === null) throw bad('it must look like nats://host:4222')
@@ -51,6 +53,9 @@ export function parseNatsAddresses(text: string): NatsAddresses {
     }
   }
   if (servers.length === 0)
-    throw new PromhiveError('CONFIG_INVALID', 'cannot use an empty NATS address: name a server, such as nats://localhost:4222')
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      'cannot use an empty NATS address: name a server, such as nats://localhost:4222',
+    )
   return { servers, tls, credentials }
 }

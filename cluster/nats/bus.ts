@@ -1,12 +1,13 @@
-// Implements the Bus on core NATS subjects (names.ts), with messages encoded as msgpack. A request names a reply subject of its own, and
-// the requester sticks to the first responder that replies. Control messages ("orders") provide flow control and cancellation:
+// Implements the Bus on core NATS subjects (names.ts), with messages encoded as msgpack. A request names a reply
+// subject of its own, and the requester sticks to the first responder that replies. Control messages ("orders") provide
+// flow control and cancellation:
 //
 //   requester ── request on bus.<subject> ─────────────────────────────────────────────▶ all subscribers
 //             ◀─ responses, then end or failure, on reply.<requester>.<one|many>.<n> ─── responder
 //             ── order: the number of messages read, or 0 to cancel ──────────────────▶ responder
 //
-// Responders that reply later are cancelled. If the requester cancels before any response has arrived, the order goes to all nodes.
-// A response may take several messages (response-parts.ts); flow control counts each of them.
+// Responders that reply later are cancelled. If the requester cancels before any response has arrived, the order goes
+// to all nodes. A response may take several messages (response-parts.ts); flow control counts each of them.
 import type { Msg } from '@nats-io/transport-node'
 import { msgpackCodec } from '../../protocols/msgpack.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -20,7 +21,10 @@ import { PartJoiner, partsOf, type ResponsePart } from './response-parts.ts'
 
 const codec = msgpackCodec(true)
 
-/** Acknowledges `taken` messages in response to the request `question`, or cancels it if `taken` is 0. A null `responder` addresses all. */
+/**
+ * Acknowledges `taken` messages in response to the request `question`, or cancels it if `taken` is 0. A null
+ * `responder` addresses all.
+ */
 type Order = Readonly<{ question: string; responder: string | null; taken: number }>
 type PendingRequest = {
   readonly target: ReplyTarget
@@ -68,7 +72,8 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
       const whole = response.kind === 'answer' ? response : joined(one.parts, response)
       if (whole !== null) one.target.send({ body: whole.body })
       if (one.single) return
-      // Acknowledges responses in batches, and only while the reader has room, so that a slow reader slows the responder down.
+      // Acknowledges responses in batches, and only while the reader has room, so that a slow reader slows the
+      // responder down.
       void one.target.room().then(() => {
         if (++one.unacked < windowMessages / 4 || !pending.has(requestId)) return
         order(requestId, response.from, one.unacked)
@@ -83,7 +88,9 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
   const sendRequest = (subject: string, message: BusMessage, target: ReplyTarget, single: boolean): void => {
     checkSubject(subject)
     if (!link.connected)
-      throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: there is no connection to NATS`, { subject })
+      throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: there is no connection to NATS`, {
+        subject,
+      })
     const requestId = `${node}.${single ? 'one' : 'many'}.${++requests}`
     const one: PendingRequest = { target, single, parts: new PartJoiner(), responder: null, unacked: 0 }
     pending.set(requestId, one)
@@ -104,7 +111,8 @@ export function natsBus(link: NatsLink, names: HiveNames, node: string): Bus {
   link.onConnectionChange((connected) => {
     if (connected) return
     // Responses that were in transit are lost, so no pending request can complete.
-    for (const { target } of pending.values()) target.fail(new PromhiveError('UNAVAILABLE', 'the connection to NATS was lost'))
+    for (const { target } of pending.values())
+      target.fail(new PromhiveError('UNAVAILABLE', 'the connection to NATS was lost'))
     pending.clear()
     responding.leaveAll()
   })
@@ -134,10 +142,14 @@ function messaging(link: NatsLink) {
   const { logger } = link.options
   const send = (subject: string, bytes: Uint8Array, reply?: string): void => {
     if (bytes.length > link.payloadBytesMax)
-      throw new PromhiveError('TOO_LARGE', `cannot send ${bytes.length} bytes to ${subject}: NATS takes ${link.payloadBytesMax} at most`, {
-        subject,
-        bytes: bytes.length,
-      })
+      throw new PromhiveError(
+        'TOO_LARGE',
+        `cannot send ${bytes.length} bytes to ${subject}: NATS takes ${link.payloadBytesMax} at most`,
+        {
+          subject,
+          bytes: bytes.length,
+        },
+      )
     // Without a connection the message is dropped: it would arrive late or never, and no sender relies on delivery.
     if (link.connected) link.connection!.publish(subject, bytes, reply === undefined ? {} : { reply })
   }
@@ -165,7 +177,10 @@ function messaging(link: NatsLink) {
   return { publish, publishReply, unpack }
 }
 
-/** The responding side of the bus: runs handlers for incoming messages, and applies requesters' orders to their responders. */
+/**
+ * The responding side of the bus: runs handlers for incoming messages, and applies requesters' orders to their
+ * responders.
+ */
 function respondingSide(link: NatsLink, names: HiveNames, node: string) {
   const { publishReply, unpack } = messaging(link)
   /** The active responders, by request id and then by responder id. */
@@ -208,7 +223,8 @@ function respondingSide(link: NatsLink, names: HiveNames, node: string) {
       handler({ body: body.value }, reply)
     } catch (thrown) {
       if (reply.wanted) return reply.fail(thrown)
-      // No requester waits for this error. It is rethrown outside the NATS callback, so that it does not break the connection.
+      // No requester waits for this error. It is rethrown outside the NATS callback, so that it does not break the
+      // connection.
       queueMicrotask(() => {
         throw thrown
       })

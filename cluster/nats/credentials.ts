@@ -1,7 +1,12 @@
-// Turns a node's NATS credentials into an authenticator for the client. Files are reread for every connection, so that renewed credentials
-// need no restart; if a file cannot be read, its last contents are used.
+// Turns a node's NATS credentials into an authenticator for the client. Files are reread for every connection, so that
+// renewed credentials need no restart; if a file cannot be read, its last contents are used.
 import { readFileSync } from 'node:fs'
-import { credsAuthenticator, nkeyAuthenticator, tokenAuthenticator, usernamePasswordAuthenticator } from '@nats-io/transport-node'
+import {
+  credsAuthenticator,
+  nkeyAuthenticator,
+  tokenAuthenticator,
+  usernamePasswordAuthenticator,
+} from '@nats-io/transport-node'
 import type { Authenticator } from '@nats-io/transport-node'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { Secret } from '../../src/base/secret.ts'
@@ -46,7 +51,12 @@ export function credentialsOfFile(path: string): NatsCredentials {
   try {
     return { kind: decodeText(readFileSync(path)).includes('BEGIN NATS USER JWT') ? 'jwt' : 'nkey', file: path }
   } catch (thrown) {
-    throw new PromhiveError('CONFIG_INVALID', `cannot read NATS credentials from ${path}: ${messageOf(thrown)}`, { path }, thrown)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot read NATS credentials from ${path}: ${messageOf(thrown)}`,
+      { path },
+      thrown,
+    )
   }
 }
 
@@ -60,7 +70,12 @@ function rereadable(path: string, what: string, pattern: RegExp): () => string {
   try {
     last = read()
   } catch (thrown) {
-    throw new PromhiveError('CONFIG_INVALID', `cannot read ${what} from ${path}: ${messageOf(thrown)}`, { path }, thrown)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot read ${what} from ${path}: ${messageOf(thrown)}`,
+      { path },
+      thrown,
+    )
   }
   return () => {
     try {

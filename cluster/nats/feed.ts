@@ -1,14 +1,15 @@
-// Delivers the records of one shard's stream in order, from a given offset until cancelled. It pulls batches ("portions") from a temporary
-// JetStream consumer, and keeps one pull request open so that new records arrive immediately. After a gap in the offsets, a timeout or a
-// reconnection, it continues with a new consumer.
+// Delivers the records of one shard's stream in order, from a given offset until cancelled. It pulls batches
+// ("portions") from a temporary JetStream consumer, and keeps one pull request open so that new records arrive
+// immediately. After a gap in the offsets, a timeout or a reconnection, it continues with a new consumer.
 //
 //   read the stream's offsets ──▶ create a consumer ──▶ request a batch ◀──▶ records …
 //      └─ the next record no longer exists ──▶ failed
 //
-// NATS sends heartbeats on the open request, unless the log is idle. Writers announce the end of such a pause (resumed-logs.ts), so a feed
-// whose consumer has died meanwhile notices that it lacks a record.
+// NATS sends heartbeats on the open request, unless the log is idle. Writers announce the end of such a pause
+// (resumed-logs.ts), so a feed whose consumer has died meanwhile notices that it lacks a record.
 //
-// A new consumer starts by reading the last delivered record again. If that offset now holds another record, NATS has lost data.
+// A new consumer starts by reading the last delivered record again. If that offset now holds another record, NATS has
+// lost data.
 import { AckPolicy, DeliverPolicy } from '@nats-io/jetstream'
 import { createInbox, type Msg, type Subscription } from '@nats-io/transport-node'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -24,7 +25,10 @@ export type FeedOptions = Readonly<{
   stream: string
   from: number
   inbox: string
-  /** Returns the stream's current first and last offset; `end` is -1 if the stream is lost. Throws if NATS does not respond. */
+  /**
+   * Returns the stream's current first and last offset; `end` is -1 if the stream is lost. Throws if NATS does not
+   * respond.
+   */
   fetchEnds: () => Promise<{ first: number; end: number }>
   /** Offset of the newest record that is known to be stored. */
   end: () => number
@@ -38,7 +42,10 @@ const heartbeatMs = 2000
 const unresponsiveMsMax = 5000
 /** A log without a record for this long is idle. */
 export const idleMs = 20_000
-/** A stored record that is this late suggests a failed server, so the consumer is replaced. The time doubles with each attempt. */
+/**
+ * A stored record that is this late suggests a failed server, so the consumer is replaced. The time doubles with each
+ * attempt.
+ */
 const missingMsMin = 1500
 const missingMsMost = 20_000
 const pollEveryMs = 1000
@@ -101,7 +108,8 @@ export class Feed {
 
   /** Notes that a writer has appended a record to a stream, which may be another one. */
   noteAppend(stream: string, offset: number): void {
-    if (this.#round !== null && stream === this.#options.stream) this.#round.announced = Math.max(this.#round.announced, offset)
+    if (this.#round !== null && stream === this.#options.stream)
+      this.#round.announced = Math.max(this.#round.announced, offset)
   }
 
   #fail(why: LogReadFailure): void {
@@ -153,7 +161,10 @@ export class Feed {
     }
   }
 
-  /** Logs why a stream cannot be read. A timeout is only logged at debug level, because it is normal during a leader election. */
+  /**
+   * Logs why a stream cannot be read. A timeout is only logged at debug level, because it is normal during a leader
+   * election.
+   */
   #logFailure(thrown: unknown): void {
     const { link, stream } = this.#options
     const cause = thrown instanceof PromhiveError ? (thrown.cause ?? thrown) : thrown
@@ -161,7 +172,8 @@ export class Feed {
     const isRefused = errorCodeOf(cause) !== 0 && !isNoResponse(cause)
     const isKnown = [...link.unread.values()].includes(why)
     if (isRefused) link.unread.set(stream, why)
-    if (isRefused && !isKnown) link.options.logger.error({ stream, why }, 'NATS does not let this node read the log of the hive')
+    if (isRefused && !isKnown)
+      link.options.logger.error({ stream, why }, 'NATS does not let this node read the log of the hive')
     else link.options.logger.debug({ stream, why }, 'Cannot read a stream yet')
   }
 
@@ -204,10 +216,12 @@ export class Feed {
     const next = this.#next
     round.timer = clock.after(inMs, () => {
       const nowMs = clock.monotonicMs()
-      // If the timer is late, the thread was busy and messages may be waiting unread, so the delay is not the server's fault.
+      // If the timer is late, the thread was busy and messages may be waiting unread, so the delay is not the server's
+      // fault.
       const isLate = nowMs - dueMs > pollEveryMs
       if (isLate) round.heardMs = nowMs
-      // A NATS server that lags behind its peers sends heartbeats but no records. A new consumer may be placed on another server.
+      // A NATS server that lags behind its peers sends heartbeats but no records. A new consumer may be placed on
+      // another server.
       const isMissing = round.left > 0 && this.#next === next && Math.max(this.#options.end(), round.announced) >= next
       round.missingMs = isMissing ? round.missingMs + (isLate ? 0 : pollEveryMs) : 0
       const isUnresponsive = nowMs - round.heardMs >= (round.isIdle ? idleUnresponsiveMsMax : unresponsiveMsMax)
@@ -248,7 +262,8 @@ export class Feed {
   /** Handles a JetStream status message about the open pull request. */
   #onStatus(round: Round, code: number, description: string): void {
     if (code === 100) return // a heartbeat
-    // The last record of the batch has already caused the next request. A second one would take another permit and leak the first.
+    // The last record of the batch has already caused the next request. A second one would take another permit and leak
+    // the first.
     if (code === 409 && /batch completed/i.test(description)) return
     const { link } = this.#options
     const allowed = Number(/MaxRequestBatch of (\d+)/.exec(description)?.[1] ?? Infinity)
@@ -286,7 +301,8 @@ export class Feed {
       try {
         this.#options.handler(record)
       } catch (thrown) {
-        // A bug in the handler ends only this feed. It is rethrown outside the NATS callback, because others share the connection.
+        // A bug in the handler ends only this feed. It is rethrown outside the NATS callback, because others share the
+        // connection.
         this.cancel()
         queueMicrotask(() => {
           throw thrown
@@ -299,7 +315,8 @@ export class Feed {
 
 /**
  * The reply subject of a message contains its position in the stream:
- *   $JS.ACK.[<domain>.<account>.]<stream>.<consumer>.<deliveries>.<offset>.<delivered>.<stored at, ns>.<pending>[.<random>]
+ *   $JS.ACK.[<domain>.<account>.]<stream>.<consumer>.<deliveries>.<offset>.<delivered>.<stored at,
+ *   ns>.<pending>[.<random>]
  */
 function deliveryOf(reply: string): { offset: number; storedAt: string; pending: number } {
   const words = reply.split('.')

@@ -1,5 +1,5 @@
-// Tracks whether JetStream is out of storage. Only a node that writes finds out, so it notifies the others with a core NATS message, which
-// needs no storage.
+// Tracks whether JetStream is out of storage. Only a node that writes finds out, so it notifies the others with a core
+// NATS message, which needs no storage.
 import type { Msg, NatsConnection } from '@nats-io/transport-node'
 import type { Clock } from '../../src/ports/clock.ts'
 import { isFull } from './problem.ts'

@@ -1,4 +1,5 @@
-// The entry point of this folder: connects a node to NATS, and builds the ports of cluster/ports.ts on that one connection.
+// The entry point of this folder: connects a node to NATS, and builds the ports of cluster/ports.ts on that one
+// connection.
 import type { NatsOptions } from './options.ts'
 import type { MetricFamily } from '../../src/base/metrics.ts'
 import { DiscardPolicy } from '@nats-io/jetstream'
@@ -38,7 +39,8 @@ export interface NatsHive {
 
 /**
  * @param process letters and digits that identify this process; they must differ even after a restart of the same node.
- * @throws PromhiveError UNAVAILABLE (unless `options.patient` is set) or CONFIG_INVALID, with instructions in the message.
+ * @throws PromhiveError UNAVAILABLE (unless `options.patient` is set) or CONFIG_INVALID, with instructions in the
+ * message.
  */
 export async function openNatsHive(options: NatsOptions, process: string): Promise<NatsHive> {
   const names = hiveNames(options.hive)

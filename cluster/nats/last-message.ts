@@ -1,5 +1,6 @@
-// Implements a value with compare-and-set as the last message of a JetStream subject. The message's sequence number is its version: a
-// writer sends the number that it expects to be the last, and JetStream rejects the write if there is a different one.
+// Implements a value with compare-and-set as the last message of a JetStream subject. The message's sequence number is
+// its version: a writer sends the number that it expects to be the last, and JetStream rejects the write if there is a
+// different one.
 import { headers } from '@nats-io/transport-node'
 import type { StreamConfig } from '@nats-io/jetstream'
 import type { PromhiveError } from '../../src/base/errors.ts'
@@ -10,7 +11,10 @@ import { errorCodeOf, unavailable, type Streams } from './streams.ts'
 
 const noMessage = 10037
 const streamNotFound = 10059
-/** The stream's size limit if the account requires one: enough for hundreds of table versions, or the positions of all shards. */
+/**
+ * The stream's size limit if the account requires one: enough for hundreds of table versions, or the positions of all
+ * shards.
+ */
 const bytesWhereRequired = 16 << 20
 const wrongLastSequence = new Set([10071, 10164])
 
@@ -56,7 +60,8 @@ export function lastMessage(
       }
       const { seq, error } = response
       if (error !== undefined && wrongLastSequence.has(error.err_code ?? 0)) return null
-      if (seq === undefined || error !== undefined) throw lost(refusal(error?.description ?? 'the response of NATS cannot be read'))
+      if (seq === undefined || error !== undefined)
+        throw lost(refusal(error?.description ?? 'the response of NATS cannot be read'))
       return seq
     },
   }

@@ -1,5 +1,6 @@
-// A node's connection to NATS, shared by the bus, the log and the table. It checks that the server is suitable, reconnects automatically,
-// and retries JetStream requests during leader elections. `connected` is the current state, and `onConnectionChange` reports changes.
+// A node's connection to NATS, shared by the bus, the log and the table. It checks that the server is suitable,
+// reconnects automatically, and retries JetStream requests during leader elections. `connected` is the current state,
+// and `onConnectionChange` reports changes.
 import { Semaphore } from '../../src/base/semaphore.ts'
 import { defaultTlsOptions } from '../../src/model/http-options.ts'
 import { CredentialFiles } from '../../src/ports/node/net/files.ts'
@@ -53,9 +54,14 @@ export class NatsLink {
   #isDistant = false
   connected = false
   #closed = false
-  /** Feeds with a large backlog take turns, because a server disconnects a client that has not read 64 MiB of messages. */
+  /**
+   * Feeds with a large backlog take turns, because a server disconnects a client that has not read 64 MiB of messages.
+   */
   readonly catchingUp = new Semaphore(8)
-  /** The number of records that a feed may request at once. A server's limit (max_request_batch) is only learned by exceeding it. */
+  /**
+   * The number of records that a feed may request at once. A server's limit (max_request_batch) is only learned by
+   * exceeding it.
+   */
   portionRecordsMax = Infinity
   /** The streams that NATS refuses to let this node read, with the reasons. */
   readonly unread = new Map<string, string>()
@@ -72,14 +78,18 @@ export class NatsLink {
     this.fullStorage = new FullStorage(hiveNames(options.hive).fullSubject, options.clock)
   }
 
-  /** @throws PromhiveError UNAVAILABLE (unless `options.patient` is set) or CONFIG_INVALID, with instructions in the message. */
+  /**
+   * @throws PromhiveError UNAVAILABLE (unless `options.patient` is set) or CONFIG_INVALID, with instructions in the
+   * message.
+   */
   static async open(options: NatsOptions): Promise<NatsLink> {
     const link = new NatsLink(options)
     try {
       await link.#connect()
     } catch (thrown) {
       // A managed server lacks JetStream only while its disk is full
-      const mayPass = thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || options.managed !== undefined)
+      const mayPass =
+        thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || options.managed !== undefined)
       if (!options.patient || !mayPass) throw thrown
       options.logger.warn({ why: thrown.message }, 'NATS cannot be reached yet')
       void link.#connectLater()
@@ -89,11 +99,15 @@ export class NatsLink {
 
   /** The JetStream API, without retries. @throws PromhiveError UNAVAILABLE without a connection. */
   get manager(): JetStreamManager {
-    if (this.#manager === null || !this.connected) throw new PromhiveError('UNAVAILABLE', 'there is no connection to NATS')
+    if (this.#manager === null || !this.connected)
+      throw new PromhiveError('UNAVAILABLE', 'there is no connection to NATS')
     return this.#isDistant ? this.#distantManager! : this.#manager
   }
 
-  /** Sends a JetStream API request, and retries it for a while if there is no response, as happens during a leader election. */
+  /**
+   * Sends a JetStream API request, and retries it for a while if there is no response, as happens during a leader
+   * election.
+   */
   async request<T>(request: (manager: JetStreamManager) => Promise<T>): Promise<T> {
     const { clock } = this.options
     const startMs = clock.monotonicMs()
@@ -113,7 +127,10 @@ export class NatsLink {
     this.#isDistant = (roundTripMs ?? 0) > requestMs / 2
   }
 
-  /** Bytes of the largest message. The client forgets this limit while it reconnects, so the last known one applies then. */
+  /**
+   * Bytes of the largest message. The client forgets this limit while it reconnects, so the last known one applies
+   * then.
+   */
   get payloadBytesMax(): number {
     return (this.#payloadBytesMax = this.connection?.info?.max_payload ?? this.#payloadBytesMax)
   }
@@ -135,8 +152,9 @@ export class NatsLink {
   }
 
   /**
-   * Publishes a message to a stream and returns JetStream's response. While no server listens for the subject, as during a leader election,
-   * it retries for a while and then returns null: the message was not stored. Throws if the outcome is unknown.
+   * Publishes a message to a stream and returns JetStream's response. While no server listens for the subject, as
+   * during a leader election, it retries for a while and then returns null: the message was not stored. Throws if the
+   * outcome is unknown.
    */
   async store(subject: string, message: Uint8Array, headers?: MsgHdrs): Promise<StoreResponse | null> {
     const { clock } = this.options
@@ -163,7 +181,10 @@ export class NatsLink {
     })
   }
 
-  /** Subscribes once there is a connection, and again whenever NATS refuses or revokes it. Returns a function that unsubscribes. */
+  /**
+   * Subscribes once there is a connection, and again whenever NATS refuses or revokes it. Returns a function that
+   * unsubscribes.
+   */
   subscribe(subject: string, receive: (message: Msg) => void, queue?: string): () => void {
     let current: Subscription | undefined
     const renew = (): void => {
@@ -231,7 +252,12 @@ export class NatsLink {
     if (this.#closed) return connection.close()
     this.connection = connection
     this.fullStorage.attach(connection, this.subscribe.bind(this))
-    this.#responses = new StoreResponses(connection, this.subscribe.bind(this), hiveNames(options.hive).inbox, options.clock)
+    this.#responses = new StoreResponses(
+      connection,
+      this.subscribe.bind(this),
+      hiveNames(options.hive).inbox,
+      options.clock,
+    )
     this.#setConnected(true)
     void this.#watch(connection)
     if (managed !== undefined) followServers(connection, managed, generationId)
@@ -279,7 +305,10 @@ export class NatsLink {
     this.options.logger.warn({ why }, 'Cannot reconnect to NATS')
   }
 
-  /** Logs errors that the server reports. Without this, a user who lacks permission to receive responses would only see timeouts. */
+  /**
+   * Logs errors that the server reports. Without this, a user who lacks permission to receive responses would only see
+   * timeouts.
+   */
   async #watchRefusals(connection: NatsConnection): Promise<void> {
     const { clock, logger } = this.options
     const logged = new Set<string>()
@@ -288,7 +317,11 @@ export class NatsLink {
       // Rejected credentials end the connection, and are logged as the reason why reconnecting fails.
       if (status.type !== 'error' || status.error instanceof AuthorizationError) continue
       const { error } = status
-      if (error instanceof PermissionViolationError && error.operation === 'subscription' && !refused.has(error.subject)) {
+      if (
+        error instanceof PermissionViolationError &&
+        error.operation === 'subscription' &&
+        !refused.has(error.subject)
+      ) {
         refused.add(error.subject)
         clock.after(resubscribeMs, () => {
           refused.delete(error.subject)
@@ -315,7 +348,10 @@ function managedConnection(managed: ManagedServers) {
   return { tls: {}, tlsSettings, isTlsFirst: true, noRandomize: true, ignoreClusterUpdates: true }
 }
 
-/** Moves a connection to each new generation of servers. @param firstId the generation with which the connection was begun. */
+/**
+ * Moves a connection to each new generation of servers.
+ * @param firstId the generation with which the connection was begun.
+ */
 function followServers(connection: NatsConnection, managed: ManagedServers, firstId: string): void {
   let connectedId = firstId
   const follow = (): void => {
@@ -342,7 +378,8 @@ export function isNoResponse(thrown: unknown): boolean {
 /** Throws if the server is too old, or does not offer JetStream to this account. */
 async function checked(connection: NatsConnection, { servers }: NatsOptions): Promise<JetStreamManager> {
   const { version, jetstream } = connection.info!
-  const refuse = (why: string): PromhiveError => new PromhiveError('CONFIG_INVALID', `cannot use NATS at ${servers.join(', ')}: ${why}`)
+  const refuse = (why: string): PromhiveError =>
+    new PromhiveError('CONFIG_INVALID', `cannot use NATS at ${servers.join(', ')}: ${why}`)
   const [major = 0, minor = 0] = version.split('.').map(Number)
   if (major < versionMin[0] || (major === versionMin[0] && minor < versionMin[1]))
     throw refuse(`it is version ${version}, and ${versionMin.join('.')} is the oldest that works`)
@@ -352,9 +389,12 @@ async function checked(connection: NatsConnection, { servers }: NatsOptions): Pr
   } catch (thrown) {
     const why = messageOf(thrown)
     if (/not enabled for account/.test(why)) throw refuse('JetStream is not enabled for this account')
-    // A cluster also fails this request during a leader election, so the server's own info decides whether it has JetStream.
+    // A cluster also fails this request during a leader election, so the server's own info decides whether it has
+    // JetStream.
     if (jetstream !== true)
-      throw refuse('it runs without JetStream; start it with `nats-server -js`, or with a `jetstream` block in its configuration')
+      throw refuse(
+        'it runs without JetStream; start it with `nats-server -js`, or with a `jetstream` block in its configuration',
+      )
   }
   return manager
 }

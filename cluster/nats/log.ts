@@ -1,5 +1,6 @@
-// Implements the log of a hive (SharedLog) as one JetStream stream per shard. Any node may append to a stream or follow it (feed.ts), and a
-// record's offset is its sequence number there. A record is durable once a majority of the stream's replicas have it.
+// Implements the log of a hive (SharedLog) as one JetStream stream per shard. Any node may append to a stream or follow
+// it (feed.ts), and a record's offset is its sequence number there. A record is durable once a majority of the stream's
+// replicas have it.
 import { assert } from '../../src/base/assert.ts'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
 import type { AppendOutcome, LogReadFailure, LogRecord, SharedLog } from '../ports.ts'
@@ -33,7 +34,9 @@ class NatsLog implements SharedLog {
   readonly #counts: NatsCounts
   readonly #streams: Streams
   readonly #ends = new SharedEnds()
-  /** Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again. */
+  /**
+   * Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again.
+   */
   readonly #expected = new Set<number>()
   readonly #underWay = new Set<Promise<unknown>>()
   readonly #feeds = new Set<Feed>()
@@ -65,15 +68,22 @@ class NatsLog implements SharedLog {
     return Math.min(recordMessageBytesMax, this.#link.payloadBytesMax) - recordHeadBytes
   }
 
-  append(shard: ShardId, record: Uint8Array, id: Readonly<{ publisher: number; sequence: number }>): Promise<AppendOutcome> {
+  append(
+    shard: ShardId,
+    record: Uint8Array,
+    id: Readonly<{ publisher: number; sequence: number }>,
+  ): Promise<AppendOutcome> {
     assert(Number.isInteger(shard) && shard >= 0, `shard ${shard}`)
     const refuse = (outcome: AppendOutcome): Promise<AppendOutcome> => Promise.resolve(this.#counts.count(outcome))
     const bytesMax = this.recordBytesMax
     if (record.length > bytesMax) return refuse({ kind: 'tooBig', bytesMax })
     if (this.#closed) return refuse({ kind: 'unavailable', why: 'the log is closed' })
     if (!this.#link.connected) return refuse({ kind: 'unavailable', why: 'there is no connection to NATS' })
-    if (this.#link.options.managed?.isRetiring() === true) return refuse({ kind: 'unavailable', why: 'NATS is moving to other nodes' })
-    const work = this.#append(shard, encodeRecord(record, id.publisher, id.sequence)).then((outcome) => this.#counts.count(outcome))
+    if (this.#link.options.managed?.isRetiring() === true)
+      return refuse({ kind: 'unavailable', why: 'NATS is moving to other nodes' })
+    const work = this.#append(shard, encodeRecord(record, id.publisher, id.sequence)).then((outcome) =>
+      this.#counts.count(outcome),
+    )
     this.#underWay.add(work)
     return work.finally(() => this.#underWay.delete(work))
   }
@@ -110,7 +120,10 @@ class NatsLog implements SharedLog {
     return { kind: isFull(why) ? 'full' : 'unavailable', why: refusal(why) }
   }
 
-  /** Resolves when the stream exists. Writers and readers never recreate a lost stream, because it would be mistaken for the old one. */
+  /**
+   * Resolves when the stream exists. Writers and readers never recreate a lost stream, because it would be mistaken for
+   * the old one.
+   */
   #ensure(shard: ShardId, mayBeMade = !this.#expected.has(shard)): Promise<void> {
     const { streamBytesMax } = this.#link.options
     const config = {
@@ -122,7 +135,10 @@ class NatsLog implements SharedLog {
 
   async refresh(shard: ShardId): Promise<{ first: Offset; end: Offset }> {
     const state = await this.#streams.state(this.#names.logStream(shard))
-    return this.#ends.refreshed(shard, state === null ? { first: 1, end: 0 } : { first: Math.max(1, state.first_seq), end: state.last_seq })
+    return this.#ends.refreshed(
+      shard,
+      state === null ? { first: 1, end: 0 } : { first: Math.max(1, state.first_seq), end: state.last_seq },
+    )
   }
 
   async isThere(shard: ShardId): Promise<boolean> {
@@ -256,7 +272,11 @@ class NatsLog implements SharedLog {
         if (record !== undefined) yield record
         else if (failure !== null) throw readFailed(shard, from, failure)
         else
-          throw new PromhiveError('UNAVAILABLE', `cannot read the log of shard ${shard}: no record ${next} within ${readMs} ms`, { shard })
+          throw new PromhiveError(
+            'UNAVAILABLE',
+            `cannot read the log of shard ${shard}: no record ${next} within ${readMs} ms`,
+            { shard },
+          )
       }
     } finally {
       cancel()

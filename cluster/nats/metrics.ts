@@ -1,4 +1,5 @@
-// Metrics of a node's NATS connection: its state, how often it was lost, unreadable streams, and the outcomes of appends.
+// Metrics of a node's NATS connection: its state, how often it was lost, unreadable streams, and the outcomes of
+// appends.
 import { singleMetric, type MetricFamily } from '../../src/base/metrics.ts'
 import type { AppendOutcome } from '../ports.ts'
 import type { NatsLink } from './link.ts'
@@ -20,8 +21,18 @@ export class NatsCounts {
 
   families(): MetricFamily[] {
     return [
-      singleMetric('gauge', 'promhive_cluster_nats_connected', 'Whether this node has a connection to NATS.', this.#link.connected ? 1 : 0),
-      singleMetric('counter', 'promhive_cluster_nats_connections_lost_total', 'How often the connection to NATS was lost.', this.#losses),
+      singleMetric(
+        'gauge',
+        'promhive_cluster_nats_connected',
+        'Whether this node has a connection to NATS.',
+        this.#link.connected ? 1 : 0,
+      ),
+      singleMetric(
+        'counter',
+        'promhive_cluster_nats_connections_lost_total',
+        'How often the connection to NATS was lost.',
+        this.#losses,
+      ),
       singleMetric(
         'gauge',
         'promhive_cluster_streams_unread',
@@ -32,7 +43,11 @@ export class NatsCounts {
         name: 'promhive_cluster_log_appends_total',
         help: 'Attempts to write a record to the hive’s log, by outcome; all except ok and tooBig are repeated.',
         kind: 'counter',
-        samples: Object.entries(this.appends).map(([outcome, value]) => ({ suffix: '', labels: ['outcome', outcome], value })),
+        samples: Object.entries(this.appends).map(([outcome, value]) => ({
+          suffix: '',
+          labels: ['outcome', outcome],
+          value,
+        })),
       },
     ]
   }

@@ -1,4 +1,5 @@
-// The names of a hive's subjects and streams. All contain the hive's name, so that several hives can share NATS servers:
+// The names of a hive's subjects and streams. All contain the hive's name, so that several hives can share NATS
+// servers:
 //   promhive.<hive>.log.<shard>      records of a shard, stored in the stream promhive-<hive>-log-<shard>
 //   promhive.<hive>.table            the table, stored in the stream promhive-<hive>-table
 //   promhive.<hive>.news.table       a node has changed the table
@@ -11,8 +12,9 @@
 //   promhive.<hive>.api.<name>       requests of other programs (service.ts)
 //   promhive.<hive>.client.…         replies to them
 //   promhive.<hive>.inbox.…          responses of NATS itself
-// In the names of logs and of `sent`, the hive's id follows its name, so that two hives of one name never share records. Hives that release
-// 0.1 founded have no id there. The table has none either: it is where nodes find their hive.
+// In the names of logs and of `sent`, the hive's id follows its name, so that two hives of one name never share
+// records. Hives that release 0.1 founded have no id there. The table has none either: it is where nodes find their
+// hive.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { ShardId } from '../../src/model/ids.ts'
 
@@ -36,7 +38,10 @@ export interface HiveNames {
   readonly inbox: string
 }
 
-/** @throws PromhiveError CONFIG_INVALID if the name cannot be used in NATS subjects and stream names. `scope`: see `scopeOf`. */
+/**
+ * @throws PromhiveError CONFIG_INVALID if the name cannot be used in NATS subjects and stream names. `scope`: see
+ * `scopeOf`.
+ */
 export function hiveNames(hive: string, scope = ''): HiveNames {
   if (!/^[A-Za-z0-9_-]{1,64}$/.test(hive))
     throw new PromhiveError(
@@ -44,7 +49,8 @@ export function hiveNames(hive: string, scope = ''): HiveNames {
       `cannot name a hive ${JSON.stringify(hive)}: 1 to 64 letters, digits, "-" and "_" are allowed`,
     )
   const root = `promhive.${hive}`
-  const [subjects, streams] = scope === '' ? [root, `promhive-${hive}`] : [`${root}.${scope}`, `promhive-${hive}-${scope}`]
+  const [subjects, streams] =
+    scope === '' ? [root, `promhive-${hive}`] : [`${root}.${scope}`, `promhive-${hive}-${scope}`]
   return {
     hive,
     root,

@@ -30,7 +30,10 @@ export type NatsOptions = Readonly<{
   streamBytesMax: number | null
   /** The client name that NATS shows in its list of connections. */
   name: string
-  /** Whether to start without a connection if NATS is unreachable. Wrong credentials and unsuitable servers are still errors. */
+  /**
+   * Whether to start without a connection if NATS is unreachable. Wrong credentials and unsuitable servers are still
+   * errors.
+   */
   patient: boolean
   clock: Clock
   logger: Logger

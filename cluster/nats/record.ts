@@ -1,12 +1,13 @@
-// Encodes a record of a shard's log as a NATS message, and decodes it. A header identifies the writer and guards against corruption:
+// Encodes a record of a shard's log as a NATS message, and decodes it. A header identifies the writer and guards
+// against corruption:
 //   'PHL1' u32 | CRC-32C of the record u32 | publisher f64 | sequence f64 | record …     all little-endian
 import { crc32c } from '../../src/base/crc32c.ts'
 import type { LogRecord } from '../ports.ts'
 
 export const recordHeadBytes = 24
 /**
- * The largest record including its header, even if NATS allows more. Several may be in transit to a reader that is catching up, and NATS
- * disconnects a client that has 64 MiB pending.
+ * The largest record including its header, even if NATS allows more. Several may be in transit to a reader that is
+ * catching up, and NATS disconnects a client that has 64 MiB pending.
  */
 export const recordMessageBytesMax = 4 << 20
 const magic = 0x314c4850
@@ -22,7 +23,10 @@ export function encodeRecord(record: Uint8Array, publisher: number, sequence: nu
   return bytes
 }
 
-/** Decodes a record, or returns why it is invalid. The record may share memory with other messages, because `slice` copies no Buffer. */
+/**
+ * Decodes a record, or returns why it is invalid. The record may share memory with other messages, because `slice`
+ * copies no Buffer.
+ */
 export function decodeRecord(offset: number, message: Uint8Array): LogRecord | string {
   if (message.length < recordHeadBytes) return `it has ${message.length} bytes`
   const view = new DataView(message.buffer, message.byteOffset, message.byteLength)

@@ -1,5 +1,6 @@
-// The responding end of one request on the NATS bus (bus.ts). Every response carries the responder's id, so that the requester can
-// acknowledge it or cancel the request. `room` makes the handler wait while too many responses are unacknowledged.
+// The responding end of one request on the NATS bus (bus.ts). Every response carries the responder's id, so that the
+// requester can acknowledge it or cancel the request. `room` makes the handler wait while too many responses are
+// unacknowledged.
 import { PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 import type { BusMessage } from '../ports.ts'
 import { windowMessages, type ReplyTarget } from '../embedded/replies.ts'
@@ -7,7 +8,13 @@ import { windowMessages, type ReplyTarget } from '../embedded/replies.ts'
 export type Reply =
   | Readonly<{ from: string; kind: 'answer'; body: unknown }>
   | Readonly<{ from: string; kind: 'end' }>
-  | Readonly<{ from: string; kind: 'fail'; code: ErrorCode; message: string; detail: Readonly<Record<string, unknown>> }>
+  | Readonly<{
+      from: string
+      kind: 'fail'
+      code: ErrorCode
+      message: string
+      detail: Readonly<Record<string, unknown>>
+    }>
 
 export class Responder implements ReplyTarget {
   wanted = true
@@ -47,7 +54,11 @@ export class Responder implements ReplyTarget {
     const error =
       thrown instanceof PromhiveError
         ? { code: thrown.code, message: thrown.message, detail: plain(thrown.detail) }
-        : { code: 'INTERNAL' as const, message: thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown), detail: {} }
+        : {
+            code: 'INTERNAL' as const,
+            message: thrown instanceof Error ? (thrown.stack ?? thrown.message) : String(thrown),
+            detail: {},
+          }
     this.#post({ from: this.#id, kind: 'fail', ...error })
     this.leave()
   }

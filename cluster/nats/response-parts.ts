@@ -1,5 +1,5 @@
-// A response that is too large for one NATS message travels in parts: slices of its encoding, in order. NATS keeps the order of a
-// connection's messages, but may drop some, so each part has its position.
+// A response that is too large for one NATS message travels in parts: slices of its encoding, in order. NATS keeps the
+// order of a connection's messages, but may drop some, so each part has its position.
 import { PromhiveError } from '../../src/base/errors.ts'
 
 /** Half of what a NATS server buffers for a client by default, before it disconnects the client as too slow. */
@@ -22,7 +22,8 @@ export type ResponsePart = Readonly<{
 export function partsOf(from: string, encoded: Uint8Array, payloadBytesMax: number): ResponsePart[] {
   const total = encoded.length
   const message = `cannot send a response of ${total} bytes`
-  if (total > responseBytesMax) throw new PromhiveError('TOO_LARGE', `${message}: the limit is ${responseBytesMax}`, { bytes: total })
+  if (total > responseBytesMax)
+    throw new PromhiveError('TOO_LARGE', `${message}: the limit is ${responseBytesMax}`, { bytes: total })
   const step = payloadBytesMax - envelopeBytes
   return Array.from({ length: Math.ceil(total / step) }, (_, i) => {
     const bytes = encoded.subarray(i * step, (i + 1) * step)

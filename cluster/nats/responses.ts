@@ -1,10 +1,14 @@
-// Publishes messages to JetStream and matches its acks to them, with one inbox and one timer for all. The client library's own requests
-// cost several times as much, because each creates an error with a stack trace, and two timers.
+// Publishes messages to JetStream and matches its acks to them, with one inbox and one timer for all. The client
+// library's own requests cost several times as much, because each creates an error with a stack trace, and two timers.
 import { createInbox, type Msg, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Clock } from '../../src/ports/clock.ts'
 
-type Waiting = Readonly<{ untilMs: number; resolve: (response: Msg | null) => void; reject: (why: PromhiveError) => void }>
+type Waiting = Readonly<{
+  untilMs: number
+  resolve: (response: Msg | null) => void
+  reject: (why: PromhiveError) => void
+}>
 
 const noResponders = 503
 const pollEveryMs = 500
@@ -35,12 +39,18 @@ export class StoreResponses {
     })
   }
 
-  /** Publishes a message. Returns null if no stream listens for the subject. Throws UNAVAILABLE if the outcome is unknown. */
+  /**
+   * Publishes a message. Returns null if no stream listens for the subject. Throws UNAVAILABLE if the outcome is
+   * unknown.
+   */
   request(subject: string, message: Uint8Array, timeoutMs: number, headers?: MsgHdrs): Promise<Msg | null> {
     return new Promise((resolve, reject) => {
       const number = String(++this.#requests)
       this.#waiting.set(number, { untilMs: this.#clock.monotonicMs() + timeoutMs, resolve, reject })
-      this.#connection.publish(subject, message, { reply: `${this.#inbox}.${number}`, ...(headers !== undefined && { headers }) })
+      this.#connection.publish(subject, message, {
+        reply: `${this.#inbox}.${number}`,
+        ...(headers !== undefined && { headers }),
+      })
       if (!this.#isPolling) this.#pollLater()
     })
   }

@@ -1,5 +1,5 @@
-// Announces this node's appends to logs that may have been idle, because their readers get no heartbeats from NATS (feed.ts). It keeps
-// doing so until those readers would notice a dead consumer by themselves.
+// Announces this node's appends to logs that may have been idle, because their readers get no heartbeats from NATS
+// (feed.ts). It keeps doing so until those readers would notice a dead consumer by themselves.
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 import { idleMs, idleUnresponsiveMsMax } from './feed.ts'
 import type { NatsLink } from './link.ts'
@@ -20,7 +20,8 @@ export class ResumedLogs {
     this.#link = link
     this.#subject = subject
     this.stop = link.subscribe(subject, (message) => {
-      for (const [, shard, offset] of message.string().matchAll(/\b(\d+),(\d+)/g)) onAppend(Number(shard), Number(offset))
+      for (const [, shard, offset] of message.string().matchAll(/\b(\d+),(\d+)/g))
+        onAppend(Number(shard), Number(offset))
     })
   }
 

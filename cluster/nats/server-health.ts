@@ -1,5 +1,6 @@
-// Finds NATS servers that are missing or behind. The hive works as usual while a majority of each stream's servers does, so nothing else
-// shows that the next failure would stop it. The leaders of the streams report on their followers, which needs no system account.
+// Finds NATS servers that are missing or behind. The hive works as usual while a majority of each stream's servers
+// does, so nothing else shows that the next failure would stop it. The leaders of the streams report on their
+// followers, which needs no system account.
 import type { PeerInfo, StreamInfo } from '@nats-io/jetstream'
 import { natsServerText, type NatsServerStatus } from '../../protocols/http/cluster-responses.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -29,7 +30,10 @@ type StreamView = Readonly<{ info: StreamInfo; servers: readonly NatsServerStatu
 const pollEveryMs = 10_000
 /** Streams with a problem are always polled. The others take turns. */
 const streamsPerPoll = 17
-/** Followers respond to their leader every second. NATS may need minutes to call a server offline whose machine has died. */
+/**
+ * Followers respond to their leader every second. NATS may need minutes to call a server offline whose machine has
+ * died.
+ */
 const missingAfterNs = 15e9
 const worstFirst = ['missing', 'behind', 'current'] as const
 
@@ -71,7 +75,11 @@ export class ServerHealth {
       name: 'promhive_cluster_nats_server',
       help: 'Is 1 for the state of each NATS server that stores replicated streams of the hive: current, behind or missing.',
       kind: 'gauge',
-      samples: this.servers.map(({ name, state }) => ({ suffix: '', labels: ['server', name, 'state', state], value: 1 })),
+      samples: this.servers.map(({ name, state }) => ({
+        suffix: '',
+        labels: ['server', name, 'state', state],
+        value: 1,
+      })),
     }
   }
 
@@ -80,7 +88,9 @@ export class ServerHealth {
     const before = this.servers
     const streams = this.#deps.streams()
     const turn = this.#polls++ % Math.ceil(streams.length / streamsPerPoll)
-    const due = streams.filter((name, i) => Math.floor(i / streamsPerPoll) === turn || !isHealthy(this.#views.get(name)))
+    const due = streams.filter(
+      (name, i) => Math.floor(i / streamsPerPoll) === turn || !isHealthy(this.#views.get(name)),
+    )
 
     this.#isPolling = true
     await Promise.all(due.map((name) => this.#update(name)))
@@ -119,11 +129,16 @@ function spareServers({ info, servers }: StreamView): number {
 
 function stateOf(peer: PeerInfo, info: StreamInfo, before: StreamInfo | undefined): NatsServerStatus['state'] {
   if (peer.offline || peer.active > missingAfterNs) return 'missing'
-  if (peer.current || before === undefined || followersOf(before).some(({ name, current }) => name === peer.name && current))
+  if (
+    peer.current ||
+    before === undefined ||
+    followersOf(before).some(({ name, current }) => name === peer.name && current)
+  )
     return 'current'
   // This leader has never heard from it
   if (peer.active === 0) return 'missing'
 
-  // Under load, a follower always lacks the newest records. It is behind if it also lacks some from before the last poll
+  // Under load, a follower always lacks the newest records. It is behind if it also lacks some from before the last
+  // poll
   return peer.lag > info.state.last_seq - before.state.last_seq ? 'behind' : 'current'
 }

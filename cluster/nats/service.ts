@@ -1,4 +1,5 @@
-// Requests of other programs, on promhive.<hive>.api.<name>. Unlike the Bus, they are plain NATS requests with one reply each.
+// Requests of other programs, on promhive.<hive>.api.<name>. Unlike the Bus, they are plain NATS requests with one
+// reply each.
 import type { Msg } from '@nats-io/transport-node'
 import { messageOf } from '../../src/base/errors.ts'
 import type { NatsLink } from './link.ts'
@@ -18,6 +19,7 @@ export function serveRequests(link: NatsLink, { root }: HiveNames, handler: Serv
     const text = await handler(subject.slice(prefix.length), data, link.payloadBytesMax)
     if (link.connected) message.respond(text)
   }
-  const report = (thrown: unknown): void => link.options.logger.warn({ err: messageOf(thrown) }, 'Cannot respond to a request on NATS')
+  const report = (thrown: unknown): void =>
+    link.options.logger.warn({ err: messageOf(thrown) }, 'Cannot respond to a request on NATS')
   return link.subscribe(`${prefix}>`, (message) => void respond(message).catch(report), 'nodes')
 }

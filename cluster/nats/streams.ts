@@ -1,4 +1,5 @@
-// Creates a hive's JetStream streams when they are first needed, and applies changed replica counts and size limits to existing ones.
+// Creates a hive's JetStream streams when they are first needed, and applies changed replica counts and size limits to
+// existing ones.
 import {
   DiscardPolicy,
   JetStreamApiError,
@@ -24,7 +25,10 @@ const bytesRequired = 10113
 const makeMsMax = 5000
 /** A server with a slow disk responds only between two syncs. */
 const slowServerMs = 10_000
-/** If the account demands a size limit and none is configured, each shard's log gets this share of its storage: 16 shards use half. */
+/**
+ * If the account demands a size limit and none is configured, each shard's log gets this share of its storage: 16
+ * shards use half.
+ */
 const logShare = 1 / 32
 const logBytes = 1 << 30
 
@@ -110,10 +114,16 @@ export class Streams {
   }
 
   /**
-   * Creates the stream if necessary, and polls until it has a leader. One response is not enough in a cluster: servers learn of a new
-   * stream at different times, none responds for it before the election, and of two nodes that create it, one may get no response.
+   * Creates the stream if necessary, and polls until it has a leader. One response is not enough in a cluster: servers
+   * learn of a new stream at different times, none responds for it before the election, and of two nodes that create
+   * it, one may get no response.
    */
-  async #make(name: string, wanted: StreamWanted, bytesWhereRequired: number | undefined, mayBeMade: boolean): Promise<void> {
+  async #make(
+    name: string,
+    wanted: StreamWanted,
+    bytesWhereRequired: number | undefined,
+    mayBeMade: boolean,
+  ): Promise<void> {
     const { options, clustered } = this.#link
     const { clock, logger } = options
     const replicas = options.replicas ?? (clustered ? 3 : 1)
@@ -169,7 +179,10 @@ export class Streams {
     }
   }
 
-  /** Applies a number of replicas that was raised since the stream was created. If that fails, the stream works with those that it has. */
+  /**
+   * Applies a number of replicas that was raised since the stream was created. If that fails, the stream works with
+   * those that it has.
+   */
   async #addReplicas({ config }: StreamInfo, replicas: number): Promise<void> {
     if (config.num_replicas >= replicas) return
     const { logger } = this.#link.options
@@ -178,11 +191,17 @@ export class Streams {
       await this.#link.manager.streams.update(config.name, { num_replicas: replicas })
       logger.info(fields, 'A stream gets more replicas')
     } catch (thrown) {
-      logger.warn({ ...fields, err: messageOf(thrown) }, 'Cannot give a stream more replicas: the next start tries again')
+      logger.warn(
+        { ...fields, err: messageOf(thrown) },
+        'Cannot give a stream more replicas: the next start tries again',
+      )
     }
   }
 
-  /** Applies a size limit that has changed since the stream was created. If that fails, the stream keeps working with its old limit. */
+  /**
+   * Applies a size limit that has changed since the stream was created. If that fails, the stream keeps working with
+   * its old limit.
+   */
   async #resize({ config, state }: StreamInfo, bytesMax: number | undefined): Promise<void> {
     if (bytesMax === undefined || bytesMax === config.max_bytes) return
     const { logger } = this.#link.options
@@ -199,7 +218,10 @@ export class Streams {
     }
   }
 
-  /** The size limit of a shard's log in an account that demands one. Every replica of a stream counts against the account's storage. */
+  /**
+   * The size limit of a shard's log in an account that demands one. Every replica of a stream counts against the
+   * account's storage.
+   */
   async #logBytes(replicas: number): Promise<number> {
     const { limits, tiers } = await this.#link.manager.getAccountInfo()
     const { max_storage: room, storage_max_stream_bytes: streamMax } = tiers?.[`R${replicas}`]?.limits ?? limits

@@ -1,6 +1,6 @@
-// Stores the hive's table as the last message of a stream. A writer announces its change with a core NATS message, upon which watchers read
-// the table; they also poll, in case they missed it. A key-value bucket is not used, because in clusters older than 2.9.21 two writers of
-// the same revision can both succeed.
+// Stores the hive's table as the last message of a stream. A writer announces its change with a core NATS message, upon
+// which watchers read the table; they also poll, in case they missed it. A key-value bucket is not used, because in
+// clusters older than 2.9.21 two writers of the same revision can both succeed.
 import { DiscardPolicy } from '@nats-io/jetstream'
 import { untilSecond, type Timer } from '../../src/ports/clock.ts'
 import type { Table, TableValue } from '../ports.ts'
@@ -38,7 +38,9 @@ export function natsTable(link: NatsLink, names: HiveNames): Table & { close(): 
       handler({ value: value.value.slice(), version: value.version })
     }
   }
-  /** Reads the table and notifies watchers. Only one read at a time, so that an older value never follows a newer one. */
+  /**
+   * Reads the table and notifies watchers. Only one read at a time, so that an older value never follows a newer one.
+   */
   const poll = (): void => {
     timer?.cancel()
     timer = null

@@ -1,7 +1,9 @@
-// Connects with NATS' client, but resolves, dials and verifies like all other protocols, and corrects two faults of the client:
-//   - Its first connection never fails if a cluster rejects the client: each server announces the others, which puts failed
-//     servers back into the pool.
-//   - It ignores a TLS alert after the handshake, which is how TLS 1.3 rejects a client certificate, and reports a timeout later.
+// Connects with NATS' client, but resolves, dials and verifies like all other protocols, and corrects two faults of the
+// client:
+//   - Its first connection never fails if a cluster rejects the client: each server announces the others, which puts
+//     failed servers back into the pool.
+//   - It ignores a TLS alert after the handshake, which is how TLS 1.3 rejects a client certificate, and reports a
+//     timeout later.
 import { isIP, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TLSSocket } from 'node:tls'
@@ -27,16 +29,21 @@ export class ClientCertificateError extends Error {
 /** How long to wait for a greeting before trying whether the server expects TLS first. */
 const greetingMs = 500
 
-type Options = ConnectionOptions & Readonly<{ servers: string[]; timeout: number; tlsSettings: () => TlsConnect; isTlsFirst?: boolean }>
+type Options = ConnectionOptions &
+  Readonly<{ servers: string[]; timeout: number; tlsSettings: () => TlsConnect; isTlsFirst?: boolean }>
 /** The client passes its options to every transport, also those that it does not know. */
 type TransportOptions = Options & Readonly<{ onAttemptFailed: (error: Error) => void }>
 type Server = Readonly<{ hostname: string; port: number; tlsName: string; gossiped?: boolean }>
 
 /**
- * Tries every server once, and rejects if none accepts the connection. An established connection reconnects as `options` say.
+ * Tries every server once, and rejects if none accepts the connection. An established connection reconnects as
+ * `options` say.
  * @param onReconnectFailed is called for every failed attempt to reconnect.
  */
-export async function connectToNats(options: Options, onReconnectFailed: (error: Error) => void): Promise<NatsConnection> {
+export async function connectToNats(
+  options: Options,
+  onReconnectFailed: (error: Error) => void,
+): Promise<NatsConnection> {
   const tried = new Set<string>()
   const failures: Error[] = []
   let isEstablished = false
@@ -55,7 +62,8 @@ export async function connectToNats(options: Options, onReconnectFailed: (error:
     onAttemptFailed: (error) => (isEstablished ? onReconnectFailed(error) : void failures.push(error)),
   }
   // The client cannot parse addresses with a zone
-  const dnsResolveFn = async (host: string): Promise<string[]> => (await addressesOf(host)).filter((address) => !address.includes('%'))
+  const dnsResolveFn = async (host: string): Promise<string[]> =>
+    (await addressesOf(host)).filter((address) => !address.includes('%'))
   setTransportFactory({ factory: () => new Transport(), dnsResolveFn })
   try {
     const connection = await NatsConnectionImpl.connect(extended)
@@ -63,7 +71,9 @@ export async function connectToNats(options: Options, onReconnectFailed: (error:
     return connection
   } catch (thrown) {
     // A rejection is more informative than the last failure, which may come from a server that is down.
-    const rejection = failures.find((error) => error instanceof AuthorizationError || error instanceof ClientCertificateError)
+    const rejection = failures.find(
+      (error) => error instanceof AuthorizationError || error instanceof ClientCertificateError,
+    )
     throw rejection ?? (isExhausted ? failures.at(-1) : undefined) ?? thrown
   }
 }
@@ -77,15 +87,23 @@ class Transport extends NodeTransport {
   readonly #abandoned = new AbortController()
 
   override connect(server: Server, options: TransportOptions): Promise<void> {
-    // Servers announce each other by IP address, while their certificates often have only the DNS name that clients are configured with.
+    // Servers announce each other by IP address, while their certificates often have only the DNS name that clients are
+    // configured with.
     const configuredNames = options.servers.map((address) => splitHostPort(address).host).filter((host) => !isIP(host))
-    this.#names = [server.tlsName || server.hostname, ...(server.gossiped === true ? [server.hostname, ...configuredNames] : [])]
+    this.#names = [
+      server.tlsName || server.hostname,
+      ...(server.gossiped === true ? [server.hostname, ...configuredNames] : []),
+    ]
     return super.connect(server, options)
   }
 
-  /** A server with `handshake_first` sends no greeting before TLS. A second socket tries this, because the server may only be slow. */
+  /**
+   * A server with `handshake_first` sends no greeting before TLS. A second socket tries this, because the server may
+   * only be slow.
+   */
   override async dial({ hostname, port }: Server): Promise<Socket> {
-    const open = (): Promise<Socket> => openSocket({ host: hostname, port }, 2 * this.options.timeout, this.#abandoned.signal)
+    const open = (): Promise<Socket> =>
+      openSocket({ host: hostname, port }, 2 * this.options.timeout, this.#abandoned.signal)
     const plain = await open()
     if (!this.options.tls) return plain
     if (this.options.isTlsFirst === true) return this.#secure(plain)
@@ -133,5 +151,7 @@ class Transport extends NodeTransport {
 }
 
 function certificateErrorOf(error: NodeJS.ErrnoException): ClientCertificateError | null {
-  return /ALERT_(\w*CERTIFICATE|UNKNOWN_CA)/.test(error.code ?? '') ? new ClientCertificateError(error.code, { cause: error }) : null
+  return /ALERT_(\w*CERTIFICATE|UNKNOWN_CA)/.test(error.code ?? '')
+    ? new ClientCertificateError(error.code, { cause: error })
+    : null
 }

@@ -1,5 +1,6 @@
-// Decides which replicas fit on a node, from the sizes that all nodes report in their heartbeats. A node that passes its retention
-// size makes the whole hive delete its oldest blocks, so a copy or a split that does not fit would cost history.
+// Decides which replicas fit on a node, from the sizes that all nodes report in their heartbeats. A node that passes
+// its retention size makes the whole hive delete its oldest blocks, so a copy or a split that does not fit would cost
+// history.
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 import { shardOfHash } from '../../protocols/bus/shard-numbers.ts'
 import type { DiskReport } from '../../protocols/bus/heartbeat.ts'
@@ -17,7 +18,10 @@ export function capacityBytes(report: DiskReport): number {
   return Math.floor(Math.min(report.limitBytes || Infinity, usableShare * (usedBytes(report) + report.freeBytes)))
 }
 
-/** Everything fits on a node without a report: it runs an older release, or is starting and will check for itself before it copies. */
+/**
+ * Everything fits on a node without a report: it runs an older release, or is starting and will check for itself before
+ * it copies.
+ */
 export class DiskSpace {
   readonly #reports = new Map<NodeId, Readonly<{ report: DiskReport; sizes: ReadonlyMap<ShardId, number> }>>()
   readonly #sizes = new Map<ShardId, number>()

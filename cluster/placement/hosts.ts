@@ -6,8 +6,8 @@ import type { DiskSpace } from './disk-space.ts'
 /** The maximum number of replicas that one node builds at the same time. */
 const learningMax = 2
 /**
- * Fractions of a node's retention limit. Above the high watermark, a node gives replicas to nodes that stay below the low one. The gap
- * keeps replicas from moving back and forth as blocks are written and deleted.
+ * Fractions of a node's retention limit. Above the high watermark, a node gives replicas to nodes that stay below the
+ * low one. The gap keeps replicas from moving back and forth as blocks are written and deleted.
  */
 const watermarks = { low: 0.8, high: 0.9 } as const
 
@@ -48,15 +48,17 @@ export class Hosts {
   }
 
   /**
-   * The fraction of its retention limit that a node uses, or would use with one more replica. Pending imports count, because a node that
-   * imports later than the others only seems to have room.
+   * The fraction of its retention limit that a node uses, or would use with one more replica. Pending imports count,
+   * because a node that imports later than the others only seems to have room.
    */
   fillOf(node: NodeId, added?: ShardId): number {
     const addedBytes = added === undefined ? 0 : this.#space.finalSizeOf(node, added)
     return this.#space.fill(node, (this.#loads.get(node)?.finalBytes ?? 0) + addedBytes)
   }
 
-  /** Pending imports do not count here: one that has no room waits, and must not keep a shard from getting its replicas. */
+  /**
+   * Pending imports do not count here: one that has no room waits, and must not keep a shard from getting its replicas.
+   */
   fits(shard: ShardId, node: NodeId): boolean {
     return this.#space.fits(node, (this.#loads.get(node)?.bytes ?? 0) + this.#space.sizeOf(node, shard))
   }
@@ -65,21 +67,33 @@ export class Hosts {
     return this.fillOf(node, shard) <= watermarks.low
   }
 
-  /** The best node for one more replica: in another zone if possible, then one with ample room, then the one with the fewest shards. */
+  /**
+   * The best node for one more replica: in another zone if possible, then one with ample room, then the one with the
+   * fewest shards.
+   */
   placeFor(shard: ShardId, row: TableRow, among = this.all): NodeId | undefined {
     const holders = [...row.ready, ...row.learning]
     const taken = new Set(holders.filter(this.has).map(this.zoneOf))
-    const free = among.filter((node) => !holders.includes(node) && this.#loads.get(node)!.learning < learningMax && this.fits(shard, node))
+    const free = among.filter(
+      (node) => !holders.includes(node) && this.#loads.get(node)!.learning < learningMax && this.fits(shard, node),
+    )
     const inZone = (node: NodeId): number => Number(taken.has(this.zoneOf(node)))
     const fill = (node: NodeId): number => Math.max(watermarks.low, this.fillOf(node, shard))
-    return free.sort((a, b) => inZone(a) - inZone(b) || fill(a) - fill(b) || this.replicasOf(a) - this.replicasOf(b) || a - b)[0]
+    return free.sort(
+      (a, b) => inZone(a) - inZone(b) || fill(a) - fill(b) || this.replicasOf(a) - this.replicasOf(b) || a - b,
+    )[0]
   }
 
-  /** The surplus replica to remove: preferably one that shares its zone, then on a node near its limit, then with the most shards. */
+  /**
+   * The surplus replica to remove: preferably one that shares its zone, then on a node near its limit, then with the
+   * most shards.
+   */
   mostDispensable(ready: readonly NodeId[]): NodeId {
     const inZone = (node: NodeId): number => ready.filter((other) => this.zoneOf(other) === this.zoneOf(node)).length
     const fill = (node: NodeId): number => Math.max(watermarks.high, this.fillOf(node))
-    return ready.toSorted((a, b) => inZone(b) - inZone(a) || fill(b) - fill(a) || this.replicasOf(b) - this.replicasOf(a) || b - a)[0]!
+    return ready.toSorted(
+      (a, b) => inZone(b) - inZone(a) || fill(b) - fill(a) || this.replicasOf(b) - this.replicasOf(a) || b - a,
+    )[0]!
   }
 
   /** Returns the row with one more learner. */

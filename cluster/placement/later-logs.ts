@@ -1,15 +1,25 @@
-// Pure functions over a shard's row in the table, for when NATS has lost the shard's log. A new log then continues from one replica, its
-// base, and the row's entry for that log records what the base lacks:
+// Pure functions over a shard's row in the table, for when NATS has lost the shard's log. A new log then continues from
+// one replica, its base, and the row's entry for that log records what the base lacks:
 //
 //   gone    records that were applied once, but that no available replica has
 //   owed    nodes that may have further samples, and have yet to write them to the new log
-//   stray   diverged replicas: they were the base, but were down when the log was continued from a replica with fewer records
+//   stray   diverged replicas: they were the base, but were down when the log was continued from a replica with fewer
+//           records
 import { hasLeft } from '../../protocols/http/node-states.ts'
-import { logOf, type ClusterTable, type GoneRecords, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
+import {
+  logOf,
+  type ClusterTable,
+  type GoneRecords,
+  type LaterLog,
+  type TableRow,
+} from '../../protocols/bus/cluster-table.ts'
 import { largest, smallest } from '../../src/base/extremes.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 
-/** Adds a log that continues the replica on `node`, which becomes the only in-sync one. Null if `lost` was already replaced. */
+/**
+ * Adds a log that continues the replica on `node`, which becomes the only in-sync one. Null if `lost` was already
+ * replaced.
+ */
 export function withNewLog(row: TableRow, node: NodeId, lost: number, next: LaterLog): TableRow | null {
   if (logOf(row) !== lost) return null
   const others = [...row.ready, ...row.learning].filter((other) => other !== node)
@@ -17,7 +27,10 @@ export function withNewLog(row: TableRow, node: NodeId, lost: number, next: Late
   return { ready: [node], learning: others, partial: undefined, logs: [...(row.logs ?? []), next] }
 }
 
-/** Bases the newest log on the shorter replica of `node`, because the original base is lost or down. Null if the log was replaced. */
+/**
+ * Bases the newest log on the shorter replica of `node`, because the original base is lost or down. Null if the log was
+ * replaced.
+ */
 export function withBase(row: TableRow, node: NodeId, { first, base, gone, owed }: LaterLog): TableRow | null {
   if (logOf(row) !== first) return null
   const { gone: before, owed: owedBefore, base: baseBefore, stray: diverged, splitMs } = row.logs!.at(-1)!
@@ -29,14 +42,23 @@ export function withBase(row: TableRow, node: NodeId, { first, base, gone, owed 
       base,
       ...(splitMs !== undefined && { splitMs }),
       gone: before === undefined || gone === undefined ? (gone ?? before) : sumOf([before, gone]),
-      owed: owed === undefined ? owedBefore : { ...owed, nodes: [...new Set([...(owedBefore?.nodes ?? []), ...owed.nodes])] },
+      owed:
+        owed === undefined
+          ? owedBefore
+          : { ...owed, nodes: [...new Set([...(owedBefore?.nodes ?? []), ...owed.nodes])] },
       stray: down.length === 0 ? undefined : { nodes: down, base: Math.max(baseBefore, diverged?.base ?? 0) },
     }),
   }
 }
 
-/** The records that only a node's diverged replica has: those of `log` after `from`, up to `to`. Null if it has not diverged. */
-export function divergenceOf({ logs = [] }: TableRow, node: NodeId): Readonly<{ log: Offset; from: number; to: number }> | null {
+/**
+ * The records that only a node's diverged replica has: those of `log` after `from`, up to `to`. Null if it has not
+ * diverged.
+ */
+export function divergenceOf(
+  { logs = [] }: TableRow,
+  node: NodeId,
+): Readonly<{ log: Offset; from: number; to: number }> | null {
   const at = logs.findIndex(({ stray: diverged }) => diverged?.nodes.includes(node) === true)
   return at < 0 ? null : { log: logs[at - 1]?.first ?? 1, from: logs[at]!.base, to: logs[at]!.stray!.base }
 }
@@ -68,14 +90,20 @@ export type NewLogBehind = Readonly<{
 }>
 
 /** The records that are lost if a new log continues from the given replica; undefined if no loss is known. */
-export function goneBehind(row: TableRow, { offset, newestMs, applied, isTorn, nowMs }: NewLogBehind): GoneRecords | undefined {
+export function goneBehind(
+  row: TableRow,
+  { offset, newestMs, applied, isTorn, nowMs }: NewLogBehind,
+): GoneRecords | undefined {
   const records = Math.max(0, recordsUntil(row, Math.max(offset, largest(applied))) - recordsUntil(row, offset))
   if (records === 0 && !isTorn) return undefined
   const toMs = Math.round(nowMs)
   return { records, fromMs: Math.max(0, Math.min(Math.floor(newestMs), toMs)), toMs }
 }
 
-/** Reduces the recorded loss when a replica of a lost log returns with records up to `offset`. Null if that changes nothing. */
+/**
+ * Reduces the recorded loss when a replica of a lost log returns with records up to `offset`. Null if that changes
+ * nothing.
+ */
 export function withReturned(
   row: TableRow,
   log: Offset,
@@ -87,7 +115,10 @@ export function withReturned(
   if (next?.gone === undefined || (log !== 1 && at === 0) || offset <= next.base) return null
   const { records, fromMs, toMs } = next.gone
   const left = Math.max(0, records - (offset - next.base))
-  const gone = left > 0 || isTorn ? { records: left, fromMs: Math.min(toMs, Math.max(fromMs, Math.floor(newestMs))), toMs } : undefined
+  const gone =
+    left > 0 || isTorn
+      ? { records: left, fromMs: Math.min(toMs, Math.max(fromMs, Math.floor(newestMs))), toMs }
+      : undefined
   return { ...row, logs: logs.with(at, { ...next, gone }) }
 }
 
@@ -103,19 +134,22 @@ export function withBrought(row: TableRow, node: NodeId): TableRow | null {
 }
 
 export function owes({ logs = [] }: TableRow, node: NodeId): boolean {
-  return logs.some(({ owed, stray: diverged }) => owed?.nodes.includes(node) === true || diverged?.nodes.includes(node) === true)
+  return logs.some(
+    ({ owed, stray: diverged }) => owed?.nodes.includes(node) === true || diverged?.nodes.includes(node) === true,
+  )
 }
 
 /**
- * The time before which a shard may still receive samples from replicas of a lost log; -Infinity if none are owed. Ignores nodes that are
- * both removed and down.
+ * The time before which a shard may still receive samples from replicas of a lost log; -Infinity if none are owed.
+ * Ignores nodes that are both removed and down.
  */
 export function owedUntilMs(
   hive: Readonly<{ table: Pick<ClusterTable, 'rows' | 'nodes'>; isAlive(node: NodeId): boolean }>,
   shard: ShardId,
 ): number {
   const { rows, nodes } = hive.table
-  const isThere = (node: NodeId): boolean => nodes.some((one) => one.number === node && (!hasLeft(one) || hive.isAlive(node)))
+  const isThere = (node: NodeId): boolean =>
+    nodes.some((one) => one.number === node && (!hasLeft(one) || hive.isAlive(node)))
   return Math.max(
     -Infinity,
     largest((rows[shard]!.logs ?? []).map(({ owed }) => (owed?.nodes.some(isThere) === true ? owed.toMs : -Infinity))),

@@ -1,5 +1,5 @@
-// Chooses the nodes that run NATS, in a hive that manages it: one of up to two members, and three of more. Two servers would be worse than
-// one, because both would be needed.
+// Chooses the nodes that run NATS, in a hive that manages it: one of up to two members, and three of more. Two servers
+// would be worse than one, because both would be needed.
 import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
 import { runsNats, type Generation } from '../../protocols/bus/nats-generation.ts'
 import type { NodeId } from '../../src/model/ids.ts'
@@ -15,7 +15,8 @@ export function needsNewServers(nodes: readonly ClusterNode[], current: Generati
 }
 
 /**
- * The servers of the next generation: in different zones if possible, and otherwise the current ones. Null if the hive has to wait.
+ * The servers of the next generation: in different zones if possible, and otherwise the current ones. Null if the hive
+ * has to wait.
  * @param isAble whether a node responds, and can run a server.
  */
 export function chooseServers(

@@ -1,6 +1,6 @@
-// Plans partial replicas for shards whose in-sync replicas are all down. Such a shard's log still grows, so a live node builds a replica
-// from the log alone, which has the new samples and some minutes of older ones. When an in-sync replica returns, it catches up from the
-// same log, and the partial one is dropped.
+// Plans partial replicas for shards whose in-sync replicas are all down. Such a shard's log still grows, so a live node
+// builds a replica from the log alone, which has the new samples and some minutes of older ones. When an in-sync
+// replica returns, it catches up from the same log, and the partial one is dropped.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId } from '../../src/model/ids.ts'
@@ -8,8 +8,8 @@ import type { NodeId } from '../../src/model/ids.ts'
 /**
  * Returns the rows with partial replicas added or removed; the same array if there is nothing to do.
  * @param isAlive false for nodes that have been unresponsive for some seconds.
- * @param isThere false for nodes that have been unresponsive for much longer. If all in-sync replicas are on such nodes and these are being
- * drained, they will not return, and the partial replica is promoted to in-sync.
+ * @param isThere false for nodes that have been unresponsive for much longer. If all in-sync replicas are on such nodes
+ * and these are being drained, they will not return, and the partial replica is promoted to in-sync.
  */
 export function planPartial(
   table: ClusterTable,
@@ -17,7 +17,9 @@ export function planPartial(
   isAlive: (node: NodeId) => boolean,
   isThere: (node: NodeId) => boolean,
 ): readonly TableRow[] {
-  const hosts = table.nodes.filter(({ number, state }) => state === 'member' && isAlive(number)).map(({ number }) => number)
+  const hosts = table.nodes
+    .filter(({ number, state }) => state === 'member' && isAlive(number))
+    .map(({ number }) => number)
   const isHost = (node: NodeId): boolean => hosts.includes(node)
   const members = new Set(table.nodes.filter(({ state }) => state === 'member').map(({ number }) => number))
   // nodes that are being drained count, too: they may have samples that no other node has
@@ -29,8 +31,8 @@ export function planPartial(
     const { ready, partial = [] } = row
     const kept = partial.filter(isHost)
     if (ready.length === 0) return row
-    // A node drops its partial replica itself, once an in-sync replica responds. An unresponsive node stays listed, because it may have
-    // records that NATS has lost since.
+    // A node drops its partial replica itself, once an in-sync replica responds. An unresponsive node stays listed,
+    // because it may have records that NATS has lost since.
     const named = partial.filter((node) => remaining.has(node))
     if (ready.some(isAlive)) return named.length === partial.length ? row : withPartial(row, named)
     if (kept.length > 0 && !ready.some((node) => members.has(node) || isThere(node)))
@@ -38,7 +40,9 @@ export function planPartial(
     if (kept.length > 0 || hosts.length === 0) return kept.length === partial.length ? row : withPartial(row, kept)
     // Learners are avoided: one may still hold its replica of a lost log, and cannot hold a partial replica as well.
     const free = hosts.filter((node) => !row.learning.includes(node))
-    const emptiest = (free.length > 0 ? free : hosts).reduce((least, node) => (held.get(node)! < held.get(least)! ? node : least))
+    const emptiest = (free.length > 0 ? free : hosts).reduce((least, node) =>
+      held.get(node)! < held.get(least)! ? node : least,
+    )
     held.set(emptiest, held.get(emptiest)! + 1)
     return withPartial(row, [emptiest])
   })

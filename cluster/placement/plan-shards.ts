@@ -1,7 +1,8 @@
-// Plans which nodes hold the replicas of each shard, one step at a time. A step adds learners (nodes that are building a replica), removes
-// surplus replicas, or changes leaders; a learner promotes itself when it has caught up. So a shard never loses its last in-sync replica,
-// and concurrent planners do no harm. Missing replicas come first, then spreading over zones, then relieving nodes that
-// are near their retention limit, then balancing replicas and leaders. No node gets a replica that does not fit on it.
+// Plans which nodes hold the replicas of each shard, one step at a time. A step adds learners (nodes that are building
+// a replica), removes surplus replicas, or changes leaders; a learner promotes itself when it has caught up. So a shard
+// never loses its last in-sync replica, and concurrent planners do no harm. Missing replicas come first, then spreading
+// over zones, then relieving nodes that are near their retention limit, then balancing replicas and leaders. No node
+// gets a replica that does not fit on it.
 import type { ClusterTable, TableRow } from '../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import { DiskSpace } from './disk-space.ts'
@@ -9,7 +10,8 @@ import { Hosts } from './hosts.ts'
 import { repairingNodes } from '../../protocols/bus/older-members.ts'
 
 /**
- * @param isThere false for nodes that have been unresponsive for so long that their replicas are replaced by new ones on other nodes.
+ * @param isThere false for nodes that have been unresponsive for so long that their replicas are replaced by new ones
+ * on other nodes.
  * @param isSlow true for nodes that keep their replicas, but lead only the shards that no other node can lead.
  * @returns the rows; the same array if there is nothing to do.
  */
@@ -33,12 +35,14 @@ export function planShards(
     if (lost.length > 0) row = { ...row, learning: row.learning.filter(isHost) }
     const inSync = row.ready.filter(isHost)
     if (inSync.length + row.learning.length < replicas) {
-      // If all in-sync replicas are down, a learner has no source to copy from, and would only keep its node from building others.
+      // If all in-sync replicas are down, a learner has no source to copy from, and would only keep its node from
+      // building others.
       const node = row.ready.some(isThere) ? hosts.placeFor(shard, row) : undefined
       if (node !== undefined) row = hosts.learn(shard, row, node)
       else if (row.ready.some(isThere)) settled = false
     } else if (inSync.length >= replicas && row.ready.length > replicas) {
-      spare = row.ready.length > inSync.length ? row.ready.filter((node) => !isHost(node)) : [hosts.mostDispensable(inSync)]
+      spare =
+        row.ready.length > inSync.length ? row.ready.filter((node) => !isHost(node)) : [hosts.mostDispensable(inSync)]
       for (const node of spare) hosts.remove(shard, node)
     }
     row = withoutSpare(table, row, spare)
@@ -58,12 +62,20 @@ export function planShards(
 }
 
 /** The shards that lack a replica because no node has the disk space for it. */
-export function shardsWithoutRoom(table: ClusterTable, isThere: (node: NodeId) => boolean, space: DiskSpace): ShardId[] {
+export function shardsWithoutRoom(
+  table: ClusterTable,
+  isThere: (node: NodeId) => boolean,
+  space: DiskSpace,
+): ShardId[] {
   const hosts = new Hosts(table, isThere, space)
   return [...table.rows.keys()].filter((shard) => {
     const { ready, learning } = table.rows[shard]!
     const others = hosts.all.filter((node) => !ready.includes(node) && !learning.includes(node))
-    return hosts.all.length - others.length < table.copies && others.length > 0 && !others.some((node) => hosts.fits(shard, node))
+    return (
+      hosts.all.length - others.length < table.copies &&
+      others.length > 0 &&
+      !others.some((node) => hosts.fits(shard, node))
+    )
   })
 }
 
@@ -76,7 +88,10 @@ function withoutSpare(table: ClusterTable, row: TableRow, spare: readonly NodeId
   return verified === undefined ? { ...row, verified: [] } : row
 }
 
-/** Adds a learner in another zone to shards that have two replicas in the same zone. A later step removes one of the two. */
+/**
+ * Adds a learner in another zone to shards that have two replicas in the same zone. A later step removes one of the
+ * two.
+ */
 function partZones(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
   const parted = rows.map((row, shard) => {
     const taken = new Set(row.ready.map(hosts.zoneOf))
@@ -88,11 +103,16 @@ function partZones(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[]
   return parted.some((row, shard) => row !== rows[shard]) ? parted : rows
 }
 
-/** Moves one replica off a node that is near its retention limit, so that a small disk does not shorten the history of all nodes. */
+/**
+ * Moves one replica off a node that is near its retention limit, so that a small disk does not shorten the history of
+ * all nodes.
+ */
 function relieve(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
   for (const [shard, row] of rows.entries())
     for (const from of row.ready.filter(hosts.isNearLimit)) {
-      const targets = hosts.all.filter((to) => hosts.hasAmpleRoom(shard, to) && hosts.mostDispensable([...row.ready, to]) === from)
+      const targets = hosts.all.filter(
+        (to) => hosts.hasAmpleRoom(shard, to) && hosts.mostDispensable([...row.ready, to]) === from,
+      )
       const to = hosts.placeFor(shard, row, targets)
       if (to !== undefined) return rows.with(shard, hosts.learn(shard, row, to))
     }
@@ -104,7 +124,11 @@ function ledBy(row: TableRow, leader: NodeId): TableRow {
 }
 
 /** Makes each node the leader of about equally many shards, because the leader of a shard answers its queries. */
-function balanceLeaders(rows: readonly TableRow[], hosts: readonly NodeId[], isSlow: (node: NodeId) => boolean): readonly TableRow[] {
+function balanceLeaders(
+  rows: readonly TableRow[],
+  hosts: readonly NodeId[],
+  isSlow: (node: NodeId) => boolean,
+): readonly TableRow[] {
   const ledShards = new Map(hosts.map((node) => [node, 0]))
   const count = (node: NodeId): number => ledShards.get(node) ?? 0
   for (const { ready } of rows) ledShards.set(ready[0]!, count(ready[0]!) + 1)
@@ -127,8 +151,8 @@ function balanceLeaders(rows: readonly TableRow[], hosts: readonly NodeId[], isS
 }
 
 /**
- * Moves a few replicas from the fullest nodes to the emptiest, until their counts differ by at most one. A move only adds a learner; a
- * later step removes the surplus replica.
+ * Moves a few replicas from the fullest nodes to the emptiest, until their counts differ by at most one. A move only
+ * adds a learner; a later step removes the surplus replica.
  */
 function levelOut(rows: readonly TableRow[], hosts: Hosts): readonly TableRow[] {
   const moved = rows.slice()

@@ -1,5 +1,5 @@
-// Pure functions over the table for splitting shards (docs/internals/replication.md#splitting-a-shard). `split.to` says how many shards the
-// hive should have. They split one at a time, and each split adds the row of its child.
+// Pure functions over the table for splitting shards (docs/internals/replication.md#splitting-a-shard). `split.to` says
+// how many shards the hive should have. They split one at a time, and each split adds the row of its child.
 import { firstShardsOf, type ClusterTable, type LaterLog, type TableRow } from '../../protocols/bus/cluster-table.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { ShardId } from '../../src/model/ids.ts'
@@ -16,13 +16,17 @@ export function nextToSplit(table: Pick<ClusterTable, 'split' | 'rows'>): ShardI
   return table.rows.length < wantedShards(table) ? parentOf(table.rows.length) : null
 }
 
-/** The change by which the hive grows to `to` shards; null if that is its target already. Throws BAD_REQUEST if it cannot. */
+/**
+ * The change by which the hive grows to `to` shards; null if that is its target already. Throws BAD_REQUEST if it
+ * cannot.
+ */
 export function withWantedShards(table: ClusterTable, to: number): Partial<ClusterTable> | null {
   const refuse = (why: string): never => {
     throw new PromhiveError('BAD_REQUEST', `cannot reshard: ${why}`, { shards: to })
   }
   const { rows } = table
-  if (!(to <= hiveShardsMax) || to !== powerOfTwoAbove(to)) refuse(`the number of shards must be a power of two up to ${hiveShardsMax}`)
+  if (!(to <= hiveShardsMax) || to !== powerOfTwoAbove(to))
+    refuse(`the number of shards must be a power of two up to ${hiveShardsMax}`)
   if (to < rows.length) refuse(`the hive has ${rows.length} shards, and shards cannot be merged`)
   if (to === wantedShards(table)) return null
   const upgrade = upgradeForSplits(table)
@@ -30,8 +34,14 @@ export function withWantedShards(table: ClusterTable, to: number): Partial<Clust
   return { split: { from: firstShardsOf(table), to } }
 }
 
-/** Adds the row of the next child, whose replicas are those of its parent. It lists the parent's logs too, as its own earlier ones. */
-export function withChild(table: ClusterTable, log: Required<Pick<LaterLog, 'first' | 'base' | 'splitMs'>>): Partial<ClusterTable> {
+/**
+ * Adds the row of the next child, whose replicas are those of its parent. It lists the parent's logs too, as its own
+ * earlier ones.
+ */
+export function withChild(
+  table: ClusterTable,
+  log: Required<Pick<LaterLog, 'first' | 'base' | 'splitMs'>>,
+): Partial<ClusterTable> {
   const { rows } = table
   const { ready, logs = [] } = rows[parentOf(rows.length)]!
   // The parent's row reports the lost records.
@@ -42,12 +52,18 @@ export function withChild(table: ClusterTable, log: Required<Pick<LaterLog, 'fir
   }
 }
 
-/** The first log of a shard that a split has created; undefined for other shards. Its `base` is the parent's offset at the split. */
+/**
+ * The first log of a shard that a split has created; undefined for other shards. Its `base` is the parent's offset at
+ * the split.
+ */
 export function splitLogOf({ logs = [] }: TableRow): LaterLog | undefined {
   return logs.findLast(({ splitMs }) => splitMs !== undefined)
 }
 
-/** Adds to a table the shards that only an earlier one has. NATS may lose the newest changes of a table, but a split cannot be undone. */
+/**
+ * Adds to a table the shards that only an earlier one has. NATS may lose the newest changes of a table, but a split
+ * cannot be undone.
+ */
 export function withShardsOf(table: ClusterTable, earlier: ClusterTable): ClusterTable {
   if (table.hive !== earlier.hive || earlier.rows.length <= table.rows.length) return table
   return {

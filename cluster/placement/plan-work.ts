@@ -1,5 +1,6 @@
-// Plans which node scrapes each target and evaluates each rule group. Both are hashed into a fixed number of slots, and the table assigns
-// each slot to one node. So nodes agree on the owners even while their service discovery finds different targets.
+// Plans which node scrapes each target and evaluates each rule group. Both are hashed into a fixed number of slots, and
+// the table assigns each slot to one node. So nodes agree on the owners even while their service discovery finds
+// different targets.
 import type { ClusterTable } from '../../protocols/bus/cluster-table.ts'
 
 /** Slots of work in a new hive: enough to share work evenly among 64 nodes. */
@@ -15,8 +16,8 @@ export function hashOf(key: string): number {
 }
 
 /**
- * Chooses the node that takes over a slot whose owner is down, by rendezvous hashing: all nodes that pass the same candidates get the same
- * result. Returns 0 if there is no candidate.
+ * Chooses the node that takes over a slot whose owner is down, by rendezvous hashing: all nodes that pass the same
+ * candidates get the same result. Returns 0 if there is no candidate.
  */
 export function standIn(slot: number, nodes: readonly number[]): number {
   let best = 0
@@ -44,13 +45,16 @@ export type SlotWeights = Readonly<{ groups: readonly number[]; targets: readonl
 export function workShares({ work }: ClusterTable, weights: readonly number[]): ReadonlyMap<number, number> {
   const total = weights.reduce((sum, weight) => sum + weight, 0)
   const shares = new Map<number, number>()
-  work.forEach((node, slot) => shares.set(node, (shares.get(node) ?? 0) + (total > 0 ? (weights[slot] ?? 0) / total : 1 / work.length)))
+  work.forEach((node, slot) =>
+    shares.set(node, (shares.get(node) ?? 0) + (total > 0 ? (weights[slot] ?? 0) / total : 1 / work.length)),
+  )
   return shares
 }
 
 /**
- * Reassigns the slots of nodes that are down or draining. Then balances the rule groups, the targets, and the number of slots, which
- * decides where new work lands. Each step leaves the slots of the earlier ones alone, so targets that come and go never move a rule group.
+ * Reassigns the slots of nodes that are down or draining. Then balances the rule groups, the targets, and the number of
+ * slots, which decides where new work lands. Each step leaves the slots of the earlier ones alone, so targets that come
+ * and go never move a rule group.
  * @param isAlive false for nodes that have been unresponsive or slow for some seconds.
  * @param pinned slots that do not move for the sake of balance.
  * @returns the owner of each slot; the same array if there is nothing to do.
@@ -61,7 +65,9 @@ export function planWork(
   { groups, targets }: SlotWeights,
   { uneven = unevenMax, pinned = new Set() }: Readonly<{ uneven?: number; pinned?: ReadonlySet<number> }> = {},
 ): readonly number[] {
-  const nodes = table.nodes.filter(({ number, state }) => state === 'member' && isAlive(number)).map(({ number }) => number)
+  const nodes = table.nodes
+    .filter(({ number, state }) => state === 'member' && isAlive(number))
+    .map(({ number }) => number)
   if (nodes.length === 0) return table.work
   // The node that already stands in for an absent owner gets the slot, so that the work does not move twice.
   const work = table.work.map((node, slot) => (nodes.includes(node) ? node : standIn(slot, nodes)))
@@ -74,21 +80,31 @@ export function planWork(
   return work.every((node, slot) => node === table.work[slot]) ? table.work : work
 }
 
-/** Changes `work` by moving slots from the busiest nodes to the least busy one, as long as this narrows the gap between them. */
+/**
+ * Changes `work` by moving slots from the busiest nodes to the least busy one, as long as this narrows the gap between
+ * them.
+ */
 function balance(
   work: number[],
   nodes: readonly number[],
   { weights, movable, uneven }: Readonly<{ weights: readonly number[]; movable: readonly number[]; uneven: number }>,
 ): void {
-  const loads = nodes.map((node) => ({ node, load: work.reduce((sum, owner, slot) => (owner === node ? sum + weights[slot]! : sum), 0) }))
+  const loads = nodes.map((node) => ({
+    node,
+    load: work.reduce((sum, owner, slot) => (owner === node ? sum + weights[slot]! : sum), 0),
+  }))
   const mean = loads.reduce((sum, { load }) => sum + load, 0) / nodes.length
   if (loads.every(({ load }) => Math.abs(load - mean) <= mean * uneven)) return
   for (;;) {
     loads.sort((a, b) => a.load - b.load || a.node - b.node)
     const least = loads[0]!
-    // Preferring heavy slots would leave the nodes with very different numbers of slots, and so of the other kind of work.
-    const slotOf = ({ node, load }: typeof least) => movable.find((slot) => work[slot] === node && weights[slot]! < load - least.load)
-    const most = loads.findLast((one) => one.load > mean && one.load - least.load > mean * 0.01 && slotOf(one) !== undefined)
+    // Preferring heavy slots would leave the nodes with very different numbers of slots, and so of the other kind of
+    // work.
+    const slotOf = ({ node, load }: typeof least) =>
+      movable.find((slot) => work[slot] === node && weights[slot]! < load - least.load)
+    const most = loads.findLast(
+      (one) => one.load > mean && one.load - least.load > mean * 0.01 && slotOf(one) !== undefined,
+    )
     if (most === undefined) return
     const slot = slotOf(most)!
     work[slot] = least.node

@@ -1,5 +1,5 @@
-// What a target or a rule group of each slot costs, as its owner has last reported. Each move interrupts work, so the costs change rarely:
-// small differences are ignored, and a cost falls only after it has been lower for a long time.
+// What a target or a rule group of each slot costs, as its owner has last reported. Each move interrupts work, so the
+// costs change rarely: small differences are ignored, and a cost falls only after it has been lower for a long time.
 import type { ItemCost } from '../../protocols/bus/heartbeat.ts'
 
 const changeFactorMin = 1.5
@@ -22,7 +22,8 @@ export class SlotCosts {
   note(costs: readonly ItemCost[], nowMs: number): void {
     for (const [slot, cost] of costs) {
       const known = this.#known.get(slot)
-      if (known !== undefined && Math.max(cost / known.cost, known.cost / cost) < changeFactorMin) known.confirmedMs = nowMs
+      if (known !== undefined && Math.max(cost / known.cost, known.cost / cost) < changeFactorMin)
+        known.confirmedMs = nowMs
       else if (known === undefined || cost > known.cost || nowMs - known.confirmedMs > fallsAfterMs)
         this.#known.set(slot, { cost, confirmedMs: nowMs })
     }
@@ -34,7 +35,10 @@ export class SlotCosts {
     const mean = costs.reduce((sum, cost) => sum + cost, 0) / costs.length || 1
     const weights = new Array<number>(slots).fill(0)
     for (const { keyHash } of items)
-      weights[keyHash % slots]! += Math.max(1, Math.round((meanWeight * (this.#known.get(keyHash % slots)?.cost ?? mean)) / mean))
+      weights[keyHash % slots]! += Math.max(
+        1,
+        Math.round((meanWeight * (this.#known.get(keyHash % slots)?.cost ?? mean)) / mean),
+      )
     return weights
   }
 }

@@ -1,5 +1,6 @@
-// Decides which node scrapes a target or evaluates a rule group. The table assigns each slot to a node. If that node cannot do an item,
-// because it is down, lacks the item in its configuration or fails to discover its job, another node stands in.
+// Decides which node scrapes a target or evaluates a rule group. The table assigns each slot to a node. If that node
+// cannot do an item, because it is down, lacks the item in its configuration or fails to discover its job, another node
+// stands in.
 import type { NodeId } from '../../src/model/ids.ts'
 import { labelValue, type Labels } from '../../src/model/labels.ts'
 import { isLoopbackUrl, isProbeUrl } from '../../src/model/net/url.ts'
@@ -8,8 +9,8 @@ import { hashOf, mixed, standIn } from './plan-work.ts'
 /** Something that one node does for the whole hive. */
 export type WorkItem = Readonly<{
   /**
-   * Selects the slot. A target's key is its URL and labels. Options such as the interval are left out, so that a change to them does not
-   * move the target away from the node that knows its series.
+   * Selects the slot. A target's key is its URL and labels. Options such as the interval are left out, so that a change
+   * to them does not move the target away from the node that knows its series.
    */
   keyHash: number
   /** Of a target: the hash of its key and its options. */
@@ -24,11 +25,17 @@ export type WorkItem = Readonly<{
   machine?: string
 }>
 
-export function targetItem(job: string, { url, labels, key }: Readonly<{ url: string; labels: Labels; key: string }>): WorkItem {
-  // The address is usually in both the URL and `instance`, and text that occurs twice cancels out in the low bits of FNV-1a
+export function targetItem(
+  job: string,
+  { url, labels, key }: Readonly<{ url: string; labels: Labels; key: string }>,
+): WorkItem {
+  // The address is usually in both the URL and `instance`, and text that occurs twice cancels out in the low bits of
+  // FNV-1a
   const keyHash = mixed(hashOf([url, ...labels].join('\xff')))
   const item = { keyHash, fullKeyHash: hashOf(key), nameHash: hashOf(`${job}\xff${url}`), job, isExclusive: false }
-  return isLoopbackUrl(url) && !isProbeUrl(url) ? { ...item, machine: labelValue(labels, 'instance').replace(/:\d+$/, '') } : item
+  return isLoopbackUrl(url) && !isProbeUrl(url)
+    ? { ...item, machine: labelValue(labels, 'instance').replace(/:\d+$/, '') }
+    : item
 }
 
 /** The item as releases up to 0.3 place it. */
@@ -36,7 +43,9 @@ export function withFullKey(item: WorkItem): WorkItem {
   return { ...item, keyHash: item.fullKeyHash ?? item.keyHash }
 }
 
-/** Groups are identified by the base name of their file, because nodes may keep their files in different directories. */
+/**
+ * Groups are identified by the base name of their file, because nodes may keep their files in different directories.
+ */
 export function groupItem({ file, name }: Readonly<{ file: string; name: string }>): WorkItem {
   const hash = hashOf(`${file.slice(file.lastIndexOf('/') + 1)};${name}`)
   return { keyHash: hash, nameHash: hash, job: '', isExclusive: true }
@@ -49,7 +58,10 @@ export function taskItem(name: string): WorkItem {
 
 /** The items of one node. */
 export type Inventory = Readonly<{
-  /** The key hashes of each name hash; none if the node does not report keys. Targets of a job that share a URL have one name. */
+  /**
+   * The key hashes of each name hash; none if the node does not report keys. Targets of a job that share a URL have one
+   * name.
+   */
   names: ReadonlyMap<number, readonly number[]>
   /** All key hashes. */
   keys: ReadonlySet<number>
@@ -72,7 +84,10 @@ export type Assignment = Readonly<{
   machines?: readonly Readonly<{ number: NodeId; name: string }>[] | undefined
 }>
 
-/** All nodes with the same assignment get the same result, even if their versions of the item differ. 0 if no candidate has the item. */
+/**
+ * All nodes with the same assignment get the same result, even if their versions of the item differ. 0 if no candidate
+ * has the item.
+ */
 export function ownerOf({ slots, candidates, usesFullKeys, machines }: Assignment, item: WorkItem): NodeId {
   const local = machines === undefined || item.machine === undefined ? null : localOwner(machines, candidates, item)
   if (local !== null) return local
@@ -83,8 +98,11 @@ export function ownerOf({ slots, candidates, usesFullKeys, machines }: Assignmen
     const assigned = slots[keyHash % slots.length]!
     if (candidates.some(({ number }) => number === assigned)) return assigned
   }
-  const named = candidates.filter(({ inventory }) => nameHash === null || inventory === null || inventory.names.has(nameHash))
-  // If each node used its own key, two nodes could leave a changed target to each other. Releases up to 0.3 know only the last of a name
+  const named = candidates.filter(
+    ({ inventory }) => nameHash === null || inventory === null || inventory.names.has(nameHash),
+  )
+  // If each node used its own key, two nodes could leave a changed target to each other. Releases up to 0.3 know only
+  // the last of a name
   const { having, key } =
     usesFullKeys === true
       ? { having: named, key: named.map((one) => keysOf(one, nameHash).at(-1)).find((last) => last !== undefined) }
@@ -97,12 +115,18 @@ export function ownerOf({ slots, candidates, usesFullKeys, machines }: Assignmen
 }
 
 /**
- * A loopback target that is named after a node belongs to that node alone: any other would store the wrong machine's samples. The rest stay
- * with the first node, for which they were written, while that can scrape them. Null if the usual rules apply.
+ * A loopback target that is named after a node belongs to that node alone: any other would store the wrong machine's
+ * samples. The rest stay with the first node, for which they were written, while that can scrape them. Null if the
+ * usual rules apply.
  */
-function localOwner(machines: NonNullable<Assignment['machines']>, candidates: readonly Candidate[], item: WorkItem): NodeId | null {
+function localOwner(
+  machines: NonNullable<Assignment['machines']>,
+  candidates: readonly Candidate[],
+  item: WorkItem,
+): NodeId | null {
   const namesakes = machines.filter(({ name }) => name === item.machine)
-  if (namesakes.length > 0) return candidates.find(({ number }) => namesakes.some((node) => node.number === number))?.number ?? 0
+  if (namesakes.length > 0)
+    return candidates.find(({ number }) => namesakes.some((node) => node.number === number))?.number ?? 0
 
   const first = candidates.find(({ number }) => number === machines[0]!.number)
   const hasItem = first !== undefined && first.inventory?.keys.has(item.keyHash) !== false
@@ -110,10 +134,13 @@ function localOwner(machines: NonNullable<Assignment['machines']>, candidates: r
 }
 
 /**
- * Of the candidates that have the item's name, those that have a version of the item, and the key that selects its slot.
- * A key that all have is an unchanged target. The other keys of the name are taken for versions of one target.
+ * Of the candidates that have the item's name, those that have a version of the item, and the key that selects its
+ * slot. A key that all have is an unchanged target. The other keys of the name are taken for versions of one target.
  */
-function placementOf(named: readonly Candidate[], { nameHash, keyHash }: WorkItem): { having: readonly Candidate[]; key: number } {
+function placementOf(
+  named: readonly Candidate[],
+  { nameHash, keyHash }: WorkItem,
+): { having: readonly Candidate[]; key: number } {
   const isChanged = (key: number): boolean => named.some((one) => lacksKey(one, nameHash, key))
   if (!isChanged(keyHash)) return { having: named, key: keyHash }
   const versions = named.map((one) => keysOf(one, nameHash).find(isChanged))

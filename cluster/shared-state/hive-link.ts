@@ -1,5 +1,5 @@
-// The connection of a `HivePeer` to its counterpart on one other node. Changes are pushed in order, one request at a time. After a failure
-// they are dropped, and the next successful request exchanges the whole states instead.
+// The connection of a `HivePeer` to its counterpart on one other node. Changes are pushed in order, one request at a
+// time. After a failure they are dropped, and the next successful request exchanges the whole states instead.
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import type { GossipPull, GossipResponse } from '../../protocols/bus/peer-message.ts'

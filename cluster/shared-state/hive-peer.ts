@@ -1,10 +1,12 @@
-// Shares state between the nodes of a hive. The embedded Alertmanager, the records of rules and the incidents each have a peer on every
-// node. The hive's table lists the members, and they use its authenticated HTTP route, so they need neither NATS nor a port of their own.
-// Alertmanager's protocol (cluster/gossip/) would need both a port and a second membership.
+// Shares state between the nodes of a hive. The embedded Alertmanager, the records of rules and the incidents each have
+// a peer on every node. The hive's table lists the members, and they use its authenticated HTTP route, so they need
+// neither NATS nor a port of their own. Alertmanager's protocol (cluster/gossip/) would need both a port and a second
+// membership.
 //
 //   a state changes ─▶ pushed to every node          all states ◀── exchanged after a failure, and with one node every minute ──▶
 //
-// State is accepted only from members. The others do not remember deletions for a node that has left, so it would bring entries back.
+// State is accepted only from members. The others do not remember deletions for a node that has left, so it would bring
+// entries back.
 import { hasLeft, otherNodes } from '../../protocols/http/node-states.ts'
 import type { StatePart } from '../../protocols/alertmanager/cluster.ts'
 import { nodeOf, type ClusterTable } from '../../protocols/bus/cluster-table.ts'
@@ -52,7 +54,10 @@ export class HivePeer {
   #pushPulledMs: number
   /** Whether the states are those of a node that has left. */
   #hadLeft: boolean
-  /** The newest revision of another node's table that lists this one as left. Without NATS, its own table may be much older. */
+  /**
+   * The newest revision of another node's table that lists this one as left. Without NATS, its own table may be much
+   * older.
+   */
   #leftInRevision = -Infinity
   #isClosed = false
 
@@ -75,7 +80,9 @@ export class HivePeer {
     this.poll()
   }
 
-  /** False once the node has been drained or superseded. The others then ignore it, so it must not act on its states. */
+  /**
+   * False once the node has been drained or superseded. The others then ignore it, so it must not act on its states.
+   */
   get isMember(): boolean {
     return this.#hive.membership.fence === null && !this.#hasLeft && !this.#hadLeft
   }
@@ -187,7 +194,11 @@ export class HivePeer {
     if (link?.state === 'up') link.name = name
     else void link?.flush()
     const { table } = this.#hive.membership
-    return { name: this.name, parts: this.#ownState(pull), ...(hasLeft(nodeOf(table, from)) && { leftInRevision: table.revision }) }
+    return {
+      name: this.name,
+      parts: this.#ownState(pull),
+      ...(hasLeft(nodeOf(table, from)) && { leftInRevision: table.revision }),
+    }
   }
 
   #ownState(pull: GossipPull): StatePart[] {
@@ -196,7 +207,10 @@ export class HivePeer {
     return this.#states.map((state) => ({ key: state.key, data: state.encode(sinceMs) }))
   }
 
-  /** Nothing is lost if the sender has joined and the table does not show it yet: the first request to it fetches its whole state. */
+  /**
+   * Nothing is lost if the sender has joined and the table does not show it yet: the first request to it fetches its
+   * whole state.
+   */
   #merge(from: NodeId, parts: readonly StatePart[]): void {
     const sender = nodeOf(this.#hive.membership.table, from)
     if (this.#isClosed || sender === undefined || hasLeft(sender)) return
@@ -206,7 +220,10 @@ export class HivePeer {
   /** Sends the last changes. */
   async close(): Promise<void> {
     this.#isClosed = true
-    await Promise.race([Promise.all(this.#linksThatAre('up').map(([, link]) => link.flush())), this.#clock.sleep(closeMsMax)])
+    await Promise.race([
+      Promise.all(this.#linksThatAre('up').map(([, link]) => link.flush())),
+      this.#clock.sleep(closeMsMax),
+    ])
     this.#links.clear()
   }
 }

@@ -9,8 +9,9 @@ export interface SharedState {
   encode(sinceMs?: number): Uint8Array
   merge(data: Uint8Array, passOn: boolean): void
   /**
-   * Forgets all entries, also on the disk. For states whose deletions a hive remembers only for its members: `HivePeer` calls it when this
-   * node has been drained, and again before it exchanges states as a member. That may be during its construction.
+   * Forgets all entries, also on the disk. For states whose deletions a hive remembers only for its members: `HivePeer`
+   * calls it when this node has been drained, and again before it exchanges states as a member. That may be during its
+   * construction.
    */
   discard?(): void
 }

@@ -1,5 +1,6 @@
-// Simulates an unreliable network between the members of a Bus. Each member gets a wrapper around one shared inner bus, which delays, drops
-// and duplicates messages as a seed decides, and can be partitioned. No partition separates a member from itself.
+// Simulates an unreliable network between the members of a Bus. Each member gets a wrapper around one shared inner bus,
+// which delays, drops and duplicates messages as a seed decides, and can be partitioned. No partition separates a
+// member from itself.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -34,7 +35,10 @@ export function simulatedBus(inner: Bus, clock: Clock, rng: Rng): SimulatedBusNe
     ...(message.transfer === undefined ? {} : { transfer: message.transfer }),
   })
 
-  /** Wraps the responses from `to` back to `from`: they are delayed but stay in order, and once one is lost, so are all later ones. */
+  /**
+   * Wraps the responses from `to` back to `from`: they are delayed but stay in order, and once one is lost, so are all
+   * later ones.
+   */
   const troubled = (from: string, to: string, reply: BusReply): BusReply => {
     if (from === to) return reply
     let broken = false

@@ -1,5 +1,6 @@
-// Simulates the NATS servers of a hive, in one process and in virtual time. Each node gets its own connection, with the same Bus, SharedLog
-// and Table ports as `cluster/nats/` provides. Tests inject faults through the methods of SimulatedNats.
+// Simulates the NATS servers of a hive, in one process and in virtual time. Each node gets its own connection, with the
+// same Bus, SharedLog and Table ports as `cluster/nats/` provides. Tests inject faults through the methods of
+// SimulatedNats.
 //
 //   node a ── delay, loss, interruptions ──▶ NATS: a stream per shard, the table ◀── delay, loss, interruptions ── node b
 //                                      down, without a leader, full, losing its newest records
@@ -14,7 +15,9 @@ import { simulatedSharedLog, type SimulatedServers } from './shared-log.ts'
 import { simulatedTable, tableStream } from './shared-table.ts'
 import { Stream } from './stream.ts'
 
-/** Probabilities per message, and the range of the delay in each direction. Requests of one connection stay in order. */
+/**
+ * Probabilities per message, and the range of the delay in each direction. Requests of one connection stay in order.
+ */
 export type NatsFaults = { lostRequest: number; lostReply: number; delayMs: readonly [number, number] }
 
 export interface SimulatedNats {
@@ -27,15 +30,21 @@ export interface SimulatedNats {
   connect(node: string): SimulatedConnection
   /** Disconnects a node from NATS, or reconnects it. */
   cut(node: string, cut: boolean): void
-  /** Partitions a node's NATS server from the other servers, or heals that. It stores nothing, but still echoes the node's messages. */
+  /**
+   * Partitions a node's NATS server from the other servers, or heals that. It stores nothing, but still echoes the
+   * node's messages.
+   */
   cutServer(node: string, cut: boolean): void
   /** Takes NATS down, so that no request gets a response, or brings it back. */
   setDown(isDown: boolean): void
-  /** Leaves a shard's stream (null: the table's) without a leader for a time. Requests get no response, but may still be stored. */
+  /**
+   * Leaves a shard's stream (null: the table's) without a leader for a time. Requests get no response, but may still be
+   * stored.
+   */
   loseLeader(shard: number | null, forMs: number): void
   /**
-   * Drops the newest records of a shard's stream (null: the table's) although they were acknowledged, as a power failure does on servers
-   * without `sync_interval: always`.
+   * Drops the newest records of a shard's stream (null: the table's) although they were acknowledged, as a power
+   * failure does on servers without `sync_interval: always`.
    */
   loseEnd(shard: number | null, records: number): void
   /** All servers lose their data, and continue empty. */
@@ -55,7 +64,10 @@ export interface SimulatedConnection {
   readonly table: Table
   /** The stored progress of remote write in a shard, or the firing alerts. */
   sent(shard: number): VersionedValue
-  /** The streams of one hive. `log` and `sent` are those of the first hive that asks; faults of single streams concern only these. */
+  /**
+   * The streams of one hive. `log` and `sent` are those of the first hive that asks; faults of single streams concern
+   * only these.
+   */
   streamsOf(scope: string): Pick<SimulatedConnection, 'log' | 'sent'>
   /** Ends the connection like a crash: messages in transit are lost. */
   close(): void
@@ -72,7 +84,12 @@ class Store {
   readonly stream = (shard: number): Stream => made(this.streams, shard)
   readonly sentOf = (shard: number): Stream => made(this.sent, shard)
   get all(): Stream[] {
-    return [...this.streams.values(), this.table, ...this.sent.values(), ...[...this.others.values()].flatMap(({ all }) => all)]
+    return [
+      ...this.streams.values(),
+      this.table,
+      ...this.sent.values(),
+      ...[...this.others.values()].flatMap(({ all }) => all),
+    ]
   }
 }
 
@@ -85,7 +102,9 @@ function made<Name>(streams: Map<Name, Stream>, name: Name): Stream {
 /** How long a client waits for a response. */
 const responseWaitMs = 2000
 
-/** The state of a connection: whether it is open, reaches its server, and reaches the rest of the cluster through that. */
+/**
+ * The state of a connection: whether it is open, reaches its server, and reaches the rest of the cluster through that.
+ */
 type Reach = Readonly<Record<'open' | 'hasServer' | 'isConnected', () => boolean>>
 
 function wire(clock: Clock, luck: Rng, faults: NatsFaults, { open, hasServer, isConnected }: Reach): Wire {

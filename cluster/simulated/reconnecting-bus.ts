@@ -1,5 +1,5 @@
-// Wraps a Bus to simulate a connection that can be lost. While it is down, nothing is sent or received; when it is back, subscriptions are
-// renewed, as the NATS client does.
+// Wraps a Bus to simulate a connection that can be lost. While it is down, nothing is sent or received; when it is
+// back, subscriptions are renewed, as the NATS client does.
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { Rng } from '../../src/base/rng.ts'
 import type { Clock } from '../../src/ports/clock.ts'
@@ -12,15 +12,25 @@ export interface ReconnectingBus extends Bus {
 
 export function reconnectingBus(inner: Bus, connected: () => boolean, clock: Clock, rng: Rng): ReconnectingBus {
   const subscriptions = new Set<{ begin: () => () => void; cancel: (() => void) | null }>()
-  /** A client that knows it is disconnected fails a request immediately. One that has not noticed yet waits until the deadline. */
+  /**
+   * A client that knows it is disconnected fails a request immediately. One that has not noticed yet waits until the
+   * deadline.
+   */
   const refuse = async (subject: string, deadlineMs: number): Promise<never> => {
     const known = rng.chance(0.5)
     await clock.sleep(known ? 0 : deadlineMs)
-    if (known) throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: simulated: no connection`, { subject })
-    throw new PromhiveError('QUERY_TIMEOUT', `cannot send a request to ${subject}: no response within ${deadlineMs} ms`, {
-      subject,
-      deadlineMs,
-    })
+    if (known)
+      throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${subject}: simulated: no connection`, {
+        subject,
+      })
+    throw new PromhiveError(
+      'QUERY_TIMEOUT',
+      `cannot send a request to ${subject}: no response within ${deadlineMs} ms`,
+      {
+        subject,
+        deadlineMs,
+      },
+    )
   }
   return {
     publish(subject, message) {
@@ -35,7 +45,8 @@ export function reconnectingBus(inner: Bus, connected: () => boolean, clock: Clo
         subscription.cancel?.()
       }
     },
-    request: (subject, message, deadlineMs) => (connected() ? inner.request(subject, message, deadlineMs) : refuse(subject, deadlineMs)),
+    request: (subject, message, deadlineMs) =>
+      connected() ? inner.request(subject, message, deadlineMs) : refuse(subject, deadlineMs),
     async *stream(subject, message, deadlineMs) {
       if (!connected()) await refuse(subject, deadlineMs)
       yield* inner.stream(subject, message, deadlineMs)

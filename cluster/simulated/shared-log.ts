@@ -1,5 +1,5 @@
-// One node's SharedLog in the simulation, the counterpart of cluster/nats/log.ts. The streams are in memory and shared by all nodes; every
-// access goes through the node's Wire, which adds delays and losses.
+// One node's SharedLog in the simulation, the counterpart of cluster/nats/log.ts. The streams are in memory and shared
+// by all nodes; every access goes through the node's Wire, which adds delays and losses.
 import type { Wire } from './wire.ts'
 import { PromhiveError } from '../../src/base/errors.ts'
 import type { AppendOutcome, LogRecord, SharedLog } from '../ports.ts'
@@ -12,7 +12,10 @@ const recordBytesMax = (1 << 20) - 1024
 /** The maximum number of records that one read request returns. */
 const readRecordsMax = 64
 
-/** The servers of a cluster: the time that each needs to store a record as a leader, and whether clients may change leaders. */
+/**
+ * The servers of a cluster: the time that each needs to store a record as a leader, and whether clients may change
+ * leaders.
+ */
 export type SimulatedServers = { readonly syncMs: number[]; allowsStepDown: boolean }
 
 /** @param known streams that a node learns of when it connects. */
@@ -24,7 +27,9 @@ export function simulatedSharedLog(
 ): SharedLog {
   const ends = new SharedEnds()
   for (const [shard, { first, last }] of known) ends.refreshed(shard, { first, end: last })
-  /** Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again. */
+  /**
+   * Shards whose log is known to have existed (`expect`). If such a stream is missing, only `restart` creates it again.
+   */
   const expected = new Set<number>()
   const isLost = (shard: number): boolean => expected.has(shard) && stream(shard).isMissing
   const serverOf = (shard: number): number => (shard + stream(shard).stepDowns) % servers.syncMs.length
@@ -32,7 +37,12 @@ export function simulatedSharedLog(
   const cancels = new Set<() => void>()
   let closed = false
 
-  const append = async (shard: number, bytes: Uint8Array, publisher: number, sequence: number): Promise<AppendOutcome> => {
+  const append = async (
+    shard: number,
+    bytes: Uint8Array,
+    publisher: number,
+    sequence: number,
+  ): Promise<AppendOutcome> => {
     if (
       ends.isLost(shard) &&
       (await refresh(shard).then(
@@ -56,7 +66,8 @@ export function simulatedSharedLog(
   const request = async <T>(shard: number, what: string, serve: (one: Stream) => T): Promise<T> => {
     const one = stream(shard)
     const response = await wire.request(one, () => ({ value: serve(one) }))
-    if (response === null) throw new PromhiveError('UNAVAILABLE', `cannot ${what} of shard ${shard}: simulated: no response`, { shard })
+    if (response === null)
+      throw new PromhiveError('UNAVAILABLE', `cannot ${what} of shard ${shard}: simulated: no response`, { shard })
     return response.value
   }
   const refresh = async (shard: number): Promise<{ first: number; end: number }> =>
@@ -68,7 +79,9 @@ export function simulatedSharedLog(
     if (from < first) throw readFailed(shard, from, { kind: 'truncated', first })
     for (let next = from; next <= end;) {
       const records = await request(shard, 'read the log', (one) =>
-        next < one.first ? one.first : one.records.slice(next - one.first, Math.min(end + 1, next + readRecordsMax) - one.first),
+        next < one.first
+          ? one.first
+          : one.records.slice(next - one.first, Math.min(end + 1, next + readRecordsMax) - one.first),
       )
       if (typeof records === 'number') throw readFailed(shard, from, { kind: 'truncated', first: records })
       if (records.length === 0) throw readFailed(shard, from, { kind: 'regressed', last: next - 1 })

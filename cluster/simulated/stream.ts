@@ -1,4 +1,5 @@
-// An in-memory stand-in for a JetStream stream: records with increasing offsets, and watchers that are notified of changes.
+// An in-memory stand-in for a JetStream stream: records with increasing offsets, and watchers that are notified of
+// changes.
 import type { LogRecord } from '../ports.ts'
 
 export class Stream {

@@ -10,7 +10,8 @@ export type Delimited = Readonly<{
 }>
 
 /**
- * Finds the messages without decoding them. Unlike protodelim, it accepts messages above 4 MiB, or all later ones would be lost too.
+ * Finds the messages without decoding them. Unlike protodelim, it accepts messages above 4 MiB, or all later ones would
+ * be lost too.
  * @returns the end of the last complete one; the bytes after it are an incomplete message or damaged.
  */
 export function splitDelimited(bytes: Uint8Array, each: (message: Delimited) => void): number {

@@ -4,7 +4,10 @@ import { protoFile, type Int64 } from '../proto-file.ts'
 import { encodeDelimited } from './delimited.ts'
 import { nsToTimestamp, timestampMessage, timestampToNs, type Timestamp } from './timestamp.ts'
 
-/** One integration of a receiver: the `index`th of its kind. Peers must write the same values to recognize each other's notifications. */
+/**
+ * One integration of a receiver: the `index`th of its kind. Peers must write the same values to recognize each other's
+ * notifications.
+ */
 export type NotifiedReceiver = Readonly<{ groupName: string; integration: string; index: number }>
 
 /**

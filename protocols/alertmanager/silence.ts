@@ -19,7 +19,8 @@ export type Silence = Readonly<{
 }>
 
 /**
- * A silence with the fields that only peers need. Times are nanoseconds; the times in `silence` are the same, rounded down to milliseconds.
+ * A silence with the fields that only peers need. Times are nanoseconds; the times in `silence` are the same, rounded
+ * down to milliseconds.
  */
 export type MeshSilence = Readonly<{
   silence: Silence

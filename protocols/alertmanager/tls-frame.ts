@@ -1,4 +1,5 @@
-// Gossip over TLS (`--cluster.tls-config`): packets are frames on a persistent connection; a stream begins with a frame of kind 0.
+// Gossip over TLS (`--cluster.tls-config`): packets are frames on a persistent connection; a stream begins with a frame
+// of kind 0.
 //
 //   length <4b, little-endian> | MemberlistMessage of cluster.proto
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -32,10 +33,14 @@ export function decodeTlsFrame(bytes: Uint8Array): { frame: TlsFrame; end: numbe
   const end = headerBytes + length
   if (bytes.length < end) return null
   const { version: spoken, kind, from, packet } = messageType.decode(bytes.subarray(headerBytes, end))
-  if (spoken !== version) throw new PromhiveError('DECODE', `tls memberlist message version ${JSON.stringify(spoken)} is not ${version}`)
+  if (spoken !== version)
+    throw new PromhiveError('DECODE', `tls memberlist message version ${JSON.stringify(spoken)} is not ${version}`)
   if (kind > 1) throw new PromhiveError('DECODE', `tls memberlist message of kind ${kind}`)
   return {
-    frame: kind === 0 ? { kind: 'stream' } : { kind: 'packet', from, packet: packet.length === 0 ? new Uint8Array(0) : packet },
+    frame:
+      kind === 0
+        ? { kind: 'stream' }
+        : { kind: 'packet', from, packet: packet.length === 0 ? new Uint8Array(0) : packet },
     end,
   }
 }

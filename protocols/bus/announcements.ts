@@ -1,6 +1,7 @@
 // Reads the series that a write batch announces; write-batch.ts describes the format.
-// The reader is a cursor, not a loop with a callback: a thousand targets that begin at once announce their series in the first seconds of a
-// process, and V8 would compile such a loop again and again, each time with the whole path of a new series inside.
+// The reader is a cursor, not a loop with a callback: a thousand targets that begin at once announce their series in
+// the first seconds of a process, and V8 would compile such a loop again and again, each time with the whole path of a
+// new series inside.
 import { copyRange, viewOf } from '../../src/base/byte-ranges.ts'
 import { ByteReader } from '../../src/base/bytes.ts'
 import { limits } from '../../src/base/limits.ts'
@@ -21,7 +22,10 @@ export class AnnouncementReader {
     this.#reader = new ByteReader(announcements)
   }
 
-  /** Reads the next announcement. @returns false at the end. Throws PromhiveError STORAGE_CORRUPT or DECODE if the bytes are invalid. */
+  /**
+   * Reads the next announcement.
+   * @returns false at the end. Throws PromhiveError STORAGE_CORRUPT or DECODE if the bytes are invalid.
+   */
   next(): boolean {
     const reader = this.#reader
     if (reader.remaining() <= 0) return false
@@ -57,8 +61,8 @@ export class AnnouncementReader {
 }
 
 /**
- * Calls `each` for every announced ref, with its label bytes, which are only valid during the call, and the creation time of its series,
- * 0 = not known.
+ * Calls `each` for every announced ref, with its label bytes, which are only valid during the call, and the creation
+ * time of its series, 0 = not known.
  */
 export function readAnnouncements(
   announcements: Uint8Array,

@@ -1,4 +1,5 @@
-// What each node reports to a query that begins, so that the query sees no part of an append (src/storage/shared/isolation.ts).
+// What each node reports to a query that begins, so that the query sees no part of an append
+// (src/storage/shared/isolation.ts).
 
 /** The entries [from, to) of a record. Its histograms are numbered after its floats. */
 export type EntryRange = [shard: number, sequence: number, from: number, to: number]
@@ -10,7 +11,9 @@ export type HiddenAppends = Readonly<{
   unfinished: readonly EntryRange[]
   /** The newest record of each shard whose appends have stopped waiting for its ack. Releases up to 0.5 omit it. */
   unacked?: readonly (readonly [shard: number, sequence: number])[]
-  /** Whether the publisher has so many spooled records that replicas may lack them for long. Releases up to 0.6 omit it. */
+  /**
+   * Whether the publisher has so many spooled records that replicas may lack them for long. Releases up to 0.6 omit it.
+   */
   hasBacklog?: boolean
 }>
 

@@ -1,11 +1,12 @@
-// The compact format of a write batch's columns: a scrape's sample takes three to nine bytes instead of twenty, which must be checked,
-// written and stored.
+// The compact format of a write batch's columns: a scrape's sample takes three to nine bytes instead of twenty, which
+// must be checked, written and stored.
 //
 //   runs     a column of integers as arithmetic sequences: uvarint count, varint (first − last of the previous run),
 //            and varint step if count > 1.
 //            The refs of a scrape are one run, because they were assigned in succession; so are its times,
 //            and those of a series in a backfill.
-//   values   a tag of four bits per value, two in a byte, then the data that the tags require (little-endian, integers signed):
+//   values   a tag of four bits per value, two in a byte, then the data that the tags require (little-endian, integers
+//            signed):
 //
 //     0       the same bits as the previous value (0.0 at the start)
 //     1 … 5   integer, as the difference from the previous value if that is an integer too, else from 0:  1, 2, 3, 4, 6 bytes
@@ -23,8 +24,8 @@ import { PromhiveError } from '../../src/base/errors.ts'
 const wholeMax = 2 ** 50
 
 /**
- * Appends column[0, n) as runs. @returns false, without appending, if the column contains fractions or the runs would need more than
- * `bytesMax`.
+ * Appends column[0, n) as runs. @returns false, without appending, if the column contains fractions or the runs would
+ * need more than `bytesMax`.
  */
 export function packRuns(column: Uint32Array | Float64Array, n: number, out: ByteWriter, bytesMax: number): boolean {
   const start = out.length
@@ -64,8 +65,17 @@ function isWhole(value: number): boolean {
   return Math.trunc(value) === value && value <= wholeMax && value >= -wholeMax && !Object.is(value, -0)
 }
 
-/** Fills column[0, n) from runs in bytes[at, end). Throws PromhiveError STORAGE_CORRUPT if these are not exactly n numbers. */
-export function unpackRuns(bytes: Uint8Array, at: number, end: number, column: Uint32Array | Float64Array, n: number): void {
+/**
+ * Fills column[0, n) from runs in bytes[at, end). Throws PromhiveError STORAGE_CORRUPT if these are not exactly n
+ * numbers.
+ */
+export function unpackRuns(
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  column: Uint32Array | Float64Array,
+  n: number,
+): void {
   const reader = { bytes, at, end }
   let before = 0
   for (let i = 0; i < n;) {
@@ -173,7 +183,12 @@ export function packValues(values: Float64Array, bits: Uint32Array, n: number, o
         }
       } else {
         const thousandths = Math.round(value * 1000)
-        if (thousandths / 1000 === value && thousandths !== 0 && thousandths >= -0x80000000 && thousandths < 0x80000000) {
+        if (
+          thousandths / 1000 === value &&
+          thousandths !== 0 &&
+          thousandths >= -0x80000000 &&
+          thousandths < 0x80000000
+        ) {
           view.setInt32(at, thousandths, true)
           at += 4
           tag = 14
@@ -201,7 +216,14 @@ function hundredthsOf(value: number): number {
  * Fills values[0, n) from bytes[at, end); `bits` is the same memory as `values`.
  * Throws PromhiveError STORAGE_CORRUPT if these are not exactly n values.
  */
-export function unpackValues(bytes: Uint8Array, from: number, end: number, values: Float64Array, bits: Uint32Array, n: number): void {
+export function unpackValues(
+  bytes: Uint8Array,
+  from: number,
+  end: number,
+  values: Float64Array,
+  bits: Uint32Array,
+  n: number,
+): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   const tagBytes = (n + 1) >> 1
   if (from + tagBytes > end) throw corrupt('values without tags')

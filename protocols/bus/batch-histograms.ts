@@ -1,9 +1,11 @@
-// The native histograms of a write batch. They are a BatchHistogram[] in msgpackr's dialect of MessagePack, which every release reads.
-// A general codec would take most of the time that a histogram needs from the network to its chunk, so only these forms are written:
+// The native histograms of a write batch. They are a BatchHistogram[] in msgpackr's dialect of MessagePack, which every
+// release reads. A general codec would take most of the time that a histogram needs from the network to its chunk, so
+// only these forms are written:
 //
 //   list      array 32                                 spans     fixarray or array 32
 //   numbers   fixint below 64, int 32 or float 64      buckets   ext 32, msgpackr's type for a Float64Array, little-endian
-//   objects   msgpackr's records: the id of a structure, then the values. The first one of a structure in the list also has the keys
+//   objects   msgpackr's records: the id of a structure, then the values. The first one of a structure in the list also
+//             has the keys
 //
 // Releases before 0.3 wrote objects as maps. Their lists are left to the general codec.
 import { ByteReader, ByteWriter, utf8Bytes } from '../../src/base/bytes.ts'
@@ -172,7 +174,8 @@ function putFloats(view: DataView, from: number, floats: Float64Array): number {
  * @param reused receives the buckets; without it, they are pooled (src/model/bucket-pool.ts).
  */
 export function unpackedHistograms(bytes: Uint8Array, reused: ReusedBuckets | null = null): readonly BatchHistogram[] {
-  if (bytes.length <= listHeadBytes || bytes[0] !== tag.array || bytes[listHeadBytes] !== tag.smallExt) return unpacked(bytes)
+  if (bytes.length <= listHeadBytes || bytes[0] !== tag.array || bytes[listHeadBytes] !== tag.smallExt)
+    return unpacked(bytes)
   const reader = new ByteReader(bytes, 1)
   const samples: BatchHistogram[] = []
   reused?.reset()
@@ -236,7 +239,8 @@ function readSpans(reader: ByteReader): readonly Span[] {
   if (length === 0) return noSpans
   reader.need(length)
   const spans = new Array<Span>(length)
-  for (let i = 0; i < length; i++) spans[i] = { offset: readNumber(behind(reader, structures.span)), length: readNumber(reader) }
+  for (let i = 0; i < length; i++)
+    spans[i] = { offset: readNumber(behind(reader, structures.span)), length: readNumber(reader) }
   return spans
 }
 

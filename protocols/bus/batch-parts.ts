@@ -1,4 +1,5 @@
-// The parts of a write batch besides float samples. Each is a list in msgpack, because they are too rare to need columns.
+// The parts of a write batch besides float samples. Each is a list in msgpack, because they are too rare to need
+// columns.
 import { messageOf } from '../../src/base/errors.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { Matcher } from '../../src/model/matcher.ts'
@@ -8,7 +9,13 @@ import { msgpackCodec } from '../msgpack.ts'
 import { corrupt } from './batch-columns.ts'
 
 export type BatchHistogram = Readonly<{ ref: number; timeMs: number; startTimeMs: number; histogram: Histogram }>
-export type BatchExemplar = Readonly<{ ref: number; labels: readonly string[]; value: number; timeMs: number; hasTime: boolean }>
+export type BatchExemplar = Readonly<{
+  ref: number
+  labels: readonly string[]
+  value: number
+  timeMs: number
+  hasTime: boolean
+}>
 /** Samples of matching series within [startMs, endMs] are deleted. */
 export type BatchDeletion = Readonly<{
   matchers: readonly Matcher[]
@@ -16,7 +23,10 @@ export type BatchDeletion = Readonly<{
   endMs: number
   /** The keys of the foreign blocks that the live nodes knew at that time. Releases before 0.3 ignore them. */
   imports?: readonly string[]
-  /** It also applies to the foreign blocks that a node had before this time. Releases before 0.4 ignore this and the fields below. */
+  /**
+   * It also applies to the foreign blocks that a node had before this time. Releases before 0.4 ignore this and the
+   * fields below.
+   */
   arrivedBeforeMs?: number
   request?: DeletionRequest
   /** A shard skips it if its ledger has the request. */
@@ -35,18 +45,24 @@ export type DeletionRequest = Readonly<{
   /** It came with a backup or a joining node, so its owner may be another server. */
   isInherited?: boolean | undefined
 }>
-/** The limits for the series that a record announces. `exempt` has a bit for each announcement, lowest first: it is never refused. */
+/**
+ * The limits for the series that a record announces. `exempt` has a bit for each announcement, lowest first: it is
+ * never refused.
+ */
 export type BatchLimits = ShardLimits & Readonly<{ exempt: Uint8Array }>
 /** The floats and histograms from these indexes on have this origin, up to the next run. */
 export type OriginRun = readonly [floatFrom: number, histogramFrom: number, origin: Origin]
 
 /**
- * A decoded batch. The columns and the buckets of histograms are views: of the record, or of the BatchColumns it was decoded into,
- * and then only valid until those are used again.
+ * A decoded batch. The columns and the buckets of histograms are views: of the record, or of the BatchColumns it was
+ * decoded into, and then only valid until those are used again.
  */
 export type WriteBatch = Readonly<{
   appendedMs: number
-  /** How far samples may be behind the newest one; 0 to reject late ones. Part of the record, so that every reader decides equally. */
+  /**
+   * How far samples may be behind the newest one; 0 to reject late ones. Part of the record, so that every reader
+   * decides equally.
+   */
   outOfOrderWindowMs: number
   length: number
   refs: Uint32Array
@@ -90,8 +106,8 @@ export function unpacked<T>(bytes: Uint8Array): readonly T[] {
 }
 
 /**
- * Limits and origins are stored as a last exemplar that belongs to no series. Releases that do not know them ignore it, so that they can
- * still replay the log, where a section of their own would make them skip the whole record.
+ * Limits and origins are stored as a last exemplar that belongs to no series. Releases that do not know them ignore it,
+ * so that they can still replay the log, where a section of their own would make them skip the whole record.
  */
 export function packedExemplars(
   exemplars: readonly BatchExemplar[],
@@ -99,7 +115,15 @@ export function packedExemplars(
   origins: readonly OriginRun[],
 ): Uint8Array {
   if (limits === null && origins.length === 0) return packed(exemplars)
-  const last = { ref: noSeries, labels: [], value: 0, timeMs: 0, hasTime: false, limits, ...(origins.length > 0 && { origins }) }
+  const last = {
+    ref: noSeries,
+    labels: [],
+    value: 0,
+    timeMs: 0,
+    hasTime: false,
+    limits,
+    ...(origins.length > 0 && { origins }),
+  }
   return packed([...exemplars, last])
 }
 export function unpackedExemplars(

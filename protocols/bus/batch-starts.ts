@@ -1,7 +1,8 @@
 // Start times of the samples of a write batch.
 // Gauges have none, and most counters of a target share one start time, so the column is run-length encoded.
 //
-//   token <uvarint>   0  none   1  the last one again   else  that much later or earlier than the last one, by zigzag, + 2
+//   token <uvarint>   0  none   1  the last one again   else  that much later or earlier than the last one, by zigzag,
+//                                                             + 2
 //   after 0 and 1     how many more samples are the same <uvarint>
 import { ByteReader, type ByteWriter } from '../../src/base/bytes.ts'
 import { corrupt } from './batch-columns.ts'
@@ -9,7 +10,9 @@ import { corrupt } from './batch-columns.ts'
 /** Up to this size, the token for the difference between two start times is a safe integer. */
 const startMsMax = 2 ** 50
 
-/** A start time that `packStarts` can encode. One that is out of range, for example in nanoseconds, counts as unknown. */
+/**
+ * A start time that `packStarts` can encode. One that is out of range, for example in nanoseconds, counts as unknown.
+ */
 function packableStart(startMs: number): number {
   return Math.abs(startMs) <= startMsMax ? Math.trunc(startMs) : 0
 }

@@ -1,5 +1,5 @@
-// The table of a hive: the one value that all nodes agree on. It lists the members, the replicas of each shard and the assignment of work.
-// It changes rarely: when a node joins, leaves or fails, and while shards move.
+// The table of a hive: the one value that all nodes agree on. It lists the members, the replicas of each shard and the
+// assignment of work. It changes rarely: when a node joins, leaves or fails, and while shards move.
 //
 //   rows[shard].ready      nodes with an in-sync replica; the first live one is the shard leader
 //   rows[shard].learning   nodes that are creating a replica
@@ -28,28 +28,42 @@ export type ClusterNode = Readonly<{
   zone: string
   /** The address of its HTTP server for other nodes: http://host:port, with the route prefix if there is one. */
   address: string
-  /** SHA-256 of the certificate of its HTTP server, '' if it has none; missing if an older version registered the node. */
+  /**
+   * SHA-256 of the certificate of its HTTP server, '' if it has none; missing if an older version registered the node.
+   */
   certificate?: string | undefined
   /** The newest format of records that the node can apply; missing: 1. */
   reads?: number | undefined
   /** The node's memory for series, 0 for no limit; missing if its release has no series limits. */
   headBytes?: number | undefined
   state: NodeState
-  /** The newest incarnation of the node. All older ones are fenced. Missing if an older version wrote the table last. */
+  /**
+   * The newest incarnation of the node. All older ones are fenced. Missing if an older version wrote the table last.
+   */
   incarnation?: Incarnation | undefined
 }>
-/** One run of a node's process. `epoch` grows with each start; `id` is random, and tells apart two processes that chose the same epoch. */
+/**
+ * One run of a node's process. `epoch` grows with each start; `id` is random, and tells apart two processes that chose
+ * the same epoch.
+ */
 export type Incarnation = Readonly<{ epoch: number; id: string }>
 /**
- * Permanently lost records: at least `records` of them, 0 if the number is unknown. Their samples are from `fromMs` (0: from the beginning)
- * to `toMs`.
+ * Permanently lost records: at least `records` of them, 0 if the number is unknown. Their samples are from `fromMs` (0:
+ * from the beginning) to `toMs`.
  */
 export type GoneRecords = Readonly<{ records: number; fromMs: number; toMs: number }>
-/** Nodes that may hold samples from before `toMs` that a new log lacks. A node is listed until it has appended them to that log. */
+/**
+ * Nodes that may hold samples from before `toMs` that a new log lacks. A node is listed until it has appended them to
+ * that log.
+ */
 export type OwedSamples = Readonly<{ nodes: readonly NodeId[]; toMs: number }>
-/** Nodes that started a new log after offset `base`, but were down when that log was continued from a shorter replica. */
+/**
+ * Nodes that started a new log after offset `base`, but were down when that log was continued from a shorter replica.
+ */
 export type DivergedReplicas = Readonly<{ nodes: readonly NodeId[]; base: Offset }>
-/** A log that replaces a lost one. It starts at offset `first`, and continues from offset `base` of the previous log. */
+/**
+ * A log that replaces a lost one. It starts at offset `first`, and continues from offset `base` of the previous log.
+ */
 export type LaterLog = Readonly<{
   first: Offset
   base: Offset
@@ -57,7 +71,10 @@ export type LaterLog = Readonly<{
   owed?: OwedSamples | undefined
   /** The diverged replicas. */
   stray?: DivergedReplicas | undefined
-  /** The time of the split, if the log does not replace a lost one but is the first of a new shard. It continues its parent's log. */
+  /**
+   * The time of the split, if the log does not replace a lost one but is the first of a new shard. It continues its
+   * parent's log.
+   */
   splitMs?: number | undefined
 }>
 export type TableRow = Readonly<{
@@ -75,13 +92,17 @@ export type ClusterTable = Readonly<{
   /** Raised only when all nodes can read the new one. */
   format: number
   /**
-   * Increases with each change. A node never goes back to an older table, even if NATS has lost it. A table that is restored after such a
-   * loss skips many revisions, so that it wins over any changes that other nodes may still make to the old one.
+   * Increases with each change. A node never goes back to an older table, even if NATS has lost it. A table that is
+   * restored after such a loss skips many revisions, so that it wins over any changes that other nodes may still make
+   * to the old one.
    */
   revision: number
   /** The hive's identity: a random id that distinguishes it from other hives of the same name. */
   hive: string
-  /** When the hive was founded; missing if release 0.1 founded it. Of two hives of one name, the younger joins the older. */
+  /**
+   * When the hive was founded; missing if release 0.1 founded it. Of two hives of one name, the younger joins the
+   * older.
+   */
   foundedMs?: number | undefined
   /** Authenticates HTTP requests between nodes. */
   secret: string
@@ -89,14 +110,20 @@ export type ClusterTable = Readonly<{
   copies: number
   nodes: readonly ClusterNode[]
   rows: readonly TableRow[]
-  /** The number of shards that the hive was founded with, and the number that it should have. Missing until these first differ. */
+  /**
+   * The number of shards that the hive was founded with, and the number that it should have. Missing until these first
+   * differ.
+   */
   split?: Readonly<{ from: number; to: number }> | undefined
   work: readonly NodeId[]
   /** The NATS servers, if the hive manages them. Releases that lack this field cannot connect to such a hive. */
   nats?: Generation | undefined
 }>
 
-const state = textOf((value) => ['member', 'draining', 'left'].includes(value), 'member, draining or left') as Shape<NodeState>
+const state = textOf(
+  (value) => ['member', 'draining', 'left'].includes(value),
+  'member, draining or left',
+) as Shape<NodeState>
 const node = object({
   number: count,
   name: text,
@@ -156,7 +183,12 @@ export function decodeTable(bytes: Uint8Array): ClusterTable {
     return table(json, '')
   } catch (thrown) {
     if (thrown instanceof PromhiveError) throw thrown
-    throw new PromhiveError('DECODE', `cannot read the table of the hive: ${messageOf(thrown)}`, { bytes: bytes.length }, thrown)
+    throw new PromhiveError(
+      'DECODE',
+      `cannot read the table of the hive: ${messageOf(thrown)}`,
+      { bytes: bytes.length },
+      thrown,
+    )
   }
 }
 
@@ -173,12 +205,15 @@ function refuseNewer(json: unknown): void {
 }
 
 /**
- * Each successive log of a shard begins in the first half of a later range of this length, so that an offset identifies its log.
- * A busy log outgrows its range within months, and continues in the next one.
+ * Each successive log of a shard begins in the first half of a later range of this length, so that an offset identifies
+ * its log. A busy log outgrows its range within months, and continues in the next one.
  */
 export const offsetsPerLog = 2 ** 32
 
-/** Picks the first offset of a replacement log. @param chance random in [0, 1), so that two nodes never start the same log. */
+/**
+ * Picks the first offset of a replacement log.
+ * @param chance random in [0, 1), so that two nodes never start the same log.
+ */
 export function nextLog(offset: Offset, chance: number): Offset {
   // Rounding leaves at least half a range after the offset, for `isLaterLog` and for rebuilt records
   // (src/replication/sending/stored-records.ts)
@@ -195,7 +230,10 @@ export function logOf({ logs }: TableRow): Offset {
   return logs?.at(-1)?.first ?? 1
 }
 
-/** The memory for the series of one shard, on the node that has the least for each of its replicas; null if a member has no limits yet. */
+/**
+ * The memory for the series of one shard, on the node that has the least for each of its replicas; null if a member has
+ * no limits yet.
+ */
 export function shardHeadBytes({ nodes, rows }: ClusterTable, shard: ShardId = 0): number | null {
   // While shards split, some have twice the series of others.
   const sizeOf = (other: ShardId): number => modulusOf(shard, rows.length) / modulusOf(other, rows.length)
@@ -225,12 +263,18 @@ export function nodeOf(from: ClusterTable, number: NodeId): ClusterNode | undefi
   return from.nodes.find((one) => one.number === number)
 }
 
-/** The word in the names of a hive's streams and subjects that keeps it apart from other hives of its name; '' if 0.1 founded it. */
+/**
+ * The word in the names of a hive's streams and subjects that keeps it apart from other hives of its name; '' if 0.1
+ * founded it.
+ */
 export function scopeOf({ hive, foundedMs }: ClusterTable): string {
   return foundedMs === undefined ? '' : hive
 }
 
-/** Whether a hive was founded before another one. All nodes get the same result, even if the founders' clocks were wrong. */
+/**
+ * Whether a hive was founded before another one. All nodes get the same result, even if the founders' clocks were
+ * wrong.
+ */
 export function isOlder(one: ClusterTable, other: ClusterTable): boolean {
   if (other.foundedMs === undefined) return false
   return one.foundedMs === other.foundedMs ? one.hive < other.hive : (one.foundedMs ?? -Infinity) < other.foundedMs

@@ -2,8 +2,8 @@
 //
 //   subject   node.‹node name›.‹channel›          body   the channel's request; the reply contains its response
 //
-// Requests and responses are plain data. The channels that assign work (actors/*/control.ts) never leave the process, so they are declared
-// next to the actors whose types they use.
+// Requests and responses are plain data. The channels that assign work (actors/*/control.ts) never leave the process,
+// so they are declared next to the actors whose types they use.
 import type {
   ActiveTarget,
   AlertmanagerUrls,
@@ -90,7 +90,10 @@ export const channels = {
   pauses: channel<null, readonly Pause[]>('pauses'),
   /** The routes of the embedded Alertmanager. Only members of a hive answer, since release 0.3. */
   routes: channel<null, readonly RouteStatus[]>('routes.status'),
-  /** Flushes the alert group with this key now, and answers with its route; with an empty list if the node has no such group. */
+  /**
+   * Flushes the alert group with this key now, and answers with its route; with an empty list if the node has no such
+   * group.
+   */
   flushGroup: channel<string, readonly RouteStatus[]>('routes.flush', orderDeadlineMs),
   /** Only members of a hive answer. */
   shardReplicas: channel<null, readonly ReplicaStatus[]>('hive.copies'),
@@ -98,7 +101,13 @@ export const channels = {
   historyWork: channel<null, readonly HistoryWork[]>('history.work'),
 } as const
 
-/** The subject on which a node of a hive responds to a channel's requests from other nodes. Each piece has some items of the list. */
-export function statusSubject<Q, Item>(node: number, { name }: Channel<Q, readonly Item[]>): StreamSubject<Q, readonly Item[]> {
+/**
+ * The subject on which a node of a hive responds to a channel's requests from other nodes. Each piece has some items of
+ * the list.
+ */
+export function statusSubject<Q, Item>(
+  node: number,
+  { name }: Channel<Q, readonly Item[]>,
+): StreamSubject<Q, readonly Item[]> {
   return streamSubject(`status.${node}.${name}`)
 }

@@ -53,7 +53,10 @@ export type Heartbeat = ClockReading &
     checksum: string
     /** Says that the node can place targets without regard to their options. Releases up to 0.3 omit it. */
     placesByLabels?: true
-    /** Scrape jobs that this node leaves to others, because its service discovery is failing or it cannot reach their targets. */
+    /**
+     * Scrape jobs that this node leaves to others, because its service discovery is failing or it cannot reach their
+     * targets.
+     */
     unseen?: readonly string[]
     scrapes?: ScrapeTrouble
     /** In some heartbeats: the costs of this node's work, by slot. */
@@ -77,4 +80,6 @@ export type Heartbeat = ClockReading &
 /** Builds of release 0.1 omit these fields. actors/membership/older-nodes.ts fills them in. */
 type LaterField = 'checksum' | 'trustedMs' | 'firsts' | 'revision'
 /** The form on the wire, for all releases. Release 0.1 has its checksum in `configuration`. */
-export type SentHeartbeat = Omit<Heartbeat, LaterField> & Partial<Pick<Heartbeat, LaterField>> & Readonly<{ configuration: string }>
+export type SentHeartbeat = Omit<Heartbeat, LaterField> &
+  Partial<Pick<Heartbeat, LaterField>> &
+  Readonly<{ configuration: string }>

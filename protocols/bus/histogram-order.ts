@@ -1,13 +1,14 @@
-// Interleaves the floats and native histograms of a batch, which are stored separately, so that each series is appended in time order. This
-// matters because a histogram series ends with a float, its staleness marker, and older histograms would be rejected after it.
+// Interleaves the floats and native histograms of a batch, which are stored separately, so that each series is appended
+// in time order. This matters because a histogram series ends with a float, its staleness marker, and older histograms
+// would be rejected after it.
 
 type Timed = Readonly<{ timeMs: number }>
 
 const noIndexes = new Int32Array(0)
 
 /**
- * The number under which the entries of a ref are ordered. A series has several refs in a record if its line has changed between two
- * scrapes. The servers of an HA pair stay apart, because each is in order only on its own.
+ * The number under which the entries of a ref are ordered. A series has several refs in a record if its line has
+ * changed between two scrapes. The servers of an HA pair stay apart, because each is in order only on its own.
  * @param series a number from 0 on that the refs of one series share.
  */
 export function orderKey(ref: number, series: number | undefined, replicas: Uint32Array | undefined): number {
@@ -19,7 +20,10 @@ export class HistogramOrder {
   readonly #histograms: readonly Timed[]
   readonly #seriesOf: (index: number) => number
   readonly #oldestMs: number
-  /** By series, the index of the next histogram. Null until a float is newer than some histogram, which in a scrape none is. */
+  /**
+   * By series, the index of the next histogram. Null until a float is newer than some histogram, which in a scrape none
+   * is.
+   */
   #next: Map<number, number> | null = null
   /** By index, the index of the same series' next histogram, or −1. */
   #following = noIndexes

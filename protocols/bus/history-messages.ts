@@ -4,7 +4,10 @@ import type { Labels } from '../../src/model/labels.ts'
 import type { Matcher } from '../../src/model/matcher.ts'
 import type { TimeSpan } from './repair-messages.ts'
 
-/** A block that the bucket should still have. `ulid` is missing between its upload and the next observation, `resolutionMs` if it is 0. */
+/**
+ * A block that the bucket should still have. `ulid` is missing between its upload and the next observation,
+ * `resolutionMs` if it is 0.
+ */
 export type ExpectedBlock = TimeSpan & Readonly<{ ulid?: string; resolutionMs?: number; sources: readonly number[] }>
 
 /** `shard`: only in a hive, and not before release 0.4. */
@@ -29,7 +32,10 @@ export type Coverage = Readonly<{
   uncovered: readonly TimeSpan[]
   /** Times at which the storage may have samples that the bucket lacks. */
   pending: readonly TimeSpan[]
-  /** The bucket's blocks in the storage's time, and the pending times at which it has lost one. Release 0.3 recorded neither. */
+  /**
+   * The bucket's blocks in the storage's time, and the pending times at which it has lost one. Release 0.3 recorded
+   * neither.
+   */
   expected?: readonly ExpectedBlock[]
   lost?: readonly TimeSpan[]
 }>

@@ -2,13 +2,17 @@
 //
 //   length of the rest <varint, padded to 4b> │ magic FF 'P' 'I' '1' <4b> │ CRC-32C of the body <4b, LE> │ body: JSON
 //
-// No UTF-8 text has the byte FF, so a reader finds the next frame after damage. Equal records have equal bytes, so nodes compare checksums.
+// No UTF-8 text has the byte FF, so a reader finds the next frame after damage. Equal records have equal bytes, so
+// nodes compare checksums.
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import type { Labels } from '../../src/model/labels.ts'
 import type { EndReason } from '../http/incidents.ts'
 
-/** `duplicate`: two nodes began an incident for the same alert. The other one, which starts at `atMs`, has the events of both. */
+/**
+ * `duplicate`: two nodes began an incident for the same alert. The other one, which starts at `atMs`, has the events of
+ * both.
+ */
 export type IncidentEnd = Readonly<{ reason: EndReason | 'duplicate'; atMs: number }>
 
 export type IncidentStatus = Readonly<{
@@ -29,7 +33,10 @@ export type IncidentDetails = Readonly<{
   rule: Readonly<{ expr: string; forMs: number; group: string; file: string; value: string }> | null
 }>
 
-/** One version of a silence. `named` has the labels for which it lists values; it is visible to the tenants that these labels name. */
+/**
+ * One version of a silence. `named` has the labels for which it lists values; it is visible to the tenants that these
+ * labels name.
+ */
 type SilenceFields = Readonly<{
   silenceId: string
   name: string
@@ -51,7 +58,10 @@ export type RecordedEvent = Readonly<{ atMs: number }> &
         error: string
         /** The number of alerts in the notification. The error may quote any of them. */
         alerts: number
-        /** A checksum of the group's key. Several groups may notify a receiver of the same alert in the same millisecond. */
+        /**
+         * A checksum of the group's key. Several groups may notify a receiver of the same alert in the same
+         * millisecond.
+         */
         group: number
       }>
     | (Readonly<{ kind: 'silenced' | 'acknowledged' }> & SilenceFields)
@@ -76,16 +86,26 @@ export type IncidentRecord = Readonly<{
   /** Sorted and unique. */
   events: readonly RecordedEvent[]
   isShortened: boolean
-  /** Missing if there are none. They are no events, because release 0.5 fails on an unknown event, but ignores a further column. */
+  /**
+   * Missing if there are none. They are no events, because release 0.5 fails on an unknown event, but ignores a further
+   * column.
+   */
   deployments?: readonly RecordedDeployment[]
 }>
 
-/** When the record began, and for each group of incidents the latest end that was evicted (src/incidents/eviction.ts). */
+/**
+ * When the record began, and for each group of incidents the latest end that was evicted (src/incidents/eviction.ts).
+ */
 export type IncidentBounds = Readonly<{ beganMs: number; floors: readonly (readonly [group: string, endMs: number])[] }>
 
-/** The sums of a node's checksums, by the first byte of the hash of the labels, without the incidents that ended before `sinceMs`. */
+/**
+ * The sums of a node's checksums, by the first byte of the hash of the labels, without the incidents that ended before
+ * `sinceMs`.
+ */
 export type IncidentDigest = Readonly<{ node: number; sinceMs: number; sums: readonly number[] }>
-/** Requests the incidents of a bucket of the digest whose checksums are not listed, unless they ended before `sinceMs`. */
+/**
+ * Requests the incidents of a bucket of the digest whose checksums are not listed, unless they ended before `sinceMs`.
+ */
 export type IncidentPull = Readonly<{ bucket: number; sinceMs: number; known: readonly number[] }>
 
 export type IncidentMessage =
@@ -108,7 +128,19 @@ type RuleRow = readonly [expr: string, forMs: number, group: string, file: strin
 type DetailsRow = readonly [rank: number, annotations: Labels, generatorUrl: string, rule: RuleRow | null]
 type StatusRow = readonly [version: number, ruleKey: string, reason: IncidentEnd['reason'] | null, endMs: number]
 type DeploymentRow = readonly [atMs: number, text: string, labels: Labels]
-type IncidentRow = readonly [Labels, number, IncidentRecord['source'], string, number | null, StatusRow, DetailsRow, Labels, readonly EventRow[], boolean, ...DeploymentRow[]] // prettier-ignore
+type IncidentRow = readonly [
+  Labels,
+  number,
+  IncidentRecord['source'],
+  string,
+  number | null,
+  StatusRow,
+  DetailsRow,
+  Labels,
+  readonly EventRow[],
+  boolean,
+  ...DeploymentRow[],
+]
 
 export function eventRow(event: RecordedEvent): EventRow {
   return [event.atMs, event.kind, ...eventFields[event.kind].map((field) => (event as Record<string, unknown>)[field])]
@@ -133,7 +165,19 @@ function rowOf({
 }: IncidentRecord): IncidentRow {
   const statusRow: StatusRow = [status.version, status.ruleKey, status.end?.reason ?? null, status.end?.atMs ?? 0]
   const deploymentRows = deployments.map((one): DeploymentRow => [one.atMs, one.text, one.labels])
-  return [labels, startMs, source, tenant, firedMs, statusRow, detailsRow(details), addedLabels, events.map(eventRow), isShortened, ...deploymentRows] // prettier-ignore
+  return [
+    labels,
+    startMs,
+    source,
+    tenant,
+    firedMs,
+    statusRow,
+    detailsRow(details),
+    addedLabels,
+    events.map(eventRow),
+    isShortened,
+    ...deploymentRows,
+  ]
 }
 
 function eventOf([atMs, kind, ...values]: EventRow): RecordedEvent {
@@ -159,10 +203,27 @@ function recordOf([
 ]: IncidentRow): IncidentRecord {
   const [version, ruleKey, reason, atMs] = statusRow
   const [rank, annotations, generatorUrl, ruleRow] = row
-  const rule = ruleRow && { expr: ruleRow[0], forMs: ruleRow[1], group: ruleRow[2], file: ruleRow[3], value: ruleRow[4] }
+  const rule = ruleRow && {
+    expr: ruleRow[0],
+    forMs: ruleRow[1],
+    group: ruleRow[2],
+    file: ruleRow[3],
+    value: ruleRow[4],
+  }
   const status = { version, ruleKey, end: reason && { reason, atMs } }
   const details = { rank, annotations, generatorUrl, rule }
-  const record = { labels, startMs, source, tenant, firedMs, status, details, addedLabels, events: events.map(eventOf), isShortened }
+  const record = {
+    labels,
+    startMs,
+    source,
+    tenant,
+    firedMs,
+    status,
+    details,
+    addedLabels,
+    events: events.map(eventOf),
+    isShortened,
+  }
   return deploymentRows.length === 0 ? record : { ...record, deployments: deploymentRows.map(deploymentOf) }
 }
 
@@ -184,9 +245,11 @@ export function encodeFrame(message: IncidentMessage): Uint8Array {
 }
 
 /** As a signed number, which needs no memory of its own. */
-export const checksumOf = (frame: Uint8Array): number => frame[8]! | (frame[9]! << 8) | (frame[10]! << 16) | (frame[11]! << 24)
+export const checksumOf = (frame: Uint8Array): number =>
+  frame[8]! | (frame[9]! << 8) | (frame[10]! << 16) | (frame[11]! << 24)
 
-export const isIntact = (frame: Uint8Array): boolean => frame.length > headerBytes && (crc32c(frame, headerBytes) | 0) === checksumOf(frame)
+export const isIntact = (frame: Uint8Array): boolean =>
+  frame.length > headerBytes && (crc32c(frame, headerBytes) | 0) === checksumOf(frame)
 
 /** @param frame must be intact. */
 export function decodeFrame(frame: Uint8Array): IncidentMessage {
@@ -195,7 +258,10 @@ export function decodeFrame(frame: Uint8Array): IncidentMessage {
 }
 
 /** The intact frames that begin before `until`, as views with their offsets. Everything between them is skipped. */
-export function* framesIn(bytes: Uint8Array, until = bytes.length): Generator<Readonly<{ frame: Uint8Array; offset: number }>> {
+export function* framesIn(
+  bytes: Uint8Array,
+  until = bytes.length,
+): Generator<Readonly<{ frame: Uint8Array; offset: number }>> {
   const buffer = bufferOf(bytes)
   for (let at = buffer.indexOf(magic, 4); at >= 0 && at - 4 < until;) {
     const offset = at - 4

@@ -18,7 +18,10 @@ export type Greeting = Readonly<{
   node: NodeId
   generation: Generation
   contacts: readonly Contact[]
-  /** Set once the sender has stopped appending, because this generation is next. `isSaved`: it has all records on its disk. */
+  /**
+   * Set once the sender has stopped appending, because this generation is next. `isSaved`: it has all records on its
+   * disk.
+   */
   preparation: Readonly<{ id: string; isSaved: boolean }> | null
   /** Why the sender cannot run a NATS server; '' if it can. */
   problem: string
@@ -45,13 +48,18 @@ export type Introduction = Readonly<{
   seenAs: string
 }>
 
-/** A file of `promhive add`. `base64` is null if it was removed. Paths are relative to the directory of the configuration. */
+/**
+ * A file of `promhive add`. `base64` is null if it was removed. Paths are relative to the directory of the
+ * configuration.
+ */
 export type TargetFile = Readonly<{ path: string; modifiedMs: number; base64: string | null }>
 export type ServiceFile = Readonly<{ path: string; base64: string; isSecret: boolean }>
 /** `skipped`: files and directories that exist, but cannot be read. */
 export type ServiceFiles = Readonly<{ files: readonly ServiceFile[]; skipped: readonly string[] }>
 
-/** An address that the hive scrapes successfully. All but `remote` ones are on loopback, and each node needs its own. */
+/**
+ * An address that the hive scrapes successfully. All but `remote` ones are on loopback, and each node needs its own.
+ */
 export type Endpoint = Address & Readonly<{ kind: 'remote' | 'prober' | 'nodeExporter' }>
 
 /** `dialed` is the host to which the request was sent. With `seenAs`, it lets a node find its own address. */

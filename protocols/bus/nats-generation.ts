@@ -28,7 +28,10 @@ export const generationShape: Shape<Generation> = object({
   takeovers: list(object({ id, dead: list(count) })),
 })
 
-/** `foreign`: of another hive. `diverged`: each follows a takeover that the other lacks, so neither may replace the other. */
+/**
+ * `foreign`: of another hive. `diverged`: each follows a takeover that the other lacks, so neither may replace the
+ * other.
+ */
 export type Relation = 'same' | 'newer' | 'older' | 'diverged' | 'foreign'
 
 /** What `other` is to `own`. A takeover outranks whatever the nodes that it gave up have decided among themselves. */

@@ -1,5 +1,6 @@
-// Reads the forms of write batches that only old logs contain. Early batches of the second version lack the creation times of series.
-// Those of the first version have plain columns, aligned to multiples of 8 so that typed arrays can be views of the record.
+// Reads the forms of write batches that only old logs contain. Early batches of the second version lack the creation
+// times of series. Those of the first version have plain columns, aligned to multiples of 8 so that typed arrays can be
+// views of the record.
 //
 //   ┌ header 48 B ┬ window ┬ values f64[n] ┬ times f64[n] or runs ┬ refs u32[n] ┬ released u32[] ┬ …
 //   … ┬ announcements ┬ histograms ┬ exemplars ┬ deletions ┐
@@ -12,7 +13,13 @@
 //   announcements  uvarint ref, uvarint length, canonical label bytes
 import { ByteReader, ByteWriter } from '../../src/base/bytes.ts'
 import { corrupt } from './batch-columns.ts'
-import { unpacked, type BatchDeletion, type BatchExemplar, type BatchHistogram, type WriteBatch } from './batch-parts.ts'
+import {
+  unpacked,
+  type BatchDeletion,
+  type BatchExemplar,
+  type BatchHistogram,
+  type WriteBatch,
+} from './batch-parts.ts'
 
 const magic = 0x31425750
 const headerBytes = 48
@@ -25,7 +32,8 @@ export function isPlainBatch(record: Uint8Array): boolean {
 }
 
 /**
- * Reads a batch as views of the record, which is copied only if it does not start at a multiple of 8. Throws PromhiveError STORAGE_CORRUPT.
+ * Reads a batch as views of the record, which is copied only if it does not start at a multiple of 8. Throws
+ * PromhiveError STORAGE_CORRUPT.
  */
 export function decodePlainBatch(bytes: Uint8Array): WriteBatch {
   const record = bytes.byteOffset % 8 === 0 ? bytes : bytes.slice()
@@ -91,11 +99,21 @@ function fromPlainAnnouncements(bytes: Uint8Array): Uint8Array {
 }
 
 export function fromUndatedAnnouncements(bytes: Uint8Array): Uint8Array {
-  return converted(bytes, (reader) => ({ refStep: reader.varint(), prefix: reader.uvarint(), suffix: reader.uvarint() }))
+  return converted(bytes, (reader) => ({
+    refStep: reader.varint(),
+    prefix: reader.uvarint(),
+    suffix: reader.uvarint(),
+  }))
 }
 
-/** Writes announcements in today's form, with a creation time of 0. @param readHead reads what precedes the length of the label bytes. */
-function converted(bytes: Uint8Array, readHead: (reader: ByteReader) => Record<'refStep' | 'prefix' | 'suffix', number>): Uint8Array {
+/**
+ * Writes announcements in today's form, with a creation time of 0.
+ * @param readHead reads what precedes the length of the label bytes.
+ */
+function converted(
+  bytes: Uint8Array,
+  readHead: (reader: ByteReader) => Record<'refStep' | 'prefix' | 'suffix', number>,
+): Uint8Array {
   const out = new ByteWriter(bytes.length + 64)
   for (const reader = new ByteReader(bytes); reader.remaining() > 0;) {
     const { refStep, prefix, suffix } = readHead(reader)

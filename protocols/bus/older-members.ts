@@ -1,4 +1,5 @@
-// What a hive must do without while some members run an older release. Each node states in the table which format it reads.
+// What a hive must do without while some members run an older release. Each node states in the table which format it
+// reads.
 import { currentNodes } from '../http/node-states.ts'
 import type { NodeId } from '../../src/model/ids.ts'
 import type { Accounting } from '../../src/model/series-limits.ts'

@@ -2,7 +2,10 @@
 
 /** What a request has of one target from one server. */
 export type Claim = Readonly<{
-  /** The tenant's labels, and hashes of the labels that identify the pair and the target (src/pairs/election/sources.ts). */
+  /**
+   * The tenant's labels, and hashes of the labels that identify the pair and the target
+   * (src/pairs/election/sources.ts).
+   */
   tenant: string
   site: number
   target: number
@@ -15,7 +18,10 @@ export type Claim = Readonly<{
   probe: Probe | null
   /** The samples have waited for so long that the leader is not expected to cover them. */
   isOverdue: boolean
-  /** The last result that the receiver has for this source. It lets an election continue after a restart, or on another node. */
+  /**
+   * The last result that the receiver has for this source. It lets an election continue after a restart, or on another
+   * node.
+   */
   known?: Timeline | undefined
 }>
 export type Probe = Readonly<{ rank: number; times: number[]; values: number[] }>

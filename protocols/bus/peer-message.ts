@@ -1,6 +1,7 @@
-// The HTTP requests that nodes of a hive send each other. They carry what is too large for NATS or is needed while NATS is down, such as
-// parts of queries and the files of replicas. Requests and responses are msgpack, with columns in binary. Nodes of different versions work
-// together, so the names of kinds and fields must not change. peer-responses.ts has the response to each kind.
+// The HTTP requests that nodes of a hive send each other. They carry what is too large for NATS or is needed while NATS
+// is down, such as parts of queries and the files of replicas. Requests and responses are msgpack, with columns in
+// binary. Nodes of different versions work together, so the names of kinds and fields must not change.
+// peer-responses.ts has the response to each kind.
 import { messageOf, PromhiveError, type ErrorCode } from '../../src/base/errors.ts'
 import type { NodeId, Offset, ShardId } from '../../src/model/ids.ts'
 import type { StatePart } from '../alertmanager/cluster.ts'
@@ -17,7 +18,10 @@ export const peerSecretHeader = 'x-promhive-secret'
 /** Which shards a node must read, and what its replicas must ensure before they respond. */
 export type ReadOptions = Readonly<{
   shards: readonly ShardId[]
-  /** The number of shards in the caller's table, which determines the series of each. Missing if the hive has never split. */
+  /**
+   * The number of shards in the caller's table, which determines the series of each. Missing if the hive has never
+   * split.
+   */
   total?: number | undefined
   /** For each of `shards`, the offset that the replica must have applied before it responds. */
   offsets: readonly Offset[]
@@ -33,7 +37,10 @@ export type ReadOptions = Readonly<{
   accepted?: readonly Loss[]
 }>
 
-/** Runs a storage operation, such as part of a query, on some shards. src/storage/shared/operations.ts declares the operations. */
+/**
+ * Runs a storage operation, such as part of a query, on some shards. src/storage/shared/operations.ts declares the
+ * operations.
+ */
 export type OperationRequest = Omit<ReadOptions, 'isLastAttempt'> &
   Readonly<{
     kind: 'ask'
@@ -43,13 +50,17 @@ export type OperationRequest = Omit<ReadOptions, 'isLastAttempt'> &
     question: unknown
     /** The name of `isLastAttempt` on the wire. */
     isPatient: boolean
-    /** The query that this operation belongs to: whether a rule runs it, and when it arrived. Decides who gets memory first. */
+    /**
+     * The query that this operation belongs to: whether a rule runs it, and when it arrived. Decides who gets memory
+     * first.
+     */
     query?: Readonly<{ isOfRule: boolean; arrivedMs: number }>
   }>
 
 /**
- * Kinds and fields keep the names that released versions send. `ask` runs an operation, whose request is `question`; `look` polls the
- * node's view; `early` carries hinted records; `copy` starts a transfer of files, and the field `copy` is the id of that transfer.
+ * Kinds and fields keep the names that released versions send. `ask` runs an operation, whose request is `question`;
+ * `look` polls the node's view; `early` carries hinted records; `copy` starts a transfer of files, and the field `copy`
+ * is the id of that transfer.
  */
 export type PeerRequest =
   | OperationRequest
@@ -69,7 +80,9 @@ export type PeerRequest =
   | Readonly<{ kind: 'release'; copy: string }>
   /** Makes a node fetch the blocks that node `from` had before it joined the hive. */
   | Readonly<{ kind: 'bring'; from: number; files: readonly CopiedFile[] }>
-  /** Requests the mapping from series refs to labels at an offset below `before`, so that remote write can resume there. */
+  /**
+   * Requests the mapping from series refs to labels at an offset below `before`, so that remote write can resume there.
+   */
   | Readonly<{ kind: 'base'; shard: ShardId; before: Offset }>
   /** Requests the node's last known remote-write progress for a shard, after NATS has lost it. */
   | Readonly<{ kind: 'sent'; shard: ShardId }>
@@ -77,7 +90,9 @@ export type PeerRequest =
   | Readonly<{ kind: 'ping' }>
   /** Requests the node's unfinished appends, if NATS does not deliver them. */
   | Readonly<{ kind: 'appends' }>
-  /** Requests the node's `PeerView` of some shards. It replaces information from NATS when that is unavailable or lost. */
+  /**
+   * Requests the node's `PeerView` of some shards. It replaces information from NATS when that is unavailable or lost.
+   */
   | Readonly<{ kind: 'look'; shards: readonly ShardId[]; revision: number }>
 
 /** The state of the hive as one node sees it. Lists follow the order of the requested shards. */
@@ -92,7 +107,10 @@ export type PeerView = Readonly<{
   places: readonly (Readonly<{ log: Offset; offset: Offset }> | null)[]
   /** The last offset that the node wrote, that a replica has applied and that the node cannot resend; 0 if none. */
   applied: readonly Offset[]
-  /** By shard: the offset of this node's last record that a replica has acked. If the log is lost, the node resends such records. */
+  /**
+   * By shard: the offset of this node's last record that a replica has acked. If the log is lost, the node resends such
+   * records.
+   */
   acked: readonly Offset[]
   /** Whether NATS has just confirmed the end of the log. */
   isSure: readonly boolean[]
@@ -110,13 +128,21 @@ export type PeerView = Readonly<{
   table: Uint8Array | null
 }>
 
-/** How much of its state a peer is asked for. `recent` leaves out the entries that have not changed for some minutes. */
+/**
+ * How much of its state a peer is asked for. `recent` leaves out the entries that have not changed for some minutes.
+ */
 export type GossipPull = 'none' | 'recent' | 'all'
 /** Passes changes of shared state between nodes (cluster/shared-state/). */
-export type GossipRequest = Readonly<{ kind: 'gossip'; from: NodeId; name: string; parts: readonly StatePart[]; pull: GossipPull }>
+export type GossipRequest = Readonly<{
+  kind: 'gossip'
+  from: NodeId
+  name: string
+  parts: readonly StatePart[]
+  pull: GossipPull
+}>
 /**
- * `name` is that of the peer; '' if the node lacks this state. `leftInRevision` is the revision of the responder's table, if that lists
- * the requesting node as one that has left. Older versions do not send it.
+ * `name` is that of the peer; '' if the node lacks this state. `leftInRevision` is the revision of the responder's
+ * table, if that lists the requesting node as one that has left. Older versions do not send it.
  */
 export type GossipResponse = Readonly<{ name: string; parts: readonly StatePart[]; leftInRevision?: number }>
 
@@ -124,22 +150,40 @@ export type GossipResponse = Readonly<{ name: string; parts: readonly StatePart[
 export type SpooledId = Readonly<{ shard: ShardId; publisher: number; sequence: number }>
 
 /**
- * Passes spooled records to replicas as hints, so that queries see them before they reach the log. A replica rejects the hints if it lacks
- * a record listed in `after`; the response lists those shards. Older versions send no `after`.
+ * Passes spooled records to replicas as hints, so that queries see them before they reach the log. A replica rejects
+ * the hints if it lacks a record listed in `after`; the response lists those shards. Older versions send no `after`.
  */
 export type HintRequest = Readonly<{
   kind: 'early'
-  records: readonly Readonly<{ shard: ShardId; record: Readonly<{ publisher: number; sequence: number; bytes: Uint8Array }> }>[]
+  records: readonly Readonly<{
+    shard: ShardId
+    record: Readonly<{ publisher: number; sequence: number; bytes: Uint8Array }>
+  }>[]
   after?: readonly SpooledId[]
 }>
 
-/** Makes a node write the samples of some shards in [startMs, endMs) as blocks, which the caller fetches and uploads to the bucket. */
-export type WindowRequest = Readonly<{ kind: 'window'; shards: readonly ShardId[]; total?: number; startMs: number; endMs: number }>
+/**
+ * Makes a node write the samples of some shards in [startMs, endMs) as blocks, which the caller fetches and uploads to
+ * the bucket.
+ */
+export type WindowRequest = Readonly<{
+  kind: 'window'
+  shards: readonly ShardId[]
+  total?: number
+  startMs: number
+  endMs: number
+}>
 
-/** For each node that was ever drained, the last revision of the table that listed it as `left`. See src/pushgateway/drains.ts. */
+/**
+ * For each node that was ever drained, the last revision of the table that listed it as `left`. See
+ * src/pushgateway/drains.ts.
+ */
 export type Drains = readonly Readonly<{ node: NodeId; revision: number }>[]
 
-/** Between embedded Pushgateways (src/pushgateway/replication.ts). `keys` identify groups. Release 0.4 neither sets nor reads `drains`. */
+/**
+ * Between embedded Pushgateways (src/pushgateway/replication.ts). `keys` identify groups. Release 0.4 neither sets nor
+ * reads `drains`.
+ */
 export type PushgatewayRequest = Readonly<{ kind: 'pushgateway'; drains?: Drains }> & PushgatewayStep
 export type PushgatewayStep =
   /** Requests the digest of each group, unless their sum is `total`. */
@@ -157,11 +201,20 @@ export type AdminOrder =
    * `withState` asks for the files that are not blocks too. Release 0.2 neither sets nor reads it.
    * `stateFolders` names the folders that the sender can tell from blocks. Releases up to 0.4 neither set nor read it.
    */
-  | Readonly<{ kind: 'startBackup'; name: string; withState?: boolean; stateFolders?: readonly string[]; origin?: StorageOrigin | null }>
+  | Readonly<{
+      kind: 'startBackup'
+      name: string
+      withState?: boolean
+      stateFolders?: readonly string[]
+      origin?: StorageOrigin | null
+    }>
   | Readonly<{ kind: 'endBackup'; name: string }>
   | Readonly<{ kind: 'readBackup'; name: string; path: string; position: number }>
 
-/** See src/storage/shared/origin-file.ts. `labels` is empty if the storage has never had a bucket. Releases before 0.4 ignore it. */
+/**
+ * See src/storage/shared/origin-file.ts. `labels` is empty if the storage has never had a bucket. Releases before 0.4
+ * ignore it.
+ */
 export type StorageOrigin = Readonly<{
   labels: readonly string[]
   /** The storage's id in its bucket, and when the backup was made. Release 0.4 has neither. */
@@ -173,7 +226,10 @@ export type StorageOrigin = Readonly<{
 export type CopiedFile = Readonly<{ name: string; bytes: number }>
 /** Files offered for download. `copy` is the transfer's id. */
 export type FileTransfer = Readonly<{ copy: string; files: readonly CopiedFile[] }>
-/** The response to `copy`. `until` is the source replica's last offset: records that the files lack up to there must come from the log. */
+/**
+ * The response to `copy`. `until` is the source replica's last offset: records that the files lack up to there must
+ * come from the log.
+ */
 export type ShardTransfer = FileTransfer & Readonly<{ until: Offset }>
 /** The response to `extract`: at most one block, and the times in which it may be incomplete. */
 export type ExtractResponse = FileTransfer & Readonly<{ lacking: readonly TimeSpan[] }>
@@ -201,13 +257,21 @@ export function decodePeerMessage(bytes: Uint8Array): unknown {
   try {
     return codec.unpack(bytes)
   } catch (thrown) {
-    throw new PromhiveError('DECODE', `cannot read a message of another node: ${messageOf(thrown)}`, { bytes: bytes.length }, thrown)
+    throw new PromhiveError(
+      'DECODE',
+      `cannot read a message of another node: ${messageOf(thrown)}`,
+      { bytes: bytes.length },
+      thrown,
+    )
   }
 }
 
 export const decodePeerRequest = (bytes: Uint8Array) => decodePeerMessage(bytes) as PeerRequest
 
-/** `isWaitingForMemory`: the request may succeed once other queries on that node have ended. `losses`: why a replica refuses. */
+/**
+ * `isWaitingForMemory`: the request may succeed once other queries on that node have ended. `losses`: why a replica
+ * refuses.
+ */
 export type PeerFailure = Readonly<{ code: ErrorCode; message: string; isWaitingForMemory?: boolean; losses?: unknown }>
 
 export function encodeFailure(thrown: unknown): Uint8Array {

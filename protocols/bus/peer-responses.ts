@@ -3,19 +3,30 @@ import type { NodeId, ShardId } from '../../src/model/ids.ts'
 import type { BackupFile } from '../http/backup-responses.ts'
 import type { NodeVerification } from '../http/verification-responses.ts'
 import type { HiddenAppends } from './append-report.ts'
-import type { Drains, ExtractResponse, FileTransfer, GossipResponse, PeerRequest, PeerView, ShardTransfer } from './peer-message.ts'
+import type {
+  Drains,
+  ExtractResponse,
+  FileTransfer,
+  GossipResponse,
+  PeerRequest,
+  PeerView,
+  ShardTransfer,
+} from './peer-message.ts'
 import type { ImportState } from './repair-messages.ts'
 
 /**
- * The valid refs of one publisher. `records` announce its series and hold at most one sample for each, with the series' newest timestamp.
- * `sequence` is the sequence number of the publisher's last record.
+ * The valid refs of one publisher. `records` announce its series and hold at most one sample for each, with the series'
+ * newest timestamp. `sequence` is the sequence number of the publisher's last record.
  */
 export type AnnouncedBefore = Readonly<{ publisher: number; sequence: number; records: readonly Uint8Array[] }>
 /** A checkpoint from which a reader can start: the refs of a shard that are valid after the record at `offset`. */
 export type Base = Readonly<{ offset: number; publishers: readonly AnnouncedBefore[] }>
 
 /** `groups` is null if the digests are equal, the node runs no Pushgateway, or its groups may be outdated. */
-export type GroupDigests = Readonly<{ groups: readonly (readonly [key: string, digest: number])[] | null; drains?: Drains }>
+export type GroupDigests = Readonly<{
+  groups: readonly (readonly [key: string, digest: number])[] | null
+  drains?: Drains
+}>
 /** By step. */
 export type PushgatewayResponses = Readonly<{ digests: GroupDigests; read: Uint8Array; pull: GroupDigests | null }>
 
@@ -54,8 +65,8 @@ export type PeerResponses = Readonly<{
 }>
 
 /**
- * What older releases respond instead. They omit the fields that were added later, and respond with nothing to a request that they do not
- * know. src/replication/older-releases/peer-responses.ts completes or refuses these responses.
+ * What older releases respond instead. They omit the fields that were added later, and respond with nothing to a
+ * request that they do not know. src/replication/older-releases/peer-responses.ts completes or refuses these responses.
  */
 export type OlderResponses = Readonly<{
   look: Pick<PeerView, 'isCutOff' | 'ends' | 'table'> & Partial<PeerView>
@@ -63,7 +74,9 @@ export type OlderResponses = Readonly<{
 }> &
   Partial<Pick<PeerResponses, 'early' | 'snapshot' | 'window' | 'gossip' | 'verify' | 'pushgateway' | 'appends'>>
 
-/** Gives a request to run an operation the type of that operation's response. `response` exists only for the compiler. */
+/**
+ * Gives a request to run an operation the type of that operation's response. `response` exists only for the compiler.
+ */
 export type RespondedBy<Response> = Readonly<{ response: Response }>
 
 export type PeerResponse<Request extends PeerRequest> =

@@ -1,4 +1,5 @@
-// What nodes send each other to verify and repair their replicas (docs/internals/repair.md). Releases before 0.3 know none of it.
+// What nodes send each other to verify and repair their replicas (docs/internals/repair.md). Releases before 0.3 know
+// none of it.
 import type { Offset, ShardId } from '../../src/model/ids.ts'
 import type { BatchDeletion } from './batch-parts.ts'
 
@@ -34,7 +35,10 @@ export type ReplicaSummary = Readonly<{
 /** What the import of a block adds to each shard that has series in it, while the hive has this number of shards. */
 export type ImportSizes = Readonly<{ shards: number; bytes: readonly (readonly [shard: ShardId, bytes: number])[] }>
 
-/** `key` identifies a foreign block and its copies on other nodes, whatever tombstones they have. Release 0.3 sends no `arrivedMs`. */
+/**
+ * `key` identifies a foreign block and its copies on other nodes, whatever tombstones they have. Release 0.3 sends no
+ * `arrivedMs`.
+ */
 export type ForeignBlock = TimeSpan &
   Readonly<{
     key: string
@@ -56,7 +60,9 @@ export type ImportState = Readonly<{
   deletions: readonly BatchDeletion[]
 }>
 
-/** Requests a shard's samples in a range as a block: from the node's replica or, with `key`, from that foreign block. */
+/**
+ * Requests a shard's samples in a range as a block: from the node's replica or, with `key`, from that foreign block.
+ */
 export type ExtractRequest = Readonly<{
   kind: 'extract'
   shard: ShardId

@@ -62,11 +62,16 @@ export type RecordEntry = RuleAddress &
     kind: 'record'
     /** Unique for an identity. It stays the same when the rule is edited, or moved to another group. */
     id: number
-    /** Of two entries with the same id, the higher version wins. It is the record's slot, or one more than the version before. */
+    /**
+     * Of two entries with the same id, the higher version wins. It is the record's slot, or one more than the version
+     * before.
+     */
     version: number
     /** A packed RuleRecord. Only the node that evaluates the rule unpacks it. */
     body: Uint8Array
-    /** Of a recording rule: queries before this time lack some of its samples. Release 0.5 neither sets nor reads it. */
+    /**
+     * Of a recording rule: queries before this time lack some of its samples. Release 0.5 neither sets nor reads it.
+     */
     incompleteUntilMs?: number
   }>
 
@@ -75,7 +80,10 @@ export type UptimeEntry = Readonly<{
   kind: 'uptime'
   /** When some server was scraping, in order. */
   periods: readonly Period[]
-  /** The parts of earlier periods that came again, or will, because the sender's clock was set back. Only the sender uses them. */
+  /**
+   * The parts of earlier periods that came again, or will, because the sender's clock was set back. Only the sender
+   * uses them.
+   */
   repeated: readonly Period[]
   /** When samples last came by remote write or OTLP. */
   receivedMs: number

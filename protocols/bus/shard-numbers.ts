@@ -1,6 +1,6 @@
-// Which series a shard has. Shard `s` has those whose placement hash is `s` modulo the shard's modulus, a power of two. A split doubles the
-// modulus of one shard, the parent, and gives half of its series to a new shard, the child. Shards split in the order of their numbers
-// (linear hashing), so the number of shards alone determines every modulus:
+// Which series a shard has. Shard `s` has those whose placement hash is `s` modulo the shard's modulus, a power of two.
+// A split doubles the modulus of one shard, the parent, and gives half of its series to a new shard, the child. Shards
+// split in the order of their numbers (linear hashing), so the number of shards alone determines every modulus:
 //
 //   4 shards   0 mod 4   1 mod 4   2 mod 4   3 mod 4
 //   6 shards   0 mod 8   1 mod 8   2 mod 4   3 mod 4   4 mod 8   5 mod 8

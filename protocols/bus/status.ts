@@ -27,7 +27,10 @@ export type ActiveTarget = Readonly<{
 export type TargetFilter = Readonly<{
   /** Default and '': all pools. */
   pool?: string
-  /** Words that must all be in the target's pool, URL, label values or error; with `searchesDiscovery`, in its pool or any `name=value`. */
+  /**
+   * Words that must all be in the target's pool, URL, label values or error; with `searchesDiscovery`, in its pool or
+   * any `name=value`.
+   */
   search?: string
   searchesDiscovery?: boolean
   /** Matchers that restrict a tenant's request. */
@@ -42,7 +45,10 @@ export type TargetSelection = TargetFilter &
   }>
 /** `movingHashes`: hashes of the targets that some node knows to be moving. */
 export type TargetCounting = TargetFilter & Readonly<{ movingHashes?: readonly number[] }>
-/** `reason`: the error without addresses; '' unless the targets are down. `moving` identifies a single target that is moving. */
+/**
+ * `reason`: the error without addresses; '' unless the targets are down. `moving` identifies a single target that is
+ * moving.
+ */
 export type TargetCount = Readonly<{
   scrapePool: string
   health: TargetHealth
@@ -58,8 +64,16 @@ export type TargetMetadata = Readonly<{
   entries: readonly Readonly<{ metric: string; type: MetricType; help: string; unit: string }>[]
 }>
 
-/** Why a section of a scrape job, or of an entry of `alerting.alertmanagers`, finds nothing new: its last targets stay. */
-export type DiscoveryTrouble = Readonly<{ of: 'scrape' | 'notify'; set: string; mechanism: string; reason: string; sinceMs: number }>
+/**
+ * Why a section of a scrape job, or of an entry of `alerting.alertmanagers`, finds nothing new: its last targets stay.
+ */
+export type DiscoveryTrouble = Readonly<{
+  of: 'scrape' | 'notify'
+  set: string
+  mechanism: string
+  reason: string
+  sinceMs: number
+}>
 
 /** URLs alerts go to, and URLs that relabelling dropped. */
 export type AlertmanagerUrls = Readonly<{ active: readonly string[]; dropped: readonly string[] }>

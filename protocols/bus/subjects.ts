@@ -1,5 +1,5 @@
-// The subjects on which the nodes of a hive exchange messages over NATS, with the types of these messages. control.ts adds the requests
-// of status pages, and peer-message.ts has what travels by HTTP.
+// The subjects on which the nodes of a hive exchange messages over NATS, with the types of these messages. control.ts
+// adds the requests of status pages, and peer-message.ts has what travels by HTTP.
 //
 // Nodes of different releases work together, so no subject or field may be renamed, and a new field must be optional.
 // test/compatibility/messages.test.ts checks both.
@@ -13,8 +13,8 @@ import { requestSubject, streamSubject, topic, type JsonBytes, type JsonText } f
 
 /**
  * One message with acks for one writer. `offsets` has two numbers for each ack: shard and offset.
- * `refusals` (rejected samples) and `partial` (acks from partial replicas) name an ack by the index of its shard in `offsets`.
- * `moduli[n]` belongs to the nth ack, and is 1 if it is missing.
+ * `refusals` (rejected samples) and `partial` (acks from partial replicas) name an ack by the index of its shard in
+ * `offsets`. `moduli[n]` belongs to the nth ack, and is 1 if it is missing.
  * `epoch` is that of the writer's newest incarnation; older releases omit it.
  */
 export type AckBatch = {
@@ -28,12 +28,14 @@ export type AckBatch = {
 /** The first offset that a node still needs of each shard's log. */
 export type NeededOffsets = Readonly<{ node: NodeId; needs: readonly (readonly [shard: ShardId, offset: Offset])[] }>
 
-/** A node's targets and rule groups: `hashes` has a name hash and a key hash for each, and `checksum` covers them all. */
+/**
+ * A node's targets and rule groups: `hashes` has a name hash and a key hash for each, and `checksum` covers them all.
+ */
 export type InventoryListing = Readonly<{ checksum: number; hashes: Uint32Array }>
 
 /**
- * The sender has no room for blocks that end at or before `fromMs`. Only nodes with the same size `limit` adopt this cutoff, so a mistyped
- * limit on one node deletes nothing on the others.
+ * The sender has no room for blocks that end at or before `fromMs`. Only nodes with the same size `limit` adopt this
+ * cutoff, so a mistyped limit on one node deletes nothing on the others.
  */
 export type RetentionCutoff = Readonly<{ limit: string; fromMs: number }>
 
@@ -44,7 +46,9 @@ export type NamedChecksums = readonly (readonly [name: string, checksum: number]
 /** Checksums of what must be equal on all nodes: some flags, and the targets of each job. */
 export type SetupSummary = Readonly<{ node: NodeId; flags: NamedChecksums; jobs: NamedChecksums }>
 
-/** The key hashes of the targets that have responded, and whether the sender's own scrapes of other machines succeed. */
+/**
+ * The key hashes of the targets that have responded, and whether the sender's own scrapes of other machines succeed.
+ */
 export type ProbeResult = Readonly<{ reached: readonly number[]; isScraping: boolean }>
 
 /** A `node` is always the receiver. A comment ends with what happens if the message is lost. */
@@ -61,27 +65,43 @@ export const subjects = {
   losses: topic<LossReport>('hive.losses'),
   /** Repeated every few seconds. */
   setup: topic<SetupSummary>('hive.setup'),
-  /** Makes receivers of remote write release their idle series. Otherwise the deleted series count for the limits for longer. */
+  /**
+   * Makes receivers of remote write release their idle series. Otherwise the deleted series count for the limits for
+   * longer.
+   */
   seriesDeleted: topic<null>('series.deleted'),
 
   /** Every member responds, so that a new node does not found a second hive after NATS has lost the table. */
   anyMember: requestSubject<null, null>('hive.here'),
   /** Returns the address of the process that already runs as this node. Without a response, the requester starts. */
   process: (hive: string, node: NodeId) => requestSubject<null, string>(`hive.process.${hive}.${node}`),
-  /** Takes the checksum that the requester knows, and returns null if that is current. The last inventory stays in use. */
+  /**
+   * Takes the checksum that the requester knows, and returns null if that is current. The last inventory stays in use.
+   */
   inventory: (node: NodeId) => requestSubject<number | null, InventoryListing | null>(`hive.inventory.${node}`),
   /** Sent by each query. After 0.5 s a rule asks by HTTP. Other queries continue, and may see a part of an append. */
   appends: (node: NodeId) => requestSubject<null, AppendReport>(`hive.appends.${node}`),
-  /** Names a NATS server whose streams the sender moves. A node that misses it may move them again, and lacks the warning. */
+  /**
+   * Names a NATS server whose streams the sender moves. A node that misses it may move them again, and lacks the
+   * warning.
+   */
   slowServer: topic<string>('hive.slow-server'),
-  /** Names the leader of all logs, which the sender moves to find out whether it is slow. A node that misses it may move them again. */
+  /**
+   * Names the leader of all logs, which the sender moves to find out whether it is slow. A node that misses it may move
+   * them again.
+   */
   suspectedServer: topic<string>('hive.suspected-server'),
-  /** Takes the key hashes of targets, which the receiver then requests. The requester keeps its targets, and asks again. */
+  /**
+   * Takes the key hashes of targets, which the receiver then requests. The requester keeps its targets, and asks again.
+   */
   probeTargets: (node: NodeId) => requestSubject<readonly number[], ProbeResult>(`hive.probe.${node}`),
   /** Returns a timeline for each claim. The requester tries the next node, and finally runs the election itself. */
   pairElections: (node: NodeId) => requestSubject<readonly Claim[], Timeline[]>(`pairs.${node}`),
 
-  /** Takes a checksum of the requester's deletions, and returns no deletions if the responder's are equal. The next poll repeats it. */
+  /**
+   * Takes a checksum of the requester's deletions, and returns no deletions if the responder's are equal. The next poll
+   * repeats it.
+   */
   historySummary: (node: NodeId) => requestSubject<number, JsonText<HistorySummary>>(`history.${node}.summary`),
   historyCoverage: (node: NodeId) => requestSubject<null, JsonText<TargetCoverage>>(`history.${node}.coverage`),
   /** Makes the receiver fetch the state of the given node now, and not at its next poll. */

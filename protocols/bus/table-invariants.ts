@@ -1,5 +1,6 @@
-// The invariants of the hive's table, as assertions. A node checks them before it writes or accepts a table, so a bug cannot spread to the
-// other nodes, and every run of the simulator tests them. docs/internals/replication.md explains why each one matters.
+// The invariants of the hive's table, as assertions. A node checks them before it writes or accepts a table, so a bug
+// cannot spread to the other nodes, and every run of the simulator tests them. docs/internals/replication.md explains
+// why each one matters.
 import { assert } from '../../src/base/assert.ts'
 import { firstShardsOf, nodeOf, type ClusterTable, type TableRow } from './cluster-table.ts'
 import { repairingNodes } from './older-members.ts'
@@ -10,7 +11,8 @@ const isDistinct = (numbers: readonly number[]): boolean => new Set(numbers).siz
 export function assertTable({ nodes, rows, split }: ClusterTable): void {
   assert(isDistinct([0, ...nodes.map(({ number }) => number)]), 'the numbers of nodes are not distinct and positive')
   const { from, to } = split ?? { from: rows.length, to: rows.length }
-  for (const shards of [from, to]) assert(shards > 0 && (shards & (shards - 1)) === 0, `${shards} shards are not a power of two`)
+  for (const shards of [from, to])
+    assert(shards > 0 && (shards & (shards - 1)) === 0, `${shards} shards are not a power of two`)
   assert(from <= rows.length && rows.length <= to, `${rows.length} shards are not between ${from} and ${to}`)
   for (const [shard, { ready, learning, partial = [], logs = [] }] of rows.entries()) {
     assert(isDistinct([...ready, ...learning]) && isDistinct(partial), `shard ${shard}: a node is listed twice`)
@@ -52,10 +54,18 @@ export function assertPlan(table: ClusterTable, next: readonly TableRow[]): void
       `shard ${shard}: the planner has promoted a node without a replica`,
     )
     for (const node of row.learning)
-      assert(learning.includes(node) || nodeOf(table, node)?.state === 'member', `shard ${shard}: the new learner is not a member`)
+      assert(
+        learning.includes(node) || nodeOf(table, node)?.state === 'member',
+        `shard ${shard}: the new learner is not a member`,
+      )
     // A partial replica is promoted only when no other one is left to compare it with
-    const isVerified = repairingNodes(table, row.ready).every((node) => verified.includes(node) || partial.includes(node))
-    assert(isVerified || ready.every((node) => row.ready.includes(node)), `shard ${shard}: the remaining replicas are not verified`)
+    const isVerified = repairingNodes(table, row.ready).every(
+      (node) => verified.includes(node) || partial.includes(node),
+    )
+    assert(
+      isVerified || ready.every((node) => row.ready.includes(node)),
+      `shard ${shard}: the remaining replicas are not verified`,
+    )
     assert(row.logs === logs, `shard ${shard}: the planner has changed the logs`)
   }
 }

@@ -1,21 +1,26 @@
-// A write batch is a record that one publisher appends to one shard's log. Only such records change a shard. Little-endian.
+// A write batch is a record that one publisher appends to one shard's log. Only such records change a shard.
+// Little-endian.
 //
 //   ┌ header 64 B ┬ values ┬ times ┬ refs ┬ released u32[] ┬ announcements ┬ histograms ┬ exemplars ┬ deletions ┬ start times ┐
 //
-//   header   0 u32 magic "PWB2"   4 u32 flags (1: times are plain f64[n], 2: refs are plain u32[n], 4: stale series are to be cut,
+//   header   0 u32 magic "PWB2"   4 u32 flags (1: times are plain f64[n], 2: refs are plain u32[n], 4: stale series are
+//                                 to be cut,
 //                  8: announcements are dated, 16: the record has waited on its writer's disk, 32: clock check;
 //                  bits 8–11: log2 of the modulus of the shard, if that has split)   8 u32 samples n
 //           12 u32 value bytes   16 f64 appendedMs   24 u32 announcement bytes   28 u32 histogram bytes   32 u32 exemplar bytes   36 u32 start time bytes
 //           40 u32 deletion bytes   44 u32 released refs   48 u32 time bytes   52 u32 ref bytes   56 f64 out-of-order window
 //   values, times, refs   packed, see batch-columns.ts
 //   released refs the publisher will not use again until it announces them again
-//   announcements  of series: varint ref − (previous ref + 1), varint creation − previous creation (µs), uvarint a, uvarint b,
-//                  uvarint length, bytes: canonical label bytes of which the first a and the last b are those of the previous announcement.
-//                  A publisher is one start of a node: each start begins without refs, and announces every series before its first sample
-//                  In record format 2, a replica tag may precede the label bytes (src/model/senders/replica-tag.ts)
+//   announcements  of series: varint ref − (previous ref + 1), varint creation − previous creation (µs), uvarint a,
+//                  uvarint b, uvarint length, bytes: canonical label bytes of which the first a and the last b are
+//                  those of the previous announcement. A publisher is one start of a node: each start begins without
+//                  refs, and announces every series before its first sample In record format 2, a replica tag may
+//                  precede the label bytes (src/model/senders/replica-tag.ts)
 //   histograms    a msgpack array, see batch-histograms.ts
-//   exemplars, deletions: msgpack arrays, because they are rare. Limits and origins follow the exemplars (batch-parts.ts)
-//   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records that have them
+//   exemplars, deletions: msgpack arrays, because they are rare. Limits and origins follow the exemplars
+//   (batch-parts.ts)
+//   start times   of the samples, see batch-starts.ts; none if no sample has one. Release 0.1.0 cannot read records
+//                 that have them
 //
 // older-batches.ts reads the forms that are no longer written: "PWB1", and announcements without flag 8.
 import { commonPrefix, commonSuffix, viewOf } from '../../src/base/byte-ranges.ts'
@@ -65,7 +70,10 @@ export class BatchColumns {
   }
 }
 
-/** Memory for packed columns, until the size of the record is known. All builders share it, because packing is never interrupted. */
+/**
+ * Memory for packed columns, until the size of the record is known. All builders share it, because packing is never
+ * interrupted.
+ */
 const packing = new ByteWriter(4096)
 
 /** The u32 at an offset of the header; 0 if the record has no such header. */
@@ -74,7 +82,10 @@ function headerField(record: Uint8Array, at: number): number {
   return record.length >= headerBytes && view.getUint32(0, true) === magic ? view.getUint32(at, true) : 0
 }
 
-/** Marks a record that waits on its writer's disk, and increases its out-of-order window, because its samples arrive late. */
+/**
+ * Marks a record that waits on its writer's disk, and increases its out-of-order window, because its samples arrive
+ * late.
+ */
 export function markSpooled(record: Uint8Array, windowMs: number): void {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   if (record.length < headerBytes || view.getUint32(0, true) !== magic) return
@@ -82,7 +93,10 @@ export function markSpooled(record: Uint8Array, windowMs: number): void {
   view.setFloat64(56, Math.max(windowMs, view.getFloat64(56, true)), true)
 }
 
-/** Widens the window of a spooled record, so that its samples are accepted by a shard whose newest sample is from `untilMs`. */
+/**
+ * Widens the window of a spooled record, so that its samples are accepted by a shard whose newest sample is from
+ * `untilMs`.
+ */
 export function extendLateWindow(record: Uint8Array, untilMs: number): void {
   if (!wasSpooled(record)) return
   const appendedMs = viewOf(record).getFloat64(16, true)
@@ -112,19 +126,27 @@ export function hasDeletions(record: Uint8Array): boolean {
   return headerField(record, 40) > 0
 }
 
-/** Marks a record as made for a shard with this modulus (protocols/bus/shard-numbers.ts). A replica with a smaller one splits before it. */
+/**
+ * Marks a record as made for a shard with this modulus (protocols/bus/shard-numbers.ts). A replica with a smaller one
+ * splits before it.
+ */
 export function markModulus(record: Uint8Array, modulus: number): Uint8Array {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   view.setUint32(4, view.getUint32(4, true) | (Math.log2(modulus) << modulusShift), true)
   return record
 }
 
-/** The modulus that a record is marked with, or 1. In a shard with a larger one, the record may have series of other shards. */
+/**
+ * The modulus that a record is marked with, or 1. In a shard with a larger one, the record may have series of other
+ * shards.
+ */
 export function modulusOfRecord(record: Uint8Array): number {
   return 1 << ((headerField(record, 4) >> modulusShift) & 15)
 }
 
-/** Whether a record deletes nothing: then it may be applied twice, for samples that are there already change nothing. */
+/**
+ * Whether a record deletes nothing: then it may be applied twice, for samples that are there already change nothing.
+ */
 export function isRepeatable(record: Uint8Array): boolean {
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
   return record.length >= headerBytes && view.getUint32(40, true) === 0
@@ -172,7 +194,9 @@ export class WriteBatchBuilder {
   }
 
   get empty(): boolean {
-    return this.length === 0 && this.#announcements.length === 0 && this.#released.length === 0 && this.#otherBytes === 0
+    return (
+      this.length === 0 && this.#announcements.length === 0 && this.#released.length === 0 && this.#otherBytes === 0
+    )
   }
   /** About the size of the record. */
   get byteLength(): number {
@@ -217,8 +241,8 @@ export class WriteBatchBuilder {
     this.#released.push(ref)
   }
   /**
-   * Whether the next record releases refs. A record with samples leaves this to the one after it, because it may be applied twice, and its
-   * samples then need their refs again.
+   * Whether the next record releases refs. A record with samples leaves this to the one after it, because it may be
+   * applied twice, and its samples then need their refs again.
    */
   get releasesNow(): boolean {
     return this.length === 0 && this.#histograms.byteLength === 0
@@ -242,7 +266,12 @@ export class WriteBatchBuilder {
     this.length = i + 1
   }
   /** Adds samples [from, to) of an append, which all belong to one series. */
-  addRun(ref: number, { values, times, timeMs }: Pick<SampleBatch, 'values' | 'times' | 'timeMs'>, from: number, to: number): void {
+  addRun(
+    ref: number,
+    { values, times, timeMs }: Pick<SampleBatch, 'values' | 'times' | 'timeMs'>,
+    from: number,
+    to: number,
+  ): void {
     const first = this.length
     this.length = first + to - from
     while (this.length > this.#refs.length) this.#grow()
@@ -349,7 +378,9 @@ export class WriteBatchBuilder {
     const refsAt = timesAt + timeBytes
     const releasedAt = refsAt + refBytes
     const tailAt = releasedAt + released * 4
-    const record = new Uint8Array(tailAt + announcements + histograms.length + exemplars.length + deletions.length + startBytes)
+    const record = new Uint8Array(
+      tailAt + announcements + histograms.length + exemplars.length + deletions.length + startBytes,
+    )
     const view = new DataView(record.buffer)
     view.setUint32(0, magic, true)
     const flags =
@@ -371,14 +402,22 @@ export class WriteBatchBuilder {
     view.setUint32(52, refBytes, true)
     view.setFloat64(56, outOfOrderWindowMs, true)
     const { bytes } = packing
-    // For a small record, each view costs more than copying its bytes. Packed columns follow each other as in the record
+    // For a small record, each view costs more than copying its bytes. Packed columns follow each other as in the
+    // record
     record.set(bytes.subarray(0, plainTimes ? refsFrom : startsFrom), headerBytes)
     if (plainTimes) record.set(bytesOf(this.#times, n), timesAt)
-    if (plainTimes || plainRefs) record.set(plainRefs ? bytesOf(this.#refs, n) : bytes.subarray(refsFrom, startsFrom), refsAt)
+    if (plainTimes || plainRefs)
+      record.set(plainRefs ? bytesOf(this.#refs, n) : bytes.subarray(refsFrom, startsFrom), refsAt)
     for (let i = 0; i < released; i++) view.setUint32(releasedAt + i * 4, this.#released[i]!, true)
     let at = tailAt
     if (at < record.length) {
-      for (const part of [this.#announcements.written(), histograms, exemplars, deletions, bytes.subarray(startsFrom, packing.length)]) {
+      for (const part of [
+        this.#announcements.written(),
+        histograms,
+        exemplars,
+        deletions,
+        bytes.subarray(startsFrom, packing.length),
+      ]) {
         record.set(part, at)
         at += part.length
       }
@@ -403,13 +442,14 @@ function bytesOf(column: Float64Array | Uint32Array, n: number): Uint8Array {
 /**
  * Reads a record.
  * @param reused receives the samples and the buckets of histograms; without it, the batch has its own memory.
- * Throws PromhiveError STORAGE_CORRUPT if the lengths are inconsistent. The log's checksum has confirmed the bytes, so this means a bug, or
- * that another program wrote them.
+ * Throws PromhiveError STORAGE_CORRUPT if the lengths are inconsistent. The log's checksum has confirmed the bytes, so
+ * this means a bug, or that another program wrote them.
  */
 export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): WriteBatch {
   if (isPlainBatch(record)) return decodePlainBatch(record)
   const view = new DataView(record.buffer, record.byteOffset, record.byteLength)
-  if (record.length < headerBytes || view.getUint32(0, true) !== magic) throw corrupt(`${record.length} bytes without its header`)
+  if (record.length < headerBytes || view.getUint32(0, true) !== magic)
+    throw corrupt(`${record.length} bytes without its header`)
   const flags = view.getUint32(4, true)
   const n = view.getUint32(8, true)
   const size = (at: number): number => view.getUint32(at, true)
@@ -452,7 +492,13 @@ export function decodeWriteBatch(record: Uint8Array, reused?: BatchColumns): Wri
   }
 }
 
-function plainColumn(record: Uint8Array, from: number, to: number, column: Float64Array | Uint32Array, n: number): void {
+function plainColumn(
+  record: Uint8Array,
+  from: number,
+  to: number,
+  column: Float64Array | Uint32Array,
+  n: number,
+): void {
   if (to - from !== n * column.BYTES_PER_ELEMENT) throw corrupt(`a plain column takes ${to - from} bytes`)
   bytesOf(column, n).set(record.subarray(from, to))
 }

@@ -1,6 +1,8 @@
 // Converts the classic histograms of a text exposition to native ones with custom buckets, while the entries are read.
-// Consecutive series of one histogram (same name, and same labels except `le`) are collected; the native histogram follows them.
-// Source: prometheus model/textparse/nhcbparse.go. protobuf.ts converts histograms of protobuf, where each is one message.
+// Consecutive series of one histogram (same name, and same labels except `le`) are collected; the native histogram
+// follows them.
+// Source: prometheus model/textparse/nhcbparse.go. protobuf.ts converts histograms of protobuf, where each is one
+// message.
 import { checkHistogram } from '../../src/model/histogram-check.ts'
 import { classicPart, ClassicHistogram } from '../../src/model/histogram-classic.ts'
 import { labelsKey, labelValue, metricName, withLabel, type Labels } from '../../src/model/labels.ts'
@@ -9,11 +11,20 @@ import type { Exemplar, HistogramEntry, MetricEntry, SampleEntry } from './entri
 import { parseNumber } from './numbers.ts'
 
 /** @param keepClassic also yields the series that the histogram was made from. */
-export function* convertClassicHistograms(entries: Iterable<MetricEntry>, keepClassic: boolean): Generator<MetricEntry> {
+export function* convertClassicHistograms(
+  entries: Iterable<MetricEntry>,
+  keepClassic: boolean,
+): Generator<MetricEntry> {
   const classic = new ClassicHistogram()
   let type: MetricType = 'unknown'
   let family = ''
-  let collecting: { key: string; labels: Labels; first: SampleEntry; exemplars: Exemplar[]; timeMs: number | null } | null = null
+  let collecting: {
+    key: string
+    labels: Labels
+    first: SampleEntry
+    exemplars: Exemplar[]
+    timeMs: number | null
+  } | null = null
   const finish = (): HistogramEntry | null => {
     if (collecting === null) return null
     const { labels, key, first, exemplars, timeMs } = collecting
@@ -23,7 +34,15 @@ export function* convertClassicHistograms(entries: Iterable<MetricEntry>, keepCl
     if (typeof histogram === 'string' || checkHistogram(histogram) !== null) return null
     // exemplars of histograms need a time
     const timed = exemplars.filter((exemplar) => exemplar.timeMs !== null)
-    return { kind: 'histogram', key: `histogram\xff${key}`, labels, timeMs, startTimeMs: first.startTimeMs, exemplars: timed, histogram }
+    return {
+      kind: 'histogram',
+      key: `histogram\xff${key}`,
+      labels,
+      timeMs,
+      startTimeMs: first.startTimeMs,
+      exemplars: timed,
+      histogram,
+    }
   }
   try {
     for (const item of entries) {

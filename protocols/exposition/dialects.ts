@@ -3,4 +3,5 @@ import type { Dialect, LineReader } from './line-reader.ts'
 import { OpenMetricsLines } from './openmetrics-lines.ts'
 import { TextLines } from './text-lines.ts'
 
-export const lineReaderFor = (dialect: Dialect): LineReader => (dialect === 'text' ? new TextLines() : new OpenMetricsLines())
+export const lineReaderFor = (dialect: Dialect): LineReader =>
+  dialect === 'text' ? new TextLines() : new OpenMetricsLines()

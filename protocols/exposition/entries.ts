@@ -1,5 +1,5 @@
-// An exposition of any format as a sequence of plain entries: for the keyed scrape, tools and tests. The layout-cached scrape
-// (src/scrape/layout-scrape.ts) reads lines itself and must produce the same samples.
+// An exposition of any format as a sequence of plain entries: for the keyed scrape, tools and tests. The layout-cached
+// scrape (src/scrape/layout-scrape.ts) reads lines itself and must produce the same samples.
 import { compareText, keyPart, metricName, type Labels } from '../../src/model/labels.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import type { MetricType } from '../../src/model/metadata.ts'
@@ -14,10 +14,14 @@ export type HelpEntry = Readonly<{ kind: 'help'; family: string; help: string }>
 export type UnitEntry = Readonly<{ kind: 'unit'; family: string; unit: string }>
 type SeriesEntry = Readonly<{
   /**
-   * Equal exactly if Prometheus treats two lines as the same exposed series: the series' bytes in text formats, the label set in protobuf.
+   * Equal exactly if Prometheus treats two lines as the same exposed series: the series' bytes in text formats, the
+   * label set in protobuf.
    */
   key: string
-  /** As exposed, sorted by name. Names may be duplicate and values empty: the caller handles both (SampleLabels in src/scrape). */
+  /**
+   * As exposed, sorted by name. Names may be duplicate and values empty: the caller handles both (SampleLabels in
+   * src/scrape).
+   */
   labels: Labels
   /** Null if the exposition gives no time. */
   timeMs: number | null
@@ -54,8 +58,8 @@ export const plainReading: ReadOptions = {
 }
 
 /**
- * All entries of a text or OpenMetrics body. If the body is invalid, yields the entries before the problem, then throws PromhiveError
- * SCRAPE with line and offset.
+ * All entries of a text or OpenMetrics body. If the body is invalid, yields the entries before the problem, then throws
+ * PromhiveError SCRAPE with line and offset.
  */
 export function* readTextEntries(body: Uint8Array, dialect: Dialect, options: ReadOptions): Generator<MetricEntry> {
   const entries = plainTextEntries(body, dialect, options.typeAndUnitLabels)
@@ -114,8 +118,8 @@ export function readFamily(reader: LineReader): string {
 }
 
 /**
- * The labels of the current series, sorted, none dropped. `le` of histograms and `quantile` of summaries are formatted as in OpenMetrics,
- * so that a bound gives the same series in every format.
+ * The labels of the current series, sorted, none dropped. `le` of histograms and `quantile` of summaries are formatted
+ * as in OpenMetrics, so that a bound gives the same series in every format.
  * @param unit if not null, adds `__type__` and `__unit__` labels and drops those of the exposition.
  */
 export function readLabels(reader: LineReader, type: MetricType, unit: string | null): Labels {
@@ -128,7 +132,8 @@ export function readLabels(reader: LineReader, type: MetricType, unit: string | 
   const reserved = unit === null ? 2 : pairs.length
   for (let i = 0; i < reader.labelCount * 4; i += 4) {
     const name = decodeEscaped(bytes, labels[i]!, labels[i + 1]!)
-    if (unit !== null && pairs.indexOf(name) >= 0 && pairs.indexOf(name) < reserved && pairs.indexOf(name) % 2 === 0) continue
+    if (unit !== null && pairs.indexOf(name) >= 0 && pairs.indexOf(name) < reserved && pairs.indexOf(name) % 2 === 0)
+      continue
     pairs.push(name, normalBound(type, name, decodeEscaped(bytes, labels[i + 2]!, labels[i + 3]!)))
   }
   return sortedLabels(pairs)
@@ -165,16 +170,20 @@ export function readExemplar(reader: LineReader): Exemplar {
   for (let i = 0; i < reader.exemplarCount * 4; i += 4) {
     pairs.push(decodeEscaped(bytes, at[i]!, at[i + 1]!), decodeEscaped(bytes, at[i + 2]!, at[i + 3]!))
   }
-  return { labels: sortedLabels(pairs), value: reader.exemplarValue, timeMs: reader.exemplarHasTime ? reader.exemplarTime : null }
+  return {
+    labels: sortedLabels(pairs),
+    value: reader.exemplarValue,
+    timeMs: reader.exemplarHasTime ? reader.exemplarTime : null,
+  }
 }
 
 /** The most entries of one family that are held back while waiting for its `_created` lines. */
 const familyEntriesMax = 100_000
 
 /**
- * `_created` lines of counters, summaries and histograms become the start time of the series with the same name and labels (except `le` and
- * `quantile`).
- * They follow the samples that they belong to, so a family's entries are held back until its end.
+ * `_created` lines of counters, summaries and histograms become the start time of the series with the same name and
+ * labels (except `le` and `quantile`). They follow the samples that they belong to, so a family's entries are held back
+ * until its end.
  */
 function* withStartTimes(entries: Iterable<MetricEntry>): Generator<MetricEntry> {
   let held: SampleEntry[] = []

@@ -30,7 +30,13 @@ export type PushedMetric = Readonly<{
   /** The Metric message without its labels, with a character for each byte. A typed array would take 170 bytes more. */
   rest: string
 }>
-export type PushedFamily = Readonly<{ name: string; help: string; unit: string; type: FamilyType; metrics: readonly PushedMetric[] }>
+export type PushedFamily = Readonly<{
+  name: string
+  help: string
+  unit: string
+  type: FamilyType
+  metrics: readonly PushedMetric[]
+}>
 
 const bytesOf = (rest: string): Uint8Array => Buffer.from(rest, 'latin1')
 
@@ -61,7 +67,8 @@ export function readPushedProtobuf(body: Uint8Array, utf8Names = true): PushedFa
     const at = reader.pos
     try {
       const length = uvarint(reader)
-      if (length > body.length - reader.pos) throw new RangeError(`message of ${length} bytes, ${body.length - reader.pos} left`)
+      if (length > body.length - reader.pos)
+        throw new RangeError(`message of ${length} bytes, ${body.length - reader.pos} left`)
       families.push(readPushedFamily(body.subarray(reader.pos, reader.pos + length)))
       reader.pos += length
     } catch (thrown) {
@@ -76,7 +83,8 @@ function refuseOtherNames({ name, metrics }: PushedFamily): void {
   if (!isLegacyMetricName(name)) throw new PromhiveError('SCRAPE', `invalid metric name ${quote(name)}`, {})
   for (const { labels } of metrics) {
     const bad = labels.find((label, i) => i % 2 === 0 && !isLegacyLabelName(label))
-    if (bad !== undefined) throw new PromhiveError('SCRAPE', `invalid label name ${quote(bad)} of metric ${quote(name)}`, {})
+    if (bad !== undefined)
+      throw new PromhiveError('SCRAPE', `invalid label name ${quote(bad)} of metric ${quote(name)}`, {})
   }
 }
 
@@ -100,8 +108,11 @@ export function readPushedFamily(bytes: Uint8Array): PushedFamily {
   return family
 }
 
-/** A copy that shares equal strings with the previous series, which usually has the same names and most of the values. */
-const sharingTexts = (labels: Labels, previous: Labels): Labels => labels.map((own, i) => (own === previous[i] ? previous[i] : own))
+/**
+ * A copy that shares equal strings with the previous series, which usually has the same names and most of the values.
+ */
+const sharingTexts = (labels: Labels, previous: Labels): Labels =>
+  labels.map((own, i) => (own === previous[i] ? previous[i] : own))
 
 function splitMetric(bytes: Uint8Array, previous: Labels): PushedMetric {
   const reader = protobuf.Reader.create(bytes)
@@ -138,7 +149,8 @@ export function readPushedText(body: Uint8Array, utf8Names = true): PushedFamily
   const gathered = new Map<string, Gathered>()
   const familyOf = (name: string): Gathered => {
     let family = gathered.get(name)
-    if (family === undefined) gathered.set(name, (family = { name, help: '', type: 'UNTYPED', metrics: new Map(), lastLabels: [] }))
+    if (family === undefined)
+      gathered.set(name, (family = { name, help: '', type: 'UNTYPED', metrics: new Map(), lastLabels: [] }))
     return family
   }
   try {
@@ -159,7 +171,10 @@ export function readPushedText(body: Uint8Array, utf8Names = true): PushedFamily
 
 const metadataLine = /(?<=^|\n)[ \t]*#[ \t]*(HELP|TYPE)[ \t]+("(?:[^"\\\n]|\\.)*"|[\w:]+)(?=[ \t\n])[ \t]*([^\n]*)/g
 
-/** The Pushgateway accepts metadata that the scrape's parser does not: any spacing, and types that are in upper case or missing. */
+/**
+ * The Pushgateway accepts metadata that the scrape's parser does not: any spacing, and types that are in upper case or
+ * missing.
+ */
 function normalizeMetadata(body: Uint8Array): Uint8Array {
   const pushed = Buffer.from(body.buffer, body.byteOffset, body.length).toString('latin1')
   const normal = pushed.replace(metadataLine, (_, keyword: string, name: string, rest: string) => {
@@ -169,8 +184,21 @@ function normalizeMetadata(body: Uint8Array): Uint8Array {
   return normal === pushed ? body : Buffer.from(normal, 'latin1')
 }
 
-type GatheredMetric = { labels: Labels; value: number; count: number; sum: number; parts: [number, number][]; timeMs: number | null }
-type Gathered = { name: string; help: string; type: FamilyType; metrics: Map<string | number, GatheredMetric>; lastLabels: Labels }
+type GatheredMetric = {
+  labels: Labels
+  value: number
+  count: number
+  sum: number
+  parts: [number, number][]
+  timeMs: number | null
+}
+type Gathered = {
+  name: string
+  help: string
+  type: FamilyType
+  metrics: Map<string | number, GatheredMetric>
+  lastLabels: Labels
+}
 
 const textTypes: Readonly<Record<string, FamilyType>> = {
   counter: 'COUNTER',
@@ -179,7 +207,11 @@ const textTypes: Readonly<Record<string, FamilyType>> = {
   histogram: 'HISTOGRAM',
   gaugehistogram: 'GAUGE_HISTOGRAM',
 }
-const partLabel: Readonly<Partial<Record<FamilyType, string>>> = { SUMMARY: 'quantile', HISTOGRAM: 'le', GAUGE_HISTOGRAM: 'le' }
+const partLabel: Readonly<Partial<Record<FamilyType, string>>> = {
+  SUMMARY: 'quantile',
+  HISTOGRAM: 'le',
+  GAUGE_HISTOGRAM: 'le',
+}
 
 function take(
   gathered: ReadonlyMap<string, Gathered>,
@@ -192,15 +224,21 @@ function take(
   const [, base, suffix] = /^(.+)_(sum|count|bucket)$/.exec(name) ?? []
   const compound = base === undefined ? undefined : gathered.get(base)
   const isPart =
-    compound?.type === 'HISTOGRAM' || compound?.type === 'GAUGE_HISTOGRAM' || (compound?.type === 'SUMMARY' && suffix !== 'bucket')
+    compound?.type === 'HISTOGRAM' ||
+    compound?.type === 'GAUGE_HISTOGRAM' ||
+    (compound?.type === 'SUMMARY' && suffix !== 'bucket')
   const family = isPart ? compound! : familyOf(name)
   const by = partLabel[family.type]
-  const own = sharingTexts(withoutLabels(labels, new Set(by === undefined ? ['__name__'] : ['__name__', by])), family.lastLabels)
+  const own = sharingTexts(
+    withoutLabels(labels, new Set(by === undefined ? ['__name__'] : ['__name__', by])),
+    family.lastLabels,
+  )
   family.lastLabels = own
   // each line of a counter, gauge or untyped family is a metric of its own, so that duplicates are found
   const key = by === undefined ? family.metrics.size : labelsKey(own)
   let metric = family.metrics.get(key)
-  if (metric === undefined) family.metrics.set(key, (metric = { labels: own, value: 0, count: 0, sum: 0, parts: [], timeMs: null }))
+  if (metric === undefined)
+    family.metrics.set(key, (metric = { labels: own, value: 0, count: 0, sum: 0, parts: [], timeMs: null }))
   metric.timeMs ??= timeMs
   if (isPart && suffix === 'count') metric.count = value
   else if (isPart && suffix === 'sum') metric.sum = value
@@ -241,7 +279,10 @@ function restOf(type: FamilyType, { value, count, sum, parts, timeMs }: Gathered
   return Buffer.from(out.finish()).toString('latin1')
 }
 
-/** Histograms and their buckets have a second field for a fractional count, which overrides the integer. Summaries have none. */
+/**
+ * Histograms and their buckets have a second field for a fractional count, which overrides the integer. Summaries have
+ * none.
+ */
 function putCount(out: Writer, count: number, type: FamilyType): Writer {
   out.uint32(8).uint64(Math.max(0, Math.trunc(count)) || 0)
   return type !== 'SUMMARY' && count % 1 > 0 ? out.uint32(33).double(count) : out
@@ -265,7 +306,10 @@ export function writePushedProtobuf(families: readonly PushedFamily[]): Uint8Arr
   return out.written()
 }
 
-/** Not with protobufjs, whose writer keeps an object for each field until the end. For a scrape, that is more than the metrics take. */
+/**
+ * Not with protobufjs, whose writer keeps an object for each field until the end. For a scrape, that is more than the
+ * metrics take.
+ */
 function putFamily(out: ByteWriter, { name, help, unit, type, metrics }: PushedFamily): void {
   putString(out, 10, name)
   if (help !== '') putString(out, 18, help)
@@ -300,8 +344,8 @@ function moveDelimited(out: ByteWriter, message: ByteWriter): void {
 }
 
 /**
- * Escapes names for a scraper that asked for this escaping. If two labels of a metric then have the same name, the one that had it before
- * is kept, so that `tenant.id` cannot replace `tenant_id`; otherwise the first one.
+ * Escapes names for a scraper that asked for this escaping. If two labels of a metric then have the same name, the one
+ * that had it before is kept, so that `tenant.id` cannot replace `tenant_id`; otherwise the first one.
  */
 export function escapeFamily(family: PushedFamily, escaping: NameEscaping): PushedFamily {
   if (escaping === 'allow-utf-8') return family

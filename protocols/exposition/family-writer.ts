@@ -7,7 +7,8 @@ import type { ByteWriter } from '../../src/base/bytes.ts'
 import type { Span } from '../../src/model/histogram.ts'
 import type { ProtoWriter } from '../remote/protobuf.ts'
 
-export type FamilyKind = 'counter' | 'gauge' | 'histogram' | 'gaugehistogram' | 'summary' | 'info' | 'stateset' | 'untyped'
+export type FamilyKind =
+  'counter' | 'gauge' | 'histogram' | 'gaugehistogram' | 'summary' | 'info' | 'stateset' | 'untyped'
 
 /** `name` is the name in the text format: with `_total` for a counter and `_info` for an info. `unit` may be empty. */
 export type FamilyHead = Readonly<{ name: string; help: string; kind: FamilyKind; unit: string }>
@@ -29,7 +30,13 @@ export type RowDetails = Readonly<{ createdMs: number; timeMs: number; exemplar:
 export const noDetails: RowDetails = { createdMs: 0, timeMs: 0, exemplar: null }
 
 export type NativeSide = Readonly<{ spans: readonly Span[]; counts: ArrayLike<number> }>
-export type NativeRow = Readonly<{ schema: number; zeroThreshold: number; zeroCount: number; positive: NativeSide; negative: NativeSide }>
+export type NativeRow = Readonly<{
+  schema: number
+  zeroThreshold: number
+  zeroCount: number
+  positive: NativeSide
+  negative: NativeSide
+}>
 
 export type HistogramRow = Readonly<{
   /** Upper bounds without +Inf, ascending. */

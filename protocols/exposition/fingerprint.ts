@@ -1,5 +1,6 @@
-// A hash of 64 bits, by which a scrape recognizes an exposed series without keeping its labels. It mixes two lanes as MurmurHash3's
-// 128-bit variant mixes four. Among the 100,000 series of a large target, two have the same fingerprint with a chance of 3 in 10^10.
+// A hash of 64 bits, by which a scrape recognizes an exposed series without keeping its labels. It mixes two lanes as
+// MurmurHash3's 128-bit variant mixes four. Among the 100,000 series of a large target, two have the same fingerprint
+// with a chance of 3 in 10^10.
 
 const float = new Float64Array(1)
 const floatWords = new Int32Array(float.buffer)
@@ -34,7 +35,10 @@ export class Fingerprint {
     this.low = (Math.imul(rotated(this.low ^ second, 17) + this.high, 5) + 0x0bcaa747) | 0
   }
 
-  /** Adds a member of a set, in which order does not matter. It is mixed first, or the differences of two members could cancel out. */
+  /**
+   * Adds a member of a set, in which order does not matter. It is mixed first, or the differences of two members could
+   * cancel out.
+   */
   addUnordered({ high, low }: Fingerprint): void {
     this.high = (this.high + avalanche(high)) | 0
     this.low = (this.low + avalanche(low)) | 0

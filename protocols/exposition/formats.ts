@@ -53,9 +53,13 @@ export function formatOf(contentType: string, fallback: ProtocolName | '', hasOp
   const mediaType = mediaTypeOf(contentType)
   if (mediaType === null) {
     if (instead !== null) return instead
-    throw new PromhiveError('SCRAPE', `cannot parse Content-Type ${JSON.stringify(contentType)} and no fallback_scrape_protocol for target`)
+    throw new PromhiveError(
+      'SCRAPE',
+      `cannot parse Content-Type ${JSON.stringify(contentType)} and no fallback_scrape_protocol for target`,
+    )
   }
-  const isSecond = mediaType === 'application/openmetrics-text' && /;\s*version\s*=\s*"?2\.0\.0(?:-rc)?"?\s*(?:;|$)/i.test(contentType)
+  const isSecond =
+    mediaType === 'application/openmetrics-text' && /;\s*version\s*=\s*"?2\.0\.0(?:-rc)?"?\s*(?:;|$)/i.test(contentType)
   if (isSecond && hasOpenMetrics2) return 'openmetrics2'
   if (isSecond && instead === null) {
     throw new PromhiveError(

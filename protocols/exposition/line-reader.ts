@@ -1,12 +1,14 @@
-// Reads expositions entry by entry and accepts exactly what Prometheus' scrape parser accepts: text 0.0.4 and 1.0.0 (one grammar, with
-// quoted names in both) and OpenMetrics 1.0.0 / 0.0.1. An entry is a line, or several lines if a quoted string contains line feeds.
+// Reads expositions entry by entry and accepts exactly what Prometheus' scrape parser accepts: text 0.0.4 and 1.0.0
+// (one grammar, with quoted names in both) and OpenMetrics 1.0.0 / 0.0.1. An entry is a line, or several lines if a
+// quoted string contains line feeds.
 //
 //   http_requests_total{code="200"} 1027 1395066363000 # {trace="a"} 1 2
 //   └── start          prefixEnd ──┘└── blank, value, time, exemplar: the tail
 //
-// Nothing is allocated per entry: positions are stored in fields. `readTail` reads only what follows a known prefix, which is all that
-// the layout cache of a scrape needs for nearly every line.
-// The two grammars are in text-lines.ts and openmetrics-lines.ts; this class has the current entry, and the tokens that both have.
+// Nothing is allocated per entry: positions are stored in fields. `readTail` reads only what follows a known prefix,
+// which is all that the layout cache of a scrape needs for nearly every line.
+// The two grammars are in text-lines.ts and openmetrics-lines.ts; this class has the current entry, and the tokens that
+// both have.
 // Source: prometheus model/textparse (promlex.l, openmetricslex.l and their parsers).
 import { isUtf8 } from '../../src/base/byte-ranges.ts'
 import type { PromhiveError } from '../../src/base/errors.ts'
@@ -35,7 +37,10 @@ function buildClasses(): Uint8Array {
   return table
 }
 
-/** Returns the body with a line feed at its end, which LineReader needs; copies the body only if the line feed is missing. */
+/**
+ * Returns the body with a line feed at its end, which LineReader needs; copies the body only if the line feed is
+ * missing.
+ */
 export function terminated(body: Uint8Array): Uint8Array {
   if (body.length > 0 && body[body.length - 1] === LF) return body
   const copy = new Uint8Array(body.length + 1)
@@ -45,10 +50,18 @@ export function terminated(body: Uint8Array): Uint8Array {
 }
 
 /**
- * Writes the positions of a label after those of the `index` labels before it. Returns the column, or a longer copy if it was full.
- * Readers keep one label more than the limit for a series, which is enough to reject the series but not the other lines.
+ * Writes the positions of a label after those of the `index` labels before it. Returns the column, or a longer copy if
+ * it was full. Readers keep one label more than the limit for a series, which is enough to reject the series but not
+ * the other lines.
  */
-function putLabel(column: Int32Array, index: number, nameStart: number, nameEnd: number, valueStart: number, valueEnd: number): Int32Array {
+function putLabel(
+  column: Int32Array,
+  index: number,
+  nameStart: number,
+  nameEnd: number,
+  valueStart: number,
+  valueEnd: number,
+): Int32Array {
   const i = index * 4
   const labels = i < column.length ? column : growTo(column, i * 2)
   labels[i] = nameStart
@@ -75,7 +88,9 @@ export abstract class LineReader {
   /** The metric name, or the family name of metadata, without quotes. */
   nameStart = 0
   nameEnd = 0
-  /** The number of labels; `labels[4i …]` are name start, name end, value start, value end of label i, without quotes. */
+  /**
+   * The number of labels; `labels[4i …]` are name start, name end, value start, value end of label i, without quotes.
+   */
   labelCount = 0
   labels: Int32Array = new Int32Array(64)
   value = 0
@@ -98,7 +113,8 @@ export abstract class LineReader {
   protected readonly number = new Float64Array(1)
 
   /**
-   * @param bytes must end with a line feed, see `terminated`. @param bodyBytes length of the body without an added line feed.
+   * @param bytes must end with a line feed, see `terminated`. @param bodyBytes length of the body without an added line
+   * feed.
    * @param place the lines and bytes before `bytes`, if they are a part of a body.
    */
   open(bytes: Uint8Array, bodyBytes: number, place: TextPlace = wholeBody): void {
@@ -112,7 +128,10 @@ export abstract class LineReader {
   /** Reads the next entry and returns its kind. After a problem the reader must not read this body any further. */
   abstract next(): number
 
-  /** Reads what follows a prefix that ends at `position`: value, time and exemplar. @returns false if this is invalid. */
+  /**
+   * Reads what follows a prefix that ends at `position`: value, time and exemplar.
+   * @returns false if this is invalid.
+   */
   abstract readTail(position: number): boolean
 
   /** The text of the current HELP entry. */
@@ -133,7 +152,10 @@ export abstract class LineReader {
     if (kind === entry.type) {
       const text = latin1Text(this.bytes, this.textStart, Math.min(this.textEnd, this.textStart + 64))
       if (!Object.hasOwn(types, text))
-        return (this.fail(`invalid metric type ${this.excerpt(this.textStart, this.textEnd)}`, this.textStart), entry.problem)
+        return (
+          this.fail(`invalid metric type ${this.excerpt(this.textStart, this.textEnd)}`, this.textStart),
+          entry.problem
+        )
       this.type = types[text]!
       return kind
     }
@@ -195,7 +217,14 @@ export abstract class LineReader {
   protected addExemplarLabel(nameStart: number, nameEnd: number, valueStart: number, valueEnd: number): boolean {
     if (!this.#checkUtf8(valueStart, valueEnd, 'label value')) return false
     if (this.exemplarCount <= limits.labelsPerSeriesMax) {
-      this.exemplarLabels = putLabel(this.exemplarLabels, this.exemplarCount++, nameStart, nameEnd, valueStart, valueEnd)
+      this.exemplarLabels = putLabel(
+        this.exemplarLabels,
+        this.exemplarCount++,
+        nameStart,
+        nameEnd,
+        valueStart,
+        valueEnd,
+      )
     }
     return true
   }

@@ -24,7 +24,13 @@ export function quotedPart(bytes: Uint8Array, start: number, end: number): strin
 }
 
 /** A scrape error with line, offset and the text around the problem. */
-export function scrapeProblem(problem: string, bytes: Uint8Array, entryStart: number, at: number, place = wholeBody): PromhiveError {
+export function scrapeProblem(
+  problem: string,
+  bytes: Uint8Array,
+  entryStart: number,
+  at: number,
+  place = wholeBody,
+): PromhiveError {
   let line = place.line + 1
   const offset = place.offset + at
   for (let i = bytes.indexOf(LF); i >= 0 && i < at; i = bytes.indexOf(LF, i + 1)) line++
@@ -33,14 +39,23 @@ export function scrapeProblem(problem: string, bytes: Uint8Array, entryStart: nu
   const excerpt = quote(lenientUtf8.decode(bytes.subarray(entryStart, end)))
   const lineEnd = bytes.indexOf(LF, at)
   const lineStart = at === 0 ? 0 : bytes.lastIndexOf(LF, at - 1) + 1
-  const whole = lenientUtf8.decode(bytes.subarray(lineStart, Math.min(lineEnd < 0 ? bytes.length : lineEnd, lineStart + 10_000)))
-  return new PromhiveError('SCRAPE', `${problem} while parsing: ${excerpt} (line ${line}, offset ${offset})${hiddenCharacter(whole)}`, {
-    line,
-    offset,
-  })
+  const whole = lenientUtf8.decode(
+    bytes.subarray(lineStart, Math.min(lineEnd < 0 ? bytes.length : lineEnd, lineStart + 10_000)),
+  )
+  return new PromhiveError(
+    'SCRAPE',
+    `${problem} while parsing: ${excerpt} (line ${line}, offset ${offset})${hiddenCharacter(whole)}`,
+    {
+      line,
+      offset,
+    },
+  )
 }
 
-/** Decodes bytes[start, end), quickly if the text is short and ASCII. Throws PromhiveError SCRAPE if the bytes are not UTF-8. */
+/**
+ * Decodes bytes[start, end), quickly if the text is short and ASCII. Throws PromhiveError SCRAPE if the bytes are not
+ * UTF-8.
+ */
 export function decodeText(bytes: Uint8Array, start: number, end: number): string {
   if (end - start < 24) {
     let text = ''

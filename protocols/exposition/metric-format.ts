@@ -24,14 +24,18 @@ function parseAccept(header: string): Clause[] {
   return clauses.sort((a, b) => b.q - a.q)
 }
 
-/** Protobuf if the client accepts it, else text. The escaping is the last one named in the clauses up to the chosen format. */
+/**
+ * Protobuf if the client accepts it, else text. The escaping is the last one named in the clauses up to the chosen
+ * format.
+ */
 export function negotiate(accept: string): MetricFormat {
   let escaping: NameEscaping = 'underscores'
   for (const { type, parameters } of parseAccept(accept)) {
     const asked = parameters['escaping']
     if (asked === 'allow-utf-8' || asked === 'underscores' || asked === 'dots' || asked === 'values') escaping = asked
     const version = parameters['version'] ?? ''
-    const isProto = type === 'application/vnd.google.protobuf' && parameters['proto'] === 'io.prometheus.client.MetricFamily'
+    const isProto =
+      type === 'application/vnd.google.protobuf' && parameters['proto'] === 'io.prometheus.client.MetricFamily'
     if (isProto && parameters['encoding'] === 'delimited') {
       const contentType = `application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited; escaping=${escaping}`
       return { kind: 'protobuf', contentType, escaping }

@@ -12,7 +12,8 @@ export function negotiate<F extends ExpositionFormat>(accept: string, offered: r
   let bestWeight = 0
   for (const part of accept.slice(0, 4_096).split(',')) {
     const [type = '', ...parameters] = part.split(';').map((piece) => piece.trim().toLowerCase())
-    const parameter = (name: string): string | undefined => parameters.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1)
+    const parameter = (name: string): string | undefined =>
+      parameters.find((each) => each.startsWith(`${name}=`))?.slice(name.length + 1)
     const weight = Number(parameter('q') ?? 1)
     const isKnown =
       type === 'application/vnd.google.protobuf'

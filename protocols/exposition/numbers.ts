@@ -6,10 +6,11 @@ import { latin1Text } from './line-text.ts'
 const exactPowers = Float64Array.from({ length: 23 }, (_, i) => Number(`1e${i}`))
 
 /**
- * Reads a number at `position` into `out[index]`: sign, digits with an optional point, an exponent. If the digits form an integer below
- * 2^53 and a double represents the power of ten exactly, one operation gives the correctly rounded result (Clinger 1990),
- * and nothing is allocated.
- * @returns the offset after the number, or −1 if it has another form: then `parseNumber` decides. The bytes must end with a non-digit.
+ * Reads a number at `position` into `out[index]`: sign, digits with an optional point, an exponent. If the digits form
+ * an integer below 2^53 and a double represents the power of ten exactly, one operation gives the correctly rounded
+ * result (Clinger 1990), and nothing is allocated.
+ * @returns the offset after the number, or −1 if it has another form: then `parseNumber` decides. The bytes must end
+ * with a non-digit.
  */
 export function readSimpleNumber(bytes: Uint8Array, position: number, out: Float64Array, index: number): number {
   let at = position
@@ -63,7 +64,8 @@ export function readSimpleNumber(bytes: Uint8Array, position: number, out: Float
     if (at === start) return -1
     scale += down ? -exponent : exponent
   }
-  if (mantissa > Number.MAX_SAFE_INTEGER || scale > 22 || scale < -22) return readLongNumber(bytes, position, at, out, index)
+  if (mantissa > Number.MAX_SAFE_INTEGER || scale > 22 || scale < -22)
+    return readLongNumber(bytes, position, at, out, index)
   if (scale > 0) mantissa *= exactPowers[scale]!
   else if (scale < 0) mantissa /= exactPowers[-scale]!
   out[index] = negative ? -mantissa : mantissa
@@ -103,7 +105,9 @@ export function parseNumberBytes(bytes: Uint8Array, start: number, end: number):
   return parseNumber(latin1Text(bytes, start, end))
 }
 
-/** Formats the value of an `le` or `quantile` label as OpenMetrics requires: `1.0`, `0.005`, `1e-05`, `1e+06`, `+Inf`. */
+/**
+ * Formats the value of an `le` or `quantile` label as OpenMetrics requires: `1.0`, `0.005`, `1e-05`, `1e+06`, `+Inf`.
+ */
 export function printBoundLabel(value: number): string {
   if (value === 0) return '0.0'
   const text = formatFloatG(value)

@@ -152,7 +152,10 @@ export class OpenMetricsLines extends LineReader {
         return -1
       }
       const valueStart = at + 1
-      at = bytes[valueStart] === QUOTE ? this.quotedEnd(valueStart, false) : (this.fail('expected label value', valueStart), -1)
+      at =
+        bytes[valueStart] === QUOTE
+          ? this.quotedEnd(valueStart, false)
+          : (this.fail('expected label value', valueStart), -1)
       if (at < 0) return -1
       if (
         exemplar
@@ -179,12 +182,19 @@ export class OpenMetricsLines extends LineReader {
       this.position = this.prefixEnd = at
       return entry.eof
     }
-    const keyword = matches(bytes, at, 'HELP ') ? 'HELP' : matches(bytes, at, 'TYPE ') ? 'TYPE' : matches(bytes, at, 'UNIT ') ? 'UNIT' : ''
+    const keyword = matches(bytes, at, 'HELP ')
+      ? 'HELP'
+      : matches(bytes, at, 'TYPE ')
+        ? 'TYPE'
+        : matches(bytes, at, 'UNIT ')
+          ? 'UNIT'
+          : ''
     if (keyword === '') return (this.fail('expected HELP, TYPE, UNIT or EOF after #', at), entry.problem)
     at = this.familyName(at + 5, keyword, true)
     if (at < 0) return entry.problem
     const lineEnd = bytes.indexOf(LF, at)
-    if (bytes[at] !== SPACE || lineEnd < 0 || lineEnd >= end) return (this.fail(`expected text in ${keyword}`, at), entry.problem)
+    if (bytes[at] !== SPACE || lineEnd < 0 || lineEnd >= end)
+      return (this.fail(`expected text in ${keyword}`, at), entry.problem)
     this.textStart = at + 1
     this.textEnd = lineEnd
     this.position = this.prefixEnd = lineEnd + 1

@@ -1,5 +1,6 @@
-// Checks for `promhive tool check metrics` that an exposition complies with OpenMetrics 1.0, also where a scrape is lenient.
-// LineReader reads the lines; the checks here concern several lines: families, groups, suffixes, values, buckets, times.
+// Checks for `promhive tool check metrics` that an exposition complies with OpenMetrics 1.0, also where a scrape is
+// lenient. LineReader reads the lines; the checks here concern several lines: families, groups, suffixes, values,
+// buckets, times.
 // Source: the OpenMetrics 1.0.0 specification (https://prometheus.io/docs/specs/om/open_metrics_spec/).
 import { appendAll } from '../../src/base/append-all.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -24,7 +25,10 @@ const suffixes: Readonly<Partial<Record<MetricType, readonly string[]>>> = {
 }
 const plain: readonly string[] = ['']
 
-/** Returns the first problem of a body, because later ones may only follow from it; empty if the body is valid. Never throws. */
+/**
+ * Returns the first problem of a body, because later ones may only follow from it; empty if the body is valid. Never
+ * throws.
+ */
 export function checkOpenMetrics(body: Uint8Array): readonly ExpositionProblem[] {
   const checker = new Checker()
   const reader = lineReaderFor('openmetrics')
@@ -72,7 +76,8 @@ function checkSpelling(reader: LineReader): string | null {
     if (tail[close - 1] === ',') return 'comma before the closing brace'
     appendAll(numbers, tail.slice(close + 2).split(' '))
   }
-  for (const text of numbers) if (!numberText.test(text)) return `${JSON.stringify(text)} is not a number of OpenMetrics`
+  for (const text of numbers)
+    if (!numberText.test(text)) return `${JSON.stringify(text)} is not a number of OpenMetrics`
   return null
 }
 const numberText = /^[+-]?(?:[0-9]+\.?[0-9]*(?:[eE][+-]?[0-9]+)?|\.[0-9]+(?:[eE][+-]?[0-9]+)?|inf(?:inity)?|nan)$/i
@@ -136,7 +141,8 @@ class Checker {
       value,
       time: exactTime(reader),
     }
-    const problem = checkValue(sample, type, family) ?? checkExemplar(reader, sample, type) ?? this.#checkGroup(sample, name)
+    const problem =
+      checkValue(sample, type, family) ?? checkExemplar(reader, sample, type) ?? this.#checkGroup(sample, name)
     if (problem !== null) return problem
     this.#samples.push(sample)
     return null
@@ -179,8 +185,10 @@ class Checker {
       if (this.#seenGroups.has(sample.group)) return `samples of one metric in ${this.#name} don't stand together`
       this.#groupSeries = new Set()
     } else {
-      if ((sample.time === null) !== (this.#groupTime === null)) return 'some samples of a metric have a timestamp and some have not'
-      if (sample.time !== null && sample.time < this.#groupTime! && this.#type !== 'info') return 'timestamps go backwards'
+      if ((sample.time === null) !== (this.#groupTime === null))
+        return 'some samples of a metric have a timestamp and some have not'
+      if (sample.time !== null && sample.time < this.#groupTime! && this.#type !== 'info')
+        return 'timestamps go backwards'
       if (sample.time !== null && sample.time > this.#groupTime!) this.#groupSeries = new Set()
     }
     const series = labelsKey([name, ...sample.labels])
@@ -235,9 +243,11 @@ function checkValue({ suffix, labels, value }: Sample, type: MetricType, family:
     if (suffix === '_bucket') {
       const bound = labelValue(labels, 'le')
       const parsed = parseNumber(bound)
-      if (parsed === null || Number.isNaN(parsed) || (parsed === Infinity && bound !== '+Inf')) return `invalid le ${JSON.stringify(bound)}`
+      if (parsed === null || Number.isNaN(parsed) || (parsed === Infinity && bound !== '+Inf'))
+        return `invalid le ${JSON.stringify(bound)}`
     }
-    if ((suffix === '_bucket' || suffix === '_count' || suffix === '_gcount') && !Number.isInteger(value)) return 'counts are whole numbers'
+    if ((suffix === '_bucket' || suffix === '_count' || suffix === '_gcount') && !Number.isInteger(value))
+      return 'counts are whole numbers'
   }
   if (type === 'summary' && suffix === '_count' && !Number.isInteger(value)) return 'counts are whole numbers'
   if (type !== 'unknown' && type !== 'gauge' && countLike.has(suffix)) {
@@ -249,7 +259,8 @@ function checkValue({ suffix, labels, value }: Sample, type: MetricType, family:
 
 function checkExemplar(reader: LineReader, { suffix }: Sample, type: MetricType): string | null {
   if (!reader.hasExemplar) return null
-  const allowed = suffix === '_bucket' ? type === 'histogram' || type === 'gaugehistogram' : suffix === '_total' && type === 'counter'
+  const allowed =
+    suffix === '_bucket' ? type === 'histogram' || type === 'gaugehistogram' : suffix === '_total' && type === 'counter'
   if (!allowed) return 'only counters and buckets have exemplars'
   const { labels } = readExemplar(reader)
   let characters = 0
@@ -260,12 +271,20 @@ function checkExemplar(reader: LineReader, { suffix }: Sample, type: MetricType)
   return characters > 128 ? `exemplar labels of ${characters} characters, at most 128 are allowed` : null
 }
 
-/** Checks that buckets ascend, that they end with +Inf, which equals the count, and that sum and count are both present or both missing. */
+/**
+ * Checks that buckets ascend, that they end with +Inf, which equals the count, and that sum and count are both present
+ * or both missing.
+ */
 function checkBuckets(samples: readonly Sample[]): string | null {
   let from = 0
   while (from < samples.length) {
     let to = from + 1
-    while (to < samples.length && samples[to]!.group === samples[from]!.group && samples[to]!.time === samples[from]!.time) to++
+    while (
+      to < samples.length &&
+      samples[to]!.group === samples[from]!.group &&
+      samples[to]!.time === samples[from]!.time
+    )
+      to++
     const problem = checkOneHistogram(samples.slice(from, to))
     if (problem !== null) return problem
     from = to

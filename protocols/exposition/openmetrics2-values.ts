@@ -22,7 +22,15 @@ type Fields = ReadonlyMap<string, string>
 /** A bound or a quantile, and its value. */
 type Part = Readonly<{ bound: number; value: number }>
 
-const nativeFields = ['schema', 'zero_threshold', 'zero_count', 'negative_spans', 'negative_buckets', 'positive_spans', 'positive_buckets']
+const nativeFields = [
+  'schema',
+  'zero_threshold',
+  'zero_count',
+  'negative_spans',
+  'negative_buckets',
+  'positive_spans',
+  'positive_buckets',
+]
 /** The fields of each type, in the required order. */
 const fieldsOf: Readonly<Partial<Record<MetricType, readonly string[]>>> = {
   histogram: ['count', 'sum', ...nativeFields, 'bucket'],
@@ -55,7 +63,8 @@ export function* compositeEntries(sample: Sample2, fields: Fields, options: Read
 
 function* summaryEntries(sample: Sample2, fields: Fields): Generator<MetricEntry> {
   const count = numberOf(fields, 'count')
-  if (!Number.isInteger(count) || count < 0) throw bad(`count must be an integer that is not negative, got ${fields.get('count')}`)
+  if (!Number.isInteger(count) || count < 0)
+    throw bad(`count must be an integer that is not negative, got ${fields.get('count')}`)
   const sum = numberOf(fields, 'sum')
   if (Number.isNaN(sum)) throw bad('sum must not be NaN')
   const quantiles = partsOf(fields.get('quantile')!, 'quantile')
@@ -65,7 +74,13 @@ function* summaryEntries(sample: Sample2, fields: Fields): Generator<MetricEntry
   for (const { bound, value } of quantiles) yield entryOf(sample, '', value, ['quantile', printBoundLabel(bound)])
 }
 
-function entryOf(sample: Sample2, suffix: string, value: number, bound: Labels = [], exemplars: readonly Exemplar[] = []): MetricEntry {
+function entryOf(
+  sample: Sample2,
+  suffix: string,
+  value: number,
+  bound: Labels = [],
+  exemplars: readonly Exemplar[] = [],
+): MetricEntry {
   const labels = sortedLabels(['__name__', sample.family + suffix, ...sample.labels, ...bound])
   const { timeMs, startTimeMs } = sample
   return { kind: 'sample', key: labelsKey(labels), labels, value, timeMs, startTimeMs, exemplars }
@@ -78,13 +93,24 @@ function* histogramEntries(sample: Sample2, fields: Fields, options: ReadOptions
     const histogram = sample.type === 'gaugehistogram' ? { ...made, counterReset: counterReset.gauge } : made
     const labels = sortedLabels(['__name__', sample.family, ...sample.labels])
     const { timeMs, startTimeMs, exemplars } = sample
-    yield { kind: 'histogram', key: `histogram\xff${labelsKey(labels)}`, labels, timeMs, startTimeMs, exemplars, histogram }
+    yield {
+      kind: 'histogram',
+      key: `histogram\xff${labelsKey(labels)}`,
+      labels,
+      timeMs,
+      startTimeMs,
+      exemplars,
+      histogram,
+    }
     if (!options.keepClassic || (isNative && !fields.has('bucket'))) return
   }
   yield* classicEntries(sample, fields)
 }
 
-/** The series that a classic histogram has in other formats. A histogram with only native buckets has the single bucket +Inf here. */
+/**
+ * The series that a classic histogram has in other formats. A histogram with only native buckets has the single bucket
+ * +Inf here.
+ */
 function* classicEntries(sample: Sample2, fields: Fields): Generator<MetricEntry> {
   const prefix = sample.type === 'gaugehistogram' ? 'g' : ''
   const count = numberOf(fields, `${prefix}count`)
@@ -94,7 +120,8 @@ function* classicEntries(sample: Sample2, fields: Fields): Generator<MetricEntry
   yield entryOf(sample, `_${prefix}sum`, numberOf(fields, `${prefix}sum`))
   let below = -Infinity
   for (const [i, { bound, value }] of buckets.entries()) {
-    const isIn = (at: number): boolean => (at <= bound && (i === 0 || at > below)) || (bound === Infinity && Number.isNaN(at))
+    const isIn = (at: number): boolean =>
+      (at <= bound && (i === 0 || at > below)) || (bound === Infinity && Number.isNaN(at))
     const exemplars = sample.exemplars.filter((exemplar) => isIn(exemplar.value))
     yield entryOf(sample, '_bucket', value, ['le', printBoundLabel(bound)], exemplars)
     below = bound

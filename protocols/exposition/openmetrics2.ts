@@ -1,6 +1,6 @@
 // The part of OpenMetrics 2.0 that Prometheus reads: a histogram or a summary is one line, whose value has fields.
-// Classic ones are converted to the series of the other formats. Source: prometheus model/textparse/openmetrics2parse.go;
-// https://prometheus.io/docs/specs/om/open_metrics_spec_2_0/
+// Classic ones are converted to the series of the other formats. Source: prometheus
+// model/textparse/openmetrics2parse.go; https://prometheus.io/docs/specs/om/open_metrics_spec_2_0/
 //
 //   wait_seconds{job="a"} {count:3,sum:4.5,bucket:[1:2,+Inf:3]} 1700000000 st@1690000000 # {trace="x"} 0.5 1700000000
 import { PromhiveError } from '../../src/base/errors.ts'
@@ -120,7 +120,9 @@ class Reader {
     for (let i = text.indexOf('\n'); i >= 0 && i < this.#entryStart; i = text.indexOf('\n', i + 1)) line++
     const end = text.indexOf('\n', this.#entryStart)
     const excerpt = text.slice(this.#entryStart, Math.min(this.#entryStart + 200, end < 0 ? text.length : end))
-    return new PromhiveError('SCRAPE', `${what} while parsing: ${quote(excerpt.toWellFormed())} (line ${line})`, { line })
+    return new PromhiveError('SCRAPE', `${what} while parsing: ${quote(excerpt.toWellFormed())} (line ${line})`, {
+      line,
+    })
   }
 }
 
@@ -152,11 +154,13 @@ function readLabels(reader: Reader, mayHaveName: boolean): { name: string; pairs
     if (reader.take('=')) {
       const value = reader.match(quoted)
       if (value === null) throw reader.problem('expected label value')
-      // One label more than the limit is enough to reject the series, and sorting any number of them would take quadratic time
+      // One label more than the limit is enough to reject the series, and sorting any number of them would take
+      // quadratic time
       if (pairs.length <= limits.labelsPerSeriesMax * 2) pairs.push(label, unescaped(value[1]!))
     } else {
       if (inQuotes === null) throw reader.problem('expected equal')
-      if (!isFirst || !mayHaveName) throw reader.problem('metric name must be the first item in the label set, and there once')
+      if (!isFirst || !mayHaveName)
+        throw reader.problem('metric name must be the first item in the label set, and there once')
       name = label
     }
     if (reader.take(',')) continue

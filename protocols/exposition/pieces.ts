@@ -1,5 +1,5 @@
-// Reads an OpenMetrics text of any size in bounded memory, piece by piece. A piece may end within an entry: reading this entry then fails,
-// and the next piece begins with it.
+// Reads an OpenMetrics text of any size in bounded memory, piece by piece. A piece may end within an entry: reading
+// this entry then fails, and the next piece begins with it.
 import { bodyEntries, unknownFamily, type MetricEntry } from './entries.ts'
 import { lineReaderFor } from './dialects.ts'
 

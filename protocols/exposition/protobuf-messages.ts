@@ -1,5 +1,5 @@
-// Reads the messages within a MetricFamily field by field with protobufjs' reader. Field numbers: client_model metrics.proto.
-// Invalid messages throw RangeError; the caller adds the position (protobuf.ts).
+// Reads the messages within a MetricFamily field by field with protobufjs' reader. Field numbers: client_model
+// metrics.proto. Invalid messages throw RangeError; the caller adds the position (protobuf.ts).
 import protobuf from 'protobufjs/minimal.js'
 import type { Reader } from 'protobufjs'
 import { messageOf, PromhiveError } from '../../src/base/errors.ts'
@@ -29,7 +29,10 @@ export type HistogramMessage = {
   exemplars: ExemplarPlace[]
 }
 
-/** The fields of the positive or negative buckets. Lists that grew anew for each message would be most of the garbage of a scrape. */
+/**
+ * The fields of the positive or negative buckets. Lists that grew anew for each message would be most of the garbage of
+ * a scrape.
+ */
 export class SideMessage {
   readonly spans: Span[] = []
   readonly deltas: number[] = []
@@ -292,7 +295,8 @@ function readDeltas(reader: Reader, tag: number, end: number, into: SideMessage)
     return
   }
   deltas[into.deltaCount++] = svarint(reader)
-  // Go's client repeats the tag for each bucket. Those of up to three bytes are read here, and the others by the next call
+  // Go's client repeats the tag for each bucket. Those of up to three bytes are read here, and the others by the next
+  // call
   const { buf } = reader
   let at = reader.pos
   let count = into.deltaCount
@@ -430,9 +434,13 @@ export function text(reader: Reader, end: number, decode = strictUtf8): string {
   }
 }
 
-/** Skips an unknown field. Throws for the known field numbers, 1 … `known`, because callers skip those only if the wire type is wrong. */
+/**
+ * Skips an unknown field. Throws for the known field numbers, 1 … `known`, because callers skip those only if the wire
+ * type is wrong.
+ */
 export function skip(reader: Reader, tag: number, end: number, known: number): void {
-  if (tag >>> 3 <= known) throw new RangeError(tag >>> 3 === 0 ? `invalid tag ${tag}` : `wrong wire type ${tag & 7} for field ${tag >>> 3}`)
+  if (tag >>> 3 <= known)
+    throw new RangeError(tag >>> 3 === 0 ? `invalid tag ${tag}` : `wrong wire type ${tag & 7} for field ${tag >>> 3}`)
   const wire = tag & 7
   if (wire === 3 || wire === 4 || wire > 5) throw new RangeError(`invalid tag ${tag}`)
   if (wire === 2) reader.pos = messageEnd(reader, end)

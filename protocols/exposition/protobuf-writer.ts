@@ -1,6 +1,16 @@
-// Writes delimited MetricFamily messages, the only format with native histograms. Field numbers: client_model metrics.proto.
+// Writes delimited MetricFamily messages, the only format with native histograms. Field numbers: client_model
+// metrics.proto.
 import { ProtoWriter } from '../remote/protobuf.ts'
-import type { FamilyHead, FamilyWriter, HistogramRow, NativeSide, RowDetails, RowExemplar, RowLabels, SummaryRow } from './family-writer.ts'
+import type {
+  FamilyHead,
+  FamilyWriter,
+  HistogramRow,
+  NativeSide,
+  RowDetails,
+  RowExemplar,
+  RowLabels,
+  SummaryRow,
+} from './family-writer.ts'
 
 /** MetricType by kind. Kinds that protobuf doesn't have are written as gauges. */
 const kinds: Readonly<Partial<Record<FamilyHead['kind'], number>>> = {
@@ -41,7 +51,11 @@ export class ProtobufWriter implements FamilyWriter {
     })
   }
 
-  histogram(labels: RowLabels, row: number, { bounds, counts, at, sum, count, native, exemplars, createdMs, timeMs }: HistogramRow): void {
+  histogram(
+    labels: RowLabels,
+    row: number,
+    { bounds, counts, at, sum, count, native, exemplars, createdMs, timeMs }: HistogramRow,
+  ): void {
     const out = this.#family
     out.message(4, () => {
       labels.putPairs(out, row)
@@ -68,7 +82,8 @@ export class ProtobufWriter implements FamilyWriter {
           this.#side(native.positive, 12, 13)
           // an empty span marks a native histogram that otherwise looks like a classic one
           const isBare = native.zeroThreshold === 0 && native.zeroCount === 0
-          if (isBare && native.positive.spans.length === 0 && native.negative.spans.length === 0) out.message(12, () => out.sint64(1, 0))
+          if (isBare && native.positive.spans.length === 0 && native.negative.spans.length === 0)
+            out.message(12, () => out.sint64(1, 0))
         }
         this.#time(15, createdMs)
       })

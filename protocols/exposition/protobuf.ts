@@ -1,5 +1,5 @@
-// The delimited protobuf exposition: io.prometheus.client.MetricFamily messages, each preceded by its length as a varint.
-// They are read field by field; labels become strings only for series whose labels a caller asks for.
+// The delimited protobuf exposition: io.prometheus.client.MetricFamily messages, each preceded by its length as a
+// varint. They are read field by field; labels become strings only for series whose labels a caller asks for.
 // Source: prometheus client_model metrics.proto; model/textparse/protobufparse.go for the conversion to series.
 import protobuf from 'protobufjs/minimal.js'
 import type { Reader } from 'protobufjs'
@@ -34,7 +34,8 @@ const wireTypes = ['counter', 'gauge', 'summary', 'untyped', 'histogram', 'gauge
 type WireType = (typeof wireTypes)[number]
 
 /**
- * All entries of a body. If the body is invalid, yields the entries before the problem, then throws PromhiveError SCRAPE with the offset.
+ * All entries of a body. If the body is invalid, yields the entries before the problem, then throws PromhiveError
+ * SCRAPE with the offset.
  */
 export function* readProtobufEntries(body: Uint8Array, options: ReadOptions): Generator<MetricEntry> {
   const cursor = new ProtobufCursor(body, options, 0)
@@ -133,11 +134,15 @@ export class ProtobufCursor implements ExpositionCursor {
     const reserved = pairs.length > 2 ? pairs.filter((_, i) => i % 2 === 0) : []
     const own = (this.#labels ??= this.#metric.labels())
     for (let i = 0; i < own.length; i += 2) if (!reserved.includes(own[i]!)) pairs.push(own[i]!, own[i + 1]!)
-    if (which >= part.quantile) pairs.push(which === part.bucket ? 'le' : 'quantile', printBoundLabel(this.#bounds[this.#series]!))
+    if (which >= part.quantile)
+      pairs.push(which === part.bucket ? 'le' : 'quantile', printBoundLabel(this.#bounds[this.#series]!))
     return sortedLabels(pairs)
   }
 
-  /** A histogram has those of its native part if there are any, else those of its classic buckets; only exemplars with a time. */
+  /**
+   * A histogram has those of its native part if there are any, else those of its classic buckets; only exemplars with a
+   * time.
+   */
   exemplars(): readonly Exemplar[] {
     const metric = this.#metric
     try {
@@ -164,7 +169,8 @@ export class ProtobufCursor implements ExpositionCursor {
       this.#familyAt = reader.pos
       try {
         const length = uvarint(reader)
-        if (length > reader.len - reader.pos) throw new RangeError(`message of ${length} bytes, ${reader.len - reader.pos} left`)
+        if (length > reader.len - reader.pos)
+          throw new RangeError(`message of ${length} bytes, ${reader.len - reader.pos} left`)
         this.#readFamily(reader.pos + length)
       } catch (thrown) {
         throw broken(thrown, this.#familyAt, reader.pos)
@@ -307,7 +313,12 @@ function isNative(histogram: HistogramMessage): boolean {
 }
 
 /** Throws RangeError if spans and buckets do not match. */
-export function toHistogram(message: HistogramMessage, wireType: WireType, name: string, reused: ReusedBuckets | null = null): Histogram {
+export function toHistogram(
+  message: HistogramMessage,
+  wireType: WireType,
+  name: string,
+  reused: ReusedBuckets | null = null,
+): Histogram {
   const { positive, negative } = message
   // a float histogram without observations also has float buckets
   const hasFloats = positive.floatCount + negative.floatCount > 0
@@ -333,11 +344,16 @@ function checkedSpans(side: SideMessage, isFloat: boolean, name: string, sign: s
   const buckets = isFloat ? side.floatCount : side.deltaCount
   let total = 0
   for (let i = 0; i < spanCount; i++) total += spans[i]!.length
-  if (total !== buckets) throw new RangeError(`histogram "${name}": ${sign} side: spans require ${total} buckets, have ${buckets}`)
+  if (total !== buckets)
+    throw new RangeError(`histogram "${name}": ${sign} side: spans require ${total} buckets, have ${buckets}`)
   return spanCount === 0 ? noSpans : spans.slice(0, spanCount)
 }
 
-function bucketsOf({ deltas, deltaCount, floats, floatCount }: SideMessage, isFloat: boolean, reused: ReusedBuckets | null): Float64Array {
+function bucketsOf(
+  { deltas, deltaCount, floats, floatCount }: SideMessage,
+  isFloat: boolean,
+  reused: ReusedBuckets | null,
+): Float64Array {
   const length = isFloat ? floatCount : deltaCount
   const out = reused?.take(length) ?? pooledBuckets(length)
   if (isFloat) for (let i = 0; i < length; i++) out[i] = floats[i]!

@@ -3,7 +3,13 @@ import { formatFloatG } from '../../src/model/number-text.ts'
 import type { FamilyHead, FamilyWriter, HistogramRow, RowDetails, RowLabels, SummaryRow } from './family-writer.ts'
 
 /** `name` is that of the series, such as `x_bucket` of the family `x`. Labels are names and values in turn. */
-export type ListedSample = Readonly<{ family: FamilyHead; name: string; labels: readonly string[]; value: number; timeMs: number }>
+export type ListedSample = Readonly<{
+  family: FamilyHead
+  name: string
+  labels: readonly string[]
+  value: number
+  timeMs: number
+}>
 
 export class SampleList implements FamilyWriter {
   readonly samples: ListedSample[] = []
@@ -28,7 +34,8 @@ export class SampleList implements FamilyWriter {
   }
   summary(labels: RowLabels, row: number, { quantiles, values, sum, count, timeMs }: SummaryRow): void {
     const pairs = labels.pairs(row)
-    for (let i = 0; i < quantiles.length; i++) this.#add('', [...pairs, 'quantile', formatFloatG(quantiles[i]!)], values[i]!, timeMs)
+    for (let i = 0; i < quantiles.length; i++)
+      this.#add('', [...pairs, 'quantile', formatFloatG(quantiles[i]!)], values[i]!, timeMs)
     this.#add('_sum', pairs, sum, timeMs)
     this.#add('_count', pairs, count, timeMs)
   }

@@ -1,5 +1,5 @@
-// Names and help texts are the same in every response, and for all targets of a kind. Finding the string of an earlier response is
-// faster than decoding, and lets the targets share it.
+// Names and help texts are the same in every response, and for all targets of a kind. Finding the string of an earlier
+// response is faster than decoding, and lets the targets share it.
 import { commonPrefix, viewOf } from '../../src/base/byte-ranges.ts'
 import { hashRange } from '../../src/model/label-bytes.ts'
 

@@ -99,7 +99,10 @@ export class TextLines extends LineReader {
     return true
   }
 
-  /** Reads labels from the byte after the opening brace. @returns the offset after the closing brace, −1 for a problem. */
+  /**
+   * Reads labels from the byte after the opening brace.
+   * @returns the offset after the closing brace, −1 for a problem.
+   */
   #readLabels(from: number): number {
     const { bytes } = this
     let at = skipBlanks(bytes, from)

@@ -11,22 +11,30 @@ type Family = { readonly name: string; type: string | null; hasHelp: boolean }
 const types: ReadonlySet<string> = new Set(['counter', 'gauge', 'summary', 'untyped', 'histogram', 'gaugehistogram'])
 const comment = /^[ \t]*#[ \t]*(HELP|TYPE)[ \t]+("(?:[^"\\]|\\.)*"|[^ \t]+)(?:[ \t]+(.*))?$/
 const sampleStart = /^[ \t]*([a-zA-Z_:][a-zA-Z0-9_:]*)?[ \t]*(\{)?/
-/** A label or the name of the metric, `name="value"`, `"name"="value"` or `"metric"`, and the comma or brace after it. */
+/**
+ * A label or the name of the metric, `name="value"`, `"name"="value"` or `"metric"`, and the comma or brace after it.
+ */
 const label = /[ \t]*([a-zA-Z_][a-zA-Z0-9_]*|"(?:[^"\\]|\\.)*")[ \t]*(?:=[ \t]*"((?:[^"\\]|\\.)*)")?[ \t]*(,|\})?/y
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /**
  * Returns the first problem, or null.
- * @param utf8Names whether metrics and labels may have names outside the alphabet of letters, digits, underscores and colons.
+ * @param utf8Names whether metrics and labels may have names outside the alphabet of letters, digits, underscores and
+ * colons.
  */
 export function checkText(body: Uint8Array, utf8Names = true): ExpositionProblem | null {
   const families = new Families(utf8Names)
-  // Each byte becomes the character with its number, so that the position of invalid UTF-8 is known. TextDecoder can't do this: its latin1
-  // is windows-1252, which has other characters from 128 to 159.
+  // Each byte becomes the character with its number, so that the position of invalid UTF-8 is known. TextDecoder can't
+  // do this: its latin1 is windows-1252, which has other characters from 128 to 159.
   const lines = Buffer.from(body.buffer, body.byteOffset, body.length).toString('latin1').split('\n')
   for (const [i, line] of lines.entries()) {
     const metadata = comment.exec(line)
-    const message = metadata !== null ? checkMetadata(families, metadata) : /^[ \t]*(?:#|$)/.test(line) ? null : checkSample(families, line)
+    const message =
+      metadata !== null
+        ? checkMetadata(families, metadata)
+        : /^[ \t]*(?:#|$)/.test(line)
+          ? null
+          : checkSample(families, line)
     if (message !== null) return { line: i + 1, message: message + hiddenCharacter(shown(line)) }
   }
   return null
@@ -106,7 +114,8 @@ function isHistogram({ type }: Family): boolean {
 }
 
 /**
- * Reads names as written, with their values. The name of the metric has no value. Returns a text if there is a problem: its description.
+ * Reads names as written, with their values. The name of the metric has no value. Returns a text if there is a problem:
+ * its description.
  */
 function readLabels(line: string, from: number): [name: string, value: string | undefined][] | string {
   const labels: [string, string | undefined][] = []
@@ -128,7 +137,10 @@ function nameOf(written: string): string | null {
 }
 
 function badName(kind: 'metric' | 'label', name: string | null, written: string, utf8Names: boolean): string | null {
-  const isGood = name !== null && name !== '' && (utf8Names || (kind === 'metric' ? isLegacyMetricName(name) : isLegacyLabelName(name)))
+  const isGood =
+    name !== null &&
+    name !== '' &&
+    (utf8Names || (kind === 'metric' ? isLegacyMetricName(name) : isLegacyLabelName(name)))
   return isGood ? null : `invalid ${kind} name ${written.startsWith('"') ? shown(written) : `"${shown(written)}"`}`
 }
 

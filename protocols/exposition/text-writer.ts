@@ -1,7 +1,15 @@
 // Writes the text format and OpenMetrics, row by row, into one buffer.
 import { ByteWriter, utf8Bytes } from '../../src/base/bytes.ts'
 import { formatFloatG } from '../../src/model/number-text.ts'
-import type { FamilyHead, FamilyWriter, HistogramRow, RowDetails, RowExemplar, RowLabels, SummaryRow } from './family-writer.ts'
+import type {
+  FamilyHead,
+  FamilyWriter,
+  HistogramRow,
+  RowDetails,
+  RowExemplar,
+  RowLabels,
+  SummaryRow,
+} from './family-writer.ts'
 import { printBoundLabel } from './numbers.ts'
 
 export type TextWriterOptions = Readonly<{
@@ -18,7 +26,13 @@ const space = 0x20
 const newline = 0x0a
 
 /** The beginnings of a family's lines. */
-type Names = Readonly<{ value: Uint8Array; bucket: Uint8Array; sum: Uint8Array; count: Uint8Array; created: Uint8Array }>
+type Names = Readonly<{
+  value: Uint8Array
+  bucket: Uint8Array
+  sum: Uint8Array
+  count: Uint8Array
+  created: Uint8Array
+}>
 
 export class TextWriter implements FamilyWriter {
   readonly #out: ByteWriter
@@ -45,7 +59,8 @@ export class TextWriter implements FamilyWriter {
     this.#series(names.value, labels, row, null)
     putNumber(this.#out, value)
     this.#end(details.timeMs, details.exemplar)
-    if (this.#createdSeries && details.createdMs !== 0 && this.#head!.kind === 'counter') this.#created(labels, row, details.createdMs)
+    if (this.#createdSeries && details.createdMs !== 0 && this.#head!.kind === 'counter')
+      this.#created(labels, row, details.createdMs)
   }
 
   histogram(labels: RowLabels, row: number, histogram: HistogramRow): void {
@@ -82,7 +97,15 @@ export class TextWriter implements FamilyWriter {
     return this.#out.written()
   }
 
-  #sumAndCount(names: Names, labels: RowLabels, row: number, sum: number, count: number, createdMs: number, timeMs: number): void {
+  #sumAndCount(
+    names: Names,
+    labels: RowLabels,
+    row: number,
+    sum: number,
+    count: number,
+    createdMs: number,
+    timeMs: number,
+  ): void {
     this.#series(names.sum, labels, row, null)
     putNumber(this.#out, sum)
     this.#end(timeMs, null)
@@ -157,7 +180,11 @@ export class TextWriter implements FamilyWriter {
 const infiniteBound = utf8Bytes(',le="+Inf"')
 
 /** The text format's types for kinds that it doesn't have. */
-const textKinds: Readonly<Partial<Record<FamilyHead['kind'], string>>> = { info: 'gauge', stateset: 'gauge', gaugehistogram: 'histogram' }
+const textKinds: Readonly<Partial<Record<FamilyHead['kind'], string>>> = {
+  info: 'gauge',
+  stateset: 'gauge',
+  gaugehistogram: 'histogram',
+}
 
 /** The family's name in OpenMetrics, which is without the suffix that its samples must have. */
 export function openMetricsName(name: string, kind: FamilyHead['kind']): string {
@@ -199,7 +226,8 @@ export function putText(out: ByteWriter, text: string): void {
 
 /** Writes integers digit by digit and other numbers in Go's format. */
 export function putNumber(out: ByteWriter, value: number): void {
-  if (!(value >= 0 && value < 1e15 && Math.floor(value) === value) || Object.is(value, -0)) return putText(out, formatFloatG(value))
+  if (!(value >= 0 && value < 1e15 && Math.floor(value) === value) || Object.is(value, -0))
+    return putText(out, formatFloatG(value))
   out.reserve(16)
   const bytes = out.bytes
   let rest = value

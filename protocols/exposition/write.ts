@@ -1,5 +1,6 @@
-// Writes lists of samples as an exposition: Promhive's own /metrics, in the text format and in OpenMetrics. text-writer.ts writes the
-// metrics of programs that use the library; src/api/prometheus/federate.ts writes federation's responses.
+// Writes lists of samples as an exposition: Promhive's own /metrics, in the text format and in OpenMetrics.
+// text-writer.ts writes the metrics of programs that use the library; src/api/prometheus/federate.ts writes
+// federation's responses.
 import { utf8Bytes } from '../../src/base/bytes.ts'
 import type { MetricFamily } from '../../src/base/metrics.ts'
 import { isLegacyLabelName, labelsEqual } from '../../src/model/labels.ts'
@@ -21,7 +22,13 @@ export function writtenFormat(accept: string): WrittenFormat {
 }
 
 /** The text of a sample's line, with what it was made from. */
-type Line = { readonly suffix: string; readonly labels: readonly string[]; readonly start: string; value: number; text: string }
+type Line = {
+  readonly suffix: string
+  readonly labels: readonly string[]
+  readonly start: string
+  value: number
+  text: string
+}
 type WrittenFamily = Readonly<{ help: string; kind: string; head: string; lines: Line[] }>
 
 /** Writes families with the same name as one, with the samples of both. */
@@ -29,7 +36,10 @@ export function writeFamilies(families: readonly MetricFamily[], format: Written
   return new FamilyWriter().write(families, format)
 }
 
-/** Like `writeFamilies`, for the same metrics again and again. It keeps the lines of the last exposition, because few of them change. */
+/**
+ * Like `writeFamilies`, for the same metrics again and again. It keeps the lines of the last exposition, because few of
+ * them change.
+ */
 export class FamilyWriter {
   #format: WrittenFormat = 'text'
   #families = new Map<string, WrittenFamily>()

@@ -1,4 +1,5 @@
-// Reads the part of Go's encoding/gob that files of Go programs use: a stream describes its types, then contains values.
+// Reads the part of Go's encoding/gob that files of Go programs use: a stream describes its types, then contains
+// values.
 // Source: pkg.go.dev/encoding/gob.
 //
 //   stream   (length, type id < 0, wire type)… (length, type id, value)
@@ -7,7 +8,8 @@
 import { PromhiveError } from '../../src/base/errors.ts'
 
 /** Structs are objects, maps are Maps. Types with an encoding of their own, such as times, are bytes. */
-export type GobValue = number | string | boolean | Uint8Array | GobStruct | Map<GobValue, GobValue> | readonly GobValue[]
+export type GobValue =
+  number | string | boolean | Uint8Array | GobStruct | Map<GobValue, GobValue> | readonly GobValue[]
 export type GobStruct = { readonly [field: string]: GobValue }
 
 type Type =
@@ -27,7 +29,9 @@ const builtIn: readonly (readonly [number, Type])[] = [
   [6, { kind: 'string' }],
 ]
 
-/** Reads the values of a stream, at least one. Throws PromhiveError DECODE if it is invalid or of an unsupported kind. */
+/**
+ * Reads the values of a stream, at least one. Throws PromhiveError DECODE if it is invalid or of an unsupported kind.
+ */
 export function readGob(bytes: Uint8Array): GobValue[] {
   const reader = new GobReader(bytes)
   try {
@@ -156,7 +160,8 @@ class GobReader {
   /** Reads the number of items that take at least one byte each. */
   #length(): number {
     const length = this.#uint()
-    if (length > this.#bytes.length - this.at) throw new RangeError(`length ${length}, ${this.#bytes.length - this.at} bytes left`)
+    if (length > this.#bytes.length - this.at)
+      throw new RangeError(`length ${length}, ${this.#bytes.length - this.at} bytes left`)
     return length
   }
 

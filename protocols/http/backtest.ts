@@ -1,4 +1,5 @@
-// The result of a backtest, from /api/promhive/backtest and `promhive tool backtest --format=json`. Times are ms since the epoch.
+// The result of a backtest, from /api/promhive/backtest and `promhive tool backtest --format=json`. Times are ms since
+// the epoch.
 
 type LabelSet = Readonly<Record<string, string>>
 
@@ -6,7 +7,10 @@ export type Backtest = Readonly<{
   startMs: number
   endMs: number
   rules: readonly RuleBacktest[]
-  /** Selectors that lack the samples of recording rules in the backtested files. If there are any, alerts may be missing. */
+  /**
+   * Selectors that lack the samples of recording rules in the backtested files. If there are any, alerts may be
+   * missing.
+   */
   unrecorded: readonly string[]
   /** Null if the routes of the Alertmanager are unknown; a warning says why. */
   notifications: NotificationBacktest | null
@@ -32,7 +36,9 @@ export type AlertPeriod = Readonly<{
   firedAtMs: number | null
   /** The first evaluation without the alert; null if it was still active at the end. */
   endedAtMs: number | null
-  /** The value and the annotations when it began to fire. Only the first 1,000 periods of a rule that fired have them. */
+  /**
+   * The value and the annotations when it began to fire. Only the first 1,000 periods of a rule that fired have them.
+   */
   value?: string
   annotations?: LabelSet
 }>
@@ -48,7 +54,9 @@ export type NotificationBacktest = Readonly<{
 
 export type BacktestReceiver = Readonly<{
   name: string
-  /** `integration` is a text such as `slack[0]`. `resolved` counts those of the notifications that have no firing alert. */
+  /**
+   * `integration` is a text such as `slack[0]`. `resolved` counts those of the notifications that have no firing alert.
+   */
   integrations: readonly Readonly<{ integration: string; notifications: number; resolved: number }>[]
 }>
 

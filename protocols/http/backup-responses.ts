@@ -1,13 +1,29 @@
 // Responses of /api/promhive/backups.
 
 /** The folders of a backup that are not blocks. */
-export const stateFolders: readonly string[] = ['alertmanager', 'dashboards', 'incidents', 'origin', 'pushgateway', 'rule-state', 'saved']
+export const stateFolders: readonly string[] = [
+  'alertmanager',
+  'dashboards',
+  'incidents',
+  'origin',
+  'pushgateway',
+  'rule-state',
+  'saved',
+]
 /** Those that releases 0.3 and 0.4 ask for. They would take any other folder for a block. */
 export const olderStateFolders: readonly string[] = ['alertmanager', 'dashboards', 'origin', 'saved']
 /** See src/storage/shared/origin-file.ts. */
 export const originFile = 'origin/server.json'
-/** Sequences of delimited entries. Their readers keep the newest version of each entry, so the files of several nodes are concatenated. */
-export const entryFiles: readonly string[] = ['alertmanager/alerts', 'alertmanager/nflog', 'alertmanager/silences', 'rule-state/records']
+/**
+ * Sequences of delimited entries. Their readers keep the newest version of each entry, so the files of several nodes
+ * are concatenated.
+ */
+export const entryFiles: readonly string[] = [
+  'alertmanager/alerts',
+  'alertmanager/nflog',
+  'alertmanager/silences',
+  'rule-state/records',
+]
 /** See protocols/bus/incident-records.ts. The files of several nodes are concatenated too. */
 export const incidentsFile = 'incidents/records'
 /** See src/pushgateway/persistence.ts. It has no journal in a backup. */
@@ -16,8 +32,18 @@ export const pushedGroupsFile = 'pushgateway/metrics'
 /** `path` is relative to a data directory. */
 export type BackupFile = Readonly<{ path: string; bytes: number }>
 
-/** The files of one node: those of blocks, and those in `stateFolders`, if any. `node` is '' for the node that was asked. */
+/**
+ * The files of one node: those of blocks, and those in `stateFolders`, if any. `node` is '' for the node that was
+ * asked.
+ */
 export type BackupPart = Readonly<{ node: string; files: readonly BackupFile[]; state?: readonly BackupFile[] }>
 
-/** `skipped` has the nodes that could not write their part, whose shards are in the parts of others. Release 0.2 omits it. */
-export type Backup = Readonly<{ name: string; parts: readonly BackupPart[]; skipped?: readonly Readonly<{ node: string; why: string }>[] }>
+/**
+ * `skipped` has the nodes that could not write their part, whose shards are in the parts of others. Release 0.2 omits
+ * it.
+ */
+export type Backup = Readonly<{
+  name: string
+  parts: readonly BackupPart[]
+  skipped?: readonly Readonly<{ node: string; why: string }>[]
+}>

@@ -12,7 +12,10 @@ export type GrowthData = Readonly<{
   seriesByFocusLabelValue: readonly Grown[]
   /** For each label, the number of values that the new series have. */
   newValuesByLabelName: readonly Readonly<{ name: string; value: number }>[]
-  /** The metric with the most new series, the job with most of them, and the label with the most values among them; null if none is new. */
+  /**
+   * The metric with the most new series, the job with most of them, and the label with the most values among them; null
+   * if none is new.
+   */
   cause: Readonly<{ metric: string; job: string; label: string; labelValues: number }> | null
 }>
 
@@ -23,7 +26,10 @@ export type MetricUse = Readonly<{
   dashboards: readonly string[]
   /** When a query, federation or remote read last selected the metric; null if none has since `queriesSinceMs`. */
   queriedMs: number | null
-  /** Whether the server writes the metric itself, like `up` and the results of rules, so that relabelling cannot drop it. */
+  /**
+   * Whether the server writes the metric itself, like `up` and the results of rules, so that relabelling cannot drop
+   * it.
+   */
   isGenerated: boolean
 }>
 

@@ -19,9 +19,14 @@ export type ClusterNodeStatus = Readonly<{
   copying: number
   /** The node's share of the hive's targets and rule groups, in percent. */
   workPercent: number
-  /** Hash of the configuration in use; '' if unknown. Nodes share work with the nodes that have the same configuration. */
+  /**
+   * Hash of the configuration in use; '' if unknown. Nodes share work with the nodes that have the same configuration.
+   */
   configuration: string
-  /** The size of the node's replicas, the most that its disk and retention allow, and whether one more fits. Missing if unknown. */
+  /**
+   * The size of the node's replicas, the most that its disk and retention allow, and whether one more fits. Missing if
+   * unknown.
+   */
   disk?: Readonly<{ usedBytes: number; capacityBytes: number; hasRoom: boolean }>
 }>
 /** A replica of a shard, as reported by the node that has it. */
@@ -42,7 +47,10 @@ export type ReplicaStatus = Readonly<{
  */
 export type GoneStatus = Readonly<{ records: number; shards: number; from: string | null; until: string }>
 export type NatsServerStatus = Readonly<{ name: string; state: 'current' | 'behind' | 'missing' }>
-/** Whether the hive would survive the loss of any one machine. `degraded`: it would, but NATS might not. `text` is a line for people. */
+/**
+ * Whether the hive would survive the loss of any one machine. `degraded`: it would, but NATS might not. `text` is a
+ * line for people.
+ */
 export type MachineLoss = Readonly<{ survives: 'yes' | 'degraded' | 'no' | 'unknown'; text: string }>
 export type ClusterStatus = Readonly<{
   hive: string
@@ -56,9 +64,14 @@ export type ClusterStatus = Readonly<{
   copies: number
   /** Records that wait on this node's disk because the NATS servers do not accept them. */
   recordsKept: number
-  /** JetStream's reason if it has rejected a write of any node for lack of storage within the last seconds, else null. */
+  /**
+   * JetStream's reason if it has rejected a write of any node for lack of storage within the last seconds, else null.
+   */
   natsFull: string | null
-  /** Samples that are permanently lost, because the NATS servers lost logs and every node with a replica had crashed; null if none are. */
+  /**
+   * Samples that are permanently lost, because the NATS servers lost logs and every node with a replica had crashed;
+   * null if none are.
+   */
   gone: GoneStatus | null
   nodes: readonly ClusterNodeStatus[]
   /** For each shard, the names of nodes. */
@@ -69,9 +82,14 @@ export type ClusterStatus = Readonly<{
   settled: boolean
   /** Descriptions of what remains to be done until `settled`. */
   underWay: readonly string[]
-  /** Slow parts, and what the operator must change so that results do not depend on the node. Missing before release 0.4. */
+  /**
+   * Slow parts, and what the operator must change so that results do not depend on the node. Missing before release
+   * 0.4.
+   */
   warnings?: readonly string[]
-  /** The servers of replicated streams, so none with a single server. Missing before release 0.7, as is `machineLoss`. */
+  /**
+   * The servers of replicated streams, so none with a single server. Missing before release 0.7, as is `machineLoss`.
+   */
   natsServers?: readonly NatsServerStatus[]
   machineLoss?: MachineLoss
 }>
@@ -86,7 +104,8 @@ const natsStateTexts = {
   missing: 'is missing: check its machine, and restart it if its disk was full',
 } as const
 
-export const natsServerText = ({ name, state }: NatsServerStatus): string => `The NATS server ${name} ${natsStateTexts[state]}`
+export const natsServerText = ({ name, state }: NatsServerStatus): string =>
+  `The NATS server ${name} ${natsStateTexts[state]}`
 
 export const troubledNatsServers = ({ natsServers = [] }: Pick<ClusterStatus, 'natsServers'>): NatsServerStatus[] =>
   natsServers.filter(({ state }) => state !== 'current')

@@ -1,5 +1,5 @@
-// Editing a dashboard. The page holds the text of its file. It sends the text with some edits, and gets the patched text and a preview.
-// The server stores nothing until the page saves that text.
+// Editing a dashboard. The page holds the text of its file. It sends the text with some edits, and gets the patched
+// text and a preview. The server stores nothing until the page saves that text.
 import type { Place } from './dashboard-grid.ts'
 import type { DashboardData, MappingData, ThresholdData } from './dashboards.ts'
 
@@ -81,12 +81,21 @@ export type DashboardEdit = Readonly<
   | { kind: 'duplicate' | 'remove'; path: string }
   /** Adds an empty row at the end. */
   | { kind: 'addRow'; title: string }
-  | { kind: 'row'; row: number; title?: string | undefined; isCollapsed?: boolean | undefined; repeat?: string | undefined }
+  | {
+      kind: 'row'
+      row: number
+      title?: string | undefined
+      isCollapsed?: boolean | undefined
+      repeat?: string | undefined
+    }
   /** Moves a row with its panels, past the row `to`. */
   | { kind: 'moveRow'; row: number; to: number }
   /** Panels that are kept join those above the row. */
   | { kind: 'removeRow'; row: number; keepsPanels: boolean }
-  /** Adds or changes a variable. By its type, `query` is such as `label_values(up, job)` (the default), `1m,5m`, or a text. */
+  /**
+   * Adds or changes a variable. By its type, `query` is such as `label_values(up, job)` (the default), `1m,5m`, or a
+   * text.
+   */
   | { kind: 'variable'; name: string; type?: VariableType | undefined; query: string; isMulti: boolean }
   | { kind: 'removeVariable'; name: string }
 >

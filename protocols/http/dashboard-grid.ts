@@ -6,7 +6,10 @@ export const gridHeightMax = 200
 /** Position and size: column, line, width, height. */
 export type Place = readonly [x: number, y: number, width: number, height: number]
 
-/** From top to bottom, moves each panel up until it touches another one, or down until it covers none. Lines then count from 0. */
+/**
+ * From top to bottom, moves each panel up until it touches another one, or down until it covers none. Lines then count
+ * from 0.
+ */
 export function compacted<T extends Readonly<{ place: Place }>>(panels: readonly T[]): readonly T[] {
   /** The first free line of each column. */
   const free = new Array<number>(gridColumns).fill(0)
@@ -23,7 +26,8 @@ export function compacted<T extends Readonly<{ place: Place }>>(panels: readonly
 }
 
 /**
- * Gives one panel a new place, and makes room for it. It changes places with another panel when it reaches that panel's top.
+ * Gives one panel a new place, and makes room for it. It changes places with another panel when it reaches that panel's
+ * top.
  * @param wanted its line counts like those of `compacted`.
  */
 export function rearranged<T extends Readonly<{ place: Place }>>(
@@ -34,7 +38,9 @@ export function rearranged<T extends Readonly<{ place: Place }>>(
   const [x, y, width, height] = wanted
   // Half a line decides the order among panels with the same top
   return compacted(
-    compacted(panels).map((one) => (isMoved(one) ? { ...one, place: [x, y + (y > one.place[1] ? 0.5 : -0.5), width, height] } : one)),
+    compacted(panels).map((one) =>
+      isMoved(one) ? { ...one, place: [x, y + (y > one.place[1] ? 0.5 : -0.5), width, height] } : one,
+    ),
   )
 }
 
@@ -45,7 +51,8 @@ export function inserted<T extends Readonly<{ place: Place }>>(panels: readonly 
 }
 
 /** The first line below all these places. */
-export const bottomOf = (places: readonly Place[]): number => places.reduce((bottom, [, y, , height]) => Math.max(bottom, y + height), 0)
+export const bottomOf = (places: readonly Place[]): number =>
+  places.reduce((bottom, [, y, , height]) => Math.max(bottom, y + height), 0)
 
 /** The place for a new panel: beside the last one if there is room, else below all. */
 export function freePlace(places: readonly Place[]): Place {

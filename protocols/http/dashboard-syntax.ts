@@ -1,4 +1,5 @@
-// The syntax of variables and times in dashboards. The web application evaluates it, and the server names what is outside of it.
+// The syntax of variables and times in dashboards. The web application evaluates it, and the server names what is
+// outside of it.
 
 /** `$name`, `[[name:format]]` or `${name.field:format}`. */
 export const variableReference = /\$(\w+)|\[\[(\w+?)(?::(\w+))?\]\]|\$\{(\w+)(?:\.([^:^}]+))?(?::([^}]+))?\}/g
@@ -16,4 +17,5 @@ export const dateMath = /^([-+]\d*f?[smhdwMQy]|\/1?([smhdwM]|f?[Qy]))*$/
 export const dateTokens = /\[[^\]]*\]|\\.|YYYY|YY?|Q|M{1,4}|Do|DD?|d{1,4}|E|HH?|hh?|mm?|ss?|S{1,3}|[AaXx]|ZZ?/g
 
 /** False for formats with weeks, days of the year, eras, names of zones or localized parts. */
-export const isDateFormat = (format: string): boolean => !/[wWgGeLlkNyz]|DDD|[MQd]o|S{4}|Y{5}/.test(format.replace(/\[[^\]]*\]|\\./g, ''))
+export const isDateFormat = (format: string): boolean =>
+  !/[wWgGeLlkNyz]|DDD|[MQd]o|S{4}|Y{5}/.test(format.replace(/\[[^\]]*\]|\\./g, ''))

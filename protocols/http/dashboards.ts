@@ -1,5 +1,5 @@
-// Dashboards for the web application. The server converts all formats of Grafana's history to this one, so options, units,
-// reducers and transformations have their names from Grafana's newest classic format.
+// Dashboards for the web application. The server converts all formats of Grafana's history to this one, so options,
+// units, reducers and transformations have their names from Grafana's newest classic format.
 
 /** How a panel is drawn; `none` shows only the reason why it can't be. */
 export type PanelKind =
@@ -33,7 +33,10 @@ export type VariableData = Readonly<{
   hasAll: boolean
   /** The literal value of *All*; '' stands for all options. */
   allValue: string
-  /** The selection when the file was saved. For `filters`: each filter as `label|operator|value`, the format of addresses. */
+  /**
+   * The selection when the file was saved. For `filters`: each filter as `label|operator|value`, the format of
+   * addresses.
+   */
   current: readonly string[]
   /** For `filters`: the labels that are suggested first. */
   options: readonly OptionData[]
@@ -41,7 +44,10 @@ export type VariableData = Readonly<{
   fixed?: readonly string[]
   /** For `filters` of a row or tab, which apply only to panels that list them in `sectionVariables`. */
   isOfSection?: boolean
-  /** For an interval that depends on the displayed time range: the number of parts into which it divides the range, and its minimum. */
+  /**
+   * For an interval that depends on the displayed time range: the number of parts into which it divides the range, and
+   * its minimum.
+   */
   auto: Readonly<{ count: number; min: string }> | null
   isHidden: boolean
   /** For `query`: where the fixed `options` stand among the results. */
@@ -73,7 +79,10 @@ export type LinkData = Readonly<{
 }>
 
 export type ThresholdData = Readonly<{ color: string; value: number | null }>
-/** Displays a value, a range, a pattern or a special value (`null`, `nan`, `null+nan`, `true`, `false`, `empty`) in another way. */
+/**
+ * Displays a value, a range, a pattern or a special value (`null`, `nan`, `null+nan`, `true`, `false`, `empty`) in
+ * another way.
+ */
 export type MappingData = Readonly<{
   kind: 'value' | 'range' | 'regex' | 'special'
   match: string
@@ -146,7 +155,12 @@ export type ConditionData = Readonly<{
   /** Whether the rules hide the row or panel when they are met, instead of showing it. */
   hides: boolean
   needsAll: boolean
-  rules: readonly Readonly<{ kind: 'equals' | 'matches' | 'rangeAtMost'; variable: string; value: string; isNegated: boolean }>[]
+  rules: readonly Readonly<{
+    kind: 'equals' | 'matches' | 'rangeAtMost'
+    variable: string
+    value: string
+    isNegated: boolean
+  }>[]
 }>
 
 export type TransformationData = Readonly<{ id: string; options: Readonly<Record<string, unknown>> }>
@@ -158,8 +172,17 @@ export const heatSchemes = [
 ] as const // prettier-ignore
 export type HeatScheme = (typeof heatSchemes)[number]
 
-/** Without a scheme, cells have the colour `fill` and differ in opacity. `min` and `max` are the counts at the ends of the scale. */
-export type HeatColors = Readonly<{ scheme?: HeatScheme; fill?: string; isReversed?: boolean; min?: number; max?: number }>
+/**
+ * Without a scheme, cells have the colour `fill` and differ in opacity. `min` and `max` are the counts at the ends of
+ * the scale.
+ */
+export type HeatColors = Readonly<{
+  scheme?: HeatScheme
+  fill?: string
+  isReversed?: boolean
+  min?: number
+  max?: number
+}>
 
 export type PanelOptions = Readonly<{
   /** The reducers that turn a series into one value: `lastNotNull`, `mean` … */
@@ -238,7 +261,9 @@ export type PanelData = Readonly<{
   repeat: string
   isRepeatedDown: boolean
   maxPerRow: number
-  /** Only for rows: the panels of the row, which follow it in `panels` up to the next row, are loaded when it is opened. */
+  /**
+   * Only for rows: the panels of the row, which follow it in `panels` up to the next row, are loaded when it is opened.
+   */
   isCollapsed: boolean
   isTransparent: boolean
   /** Only for rows of the new format: the number of rows and tabs around it, with which it is repeated and hidden. */
@@ -331,7 +356,10 @@ export type DashboardList = Readonly<{
   problems: readonly Readonly<{ file: string; problem: string }>[]
 }>
 
-/** Each tenant has uids of its own, so lists and links name its dashboards `‹uid›@‹tenant›`. @param tenant '' for a shared dashboard. */
+/**
+ * Each tenant has uids of its own, so lists and links name its dashboards `‹uid›@‹tenant›`.
+ * @param tenant '' for a shared dashboard.
+ */
 export const tenantUid = (uid: string, tenant: string): string => (tenant === '' ? uid : `${uid}@${tenant}`)
 
 export function splitTenantUid(text: string): Readonly<{ uid: string; tenant: string }> {

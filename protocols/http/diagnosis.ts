@@ -4,8 +4,8 @@ export const diagnosisPath = '/api/promhive/diagnosis'
 
 export type QueryDiagnosis = Readonly<{
   /**
-   * `selector`: it finds no series. `range`: it has too few samples for its function. `join`: the labels of two operands never match.
-   * `filter`: the expression drops all series, as that of a quiet alert does.
+   * `selector`: it finds no series. `range`: it has too few samples for its function. `join`: the labels of two
+   * operands never match. `filter`: the expression drops all series, as that of a quiet alert does.
    */
   cause: 'selector' | 'range' | 'join' | 'filter'
   message: string

@@ -1,4 +1,5 @@
-// An incident in words and as Markdown, for the API and for its page. Texts of users are escaped, so they stay text wherever it is pasted.
+// An incident in words and as Markdown, for the API and for its page. Texts of users are escaped, so they stay text
+// wherever it is pasted.
 import type { Incident, IncidentEvent } from './incidents.ts'
 
 /** The server and the browser each have their own code for time zones and labels. */
@@ -11,11 +12,18 @@ export type Format = Readonly<{
 export type TimelineRow = Readonly<{ atMs: number; text: string }>
 
 /** Events around an incident: those that belong into the timeline, others, and what is missing from both. */
-export type Surroundings = Readonly<{ related: readonly TimelineRow[]; elsewhere: readonly TimelineRow[]; notes: readonly string[] }>
+export type Surroundings = Readonly<{
+  related: readonly TimelineRow[]
+  elsewhere: readonly TimelineRow[]
+  notes: readonly string[]
+}>
 
 export const shortenedTimelineNote = 'Events in the middle of this timeline were dropped.'
 
-/** Also interrupts `://`, `www.` and `@`: renderers would link such an address together with the backslashes that follow it. */
+/**
+ * Also interrupts `://`, `www.` and `@`: renderers would link such an address together with the backslashes that follow
+ * it.
+ */
 const escapedText = (text: string): string =>
   text.replace(/[\\`*_[\]<>|#&~!$@]|:(?=\/\/)|(?<=www)\./gi, '\\$&').replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ')
 
@@ -30,9 +38,13 @@ function urlLength(word: string): number {
   return length
 }
 
-/** For every text of a user. Between angle brackets, a URL needs no escapes. @param bar replaces `|` there, which would end a cell. */
+/**
+ * For every text of a user. Between angle brackets, a URL needs no escapes.
+ * @param bar replaces `|` there, which would end a cell.
+ */
 function escaped(text: string, bar = '|'): string {
-  const link = (word: string, length: number): string => `<${word.slice(0, length).replaceAll('|', bar)}>${escapedText(word.slice(length))}`
+  const link = (word: string, length: number): string =>
+    `<${word.slice(0, length).replaceAll('|', bar)}>${escapedText(word.slice(length))}`
   return text
     .split(/(https?:\/\/[^\s\p{C}<>"`\\]+)/iu)
     .map((part, i) => (i % 2 === 0 ? escapedText(part) : link(part, urlLength(part))))
@@ -44,7 +56,11 @@ function codeBlock(text: string): string {
   return `${fence}\n${text.replace(/[^\P{Cc}\n\t]/gu, ' ')}\n${fence}`
 }
 
-const endTexts = { resolved: 'Resolved', expired: 'Expired: its sender stopped repeating it', unknown: 'Ended at about this time' }
+const endTexts = {
+  resolved: 'Resolved',
+  expired: 'Expired: its sender stopped repeating it',
+  unknown: 'Ended at about this time',
+}
 
 export function eventText(event: IncidentEvent, hasFired: boolean, format: Format): string {
   const part = (before: string, text: string): string => (text === '' ? '' : before + text)
@@ -78,15 +94,19 @@ export function markdownOf(incident: Incident, format: Format, url: string, surr
   const { related = [], elsewhere = [], notes = [] } = surroundings ?? {}
   const facts = [
     `- Labels: ${escaped(format.labels(labels))}`,
-    ...(firedMs === null || endMs === null ? [`- State: ${incident.state}`] : [`- Fired for: ${format.duration(endMs - firedMs)}`]),
+    ...(firedMs === null || endMs === null
+      ? [`- State: ${incident.state}`]
+      : [`- Fired for: ${format.duration(endMs - firedMs)}`]),
     ...(value === null ? [] : [`- Value: ${value}`]),
     ...Object.entries(annotations).map(([name, text]) => `- ${escaped(name)}: ${escaped(text)}`),
     `- Link: <${url}>`,
   ]
   const table = (title: string, rows: readonly TimelineRow[]): string =>
-    [`| Time | ${title} |`, '| --- | --- |', ...rows.map(({ atMs, text }) => `| ${format.time(atMs)} | ${escaped(text, '\\|')} |`)].join(
-      '\n',
-    )
+    [
+      `| Time | ${title} |`,
+      '| --- | --- |',
+      ...rows.map(({ atMs, text }) => `| ${format.time(atMs)} | ${escaped(text, '\\|')} |`),
+    ].join('\n')
   const recorded = timeline.map((event) => ({ atMs: event.atMs, text: eventText(event, firedMs !== null, format) }))
   const rows = [...related, ...recorded].sort((a, b) => a.atMs - b.atMs)
   const parts = [

@@ -6,7 +6,8 @@
 //   GET /api/promhive/incidents/‹id›            Incident          status 404 if it is unknown, has expired, or is another tenant's
 //   GET /api/promhive/incidents/‹id›/markdown   a string          parameter: `timezone`
 //
-// All have the envelope of /api/v1: the types below are its `data`, and its `warnings` say what is incomplete. The filter:
+// All have the envelope of /api/v1: the types below are its `data`, and its `warnings` say what is incomplete. The
+// filter:
 //
 //   start, end   incidents that were active at some time in this range, as RFC 3339 or Unix seconds. Default: all
 //   match[]      selectors such as {alertname="Down"}, of which one must match `labels`, with or without `addedLabels`
@@ -86,7 +87,10 @@ export type Incident = ListedIncident &
 /** `isRelated`: it was on the machine of the alert, or in its pod, namespace or job. */
 export type IncidentDeployment = Readonly<{ atMs: number; text: string; isRelated: boolean }>
 
-/** Delivered notifications, also of resolutions. One about several alerts counts once. Unless it is complete, there were more. */
+/**
+ * Delivered notifications, also of resolutions. One about several alerts counts once. Unless it is complete, there were
+ * more.
+ */
 export type NotificationCount = Readonly<{ count: number; lastMs: number | null; isComplete: boolean }>
 
 export type IncidentEvent = Readonly<{ atMs: number }> &
@@ -102,10 +106,16 @@ export type IncidentEvent = Readonly<{ atMs: number }> &
         status: 'firing' | 'resolved'
         /** Of consecutive failures, only the first is listed. */
         outcome: 'sent' | 'failed'
-        /** Why it was sent, such as `first notification`, or the error. A tenant gets '' if the text may quote other alerts. */
+        /**
+         * Why it was sent, such as `first notification`, or the error. A tenant gets '' if the text may quote other
+         * alerts.
+         */
         detail: string
       }>
-    /** `untilMs` is the end of the silence after its last change. A tenant gets '' for the texts of a silence that is not its own. */
+    /**
+     * `untilMs` is the end of the silence after its last change. A tenant gets '' for the texts of a silence that is
+     * not its own.
+     */
     | Readonly<{ kind: 'silenced'; silenceId: string; createdBy: string; comment: string; untilMs: number }>
     | Readonly<{ kind: 'acknowledged'; silenceId: string; name: string; note: string; untilMs: number }>
     /** A silence or an acknowledgement ended before the incident did. */
@@ -137,7 +147,10 @@ export type IncidentCounts = Readonly<{
 
 export type IncidentSummary = Readonly<{
   total: IncidentCounts
-  /** By `alertname`, ordered by `paged` and then by `incidents`. `lastId` is the latest incident, whose `rule` leads to a backtest. */
+  /**
+   * By `alertname`, ordered by `paged` and then by `incidents`. `lastId` is the latest incident, whose `rule` leads to
+   * a backtest.
+   */
   rules: readonly (IncidentCounts & Readonly<{ name: string; lastId: string }>)[]
   /** Only the first 1,000 rules are listed. */
   rulesLeftOut: number

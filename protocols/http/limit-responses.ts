@@ -11,7 +11,9 @@ export type LimitsResponse = Readonly<{
     cacheBytes: number
     headUsedBytes: number
   }> | null
-  /** The memory of queries: its limit, with what they may borrow from the head, and its use; then numbers of queries. */
+  /**
+   * The memory of queries: its limit, with what they may borrow from the head, and its use; then numbers of queries.
+   */
   queries: Readonly<{ limitBytes: number; reservedBytes: number; waiting: number; waits: number; refusals: number }>
   /** The fullest first. */
   limits: readonly LimitUse[]
@@ -22,7 +24,13 @@ export type LimitsResponse = Readonly<{
 /** The response for a request that is restricted to tenants. A limit of 0 means none; `rules` counts the saved ones. */
 export type TenantLimitsResponse = Pick<LimitsResponse, 'limits' | 'refusals'> &
   Readonly<{
-    tenants: readonly Readonly<{ tenant: string; rules: number; rulesMax: number; ruleIntervalMsMin: number; queriesMax: number }>[]
+    tenants: readonly Readonly<{
+      tenant: string
+      rules: number
+      rulesMax: number
+      ruleIntervalMsMin: number
+      queriesMax: number
+    }>[]
   }>
 
 /**
@@ -31,7 +39,9 @@ export type TenantLimitsResponse = Pick<LimitsResponse, 'limits' | 'refusals'> &
  */
 export type LimitUse = Readonly<{ by: string; value: string; limit: number; used: number; enforced: boolean }>
 
-/** The samples of this node's writers that a limit has refused. `metric` and `label` name their main source, or are ''. */
+/**
+ * The samples of this node's writers that a limit has refused. `metric` and `label` name their main source, or are ''.
+ */
 export type LimitRefusal = Readonly<{
   by: string
   value: string

@@ -1,4 +1,5 @@
-// Finds the metrics and their types in the responses for names and metadata. A declared type counts; only without one does the name decide.
+// Finds the metrics and their types in the responses for names and metadata. A declared type counts; only without one
+// does the name decide.
 
 const types = ['counter', 'gauge', 'histogram', 'summary'] as const
 type MetricType = (typeof types)[number] | 'unknown'
@@ -11,9 +12,13 @@ export type Metric = Readonly<{
 }>
 export type Metadata = Readonly<Record<string, readonly Readonly<{ type: string; help: string }>[]>>
 
-/** Whether a gauge of this name may hold seconds since 1970. Some hold a duration instead, which only their value shows. */
+/**
+ * Whether a gauge of this name may hold seconds since 1970. Some hold a duration instead, which only their value shows.
+ */
 export const mayBeTimestamp = (name: string): boolean =>
-  /_(timestamp|m?time|expiry|expiration)_seconds$|_(timestamp|cert_expiry|(?<!threads_)created)$|^ALERTS_FOR_STATE$/.test(name)
+  /_(timestamp|m?time|expiry|expiration)_seconds$|_(timestamp|cert_expiry|(?<!threads_)created)$|^ALERTS_FOR_STATE$/.test(
+    name,
+  )
 
 /** Groups names to metrics: `_bucket`, `_sum` and `_count` of a histogram are one metric. */
 export function metricsOf(names: readonly string[], metadata: Metadata): Metric[] {

@@ -1,4 +1,5 @@
-// Which nodes belong to a hive. Nodes that have left stay in its table and in its status, so most readers have to leave them out.
+// Which nodes belong to a hive. Nodes that have left stay in its table and in its status, so most readers have to leave
+// them out.
 
 /** `left`: the node has handed over everything and is not in the hive any more. Its number is never used again. */
 export type NodeState = 'member' | 'draining' | 'left'
@@ -10,7 +11,8 @@ type List<Node> = Readonly<{ nodes: readonly Node[] }>
 export const hasLeft = (node: Listed | undefined): boolean => node?.state === 'left'
 
 /** The nodes that have not left, including those that are down or draining. */
-export const currentNodes = <Node extends Listed>({ nodes }: List<Node>): Node[] => nodes.filter((node) => !hasLeft(node))
+export const currentNodes = <Node extends Listed>({ nodes }: List<Node>): Node[] =>
+  nodes.filter((node) => !hasLeft(node))
 
 /** The current nodes except `own`. */
 export const otherNodes = <Node extends Listed>(list: List<Node>, own: number): Node[] =>

@@ -3,7 +3,10 @@
 
 export type Page = Readonly<{
   title: string
-  /** The heading below which the navigation has a link to the page; '' for none. Without a group, the page has no link there. */
+  /**
+   * The heading below which the navigation has a link to the page; '' for none. Without a group, the page has no link
+   * there.
+   */
   group?: '' | 'Metrics' | 'Alerting' | 'Scraping' | 'Server'
   /** The page whose link is highlighted while this one is open. */
   of?: string

@@ -64,7 +64,10 @@ export type TargetsOverview = Readonly<{
     >[]
   }>[]
 }>
-/** Exactly one of `scrapePool` and `alertmanagers` names the section to which the discovery belongs; the other one is ''. */
+/**
+ * Exactly one of `scrapePool` and `alertmanagers` names the section to which the discovery belongs; the other one is
+ * ''.
+ */
 export type DiscoveryTroublesData = readonly Readonly<{
   scrapePool: string
   alertmanagers: string
@@ -72,7 +75,13 @@ export type DiscoveryTroublesData = readonly Readonly<{
   reason: string
   since: string
 }>[]
-export type TargetMetadataData = readonly Readonly<{ target: LabelMap; metric?: string; type: string; help: string; unit: string }>[]
+export type TargetMetadataData = readonly Readonly<{
+  target: LabelMap
+  metric?: string
+  type: string
+  help: string
+  unit: string
+}>[]
 export type MetadataData = Readonly<Record<string, readonly Readonly<{ type: string; help: string; unit: string }>[]>>
 export type AlertmanagersData = Readonly<{
   activeAlertmanagers: readonly Readonly<{ url: string }>[]
@@ -135,7 +144,10 @@ export type RulesData = Readonly<{
     pausedUntil?: string
     /** Until then, alerts from before a downtime cannot end. */
     warmUpUntil?: string
-    /** Extensions of Promhive: the labels of the only series that the group reads and writes; and where it was saved by API. */
+    /**
+     * Extensions of Promhive: the labels of the only series that the group reads and writes; and where it was saved by
+     * API.
+     */
     owner?: LabelMap
     saved?: SavedGroupAddress
   }>[]
@@ -167,12 +179,20 @@ export type BuildInfoData = Readonly<{
 }>
 type NamedValue = Readonly<{ name: string; value: number }>
 export type TsdbStatusData = Readonly<{
-  headStats: Readonly<{ numSeries: number; numLabelPairs: number; chunkCount: number; minTime: number; maxTime: number }>
+  headStats: Readonly<{
+    numSeries: number
+    numLabelPairs: number
+    chunkCount: number
+    minTime: number
+    maxTime: number
+  }>
   seriesCountByMetricName: readonly NamedValue[]
   labelValueCountByLabelName: readonly NamedValue[]
   memoryInBytesByLabelName: readonly NamedValue[]
   seriesCountByLabelValuePair: readonly NamedValue[]
-  /** Only with `match[]` or `focusLabel`: the number of matching series, and their numbers by the values of that label. */
+  /**
+   * Only with `match[]` or `focusLabel`: the number of matching series, and their numbers by the values of that label.
+   */
   totalSeries?: number
   seriesCountByFocusLabelValue?: readonly NamedValue[]
 }>

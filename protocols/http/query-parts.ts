@@ -4,13 +4,19 @@
 export type QueryPart = Readonly<{
   /** The part as a complete expression. */
   text: string
-  /** The operation that this part applies to its own parts: `sum by (job)`, `rate`, `>`. For a selector or a number, its text. */
+  /**
+   * The operation that this part applies to its own parts: `sum by (job)`, `rate`, `>`. For a selector or a number, its
+   * text.
+   */
   name: string
   type: 'scalar' | 'string' | 'vector' | 'matrix'
   parts: readonly QueryPart[]
 }>
 
-/** The parts of the whole expression. If it compares something with a number, as most alerts do, `comparison` has both sides. */
+/**
+ * The parts of the whole expression. If it compares something with a number, as most alerts do, `comparison` has both
+ * sides.
+ */
 export type QueryParts = Readonly<{
   whole: QueryPart
   comparison: Readonly<{ text: string; operator: string; threshold: number }> | null
@@ -25,4 +31,8 @@ export type QueryOfServer = Readonly<{
   /** '' if this server ran the query itself, for example for a rule. */
   client: string
 }>
-export type QueriesOfServer = Readonly<{ running: readonly QueryOfServer[]; slowest: readonly QueryOfServer[]; canStop: boolean }>
+export type QueriesOfServer = Readonly<{
+  running: readonly QueryOfServer[]
+  slowest: readonly QueryOfServer[]
+  canStop: boolean
+}>

@@ -1,12 +1,18 @@
-// The response of /api/promhive/query_plan: where each operation of a query has run, and what has moved between these places.
+// The response of /api/promhive/query_plan: where each operation of a query has run, and what has moved between these
+// places.
 
 export type PlanNode = Readonly<{
   /** A selector, or what is applied to the inputs: `rate[5m]`, `* 8`, `sum by (job)`. */
   operation: string
-  /** `shards`: in each storage worker of each node, on its own series. `coordinator`: in one worker of the node that was queried. */
+  /**
+   * `shards`: in each storage worker of each node, on its own series. `coordinator`: in one worker of the node that was
+   * queried.
+   */
   runsOn: 'shards' | 'coordinator'
   inputs: readonly PlanNode[]
-  /** For the last operation on the shards: what all of them together have returned. Partial aggregates count as series. */
+  /**
+   * For the last operation on the shards: what all of them together have returned. Partial aggregates count as series.
+   */
   toCoordinator?: Transfer
   /** For an operation on the shards that needs a vector from the coordinator: the copies of this vector. */
   toShards?: Transfer
@@ -21,7 +27,9 @@ export type QueryPlan = Readonly<{
   root: PlanNode
   /** The storage workers that have read series. */
   workers: number
-  /** Rounds of requests to these workers; 0 if a single worker has evaluated the whole query, so that nothing has moved. */
+  /**
+   * Rounds of requests to these workers; 0 if a single worker has evaluated the whole query, so that nothing has moved.
+   */
   stages: number
   /** Of all stages, including the requests themselves and results that were discarded. */
   bytesToShards: number

@@ -1,11 +1,13 @@
 // How metrics about requests are recognized, by the dashboard of a job and by the services of the overview.
 
 export const countSuffix = /[_.](requests?|responses?|calls|handled)(_count)?(_total)?$/
-export const durationSuffix = /[_.](((requests?|responses?|calls?|handling)([_.](duration|latency|time))?|(?<=server[_.])duration)_(milli)?seconds|request\.duration)$/ // prettier-ignore
+export const durationSuffix =
+  /[_.](((requests?|responses?|calls?|handling)([_.](duration|latency|time))?|(?<=server[_.])duration)_(milli)?seconds|request\.duration)$/
 
 /** Values of a status label that mean a failure of the server: in HTTP, in gRPC, and in words. */
 export const failures = '5..|Unknown|DeadlineExceeded|Unimplemented|Internal|Unavailable|DataLoss'
 export const failureWords = '(?i).*(error|fail).*'
 
 /** The requests that a program serves come before those that it sends. 0: it serves them by HTTP or gRPC. */
-export const requestRank = (name: string): number => (/client|upstream|outgoing/.test(name) ? 2 : /http|grpc|server/.test(name) ? 0 : 1)
+export const requestRank = (name: string): number =>
+  /client|upstream|outgoing/.test(name) ? 2 : /http|grpc|server/.test(name) ? 0 : 1

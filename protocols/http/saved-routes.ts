@@ -2,7 +2,10 @@
 import type { VersionData } from './dashboard-edits.ts'
 
 /** A saved Alertmanager configuration, with the keys of Mimir's API. */
-export type SavedRoutesParts = Readonly<{ alertmanager_config: string; template_files: Readonly<Record<string, string>> }>
+export type SavedRoutesParts = Readonly<{
+  alertmanager_config: string
+  template_files: Readonly<Record<string, string>>
+}>
 
 export type SavedRoutesData = Readonly<{
   /** Those of the requested version, by default the current one; null if there is none. */

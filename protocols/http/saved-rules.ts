@@ -1,6 +1,9 @@
 // Rule groups that were saved by API, for the web application.
 
-/** Together with the group's name, this identifies a saved group. `tenant` is '' for none; `version` is the ETag, without quotes. */
+/**
+ * Together with the group's name, this identifies a saved group. `tenant` is '' for none; `version` is the ETag,
+ * without quotes.
+ */
 export type SavedGroupAddress = Readonly<{ tenant: string; namespace: string; version: string }>
 
 /** An item of /api/promhive/saved_rules. */

@@ -1,4 +1,5 @@
-// Finds the metric names that a misspelt or outdated one may stand for. The server and the web application suggest the same.
+// Finds the metric names that a misspelt or outdated one may stand for. The server and the web application suggest the
+// same.
 
 /** The names that differ in at most a sixth of the letters, nearest first. */
 export function nearNames(name: string, names: readonly string[]): string[] {
@@ -13,8 +14,9 @@ export function nearNames(name: string, names: readonly string[]): string[] {
 }
 
 /**
- * Number of letters that have to be inserted, removed or changed to make one text from the other; any larger number if that exceeds `most`.
- * A server may compare thousands of rules with thousands of names, so only the cells within `most` of the diagonal are computed.
+ * Number of letters that have to be inserted, removed or changed to make one text from the other; any larger number if
+ * that exceeds `most`. A server may compare thousands of rules with thousands of names, so only the cells within `most`
+ * of the diagonal are computed.
  * @param row scratch space, one longer than `b`.
  */
 function distanceOf(a: string, b: string, most: number, row: Int32Array): number {

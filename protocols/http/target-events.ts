@@ -1,5 +1,5 @@
-// Finds restarts, deployments, new configurations and failed scrapes in the raw samples of targets, so their times are exact.
-// Pages show all of them, and the server keeps the deployments with their incidents.
+// Finds restarts, deployments, new configurations and failed scrapes in the raw samples of targets, so their times are
+// exact. Pages show all of them, and the server keeps the deployments with their incidents.
 import type { LabelMap as LabelSet, WireSample as Point } from './prometheus-responses.ts'
 
 type Range = Readonly<{ startMs: number; endMs: number }>
@@ -20,7 +20,11 @@ export type NearbyEvent = Readonly<{
 export const startMetric = 'process_start_time_seconds'
 const reloadMetric = 'prometheus_config_last_reload_success_timestamp_seconds'
 /** The values of these metrics are the times of events. */
-const timeMetrics = { node_boot_time_seconds: 'booted', [startMetric]: 'started', [reloadMetric]: 'read its configuration' }
+const timeMetrics = {
+  node_boot_time_seconds: 'booted',
+  [startMetric]: 'started',
+  [reloadMetric]: 'read its configuration',
+}
 export const versionMetrics = '.+_build_info'
 export const eventMetrics = ['up', ...Object.keys(timeMetrics), versionMetrics].join('|')
 
@@ -46,7 +50,8 @@ export function rangesAround({ startMs, endMs }: Readonly<{ startMs: number; end
 }
 
 type Described = Pick<NearbyEvent, 'atMs' | 'text'>
-export const isSameEvent = (a: Described, b: Described): boolean => a.text === b.text && Math.abs(a.atMs - b.atMs) <= jitterMs
+export const isSameEvent = (a: Described, b: Described): boolean =>
+  a.text === b.text && Math.abs(a.atMs - b.atMs) <= jitterMs
 
 /** A query, for the end of the range, of the targets that may have events. */
 export function changedTargetsQuery({ startMs, endMs }: Range): string {
@@ -63,7 +68,9 @@ export function changedTargetsQuery({ startMs, endMs }: Range): string {
 /** What two targets, or a target and an alert, on the same machine have in common: `instance` without its port. */
 export const machineOf = (labels: LabelSet): string => (labels['instance'] ?? '').replace(/:\d+$/, '')
 
-/** Whether something is on the machine of an alert. An alert that names no machine is about its pod, namespace or job. */
+/**
+ * Whether something is on the machine of an alert. An alert that names no machine is about its pod, namespace or job.
+ */
 export function isRelated(labels: LabelSet, alert: LabelSet): boolean {
   if (machineOf(alert) !== '' && machineOf(alert) === machineOf(labels)) return true
   const name = (machineOf(alert) === '' ? ['pod', 'namespace', 'job'] : ['pod']).find((one) => one in alert)
@@ -72,7 +79,11 @@ export function isRelated(labels: LabelSet, alert: LabelSet): boolean {
 
 type Version = Readonly<{ atMs: number; version: string }>
 /** `versions` has the samples of each metric with a version, the oldest first. */
-type Target = Readonly<{ labels: LabelSet; series: readonly RawSeries[]; versions: ReadonlyMap<string, readonly Version[]> }>
+type Target = Readonly<{
+  labels: LabelSet
+  series: readonly RawSeries[]
+  versions: ReadonlyMap<string, readonly Version[]>
+}>
 
 export function targetEvents(all: readonly RawSeries[], { startMs, endMs }: Range): NearbyEvent[] {
   const byTarget = Map.groupBy(all, ({ metric }) => JSON.stringify([metric['job'], metric['instance']]))
@@ -115,23 +126,31 @@ function eventsOf(target: Target, all: readonly Target[]): NearbyEvent[] {
         isExplained(metric, atMs) ? [] : [event(atMs, text, metric === reloadMetric ? 'reloaded' : 'started')],
       ),
     ),
-    ...new Map(deployments.map(({ atMs, text }) => [`${atMs} ${text}`, event(atMs, `was deployed: ${text}`, 'deployed')])).values(),
+    ...new Map(
+      deployments.map(({ atMs, text }) => [`${atMs} ${text}`, event(atMs, `was deployed: ${text}`, 'deployed')]),
+    ).values(),
     ...samplesOf('up').flatMap((values) =>
       values
         .filter(([, value], i) => i > 0 && value !== values[i - 1]![1])
-        .map(([at, value]) => (value === '0' ? event(at * 1000, 'went down', 'down') : event(at * 1000, 'came back up', 'up'))),
+        .map(([at, value]) =>
+          value === '0' ? event(at * 1000, 'went down', 'down') : event(at * 1000, 'came back up', 'up'),
+        ),
     ),
   ]
 }
 
 /** A target may report several versions at once, such as those of its plug-ins. */
 function versionsOf(series: readonly RawSeries[]): Target['versions'] {
-  const withVersion = series.filter(({ metric }) => metric['__name__']?.endsWith('_build_info') === true && 'version' in metric)
+  const withVersion = series.filter(
+    ({ metric }) => metric['__name__']?.endsWith('_build_info') === true && 'version' in metric,
+  )
   return new Map(
     Array.from(
       Map.groupBy(withVersion, ({ metric }) => metric['__name__']!),
       ([name, some]) => {
-        const samples = some.flatMap(({ metric, values = [] }) => values.map(([at]) => ({ atMs: at * 1000, version: metric['version']! })))
+        const samples = some.flatMap(({ metric, values = [] }) =>
+          values.map(([at]) => ({ atMs: at * 1000, version: metric['version']! })),
+        )
         const scrapes = Array.from(
           Map.groupBy(samples, ({ atMs }) => atMs),
           ([atMs, same]) => ({ atMs, version: [...new Set(same.map(({ version }) => version))].sort().join(', ') }),
@@ -143,7 +162,10 @@ function versionsOf(series: readonly RawSeries[]): Target['versions'] {
 }
 
 /** `afterMs` and `atMs` are the last sample of the old version and the first of the new one. */
-function versionChanges(target: Target, all: readonly Target[]): Readonly<{ afterMs: number; atMs: number; text: string }>[] {
+function versionChanges(
+  target: Target,
+  all: readonly Target[],
+): Readonly<{ afterMs: number; atMs: number; text: string }>[] {
   return [...target.versions].flatMap(([metric, samples]) =>
     samples.flatMap(({ atMs, version }, i) => {
       const previous = samples[i - 1] ?? replacedVersion(target, metric, all)

@@ -13,7 +13,12 @@ export const subjects = {
   alert: 'Alerts',
 } as const
 /** `version`: the two differ by a known change between versions of Prometheus. */
-export const verdicts = { equal: 'Equal', different: 'Different', version: 'Changed in Prometheus', unknown: 'Not compared' } as const
+export const verdicts = {
+  equal: 'Equal',
+  different: 'Different',
+  version: 'Changed in Prometheus',
+  unknown: 'Not compared',
+} as const
 export type Subject = keyof typeof subjects
 export type Verdict = keyof typeof verdicts
 
@@ -53,18 +58,29 @@ export type TrialReport = Readonly<{
 }>
 
 export const isDifference = ({ verdict }: Outcome): boolean => verdict === 'different' || verdict === 'version'
-export const withVerdict = (all: readonly Comparison[], wanted: Verdict): Comparison[] => all.filter(({ verdict }) => verdict === wanted)
+export const withVerdict = (all: readonly Comparison[], wanted: Verdict): Comparison[] =>
+  all.filter(({ verdict }) => verdict === wanted)
 
 /** For each subject that has comparisons, their numbers in the order of `verdicts`. */
 export function tallyOf({ comparisons }: TrialReport): Readonly<{ title: string; counts: readonly number[] }>[] {
   return Object.entries(subjects).flatMap(([key, title]) => {
     const own = comparisons.filter(({ subject }) => subject === key)
-    return own.length === 0 ? [] : [{ title, counts: Object.keys(verdicts).map((one) => withVerdict(own, one as Verdict).length) }]
+    return own.length === 0
+      ? []
+      : [{ title, counts: Object.keys(verdicts).map((one) => withVerdict(own, one as Verdict).length) }]
   })
 }
 
-export function listsOf({ cannotFire, noisiest, notified }: TrialReport): (readonly [title: string, remarks: readonly Remark[]])[] {
-  const lists = { 'Rules that cannot fire': cannotFire, 'Noisiest rules of the last week': noisiest, 'Would have been notified': notified }
+export function listsOf({
+  cannotFire,
+  noisiest,
+  notified,
+}: TrialReport): (readonly [title: string, remarks: readonly Remark[]])[] {
+  const lists = {
+    'Rules that cannot fire': cannotFire,
+    'Noisiest rules of the last week': noisiest,
+    'Would have been notified': notified,
+  }
   return Object.entries(lists).filter(([, { length }]) => length > 0)
 }
 
@@ -107,7 +123,10 @@ export const scopeText = ({ scrapes }: TrialReport): string =>
     : 'Only the engines are compared. Without --config.file, it is unknown whether Promhive would store the same series.'
 
 /** When a verdict was made, and on how many series; '' before the first attempt. */
-export function basisText({ atMs, series }: Pick<Outcome, 'atMs' | 'series'>, timeText: (ms: number) => string): string {
+export function basisText(
+  { atMs, series }: Pick<Outcome, 'atMs' | 'series'>,
+  timeText: (ms: number) => string,
+): string {
   if (atMs === undefined) return ''
   return series === undefined ? timeText(atMs) : `${timeText(atMs)}, ${series.toLocaleString('en')} series`
 }

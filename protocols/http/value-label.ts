@@ -1,6 +1,10 @@
-// Recognizes a common mistake in alerting rules: a label that contains the alert's value. The web application uses this too.
+// Recognizes a common mistake in alerting rules: a label that contains the alert's value. The web application uses this
+// too.
 
-/** An action that prints the value. Conditions, as in `{{ if gt $value 9.0 }}page{{ end }}`, and assignments print nothing. */
+/**
+ * An action that prints the value. Conditions, as in `{{ if gt $value 9.0 }}page{{ end }}`, and assignments print
+ * nothing.
+ */
 const printsValue = (action: string): boolean =>
   /\$value\b|\.Value\b|\|\s*value\b/.test(action) && !/^-?\s*(if\b|else\b|\/\*|\$\w+\s*:?=)/.test(action)
 

@@ -1,4 +1,5 @@
-// LZW as Go's compress/lzw writes it, with the least significant bits first and 8-bit literals: memberlist compresses messages with it.
+// LZW as Go's compress/lzw writes it, with the least significant bits first and 8-bit literals: memberlist compresses
+// messages with it.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
 
@@ -9,7 +10,8 @@ const widthMax = 12
 /** @throws PromhiveError DECODE, TOO_LARGE */
 export function expandLzw(bytes: Uint8Array, bytesMax: number): Uint8Array {
   const out = new ByteWriter(Math.min(bytes.length * 3 + 64, bytesMax))
-  // A code stands for an earlier text and the byte after it. Both are already in the output: the tables give their start and joint length.
+  // A code stands for an earlier text and the byte after it. Both are already in the output: the tables give their
+  // start and joint length.
   const startOf = new Uint32Array(1 << widthMax)
   const lengthOf = new Uint32Array(1 << widthMax)
   let width = 9
@@ -42,7 +44,8 @@ export function expandLzw(bytes: Uint8Array, bytesMax: number): Uint8Array {
       for (let i = 0; i < length; i++) out.bytes[from + i] = out.bytes[start + i]!
       out.length += length
     } else throw new PromhiveError('DECODE', `cannot expand message: invalid code ${code}`)
-    if (out.length > bytesMax) throw new PromhiveError('TOO_LARGE', `decompressed message is larger than limit (${bytesMax})`)
+    if (out.length > bytesMax)
+      throw new PromhiveError('TOO_LARGE', `decompressed message is larger than limit (${bytesMax})`)
     // the next code stands for this text and the byte after it; a full table is not changed any more
     if (highest === (1 << widthMax) - 1) continue
     highest++

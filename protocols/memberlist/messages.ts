@@ -34,7 +34,8 @@ export type IndirectPingMessage = Source &
   Readonly<{ kind: 'indirectPing'; sequence: number; node: string; target: NodeAddress; nack: boolean }>
 export type AckMessage = Readonly<{ kind: 'ack' | 'nack'; sequence: number }>
 export type UserMessage = Readonly<{ kind: 'user'; data: Uint8Array }>
-export type Message = AliveMessage | SuspectMessage | DeadMessage | PingMessage | IndirectPingMessage | AckMessage | UserMessage
+export type Message =
+  AliveMessage | SuspectMessage | DeadMessage | PingMessage | IndirectPingMessage | AckMessage | UserMessage
 
 export const types = {
   ping: 0, indirectPing: 1, ack: 2, suspect: 3, alive: 4, dead: 5, pushPull: 6, compound: 7, user: 8, compress: 9, encrypt: 10, nack: 11, checksum: 12, error: 13,
@@ -42,7 +43,8 @@ export const types = {
 } as const // prettier-ignore
 
 /**
- * Protocol versions: minimum, maximum and current version of memberlist, then of the messages of its user. Alertmanagers require all six.
+ * Protocol versions: minimum, maximum and current version of memberlist, then of the messages of its user.
+ * Alertmanagers require all six.
  */
 export const versions = Uint8Array.of(1, 5, 2, 0, 0, 0)
 /** The largest state that peers exchange. */
@@ -59,7 +61,14 @@ export function encodeMessage(message: Message): Uint8Array {
       break
     case 'alive': {
       const { incarnation, node, address, meta, versions: Vsn } = message
-      writeFields(writer, { Incarnation: incarnation, Node: node, Addr: parseIp(address.host), Port: address.port, Meta: meta, Vsn })
+      writeFields(writer, {
+        Incarnation: incarnation,
+        Node: node,
+        Addr: parseIp(address.host),
+        Port: address.port,
+        Meta: meta,
+        Vsn,
+      })
       break
     }
     case 'suspect':
@@ -105,14 +114,26 @@ export function decodeMessage(bytes: Uint8Array): Message {
     case types.suspect:
     case types.dead: {
       const kind = type === types.dead ? 'dead' : 'suspect'
-      return { kind, node: textOf(fields, 'Node'), incarnation: numberOf(fields, 'Incarnation'), from: textOf(fields, 'From') }
+      return {
+        kind,
+        node: textOf(fields, 'Node'),
+        incarnation: numberOf(fields, 'Incarnation'),
+        from: textOf(fields, 'From'),
+      }
     }
     case types.ping:
       return { kind: 'ping', sequence: numberOf(fields, 'SeqNo'), node: textOf(fields, 'Node'), ...sourceOf(fields) }
     case types.indirectPing: {
       const target = addressOf(fields, 'Target', 'Port')
       const nack = fields.get('Nack') === true
-      return { kind: 'indirectPing', sequence: numberOf(fields, 'SeqNo'), node: textOf(fields, 'Node'), target, nack, ...sourceOf(fields) }
+      return {
+        kind: 'indirectPing',
+        sequence: numberOf(fields, 'SeqNo'),
+        node: textOf(fields, 'Node'),
+        target,
+        nack,
+        ...sourceOf(fields),
+      }
     }
     case types.ack:
     case types.nack:
@@ -124,7 +145,12 @@ export function decodeMessage(bytes: Uint8Array): Message {
 
 export function nodeFields(fields: Fields): Pick<AliveMessage, 'incarnation' | 'address' | 'meta' | 'versions'> {
   const address = addressOf(fields, 'Addr', 'Port')
-  return { incarnation: numberOf(fields, 'Incarnation'), address, meta: bytesOf(fields, 'Meta').slice(), versions: versionsOf(fields) }
+  return {
+    incarnation: numberOf(fields, 'Incarnation'),
+    address,
+    meta: bytesOf(fields, 'Meta').slice(),
+    versions: versionsOf(fields),
+  }
 }
 
 /** Go sends a list of bytes either as a byte string or as numbers. */
@@ -137,7 +163,10 @@ function addressOf(fields: Fields, host: string, port: string): NodeAddress {
 }
 function sourceOf(fields: Fields): Source {
   const known = bytesOf(fields, 'SourceAddr').length > 0 && numberOf(fields, 'SourcePort') > 0
-  return { source: known ? addressOf(fields, 'SourceAddr', 'SourcePort') : null, sourceNode: textOf(fields, 'SourceNode') }
+  return {
+    source: known ? addressOf(fields, 'SourceAddr', 'SourcePort') : null,
+    sourceNode: textOf(fields, 'SourceNode'),
+  }
 }
 
 /** The bytes that a message needs in a compound packet besides its own. */
@@ -175,7 +204,8 @@ export function writeLabel(writer: ByteWriter, label: string): void {
 /** Calls `each` for every message of a packet. @throws PromhiveError DECODE, also if the packet has another label */
 export function decodePacket(packet: Uint8Array, label: string, each: (message: Uint8Array) => void): void {
   const { found, rest } = splitLabel(packet)
-  if (found !== label) throw new PromhiveError('DECODE', `discarding packet with unacceptable label ${JSON.stringify(found)}`)
+  if (found !== label)
+    throw new PromhiveError('DECODE', `discarding packet with unacceptable label ${JSON.stringify(found)}`)
   let bytes = rest
   if (bytes.length >= 5 && bytes[0] === types.checksum) {
     const expected = ((bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!) >>> 0
@@ -188,7 +218,8 @@ export function decodePacket(packet: Uint8Array, label: string, each: (message: 
 function splitLabel(bytes: Uint8Array): { found: string; rest: Uint8Array } {
   if (bytes[0] !== types.label) return { found: '', rest: bytes }
   const end = 2 + (bytes[1] ?? 0)
-  if (end === 2 || bytes.length < end) throw new PromhiveError('DECODE', 'cannot decode label; packet has been truncated')
+  if (end === 2 || bytes.length < end)
+    throw new PromhiveError('DECODE', 'cannot decode label; packet has been truncated')
   return { found: new TextDecoder().decode(bytes.subarray(2, end)), rest: bytes.subarray(end) }
 }
 
@@ -209,6 +240,7 @@ function unpack(bytes: Uint8Array, each: (message: Uint8Array) => void, depth: n
 
 /** Decompresses a message. @throws PromhiveError */
 export function expand(fields: Fields): Uint8Array {
-  if (numberOf(fields, 'Algo') !== 0) throw new PromhiveError('DECODE', `cannot decompress unknown algorithm ${numberOf(fields, 'Algo')}`)
+  if (numberOf(fields, 'Algo') !== 0)
+    throw new PromhiveError('DECODE', `cannot decompress unknown algorithm ${numberOf(fields, 'Algo')}`)
   return expandLzw(bytesOf(fields, 'Buf'), expandedBytesMax)
 }

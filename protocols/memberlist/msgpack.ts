@@ -1,12 +1,14 @@
-// The part of MessagePack that memberlist uses: maps of named fields. Its encoder writes both texts and bytes in the old "raw" form, so
-// both are read as bytes, and the readers of text fields decode them.
+// The part of MessagePack that memberlist uses: maps of named fields. Its encoder writes both texts and bytes in the
+// old "raw" form, so both are read as bytes, and the readers of text fields decode them.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { utf8Bytes, type ByteWriter } from '../../src/base/bytes.ts'
 
 export type Field = Uint8Array | number | boolean | null | readonly Field[] | Fields
 export type Fields = ReadonlyMap<string, Field>
 
-/** The bytes end within a value. At least the first `needed` bytes are required; the reader of a stream waits for them. */
+/**
+ * The bytes end within a value. At least the first `needed` bytes are required; the reader of a stream waits for them.
+ */
 export class ShortError extends Error {
   readonly needed: number
   constructor(needed: number) {
@@ -132,7 +134,10 @@ export function textOf(fields: Fields, name: string): string {
 const names = new Map<string, Uint8Array>()
 
 /** Writes a map of fields, with texts and bytes in the raw form. */
-export function writeFields(writer: ByteWriter, fields: Readonly<Record<string, string | number | boolean | Uint8Array>>): void {
+export function writeFields(
+  writer: ByteWriter,
+  fields: Readonly<Record<string, string | number | boolean | Uint8Array>>,
+): void {
   const entries = Object.entries(fields)
   writer.u8(0x80 | entries.length)
   for (const [name, value] of entries) {

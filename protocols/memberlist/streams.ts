@@ -1,5 +1,5 @@
-// Streams of memberlist: one message, for some an answer, then the end. The length is not sent first, so a message is decoded again
-// whenever more bytes have arrived, until it is complete.
+// Streams of memberlist: one message, for some an answer, then the end. The length is not sent first, so a message is
+// decoded again whenever more bytes have arrived, until it is complete.
 //
 //   push-pull 6 · fields: Nodes, UserStateLen, Join · fields of each node · state of the user          answered by the same
 //   user      8 · fields: UserMsgLen · data
@@ -40,8 +40,14 @@ export function encodePushPull({ join, nodes, state }: Omit<PushPull, 'kind'>, l
   writeFields(writer, { Nodes: nodes.length, UserStateLen: state.length, Join: join })
   for (const { name, address, meta, incarnation, state: nodeState, versions: Vsn } of nodes) {
     writeFields(writer, {
-      Name: name, Addr: parseIp(address.host), Port: address.port, Meta: meta, Incarnation: incarnation, State: nodeStates.indexOf(nodeState), Vsn,
-    }) // prettier-ignore
+      Name: name,
+      Addr: parseIp(address.host),
+      Port: address.port,
+      Meta: meta,
+      Incarnation: incarnation,
+      State: nodeStates.indexOf(nodeState),
+      Vsn,
+    })
   }
   writer.raw(state)
   return writer.written()
@@ -70,11 +76,13 @@ export function decodeStreamMessage(bytes: Uint8Array, label: string): StreamMes
     let found = ''
     if (reader.raw(1)[0] === types.label) found = new TextDecoder().decode(reader.raw(reader.raw(1)[0]!))
     else reader.at = 0
-    if (found !== label) throw new PromhiveError('DECODE', `discarding stream with unacceptable label ${JSON.stringify(found)}`)
+    if (found !== label)
+      throw new PromhiveError('DECODE', `discarding stream with unacceptable label ${JSON.stringify(found)}`)
     return decodeBody(reader)
   } catch (thrown) {
     if (!(thrown instanceof ShortError)) throw thrown
-    if (thrown.needed > 2 * stateBytesMax) throw new PromhiveError('TOO_LARGE', `message of ${thrown.needed} bytes exceeds limit`)
+    if (thrown.needed > 2 * stateBytesMax)
+      throw new PromhiveError('TOO_LARGE', `message of ${thrown.needed} bytes exceeds limit`)
     return thrown.needed
   }
 }
@@ -100,12 +108,19 @@ function decodeBody(reader: MsgpackReader): StreamMessage {
       const nodes: NodeEntry[] = []
       for (let i = 0; i < count; i++) {
         const node = reader.fields()
-        nodes.push({ name: textOf(node, 'Name'), state: nodeStates[numberOf(node, 'State')] ?? 'dead', ...nodeFields(node) })
+        nodes.push({
+          name: textOf(node, 'Name'),
+          state: nodeStates[numberOf(node, 'State')] ?? 'dead',
+          ...nodeFields(node),
+        })
       }
       return { kind: 'pushPull', join: fields.get('Join') === true, nodes, state: reader.raw(stateBytes) }
     }
     case types.user:
-      return { kind: 'user', data: reader.raw(bounded(numberOf(fields, 'UserMsgLen'), stateBytesMax, 'user message length')) }
+      return {
+        kind: 'user',
+        data: reader.raw(bounded(numberOf(fields, 'UserMsgLen'), stateBytesMax, 'user message length')),
+      }
     case types.error:
       return { kind: 'error', message: textOf(fields, 'Error') }
     case types.ping:

@@ -129,7 +129,8 @@ function readInteger(reader: ProtoReader): number | bigint {
 function textOfValue(value: Value): string {
   if (value === null) return ''
   if (typeof value === 'string') return value
-  if (typeof value === 'number') return Number.isFinite(value) ? numberText(value) : `json: unsupported value: ${specialText(value)}`
+  if (typeof value === 'number')
+    return Number.isFinite(value) ? numberText(value) : `json: unsupported value: ${specialText(value)}`
   if (typeof value === 'boolean' || typeof value === 'bigint') return String(value)
   if (value instanceof Uint8Array) return base64(value)
   return jsonOf(value) ?? ''

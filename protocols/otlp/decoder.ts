@@ -1,5 +1,5 @@
-// Decodes metrics of OpenTelemetry into columns. A series is found by the bytes that describe it in the message; its labels are created
-// only when the series is new.
+// Decodes metrics of OpenTelemetry into columns. A series is found by the bytes that describe it in the message; its
+// labels are created only when the series is new.
 //
 //   metric    1 name  2 help  3 unit  5 gauge | 7 sum | 9 histogram | 10 exponential | 11 summary  { 1 points*   2 temporality   3 monotonic }
 //   key       scope <number> │ kind of metric │ name │ unit │ attributes … 0 │ kind of series of a histogram or summary │ bound
@@ -55,7 +55,10 @@ class OutsideOfScope extends Error {}
 
 export class OtlpDecoder extends WriteDecoder {
   readonly zeros = new StartZeros()
-  /** The generated samples of target_info. They are appended separately, because their rejection is no rejection of a data point. */
+  /**
+   * The generated samples of target_info. They are appended separately, because their rejection is no rejection of a
+   * data point.
+   */
   readonly infos = new WriteColumns()
   readonly streams: DeltaStreams
   /** Data points of the last message that have a sum although their count is 0. */
@@ -82,7 +85,8 @@ export class OtlpDecoder extends WriteDecoder {
   /** The number that `streams` has for the current resource and scope; 0 until a delta needs it. */
   #sender = 0
   /**
-   * Lengths of the beginning of the key that all data points of the metric share, and of the part that the series of a data point share.
+   * Lengths of the beginning of the key that all data points of the metric share, and of the part that the series of a
+   * data point share.
    */
   #prefixLength = 0
   #keyLength = 0
@@ -90,7 +94,12 @@ export class OtlpDecoder extends WriteDecoder {
   #start = 0
   #end = 0
 
-  constructor(appender: Appender, cache: Omit<SeriesCacheOptions, 'release'>, options: OtlpOptions, streams: DeltaStreams) {
+  constructor(
+    appender: Appender,
+    cache: Omit<SeriesCacheOptions, 'release'>,
+    options: OtlpOptions,
+    streams: DeltaStreams,
+  ) {
     super(appender, cache)
     this.streams = streams
     this.#options = options
@@ -172,7 +181,10 @@ export class OtlpDecoder extends WriteDecoder {
     this.#hasPoints = hasPoints
   }
 
-  /** Runs `work`. Returns false if it rejects the metric's labels or kind: then the metric's remaining data points are skipped. */
+  /**
+   * Runs `work`. Returns false if it rejects the metric's labels or kind: then the metric's remaining data points are
+   * skipped.
+   */
   #guarded(work: () => unknown): boolean {
     try {
       work()
@@ -184,12 +196,16 @@ export class OtlpDecoder extends WriteDecoder {
     }
   }
 
-  /** Reads the fields that all data points of the metric share, and begins their keys. Returns false if there are no data points. */
+  /**
+   * Reads the fields that all data points of the metric share, and begins their keys. Returns false if there are no
+   * data points.
+   */
   #enterData(start: number, end: number): boolean {
     const { reader } = this
     const metric = this.#metric
     const kind = dataFields.get(metric.field)
-    if (kind === undefined) throw new NamingProblem(`metric ${quote(this.naming.nameOf(metric))} has no data of a kind that is known`)
+    if (kind === undefined)
+      throw new NamingProblem(`metric ${quote(this.naming.nameOf(metric))} has no data of a kind that is known`)
     reader.at = start
     reader.end = end
     let points = 0
@@ -207,7 +223,9 @@ export class OtlpDecoder extends WriteDecoder {
     if (metric.field !== 0x2a && kind !== 'summary') {
       const isDelta = given === temporality.delta
       if (given !== temporality.cumulative && (!isDelta || this.#options.deltas === 'refuse')) {
-        throw new NamingProblem(`invalid temporality and type combination for metric ${quote(this.naming.nameOf(metric))}`)
+        throw new NamingProblem(
+          `invalid temporality and type combination for metric ${quote(this.naming.nameOf(metric))}`,
+        )
       }
       metric.isDelta = isDelta
       metric.isKeptDelta = isDelta && this.#options.deltas === 'keep'
@@ -216,7 +234,8 @@ export class OtlpDecoder extends WriteDecoder {
       if (this.emptyMetrics++ === 0) this.emptyName = this.naming.nameOf(metric)
       return false
     }
-    if (this.wantsMetadata(metric.nameStart, metric.nameEnd)) this.addMetadata(this.naming.familyOf(metric), this.naming.metadataOf(metric))
+    if (this.wantsMetadata(metric.nameStart, metric.nameEnd))
+      this.addMetadata(this.naming.familyOf(metric), this.naming.metadataOf(metric))
     this.naming.beginKey(metric, this.#key)
     this.#prefixLength = this.#key.length
     return true
@@ -264,7 +283,8 @@ export class OtlpDecoder extends WriteDecoder {
     point.read(reader, end, kind, this.#copyAttribute)
     this.#key.u8(0)
     this.#keyLength = this.#key.length
-    // A refused point must not extend target_info, whose samples in the future would make the following ones out of order
+    // A refused point must not extend target_info, whose samples in the future would make the following ones out of
+    // order
     if (point.timeMs > this.timeMaxMs) return this.refuse(tooFarAhead + this.#forMetric())
     if (point.timeMs < this.#earliestMs) this.#earliestMs = point.timeMs
     if (point.timeMs > this.#latestMs) this.#latestMs = point.timeMs
@@ -357,7 +377,13 @@ export class OtlpDecoder extends WriteDecoder {
     const { isEnd, startMs, timeMs } = this.#point
     if (!isEnd && histogram.count === 0 && histogram.sum !== 0) this.emptyWithSum++
     const handle = this.#series(seriesParts.whole, 0)
-    const isTaken = this.addHistogram(handle, isEnd ? staleHistogram(histogram) : histogram, timeMs, startMs, this.#forMetric)
+    const isTaken = this.addHistogram(
+      handle,
+      isEnd ? staleHistogram(histogram) : histogram,
+      timeMs,
+      startMs,
+      this.#forMetric,
+    )
     if (isTaken && this.#options.startZeros) this.zeros.beforeLastHistogram(this.columns)
     this.#addExemplars(handle, exemplars)
   }
@@ -376,7 +402,8 @@ export class OtlpDecoder extends WriteDecoder {
 
   #addExemplars(handle: number, exemplars: readonly PointExemplar[]): void {
     // a series only accepts exemplars in the order of time
-    for (const exemplar of exemplars.toSorted((a, b) => a.timeMs - b.timeMs || a.value - b.value)) this.#addExemplar(handle, exemplar)
+    for (const exemplar of exemplars.toSorted((a, b) => a.timeMs - b.timeMs || a.value - b.value))
+      this.#addExemplar(handle, exemplar)
   }
 
   #addExemplar(handle: number, { labels, value, timeMs }: PointExemplar): void {
@@ -398,7 +425,8 @@ export class OtlpDecoder extends WriteDecoder {
   }
 
   /**
-   * Writes target_info of a resource at its first sample, at its last one, and often enough between them that queries always find a sample.
+   * Writes target_info of a resource at its first sample, at its last one, and often enough between them that queries
+   * always find a sample.
    */
   #addTargetInfo(): void {
     const key = this.#key

@@ -1,5 +1,6 @@
-// Adds up deltas to the values of a counter (--enable-feature=otlp-deltatocumulative). Each series that is sent as deltas is a stream with
-// its total, its start time and the time of its last delta. Source: OpenTelemetry Collector's deltatocumulativeprocessor.
+// Adds up deltas to the values of a counter (--enable-feature=otlp-deltatocumulative). Each series that is sent as
+// deltas is a stream with its total, its start time and the time of its last delta. Source: OpenTelemetry Collector's
+// deltatocumulativeprocessor.
 import { counterReset, type Histogram } from '../../src/model/histogram.ts'
 import { add, copyToSchema } from '../../src/model/histogram-arithmetic.ts'
 import { exponentialSchemaMin } from '../../src/model/histogram-bounds.ts'
@@ -38,13 +39,14 @@ export class DeltaStreams {
   senderOf(identity: string, nowMs: number): number {
     const number = this.#senders.get(identity)?.number ?? ++this.#senderLast
     // Without room for a stream, a new sender needs no number
-    if (this.#senders.delete(identity) || this.#streams.size < this.#streamsMax) this.#senders.set(identity, { number, seenMs: nowMs })
+    if (this.#senders.delete(identity) || this.#streams.size < this.#streamsMax)
+      this.#senders.set(identity, { number, seenMs: nowMs })
     return number
   }
 
   /**
-   * Adds a delta to its stream. Returns the total and its start time, or null if the delta is dropped because it is older than the last one
-   * or there are too many streams.
+   * Adds a delta to its stream. Returns the total and its start time, or null if the delta is dropped because it is
+   * older than the last one or there are too many streams.
    */
   advance<T>(
     key: string,
@@ -81,7 +83,8 @@ export const addNumbers = (total: number, delta: number): number => total + delt
 
 /** Adds two histograms. If their bounds differ, returns only the new one. */
 export function addExplicit(total: ExplicitPoint, delta: ExplicitPoint): ExplicitPoint {
-  const isAlike = total.bounds.length === delta.bounds.length && total.bounds.every((bound, i) => bound === delta.bounds[i])
+  const isAlike =
+    total.bounds.length === delta.bounds.length && total.bounds.every((bound, i) => bound === delta.bounds[i])
   if (!isAlike) return delta
   return {
     bounds: total.bounds,
@@ -96,7 +99,10 @@ const bucketsMax = 160
 
 export function addExponential(total: Histogram, delta: Histogram): Histogram {
   let sum = add(total, delta)!.result
-  while (Math.max(sum.positiveBuckets.length, sum.negativeBuckets.length) > bucketsMax && sum.schema > exponentialSchemaMin) {
+  while (
+    Math.max(sum.positiveBuckets.length, sum.negativeBuckets.length) > bucketsMax &&
+    sum.schema > exponentialSchemaMin
+  ) {
     sum = copyToSchema(sum, sum.schema - 1)
   }
   return { ...sum, isFloat: false, counterReset: counterReset.unknown }

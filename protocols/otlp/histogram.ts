@@ -20,7 +20,12 @@ export type ExponentialPoint = Readonly<{
   positive: SideCounts
   negative: SideCounts
 }>
-export type ExplicitPoint = Readonly<{ count: number; sum: number; bounds: readonly number[]; counts: readonly number[] }>
+export type ExplicitPoint = Readonly<{
+  count: number
+  sum: number
+  bounds: readonly number[]
+  counts: readonly number[]
+}>
 
 /** For senders that give no zero threshold. */
 const zeroThresholdDefault = 1e-128
@@ -65,8 +70,15 @@ export function customHistogram({ count, sum, bounds, counts }: ExplicitPoint, i
 
 /** The stale marker for a series of histograms. */
 export function staleHistogram({ schema, customBounds, zeroThreshold }: Histogram): Histogram {
-  const none = { zeroCount: 0, count: 0, positiveSpans: noSpans, negativeSpans: noSpans, positiveBuckets: noBuckets, negativeBuckets: noBuckets } // prettier-ignore
-  return { isFloat: false, schema, zeroThreshold, sum: staleNaN, customBounds, counterReset: 0, ...none } // prettier-ignore
+  const none = {
+    zeroCount: 0,
+    count: 0,
+    positiveSpans: noSpans,
+    negativeSpans: noSpans,
+    positiveBuckets: noBuckets,
+    negativeBuckets: noBuckets,
+  }
+  return { isFloat: false, schema, zeroThreshold, sum: staleNaN, customBounds, counterReset: 0, ...none }
 }
 
 /** Deltas are gauges. With another hint, each sample would look like a counter reset. */
@@ -74,8 +86,14 @@ function resetOf(isDelta: boolean): CounterReset {
   return isDelta ? counterReset.gauge : counterReset.unknown
 }
 
-/** Converts one side. Bucket i of OpenTelemetry is bucket i + 1 of Prometheus. `down`: how often pairs of neighbours are merged. */
-function side({ offset, counts }: SideCounts, down: number): Readonly<{ spans: Histogram['positiveSpans']; buckets: Float64Array }> {
+/**
+ * Converts one side. Bucket i of OpenTelemetry is bucket i + 1 of Prometheus. `down`: how often pairs of neighbours are
+ * merged.
+ */
+function side(
+  { offset, counts }: SideCounts,
+  down: number,
+): Readonly<{ spans: Histogram['positiveSpans']; buckets: Float64Array }> {
   const indexes = new Int32Array(counts.length)
   const buckets = new Float64Array(counts.length)
   let length = 0

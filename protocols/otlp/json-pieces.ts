@@ -1,5 +1,5 @@
-// Parses a large JSON text piece by piece while it is read. All its objects together would take ten times the memory of the text, whereas
-// those of one piece die young.
+// Parses a large JSON text piece by piece while it is read. All its objects together would take ten times the memory of
+// the text, whereas those of one piece die young.
 import { PromhiveError } from '../../src/base/errors.ts'
 
 const pieceBytes = 32 << 10
@@ -30,7 +30,10 @@ function parse(text: string): unknown {
 
 /** Read objects and arrays of the result with `membersOf` and `itemsOf`. All three throw DECODE. */
 export function parseInPieces(bytes: Uint8Array, level = 0): unknown {
-  const text = bytes.subarray(bytes.findIndex((byte) => !isSpace(byte)), bytes.findLastIndex((byte) => !isSpace(byte)) + 1) // prettier-ignore
+  const text = bytes.subarray(
+    bytes.findIndex((byte) => !isSpace(byte)),
+    bytes.findLastIndex((byte) => !isSpace(byte)) + 1,
+  )
   if (text.length <= pieceBytes || (text[0] !== openBrace && text[0] !== openBracket)) return parse(utf8.decode(text))
   if (level > levelsMax) throw invalid(`a value of ${text.length} bytes is nested more than ${levelsMax} levels deep`)
   return new Unparsed(text, level)
@@ -58,7 +61,8 @@ class Unparsed {
     this.isArray = text[0] === openBracket
     this.#content = text.subarray(1, -1)
     this.#level = level
-    if (text.at(-1) !== (this.isArray ? closeBracket : closeBrace)) throw invalid('unexpected end of an object or array')
+    if (text.at(-1) !== (this.isArray ? closeBracket : closeBrace))
+      throw invalid('unexpected end of an object or array')
   }
 
   /** Objects or arrays that have its members in order: many small ones, or one large one. */
@@ -70,7 +74,8 @@ class Unparsed {
       if (end - start > pieceBytes) {
         yield this.#parsed(content.subarray(pieceStart, Math.max(0, start - 1)))
         yield this.#withLarge(content.subarray(start, end))
-      } else if (end - pieceStart > pieceBytes || end === content.length) yield this.#parsed(content.subarray(pieceStart, end))
+      } else if (end - pieceStart > pieceBytes || end === content.length)
+        yield this.#parsed(content.subarray(pieceStart, end))
       else continue
       pieceStart = end + 1
     }

@@ -1,5 +1,6 @@
-// Converts an ExportMetricsServiceRequest from JSON to protobuf, so that one decoder reads both. Source: the JSON mapping of OTLP, with
-// 64-bit integers as strings, ids of traces and spans in hexadecimal, and names in camelCase (snake_case is accepted too).
+// Converts an ExportMetricsServiceRequest from JSON to protobuf, so that one decoder reads both. Source: the JSON
+// mapping of OTLP, with 64-bit integers as strings, ids of traces and spans in hexadecimal, and names in camelCase
+// (snake_case is accepted too).
 import { PromhiveError } from '../../src/base/errors.ts'
 import { ProtoWriter } from '../remote/protobuf.ts'
 import { itemsOf, membersOf, parseInPieces } from './json-pieces.ts'
@@ -97,7 +98,9 @@ export function protobufOfJson(body: Uint8Array): Uint8Array {
 }
 
 const wrong = (path: readonly string[], wanted: string): PromhiveError =>
-  new PromhiveError('DECODE', `cannot read the request: ${path.join('.') || 'it'} is not ${wanted}`, { path: path.join('.') })
+  new PromhiveError('DECODE', `cannot read the request: ${path.join('.') || 'it'} is not ${wanted}`, {
+    path: path.join('.'),
+  })
 
 function writeMessage(w: ProtoWriter, given: unknown, fields: Fields, path: readonly string[]): void {
   const members = membersOf(given)
@@ -164,7 +167,11 @@ function writeScalar(w: ProtoWriter, field: number, type: Scalar, given: unknown
   }
 }
 
-const temporalities = ['AGGREGATION_TEMPORALITY_UNSPECIFIED', 'AGGREGATION_TEMPORALITY_DELTA', 'AGGREGATION_TEMPORALITY_CUMULATIVE']
+const temporalities = [
+  'AGGREGATION_TEMPORALITY_UNSPECIFIED',
+  'AGGREGATION_TEMPORALITY_DELTA',
+  'AGGREGATION_TEMPORALITY_CUMULATIVE',
+]
 
 function doubleOf(given: unknown, path: readonly string[]): number {
   if (typeof given === 'number') return given

@@ -10,7 +10,10 @@ import { quote } from '../../src/model/labels.ts'
 /** The options for names in the configuration's `otlp` section. */
 export type NamingOptions = Readonly<{
   translationStrategy:
-    'UnderscoreEscapingWithSuffixes' | 'NoUTF8EscapingWithSuffixes' | 'UnderscoreEscapingWithoutSuffixes' | 'NoTranslation'
+    | 'UnderscoreEscapingWithSuffixes'
+    | 'NoUTF8EscapingWithSuffixes'
+    | 'UnderscoreEscapingWithoutSuffixes'
+    | 'NoTranslation'
   labelNameUnderscoreSanitization: boolean
   labelNamePreserveMultipleUnderscores: boolean
 }>
@@ -102,11 +105,14 @@ export function metricNameOf(name: string, unit: string, kind: NamedKind, option
   if (escapes(options)) made = addsSuffixes(strategy) ? fromWords(name, unit, kind) : escapedName(name)
   else made = addsSuffixes(strategy) ? withSuffixes(name, unit, kind) : name
   if (made === '') return bad(`normalization for metric ${quote(name)} resulted in empty name`)
-  if (made !== name && /^_+$/.test(made)) return bad(`normalization for metric ${quote(name)} resulted in invalid name ${quote(made)}`)
+  if (made !== name && /^_+$/.test(made))
+    return bad(`normalization for metric ${quote(name)} resulted in invalid name ${quote(made)}`)
   return good(made)
 }
 
-/** Joins the words of the name, those of the unit that are missing in the name, and the suffix for the kind of metric. */
+/**
+ * Joins the words of the name, those of the unit that are missing in the name, and the suffix for the kind of metric.
+ */
 function fromWords(name: string, unit: string, kind: NamedKind): string {
   let words = name.split(/[^a-zA-Z0-9:]+/u).filter((word) => word !== '')
   const [main, per] = unitWords(unit).map(escapeUnit) as [string, string]
@@ -134,7 +140,9 @@ function escapedName(name: string): string {
 /** Adds suffixes without escaping. A suffix that the name already contains moves to its position. */
 function withSuffixes(name: string, unit: string, kind: NamedKind): string {
   const [main, per] = unitWords(unit)
-  const last = [per, kind === 'counter' ? 'total' : '', kind === 'gauge' && unit === '1' ? 'ratio' : ''].filter((word) => word !== '')
+  const last = [per, kind === 'counter' ? 'total' : '', kind === 'gauge' && unit === '1' ? 'ratio' : ''].filter(
+    (word) => word !== '',
+  )
   let made = name
   for (const word of last.toReversed()) {
     if (made.endsWith(word) && made.length > word.length + 1) made = made.slice(0, -word.length - 1)
@@ -145,11 +153,14 @@ function withSuffixes(name: string, unit: string, kind: NamedKind): string {
 
 export function labelNameOf(label: string, options: NamingOptions): Name {
   if (label === '') return bad('label name is empty')
-  if (!escapes(options)) return /^_+$/.test(label) ? bad(`label name ${quote(label)} contains only underscores`) : good(label)
+  if (!escapes(options))
+    return /^_+$/.test(label) ? bad(`label name ${quote(label)} contains only underscores`) : good(label)
   let made = escapedLabel(label, options.labelNamePreserveMultipleUnderscores)
   if (/^\d/.test(made)) made = `key_${made}`
   else if (options.labelNameUnderscoreSanitization && /^_(?!_)/.test(made)) made = `key${made}`
-  return /^_*$/.test(made) ? bad(`normalization for label name ${quote(label)} resulted in invalid name ${quote(made)}`) : good(made)
+  return /^_*$/.test(made)
+    ? bad(`normalization for label name ${quote(label)} resulted in invalid name ${quote(made)}`)
+    : good(made)
 }
 
 function escapedLabel(label: string, keepsUnderscores: boolean): string {

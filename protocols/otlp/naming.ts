@@ -1,4 +1,5 @@
-// Finds the series of a data point: creates its key, and its labels if the key is new. Keeps the current resource and scope.
+// Finds the series of a data point: creates its key, and its labels if the key is new. Keeps the current resource and
+// scope.
 import { ByteWriter } from '../../src/base/bytes.ts'
 import { limits } from '../../src/base/limits.ts'
 import { labelBytes } from '../../src/model/label-bytes.ts'
@@ -45,7 +46,15 @@ export class MetricText {
   isMonotonic = false
 
   clear(): void {
-    this.nameStart = this.nameEnd = this.helpStart = this.helpEnd = this.unitStart = this.unitEnd = this.field = this.dataEnd = 0
+    this.nameStart =
+      this.nameEnd =
+      this.helpStart =
+      this.helpEnd =
+      this.unitStart =
+      this.unitEnd =
+      this.field =
+      this.dataEnd =
+        0
     this.isDelta = this.isKeptDelta = this.isMonotonic = false
   }
 }
@@ -66,7 +75,10 @@ export class Naming {
   #resourceLabels: ResourceLabels | null = null
   #scopeLabels: ReadonlyMap<string, string> | null = null
 
-  constructor(options: OtlpTranslation & Readonly<{ typeAndUnitLabels: boolean }>, cache: Omit<SeriesCacheOptions, 'release'>) {
+  constructor(
+    options: OtlpTranslation & Readonly<{ typeAndUnitLabels: boolean }>,
+    cache: Omit<SeriesCacheOptions, 'release'>,
+  ) {
     this.#options = options
     this.#labels = new SeriesLabels(options)
     this.#contexts = new SeriesCache({
@@ -159,7 +171,10 @@ export class Naming {
     return { type: metric.isKeptDelta ? 'unknown' : typeOf(metric), help, unit: unitName(this.#unitOf(metric), true) }
   }
 
-  /** Identifies the current resource and scope. Unlike their keys, it depends neither on the order of attributes nor on a cache. */
+  /**
+   * Identifies the current resource and scope. Unlike their keys, it depends neither on the order of attributes nor on
+   * a cache.
+   */
   senderIdentity(): string {
     const { name, version, attributes } = readScopeText(this.#reader, this.#scope)
     return JSON.stringify([sorted(this.#resourceAttributes()), name, version, sorted(attributes)])
@@ -168,7 +183,14 @@ export class Naming {
   /** The same for the stream of deltas to which a data point belongs. */
   streamIdentity(sender: number, metric: MetricText, point: Range): string {
     const attributes = readAttributes(this.#reader, point.start, point.end, attributeFieldOf(metric.field))
-    return JSON.stringify([sender, metric.field, metric.isMonotonic, this.nameOf(metric), this.#unitOf(metric), sorted(attributes)])
+    return JSON.stringify([
+      sender,
+      metric.field,
+      metric.isMonotonic,
+      this.nameOf(metric),
+      this.#unitOf(metric),
+      sorted(attributes),
+    ])
   }
 
   /** The encoded labels of a new series. Throws NamingProblem. */
@@ -203,7 +225,8 @@ export class Naming {
 const nowhere: Range = { start: 0, end: 0 }
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
-const sorted = (attributes: readonly Attribute[]): Attribute[] => attributes.toSorted(([a], [b]) => (a < b ? -1 : Number(a > b)))
+const sorted = (attributes: readonly Attribute[]): Attribute[] =>
+  attributes.toSorted(([a], [b]) => (a < b ? -1 : Number(a > b)))
 
 function typeOf({ field, isMonotonic }: MetricText): MetricType {
   if (field === 0x2a || (field === 0x3a && !isMonotonic)) return 'gauge'
@@ -216,7 +239,8 @@ function attributeFieldOf(field: number): number {
 }
 
 function checked(labels: Labels): Uint8Array {
-  if (labels.length > limits.labelsPerSeriesMax * 2) throw new NamingProblem(`more than ${limits.labelsPerSeriesMax} labels`)
+  if (labels.length > limits.labelsPerSeriesMax * 2)
+    throw new NamingProblem(`more than ${limits.labelsPerSeriesMax} labels`)
   const bytes = labelBytes(labels)
   if (bytes.length > limits.labelBytesPerSeriesMax) {
     throw new NamingProblem(`more than ${limits.labelBytesPerSeriesMax} bytes of labels`)

@@ -1,4 +1,5 @@
-// Reads data points of OpenTelemetry field by field. Their attributes are skipped here and read only if a series is new.
+// Reads data points of OpenTelemetry field by field. Their attributes are skipped here and read only if a series is
+// new.
 //
 //   all of them    2 start   3 time                      numbers of attributes, exemplars and flags depend on the kind
 //   number         4 double  6 int
@@ -13,12 +14,13 @@ import type { SideCounts } from './histogram.ts'
 export type PointKind = 'number' | 'histogram' | 'exponential' | 'summary'
 
 /** Tags of the fields whose numbers depend on the kind. */
-export const pointTags: Readonly<Record<PointKind, Readonly<{ attribute: number; exemplar: number; flags: number }>>> = {
-  number: { attribute: 0x3a, exemplar: 0x2a, flags: 0x40 },
-  histogram: { attribute: 0x4a, exemplar: 0x42, flags: 0x50 },
-  exponential: { attribute: 0x0a, exemplar: 0x5a, flags: 0x50 },
-  summary: { attribute: 0x3a, exemplar: 0, flags: 0x40 },
-}
+export const pointTags: Readonly<Record<PointKind, Readonly<{ attribute: number; exemplar: number; flags: number }>>> =
+  {
+    number: { attribute: 0x3a, exemplar: 0x2a, flags: 0x40 },
+    histogram: { attribute: 0x4a, exemplar: 0x42, flags: 0x50 },
+    exponential: { attribute: 0x0a, exemplar: 0x5a, flags: 0x50 },
+    summary: { attribute: 0x3a, exemplar: 0, flags: 0x40 },
+  }
 
 /** The most buckets of a histogram, and quantiles of a summary. */
 const bucketsMax = 100_000

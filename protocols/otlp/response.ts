@@ -1,4 +1,5 @@
-// Responses to OTLP senders, in the encoding of the request: an ExportMetricsServiceResponse, or a Status if nothing was accepted.
+// Responses to OTLP senders, in the encoding of the request: an ExportMetricsServiceResponse, or a Status if nothing
+// was accepted.
 // Source: the OTLP specification, "OTLP/HTTP Response". Senders retry only after 429, 502, 503 and 504.
 import { protoFile } from '../proto-file.ts'
 
@@ -23,7 +24,9 @@ const statusType = file('Status')
 /** gRPC codes by HTTP status. */
 const codes: Readonly<Record<number, number>> = { 400: 3, 404: 5, 413: 8, 415: 3, 500: 13, 503: 14 }
 
-/** @param contentType of the request, without parameters. Requests that are neither JSON nor protobuf get plain text. */
+/**
+ * @param contentType of the request, without parameters. Requests that are neither JSON nor protobuf get plain text.
+ */
 export function otlpResponse(
   { status, message, rejected }: OtlpOutcome,
   contentType: string,

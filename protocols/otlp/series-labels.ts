@@ -1,5 +1,5 @@
-// Creates the labels of a series from the attributes of its resource, scope and data point. This happens once per series, when a request
-// contains it for the first time.
+// Creates the labels of a series from the attributes of its resource, scope and data point. This happens once per
+// series, when a request contains it for the first time.
 //
 //   resource   service.namespace/service.name ─▶ job    service.instance.id ─▶ instance    promoted attributes ─▶ labels    the rest ─▶ target_info
 //   scope      ─▶ otel_scope_*, if configured
@@ -51,7 +51,11 @@ export class SeriesLabels {
   }
 
   ofResource(attributes: readonly Attribute[]): ResourceLabels {
-    const { promoteAllResourceAttributes: all, promoteResourceAttributes: promoted, ignoreResourceAttributes: ignored } = this.#options
+    const {
+      promoteAllResourceAttributes: all,
+      promoteResourceAttributes: promoted,
+      ignoreResourceAttributes: ignored,
+    } = this.#options
     const labels = new Map<string, string>()
     for (const [key, value] of attributes) {
       if (all ? !ignored.includes(key) : promoted.includes(key)) labels.set(this.#name(key), value)
@@ -64,7 +68,10 @@ export class SeriesLabels {
     const labels = new Map<string, string>()
     if (!this.#options.promoteScopeMetadata || name === '') return labels
     for (const [key, value] of attributes) labels.set(this.#name(`otel_scope_${key}`), value)
-    return labels.set('otel_scope_name', name).set('otel_scope_version', version).set('otel_scope_schema_url', schemaUrl)
+    return labels
+      .set('otel_scope_name', name)
+      .set('otel_scope_version', version)
+      .set('otel_scope_schema_url', schemaUrl)
   }
 
   /** @param more labels that override all attributes: the name of the metric, `le`, … */

@@ -1,4 +1,5 @@
-// Encodes spans for OpenTelemetry's protocol. Source: opentelemetry-proto trace/v1/trace.proto, collector/trace/v1/trace_service.proto.
+// Encodes spans for OpenTelemetry's protocol. Source: opentelemetry-proto trace/v1/trace.proto,
+// collector/trace/v1/trace_service.proto.
 import type { SpanAttributes, SpanKind, SpanValue } from '../../src/base/span.ts'
 import { protoFile } from '../proto-file.ts'
 

@@ -1,4 +1,5 @@
-// Profiles in the format of `go tool pprof`, a gzipped protobuf message (the caller compresses it), and as the text that `?debug=1` gives.
+// Profiles in the format of `go tool pprof`, a gzipped protobuf message (the caller compresses it), and as the text
+// that `?debug=1` gives.
 // Source: github.com/google/pprof proto/profile.proto.
 import { protoFile } from '../proto-file.ts'
 
@@ -87,12 +88,16 @@ export function encodeProfile(profile: PprofProfile): Uint8Array {
 }
 
 /**
- * Formats a profile as text. Samples with equal stacks are one entry with their number; with `debug` 2 and above, each sample is an entry
- * of its own with its labels.
+ * Formats a profile as text. Samples with equal stacks are one entry with their number; with `debug` 2 and above, each
+ * sample is an entry of its own with its labels.
  */
 export function printProfile(kind: string, { samples, sampleTypes }: PprofProfile, debug: number): string {
   const total = samples.reduce((sum, { values }) => sum + (values[0] ?? 0), 0)
-  const lines = [`${kind} profile: total ${total}`, `# values: ${sampleTypes.map(({ type, unit }) => `${type}/${unit}`).join(' ')}`, '']
+  const lines = [
+    `${kind} profile: total ${total}`,
+    `# values: ${sampleTypes.map(({ type, unit }) => `${type}/${unit}`).join(' ')}`,
+    '',
+  ]
   const stackText = (stack: readonly Frame[]): string =>
     stack.map(({ name, file, line }) => `#\t${name}${file === '' ? '' : `\t${file}:${line}`}`).join('\n')
   const add = (values: readonly number[], stack: readonly Frame[], labels: string): void => {
@@ -100,7 +105,13 @@ export function printProfile(kind: string, { samples, sampleTypes }: PprofProfil
   }
   if (debug >= 2) {
     for (const { values, stack, labels } of samples) {
-      add(values, stack, Object.entries(labels).map(([name, value]) => ` ${name}=${value}`).join('')) // prettier-ignore
+      add(
+        values,
+        stack,
+        Object.entries(labels)
+          .map(([name, value]) => ` ${name}=${value}`)
+          .join(''),
+      )
     }
     return lines.join('\n')
   }
@@ -110,11 +121,15 @@ export function printProfile(kind: string, { samples, sampleTypes }: PprofProfil
     if (known === undefined) alike.set(stackText(stack), { values: [...values], stack })
     else values.forEach((value, i) => (known.values[i]! += value))
   }
-  for (const { values, stack } of [...alike.values()].sort((a, b) => b.values[0]! - a.values[0]!)) add(values, stack, '')
+  for (const { values, stack } of [...alike.values()].sort((a, b) => b.values[0]! - a.values[0]!))
+    add(values, stack, '')
   return lines.join('\n')
 }
 
-/** Checks that the decompressed bytes are a profile with sample types and a string table. Returns null, or a description of the problem. */
+/**
+ * Checks that the decompressed bytes are a profile with sample types and a string table. Returns null, or a description
+ * of the problem.
+ */
 export function checkProfile(bytes: Uint8Array): string | null {
   try {
     const { sampleTypes, strings } = outlineType.decode(bytes)

@@ -1,6 +1,6 @@
 // Reads and writes protobuf field by field, without generated code and without an object per message.
-// Every read is checked against the end of the message; problems throw PromhiveError DECODE with the offset. Groups are rejected.
-// There is no recursion, so deeply nested messages do no harm.
+// Every read is checked against the end of the message; problems throw PromhiveError DECODE with the offset. Groups are
+// rejected. There is no recursion, so deeply nested messages do no harm.
 // This code is for paths that handle samples; all others use protocols/proto-file.ts.
 import { PromhiveError } from '../../src/base/errors.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
@@ -105,7 +105,8 @@ export class ProtoReader {
       else top |= (byte & 0x7f) << (7 * (i - 8))
       if (byte < 0x80) {
         this.at = at
-        // 28 + 28 + 8 bits; bit 63 is the sign. Negative numbers are computed from their complement, so that small ones are exact
+        // 28 + 28 + 8 bits; bit 63 is the sign. Negative numbers are computed from their complement, so that small ones
+        // are exact
         top &= 0xff
         if (top < 0x80) return low + high * 0x10000000 + top * 2 ** 56
         return -((low ^ 0xfffffff) + (high ^ 0xfffffff) * 0x10000000 + (top ^ 0xff) * 2 ** 56 + 1)
@@ -184,7 +185,9 @@ export class ProtoReader {
     return new PromhiveError('DECODE', `proto: ${what} at offset ${Math.max(0, this.at - back)}`, { offset: this.at })
   }
   short(): PromhiveError {
-    return new PromhiveError('DECODE', `proto: unexpected end of message at offset ${Math.min(this.at, this.end)}`, { offset: this.at })
+    return new PromhiveError('DECODE', `proto: unexpected end of message at offset ${Math.min(this.at, this.end)}`, {
+      offset: this.at,
+    })
   }
 }
 

@@ -4,7 +4,8 @@
 //   ChunkedReadResponse   1 series*   2 index of the query       ChunkedSeries  1 labels*   2 chunks*
 //   Chunk                 1 first time   2 last time   3 encoding   4 data
 //
-// A series that is too long for one frame continues in the next. Source: prometheus prompb/remote.proto, storage/remote/chunked.go.
+// A series that is too long for one frame continues in the next. Source: prometheus prompb/remote.proto,
+// storage/remote/chunked.go.
 import { appendAll } from '../../src/base/append-all.ts'
 import type { ByteWriter } from '../../src/base/bytes.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
@@ -18,7 +19,12 @@ export type ReadChunk = Readonly<{ minTime: number; maxTime: number; encoding: n
 export type ChunkedSeries = Readonly<{ labels: Labels; chunks: readonly ReadChunk[] }>
 
 /** Encodes one series as frames of about `bytesMax` each. */
-export function encodeFrames(query: number, { labels, chunks }: ChunkedSeries, bytesMax: number, out: ByteWriter): void {
+export function encodeFrames(
+  query: number,
+  { labels, chunks }: ChunkedSeries,
+  bytesMax: number,
+  out: ByteWriter,
+): void {
   const message = new ProtoWriter(4096)
   for (let from = 0; from < chunks.length;) {
     message.length = 0
@@ -52,8 +58,8 @@ function putChunk(w: ProtoWriter, { minTime, maxTime, encoding, bytes }: ReadChu
 }
 
 /**
- * Returns all series of a response for each query, and joins series that were split over frames. The chunks are views of `bytes`.
- * Throws PromhiveError DECODE.
+ * Returns all series of a response for each query, and joins series that were split over frames. The chunks are views
+ * of `bytes`. Throws PromhiveError DECODE.
  */
 export function decodeFrames(bytes: Uint8Array, queries: number, frameBytesMax: number): ChunkedSeries[][] {
   const results = Array.from({ length: queries }, (): { labels: Labels; chunks: ReadChunk[] }[] => [])
@@ -63,7 +69,8 @@ export function decodeFrames(bytes: Uint8Array, queries: number, frameBytesMax: 
     const start = reader.at + 4
     if (size > frameBytesMax) throw reader.problem(`a frame of ${size} bytes, limit ${frameBytesMax}`, 0)
     if (start + size > bytes.length) throw reader.short()
-    if (crc32c(bytes, start, start + size) !== reader.view.getUint32(reader.at)) throw reader.problem('wrong checksum of a frame', 0)
+    if (crc32c(bytes, start, start + size) !== reader.view.getUint32(reader.at))
+      throw reader.problem('wrong checksum of a frame', 0)
     reader.at = start
     reader.end = start + size
     readFrame(reader, results)

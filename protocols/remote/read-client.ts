@@ -1,4 +1,5 @@
-// The client side of remote read: encodes a ReadRequest and decodes a ReadResponse with samples. read.ts describes the formats.
+// The client side of remote read: encodes a ReadRequest and decodes a ReadResponse with samples. read.ts describes the
+// formats.
 import type { Histogram } from '../../src/model/histogram.ts'
 import { labelsFrom } from '../../src/model/labels.ts'
 import type { MatchKind } from '../../src/model/matcher.ts'
@@ -12,10 +13,17 @@ import { readHistogram } from './write-histogram.ts'
 const kinds: Readonly<Record<MatchKind, number>> = { '=': 0, '!=': 1, '=~': 2, '!~': 3 }
 
 /**
- * `stepMs` is the interval between the samples that are needed: a receiver may omit others. `func` is the function or aggregation that gets
- * them, with its `grouping`, which is a list for `by` or else for `without`. `rangeMs` is that of a range selector.
+ * `stepMs` is the interval between the samples that are needed: a receiver may omit others. `func` is the function or
+ * aggregation that gets them, with its `grouping`, which is a list for `by` or else for `without`. `rangeMs` is that of
+ * a range selector.
  */
-export type ReadHints = Readonly<{ stepMs: number; func?: string; grouping?: readonly string[]; by?: boolean; rangeMs?: number }>
+export type ReadHints = Readonly<{
+  stepMs: number
+  func?: string
+  grouping?: readonly string[]
+  by?: boolean
+  rangeMs?: number
+}>
 export type AskedQuery = ReadQuery & ReadHints
 
 const requestType = protoFile(`
@@ -35,7 +43,9 @@ export function encodeReadRequest(queries: readonly AskedQuery[]): Uint8Array {
     matchers: query.matchers.map(({ kind, name, value }) => ({ type: kinds[kind], name, value })),
     hints: query,
   }))
-  return encodeSnappy(requestType.encode({ queries: messages, acceptedResponseTypes: ['STREAMED_XOR_CHUNKS', 'SAMPLES'] }))
+  return encodeSnappy(
+    requestType.encode({ queries: messages, acceptedResponseTypes: ['STREAMED_XOR_CHUNKS', 'SAMPLES'] }),
+  )
 }
 
 /** Returns the series of each query. Throws PromhiveError DECODE or TOO_LARGE. */

@@ -1,4 +1,5 @@
-// Remote read with responses of the type SAMPLES: decodes a snappy-compressed ReadRequest and encodes a compressed ReadResponse.
+// Remote read with responses of the type SAMPLES: decodes a snappy-compressed ReadRequest and encodes a compressed
+// ReadResponse.
 //
 //   ReadRequest   1 queries*   2 accepted_response_types*        Query  1 start   2 end   3 matchers*   4 hints
 //   LabelMatcher  1 type (0 =, 1 !=, 2 =~, 3 !~)   2 name   3 value
@@ -96,7 +97,8 @@ function readMatcher(reader: ProtoReader): Matcher {
 }
 
 /**
- * Removes equality matchers for external labels, which match all series here, although the storage does not contain these labels.
+ * Removes equality matchers for external labels, which match all series here, although the storage does not contain
+ * these labels.
  * @see prometheus filterExtLabelsFromMatchers
  */
 export function withoutExternal(matchers: readonly Matcher[], external: Labels): Matcher[] {
@@ -153,7 +155,10 @@ function putSeries(w: ProtoWriter, { labels, times, values, histograms }: ReadSe
   }
 }
 
-/** Writes a sample's value. Prometheus recognizes the staleness marker only without the quiet bit, which JavaScript may have set. */
+/**
+ * Writes a sample's value. Prometheus recognizes the staleness marker only without the quiet bit, which JavaScript may
+ * have set.
+ */
 function putValue(w: ProtoWriter, field: number, value: number): void {
   if (!isStale(value)) return w.double(field, value)
   w.uvarint(field * 8 + 1)

@@ -1,12 +1,15 @@
-// Finds the storage handle of a series by the raw bytes of its labels, as the sender wrote them: a log-structured cache in typed arrays.
+// Finds the storage handle of a series by the raw bytes of its labels, as the sender wrote them: a log-structured cache
+// in typed arrays.
 //
 //   table    Int32Array, open addressing: entry + 1, or 0
-//   entries  columns: position of the record, hash, partition, handle, time of last use, the entry that was used next after it
+//   entries  columns: position of the record, hash, partition, handle, time of last use, the entry that was used next
+//            after it
 //   record   in segments of 1 MiB:  ┌ entry <u32> │ length <u32> │ bytes, padded to 4 ┐ …
 //
 // Senders repeat their series in the same order, so the entry that followed last time is compared first,
 // which takes one memory comparison and no hash.
-// To limit memory, the oldest segment is dropped; before that, records in use are moved out of segments that are mostly unused.
+// To limit memory, the oldest segment is dropped; before that, records in use are moved out of segments that are mostly
+// unused.
 import { growTo } from '../../src/base/grow-column.ts'
 
 const segmentBytes = 1 << 20
@@ -31,7 +34,10 @@ export type SeriesCacheOptions = Readonly<{
 export const receivedIdleMs = 300_000
 
 /** The size of a receiver's cache: the usual one, or less if the memory for series is small. */
-export function cacheSize(usual: Pick<SeriesCacheOptions, 'bytesMax' | 'entriesMax'>, headBytes = Infinity): typeof usual {
+export function cacheSize(
+  usual: Pick<SeriesCacheOptions, 'bytesMax' | 'entriesMax'>,
+  headBytes = Infinity,
+): typeof usual {
   const bytesMax = Math.min(usual.bytesMax, headBytes / 3)
   return { bytesMax, entriesMax: Math.min(usual.entriesMax, Math.floor(bytesMax / 128)) }
 }
@@ -137,7 +143,11 @@ export class SeriesCache {
       const offset = this.#offsets[entry]!
       const segment = this.#segments[offset >>> 20]!
       const at = offset & (segmentBytes - 1)
-      if (segment.view.getUint32(at + 4, true) !== length || !equal(view, start, segment.view, at + headerBytes, length)) continue
+      if (
+        segment.view.getUint32(at + 4, true) !== length ||
+        !equal(view, start, segment.view, at + headerBytes, length)
+      )
+        continue
       this.#used[entry] = this.#nowSeconds
       this.#follow(entry)
       this.hits++
@@ -202,7 +212,8 @@ export class SeriesCache {
         this.#evict(entry, this.#segments[offset >>> 20]!)
     }
     // A few evictions are not worth a walk through all segments: `begin` gets to them in turn
-    if (this.evictions - evictions > this.#count / 16) for (let n = this.#segments.length; n > 0; n--) this.#collect(false)
+    if (this.evictions - evictions > this.#count / 16)
+      for (let n = this.#segments.length; n > 0; n--) this.#collect(false)
   }
 
   /** Removes all entries. */
@@ -315,7 +326,10 @@ export class SeriesCache {
     this.#table[slot] = entry + 1
   }
 
-  /** Removes an entry from the table, which uses linear probing without tombstones: later entries of the run are moved to close the gap. */
+  /**
+   * Removes an entry from the table, which uses linear probing without tombstones: later entries of the run are moved
+   * to close the gap.
+   */
   #remove(entry: number): void {
     let gap = this.#hashes[entry]! & this.#mask
     while (this.#table[gap] !== entry + 1) gap = (gap + 1) & this.#mask
@@ -331,7 +345,8 @@ export class SeriesCache {
   #growTable(): void {
     this.#table = new Int32Array(this.#table.length * 2)
     this.#mask = this.#table.length - 1
-    for (let entry = 0; entry < this.#entryEnd; entry++) if (this.#offsets[entry] !== none) this.#insert(this.#hashes[entry]!, entry)
+    for (let entry = 0; entry < this.#entryEnd; entry++)
+      if (this.#offsets[entry] !== none) this.#insert(this.#hashes[entry]!, entry)
   }
 
   #growEntries(): void {
@@ -368,7 +383,8 @@ function equal(a: DataView, aStart: number, b: DataView, bStart: number, length:
   }
   const last = length - 8
   if (a.getBigInt64(aStart + last, true) !== b.getBigInt64(bStart + last, true)) return false
-  for (let i = 0; i < last; i += 8) if (a.getBigInt64(aStart + i, true) !== b.getBigInt64(bStart + i, true)) return false
+  for (let i = 0; i < last; i += 8)
+    if (a.getBigInt64(aStart + i, true) !== b.getBigInt64(bStart + i, true)) return false
   return true
 }
 

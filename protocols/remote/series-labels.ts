@@ -1,5 +1,6 @@
-// The labels of a series as ranges in a message, and their conversion to canonical label bytes (src/model/label-bytes.ts): sorted, checked,
-// without empty values. No strings are created, because this runs for every series of a first request, which may have a million of them.
+// The labels of a series as ranges in a message, and their conversion to canonical label bytes
+// (src/model/label-bytes.ts): sorted, checked, without empty values. No strings are created, because this runs for
+// every series of a first request, which may have a million of them.
 import { compareBytes, isUtf8 } from '../../src/base/byte-ranges.ts'
 import type { ByteWriter } from '../../src/base/bytes.ts'
 import { limits } from '../../src/base/limits.ts'
@@ -36,8 +37,8 @@ export class LabelRanges {
   }
 
   /**
-   * Appends the canonical bytes to `into`, which must be empty, if the labels are valid: `__name__` present, names not empty and
-   * unique, everything UTF-8, sizes within the limits.
+   * Appends the canonical bytes to `into`, which must be empty, if the labels are valid: `__name__` present, names not
+   * empty and unique, everything UTF-8, sizes within the limits.
    * @returns the problem, '' if the labels are valid.
    */
   canonical(bytes: Uint8Array, into: ByteWriter): LabelProblem {
@@ -48,7 +49,14 @@ export class LabelRanges {
       let at = i
       while (
         at > 0 &&
-        compareBytes(bytes, this.nameStart[order[at - 1]!]!, this.nameEnd[order[at - 1]!]!, bytes, this.nameStart[i]!, this.nameEnd[i]!) > 0
+        compareBytes(
+          bytes,
+          this.nameStart[order[at - 1]!]!,
+          this.nameEnd[order[at - 1]!]!,
+          bytes,
+          this.nameStart[i]!,
+          this.nameEnd[i]!,
+        ) > 0
       ) {
         order[at] = order[at - 1]!
         at--
@@ -64,7 +72,8 @@ export class LabelRanges {
       const valueEnd = this.valueEnd[i]!
       if (nameStart === nameEnd) return 'a label without a name'
       if (!isUtf8(bytes, nameStart, nameEnd)) return 'a label name that is not UTF-8'
-      if (!isUtf8(bytes, valueStart, valueEnd)) return `a value of label ${textOf(bytes, nameStart, nameEnd)} that is not UTF-8`
+      if (!isUtf8(bytes, valueStart, valueEnd))
+        return `a value of label ${textOf(bytes, nameStart, nameEnd)} that is not UTF-8`
       if (k > 0) {
         const before = order[k - 1]!
         if (compareBytes(bytes, this.nameStart[before]!, this.nameEnd[before]!, bytes, nameStart, nameEnd) === 0) {
@@ -81,7 +90,8 @@ export class LabelRanges {
       into.raw(bytes.subarray(nameStart, nameEnd))
       into.uvarint(valueEnd - valueStart)
       into.raw(bytes.subarray(valueStart, valueEnd))
-      if (into.length > limits.labelBytesPerSeriesMax) return `more than ${limits.labelBytesPerSeriesMax} bytes of labels`
+      if (into.length > limits.labelBytesPerSeriesMax)
+        return `more than ${limits.labelBytesPerSeriesMax} bytes of labels`
     }
     return named ? '' : 'no metric name'
   }
@@ -98,8 +108,8 @@ export class LabelRanges {
 }
 
 /**
- * Appends the canonical bytes of the labels in bytes[start, end), a part of a version 1 message, if they have the form of nearly all
- * series: sorted, with texts in ASCII that are not empty, each label shorter than 128 bytes.
+ * Appends the canonical bytes of the labels in bytes[start, end), a part of a version 1 message, if they have the form
+ * of nearly all series: sorted, with texts in ASCII that are not empty, each label shorter than 128 bytes.
  * These bytes then are the message's without its tags.
  * @returns false, with `into` unchanged, if the labels have to be read and checked one by one.
  */

@@ -7,8 +7,9 @@
 //     10 copy      length 1..64 in the upper 6 bits, offset in the next 2 bytes
 //     11 copy      the same with 4 bytes
 //
-// Source: google/snappy format_description.txt. This code is for hot paths and for all decoding: snappyjs allocates memory for every
-// result, and does not check that a block holds as many bytes as it claims. test/unit/remote/snappy.test.ts compares the two.
+// Source: google/snappy format_description.txt. This code is for hot paths and for all decoding: snappyjs allocates
+// memory for every result, and does not check that a block holds as many bytes as it claims.
+// test/unit/remote/snappy.test.ts compares the two.
 import { PromhiveError } from '../../src/base/errors.ts'
 
 /** The most output bytes per input byte: a 3-byte copy produces 64. A block that claims a larger output is invalid. */
@@ -17,7 +18,8 @@ const outputPerInputMax = 64 / 3
 /**
  * Reads the length that the block claims, and checks it against the limit and against the block's size,
  * so that a false length allocates no memory.
- * @returns length: bytes after decoding; body: offset of the first element. Throws PromhiveError DECODE, or TOO_LARGE above `bytesMax`.
+ * @returns length: bytes after decoding; body: offset of the first element. Throws PromhiveError DECODE, or TOO_LARGE
+ * above `bytesMax`.
  */
 export function snappyLength(block: Uint8Array, bytesMax: number): { length: number; body: number } {
   let length = 0
@@ -33,7 +35,10 @@ export function snappyLength(block: Uint8Array, bytesMax: number): { length: num
   }
   if (length > 0xffffffff) throw corrupt('length is more than 32 bits')
   if (length > bytesMax) {
-    throw new PromhiveError('TOO_LARGE', `snappy: decoded length ${length} exceeds limit ${bytesMax}`, { length, bytesMax })
+    throw new PromhiveError('TOO_LARGE', `snappy: decoded length ${length} exceeds limit ${bytesMax}`, {
+      length,
+      bytesMax,
+    })
   }
   if (length > (block.length - at) * outputPerInputMax) {
     throw corrupt(`claims ${length} bytes, which ${block.length - at} bytes cannot hold`)
@@ -41,12 +46,15 @@ export function snappyLength(block: Uint8Array, bytesMax: number): { length: num
   return { length, body: at }
 }
 
-/** The additional bytes that `out` should have after the decoded length, so that eight bytes can be copied at a time up to the end. */
+/**
+ * The additional bytes that `out` should have after the decoded length, so that eight bytes can be copied at a time up
+ * to the end.
+ */
 export const decodeSlackBytes = 7
 
 /**
- * Decodes a block into `out` from offset 0. `out` must have room for the claimed length and must not share memory with `block`.
- * Bytes of `out` after the length may be overwritten.
+ * Decodes a block into `out` from offset 0. `out` must have room for the claimed length and must not share memory with
+ * `block`. Bytes of `out` after the length may be overwritten.
  * @returns the number of bytes written, always the claimed length. Throws PromhiveError DECODE if the block is corrupt.
  */
 export function decodeSnappy(block: Uint8Array, body: number, length: number, out: Uint8Array): number {
@@ -104,7 +112,9 @@ export function decodeSnappy(block: Uint8Array, body: number, length: number, ou
       s += 4
     }
     if (offset === 0 || offset > d || count > length - d) {
-      throw corrupt(`copy of ${count} bytes from ${offset} back at offset ${s}: ${d} bytes so far, room for ${length - d}`)
+      throw corrupt(
+        `copy of ${count} bytes from ${offset} back at offset ${s}: ${d} bytes so far, room for ${length - d}`,
+      )
     }
     // a word may only repeat written bytes: if the offset is below eight, only `offset` bytes of each word are valid,
     // and the next word begins after them
@@ -119,11 +129,17 @@ export function decodeSnappy(block: Uint8Array, body: number, length: number, ou
 }
 
 /**
- * The fast path: decodes short literals and copies of written words, and advances the cursor. It stops before any other element and near
- * the end of either buffer, so at least one byte of the block is left. It moves a fixed number of bytes, because the processor cannot
- * predict the end of a loop. Later elements overwrite the surplus.
+ * The fast path: decodes short literals and copies of written words, and advances the cursor. It stops before any other
+ * element and near the end of either buffer, so at least one byte of the block is left. It moves a fixed number of
+ * bytes, because the processor cannot predict the end of a loop. Later elements overwrite the surplus.
  */
-function decodeUsual(from: DataView, end: number, to: DataView, length: number, cursor: { read: number; written: number }): void {
+function decodeUsual(
+  from: DataView,
+  end: number,
+  to: DataView,
+  length: number,
+  cursor: { read: number; written: number },
+): void {
   const readMax = end - 18
   const writtenMax = length - 64
   // `| 0` proves to V8 that the offsets are integers. Without it, the loop takes 1.7 times as long
@@ -155,7 +171,10 @@ function decodeUsual(from: DataView, end: number, to: DataView, length: number, 
   cursor.written = d
 }
 
-/** Copies one word after the other, so the target may begin eight bytes after the source. Optimized code creates no BigInt. */
+/**
+ * Copies one word after the other, so the target may begin eight bytes after the source. Optimized code creates no
+ * BigInt.
+ */
 const copy16 = (from: DataView, source: number, to: DataView, target: number): void => {
   to.setBigInt64(target, from.getBigInt64(source, true), true)
   to.setBigInt64(target + 8, from.getBigInt64(source + 8, true), true)
@@ -209,7 +228,14 @@ function encodeInto(bytes: Uint8Array, out: Uint8Array): Uint8Array {
 
 const slotOf = (word: number): number => Math.imul(word, 0x1e35a7bd) >>> (32 - tableBits)
 
-function encodeFragment(src: Uint8Array, view: DataView, from: number, to: number, out: Uint8Array, at: number): number {
+function encodeFragment(
+  src: Uint8Array,
+  view: DataView,
+  from: number,
+  to: number,
+  out: Uint8Array,
+  at: number,
+): number {
   if (to - from < 17) return putLiteral(src, from, to, out, at)
   table.fill(0)
   let d = at

@@ -3,7 +3,10 @@
 import { ProtoReader, ProtoWriter } from './protobuf.ts'
 import { encodeSnappy, unsnappy } from './snappy.ts'
 
-/** The tag of a series: field 1 in version 1, field 5 in version 2. All other fields (symbols, metadata) are copied to both parts. */
+/**
+ * The tag of a series: field 1 in version 1, field 5 in version 2. All other fields (symbols, metadata) are copied to
+ * both parts.
+ */
 const seriesTagOf = (version: string): number => (version.startsWith('2') ? 0x2a : 0x0a)
 const requestBytesMax = 64 << 20
 

@@ -36,7 +36,8 @@ export class StartZeros {
     this.#newest.set(handle, timeMs)
     this.#oldestMs = Math.min(this.#oldestMs, timeMs)
     if (startMs === 0 || startMs >= timeMs || startMs <= newestMs) return null
-    // A series has a handle for each order of its labels, so any preceding sample may be its own, which the zero must not overtake
+    // A series has a handle for each order of its labels, so any preceding sample may be its own, which the zero must
+    // not overtake
     return startMs < this.#oldestMs ? 'first' : 'between'
   }
 

@@ -58,7 +58,11 @@ export class WriteColumns {
   }
   /** Adds a float of another batch. */
   copy(from: SampleBatch | WriteColumns, index: number): void {
-    this.add(from.handles[index]!, from.times === null ? (from as SampleBatch).timeMs : from.times[index]!, from.values[index]!)
+    this.add(
+      from.handles[index]!,
+      from.times === null ? (from as SampleBatch).timeMs : from.times[index]!,
+      from.values[index]!,
+    )
     if (from.startTimes) this.startedAt(from.startTimes[index]!)
   }
   /** Sets the start time of the last sample; 0 if unknown. */
@@ -90,7 +94,13 @@ export class WriteColumns {
     if (this.startTimes !== null) this.startTimes = growTo(this.startTimes, capacity)
   }
   batch(): SampleBatch {
-    const batch: SampleBatch = { length: this.length, handles: this.handles, values: this.values, times: this.times, timeMs: 0 }
+    const batch: SampleBatch = {
+      length: this.length,
+      handles: this.handles,
+      values: this.values,
+      times: this.times,
+      timeMs: 0,
+    }
     return {
       ...batch,
       ...(this.origin !== origin.plain && { origin: this.origin }),

@@ -44,7 +44,10 @@ export abstract class WriteDecoder {
   /** Descriptions of the sender's errors, in order, at most 20. */
   problems: string[] = []
   problemCount = 0
-  /** The number of series (v1) or samples (v2) dropped because of invalid labels, and the first such labels with their problem. */
+  /**
+   * The number of series (v1) or samples (v2) dropped because of invalid labels, and the first such labels with their
+   * problem.
+   */
   invalidLabels = 0
   firstInvalid = ''
   /** The problem with the labels that `open` rejected last. */
@@ -57,7 +60,10 @@ export abstract class WriteDecoder {
   /** Handles that the cache does not keep. They are released after the batch is appended. */
   #loose: SeriesHandle[] = []
   #scope: Scope | null = null
-  /** The partitions of the cache by the text of their scopes. Numbers are never reused; 0 is that of unrestricted requests. */
+  /**
+   * The partitions of the cache by the text of their scopes. Numbers are never reused; 0 is that of unrestricted
+   * requests.
+   */
   readonly #partitions = new Map<string, number>()
   #partitionLast = 0
   /** Whether the cache may have series that a limit has refused. */
@@ -73,7 +79,10 @@ export abstract class WriteDecoder {
     this.cache = new SeriesCache({ ...cache, release: (handle) => this.#loose.push(handle) })
   }
 
-  /** Restricts the following messages to a scope. Each scope has its own partition of the cache, because tenants send equal bytes. */
+  /**
+   * Restricts the following messages to a scope. Each scope has its own partition of the cache, because tenants send
+   * equal bytes.
+   */
   restrictTo(scope: Scope | null): void {
     this.#scope = scope
     this.columns.origin = scope === null ? origin.plain : origin.tenant
@@ -84,7 +93,9 @@ export abstract class WriteDecoder {
     this.cache.partition = scope === null ? 0 : this.#partitions.get(scope.text)!
   }
 
-  /** Fills the columns from a message in bytes[start, end). After PromhiveError DECODE, the columns must not be used. */
+  /**
+   * Fills the columns from a message in bytes[start, end). After PromhiveError DECODE, the columns must not be used.
+   */
   decode(bytes: Uint8Array, view: DataView, end: number, nowMs: number, start = 0): void {
     this.begin(bytes, view, end, nowMs, start)
     this.message()
@@ -115,8 +126,8 @@ export abstract class WriteDecoder {
   }
 
   /**
-   * Releases ended and idle series, which count for the limits until then, and refused ones, so that they are tried again.
-   * Not during decoding.
+   * Releases ended and idle series, which count for the limits until then, and refused ones, so that they are tried
+   * again. Not during decoding.
    */
   sweep(nowMs: number, idleMs?: number): void {
     const ended = this.#ended
@@ -124,12 +135,19 @@ export abstract class WriteDecoder {
     const hasRefused = this.#hasRefused
     this.#hasRefused = false
     this.#missesAtSweep = this.cache.misses
-    this.cache.sweep(nowMs, (handle) => (ended.size > 0 && ended.has(handle)) || (hasRefused && this.appender.isRefused(handle)), idleMs)
+    this.cache.sweep(
+      nowMs,
+      (handle) => (ended.size > 0 && ended.has(handle)) || (hasRefused && this.appender.isRefused(handle)),
+      idleMs,
+    )
     ended.clear()
     this.releaseLoose()
   }
 
-  /** Must be called with the result of each append. Returns the problem for the sender if a limit has refused series, otherwise ''. */
+  /**
+   * Must be called with the result of each append. Returns the problem for the sender if a limit has refused series,
+   * otherwise ''.
+   */
   limited({ firstOverLimit }: AppendResult): string {
     if (!firstOverLimit) return ''
     this.#hasRefused = true
@@ -156,7 +174,10 @@ export abstract class WriteDecoder {
     return entry < 0 ? -1 : this.cache.handle(entry)
   }
 
-  /** Opens a series that is not in the cache, and stores its handle under bytes[start, end). Returns −1 if the labels are invalid. */
+  /**
+   * Opens a series that is not in the cache, and stores its handle under bytes[start, end). Returns −1 if the labels
+   * are invalid.
+   */
   protected open(bytes: Uint8Array, key: Uint8Array, keyView: DataView, start: number, end: number): number {
     this.canonical.length = 0
     const problem = this.ranges.canonical(bytes, this.canonical)
@@ -184,7 +205,8 @@ export abstract class WriteDecoder {
     if (assigned === null) this.lastFault = scope.refusal
     else {
       const stored = labelBytes(assigned)
-      if (assigned.length <= limits.labelsPerSeriesMax * 2 && stored.length <= limits.labelBytesPerSeriesMax) return stored
+      if (assigned.length <= limits.labelsPerSeriesMax * 2 && stored.length <= limits.labelBytesPerSeriesMax)
+        return stored
       this.lastFault = `too many or too long labels with those of ${scope.text}`
     }
     if (this.firstInvalid === '') this.firstInvalid = `${this.lastFault}, got ${printLabels(labels).slice(0, 1_000)}`
@@ -215,7 +237,13 @@ export abstract class WriteDecoder {
   }
 
   /** Checks a histogram and adds it to its series. Returns false if it is invalid. */
-  protected addHistogram(handle: number, histogram: Histogram, timeMs: number, startTimeMs: number, series: () => string): boolean {
+  protected addHistogram(
+    handle: number,
+    histogram: Histogram,
+    timeMs: number,
+    startTimeMs: number,
+    series: () => string,
+  ): boolean {
     if (timeMs > this.timeMaxMs) {
       this.refuse(tooFarAhead + series())
       return false

@@ -1,5 +1,5 @@
-// Encodes remote-write requests without compression: one sample per series, and metadata of families. The counterpart of write-v1.ts and
-// write-v2.ts.
+// Encodes remote-write requests without compression: one sample per series, and metadata of families. The counterpart
+// of write-v1.ts and write-v2.ts.
 import { labelPairs, labelValue, type Labels } from '../../src/model/labels.ts'
 import { metricTypes, type MetricType } from '../../src/model/metadata.ts'
 import { protoFile } from '../proto-file.ts'
@@ -26,7 +26,10 @@ const requestV2 = file('RequestV2')
 /** prometheus.WriteRequest. */
 export function encodeWriteV1(series: readonly SentSeries[], metadata: readonly SentMetadata[]): Uint8Array {
   return requestV1.encode({
-    series: series.map((one) => ({ labels: Array.from(labelPairs(one.labels), ([name, value]) => ({ name, value })), sample: one })),
+    series: series.map((one) => ({
+      labels: Array.from(labelPairs(one.labels), ([name, value]) => ({ name, value })),
+      sample: one,
+    })),
     metadata: metadata.map((one) => ({ ...one, type: metricTypes.indexOf(one.type) })),
   })
 }

@@ -1,5 +1,6 @@
-// Reads native histograms from remote-write requests (prometheus.Histogram and io.prometheus.write.v2.Histogram have the same fields) into
-// the model's form, with absolute bucket counts. src/model/histogram-check.ts checks them afterwards.
+// Reads native histograms from remote-write requests (prometheus.Histogram and io.prometheus.write.v2.Histogram have
+// the same fields) into the model's form, with absolute bucket counts. src/model/histogram-check.ts checks them
+// afterwards.
 import { pooledBuckets } from '../../src/model/bucket-pool.ts'
 import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../src/model/histogram.ts'
 import type { ProtoReader } from './protobuf.ts'
@@ -110,7 +111,10 @@ export function readHistogram(reader: ProtoReader, end: number): WireHistogram {
   return { histogram, timeMs, startTimeMs }
 }
 
-/** One field of the buckets of one sign. @param tag as for negative buckets: the fields for positive ones have numbers three higher. */
+/**
+ * One field of the buckets of one sign.
+ * @param tag as for negative buckets: the fields for positive ones have numbers three higher.
+ */
 function readBuckets(reader: ProtoReader, tag: number, spans: Span[], deltas: number[], counts: number[]): void {
   if (tag === 66) readSpan(reader, spans)
   else readNumbers(reader, tag, tag <= 74 ? deltas : counts, tag <= 74)

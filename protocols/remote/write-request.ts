@@ -1,5 +1,6 @@
-// Builds remote-write requests for a sender: samples are added one by one, each with the labels of its series, which were encoded
-// once, when the series appeared. Nothing is allocated per sample. write-encode.ts does the same for a few samples at a time.
+// Builds remote-write requests for a sender: samples are added one by one, each with the labels of its series, which
+// were encoded once, when the series appeared. Nothing is allocated per sample. write-encode.ts does the same for a few
+// samples at a time.
 import { ByteReader, ByteWriter, utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
 import type { Histogram } from '../../src/model/histogram.ts'
 import { hashBytes } from '../../src/model/label-bytes.ts'
@@ -25,7 +26,10 @@ export interface WriteRequestBuilder {
   labelsOf(series: SeriesForm): Labels
   /** `low` and `high` are the bits of the value, which distinguish stale markers from other NaNs. */
   sample(series: SeriesForm, timeMs: number, low: number, high: number): void
-  /** Adds a float, given by its bits, or a histogram, with exemplars, because version 2 forbids series that have only exemplars. */
+  /**
+   * Adds a float, given by its bits, or a histogram, with exemplars, because version 2 forbids series that have only
+   * exemplars.
+   */
   sampleWith(
     series: SeriesForm,
     timeMs: number,
@@ -34,8 +38,8 @@ export interface WriteRequestBuilder {
   ): void
   /**
    * Returns the compressed request and empties the builder.
-   * `described` counts samples by their metadata: the index is the sum of 1 for a type, 2 for a unit, 4 for a help text,
-   * and 8 for histograms.
+   * `described` counts samples by their metadata: the index is the sum of 1 for a type, 2 for a unit, 4 for a help
+   * text, and 8 for histograms.
    */
   finish(): SentRequest
 }
@@ -56,8 +60,8 @@ function timeBytes(timeMs: number): number {
 }
 
 /**
- * Writes `Sample { double value = 1; int64 timestamp = 2; int64 start_timestamp = 3 }` as field 2 of its series. sampleBytes gives its
- * length.
+ * Writes `Sample { double value = 1; int64 timestamp = 2; int64 start_timestamp = 3 }` as field 2 of its series.
+ * sampleBytes gives its length.
  */
 function putSample(out: ProtoWriter, timeMs: number, low: number, high: number, startTimeMs = 0): void {
   out.u8(0x12)
@@ -150,7 +154,8 @@ export class WriteRequestV1 implements WriteRequestBuilder {
     exemplars: readonly SentExemplar[],
   ): void {
     const out = this.#out
-    // Prometheus reads the exemplars of an entry before its histograms, and drops those of a series that does not exist yet.
+    // Prometheus reads the exemplars of an entry before its histograms, and drops those of a series that does not exist
+    // yet.
     if ('schema' in value) {
       out.message(1, () => {
         copy(out, series)
@@ -184,7 +189,10 @@ function copy(out: ByteWriter, { bytes, view, start, end }: SeriesForm): void {
   out.length = copyInto(out, out.length, bytes, view, start, end)
 }
 
-/** Copies eight bytes at a time, because a call of `set` takes longer than the whole copy. @returns the end of the copy. */
+/**
+ * Copies eight bytes at a time, because a call of `set` takes longer than the whole copy.
+ * @returns the end of the copy.
+ */
 function copyInto(
   { bytes: into, view: intoView }: ByteWriter,
   at: number,
@@ -210,8 +218,8 @@ const unitLabel = utf8Bytes(metricUnitLabel)
 const unitSymbol = 3
 
 /**
- * io.prometheus.write.v2.Request: each request has a table of its texts, and series refer to them by number. Texts are compared as
- * bytes, so no strings are created.
+ * io.prometheus.write.v2.Request: each request has a table of its texts, and series refer to them by number. Texts are
+ * compared as bytes, so no strings are created.
  */
 export class WriteRequestV2 implements WriteRequestBuilder {
   readonly contentType = 'application/x-protobuf;proto=io.prometheus.write.v2.Request'
@@ -224,8 +232,8 @@ export class WriteRequestV2 implements WriteRequestBuilder {
   /** Whether the labels `__type__` and `__unit__` override the metadata of the name. */
   readonly #readsLabels: boolean
   /**
-   * Encoded metadata (field 5 of a series), which the series of one metric share: each preceded by its length and its bits for `described`.
-   * The first one is empty.
+   * Encoded metadata (field 5 of a series), which the series of one metric share: each preceded by its length and its
+   * bits for `described`. The first one is empty.
    */
   readonly #metadata = new ProtoWriter(1 << 10)
   /** The counts that `finish` returns as `described`. */
@@ -239,7 +247,9 @@ export class WriteRequestV2 implements WriteRequestBuilder {
   #starts = new Uint32Array(1 << 10)
   #lengths = new Uint32Array(1 << 10)
   #hashes = new Uint32Array(1 << 10)
-  /** For every symbol that is a metric's name: the position of its metadata in #metadata, + 1; 0 before the first use. */
+  /**
+   * For every symbol that is a metric's name: the position of its metadata in #metadata, + 1; 0 before the first use.
+   */
   #described = new Uint32Array(1 << 10)
   #count = 0
   /** A hash table with open addressing: symbol + 1. */
@@ -395,7 +405,10 @@ export class WriteRequestV2 implements WriteRequestBuilder {
     return utf8Text(this.#symbols.bytes.subarray(start, start + this.#lengths[symbol]!))
   }
 
-  /** @param typeText and unitText: symbols of the values in the labels, 0 for none. They override the metadata of the name. */
+  /**
+   * @param typeText and unitText: symbols of the values in the labels, 0 for none. They override the metadata of the
+   * name.
+   */
   #describeMetric(name: number, typeText: number, unitText: number): number {
     const known = this.#metadataOf(this.#textOf(name))
     if (known === null && typeText + unitText === 0) return 0

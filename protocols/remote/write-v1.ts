@@ -4,9 +4,10 @@
 //   TimeSeries    1 labels*   2 samples*   3 exemplars*   4 histograms*
 //   Label         1 name   2 value          Sample  1 value <double>   2 timestamp <int64 ms>
 //
-// Source: prometheus prompb/remote.proto, types.proto. The fast path handles the form that every sender writes: labels first and
-// contiguous, then samples. A known series then takes one memory comparison, and a few loads per sample.
-// All other forms that protobuf allows (fields in another order, labels in several places) take the slow path and fill the same columns.
+// Source: prometheus prompb/remote.proto, types.proto. The fast path handles the form that every sender writes: labels
+// first and contiguous, then samples. A known series then takes one memory comparison, and a few loads per sample.
+// All other forms that protobuf allows (fields in another order, labels in several places) take the slow path and fill
+// the same columns.
 import { viewOf } from '../../src/base/byte-ranges.ts'
 import { exemplarFits } from '../../src/model/appender.ts'
 import { labelsFrom, type Labels } from '../../src/model/labels.ts'
@@ -18,7 +19,8 @@ import { readHistogram } from './write-histogram.ts'
 const labelsTag = 0x0a
 const samplesTag = 0x12
 /**
- * A sample with its tag and length, if its time takes six bytes; and its first three bytes: this tag, this length, the tag of the value.
+ * A sample with its tag and length, if its time takes six bytes; and its first three bytes: this tag, this length, the
+ * tag of the value.
  */
 const usualSampleBytes = 18
 const usualSampleTags = 0x091012
@@ -162,8 +164,8 @@ export class WriteV1Decoder extends WriteDecoder {
   }
 
   /**
-   * Reads samples as long as they have the form that senders write: the value, then a time of six bytes, which all times since 1971 have
-   * until 2109. The rest of the series is read field by field.
+   * Reads samples as long as they have the form that senders write: the value, then a time of six bytes, which all
+   * times since 1971 have until 2109. The rest of the series is read field by field.
    */
   #usualSamples(handle: number, end: number): void {
     const { reader, columns, timeMaxMs } = this
@@ -209,7 +211,10 @@ export class WriteV1Decoder extends WriteDecoder {
     return false
   }
 
-  /** Handles labels in several places: copies them together, followed by a copy of the other fields, and reads the series again. */
+  /**
+   * Handles labels in several places: copies them together, followed by a copy of the other fields, and reads the
+   * series again.
+   */
   #scattered(start: number, end: number): void {
     const reader = this.reader
     const { bytes, view } = reader

@@ -5,8 +5,9 @@
 //   Sample      1 value   2 timestamp   3 start_timestamp
 //   Exemplar    1 labels_refs   2 value   3 timestamp        Metadata  1 type   3 help_ref   4 unit_ref
 //
-// Source: prometheus prompb/io/prometheus/write/v2/types.proto and the remote-write 2.0 specification. Symbol numbers differ from request
-// to request, so the key of a series consists of the texts that its references stand for, each preceded by its length.
+// Source: prometheus prompb/io/prometheus/write/v2/types.proto and the remote-write 2.0 specification. Symbol numbers
+// differ from request to request, so the key of a series consists of the texts that its references stand for, each
+// preceded by its length.
 import { ByteReader, ByteWriter } from '../../src/base/bytes.ts'
 import { exemplarFits, type Appender } from '../../src/model/appender.ts'
 import { labelsFrom, metricNameLabel } from '../../src/model/labels.ts'
@@ -124,7 +125,9 @@ export class WriteV2Decoder extends WriteDecoder {
     if (unit >= this.#symbols || help >= this.#symbols) {
       const which = unit >= this.#symbols ? `unit_ref ${unit}` : `help_ref ${help}`
       const refs = this.#refs.subarray(0, this.#refCount).join(' ')
-      this.refuse(`parsing metadata for series [${refs}]: metadata ${which} outside of symbols table (size ${this.#symbols})`)
+      this.refuse(
+        `parsing metadata for series [${refs}]: metadata ${which} outside of symbols table (size ${this.#symbols})`,
+      )
       return
     }
     const handle = this.#handle(type, unit)
@@ -137,7 +140,8 @@ export class WriteV2Decoder extends WriteDecoder {
       this.refuse(`TimeSeries must contain at least one sample or histogram for series ${this.#printSeries()}`)
       return
     }
-    if (type === 0 && this.#symbolLength(unit) === 0 && this.#symbolLength(help) === 0) this.withoutMetadata += samples + histograms
+    if (type === 0 && this.#symbolLength(unit) === 0 && this.#symbolLength(help) === 0)
+      this.withoutMetadata += samples + histograms
     else this.#metadata(type, help, unit, histograms > 0)
     reader.at = start
     while (reader.at < end) {
@@ -214,7 +218,8 @@ export class WriteV2Decoder extends WriteDecoder {
     const bad = this.#checkRefs('labelRefs')
     const pairs: [string, string][] = []
     if (bad === '') {
-      for (let i = 0; i < this.#refCount; i += 2) pairs.push([this.#symbol(this.#refs[i]!), this.#symbol(this.#refs[i + 1]!)])
+      for (let i = 0; i < this.#refCount; i += 2)
+        pairs.push([this.#symbol(this.#refs[i]!), this.#symbol(this.#refs[i + 1]!)])
     }
     this.#refs = refs
     this.#refCount = count
@@ -264,7 +269,8 @@ export class WriteV2Decoder extends WriteDecoder {
       key.uvarint(to - from)
       key.part(bytes, from, to)
     }
-    const overrides = this.#options.typeAndUnitLabels && ((type > 0 && type < metricTypes.length) || this.#symbolLength(unit) > 0)
+    const overrides =
+      this.#options.typeAndUnitLabels && ((type > 0 && type < metricTypes.length) || this.#symbolLength(unit) > 0)
     if (overrides) {
       key.u8(type)
       key.raw(bytes.subarray(this.#symbolStart[unit]!, this.#symbolEnd[unit]!))
@@ -310,7 +316,8 @@ export class WriteV2Decoder extends WriteDecoder {
     }
     for (let i = 0; i < this.#refCount; i += 2) {
       const name = this.#symbol(this.#refs[i]!)
-      if (name !== typeLabel && name !== unitLabel) add(this.#symbolBytes(this.#refs[i]!), this.#symbolBytes(this.#refs[i + 1]!))
+      if (name !== typeLabel && name !== unitLabel)
+        add(this.#symbolBytes(this.#refs[i]!), this.#symbolBytes(this.#refs[i + 1]!))
     }
     if (type > 0 && type < metricTypes.length) add(utf8.encode(typeLabel), utf8.encode(metricTypes[type]))
     if (this.#symbolLength(unit) > 0) add(utf8.encode(unitLabel), this.#symbolBytes(unit))
@@ -318,7 +325,12 @@ export class WriteV2Decoder extends WriteDecoder {
   }
 
   #pushRef(name: number, value: number): void {
-    this.ranges.push(this.#symbolStart[name]!, this.#symbolEnd[name]!, this.#symbolStart[value]!, this.#symbolEnd[value]!)
+    this.ranges.push(
+      this.#symbolStart[name]!,
+      this.#symbolEnd[name]!,
+      this.#symbolStart[value]!,
+      this.#symbolEnd[value]!,
+    )
   }
 
   #symbolLength(ref: number): number {
@@ -339,7 +351,9 @@ export class WriteV2Decoder extends WriteDecoder {
       const name = this.#refs[i]!
       const value = this.#refs[i + 1]!
       const text = textOf(this.reader.bytes, this.#symbolStart[value]!, this.#symbolEnd[value]!)
-      parts.push(`${textOf(this.reader.bytes, this.#symbolStart[name]!, this.#symbolEnd[name]!)}=${JSON.stringify(text)}`)
+      parts.push(
+        `${textOf(this.reader.bytes, this.#symbolStart[name]!, this.#symbolEnd[name]!)}=${JSON.stringify(text)}`,
+      )
     }
     return `{${parts.join(', ')}}`
   }

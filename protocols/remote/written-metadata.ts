@@ -1,4 +1,5 @@
-// The type, help and unit of the metrics that arrive by remote write and OTLP. Senders repeat them, so they are kept only in memory.
+// The type, help and unit of the metrics that arrive by remote write and OTLP. Senders repeat them, so they are kept
+// only in memory.
 import { limits } from '../../src/base/limits.ts'
 import { hashRange } from '../../src/model/label-bytes.ts'
 import { labelsFrom, type Labels } from '../../src/model/labels.ts'
@@ -50,7 +51,10 @@ export class WrittenMetadata {
     })).filter(({ entries }) => entries.length > 0)
   }
 
-  /** Frees a tenth, from the oldest entries of tenants with more than their share, so that one tenant cannot displace the others. */
+  /**
+   * Frees a tenth, from the oldest entries of tenants with more than their share, so that one tenant cannot displace
+   * the others.
+   */
   #shrink(): void {
     const wanted = this.#bytesMax * 0.9
     const share = wanted / this.#tenants.size
@@ -78,7 +82,10 @@ export class WrittenMetadata {
 const sizeOf = (scope: string, { metric, help, unit }: Entry): number =>
   entryBytes + scope.length + metric.length + help.length + unit.length
 
-/** Remote write 2.0 and OTLP repeat metadata in every request. This lets their decoders make strings of it only once a minute. */
+/**
+ * Remote write 2.0 and OTLP repeat metadata in every request. This lets their decoders make strings of it only once a
+ * minute.
+ */
 export class RecentMetrics {
   readonly #hashes = new Set<number>()
   #minute = 0
@@ -89,9 +96,14 @@ export class RecentMetrics {
     this.#minute = minute
   }
 
-  /** Notes the name in view[start, end), and returns whether it is new. The seed changes, so a collision lasts only a minute. */
+  /**
+   * Notes the name in view[start, end), and returns whether it is new. The seed changes, so a collision lasts only a
+   * minute.
+   */
   add(partition: number, view: DataView, start: number, end: number): boolean {
     const { size } = this.#hashes
-    return this.#hashes.add(hashRange(view, start, end, Math.imul(partition, 0x9e3779b1) ^ this.#minute) >> 1).size > size
+    return (
+      this.#hashes.add(hashRange(view, start, end, Math.imul(partition, 0x9e3779b1) ^ this.#minute) >> 1).size > size
+    )
   }
 }

@@ -1,5 +1,5 @@
-// Converts the tables of files.ts to protobuf descriptors, from which Connect encodes messages and which server reflection sends.
-// Spec: google/protobuf/descriptor.proto.
+// Converts the tables of files.ts to protobuf descriptors, from which Connect encodes messages and which server
+// reflection sends. Spec: google/protobuf/descriptor.proto.
 import { create, createFileRegistry, type FileRegistry } from '@bufbuild/protobuf'
 import {
   FieldDescriptorProto_Label as Label,
@@ -9,7 +9,12 @@ import {
 } from '@bufbuild/protobuf/wkt'
 import type { ProtoFile } from './files.ts'
 
-const scalars: Readonly<Record<string, Type>> = { string: Type.STRING, bytes: Type.BYTES, int32: Type.INT32, int64: Type.INT64 }
+const scalars: Readonly<Record<string, Type>> = {
+  string: Type.STRING,
+  bytes: Type.BYTES,
+  int32: Type.INT32,
+  int64: Type.INT64,
+}
 
 /** The types and services of these files and of those that they import. */
 export function registryOf(files: readonly ProtoFile[]): FileRegistry {
@@ -41,7 +46,9 @@ function describeFile(file: ProtoFile) {
 
 function describeMessage(file: ProtoFile, message: string) {
   const fields = Object.entries(file.messages[message]!)
-  const oneofs = [...new Set(fields.flatMap(([, [, , group]]) => (group === undefined || group === 'repeated' ? [] : [group])))]
+  const oneofs = [
+    ...new Set(fields.flatMap(([, [, , group]]) => (group === undefined || group === 'repeated' ? [] : [group]))),
+  ]
   const enums = Object.entries(file.enums).filter(([path]) => path.startsWith(`${message}.`))
   return {
     name: message,

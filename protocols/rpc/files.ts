@@ -8,7 +8,13 @@
 type FieldSpec = readonly [number: number, type: string, group?: string]
 /** Fields by their names in the .proto file. */
 type MessageSpec = Readonly<Record<string, FieldSpec>>
-export type MethodSpec = Readonly<{ input: string; output: string; clientStream?: true; serverStream?: true; readsOnly?: true }>
+export type MethodSpec = Readonly<{
+  input: string
+  output: string
+  clientStream?: true
+  serverStream?: true
+  readsOnly?: true
+}>
 
 /** A proto3 file. The name of a nested enum begins with that of its message: `Status.State`. */
 export type ProtoFile = Readonly<{
@@ -59,7 +65,9 @@ const statusFile: ProtoFile = {
     GetStatusResponse: { status: [1, 'AlertmanagerStatus'] },
   },
   enums: { 'ClusterStatus.State': ['STATE_UNSPECIFIED', 'STATE_DISABLED', 'STATE_SETTLING', 'STATE_READY'] },
-  services: { StatusService: { GetStatus: { input: 'GetStatusRequest', output: 'GetStatusResponse', readsOnly: true } } },
+  services: {
+    StatusService: { GetStatus: { input: 'GetStatusRequest', output: 'GetStatusResponse', readsOnly: true } },
+  },
 }
 
 /** @param values the names of states, which differ between the original's descriptor and its JSON. */

@@ -15,7 +15,10 @@ import { printProblem } from '../schema/problem.ts'
 import type { JwtIssuers } from './jwt-issuers.ts'
 import { openSingleSignOn, ownSecretOf, type OwnSecret } from './single-sign-on.ts'
 
-/** Requests check the file for changes at most this often, because a system call would be a large part of a small request. */
+/**
+ * Requests check the file for changes at most this often, because a system call would be a large part of a small
+ * request.
+ */
 const checkEveryMs = 1_000
 
 export type AccessFileDependencies = Readonly<{
@@ -35,7 +38,10 @@ export class AccessFile implements AccessSource {
   #versions = new Map<string, string>()
   #checkedMs: number
   #isValid = true
-  /** Why the last reload could not read a file. The file's version does not change when that passes, so each check tries again. */
+  /**
+   * Why the last reload could not read a file. The file's version does not change when that passes, so each check tries
+   * again.
+   */
   #inaccessible: string | null = null
   /** The issuers keep their keys while the section `jwt` is unchanged. */
   #jwt: Readonly<{ section: string; issuers: () => Promise<JwtIssuers> }> | null = null
@@ -61,7 +67,8 @@ export class AccessFile implements AccessSource {
     const nowMs = this.#deps.clock.monotonicMs()
     if (nowMs - this.#checkedMs >= checkEveryMs) {
       this.#checkedMs = nowMs
-      if (this.#inaccessible !== null || [...this.#versions].some(([path, version]) => versionOf(path) !== version)) this.reload()
+      if (this.#inaccessible !== null || [...this.#versions].some(([path, version]) => versionOf(path) !== version))
+        this.reload()
     }
     return this.#options
   }
@@ -71,7 +78,8 @@ export class AccessFile implements AccessSource {
     const { oidc, jwt, ...rest } = readConfig(this.#path, this.#deps.replicaLabels)
     const options = { ...rest, verifyJwt: jwt.length === 0 ? null : this.#verifierOf(jwt) }
     if (oidc === null) return { ...options, singleSignOn: null }
-    for (const path of [oidc.client_secret_file, oidc.cookie_secret_file]) if (path !== '') this.#versions.set(path, versionOf(path))
+    for (const path of [oidc.client_secret_file, oidc.cookie_secret_file])
+      if (path !== '') this.#versions.set(path, versionOf(path))
     return { ...options, singleSignOn: openSingleSignOn(oidc, this.#ownSecret) }
   }
 
@@ -80,7 +88,10 @@ export class AccessFile implements AccessSource {
     const section = JSON.stringify([configs, configs.map(toHttpClientOptions)])
     return async (token) => {
       if (this.#jwt?.section !== section)
-        this.#jwt = { section, issuers: onFirstUse(async () => new (await import('./jwt-issuers.ts')).JwtIssuers(configs, this.#deps)) }
+        this.#jwt = {
+          section,
+          issuers: onFirstUse(async () => new (await import('./jwt-issuers.ts')).JwtIssuers(configs, this.#deps)),
+        }
       return (await this.#jwt.issuers()).verify(token)
     }
   }
@@ -96,7 +107,8 @@ export class AccessFile implements AccessSource {
     } catch (thrown) {
       this.#isValid = false
       const err = messageOf(thrown)
-      if (err !== this.#inaccessible) logger.error({ err }, 'The access file is invalid; the last valid one stays in force')
+      if (err !== this.#inaccessible)
+        logger.error({ err }, 'The access file is invalid; the last valid one stays in force')
       this.#inaccessible = thrown instanceof PromhiveError && isInaccessible(thrown.cause) ? err : null
       return err
     }
@@ -109,10 +121,16 @@ function readConfig(path: string, replicaLabels: readonly string[] = []) {
   try {
     text = decodeText(webFiles.read(path))
   } catch (thrown) {
-    throw new PromhiveError('CONFIG_INVALID', `cannot read the access file ${path}: ${messageOf(thrown)}`, { path }, thrown)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot read the access file ${path}: ${messageOf(thrown)}`,
+      { path },
+      thrown,
+    )
   }
   const { config, problems } = parseAccessConfig(text, path, replicaLabels)
-  if (config === null) throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}:\n${problems.map(printProblem).join('\n')}`)
+  if (config === null)
+    throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}:\n${problems.map(printProblem).join('\n')}`)
   return config
 }
 

@@ -8,29 +8,40 @@ export type Claims = Readonly<Record<string, unknown>>
 /** Say whether the user owns the address. `xms_edov` is that of Microsoft Entra. */
 export const verificationClaims = ['email_verified', 'xms_edov']
 /** Claims about the token itself, which do not help to write a grant. */
-const protocolClaims = /^(iss|aud|azp|exp|iat|nbf|jti|typ|nonce|sid|session_state|auth_time|[a-z]+_hash|aio|rh|uti|_claim_\w+)$/
+const protocolClaims =
+  /^(iss|aud|azp|exp|iat|nbf|jti|typ|nonce|sid|session_state|auth_time|[a-z]+_hash|aio|rh|uti|_claim_\w+)$/
 const shownCharsMax = 100
 
 /** Whether the name of a user counts only if the provider has not marked it as unverified. */
-export const needsVerification = (config: ClaimsConfig): boolean => config.user_claim === 'email' && !config.allow_unverified_email
+export const needsVerification = (config: ClaimsConfig): boolean =>
+  config.user_claim === 'email' && !config.allow_unverified_email
 
 /**
  * Throws FORBIDDEN if the claims name no user who can be trusted.
  * @param sources the claims of the ID token, of userinfo and so on. The first one that has a claim decides.
  */
 export function identityOf(sources: readonly Claims[], config: ClaimsConfig): Identity {
-  const first = (claim: string): unknown => sources.map((one) => claimOf(one, claim)).find((value) => value !== undefined)
+  const first = (claim: string): unknown =>
+    sources.map((one) => claimOf(one, claim)).find((value) => value !== undefined)
   const all: Claims = Object.fromEntries(sources.toReversed().flatMap((one) => Object.entries(one)))
   const name = first(config.user_claim)
   if (typeof name !== 'string' || name === '') {
     const known = Object.keys(all).join(', ')
-    throw new PromhiveError('FORBIDDEN', `the provider sent no claim "${config.user_claim}"; user_claim can name one of: ${known}`)
+    throw new PromhiveError(
+      'FORBIDDEN',
+      `the provider sent no claim "${config.user_claim}"; user_claim can name one of: ${known}`,
+    )
   }
   // Some providers let users enter any address. Cognito and Entra may send the flag as text.
-  const denial = verificationClaims.find((claim) => sources.some((one) => /^"?(false|0)"?$/i.test(JSON.stringify(one[claim] ?? null))))
+  const denial = verificationClaims.find((claim) =>
+    sources.some((one) => /^"?(false|0)"?$/i.test(JSON.stringify(one[claim] ?? null))),
+  )
   if (denial !== undefined && needsVerification(config)) {
     const remedy = 'If its users cannot choose their addresses, an administrator can set allow_unverified_email'
-    throw new PromhiveError('FORBIDDEN', `the provider has not verified the address ${name} (${denial} is false). ${remedy}`)
+    throw new PromhiveError(
+      'FORBIDDEN',
+      `the provider has not verified the address ${name} (${denial} is false). ${remedy}`,
+    )
   }
   const groups = first(config.groups_claim)
   const shown = Object.entries(all).filter(([claim]) => !protocolClaims.test(claim))
@@ -50,9 +61,13 @@ function whyNoGroups(claims: Claims, claim: string): string {
     : 'The provider left out the groups because there are too many. Have it send only those assigned to this application, or use roles.'
 }
 
-const shortened = (text: string): string => (text.length > shownCharsMax ? `${text.slice(0, shownCharsMax).toWellFormed()}…` : text)
+const shortened = (text: string): string =>
+  text.length > shownCharsMax ? `${text.slice(0, shownCharsMax).toWellFormed()}…` : text
 
-/** A claim by its name, or by a path such as Keycloak's `realm_access.roles`. Names may have dots too, as in `kubernetes.io.namespace`. */
+/**
+ * A claim by its name, or by a path such as Keycloak's `realm_access.roles`. Names may have dots too, as in
+ * `kubernetes.io.namespace`.
+ */
 export function claimOf(claims: unknown, path: string): unknown {
   if (typeof claims !== 'object' || claims === null) return undefined
   if (Object.hasOwn(claims, path)) return (claims as Claims)[path] ?? undefined

@@ -31,8 +31,11 @@ export class JwtIssuers {
   async verify(token: string): Promise<Identity> {
     try {
       const { iss, aud } = decodeJwt(token)
-      const found = this.#issuers.find(({ config }) => config.issuer === iss && config.audiences.some((one) => [aud].flat().includes(one)))
-      if (found === undefined) throw new Error(`jwt has no entry for ${JSON.stringify({ issuer: iss, audience: aud }).slice(0, 300)}`)
+      const found = this.#issuers.find(
+        ({ config }) => config.issuer === iss && config.audiences.some((one) => [aud].flat().includes(one)),
+      )
+      if (found === undefined)
+        throw new Error(`jwt has no entry for ${JSON.stringify({ issuer: iss, audience: aud }).slice(0, 300)}`)
       const { config, keys } = found
       // A key set has only public keys, so the library refuses unsigned tokens and those with a shared secret.
       const { payload } = await jwtVerify(token, keys.find, {
@@ -43,7 +46,11 @@ export class JwtIssuers {
         currentDate: new Date(this.#clock.nowMs()),
       })
       const identity = identityOf([payload], config)
-      return { ...identity, name: config.prefix + identity.name, groups: identity.groups.map((group) => config.prefix + group) }
+      return {
+        ...identity,
+        name: config.prefix + identity.name,
+        groups: identity.groups.map((group) => config.prefix + group),
+      }
     } catch (thrown) {
       if (thrown instanceof PromhiveError) throw thrown
       throw new PromhiveError(
@@ -96,13 +103,18 @@ class IssuerKeys {
     const { issuer, jwks_url: given } = this.#config
     try {
       const url =
-        given || (await this.#json<{ jwks_uri: string }>(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`)).jwks_uri
+        given ||
+        (await this.#json<{ jwks_uri: string }>(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`))
+          .jwks_uri
       const problem = providerUrlProblem(url)
       if (problem !== null) throw new Error(`jwks_uri: ${problem}`)
       this.#keys = createLocalJWKSet(await this.#json(url))
       return true
     } catch (thrown) {
-      this.#deps.logger.warn({ issuer, err: reasonOf(thrown) }, 'Cannot read the keys of an issuer of tokens; known keys stay valid')
+      this.#deps.logger.warn(
+        { issuer, err: reasonOf(thrown) },
+        'Cannot read the keys of an issuer of tokens; known keys stay valid',
+      )
       return false
     }
   }

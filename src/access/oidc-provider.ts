@@ -30,7 +30,10 @@ export class OidcProvider implements IdentityProvider {
   readonly #config: OidcConfig
   readonly #secret: Secret
   readonly #clients = new Map<ClientAuthMethod, Promise<Configuration>>()
-  /** The method that the provider accepted last. Google refuses the percent-encoding that the standard demands of the basic one. */
+  /**
+   * The method that the provider accepted last. Google refuses the percent-encoding that the standard demands of the
+   * basic one.
+   */
   #method: ClientAuthMethod
 
   constructor(config: OidcConfig, clientSecret: Secret) {
@@ -39,11 +42,19 @@ export class OidcProvider implements IdentityProvider {
     this.#method = config.client_auth_method || 'client_secret_post'
   }
 
-  async begin(redirectUri: string, asksAgain: boolean, fewer?: readonly string[]): ReturnType<IdentityProvider['begin']> {
+  async begin(
+    redirectUri: string,
+    asksAgain: boolean,
+    fewer?: readonly string[],
+  ): ReturnType<IdentityProvider['begin']> {
     const client = await this.#client()
     const checks = { state: randomState(), nonce: randomNonce(), verifier: randomPKCECodeVerifier() }
     // Some providers send groups only with the scope of that name, and others refuse scopes that they do not know.
-    const defaults = ['email', 'profile', ...(client.serverMetadata().scopes_supported?.includes('groups') === true ? ['groups'] : [])]
+    const defaults = [
+      'email',
+      'profile',
+      ...(client.serverMetadata().scopes_supported?.includes('groups') === true ? ['groups'] : []),
+    ]
     const isConfigured = this.#config.scopes.length > 0
     const scopes = isConfigured ? this.#config.scopes : (fewer ?? defaults)
     const url = buildAuthorizationUrl(client, {
@@ -55,8 +66,12 @@ export class OidcProvider implements IdentityProvider {
       code_challenge_method: 'S256',
       ...(asksAgain && { prompt: 'login' }),
     })
-    // Keycloak lists the scopes of all clients in its realm, and refuses those that this client lacks. It does not say which.
-    return { url: url.href, checks: { ...checks, ...(!isConfigured && scopes.length > 0 && { fewerScopes: scopes.slice(0, -1) }) } }
+    // Keycloak lists the scopes of all clients in its realm, and refuses those that this client lacks. It does not say
+    // which.
+    return {
+      url: url.href,
+      checks: { ...checks, ...(!isConfigured && scopes.length > 0 && { fewerScopes: scopes.slice(0, -1) }) },
+    }
   }
 
   async finish(url: string, checks: LoginChecks): Promise<Identity> {
@@ -68,21 +83,35 @@ export class OidcProvider implements IdentityProvider {
     // A provider may leave claims out of the ID token, and return them only from its userinfo endpoint.
     const isIncomplete = lacks(config.user_claim) || lacks(config.groups_claim)
     const client = await this.#client()
-    if ((isIncomplete || (needsVerification(config) && verificationClaims.every(lacks))) && client.serverMetadata().userinfo_endpoint) {
+    if (
+      (isIncomplete || (needsVerification(config) && verificationClaims.every(lacks))) &&
+      client.serverMetadata().userinfo_endpoint
+    ) {
       const info = await fetchUserInfo(client, tokens.access_token, own.sub).catch((thrown: unknown) => {
-        const purpose = isIncomplete ? 'claims that the ID token lacks' : 'email_verified (allow_unverified_email skips this)'
-        throw new PromhiveError('UNAVAILABLE', `cannot ask the provider's userinfo endpoint for ${purpose}: ${reasonOf(thrown)}`)
+        const purpose = isIncomplete
+          ? 'claims that the ID token lacks'
+          : 'email_verified (allow_unverified_email skips this)'
+        throw new PromhiveError(
+          'UNAVAILABLE',
+          `cannot ask the provider's userinfo endpoint for ${purpose}: ${reasonOf(thrown)}`,
+        )
       })
       sources.push(info)
     }
-    if (!lacks(config.user_claim) && lacks(config.groups_claim)) sources.push(accessClaims(tokens.access_token, own.iss))
+    if (!lacks(config.user_claim) && lacks(config.groups_claim))
+      sources.push(accessClaims(tokens.access_token, own.iss))
     return identityOf(sources, config)
   }
 
-  /** Exchanges the code for tokens. A provider may offer both methods, but accept only the one that the client was registered with. */
+  /**
+   * Exchanges the code for tokens. A provider may offer both methods, but accept only the one that the client was
+   * registered with.
+   */
   async #redeem(url: string, { state, nonce, verifier }: LoginChecks): ReturnType<typeof authorizationCodeGrant> {
     const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier }
-    const offered = (await this.#client()).serverMetadata().token_endpoint_auth_methods_supported ?? ['client_secret_basic']
+    const offered = (await this.#client()).serverMetadata().token_endpoint_auth_methods_supported ?? [
+      'client_secret_basic',
+    ]
     const usable = [...new Set([this.#method, ...clientAuthMethods])].filter((method) => offered.includes(method))
     let failure: unknown
     for (const method of this.#config.client_auth_method === '' && usable.length > 0 ? usable : [this.#method]) {
@@ -111,14 +140,22 @@ export class OidcProvider implements IdentityProvider {
       [customFetch]: providerFetch(this.#config) as CustomFetch,
     }).catch((thrown: unknown) => {
       this.#clients.delete(method)
-      throw new PromhiveError('UNAVAILABLE', `cannot read the configuration of the provider ${issuer}: ${reasonOf(thrown)}`, {}, thrown)
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `cannot read the configuration of the provider ${issuer}: ${reasonOf(thrown)}`,
+        {},
+        thrown,
+      )
     })
     this.#clients.set(method, client)
     return client
   }
 }
 
-/** Keycloak has roles only in the access token. Like the ID token, it came straight from the provider, so its signature is not needed. */
+/**
+ * Keycloak has roles only in the access token. Like the ID token, it came straight from the provider, so its signature
+ * is not needed.
+ */
 function accessClaims(token: string, issuer: string): Claims {
   try {
     const claims = decodeJwt(token)
@@ -131,7 +168,8 @@ function accessClaims(token: string, issuer: string): Claims {
 
 const isClientRefused = (thrown: unknown): boolean =>
   thrown instanceof WWWAuthenticateChallengeError ||
-  (thrown instanceof ResponseBodyError && (thrown.status === 401 || ['invalid_client', 'unauthorized_client'].includes(thrown.error)))
+  (thrown instanceof ResponseBodyError &&
+    (thrown.status === 401 || ['invalid_client', 'unauthorized_client'].includes(thrown.error)))
 
 /** Errors of the library carry tokens in their causes, so only their texts are passed on. */
 function failureOf(thrown: unknown): PromhiveError {

@@ -11,9 +11,11 @@ export type ProviderFetch = (url: string, options?: RequestInit) => Promise<Resp
 export function providerFetch(section: HttpClientValue): ProviderFetch {
   // Sections without such settings may rely on Node's switch for proxies, which only its own client obeys.
   const hasNodeProxy =
-    process.env['NODE_USE_ENV_PROXY'] === '1' || [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ').includes('--use-env-proxy')
+    process.env['NODE_USE_ENV_PROXY'] === '1' ||
+    [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ').includes('--use-env-proxy')
   if (hasNodeProxy && !section.follow_redirects && isDefaultHttpClient({ ...section, follow_redirects: true }))
-    return (url, options) => fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(providerTimeoutMs), ...options })
+    return (url, options) =>
+      fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(providerTimeoutMs), ...options })
   const http = nodeHttp({ environment: process.env, userAgent: 'Promhive' })
   return async (url, options) => {
     const request = new Request(url, options)
@@ -23,7 +25,9 @@ export function providerFetch(section: HttpClientValue): ProviderFetch {
       const { status, headers, body } = await client.request({
         url,
         headers: Object.fromEntries(request.headers),
-        ...(request.method === 'POST' ? { method: 'POST', body: new Uint8Array(await request.arrayBuffer()) } : { method: 'GET' }),
+        ...(request.method === 'POST'
+          ? { method: 'POST', body: new Uint8Array(await request.arrayBuffer()) }
+          : { method: 'GET' }),
         timeoutMs: providerTimeoutMs,
         bodyBytesMax: responseBytesMax,
       })
@@ -37,4 +41,6 @@ export function providerFetch(section: HttpClientValue): ProviderFetch {
 
 /** The cause has the detail, such as `connect ECONNREFUSED` after `fetch failed`. */
 export const reasonOf = (thrown: unknown): string =>
-  thrown instanceof Error && thrown.cause instanceof Error ? `${thrown.message}: ${thrown.cause.message}` : messageOf(thrown)
+  thrown instanceof Error && thrown.cause instanceof Error
+    ? `${thrown.message}: ${thrown.cause.message}`
+    : messageOf(thrown)

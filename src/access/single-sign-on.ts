@@ -24,7 +24,10 @@ export type OwnSecret = Readonly<{
 /** Throws CONFIG_INVALID if a secret cannot be read. */
 export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): SingleSignOn {
   const clientSecret = readSecret('client_secret_file', config.client_secret_file, 1)
-  const given = config.cookie_secret_file === '' ? null : readSecret('cookie_secret_file', config.cookie_secret_file, cookieSecretCharsMin)
+  const given =
+    config.cookie_secret_file === ''
+      ? null
+      : readSecret('cookie_secret_file', config.cookie_secret_file, cookieSecretCharsMin)
   const provider = onFirstUse(async () => new (await import('./oidc-provider.ts')).OidcProvider(config, clientSecret))
   // Another provider, client secret or meaning of the claims ends all sessions.
   const context = JSON.stringify([
@@ -54,7 +57,8 @@ export function openSingleSignOn(config: OidcConfig, ownSecret: () => string): S
 function readSecret(key: string, path: string, charsMin: number): Secret {
   try {
     const text = decodeText(readFileSync(path)).trim()
-    if (text.length < charsMin) throw new Error(charsMin === 1 ? 'it is empty' : `it has fewer than ${charsMin} characters`)
+    if (text.length < charsMin)
+      throw new Error(charsMin === 1 ? 'it is empty' : `it has fewer than ${charsMin} characters`)
     return new Secret(text)
   } catch (thrown) {
     throw new PromhiveError('CONFIG_INVALID', `cannot use oidc.${key} ${path}: ${messageOf(thrown)}`, { path }, thrown)
@@ -62,8 +66,8 @@ function readSecret(key: string, path: string, charsMin: number): Secret {
 }
 
 /**
- * Returns a function that gives the secret. The file is read or created on first use, when the program has locked its directory.
- * If a shortage prevents the write, each later use repeats it.
+ * Returns a function that gives the secret. The file is read or created on first use, when the program has locked its
+ * directory. If a shortage prevents the write, each later use repeats it.
  */
 export function ownSecretOf({ shared, path }: OwnSecret, onUnstored: (why: string) => void): () => string {
   let secret: string | null = null

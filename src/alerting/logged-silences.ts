@@ -13,8 +13,11 @@ export function loggedSilences(silences: Silences, logger: Logger, nowMs: () => 
       Comment: silence.comment,
       StartsAt: time(silence.startsAtMs),
       EndsAt: time(silence.endsAtMs),
-      Matchers: silence.matcherSets.flat().map(({ name, kind, value }) => name + kind + value).join(','),
-    } // prettier-ignore
+      Matchers: silence.matcherSets
+        .flat()
+        .map(({ name, kind, value }) => name + kind + value)
+        .join(','),
+    }
     logger.info(fields, what)
   }
   const isOver = (silence: Silence | null): boolean => silence === null || silenceState(silence, nowMs()) === 'expired'

@@ -1,9 +1,10 @@
-// The notification log: which alerts each receiver was notified of, by group. Peers share the log, so that only one of them notifies; the
-// newest entry wins on all peers.
-// Entries are kept as the bytes that go to files and peers, and decoded when they are looked up.
+// The notification log: which alerts each receiver was notified of, by group. Peers share the log, so that only one of
+// them notifies; the newest entry wins on all peers. Entries are kept as the bytes that go to files and peers, and
+// decoded when they are looked up.
 //
-// The wall times of an entry are converted to the monotonic clock when it arrives, so a later clock step changes neither when a
-// notification is repeated nor when the entry expires. A timestamp in the future counts as the time of arrival.
+// The wall times of an entry are converted to the monotonic clock when it arrives, so a later clock step changes
+// neither when a notification is repeated nor when the entry expires. A timestamp in the future counts as the time of
+// arrival.
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, encodeNotification, notificationKey } from '../../protocols/alertmanager/notification.ts'
 import { msToNs, nsToMs } from '../../protocols/alertmanager/timestamp.ts'
@@ -30,7 +31,8 @@ export class NotificationStore implements NotificationLog, GossipedState {
 
   /**
    * Reads the file. If the disk fails, the state is kept in memory until it works again.
-   * @param loadsExpired whether alerts are restored too. Their resolution needs the entries that expired while the process was down.
+   * @param loadsExpired whether alerts are restored too. Their resolution needs the entries that expired while the
+   * process was down.
    */
   constructor(options: StateOptions, loadsExpired = false) {
     this.#options = options
@@ -64,7 +66,12 @@ export class NotificationStore implements NotificationLog, GossipedState {
     splitDelimited(entry.bytes, (delimited) => (message = delimited.message))
     const { sentAtNs, expiresAtNs, ...notification } = decodeNotification(message)
     this.#metrics.querySeconds.observe((clock.monotonicMs() - startMs) / 1000)
-    return { ...notification, sentAtMs: nsToMs(sentAtNs), sentMonotonicMs: entry.sentMonotonicMs, expiresAtMs: nsToMs(expiresAtNs) }
+    return {
+      ...notification,
+      sentAtMs: nsToMs(sentAtNs),
+      sentMonotonicMs: entry.sentMonotonicMs,
+      expiresAtMs: nsToMs(expiresAtNs),
+    }
   }
 
   record(notification: Notification, keepMs: number): Promise<void> {
@@ -82,7 +89,11 @@ export class NotificationStore implements NotificationLog, GossipedState {
   }
 
   async #write(notification: Notification, keepMs: number, sentAtNs: bigint, sentMonotonicMs: number): Promise<void> {
-    const bytes = encodeNotification({ ...notification, sentAtNs, expiresAtNs: msToNs(this.#options.clock.nowMs() + keepMs) })
+    const bytes = encodeNotification({
+      ...notification,
+      sentAtNs,
+      expiresAtNs: msToNs(this.#options.clock.nowMs() + keepMs),
+    })
     const entry = { bytes, sentAtNs, sentMonotonicMs, expiresMonotonicMs: this.#monotonicMs() + keepMs }
     this.#entries.set(notificationKey(notification.groupKey, notification.receiver), entry)
     this.broadcast(bytes)
@@ -97,7 +108,8 @@ export class NotificationStore implements NotificationLog, GossipedState {
   encode(): Uint8Array {
     const nowMs = this.#monotonicMs()
     const parts: Uint8Array[] = []
-    for (const { bytes, expiresMonotonicMs } of this.#entries.values()) if (expiresMonotonicMs > nowMs) parts.push(bytes)
+    for (const { bytes, expiresMonotonicMs } of this.#entries.values())
+      if (expiresMonotonicMs > nowMs) parts.push(bytes)
     return Buffer.concat(parts)
   }
 
@@ -120,8 +132,8 @@ export class NotificationStore implements NotificationLog, GossipedState {
   }
 
   /**
-   * Whether a wrong clock has dated an entry far in the future. Such an entry counts as the oldest, or all later timestamps would have to
-   * follow it, and each restart would postpone the next repeat.
+   * Whether a wrong clock has dated an entry far in the future. Such an entry counts as the oldest, or all later
+   * timestamps would have to follow it, and each restart would postpone the next repeat.
    */
   #isFarAhead(sentAtNs: bigint): boolean {
     return nsToMs(sentAtNs) > this.#options.clock.nowMs() + futureMsMax
@@ -153,12 +165,13 @@ export class NotificationStore implements NotificationLog, GossipedState {
   }
 
   /**
-   * Peers that run Prometheus' Alertmanager let entries expire after twice the repeat interval, which may be before the next flush of the
-   * group. So expired entries are kept for one more maintenance interval.
+   * Peers that run Prometheus' Alertmanager let entries expire after twice the repeat interval, which may be before the
+   * next flush of the group. So expired entries are kept for one more maintenance interval.
    */
   #collect(): void {
     const endedMs = this.#monotonicMs() - this.#options.maintenanceMs
-    for (const [key, { expiresMonotonicMs }] of this.#entries) if (expiresMonotonicMs <= endedMs) this.#entries.delete(key)
+    for (const [key, { expiresMonotonicMs }] of this.#entries)
+      if (expiresMonotonicMs <= endedMs) this.#entries.delete(key)
   }
 
   /** Rewrites the file and closes it. */

@@ -1,5 +1,5 @@
-// What the pipeline passes to a receiver, and the result that the receiver returns. The pipeline decides when to send, whether to try again
-// and what to write into the notification log; a receiver makes one attempt.
+// What the pipeline passes to a receiver, and the result that the receiver returns. The pipeline decides when to send,
+// whether to try again and what to write into the notification log; a receiver makes one attempt.
 import type { Cancellation } from '../base/cancel.ts'
 import type { Labels } from '../model/labels.ts'
 import type { Moment } from '../model/moment.ts'
@@ -28,8 +28,8 @@ export type NotificationReason =
   | 'unknown'
 
 /**
- * Data that a receiver keeps in the notification log for the group's next notification, such as the id of the last message.
- * A bigint is stored as an integer, a number as a double.
+ * Data that a receiver keeps in the notification log for the group's next notification, such as the id of the last
+ * message. A bigint is stored as an integer, a number as a double.
  */
 export type ReceiverData = Readonly<Record<string, string | number | bigint>>
 
@@ -49,7 +49,9 @@ export type Notification = Readonly<{
   externalUrl: string
   /** Data from the integration's last notification of the group; empty for a first notification. */
   data: ReceiverData
-  /** The time of the last notification in the notification log, which is the same for all peers; null if it has none. */
+  /**
+   * The time of the last notification in the notification log, which is the same for all peers; null if it has none.
+   */
   previousAtMs: number | null
   /** After this time, alerts that still fire are sent again. */
   repeatIntervalMs: number
@@ -83,10 +85,18 @@ export type SendResult =
   /** `data` goes into the notification log; if absent, the previous data stays. */
   | Readonly<{ kind: 'sent'; data?: ReceiverData; fallback?: Fallback }>
   /**
-   * `retry`: another attempt before the group's next flush may succeed. `waitMs`: the receiver asks all groups to wait for this time.
-   * `unsure`: the notification may have arrived although the response was lost. The message holds no secret.
+   * `retry`: another attempt before the group's next flush may succeed. `waitMs`: the receiver asks all groups to wait
+   * for this time. `unsure`: the notification may have arrived although the response was lost. The message holds no
+   * secret.
    */
-  | Readonly<{ kind: 'failed'; retry: boolean; reason: FailureReason; message: string; waitMs?: number; unsure?: boolean }>
+  | Readonly<{
+      kind: 'failed'
+      retry: boolean
+      reason: FailureReason
+      message: string
+      waitMs?: number
+      unsure?: boolean
+    }>
 
 /** One integration of a receiver: the first `slack_configs` entry of `team-a`, say. */
 export interface Receiver {

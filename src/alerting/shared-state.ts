@@ -1,7 +1,7 @@
 /**
  * Interfaces of the state that Alertmanager peers share: silences, the notification log, and the peer itself.
- * silences.ts and notification-log.ts keep the first two; cluster/gossip/ shares them with the other peers. Times are milliseconds
- * since the epoch; the stores keep what peers compare to the nanosecond.
+ * silences.ts and notification-log.ts keep the first two; cluster/gossip/ shares them with the other peers. Times are
+ * milliseconds since the epoch; the stores keep what peers compare to the nanosecond.
  */
 import type { Labels } from '../model/labels.ts'
 import type { Notification, NotifiedReceiver } from '../../protocols/alertmanager/notification.ts'
@@ -10,7 +10,7 @@ import type { Silence } from '../../protocols/alertmanager/silence.ts'
 export type { Notification, NotifiedReceiver } from '../../protocols/alertmanager/notification.ts'
 export type { Silence } from '../../protocols/alertmanager/silence.ts'
 
-// Silences --------------------------------------------------------------------------------------------------------------------------------
+// Silences ------------------------------------------------------------------------------------------------------------
 
 export type SilenceState = 'pending' | 'active' | 'expired'
 
@@ -29,15 +29,17 @@ export interface Silences {
   /** All silences in no order, including ended ones until their retention is over. */
   all(): Iterable<Silence>
   /**
-   * Active and pending silences that match an alert. Costs a look-up per label and a test per candidate, however many silences there are.
+   * Active and pending silences that match an alert. Costs a look-up per label and a test per candidate, however many
+   * silences there are.
    * @param withExpired also those that have expired, as long as they are kept.
    */
   matching(labels: Labels, withExpired?: boolean): readonly Silence[]
   /**
-   * Creates or changes a silence, by Alertmanager's rules. It is changed in place if its matchers stay the same and the change does not
-   * affect the past. Otherwise the old silence ends and a new one begins. Resolves to the id when the change is durable, or, if the disk
-   * fails, when it has taken effect in memory.
-   * @throws PromhiveError NOT_FOUND where the id is not known, BAD_REQUEST with Alertmanager's text where the draft or a limit forbids it
+   * Creates or changes a silence, by Alertmanager's rules. It is changed in place if its matchers stay the same and the
+   * change does not affect the past. Otherwise the old silence ends and a new one begins. Resolves to the id when the
+   * change is durable, or, if the disk fails, when it has taken effect in memory.
+   * @throws PromhiveError NOT_FOUND where the id is not known, BAD_REQUEST with Alertmanager's text where the draft or
+   * a limit forbids it
    */
   set(draft: SilenceDraft): Promise<string>
   /** Ends a silence now. Does nothing if it has already ended. @throws PromhiveError NOT_FOUND */
@@ -48,13 +50,16 @@ export interface Silences {
 }
 
 /** A silence that had begun at its last update, or that this update expired, stays so if the clock is set back. */
-export function silenceState(silence: Pick<Silence, 'startsAtMs' | 'endsAtMs' | 'updatedAtMs'>, nowMs: number): SilenceState {
+export function silenceState(
+  silence: Pick<Silence, 'startsAtMs' | 'endsAtMs' | 'updatedAtMs'>,
+  nowMs: number,
+): SilenceState {
   const { startsAtMs, endsAtMs, updatedAtMs } = silence
   if (nowMs >= endsAtMs || endsAtMs === updatedAtMs) return 'expired'
   return nowMs >= startsAtMs || updatedAtMs >= startsAtMs ? 'active' : 'pending'
 }
 
-// Notification log ------------------------------------------------------------------------------------------------------------------------
+// Notification log ----------------------------------------------------------------------------------------------------
 
 export type LoggedNotification = Notification &
   Readonly<{
@@ -70,8 +75,8 @@ export interface NotificationLog {
   readonly retentionMs: number
   lookUp(groupKey: string, receiver: NotifiedReceiver): LoggedNotification | null
   /**
-   * Records a notification that was just sent. `lookUp` and the other peers see the entry at once; resolves when it is durable.
-   * Never rejects: the notification has been sent, and disk errors are logged and counted.
+   * Records a notification that was just sent. `lookUp` and the other peers see the entry at once; resolves when it is
+   * durable. Never rejects: the notification has been sent, and disk errors are logged and counted.
    * @param keepMs see logKeepMs
    */
   record(notification: Notification, keepMs: number): Promise<void>
@@ -79,7 +84,7 @@ export interface NotificationLog {
   amend(notification: Notification, keepMs: number): Promise<void>
 }
 
-// Peer ------------------------------------------------------------------------------------------------------------------------------------
+// Peer ----------------------------------------------------------------------------------------------------------------
 
 export type Member = Readonly<{ name: string; address: string }>
 

@@ -7,7 +7,11 @@ import type { CompiledMatcher } from '../model/matching.ts'
 import { compileAlertMatcher } from './matching/compile.ts'
 import type { Silence } from './shared-state.ts'
 
-type Entry = Readonly<{ id: string; matchers: readonly CompiledMatcher[]; lists: readonly (readonly [Map<string, Entry[]>, string])[] }>
+type Entry = Readonly<{
+  id: string
+  matchers: readonly CompiledMatcher[]
+  lists: readonly (readonly [Map<string, Entry[]>, string])[]
+}>
 
 /** Shorter lists take so little time that their length does not matter. */
 const longList = 8
@@ -22,7 +26,10 @@ export class SilenceIndex {
     return this.#entries.size
   }
 
-  /** Adds a silence, or replaces the one with the same id. Throws if a pattern is invalid; the silence then matches nothing. */
+  /**
+   * Adds a silence, or replaces the one with the same id. Throws if a pattern is invalid; the silence then matches
+   * nothing.
+   */
   put({ id, matcherSets }: Silence): void {
     this.remove(id)
     const entries = matcherSets
@@ -61,7 +68,8 @@ export class SilenceIndex {
       if (list === undefined) return
       count += list.length
       for (const { id, matchers } of list) {
-        if (!found.has(id) && matchers.every((matcher) => matcher.matches(labelValue(labels, matcher.name)))) found.add(id)
+        if (!found.has(id) && matchers.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
+          found.add(id)
       }
     }
     for (let i = 0; i < labels.length; i += 2) test(this.#byValue.get(labels[i]!)?.get(labels[i + 1]!))
@@ -71,8 +79,9 @@ export class SilenceIndex {
   }
 
   /**
-   * Where a set of matchers is indexed: under the values of the matcher with the fewest and shortest lists. Thousands of acknowledgements
-   * may have the same `alertname`, and under that, each of their alerts would be tested against all of them.
+   * Where a set of matchers is indexed: under the values of the matcher with the fewest and shortest lists. Thousands
+   * of acknowledgements may have the same `alertname`, and under that, each of their alerts would be tested against all
+   * of them.
    */
   #places(matchers: readonly CompiledMatcher[]): [Map<string, Entry[]>, string][] {
     let best: CompiledMatcher | null = null
@@ -81,7 +90,10 @@ export class SilenceIndex {
       const { setMatches, isNegative, isEmptyMatch } = matcher
       if (setMatches === null || setMatches.length === 0 || isNegative || isEmptyMatch) continue
       const lists = this.#byValue.get(matcher.name)
-      const cost = setMatches.reduce((sum, value) => sum + 1 + Math.floor((lists?.get(value)?.length ?? 0) / longList), 0)
+      const cost = setMatches.reduce(
+        (sum, value) => sum + 1 + Math.floor((lists?.get(value)?.length ?? 0) / longList),
+        0,
+      )
       if (cost >= bestCost) continue
       best = matcher
       bestCost = cost

@@ -31,7 +31,10 @@ function matcherProblem({ name, kind, value }: Matcher, isLabelName: (name: stri
   return why === null ? null : `invalid regular expression ${quote(value)}: ${why}`
 }
 
-/** Whether a matcher matches an empty value, as Alertmanager checks it: a negative matcher never does, and a pattern is not anchored. */
+/**
+ * Whether a matcher matches an empty value, as Alertmanager checks it: a negative matcher never does, and a pattern is
+ * not anchored.
+ */
 function matchesEmpty({ kind, value }: Matcher): boolean {
   if (kind === '=') return value === ''
   return kind === '=~' && compileRegex(value, { anchored: false }).test('')

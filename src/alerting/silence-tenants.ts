@@ -2,7 +2,9 @@
 import type { Matcher } from '../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
 
-/** The values are needed for each silenced alert, and a long pattern is too large for the cache of compiled matchers. */
+/**
+ * The values are needed for each silenced alert, and a long pattern is too large for the cache of compiled matchers.
+ */
 const known = new WeakMap<readonly Matcher[], Map<string, readonly string[] | null>>()
 
 /** The values of a label that pass all matchers, such as those of `a|b`; null if they cannot be listed. */

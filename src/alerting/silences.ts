@@ -4,8 +4,9 @@
 //   from a peer ─▶ newer than ours? ──────────────────────────────┘        (file meanwhile) └▶ passed on
 //
 // If the file cannot be written, a change takes effect all the same.
-// An ended silence is listed until its retention is over. Its last version is remembered longer, because a peer that returns after months
-// could otherwise bring an older, active version back. Such a peer is sent the end of the silence again.
+// An ended silence is listed until its retention is over. Its last version is remembered longer, because a peer that
+// returns after months could otherwise bring an older, active version back. Such a peer is sent the end of the silence
+// again.
 import { decodeSilence, encodeSilence, silenceBytes, type MeshSilence } from '../../protocols/alertmanager/silence.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { msToNs, nsToMs } from '../../protocols/alertmanager/timestamp.ts'
@@ -44,7 +45,10 @@ export type SilenceOptions = StateOptions &
 /** The last version of a silence, with its encoding for files and peers. */
 type Version = Readonly<{ mesh: MeshSilence; bytes: Uint8Array; expiresAtMs: number; memoryBytes: number }>
 
-/** A silence with its encoding, its compiled matchers and its entries in the index, and its share of a list of all silences. */
+/**
+ * A silence with its encoding, its compiled matchers and its entries in the index, and its share of a list of all
+ * silences.
+ */
 function memoryOfSilence({ matcherSets, annotations }: Silence, encodedBytes: number): number {
   const ownBytes = 1_500 + 5 * encodedBytes + 100 * Object.keys(annotations).length
   // A pattern grows while it is used
@@ -79,14 +83,36 @@ export class SilenceStore implements Silences, GossipedState {
     this.#options = options
     const { clock, metrics, file, logger } = options
     this.#metrics = stateMetrics(metrics, 'alertmanager_silences', 'silences')
-    this.#compileErrors = metrics.counter('alertmanager_silences_matcher_compile_errors_total', 'How many silence matcher compilations failed.', ['stage']) // prettier-ignore
-    this.#scanned = metrics.counter('alertmanager_silences_query_silences_scanned_total', 'How many silences were scanned during query evaluation.') // prettier-ignore
+    this.#compileErrors = metrics.counter(
+      'alertmanager_silences_matcher_compile_errors_total',
+      'How many silence matcher compilations failed.',
+      ['stage'],
+    )
+    this.#scanned = metrics.counter(
+      'alertmanager_silences_query_silences_scanned_total',
+      'How many silences were scanned during query evaluation.',
+    )
     for (const stage of ['index', 'load_snapshot']) this.#compileErrors.labels(stage)
-    this.#skipped = metrics.counter('alertmanager_silences_query_silences_skipped_total', 'How many silences were skipped during query evaluation, thanks to the index.') // prettier-ignore
-    this.#collectErrors = metrics.counter('alertmanager_silences_gc_errors_total', 'How many silences had no time to expire at.')
-    const versions = metrics.gauge('alertmanager_silences_version_index_size', 'The number of silences whose last version is known.')
-    const held = metrics.gauge('alertmanager_silences_state_size', 'The number of silences in the state, those kept after their retention among them.') // prettier-ignore
-    const indexed = metrics.gauge('alertmanager_silences_matcher_index_size', 'The number of silences whose matchers are indexed.')
+    this.#skipped = metrics.counter(
+      'alertmanager_silences_query_silences_skipped_total',
+      'How many silences were skipped during query evaluation, thanks to the index.',
+    )
+    this.#collectErrors = metrics.counter(
+      'alertmanager_silences_gc_errors_total',
+      'How many silences had no time to expire at.',
+    )
+    const versions = metrics.gauge(
+      'alertmanager_silences_version_index_size',
+      'The number of silences whose last version is known.',
+    )
+    const held = metrics.gauge(
+      'alertmanager_silences_state_size',
+      'The number of silences in the state, those kept after their retention among them.',
+    )
+    const indexed = metrics.gauge(
+      'alertmanager_silences_matcher_index_size',
+      'The number of silences whose matchers are indexed.',
+    )
     const states = metrics.gauge('alertmanager_silences', 'How many silences by state.', ['state'])
     metrics.collect(() => {
       held.set(this.#versions.size)
@@ -138,7 +164,8 @@ export class SilenceStore implements Silences, GossipedState {
   count(): Record<SilenceState, number> {
     const nowMs = this.#options.clock.nowMs()
     const counts = { active: 0, pending: 0, expired: 0 }
-    for (const version of this.#versions.values()) if (!this.#isForgotten(version)) counts[silenceState(version.mesh.silence, nowMs)]++
+    for (const version of this.#versions.values())
+      if (!this.#isForgotten(version)) counts[silenceState(version.mesh.silence, nowMs)]++
     return counts
   }
 
@@ -155,7 +182,10 @@ export class SilenceStore implements Silences, GossipedState {
     return this.#inOrder(id, () => this.#expire(id))
   }
 
-  /** A change is visible only once it is synced. The next change of that silence waits, or it would start from the old version. */
+  /**
+   * A change is visible only once it is synced. The next change of that silence waits, or it would start from the old
+   * version.
+   */
   async #inOrder<T>(id: string, change: () => Promise<T>): Promise<T> {
     const result = this.#changing.get(id)?.then(change, change) ?? change()
     this.#changing.set(id, result)
@@ -199,17 +229,29 @@ export class SilenceStore implements Silences, GossipedState {
 
   async #expire(id: string): Promise<void> {
     const version = this.#versions.get(id)
-    if (version === undefined || this.#isForgotten(version)) throw new PromhiveError('NOT_FOUND', 'silence not found', { id })
+    if (version === undefined || this.#isForgotten(version))
+      throw new PromhiveError('NOT_FOUND', 'silence not found', { id })
     const { mesh } = version
     const nowMs = this.#options.clock.nowMs()
     if (silenceState(mesh.silence, nowMs) === 'expired') return
     const endsAtNs = msToNs(nowMs)
-    await this.#change(this.#stamped({ ...mesh, endsAtNs, startsAtNs: mesh.startsAtNs > endsAtNs ? endsAtNs : mesh.startsAtNs }, nowMs))
+    await this.#change(
+      this.#stamped({ ...mesh, endsAtNs, startsAtNs: mesh.startsAtNs > endsAtNs ? endsAtNs : mesh.startsAtNs }, nowMs),
+    )
   }
 
   #next(draft: SilenceDraft, id: string, startsAtNs: bigint, unknown: Uint8Array): MeshSilence {
     const { matcherSets, createdBy, comment, annotations } = draft
-    const silence: Silence = { id, matcherSets, createdBy, comment, annotations, startsAtMs: 0, endsAtMs: 0, updatedAtMs: 0 }
+    const silence: Silence = {
+      id,
+      matcherSets,
+      createdBy,
+      comment,
+      annotations,
+      startsAtMs: 0,
+      endsAtMs: 0,
+      updatedAtMs: 0,
+    }
     const next = this.#stamped({
       silence,
       startsAtNs,
@@ -222,21 +264,34 @@ export class SilenceStore implements Silences, GossipedState {
     const { silenceBytesMax } = this.#options
     const size = silenceBytes(next)
     if (silenceBytesMax > 0 && size > silenceBytesMax) {
-      throw new PromhiveError('BAD_REQUEST', `silence exceeded maximum size: ${size} bytes (limit: ${silenceBytesMax} bytes)`)
+      throw new PromhiveError(
+        'BAD_REQUEST',
+        `silence exceeded maximum size: ${size} bytes (limit: ${silenceBytesMax} bytes)`,
+      )
     }
     this.#checkTotalSize(silence, size)
     return next
   }
 
   /**
-   * Gives a silence an update time that is newer than the known version's, even if the clock has not advanced or a peer's clock is ahead.
+   * Gives a silence an update time that is newer than the known version's, even if the clock has not advanced or a
+   * peer's clock is ahead.
    */
   #stamped(mesh: MeshSilence, nowMs = this.#options.clock.nowMs()): MeshSilence {
     const nowNs = msToNs(nowMs)
     const lastNs = this.#versions.get(mesh.silence.id)?.mesh.updatedAtNs ?? 0n
     const updatedAtNs = lastNs < nowNs ? nowNs : lastNs + 1n
-    const times = { startsAtMs: nsToMs(mesh.startsAtNs), endsAtMs: nsToMs(mesh.endsAtNs), updatedAtMs: nsToMs(updatedAtNs) }
-    return { ...mesh, silence: { ...mesh.silence, ...times }, updatedAtNs, expiresAtNs: mesh.endsAtNs + msToNs(this.#options.retentionMs) }
+    const times = {
+      startsAtMs: nsToMs(mesh.startsAtNs),
+      endsAtMs: nsToMs(mesh.endsAtNs),
+      updatedAtMs: nsToMs(updatedAtNs),
+    }
+    return {
+      ...mesh,
+      silence: { ...mesh.silence, ...times },
+      updatedAtNs,
+      expiresAtNs: mesh.endsAtNs + msToNs(this.#options.retentionMs),
+    }
   }
 
   async #change(mesh: MeshSilence): Promise<void> {
@@ -301,7 +356,8 @@ export class SilenceStore implements Silences, GossipedState {
     const before = this.#versions.get(silence.id)?.mesh
     if (before !== undefined && before.updatedAtNs >= mesh.updatedAtNs) return null
     const latestNs = msToNs(this.#options.clock.nowMs() + rememberMs)
-    const olderNs = before === undefined ? 0n : before.expiresAtNs > before.rememberNs ? before.expiresAtNs : before.rememberNs
+    const olderNs =
+      before === undefined ? 0n : before.expiresAtNs > before.rememberNs ? before.expiresAtNs : before.rememberNs
     const rememberNs = olderNs > latestNs ? latestNs : olderNs
     const isLonger = rememberNs > mesh.expiresAtNs && rememberNs > mesh.rememberNs
     const kept = isLonger ? { ...mesh, rememberNs } : mesh
@@ -334,23 +390,35 @@ export class SilenceStore implements Silences, GossipedState {
         `silences exceeded their maximum total size: ${excess.total} bytes (limit: ${excess.bytesMax} bytes)`,
       )
     const { memoryBytesMax = Infinity } = this.#options
-    if (this.#excess(silence, memoryOfSilence(silence, size), ({ memoryBytes }) => memoryBytes, memoryBytesMax) !== null)
-      throw new PromhiveError('BAD_REQUEST', `cannot store the silence: ${memoryExcess('all silences', memoryBytesMax)}`)
+    if (
+      this.#excess(silence, memoryOfSilence(silence, size), ({ memoryBytes }) => memoryBytes, memoryBytesMax) !== null
+    )
+      throw new PromhiveError(
+        'BAD_REQUEST',
+        `cannot store the silence: ${memoryExcess('all silences', memoryBytesMax)}`,
+      )
   }
 
   /**
-   * Null if a silence of this size fits beside the others. A change that does not enlarge a silence is always allowed. Silences of peers
-   * are never refused, because all peers must agree.
+   * Null if a silence of this size fits beside the others. A change that does not enlarge a silence is always allowed.
+   * Silences of peers are never refused, because all peers must agree.
    */
-  #excess(silence: Silence, size: number, sizeOf: (version: Version) => number, limit: number): { total: number; bytesMax: number } | null {
+  #excess(
+    silence: Silence,
+    size: number,
+    sizeOf: (version: Version) => number,
+    limit: number,
+  ): { total: number; bytesMax: number } | null {
     const before = this.#versions.get(silence.id)
     const growth = size - (before === undefined ? 0 : sizeOf(before))
-    const totalOf = (versions: readonly Version[]): number => versions.reduce((sum, version) => sum + sizeOf(version), growth)
+    const totalOf = (versions: readonly Version[]): number =>
+      versions.reduce((sum, version) => sum + sizeOf(version), growth)
     const held = [...this.#versions.values()].filter((version) => !this.#isForgotten(version))
     const total = totalOf(held)
     if (growth <= 0 || total <= limitForTenant(limit, total)) return null
     const tenants = this.#tenantsOf(silence)
-    const tenantBytes = tenants === '' ? 0 : totalOf(held.filter(({ mesh }) => this.#tenantsOf(mesh.silence) === tenants))
+    const tenantBytes =
+      tenants === '' ? 0 : totalOf(held.filter(({ mesh }) => this.#tenantsOf(mesh.silence) === tenants))
     const bytesMax = Math.floor(limitForTenant(limit, tenantBytes))
     return total > bytesMax ? { total, bytesMax } : null
   }

@@ -11,7 +11,14 @@ import { splitDelimited, type Delimited } from '../../protocols/alertmanager/del
 import { byteBatches } from '../base/memory/byte-batches.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Timer } from '../ports/clock.ts'
-import { directoryOf, makeDurableDirectory, replaceFile, replaceFileAsync, type Disk, type DiskFile } from '../ports/disk.ts'
+import {
+  directoryOf,
+  makeDurableDirectory,
+  replaceFile,
+  replaceFileAsync,
+  type Disk,
+  type DiskFile,
+} from '../ports/disk.ts'
 import type { StateOptions } from './state-options.ts'
 
 /** The file is rewritten when it has grown to this many times its size after the last rewrite. */
@@ -46,8 +53,8 @@ export class StateFile {
    * Reads the file, or creates it. Does not throw if the disk fails.
    * @param read throws if a message is invalid; this message and all later ones are then saved in a separate file.
    *   May be called again with the same message
-   * @param all returns all entries as messages with their lengths, for `compact`. They are taken while the file is written, so a
-   *   lazy iterator must have its own list of the entries
+   * @param all returns all entries as messages with their lengths, for `compact`. They are taken while the file is
+   *   written, so a lazy iterator must have its own list of the entries
    */
   constructor(dependencies: Dependencies, read: (message: Delimited) => void, all: () => Iterable<Uint8Array>) {
     this.#dependencies = dependencies
@@ -63,7 +70,10 @@ export class StateFile {
     }
   }
 
-  /** Also removes an unfinished message that a crash has left at the end, because Prometheus' Alertmanager would not start with it. */
+  /**
+   * Also removes an unfinished message that a crash has left at the end, because Prometheus' Alertmanager would not
+   * start with it.
+   */
   #open(): DiskFile {
     const disk = this.#disk
     const path = this.#path
@@ -112,7 +122,8 @@ export class StateFile {
     } catch (thrown) {
       problem = messageOf(thrown)
     }
-    if (problem !== null) this.#dependencies.logger.error({ file: this.#path, err: problem }, 'State file cannot be read completely')
+    if (problem !== null)
+      this.#dependencies.logger.error({ file: this.#path, err: problem }, 'State file cannot be read completely')
   }
 
   /**
@@ -137,8 +148,8 @@ export class StateFile {
 
   /**
    * Appends a message, and resolves to whether it is durable. Never rejects.
-   * @param apply called when the message is synced or the write has failed, and before any other change of the file, so that the next
-   *   compaction includes the new entry
+   * @param apply called when the message is synced or the write has failed, and before any other change of the file, so
+   *   that the next compaction includes the new entry
    */
   append(bytes: Uint8Array, apply: () => void = () => {}): Promise<boolean> {
     return new Promise((resolve) => {
@@ -197,7 +208,8 @@ export class StateFile {
       }
     }
     for (const { done } of batch) done(!this.#isFailing)
-    if (!this.#isFailing && this.#end > Math.max(this.#compactedBytes, smallBytes) * growthMax) this.compact().catch(() => {})
+    if (!this.#isFailing && this.#end > Math.max(this.#compactedBytes, smallBytes) * growthMax)
+      this.compact().catch(() => {})
   }
 
   /** Prometheus' Alertmanager would not start with a part of a message at the end of the file. */

@@ -2,7 +2,10 @@
 import type { MetricsRegistry } from '../base/metrics.ts'
 
 /** Messages that the web application shows above every page. */
-export type Notices = Readonly<{ add: (text: string, details?: readonly string[]) => void; remove: (text: string) => void }>
+export type Notices = Readonly<{
+  add: (text: string, details?: readonly string[]) => void
+  remove: (text: string) => void
+}>
 
 const consequences = {
   silences: 'Silences are kept in memory only, and a restart loses the latest changes',

@@ -1,4 +1,5 @@
-// The time and the memory that one backtest may use. It runs on the main thread of a server, so it also has to pause for other work.
+// The time and the memory that one backtest may use. It runs on the main thread of a server, so it also has to pause
+// for other work.
 import type { Cancellation } from '../base/cancel.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { backtestLimits } from '../base/limits.ts'
@@ -38,13 +39,16 @@ export class Allowance {
     if (nowMs - this.#resumedMs < sliceMs) return undefined
     if (this.#signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'the backtest was canceled')
     if (nowMs - this.#startedMs > this.#timeoutMs)
-      throw new BacktestRefusal(`within ${printDuration(this.#timeoutMs)}: choose a shorter range, fewer rules or fewer series`)
+      throw new BacktestRefusal(
+        `within ${printDuration(this.#timeoutMs)}: choose a shorter range, fewer rules or fewer series`,
+      )
     return nextTurn().then(() => void (this.#resumedMs = this.monotonicMs()))
   }
 
   /** Like `pace`, for work that cannot wait for a promise. */
   checkBlocking(): void {
-    if (this.monotonicMs() - this.#resumedMs > blockingMsMax) throw new BacktestRefusal('these templates: they take too long')
+    if (this.monotonicMs() - this.#resumedMs > blockingMsMax)
+      throw new BacktestRefusal('these templates: they take too long')
   }
 
   /** To be called after waiting for something else, so that the wait does not count as blocking. */
@@ -55,7 +59,9 @@ export class Allowance {
   /** Counts a time in which an alert was active. */
   keepPeriod(): void {
     if (++this.#periods > backtestLimits.periodsMax)
-      throw new BacktestRefusal(`alerts that become active more than ${backtestLimits.periodsMax} times: choose a shorter range`)
+      throw new BacktestRefusal(
+        `alerts that become active more than ${backtestLimits.periodsMax} times: choose a shorter range`,
+      )
   }
 
   /** Counts labels or annotations that stay in memory. */

@@ -49,11 +49,18 @@ export type BacktestOptions = Readonly<{
 }>
 
 /** Rejects with PromhiveError if a limit is exceeded, or if samples cannot be read. */
-export async function backtest(options: BacktestOptions, server: BacktestedServer, allowance: Allowance): Promise<Backtest> {
+export async function backtest(
+  options: BacktestOptions,
+  server: BacktestedServer,
+  allowance: Allowance,
+): Promise<Backtest> {
   const { startMs, endMs, routing } = options
   const scheduled = options.groups.flatMap((group) => schedule(group, options, server))
   if (scheduled.length === 0) throw new PromhiveError('BAD_REQUEST', 'cannot backtest: there is no alerting rule')
-  const evaluations = scheduled.reduce((sum, { slots }) => sum + Math.floor((slots.endMs - slots.startMs) / slots.stepMs) + 1, 0)
+  const evaluations = scheduled.reduce(
+    (sum, { slots }) => sum + Math.floor((slots.endMs - slots.startMs) / slots.stepMs) + 1,
+    0,
+  )
   if (evaluations > options.evaluationsMax) {
     const what = `${evaluations} evaluations in ${printDuration(endMs - startMs)}`
     throw new BacktestRefusal(`${what}: the limit is ${options.evaluationsMax}. Choose a shorter range or fewer rules`)
@@ -79,20 +86,33 @@ export async function backtest(options: BacktestOptions, server: BacktestedServe
   if (typeof routing === 'string')
     return { ...replayed, notifications: null, warnings: [...warnings, `Notifications are unknown: ${routing}`] }
   const whole = { ...routing, relabel: relabelling(server.config, routing.relabel ?? null) }
-  return { ...replayed, notifications: await notificationsOf(replays, whole, options, server, allowance, warnings), warnings }
+  return {
+    ...replayed,
+    notifications: await notificationsOf(replays, whole, options, server, allowance, warnings),
+    warnings,
+  }
 }
 
 /** The alerting rules of a group, with their evaluation times. */
-export function schedule(group: RuleGroup, range: Readonly<{ startMs: number; endMs: number }>, server: BacktestedServer): ScheduledRule[] {
+export function schedule(
+  group: RuleGroup,
+  range: Readonly<{ startMs: number; endMs: number }>,
+  server: BacktestedServer,
+): ScheduledRule[] {
   const { global } = server.config
   const stepMs = group.intervalMs ?? global.evaluationIntervalMs
   const namesakes = server.groups.filter(({ name }) => name === group.name)
   const running = namesakes.find(({ file }) => sharedFile(file) === sharedFile(group.file)) ?? namesakes[0]
-  const phaseMs = running === undefined ? 0 : groupPhaseMs(server.isHive ? sharedFile(running.file) : running.file, group.name, stepMs)
+  const phaseMs =
+    running === undefined
+      ? 0
+      : groupPhaseMs(server.isHive ? sharedFile(running.file) : running.file, group.name, stepMs)
   const slots = { startMs: slotBefore(range.startMs - 1, stepMs, phaseMs) + stepMs, endMs: range.endMs, stepMs }
   const queryOffsetMs = group.queryOffsetMs ?? global.ruleQueryOffsetMs
   return group.rules.flatMap((options) =>
-    options.kind === 'alert' ? [{ group, options, expression: readExpression(options.expr, server.features), slots, queryOffsetMs }] : [],
+    options.kind === 'alert'
+      ? [{ group, options, expression: readExpression(options.expr, server.features), slots, queryOffsetMs }]
+      : [],
   )
 }
 
@@ -126,15 +146,32 @@ async function notificationsOf(
   const own = sent.filter((labels) => scope?.includes(labels) ?? true)
   if (sent.length < sentAs.size) warnings.push(`alert_relabel_configs drops ${sentAs.size - sent.length} of the alerts`)
   if (own.length < sent.length)
-    warnings.push(`Notifications are not shown for ${sent.length - own.length} of the alerts, which lack the labels ${scope!.text}`)
+    warnings.push(
+      `Notifications are not shown for ${sent.length - own.length} of the alerts, which lack the labels ${scope!.text}`,
+    )
   if (own.length === 0) return { origin: routing.origin, receivers: [], first: [] }
 
   const replaced = replays.map(({ alerting }) => writtenMatchers(alerting, ''))
-  const isReplaced = (labels: Labels): boolean => replaced.some((all) => all.every(({ name, value }) => labelValue(labels, name) === value))
+  const isReplaced = (labels: Labels): boolean =>
+    replaced.some((all) => all.every(({ name, value }) => labelValue(labels, name) === value))
   const { resendDelayMs, source } = server
-  const query = { startMs, endMs, own, isReplaced, routing, intervalMs: server.config.global.evaluationIntervalMs, resendDelayMs }
+  const query = {
+    startMs,
+    endMs,
+    own,
+    isReplaced,
+    routing,
+    intervalMs: server.config.global.evaluationIntervalMs,
+    resendDelayMs,
+  }
   const others = await otherAlerts(query, source, allowance).catch(evaluationFailure)
   const isKnown = Array.isArray(others)
-  if (!isKnown) warnings.push(`Inhibition by and grouping with the alerts of other rules are left out: ${others ?? 'there are too many'}`)
-  return replayNotifications({ startMs, endMs, routing, postings: isKnown ? postings.concat(others) : postings, own }, allowance)
+  if (!isKnown)
+    warnings.push(
+      `Inhibition by and grouping with the alerts of other rules are left out: ${others ?? 'there are too many'}`,
+    )
+  return replayNotifications(
+    { startMs, endMs, routing, postings: isKnown ? postings.concat(others) : postings, own },
+    allowance,
+  )
 }

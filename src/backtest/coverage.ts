@@ -1,5 +1,5 @@
-// Checks that there are samples for the time of a backtest. Otherwise a misspelt name, a short retention or a new recording rule would
-// make an alerting rule look merely quiet.
+// Checks that there are samples for the time of a backtest. Otherwise a misspelt name, a short retention or a new
+// recording rule would make an alerting rule look merely quiet.
 import type { QueryDiagnosis } from '../../protocols/http/diagnosis.ts'
 import { printDuration } from '../model/duration.ts'
 import { labelPairs, labelsFrom, metricNameLabel, printLabels } from '../model/labels.ts'
@@ -40,8 +40,8 @@ export class Coverage {
   }
 
   /**
-   * Returns warnings about the selectors of a rule that have no samples, or else about a part that cannot have a result. Notes when the
-   * other selectors begin.
+   * Returns warnings about the selectors of a rule that have no samples, or else about a part that cannot have a
+   * result. Notes when the other selectors begin.
    * @param mayBeEmpty whether an empty selector is intended, as in an `absent` that has fired.
    */
   async check(rule: string, expr: Expr, mayBeEmpty: boolean): Promise<string[]> {
@@ -55,7 +55,9 @@ export class Coverage {
         warnings.push(`${rule}: ${selector} has no samples in this time. A backtest does not evaluate recording rules`)
       } else if (!mayBeEmpty) {
         const diagnosis = await this.#diagnose(selector)
-        warnings.push(`${rule}: ${selector} has no samples in this time${diagnosis === null ? '' : `. ${diagnosis.message}`}`)
+        warnings.push(
+          `${rule}: ${selector} has no samples in this time${diagnosis === null ? '' : `. ${diagnosis.message}`}`,
+        )
       }
     }
     if (mayBeEmpty || warnings.length > 0) return warnings
@@ -73,32 +75,46 @@ export class Coverage {
     return found ? { ...found, message: found.message.replace(/\.$/, '') } : null
   }
 
-  /** Warnings about the checked selectors whose samples begin late. A new server or a short retention gets one warning for all of them. */
+  /**
+   * Warnings about the checked selectors whose samples begin late. A new server or a short retention gets one warning
+   * for all of them.
+   */
   lateWarnings(): string[] {
     const { startMs, endMs } = this.#subject
     const { stepMs } = this.#grid
     const covered = (firstMs: number): string =>
       `only in the last ${printDuration(endMs - firstMs + stepMs)} of ${printDuration(endMs - startMs)}`
-    const describe = ({ rule, selector, firstMs }: Beginning): string => `${rule}: ${selector} has samples ${covered(firstMs)}`
+    const describe = ({ rule, selector, firstMs }: Beginning): string =>
+      `${rule}: ${selector} has samples ${covered(firstMs)}`
     const late = this.#beginnings.filter(({ firstMs }) => firstMs > this.#grid.startMs)
     if (late.length < 2 || late.length < this.#beginnings.length) return late.map(describe)
     const earliestMs = late.reduce((least, { firstMs }) => Math.min(least, firstMs), Infinity)
     // The first scrapes of different targets may fall into neighbouring steps
     const later = late.filter(({ firstMs }) => firstMs > earliestMs + stepMs)
-    return [`All metrics of these rules have samples ${covered(earliestMs)}. Choose a shorter time range`, ...later.map(describe)]
+    return [
+      `All metrics of these rules have samples ${covered(earliestMs)}. Choose a shorter time range`,
+      ...later.map(describe),
+    ]
   }
 
-  /** Whether a recording rule of this name has no stored samples, although it or an unrecorded input of it has results. */
+  /**
+   * Whether a recording rule of this name has no stored samples, although it or an unrecorded input of it has results.
+   */
   async #wouldBeRecorded(name: string, visited: Set<string>): Promise<boolean> {
     if (visited.has(name)) return false
     visited.add(name)
     for (const rule of this.#subject.groups.flatMap(({ rules }) => rules)) {
       if (rule.kind !== 'record' || rule.name !== name) continue
-      if ((await this.#firstResultMs(printLabels(labelsFrom([...labelPairs(rule.labels), [metricNameLabel, name]])))) !== Infinity) continue
+      if (
+        (await this.#firstResultMs(printLabels(labelsFrom([...labelPairs(rule.labels), [metricNameLabel, name]])))) !==
+        Infinity
+      )
+        continue
       const { expr } = readExpression(rule.expr, this.#server.features)
       if ((await this.#firstResultMs(printExpr(expr))) !== Infinity) return true
       for (const [selector, input] of plainSelectors(expr))
-        if ((await this.#firstResultMs(selector)) === Infinity && (await this.#wouldBeRecorded(input, visited))) return true
+        if ((await this.#firstResultMs(selector)) === Infinity && (await this.#wouldBeRecorded(input, visited)))
+          return true
     }
     return false
   }

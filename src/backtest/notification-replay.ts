@@ -1,4 +1,5 @@
-// Posts the alerts of a backtest to a real Alertmanager in virtual time. Its receivers only count, and nothing is opened or sent.
+// Posts the alerts of a backtest to a real Alertmanager in virtual time. Its receivers only count, and nothing is
+// opened or sent.
 import { ActorRuntime } from '../../actors/runtime/runtime.ts'
 import type { BacktestNotification, NotificationBacktest } from '../../protocols/http/backtest.ts'
 import { NotificationStore } from '../alerting/notification-log.ts'
@@ -53,7 +54,10 @@ const defaultRetentionMs = 120 * 3_600_000
 const maintenanceMs = 3_600_000
 
 /** The configurations that apply to any of these alerts. */
-export function configsFor(alerts: readonly Labels[], { config: file, saved = new Map(), tenancy = noTenancy }: Routing) {
+export function configsFor(
+  alerts: readonly Labels[],
+  { config: file, saved = new Map(), tenancy = noTenancy }: Routing,
+) {
   const owners = new Set<ConfigOwner>([null, '', ...alerts.map((labels) => labelValue(labels, tenancy.label))])
   return [...owners].flatMap((owner) => {
     const config = owner === null ? file : saved.get(owner)
@@ -61,7 +65,10 @@ export function configsFor(alerts: readonly Labels[], { config: file, saved = ne
   })
 }
 
-export async function replayNotifications(replay: NotificationReplay, allowance: Allowance): Promise<NotificationBacktest> {
+export async function replayNotifications(
+  replay: NotificationReplay,
+  allowance: Allowance,
+): Promise<NotificationBacktest> {
   const { startMs, endMs, routing, own } = replay
   const clock = simulatedClock(startMs, async () => {
     await afterPromises()
@@ -71,9 +78,16 @@ export async function replayNotifications(replay: NotificationReplay, allowance:
   const first: BacktestNotification[] = []
   const configs = configsFor(own, routing).map((one) => {
     const outlines = (one.owner === null ? routing.receivers : undefined) ?? one.config.receivers
-    return { ...one, receivers: new Map(outlines.map((options) => [options.name, countingReceivers(options, clock, ownKeys, first)])) }
+    return {
+      ...one,
+      receivers: new Map(outlines.map((options) => [options.name, countingReceivers(options, clock, ownKeys, first)])),
+    }
   })
-  const alertmanager = openAlertmanager(routing, (config) => configs.find((one) => one.config === config)!.receivers, clock)
+  const alertmanager = openAlertmanager(
+    routing,
+    (config) => configs.find((one) => one.config === config)!.receivers,
+    clock,
+  )
   for (const { config, owner } of configs) alertmanager.apply(config, owner)
   const due = replay.postings.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs)
   for (let from = 0, to = 0; from < due.length; from = to) {
@@ -95,7 +109,8 @@ export async function replayNotifications(replay: NotificationReplay, allowance:
   return { origin: routing.origin, receivers: reached.sort((a, b) => compareText(a.name, b.name)), first }
 }
 
-type CountingReceiver = Receiver & Readonly<{ counts: { readonly integration: string; notifications: number; resolved: number } }>
+type CountingReceiver = Receiver &
+  Readonly<{ counts: { readonly integration: string; notifications: number; resolved: number } }>
 
 /** Stand-ins for the integrations of a receiver. */
 function countingReceivers(
@@ -148,7 +163,14 @@ function openAlertmanager(
 ): Alertmanager {
   const metrics = new MetricsRegistry()
   const random = simulatedRandom(1)
-  const state = { clock, logger, metrics, file: null, retentionMs: routing.retentionMs ?? defaultRetentionMs, maintenanceMs }
+  const state = {
+    clock,
+    logger,
+    metrics,
+    file: null,
+    retentionMs: routing.retentionMs ?? defaultRetentionMs,
+    maintenanceMs,
+  }
   return new Alertmanager(
     {
       matcherMode: 'fallback',

@@ -1,5 +1,5 @@
-// The alerts of other rules also decide about the notifications of a backtest: they share groups with its alerts, or inhibit them.
-// What they sent is reconstructed from the stored series ALERTS.
+// The alerts of other rules also decide about the notifications of a backtest: they share groups with its alerts, or
+// inhibit them. What they sent is reconstructed from the stored series ALERTS.
 import { matchesAll } from '../alerting/matching/matchers.ts'
 import { backtestLimits } from '../base/limits.ts'
 import { labelsKey, labelValue, printLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
@@ -30,9 +30,17 @@ const samplesPerQuery = 50_000
 const seriesLabels: ReadonlySet<string> = new Set(['__name__', 'alertstate'])
 
 /** Returns the postings of the stored alerts that matter, with their labels as sent; null if there are too many. */
-export async function otherAlerts(query: OtherAlertsQuery, source: Source, allowance: Allowance): Promise<Posting[] | null> {
+export async function otherAlerts(
+  query: OtherAlertsQuery,
+  source: Source,
+  allowance: Allowance,
+): Promise<Posting[] | null> {
   const { startMs, endMs, isReplaced, routing } = query
-  const counts = await source(`count_over_time(ALERTS{alertstate="firing"}[${endMs - startMs}ms])`, instantAt(endMs), storedAlertsMax + 1)
+  const counts = await source(
+    `count_over_time(ALERTS{alertstate="firing"}[${endMs - startMs}ms])`,
+    instantAt(endMs),
+    storedAlertsMax + 1,
+  )
   if (counts.length > storedAlertsMax) return null
   const stored = counts.flatMap(({ labels: series, values }): StoredAlert[] => {
     const labels = withoutLabels(series, seriesLabels)
@@ -43,7 +51,8 @@ export async function otherAlerts(query: OtherAlertsQuery, source: Source, allow
   if (relevant.reduce((sum, { samples }) => sum + samples, 0) > backtestLimits.otherSamplesMax) return null
   const postings: Posting[] = []
   for (const alert of relevant) {
-    for (const posting of postingsOf(alert.sent, await sampleTimes(alert, query, source, allowance), query)) postings.push(posting)
+    for (const posting of postingsOf(alert.sent, await sampleTimes(alert, query, source, allowance), query))
+      postings.push(posting)
     if (postings.length > backtestLimits.otherPostingsMax) return null
   }
   return postings
@@ -61,7 +70,9 @@ async function relevantAmong(
     configs.flatMap(({ tree }) => tree.match(labels)).map((one) => labelsKey([one.id, ...one.groupLabels(labels)]))
   const inhibitionsOf = (labels: Labels, side: 'sourceMatchers' | 'targetMatchers'): string[] =>
     inhibitRules.flatMap((rule, i) =>
-      matchesAll(rule[side], labels) ? [labelsKey([String(i), ...rule.equal.map((name) => labelValue(labels, name))])] : [],
+      matchesAll(rule[side], labels)
+        ? [labelsKey([String(i), ...rule.equal.map((name) => labelValue(labels, name))])]
+        : [],
     )
   const groups = new Set<string>()
   const targets = new Set<string>()
@@ -98,19 +109,23 @@ async function sampleTimes(
     const toMs = Math.min(endMs, fromMs + widthMs)
     const found = await source(`${printLabels(alert.series)}[${toMs - fromMs}ms]`, instantAt(toMs), storedAlertsMax)
     // The selector also finds series with more labels, and Prometheus 2 includes a sample at the start of the range
-    for (const ms of Array.from(found.find(({ labels }) => labelsKey(labels) === key)?.timesMs ?? [])) if (ms > fromMs) times.push(ms)
+    for (const ms of Array.from(found.find(({ labels }) => labelsKey(labels) === key)?.timesMs ?? []))
+      if (ms > fromMs) times.push(ms)
     await allowance.pace()
   }
   return times
 }
 
-/** An alert is sent when it begins to fire, at the first evaluation without it, and from then on repeatedly as resolved. */
+/**
+ * An alert is sent when it begins to fire, at the first evaluation without it, and from then on repeatedly as resolved.
+ */
 function* postingsOf(labels: Labels, times: readonly number[], query: OtherAlertsQuery): Generator<Posting> {
   const rule = labelValue(labels, 'alertname')
   const gaps = times.slice(1).map((ms, i) => ms - times[i]!)
   const usualGapMs = Float64Array.from(gaps).sort()[gaps.length >> 1]
   // Few samples may all be from separate incidents, so their gaps say nothing about the interval
-  const intervalMs = usualGapMs !== undefined && (usualGapMs < query.intervalMs || gaps.length > 2) ? usualGapMs : query.intervalMs
+  const intervalMs =
+    usualGapMs !== undefined && (usualGapMs < query.intervalMs || gaps.length > 2) ? usualGapMs : query.intervalMs
   const resendMs = (Math.floor(query.resendDelayMs / intervalMs) + 1) * intervalMs
   for (let first = 0, last = 0; last < times.length; last++) {
     const nextMs = times[last + 1] ?? Infinity

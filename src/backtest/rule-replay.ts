@@ -52,7 +52,10 @@ const describedMax = 1_000
 export class RuleReplay {
   /** Sorted by time. */
   readonly postings: Posting[] = []
-  /** Without annotations: they do not affect state or routing, and expanding them at every evaluation would take most of the time. */
+  /**
+   * Without annotations: they do not affect state or routing, and expanding them at every evaluation would take most of
+   * the time.
+   */
   readonly alerting: AlertingRule
   /** The first error of a template; '' if there was none. */
   templateProblem = ''
@@ -125,14 +128,17 @@ export class RuleReplay {
     }
     const fired = this.#followPeriods(slotMs)
     if (fired.length > 0 && this.#described < describedMax) await this.#describe(fired, result, slotMs)
-    for (const alert of this.alerting.takeUnsent(slotMs, this.#settings.resendDelayMs, this.#rule.slots.stepMs)) this.#post(alert, slotMs)
+    for (const alert of this.alerting.takeUnsent(slotMs, this.#settings.resendDelayMs, this.#rule.slots.stepMs))
+      this.#post(alert, slotMs)
   }
 
   #fail(message: string, slotMs: number): void {
     const before = this.#failures ?? { count: 0, firstAtMs: slotMs, message }
     this.#failures = { ...before, count: before.count + 1 }
     if (this.#failures.count > backtestLimits.failuresMax)
-      throw new BacktestRefusal(`${this.#rule.options.name}, which fails more than ${backtestLimits.failuresMax} times: ${before.message}`)
+      throw new BacktestRefusal(
+        `${this.#rule.options.name}, which fails more than ${backtestLimits.failuresMax} times: ${before.message}`,
+      )
   }
 
   /** Begins and ends periods after an evaluation. Returns the alerts that have begun to fire. */
@@ -169,7 +175,10 @@ export class RuleReplay {
     return period
   }
 
-  /** Expands the annotations of alerts that have begun to fire, by evaluating the whole rule for the series with their values. */
+  /**
+   * Expands the annotations of alerts that have begun to fire, by evaluating the whole rule for the series with their
+   * values.
+   */
   async #describe(fired: readonly Alert[], { labels, values }: QueryVector, slotMs: number): Promise<void> {
     const wanted = new Set(fired.map(({ value }) => value))
     const vector = {
@@ -183,11 +192,17 @@ export class RuleReplay {
       const annotations = whole.active.get(labelsKey(alert.labels))?.annotations ?? []
       this.#allowance.keepText(annotations)
       this.#described++
-      Object.assign(this.#active.get(alert)!, { value: formatSampleValue(alert.value), annotations: labelsToObject(annotations) })
+      Object.assign(this.#active.get(alert)!, {
+        value: formatSampleValue(alert.value),
+        annotations: labelsToObject(annotations),
+      })
     }
   }
 
-  /** Records an alert that is sent. Sending a firing alert again only extends its validity, so the earlier posting is extended instead. */
+  /**
+   * Records an alert that is sent. Sending a firing alert again only extends its validity, so the earlier posting is
+   * extended instead.
+   */
   #post(alert: Alert, atMs: number): void {
     const { startsAtMs, endsAtMs } = outgoing(alert, '', '')
     const last = alert.state === 'firing' ? this.#lastPosting.get(alert.labels) : undefined
@@ -195,7 +210,13 @@ export class RuleReplay {
       last.endsAtMs = endsAtMs
       return
     }
-    const posting = { rule: this.#rule, atMs, labels: this.#alerts.get(labelsKey(alert.labels))!.labels, startsAtMs, endsAtMs }
+    const posting = {
+      rule: this.#rule,
+      atMs,
+      labels: this.#alerts.get(labelsKey(alert.labels))!.labels,
+      startsAtMs,
+      endsAtMs,
+    }
     this.postings.push(posting)
     if (alert.state === 'firing') this.#lastPosting.set(alert.labels, posting)
   }
@@ -204,7 +225,8 @@ export class RuleReplay {
     try {
       await this.#allowance.pace()
       const found = await this.#source(expr, instantAt(timeMs), backtestLimits.seriesMax + 1)
-      if (found.length > backtestLimits.seriesMax) throw new BacktestRefusal(`a query of more than ${backtestLimits.seriesMax} series`)
+      if (found.length > backtestLimits.seriesMax)
+        throw new BacktestRefusal(`a query of more than ${backtestLimits.seriesMax} series`)
       return vectorsOf(found, timeMs, 0, 1)[0]!
     } finally {
       this.#allowance.resumed()

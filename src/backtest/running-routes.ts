@@ -1,4 +1,5 @@
-// Reads the routes of a running Alertmanager. Only they are parsed, so the rest of its configuration may be of any version.
+// Reads the routes of a running Alertmanager. Only they are parsed, so the rest of its configuration may be of any
+// version.
 import { routingOutline } from '../alerting/routing/outline.ts'
 import { decodeJsonText } from '../base/text-file.ts'
 import { parseAlertmanagerConfig } from '../config/alertmanager/alertmanager-config.ts'

@@ -1,5 +1,6 @@
-// The result of a rule's expression at each of its evaluation times. An instant query for each would take minutes for a month, so range
-// queries fetch many of them at once. A range query fails if any of its steps does: it is then divided until the failing steps are known.
+// The result of a rule's expression at each of its evaluation times. An instant query for each would take minutes for a
+// month, so range queries fetch many of them at once. A range query fails if any of its steps does: it is then divided
+// until the failing steps are known.
 import { backtestLimits } from '../base/limits.ts'
 import type { Labels } from '../model/labels.ts'
 import type { Expr } from '../promql/ast.ts'
@@ -22,7 +23,11 @@ const growth = 4
 const emptyVector: QueryVector = { labels: [], values: new Float64Array(0), warnings: [] }
 
 /** Yields a result for each step of the grid, in order, some at a time. */
-export async function* slotResults({ expr, text }: Expression, grid: Grid, source: Source): AsyncGenerator<readonly SlotResult[]> {
+export async function* slotResults(
+  { expr, text }: Expression,
+  grid: Grid,
+  source: Source,
+): AsyncGenerator<readonly SlotResult[]> {
   const { endMs, stepMs } = grid
   const widest = dependsOnRange(expr) ? 1 : stepsMax
   let wanted = firstSteps
@@ -37,10 +42,13 @@ export async function* slotResults({ expr, text }: Expression, grid: Grid, sourc
       continue
     }
     if (!isComplete && typeof found !== 'string')
-      throw new BacktestRefusal(`a rule with more than ${seriesMax} alerts at once: aggregate or select fewer series in ${shortened(text)}`)
+      throw new BacktestRefusal(
+        `a rule with more than ${seriesMax} alerts at once: aggregate or select fewer series in ${shortened(text)}`,
+      )
     yield typeof found === 'string' ? [found] : vectorsOf(found, startMs, stepMs, steps)
     startMs += steps * stepMs
-    wanted = typeof found === 'string' ? 1 : Math.min(steps * growth, Math.floor(pointsMax / 2 / Math.max(1, found.length)))
+    wanted =
+      typeof found === 'string' ? 1 : Math.min(steps * growth, Math.floor(pointsMax / 2 / Math.max(1, found.length)))
   }
 }
 
@@ -63,7 +71,10 @@ export function vectorsOf(all: readonly Series[], startMs: number, stepMs: numbe
   const columns = Array.from({ length: steps }, (): { labels: Labels[]; values: number[] } | null => null)
   for (const { labels, timesMs, values } of all) {
     for (let i = 0; i < timesMs.length; i++) {
-      const column = (columns[steps === 1 ? 0 : Math.round((timesMs[i]! - startMs) / stepMs)] ??= { labels: [], values: [] })
+      const column = (columns[steps === 1 ? 0 : Math.round((timesMs[i]! - startMs) / stepMs)] ??= {
+        labels: [],
+        values: [],
+      })
       column.labels.push(labels)
       column.values.push(values[i]!)
     }

@@ -21,7 +21,8 @@ export type Diagnose = (expr: string, timeMs: number) => Promise<QueryDiagnosis 
 
 /** Returns the message of an error that a rule would have got as well, and throws all others. */
 export function evaluationFailure(thrown: unknown): string {
-  const isOfQuery = thrown instanceof PromhiveError && ['PROMQL_EXECUTION', 'QUERY_LIMIT', 'QUERY_COST_LIMIT'].includes(thrown.code)
+  const isOfQuery =
+    thrown instanceof PromhiveError && ['PROMQL_EXECUTION', 'QUERY_LIMIT', 'QUERY_COST_LIMIT'].includes(thrown.code)
   if (!isOfQuery || thrown instanceof BacktestRefusal) throw thrown
   return thrown.message
 }
@@ -29,12 +30,26 @@ export function evaluationFailure(thrown: unknown): string {
 export const instantAt = (timeMs: number): Grid => ({ startMs: timeMs, endMs: timeMs, stepMs: 0 })
 
 type Point = readonly [seconds: number, value: unknown]
-type SeriesJson = Readonly<{ metric: Record<string, string>; value?: Point; histogram?: Point; values?: Point[]; histograms?: Point[] }>
+type SeriesJson = Readonly<{
+  metric: Record<string, string>
+  value?: Point
+  histogram?: Point
+  values?: Point[]
+  histograms?: Point[]
+}>
 
-/** Converts the field `data` of a response of the query API. A native histogram counts as 0, as in the value of an alert. */
+/**
+ * Converts the field `data` of a response of the query API. A native histogram counts as 0, as in the value of an
+ * alert.
+ */
 export function decodeSeries(data: unknown): Series[] {
   const { resultType, result } = data as Readonly<{ resultType: string; result: unknown }>
-  const all = resultType === 'scalar' ? [{ metric: {}, value: result as Point }] : resultType === 'string' ? [] : (result as SeriesJson[])
+  const all =
+    resultType === 'scalar'
+      ? [{ metric: {}, value: result as Point }]
+      : resultType === 'string'
+        ? []
+        : (result as SeriesJson[])
   return all.map(({ metric, value, histogram, values = [], histograms = [] }: SeriesJson) => {
     const single = value ?? histogram
     const points = single === undefined ? values.concat(histograms) : [single]

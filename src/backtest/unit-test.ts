@@ -1,5 +1,5 @@
-// Writes a file for `promtool test rules` from a time at which a rule fired. Such a test has one sample for each interval, so the stored
-// samples are resampled, and the expected alerts come from running the rule over these.
+// Writes a file for `promtool test rules` from a time at which a rule fired. Such a test has one sample for each
+// interval, so the stored samples are resampled, and the expected alerts come from running the rule over these.
 import { stringify } from 'yaml'
 import { PromhiveError } from '../base/errors.ts'
 import { printDuration } from '../model/duration.ts'
@@ -38,25 +38,41 @@ const queryLimits = { samplesMax: 1_000_000, durationMs: 1_000 }
 
 const refusal = (why: string): PromhiveError => new PromhiveError('QUERY_LIMIT', `cannot write a unit test: ${why}`)
 
-/** Returns the text of a test for a file `rules.yml` with the rule. Rejects with PromhiveError if the samples make no test. */
-export async function unitTest(rule: ScheduledRule, firing: Firing, server: BacktestedServer, allowance: Allowance): Promise<string> {
+/**
+ * Returns the text of a test for a file `rules.yml` with the rule. Rejects with PromhiveError if the samples make no
+ * test.
+ */
+export async function unitTest(
+  rule: ScheduledRule,
+  firing: Firing,
+  server: BacktestedServer,
+  allowance: Allowance,
+): Promise<string> {
   const { stepMs } = rule.slots
   const endMs = firing.atMs - rule.queryOffsetMs
   const planning = { lookbackMs, defaultSubqueryStepMs: stepMs, features: server.features }
-  const leaves = plan(rule.expression.expr, { ...planning, startMs: endMs - rule.options.forMs, endMs, stepMs }).leaves.map(
-    ({ leaf }) => leaf,
-  )
+  const leaves = plan(rule.expression.expr, {
+    ...planning,
+    startMs: endMs - rule.options.forMs,
+    endMs,
+    stepMs,
+  }).leaves.map(({ leaf }) => leaf)
   if (leaves.some((leaf) => leaf.endMs > endMs)) throw refusal('the rule reads samples from after its evaluation')
   const reachMs = leaves.reduce((most, { startMs }) => Math.max(most, endMs - startMs), rule.options.forMs)
   const stepsBefore = Math.ceil(reachMs / stepMs) + 1
   const steps = stepsBefore + 1 + stepsAfter
   if (steps > stepsMax) throw refusal(`it would need ${steps} samples for each series, and the limit is ${stepsMax}`)
   const grid = { startMs: endMs - stepsBefore * stepMs, endMs: endMs + stepsAfter * stepMs, stepMs }
-  // Series that contradict the alert's labels are rarely needed. They are, for example, if the rule compares a series with all others
-  const ofAlert = [...labelPairs(firing.labels)].filter(([name]) => name !== 'alertname' && labelValue(rule.options.labels, name) === '')
+  // Series that contradict the alert's labels are rarely needed. They are, for example, if the rule compares a series
+  // with all others
+  const ofAlert = [...labelPairs(firing.labels)].filter(
+    ([name]) => name !== 'alertname' && labelValue(rule.options.labels, name) === '',
+  )
   const narrowing = ofAlert.map(([name, value]): Matcher => ({ name, kind: '=~', value: `${escapeRegex(value)}|` }))
   for (const more of narrowing.length === 0 ? [[]] : [narrowing, []]) {
-    const selectors = new Set(leaves.map(({ matchers }) => `{${[...matchers, ...more].map((one) => printMatcher(one)).join(', ')}}`))
+    const selectors = new Set(
+      leaves.map(({ matchers }) => `{${[...matchers, ...more].map((one) => printMatcher(one)).join(', ')}}`),
+    )
     const inputs = await inputSeries(selectors, grid, server.source)
     const text = await testOver(inputs, rule, grid, planning, server, allowance)
     if (text !== null) return text
@@ -71,7 +87,8 @@ async function inputSeries(selectors: Iterable<string>, grid: Grid, source: Sour
   for (const selector of selectors) {
     for (const series of await source(selector, grid, most + 1)) {
       const values = new Array<number | null>(steps).fill(null)
-      for (let i = 0; i < series.timesMs.length; i++) values[(series.timesMs[i]! - grid.startMs) / grid.stepMs] = series.values[i]!
+      for (let i = 0; i < series.timesMs.length; i++)
+        values[(series.timesMs[i]! - grid.startMs) / grid.stepMs] = series.values[i]!
       inputs.set(labelsKey(series.labels), { labels: series.labels, values })
     }
     if (inputs.size > most) throw refusal(`the alert depends on more than ${most} series`)
@@ -97,27 +114,49 @@ async function testOver(
   const slots = { startMs, endMs: startMs + grid.endMs - grid.startMs, stepMs }
   const isExternal = [...labels, ...annotations].some((text) => /external(Labels|URL)/i.test(text))
   const { externalLabels } = server.config.global
-  const settings = { externalLabels: isExternal ? externalLabels : [], externalUrl: isExternal ? server.externalUrl : '', resendDelayMs: 0 }
-  // Prometheus 2 includes a sample at the very start of a window, and Prometheus 3 does not. If no sample is there, both pass the test
+  const settings = {
+    externalLabels: isExternal ? externalLabels : [],
+    externalUrl: isExternal ? server.externalUrl : '',
+    resendDelayMs: 0,
+  }
+  // Prometheus 2 includes a sample at the very start of a window, and Prometheus 3 does not. If no sample is there,
+  // both pass the test
   const hasWindows = nodesOf(rule.expression.expr).some(({ kind }) => kind === 'matrix') && stepMs > 1
   const sampleMs = hasWindows ? stepMs - 1 : stepMs
   const inputs = stored.map((series) => (hasWindows ? { ...series, values: series.values.with(0, null) } : series))
   const source = memorySource(inputs, { ...slots, stepMs: sampleMs }, planning, allowance)
-  const replay = new RuleReplay({ ...rule, slots, queryOffsetMs: rule.group.queryOffsetMs ?? 0 }, settings, source, allowance)
-  const periods = (await replay.run()).alerts.flatMap((alert) => alert.periods.map((period) => ({ ...period, labels: alert.labels })))
+  const replay = new RuleReplay(
+    { ...rule, slots, queryOffsetMs: rule.group.queryOffsetMs ?? 0 },
+    settings,
+    source,
+    allowance,
+  )
+  const periods = (await replay.run()).alerts.flatMap((alert) =>
+    alert.periods.map((period) => ({ ...period, labels: alert.labels })),
+  )
   const firedAtMs = periods.reduce((first, period) => Math.min(first, period.firedAtMs ?? Infinity), Infinity)
   if (firedAtMs === Infinity) return null
   if (replay.templateProblem !== '') throw refusal(replay.templateProblem)
   const expected = periods
     .filter((period) => period.firedAtMs === firedAtMs)
-    .map(({ labels: { alertname: _, ...others }, annotations: texts }) => ({ exp_labels: others, exp_annotations: texts }))
-  const at = (ms: number, alerts: typeof expected) => ({ eval_time: printDuration(ms - startMs), alertname, exp_alerts: alerts })
+    .map(({ labels: { alertname: _, ...others }, annotations: texts }) => ({
+      exp_labels: others,
+      exp_annotations: texts,
+    }))
+  const at = (ms: number, alerts: typeof expected) => ({
+    eval_time: printDuration(ms - startMs),
+    alertname,
+    exp_alerts: alerts,
+  })
   const used = Math.floor((firedAtMs - startMs) / sampleMs) + 1
   const test = {
     interval: printDuration(sampleMs),
     ...(startMs !== 0 && { start_timestamp: new Date(startMs).toISOString() }),
     ...(isExternal && { external_labels: labelsToObject(externalLabels), external_url: server.externalUrl }),
-    input_series: inputs.map((series) => ({ series: printSeries(series.labels), values: printValues(series.values.slice(0, used)) })),
+    input_series: inputs.map((series) => ({
+      series: printSeries(series.labels),
+      values: printValues(series.values.slice(0, used)),
+    })),
     alert_rule_test: [...(firedAtMs > startMs ? [at(firedAtMs - stepMs, [])] : []), at(firedAtMs, expected)],
   }
   return stringify(
@@ -151,18 +190,37 @@ function printValues(values: InputSeries['values']): string {
   return words.join(' ')
 }
 
-function memorySource(inputs: readonly InputSeries[], { startMs, stepMs }: Grid, planning: Planning, allowance: Allowance): Source {
+function memorySource(
+  inputs: readonly InputSeries[],
+  { startMs, stepMs }: Grid,
+  planning: Planning,
+  allowance: Allowance,
+): Source {
   const storage = new MemoryStorage()
   for (const { labels, values } of inputs) {
     values.forEach((value, i) => {
-      if (value !== null || (values[i - 1] ?? null) !== null) storage.append(labels, startMs + i * stepMs, value ?? staleNaN)
+      if (value !== null || (values[i - 1] ?? null) !== null)
+        storage.append(labels, startMs + i * stepMs, value ?? staleNaN)
     })
   }
   return async (text, grid): Promise<Series[]> => {
     const { monotonicMs: nowMs } = allowance
-    const budget = new Budget({ samplesMax: queryLimits.samplesMax, deadlineMs: nowMs() + queryLimits.durationMs, nowMs })
-    const { value } = runQuery(plan(readExpression(text, planning.features).expr, { ...planning, ...grid }), storage, budget)
-    if (grid.stepMs > 0) return matrixSeries(value).map(({ labels, times, values }) => ({ labels, timesMs: times, values }))
-    return vectorSamplesOf(value).map((sample) => ({ labels: sample.labels, timesMs: [grid.startMs], values: [sample.value] }))
+    const budget = new Budget({
+      samplesMax: queryLimits.samplesMax,
+      deadlineMs: nowMs() + queryLimits.durationMs,
+      nowMs,
+    })
+    const { value } = runQuery(
+      plan(readExpression(text, planning.features).expr, { ...planning, ...grid }),
+      storage,
+      budget,
+    )
+    if (grid.stepMs > 0)
+      return matrixSeries(value).map(({ labels, times, values }) => ({ labels, timesMs: times, values }))
+    return vectorSamplesOf(value).map((sample) => ({
+      labels: sample.labels,
+      timesMs: [grid.startMs],
+      values: [sample.value],
+    }))
   }
 }

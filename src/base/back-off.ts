@@ -1,5 +1,5 @@
-// How long to wait before a failed actor is started again: the wait doubles from failure to failure up to a cap, with jitter, so that
-// actors that failed together do not restart together.
+// How long to wait before a failed actor is started again: the wait doubles from failure to failure up to a cap, with
+// jitter, so that actors that failed together do not restart together.
 import type { Rng } from './rng.ts'
 
 /** After `quietMs` without a failure the next one counts as the first. */

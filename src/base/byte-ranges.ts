@@ -1,5 +1,5 @@
-// Compares, checks and copies short ranges of bytes, where possible four at a time. For the hundred bytes of a line or a label set, this is
-// faster than Node's own functions, which need a new view for each range.
+// Compares, checks and copies short ranges of bytes, where possible four at a time. For the hundred bytes of a line or
+// a label set, this is faster than Node's own functions, which need a new view for each range.
 // The words have 32 bits because V8 makes no objects for them, even in code that is not fully optimized yet.
 
 export function viewOf({ buffer, byteOffset, byteLength }: Uint8Array): DataView {
@@ -30,7 +30,14 @@ export function copyRange(source: DataView, from: number, target: DataView, to: 
 }
 
 /** Orders two ranges by their bytes: negative if the first one comes first, 0 if they are equal. */
-export function compareBytes(a: Uint8Array, aFrom: number, aTo: number, b: Uint8Array, bFrom: number, bTo: number): number {
+export function compareBytes(
+  a: Uint8Array,
+  aFrom: number,
+  aTo: number,
+  b: Uint8Array,
+  bFrom: number,
+  bTo: number,
+): number {
   const length = Math.min(aTo - aFrom, bTo - bFrom)
   for (let i = 0; i < length; i++) {
     const difference = a[aFrom + i]! - b[bFrom + i]!
@@ -39,7 +46,10 @@ export function compareBytes(a: Uint8Array, aFrom: number, aTo: number, b: Uint8
   return aTo - aFrom - (bTo - bFrom)
 }
 
-/** Where the first invalid UTF-8 sequence of a range starts, such as an overlong form or a surrogate; `end` if there is none. */
+/**
+ * Where the first invalid UTF-8 sequence of a range starts, such as an overlong form or a surrogate; `end` if there is
+ * none.
+ */
 export function invalidUtf8(bytes: Uint8Array, start: number, end: number): number {
   let i = start
   while (i < end) {

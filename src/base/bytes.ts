@@ -131,13 +131,17 @@ export class ByteWriter {
   }
 }
 
-/** Decodes a zig-zag number. Has no branches, because V8 would discard optimized code at the first negative number in a column. */
+/**
+ * Decodes a zig-zag number. Has no branches, because V8 would discard optimized code at the first negative number in a
+ * column.
+ */
 export function unZigZag(value: number): number {
   return Math.ceil(value / 2) * (1 - (value % 2) * 2)
 }
 
 /**
- * Reads bytes of a ByteWriter, or any bytes from outside. Every read checks the bounds, and throws PromhiveError DECODE with the position.
+ * Reads bytes of a ByteWriter, or any bytes from outside. Every read checks the bounds, and throws PromhiveError DECODE
+ * with the position.
  */
 export class ByteReader {
   readonly bytes: Uint8Array
@@ -200,7 +204,9 @@ export class ByteReader {
       }
       scale *= 128
     }
-    throw new PromhiveError('DECODE', `cannot decode: number too large at offset ${this.position}`, { offset: this.position })
+    throw new PromhiveError('DECODE', `cannot decode: number too large at offset ${this.position}`, {
+      offset: this.position,
+    })
   }
   varint(): number {
     return unZigZag(this.uvarint())

@@ -6,8 +6,8 @@ export interface Cancellation {
 }
 
 /**
- * A Cancellation that is cheap enough for every request: it costs a tenth of an AbortController, because it has no events.
- * Listeners are called once.
+ * A Cancellation that is cheap enough for every request: it costs a tenth of an AbortController, because it has no
+ * events. Listeners are called once.
  */
 export class Cancel implements Cancellation {
   #aborted = false

@@ -16,8 +16,15 @@ export function concurrencyLimit(max: number): <T>(work: () => Promise<T>) => Pr
     })
 }
 
-/** Works through a list within such a limit. Rejects only when the running tasks have ended, so that the caller may clean up. */
-export async function inParallel<T>(items: readonly T[], max: number, work: (item: T) => Promise<unknown>): Promise<void> {
+/**
+ * Works through a list within such a limit. Rejects only when the running tasks have ended, so that the caller may
+ * clean up.
+ */
+export async function inParallel<T>(
+  items: readonly T[],
+  max: number,
+  work: (item: T) => Promise<unknown>,
+): Promise<void> {
   const limited = concurrencyLimit(max)
   // A few loops share the list, because a waiting task for each of 100,000 items would take seconds
   const remaining = items.values()

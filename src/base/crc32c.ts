@@ -28,7 +28,8 @@ export const viewBytesMin = 64
  * @returns an unsigned 32-bit number.
  */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, crc = 0): number {
-  if (end - start >= viewBytesMin) return crc32cOfView(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start, end, crc)
+  if (end - start >= viewBytesMin)
+    return crc32cOfView(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start, end, crc)
   let c = ~crc
   for (let i = start; i < end; i++) c = tables[(c ^ bytes[i]!) & 255]! ^ (c >>> 8)
   return ~c >>> 0

@@ -1,4 +1,5 @@
-// Digests by Node. Relabelling has its own MD5 in md5.ts, because for short texts a call of Node costs more than the computation.
+// Digests by Node. Relabelling has its own MD5 in md5.ts, because for short texts a call of Node costs more than the
+// computation.
 // tidy: node: digests depend only on their arguments
 import { createHash, createHmac, hash } from 'node:crypto'
 

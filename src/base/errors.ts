@@ -27,7 +27,10 @@ export const errorCodes = {
 
 export type ErrorCode = keyof typeof errorCodes
 
-/** An expected failure. The message is `cannot <verb> <thing>: <why>`; ids and sizes are in `detail`, and `cause` is kept. */
+/**
+ * An expected failure. The message is `cannot <verb> <thing>: <why>`; ids and sizes are in `detail`, and `cause` is
+ * kept.
+ */
 export class PromhiveError extends Error {
   override readonly name = 'PromhiveError'
   readonly code: ErrorCode

@@ -1,5 +1,5 @@
-// Minimum and maximum of lists of any length. `Math.min(...numbers)` would put every number on the call stack, which overflows at some
-// 100,000 numbers.
+// Minimum and maximum of lists of any length. `Math.min(...numbers)` would put every number on the call stack, which
+// overflows at some 100,000 numbers.
 
 /** Like `Math.min`: Infinity for an empty list, NaN if any number is NaN. */
 export function smallest(numbers: Iterable<number>): number {

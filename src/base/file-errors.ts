@@ -15,7 +15,9 @@ export function errnoOf(thrown: unknown): string {
 }
 
 export function isAbsent(thrown: unknown): boolean {
-  return (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') || ['ENOENT', 'ENOTDIR'].includes(errnoOf(thrown))
+  return (
+    (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND') || ['ENOENT', 'ENOTDIR'].includes(errnoOf(thrown))
+  )
 }
 
 export const isDenied = (thrown: unknown): boolean => ['EACCES', 'EPERM', 'EROFS'].includes(errnoOf(thrown))
@@ -30,7 +32,9 @@ export const isShortage = (thrown: unknown): boolean => isInaccessible(thrown) &
 /** The result of `read`, or null if its file is absent. */
 export const unlessAbsent = <T>(read: () => T): T | null => unless(isAbsent, read)
 
-/** For files that the program can do without: the result of `read`, or null if its file is absent, damaged or denied. */
+/**
+ * For files that the program can do without: the result of `read`, or null if its file is absent, damaged or denied.
+ */
 export const ifUsable = <T>(read: () => T): T | null => unless((thrown) => !isShortage(thrown), read)
 
 function unless<T>(isExpected: (thrown: unknown) => boolean, read: () => T): T | null {

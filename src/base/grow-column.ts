@@ -3,8 +3,9 @@
 type Column = Uint8Array | Uint16Array | Int32Array | Uint32Array | Float64Array
 
 /**
- * The capacity of empty columns. It is so small that columns grow before V8 optimizes the functions that use them: V8 discards optimized
- * code when it reaches a line that has not run before, and when a field is assigned again that was assigned only once.
+ * The capacity of empty columns. It is so small that columns grow before V8 optimizes the functions that use them: V8
+ * discards optimized code when it reaches a line that has not run before, and when a field is assigned again that was
+ * assigned only once.
  */
 export const firstCapacity = 16
 
@@ -16,15 +17,19 @@ export function growTo<T extends Column>(column: T, length: number): T {
 }
 
 /**
- * As growTo, for a column that nothing but its owner refers to. Frees its memory at once: V8 counts the memory of typed arrays that it has
- * yet to collect, and collects the whole heap when they are many megabytes. The given array is empty afterwards.
+ * As growTo, for a column that nothing but its owner refers to. Frees its memory at once: V8 counts the memory of typed
+ * arrays that it has yet to collect, and collects the whole heap when they are many megabytes. The given array is empty
+ * afterwards.
  */
 export function lengthen<T extends Column>(column: T, length: number): T {
   const grown = (column.buffer as ArrayBuffer).transfer(length * column.BYTES_PER_ELEMENT)
   return new (column.constructor as new (buffer: ArrayBuffer) => T)(grown)
 }
 
-/** Joins columns bit by bit, because staleness markers would not survive in a plain array. A single column is not copied. */
+/**
+ * Joins columns bit by bit, because staleness markers would not survive in a plain array. A single column is not
+ * copied.
+ */
 export function joinedColumns(columns: readonly Float64Array[]): Float64Array {
   if (columns.length === 1) return columns[0]!
   const all = new Float64Array(columns.reduce((length, column) => length + column.length, 0))

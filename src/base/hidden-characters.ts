@@ -28,5 +28,7 @@ export function hiddenCharacter(line: string): string {
 
 /** Replaces such characters by escapes: `\r`, `\u00a0`. */
 export function showHidden(text: string): string {
-  return text.replace(hidden, (char) => (char === '\r' ? '\\r' : `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`))
+  return text.replace(hidden, (char) =>
+    char === '\r' ? '\\r' : `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
 }

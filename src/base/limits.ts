@@ -32,21 +32,30 @@ export const limits = {
   dashboardBytesMax: 4 << 20,
   dashboardDepthMax: 100,
   dashboardFilesMax: 1_000,
-  /** Size of a saved rule group or Alertmanager configuration; then the number and size of one owner's documents of one kind. */
+  /**
+   * Size of a saved rule group or Alertmanager configuration; then the number and size of one owner's documents of one
+   * kind.
+   */
   savedYamlBytesMax: 1 << 20,
   savedDocumentsMax: 1_000,
   savedBytesMax: 16 << 20,
   /** Length of a PromQL query; then its nesting. */
   queryBytesMax: 1 << 20,
   queryDepthMax: 400,
-  /** Height of the syntax tree, including chains such as `a or b or c …`, because recursive functions walk through it. */
+  /**
+   * Height of the syntax tree, including chains such as `a or b or c …`, because recursive functions walk through it.
+   */
   queryHeightMax: 1_000,
-  /** Indentation of a formatted query; the same for the texts of all its parts. Both grow with the square of its height. */
+  /**
+   * Indentation of a formatted query; the same for the texts of all its parts. Both grow with the square of its height.
+   */
   queryPrintedCharsMax: 32 << 20,
   /** Number of steps in a range query. */
   queryPointsMax: 11_000,
   querySamplesMax: 50_000_000,
-  /** Memory of the sides of joins that one request sends to the shards. The coordinator evaluates further joins itself. */
+  /**
+   * Memory of the sides of joins that one request sends to the shards. The coordinator evaluates further joins itself.
+   */
   joinSidesBytesMax: 16 << 20,
   /** Size of a request with alerts or a silence for an Alertmanager. */
   alertsBodyBytesMax: 64 << 20,
@@ -54,7 +63,10 @@ export const limits = {
   silencesBytesMax: 64 << 20,
   /** Size of a YAML file with configuration or rules. */
   configBytesMax: 64 << 20,
-  /** Size of the limits in the file of `--storage.limits.file`, as JSON. Every record that announces series carries them. */
+  /**
+   * Size of the limits in the file of `--storage.limits.file`, as JSON. Every record that announces series carries
+   * them.
+   */
   seriesLimitsBytesMax: 64 << 10,
 } as const
 

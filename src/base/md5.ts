@@ -59,7 +59,8 @@ const scratch = new Int32Array(4)
 const encoder = new TextEncoder()
 
 /**
- * The last 8 bytes of the digest of a text's UTF-8, as a big-endian number, modulo `modulus` (an integer from 1 to 2^64 - 1).
+ * The last 8 bytes of the digest of a text's UTF-8, as a big-endian number, modulo `modulus` (an integer from 1 to
+ * 2^64 - 1).
  * Source: prometheus model/relabel, action hashmod.
  */
 export function md5Modulo(text: string, modulus: number | bigint): number | bigint {

@@ -1,6 +1,7 @@
 /**
  * Metrics of the program itself. This file has no clock and no timers, so callers measure durations.
- * `gather` returns families sorted by name, and protocols/exposition writes them. Collectors add metrics that are computed on demand.
+ * `gather` returns families sorted by name, and protocols/exposition writes them. Collectors add metrics that are
+ * computed on demand.
  */
 export type MetricKind = 'counter' | 'gauge' | 'histogram' | 'summary'
 export type MetricSample = Readonly<{ suffix: string; labels: readonly string[]; value: number }>
@@ -14,7 +15,13 @@ interface Family {
 }
 
 /** A family with one sample, for collectors. */
-export function singleMetric(kind: MetricKind, name: string, help: string, value: number, labels: readonly string[] = []): MetricFamily {
+export function singleMetric(
+  kind: MetricKind,
+  name: string,
+  help: string,
+  value: number,
+  labels: readonly string[] = [],
+): MetricFamily {
   return { name, help, kind, samples: [{ suffix: '', labels, value }] }
 }
 
@@ -39,7 +46,8 @@ class Children<T> {
     const key = keyOf(values)
     const known = this.#children.get(key)
     if (known !== undefined) return known.child
-    if (values.length !== this.names.length) throw new Error(`BUG: ${values.length} label values for ${this.names.join()}`)
+    if (values.length !== this.names.length)
+      throw new Error(`BUG: ${values.length} label values for ${this.names.join()}`)
     const made = { labels: this.names.flatMap((name, i) => [name, values[i]!]), child: this.#make() }
     this.#children.set(key, made)
     return made.child
@@ -152,7 +160,9 @@ export class HistogramMetric extends Observed<Buckets> {
     const out: MetricSample[] = []
     for (const { labels, child } of this.children.all()) {
       child.labels ??= [...this.#bounds.map(printBound), '+Inf'].map((bound) => [...labels, 'le', bound])
-      child.labels.forEach((ofBucket, i) => out.push({ suffix: '_bucket', labels: ofBucket, value: child.counts[i] ?? child.count }))
+      child.labels.forEach((ofBucket, i) =>
+        out.push({ suffix: '_bucket', labels: ofBucket, value: child.counts[i] ?? child.count }),
+      )
       out.push({ suffix: '_sum', labels, value: child.sum }, { suffix: '_count', labels, value: child.count })
     }
     return out
@@ -186,7 +196,9 @@ export class SummaryMetric extends Observed<Window> {
     const out: MetricSample[] = []
     for (const { labels, child } of this.children.all()) {
       const values = child.quantiles(this.#quantiles)
-      this.#quantiles.forEach((q, i) => out.push({ suffix: '', labels: [...labels, 'quantile', String(q)], value: values[i]! }))
+      this.#quantiles.forEach((q, i) =>
+        out.push({ suffix: '', labels: [...labels, 'quantile', String(q)], value: values[i]! }),
+      )
       out.push({ suffix: '_sum', labels, value: child.sum }, { suffix: '_count', labels, value: child.count })
     }
     return out
@@ -233,7 +245,10 @@ export class MetricsRegistry {
     const byName = new Map(this.families().map((family) => [family.name, family]))
     for (const family of collected.flat()) {
       const known = byName.get(family.name)
-      byName.set(family.name, known === undefined ? family : { ...known, samples: [...known.samples, ...family.samples] })
+      byName.set(
+        family.name,
+        known === undefined ? family : { ...known, samples: [...known.samples, ...family.samples] },
+      )
     }
     return [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1))
   }

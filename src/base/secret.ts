@@ -1,4 +1,7 @@
-/** A password, token or key from a configuration. Wherever it is printed, it shows `<secret>`; only `reveal` returns the text. */
+/**
+ * A password, token or key from a configuration. Wherever it is printed, it shows `<secret>`; only `reveal` returns the
+ * text.
+ */
 export class Secret {
   readonly #text: string
   constructor(text: string) {
@@ -24,7 +27,9 @@ export class Secret {
   }
 }
 
-/** Whether two plain values (objects, arrays, scalars, secrets) are equal. A reload uses this to find what has changed. */
+/**
+ * Whether two plain values (objects, arrays, scalars, secrets) are equal. A reload uses this to find what has changed.
+ */
 export function sameValue(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false
@@ -32,5 +37,8 @@ export function sameValue(a: unknown, b: unknown): boolean {
   if (Array.isArray(a) !== Array.isArray(b)) return false
   const keys = Object.keys(a)
   if (keys.length !== Object.keys(b).length) return false
-  return keys.every((key) => Object.hasOwn(b, key) && sameValue((a as Record<string, unknown>)[key], (b as Record<string, unknown>)[key]))
+  return keys.every(
+    (key) =>
+      Object.hasOwn(b, key) && sameValue((a as Record<string, unknown>)[key], (b as Record<string, unknown>)[key]),
+  )
 }

@@ -9,7 +9,9 @@ export class Semaphore {
     this.#free = permits
   }
 
-  /** Resolves to a function that releases the permit. It may be called more than once. Rejects if `signal` fires first. */
+  /**
+   * Resolves to a function that releases the permit. It may be called more than once. Rejects if `signal` fires first.
+   */
   async take(signal?: Cancellation): Promise<() => void> {
     if (this.#free > 0) this.#free--
     else await this.#wait(signal)

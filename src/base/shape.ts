@@ -14,10 +14,12 @@ export function fail(path: string, why: string): never {
   throw new ShapeError(path === '' ? why : `${path}: ${why}`)
 }
 
-export const integer: Shape<number> = (value, path) => (Number.isSafeInteger(value) ? (value as number) : fail(path, 'not an integer'))
+export const integer: Shape<number> = (value, path) =>
+  Number.isSafeInteger(value) ? (value as number) : fail(path, 'not an integer')
 export const count: Shape<number> = (value, path) =>
   Number.isSafeInteger(value) && (value as number) >= 0 ? (value as number) : fail(path, 'not an integer ≥ 0')
-export const flag: Shape<boolean> = (value, path) => (typeof value === 'boolean' ? value : fail(path, 'not true or false'))
+export const flag: Shape<boolean> = (value, path) =>
+  typeof value === 'boolean' ? value : fail(path, 'not true or false')
 export const text: Shape<string> = (value, path) => (typeof value === 'string' ? value : fail(path, 'not a string'))
 
 export function textOf(is: (value: string) => boolean, what: string): Shape<string> {
@@ -30,11 +32,14 @@ export function withDefault<T>(shape: Shape<T>, otherwise: T): Shape<T> {
 }
 
 export function list<T>(item: Shape<T>): Shape<T[]> {
-  return (value, path) => (Array.isArray(value) ? value.map((one: unknown, i) => item(one, `${path}[${i}]`)) : fail(path, 'not a list'))
+  return (value, path) =>
+    Array.isArray(value) ? value.map((one: unknown, i) => item(one, `${path}[${i}]`)) : fail(path, 'not a list')
 }
 
 /** Ignores members that are not listed. */
-export function object<T extends Record<string, Shape<unknown>>>(members: T): Shape<{ [K in keyof T]: ReturnType<T[K]> }> {
+export function object<T extends Record<string, Shape<unknown>>>(
+  members: T,
+): Shape<{ [K in keyof T]: ReturnType<T[K]> }> {
   return (value, path) => {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) fail(path, 'not an object')
     const given = value as Record<string, unknown>

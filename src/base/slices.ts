@@ -1,4 +1,5 @@
-// Divides long work on the main thread: it runs for a few milliseconds, then other work has its turn, then it continues.
+// Divides long work on the main thread: it runs for a few milliseconds, then other work has its turn, then it
+// continues.
 import { PromhiveError } from './errors.ts'
 import { Serial } from './serial.ts'
 import type { Steps } from './steps.ts'
@@ -8,7 +9,10 @@ export type SliceClock = Readonly<{ monotonicMs(): number; sleep(delayMs: number
 
 export const sliceMs = 5
 
-/** Runs steps for one slice. @returns the result, or null if the work is not finished. A step must not ask for a pause. */
+/**
+ * Runs steps for one slice.
+ * @returns the result, or null if the work is not finished. A step must not ask for a pause.
+ */
 export function takeSlice<T>(steps: Steps<T>, clock: SliceClock): Readonly<{ value: T }> | null {
   const first = steps.next()
   if (first.done === true) return first
@@ -37,8 +41,8 @@ export async function takeSlices<T>(
 }
 
 /**
- * Runs work in slices. Work that needs more than one waits for its turn, because simultaneous work would add up both its slices and its
- * memory.
+ * Runs work in slices. Work that needs more than one waits for its turn, because simultaneous work would add up both
+ * its slices and its memory.
  */
 export class SliceQueue {
   readonly #clock: SliceClock

@@ -1,5 +1,6 @@
 // Decodes text files of users. Editors on Windows and old spreadsheets may save other encodings than UTF-8.
-// An encoding that is named by a byte-order mark is decoded. Without a mark, the text must be UTF-8, because guessing could change it.
+// An encoding that is named by a byte-order mark is decoded. Without a mark, the text must be UTF-8, because guessing
+// could change it.
 import { invalidUtf8 } from './byte-ranges.ts'
 import { PromhiveError } from './errors.ts'
 
@@ -20,7 +21,11 @@ export function decodeText(bytes: Uint8Array): string {
     const lineStart = Math.max(before.lastIndexOf(0x0a), before.lastIndexOf(0x0d)) + 1
     const line = utf8.decode(before).split(/\r\n?|\n/).length
     const column = utf8.decode(before.subarray(lineStart)).length + 1
-    throw new PromhiveError('CONFIG_INVALID', `invalid UTF-8 (byte 0x${bytes[at]!.toString(16)}): save the file as UTF-8`, { line, column })
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `invalid UTF-8 (byte 0x${bytes[at]!.toString(16)}): save the file as UTF-8`,
+      { line, column },
+    )
   }
 }
 
@@ -58,7 +63,8 @@ function wellFormed(value: unknown): unknown {
 
 /** Null without the byte-order mark of UTF-16. */
 export function decodeUtf16(bytes: Uint8Array): string | null {
-  const name = bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : bytes[0] === 0xfe && bytes[1] === 0xff ? 'utf-16be' : null
+  const name =
+    bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : bytes[0] === 0xfe && bytes[1] === 0xff ? 'utf-16be' : null
   if (name === null) return null
   try {
     return new TextDecoder(name, { fatal: true }).decode(bytes)

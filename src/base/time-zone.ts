@@ -3,7 +3,10 @@
 
 /** Seconds east of UTC, and the short name of the time; '' if there is none. */
 export type ClockOffset = Readonly<{ seconds: number; name: string }>
-/** The offset at a moment, in milliseconds since the epoch. `id` is the name of a zone whose offset may change, such as `Europe/Berlin`. */
+/**
+ * The offset at a moment, in milliseconds since the epoch. `id` is the name of a zone whose offset may change, such as
+ * `Europe/Berlin`.
+ */
 export type TimeZone = ((ms: number) => ClockOffset) & Readonly<{ id?: string }>
 
 const utcOffset: ClockOffset = Object.freeze({ seconds: 0, name: 'UTC' })
@@ -42,10 +45,13 @@ export function localOffsetMinutes(ms: number): number {
   return machineZone === null ? -new Date(ms).getTimezoneOffset() : machineZone(ms).seconds / 60
 }
 
-/** The time zone of the machine. It is looked up when it is first used, because the runtime's tables of zones take 7 MB. */
+/**
+ * The time zone of the machine. It is looked up when it is first used, because the runtime's tables of zones take 7 MB.
+ */
 export function localZone(): TimeZone {
   let zone: TimeZone | null = null
-  const offsetAt: TimeZone = (ms) => (zone ??= machineZone ?? timeZone(new Intl.DateTimeFormat().resolvedOptions().timeZone) ?? utc)(ms)
+  const offsetAt: TimeZone = (ms) =>
+    (zone ??= machineZone ?? timeZone(new Intl.DateTimeFormat().resolvedOptions().timeZone) ?? utc)(ms)
   return Object.assign(offsetAt, { id: 'Local' })
 }
 

@@ -1,6 +1,7 @@
 // XXH64 with seed 0 (Yann Collet's public specification).
 // Prometheus hashes label sets with it, and limit_ratio in PromQL depends on the result.
-// 64-bit numbers are stored in two halves, which is several times faster than BigInt, and V8 needs megabytes less to compile it.
+// 64-bit numbers are stored in two halves, which is several times faster than BigInt, and V8 needs megabytes less to
+// compile it.
 const prime1High = 0x9e3779b1
 const prime1Low = 0x85ebca87
 const prime2High = 0xc2b2ae3d
@@ -62,7 +63,8 @@ const rotations = [1, 7, 12, 18]
 /** @returns an unsigned 64-bit number. */
 export function xxhash64(bytes: Uint8Array): bigint {
   const { length } = bytes
-  const half = (at: number): number => bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
+  const half = (at: number): number =>
+    bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
   let at = 0
   if (length >= 32) {
     accumulators.set(seeds)
@@ -140,8 +142,8 @@ export function xxhash64(bytes: Uint8Array): bigint {
 }
 
 /**
- * Prometheus' labels.Hash(): XXH64 over its encoding of labels, in which each name and value has its length in front: one byte, or 255 and
- * three bytes (little-endian) from 255 on.
+ * Prometheus' labels.Hash(): XXH64 over its encoding of labels, in which each name and value has its length in front:
+ * one byte, or 255 and three bytes (little-endian) from 255 on.
  */
 export function labelsHash(labels: readonly string[]): bigint {
   const parts: number[] = []

@@ -1,9 +1,11 @@
-// The settings with which a server returns the memory of a burst of queries. glibc and V8 read them only when a process starts, so they are
-// in its environment. The launchers of the package and the image set them; otherwise the process replaces itself with one that has them.
-// This file runs on old versions of Node, so it uses nothing newer than Node 18.
+// The settings with which a server returns the memory of a burst of queries. glibc and V8 read them only when a process
+// starts, so they are in its environment. The launchers of the package and the image set them; otherwise the process
+// replaces itself with one that has them. This file runs on old versions of Node, so it uses nothing newer than Node
+// 18.
 
 const allocatorSettings = {
-  // By default, each thread gets an arena, which keeps what the thread frees. With a single one, workers would wait for each other
+  // By default, each thread gets an arena, which keeps what the thread frees. With a single one, workers would wait for
+  // each other
   MALLOC_ARENA_MAX: '2',
   // By default, glibc raises both thresholds as large blocks are freed, and then keeps the memory of such blocks
   MALLOC_MMAP_THRESHOLD_: '131072',
@@ -27,7 +29,10 @@ export function missingSettings(env, command = 'serve') {
   return /semi.space/.test(options) ? missing : { ...missing, NODE_OPTIONS: `${youngSpaceFlag} ${options}`.trim() }
 }
 
-/** Does the same as `missingSettings` in a shell script whose first argument is the command. image/launcher.sh has a copy. */
+/**
+ * Does the same as `missingSettings` in a shell script whose first argument is the command. image/launcher.sh has a
+ * copy.
+ */
 export const shellSettings = [
   `case \${1:-serve} in ${servers.join(' | ')} | -*)`,
   ...Object.entries(allocatorSettings).map(([name, value]) => `  export ${name}="\${${name}:-${value}}"`),
@@ -39,7 +44,8 @@ export const shellSettings = [
 export function applyMemorySettings() {
   restartWithSettings()
 
-  // The main thread's heap has its size now. The flag would override the limits of other threads, and make V8 refuse compiled code
+  // The main thread's heap has its size now. The flag would override the limits of other threads, and make V8 refuse
+  // compiled code
   const words = [...(process.env['NODE_OPTIONS'] ?? '').split(' '), ...process.execArgv]
   if (words.findLast((word) => /max.semi.space/.test(word)) === youngSpaceFlag)
     process.getBuiltinModule('node:v8').setFlagsFromString('--max-semi-space-size=0')
@@ -52,7 +58,8 @@ function restartWithSettings() {
   const missing = missingSettings(env, argv[2])
   if (process.platform !== 'linux' || Object.keys(missing).length === 0) return
   // All other file descriptors would be closed, and a debugger would lose the process
-  const hasDescriptors = process.channel !== undefined || 'LISTEN_FDS' in env || argv.some((word) => /\/(dev|proc\/self)\/fd\//.test(word))
+  const hasDescriptors =
+    process.channel !== undefined || 'LISTEN_FDS' in env || argv.some((word) => /\/(dev|proc\/self)\/fd\//.test(word))
   if (hasDescriptors || execArgv.length > 0) return
   // Node's permission model may forbid it
   if (Object.hasOwn(process, 'permission')) return

@@ -12,7 +12,10 @@ export function warnOfTemporaryStorage(path: string, logger: Logger): void {
   while (!existsSync(existing)) existing = dirname(existing)
   const storage = ifUsable(() => temporaryStorage(realpathSync(existing), readFileSync('/proc/self/mountinfo', 'utf8')))
   if (typeof storage === 'string')
-    logger.warn({ path: resolve(path), storage }, 'The data will be lost with this container: mount a named or persistent volume for it')
+    logger.warn(
+      { path: resolve(path), storage },
+      'The data will be lost with this container: mount a named or persistent volume for it',
+    )
 }
 
 /**
@@ -29,7 +32,8 @@ export function temporaryStorage(path: string, mountinfo: string): string | null
   if (holder.mountPoint === '/') return "the container's own files"
   if (holder.type === 'tmpfs') return 'memory'
   if (/\/kubernetes\.io~empty-dir\//.test(holder.source)) return 'an emptyDir volume'
-  // An engine creates such a volume for the image's VOLUME if nothing is mounted there. The next container gets a new one
+  // An engine creates such a volume for the image's VOLUME if nothing is mounted there. The next container gets a new
+  // one
   if (/\/volumes\/[0-9a-f]{64}(\/_data)?$/.test(holder.source)) return 'an anonymous volume'
   return null
 }

@@ -9,7 +9,10 @@ export function freePort(): Promise<number> {
   return freePortBetween(12_000, 32_000)
 }
 
-/** A port from `start` to before `end` on which nothing listens. It is handed out again only after half of the range has been. */
+/**
+ * A port from `start` to before `end` on which nothing listens. It is handed out again only after half of the range has
+ * been.
+ */
 export async function freePortBetween(start: number, end: number): Promise<number> {
   for (;;) {
     const port = start + Math.floor(Math.random() * (end - start))

@@ -1,5 +1,5 @@
-// If the program was started with an old Node, runs it on a newer one that npm has installed beside it, or says how to install one.
-// This file runs on old versions, so it uses nothing newer than Node 18.
+// If the program was started with an old Node, runs it on a newer one that npm has installed beside it, or says how to
+// install one. This file runs on old versions, so it uses nothing newer than Node 18.
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -14,13 +14,17 @@ const nodePackage = `node-linux-${process.arch}`
 /** @param {string} path */
 const quoted = (path) => (/^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`)
 
-/** The command that installs a Node where this program finds it, which depends on how Promhive was installed; null if there is none. */
+/**
+ * The command that installs a Node where this program finds it, which depends on how Promhive was installed; null if
+ * there is none.
+ */
 function installCommand() {
   if (!hasNodePackage()) return null
   const isLinux = process.platform === 'linux'
   if (existsSync(join(root, 'package-lock.json'))) return isLinux ? `cd ${quoted(root)} && npm ci` : null
   const owner = join(root, '../..')
-  if (existsSync(join(owner, 'package.json'))) return `cd ${isLinux ? quoted(owner) : `"${owner}"`} && npm install node@24`
+  if (existsSync(join(owner, 'package.json')))
+    return `cd ${isLinux ? quoted(owner) : `"${owner}"`} && npm install node@24`
   // Without links, the command `node` of the machine stays as it is
   const isGlobal = isLinux && basename(owner) === 'lib'
   return isGlobal ? `npm install --global --prefix ${quoted(dirname(owner))} --no-bin-links ${nodePackage}@24` : null
@@ -38,7 +42,9 @@ export async function runOnNewerNode(isLaunched) {
   if (found === undefined || isLaunched) {
     const command = installCommand()
     const other = command === null ? '' : `, or for Promhive alone with: ${command}`
-    console.error(`promhive needs Node ${oldestNode} or newer, and this is ${process.version}. Install it from https://nodejs.org${other}`)
+    console.error(
+      `promhive needs Node ${oldestNode} or newer, and this is ${process.version}. Install it from https://nodejs.org${other}`,
+    )
     process.exit(2)
   }
   // The channel closes when this process is killed, so that the program notices it
@@ -47,7 +53,8 @@ export async function runOnNewerNode(isLaunched) {
     env: { ...process.env, ...missingSettings(process.env, process.argv[2]), PROMHIVE_LAUNCHED: '1' },
   })
   // The caller knows only this process, so its signals are passed on
-  for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP'])) process.on(signal, () => child.kill(signal))
+  for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP']))
+    process.on(signal, () => child.kill(signal))
   /** @type {[code: number | null, signal: NodeJS.Signals | null]} */
   const [code, signal] = await new Promise((resolve, reject) => {
     child.once('error', reject)

@@ -1,6 +1,6 @@
-// Runs the command in the arguments. New commands are added here. Each command loads only the code that it needs, so that it starts
-// quickly. This file is plain JavaScript, because Node's type stripper takes 40 ms and 20 MB; the modules that it loads come from the
-// compile cache, without types.
+// Runs the command in the arguments. New commands are added here. Each command loads only the code that it needs, so
+// that it starts quickly. This file is plain JavaScript, because Node's type stripper takes 40 ms and 20 MB; the
+// modules that it loads come from the compile cache, without types.
 import { isHelp, isServe, threads } from './first-thread.js'
 import { isBuilt } from './build/inputs.js'
 import { detachFirstBuffer } from '../ports/node/detached-buffers.js'
@@ -16,18 +16,23 @@ detachFirstBuffer()
 const [command = 'serve', ...rest] = process.argv.slice(2)
 if (command === 'alertmanager') setLightFlags()
 
-// Without a handler, SIGHUP would end the program. The handler has nothing to do, because the configuration is read later
+// Without a handler, SIGHUP would end the program. The handler has nothing to do, because the configuration is read
+// later
 if (isServe) process.on('SIGHUP', () => {})
 // The clock's timers do not keep a process alive, and a start may wait for one before it has a worker or a socket
-if (isServe || command === 'try' || command === 'alertmanager' || command === 'pushgateway') setInterval(() => {}, 2 ** 30)
+if (isServe || command === 'try' || command === 'alertmanager' || command === 'pushgateway')
+  setInterval(() => {}, 2 ** 30)
 
 /**
- * Reports an error of the system that no command expects, such as one while code is loaded. Other errors are bugs, and keep their stack.
+ * Reports an error of the system that no command expects, such as one while code is loaded. Other errors are bugs, and
+ * keep their stack.
  * @param {unknown} thrown
  * @returns {never}
  */
 function exitForSystemError(thrown) {
-  const { syscall, code, detail, message } = /** @type {NodeJS.ErrnoException & { detail?: { errno?: string } }} */ (thrown)
+  const { syscall, code, detail, message } = /** @type {NodeJS.ErrnoException & { detail?: { errno?: string } }} */ (
+    thrown
+  )
   const errno = syscall === undefined ? detail?.errno : code
   if (!errno) throw thrown
   const remedy = errno === 'EMFILE' ? '. Raise the limit of open files (ulimit -n, or LimitNOFILE of systemd)' : ''

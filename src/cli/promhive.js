@@ -1,15 +1,17 @@
 #!/usr/bin/env node
-// The first code of the program. It runs on any version of Node, and checks the version before it loads code that an old Node cannot run.
-// `promhive.ts` is a link to this file.
+// The first code of the program. It runs on any version of Node, and checks the version before it loads code that an
+// old Node cannot run. `promhive.ts` is a link to this file.
 import { applyMemorySettings } from './allocator.js'
 import { isNewEnough } from './node-version.js'
 
 if (isNewEnough(process.versions.node)) applyMemorySettings()
 
-// Go programs ignore these signals, which scripts send to rotate logs. Node would open its debugger for SIGUSR1, and end for the others
+// Go programs ignore these signals, which scripts send to rotate logs. Node would open its debugger for SIGUSR1, and
+// end for the others
 for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGALRM']) process.on(signal, () => {})
 
-// The kernel discards a signal for process 1 of a container unless it has a handler. So until a command has its own, end as others would
+// The kernel discards a signal for process 1 of a container unless it has a handler. So until a command has its own,
+// end as others would
 if (process.pid === 1) {
   for (const [signal, exitCode] of Object.entries({ SIGINT: 130, SIGTERM: 143 }))
     process.on(signal, () => process.listenerCount(signal) === 1 && process.exit(exitCode))

@@ -16,7 +16,10 @@ type More = Partial<Pick<HttpRequest, 'method' | 'headers' | 'body' | 'unixSocke
 const retriesMax = 4
 const retryWaitMsMax = 60_000
 
-/** The client of one API for one refresh. If the API limits the rate, it waits for the requested time and repeats the request. */
+/**
+ * The client of one API for one refresh. If the API limits the rate, it waits for the requested time and repeats the
+ * request.
+ */
 export class Api {
   readonly #client: HttpClient
   readonly #clock: Clock
@@ -42,7 +45,9 @@ export class Api {
       // a longer wait would last beyond the next refresh
       if (waitMs === null || waitMs > this.#timeoutMs) {
         const said = new TextDecoder().decode(response.body.subarray(0, 500)).trim()
-        throw new PromhiveError('DISCOVERY', `${redactUrl(url)} answered ${status}${said === '' ? '' : `: ${said}`}`, { status })
+        throw new PromhiveError('DISCOVERY', `${redactUrl(url)} answered ${status}${said === '' ? '' : `: ${said}`}`, {
+          status,
+        })
       }
       await pause(this.#clock, waitMs, this.#signal)
     }
@@ -67,11 +72,15 @@ export class Api {
   }
 }
 
-/** The wait before the request is repeated; null if it must not be repeated. Some services of Azure give the wait in milliseconds. */
+/**
+ * The wait before the request is repeated; null if it must not be repeated. Some services of Azure give the wait in
+ * milliseconds.
+ */
 function retryWaitMs({ status, headers }: HttpResponse, retries: number, nowMs: number): number | null {
   if (status !== 429 && status !== 503) return null
   const waitMs =
-    Number(headers['retry-after-ms'] ?? headers['x-ms-retry-after-ms'] ?? 0) || retryAfterMs(headers['retry-after'] ?? '', nowMs)
+    Number(headers['retry-after-ms'] ?? headers['x-ms-retry-after-ms'] ?? 0) ||
+    retryAfterMs(headers['retry-after'] ?? '', nowMs)
   if (waitMs > retryWaitMsMax) return null
   if (waitMs > 0) return waitMs
   return status === 429 ? firstWaitMs * 2 ** retries : null
@@ -82,7 +91,12 @@ export function parseJson<T>(body: Uint8Array, whose: string): T {
   try {
     return parseJsonText(new TextDecoder().decode(body)) as T
   } catch (thrown) {
-    throw new PromhiveError('DISCOVERY', `the answer of ${redactUrl(whose)} is no JSON: ${messageOf(thrown)}`, {}, thrown)
+    throw new PromhiveError(
+      'DISCOVERY',
+      `the answer of ${redactUrl(whose)} is no JSON: ${messageOf(thrown)}`,
+      {},
+      thrown,
+    )
   }
 }
 
@@ -108,7 +122,9 @@ export async function withRetries<T>(clock: Clock, attempt: () => Promise<T>): P
  * @param page requests a page: the first with '', then each with the `next` of the page before, until that is missing.
  */
 export async function allPages<T>(
-  page: (token: string) => Promise<Readonly<{ items: readonly T[] | null | undefined; next: string | null | undefined }>>,
+  page: (
+    token: string,
+  ) => Promise<Readonly<{ items: readonly T[] | null | undefined; next: string | null | undefined }>>,
 ): Promise<T[]> {
   const found: T[] = []
   for (let token = ''; ;) {
@@ -120,17 +136,24 @@ export async function allPages<T>(
   }
 }
 
-/** Returns the list with this name. Throws DISCOVERY if the response lacks it, because the response may come from another program. */
+/**
+ * Returns the list with this name. Throws DISCOVERY if the response lacks it, because the response may come from
+ * another program.
+ */
 export function listIn<T>(response: unknown, name: string): readonly T[] {
   const list = (response as Readonly<Record<string, readonly T[] | null>> | null)?.[name]
   if (list === undefined)
-    throw new PromhiveError('DISCOVERY', `the answer has no "${name}": ${String(JSON.stringify(response)).slice(0, 100)}`)
+    throw new PromhiveError(
+      'DISCOVERY',
+      `the answer has no "${name}": ${String(JSON.stringify(response)).slice(0, 100)}`,
+    )
   return listOf(list)
 }
 
 /** Returns a list from a response; null and undefined are empty lists, as in Go. Throws DISCOVERY for other values. */
 export function listOf<T>(value: readonly T[] | null | undefined): readonly T[] {
   if (value === null || value === undefined) return []
-  if (!Array.isArray(value)) throw new PromhiveError('DISCOVERY', `expected a list, found ${JSON.stringify(value).slice(0, 100)}`)
+  if (!Array.isArray(value))
+    throw new PromhiveError('DISCOVERY', `expected a list, found ${JSON.stringify(value).slice(0, 100)}`)
   return value as readonly T[]
 }

@@ -35,7 +35,8 @@ const metadataTimeoutMs = 5_000
 const earlyMs = 300_000
 
 /** The ports that finding an account needs. */
-type AwsPorts = Pick<LoginPorts, 'clock' | 'environment'> & Readonly<{ disk: Pick<LoginPorts['disk'], 'read' | 'exists'> }>
+type AwsPorts = Pick<LoginPorts, 'clock' | 'environment'> &
+  Readonly<{ disk: Pick<LoginPorts['disk'], 'read' | 'exists'> }>
 
 export class AwsAccount {
   readonly #access: Access
@@ -51,7 +52,10 @@ export class AwsAccount {
     this.#session = new Renewal(ports.clock, earlyMs)
   }
 
-  /** The account of a `sigv4` section. As in Prometheus, its profile also gives the region, which that of a discovery section does not. */
+  /**
+   * The account of a `sigv4` section. As in Prometheus, its profile also gives the region, which that of a discovery
+   * section does not.
+   */
   static forSigning(access: Access, ports: AwsPorts): AwsAccount {
     const account = new AwsAccount(access, ports)
     account.#regionProfile = access.profile
@@ -95,11 +99,20 @@ export class AwsAccount {
     this.#session.forget()
   }
 
-  async #send(api: Api, { service, endpoint, headers, path = '/', body }: Call, credentials: AwsCredentials): Promise<Uint8Array> {
+  async #send(
+    api: Api,
+    { service, endpoint, headers, path = '/', body }: Call,
+    credentials: AwsCredentials,
+  ): Promise<Uint8Array> {
     const url = `${(endpoint || this.#serviceUrl(service)).replace(/\/+$/, '')}${path}`
     const method = body === undefined ? 'GET' : 'POST'
     const scope = { region: this.#region, service }
-    const signed = signRequest({ method, url, headers, body: body ?? '' }, scope, credentials, this.#ports.clock.nowMs())
+    const signed = signRequest(
+      { method, url, headers, body: body ?? '' },
+      scope,
+      credentials,
+      this.#ports.clock.nowMs(),
+    )
     const more = body === undefined ? {} : { body: new TextEncoder().encode(body) }
     return (await api.request(url, { method, headers: signed, ...more })).body
   }
@@ -131,7 +144,8 @@ export class AwsAccount {
     if (key !== '' && secret !== '') return lasting(key, secret, this.#env('AWS_SESSION_TOKEN'))
     const tokenFile = this.#env('AWS_WEB_IDENTITY_TOKEN_FILE')
     const role = this.#env('AWS_ROLE_ARN')
-    if (tokenFile !== '' && role !== '') return this.#webIdentity(api, role, tokenFile, this.#env('AWS_ROLE_SESSION_NAME'))
+    if (tokenFile !== '' && role !== '')
+      return this.#webIdentity(api, role, tokenFile, this.#env('AWS_ROLE_SESSION_NAME'))
     if (this.#profile('').size > 0 && !lacksCredentials(this.#profile(''))) return this.#ofProfile(api, '')
     return this.#ofHost(api)
   }
@@ -146,10 +160,13 @@ export class AwsAccount {
     const shown = name || this.#env('AWS_PROFILE') || 'default'
     if (keys.size === 0) throw new PromhiveError('DISCOVERY', `failed to get shared config profile, ${shown}`)
     const own =
-      key('aws_access_key_id') === '' ? null : lasting(key('aws_access_key_id'), key('aws_secret_access_key'), key('aws_session_token'))
+      key('aws_access_key_id') === ''
+        ? null
+        : lasting(key('aws_access_key_id'), key('aws_secret_access_key'), key('aws_session_token'))
     if (key('role_arn') !== '') {
       const sessionName = key('role_session_name')
-      if (key('web_identity_token_file') !== '') return this.#webIdentity(api, key('role_arn'), key('web_identity_token_file'), sessionName)
+      if (key('web_identity_token_file') !== '')
+        return this.#webIdentity(api, key('role_arn'), key('web_identity_token_file'), sessionName)
       const source = key('source_profile')
       if ((source === shown || source === '') && own !== null)
         return this.#assume(api, key('role_arn'), key('external_id'), own.credentials, sessionName)
@@ -174,7 +191,12 @@ export class AwsAccount {
     sessionName = '',
     tags: SigV4Options['tags'] = {},
   ): Promise<Session> {
-    const form = { Action: 'AssumeRole', Version: '2011-06-15', RoleArn: role, RoleSessionName: sessionName || this.#sessionName() }
+    const form = {
+      Action: 'AssumeRole',
+      Version: '2011-06-15',
+      RoleArn: role,
+      RoleSessionName: sessionName || this.#sessionName(),
+    }
     const tagged = Object.entries(tags).flatMap(([key, value], i): [string, string][] => [
       [`Tags.member.${i + 1}.Key`, key],
       [`Tags.member.${i + 1}.Value`, value],
@@ -205,8 +227,14 @@ export class AwsAccount {
     }
     const body = new TextEncoder().encode(new URLSearchParams({ ...form, WebIdentityToken }).toString())
     await this.region(api)
-    const response = await api.request(`${this.#serviceUrl('sts').replace(/\/+$/, '')}/`, { method: 'POST', headers: formHeaders, body })
-    return sessionOf(readXml(response.body, 'AssumeRoleWithWebIdentityResponse').get('AssumeRoleWithWebIdentityResult', 'Credentials'))
+    const response = await api.request(`${this.#serviceUrl('sts').replace(/\/+$/, '')}/`, {
+      method: 'POST',
+      headers: formHeaders,
+      body,
+    })
+    return sessionOf(
+      readXml(response.body, 'AssumeRoleWithWebIdentityResponse').get('AssumeRoleWithWebIdentityResult', 'Credentials'),
+    )
   }
 
   /** Returns null outside containers with a role. */
@@ -215,8 +243,16 @@ export class AwsAccount {
     const url = relative === '' ? this.#env('AWS_CONTAINER_CREDENTIALS_FULL_URI') : containerMetadata + relative
     if (url === '') return null
     const tokenFile = this.#env('AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE')
-    const token = tokenFile === '' ? this.#env('AWS_CONTAINER_AUTHORIZATION_TOKEN') : decodeText(this.#ports.disk.read(tokenFile)).trim()
-    return given(await api.json<Given>(url, { timeoutMs: metadataTimeoutMs, headers: token === '' ? {} : { authorization: token } }))
+    const token =
+      tokenFile === ''
+        ? this.#env('AWS_CONTAINER_AUTHORIZATION_TOKEN')
+        : decodeText(this.#ports.disk.read(tokenFile)).trim()
+    return given(
+      await api.json<Given>(url, {
+        timeoutMs: metadataTimeoutMs,
+        headers: token === '' ? {} : { authorization: token },
+      }),
+    )
   }
 
   async #ofInstance(api: Api): Promise<Session> {
@@ -233,12 +269,17 @@ export class AwsAccount {
     if (this.#env('AWS_EC2_METADATA_DISABLED').toLowerCase() === 'true')
       throw new PromhiveError('DISCOVERY', 'no AWS credentials or region found')
     const request = async (method: 'GET' | 'PUT', path: string, headers: Record<string, string>): Promise<string> =>
-      new TextDecoder().decode((await api.request(`${instanceMetadata}/${path}`, { method, headers, timeoutMs: metadataTimeoutMs })).body)
+      new TextDecoder().decode(
+        (await api.request(`${instanceMetadata}/${path}`, { method, headers, timeoutMs: metadataTimeoutMs })).body,
+      )
     const headers: Record<string, string> = {}
     try {
-      headers['x-aws-ec2-metadata-token'] = await request('PUT', 'api/token', { 'x-aws-ec2-metadata-token-ttl-seconds': '300' })
+      headers['x-aws-ec2-metadata-token'] = await request('PUT', 'api/token', {
+        'x-aws-ec2-metadata-token-ttl-seconds': '300',
+      })
     } catch (thrown) {
-      const disabled = this.#env('AWS_EC2_METADATA_V1_DISABLED') || this.#profile(this.#access.profile).get('ec2_metadata_v1_disabled')
+      const disabled =
+        this.#env('AWS_EC2_METADATA_V1_DISABLED') || this.#profile(this.#access.profile).get('ec2_metadata_v1_disabled')
       if (disabled?.toLowerCase() === 'true') throw thrown
     }
     return (path) => request('GET', `meta-data/${path}`, headers)
@@ -250,7 +291,10 @@ export class AwsAccount {
     const home = `${this.#env('HOME')}/.aws`
     const keys = new Map<string, string>()
     const files: [string, string[]][] = [
-      [this.#env('AWS_CONFIG_FILE') || `${home}/config`, [`profile ${profile}`, ...(profile === 'default' ? [profile] : [])]],
+      [
+        this.#env('AWS_CONFIG_FILE') || `${home}/config`,
+        [`profile ${profile}`, ...(profile === 'default' ? [profile] : [])],
+      ],
       [this.#env('AWS_SHARED_CREDENTIALS_FILE') || `${home}/credentials`, [profile]],
     ]
     for (const [path, sections] of files) {
@@ -311,5 +355,7 @@ function given({ AccessKeyId = '', SecretAccessKey = '', Token = '', Expiration 
 
 /** Whether a profile has no credentials. */
 function lacksCredentials(keys: ReadonlyMap<string, string>): boolean {
-  return !['aws_access_key_id', 'role_arn', 'sso_session', 'sso_start_url', 'credential_process'].some((key) => keys.has(key))
+  return !['aws_access_key_id', 'role_arn', 'sso_session', 'sso_start_url', 'credential_process'].some((key) =>
+    keys.has(key),
+  )
 }

@@ -8,8 +8,14 @@ import { Renewal } from './renewal.ts'
 
 type Cloud = Readonly<{ manager: string; authority: string }>
 const publicCloud: Cloud = { manager: 'https://management.azure.com', authority: 'https://login.microsoftonline.com' }
-const chinaCloud: Cloud = { manager: 'https://management.chinacloudapi.cn', authority: 'https://login.chinacloudapi.cn' }
-const governmentCloud: Cloud = { manager: 'https://management.usgovcloudapi.net', authority: 'https://login.microsoftonline.us' }
+const chinaCloud: Cloud = {
+  manager: 'https://management.chinacloudapi.cn',
+  authority: 'https://login.chinacloudapi.cn',
+}
+const governmentCloud: Cloud = {
+  manager: 'https://management.usgovcloudapi.net',
+  authority: 'https://login.microsoftonline.us',
+}
 const clouds: Readonly<Record<string, Cloud>> = {
   AZURECHINACLOUD: chinaCloud,
   AZURECLOUD: publicCloud,
@@ -19,7 +25,10 @@ const clouds: Readonly<Record<string, Cloud>> = {
   AZUREUSGOVERNMENTCLOUD: governmentCloud,
 }
 
-/** Most services give the remaining seconds; the App Service gives the time of expiry, in seconds since 1970 or as a date. */
+/**
+ * Most services give the remaining seconds; the App Service gives the time of expiry, in seconds since 1970 or as a
+ * date.
+ */
 type Token = Readonly<{ access_token?: string; expires_in?: number | string; expires_on?: number | string }>
 /** How long before its expiry a token is renewed. */
 const earlyMs = 120_000
@@ -55,10 +64,16 @@ export type AzureAccount = Readonly<{
 }>
 
 /** Throws CONFIG_INVALID for an unknown cloud. */
-export function azureLogin(options: AzureAccount, ports: LoginPorts): Readonly<{ manager: string; authorize: Authorize }> {
+export function azureLogin(
+  options: AzureAccount,
+  ports: LoginPorts,
+): Readonly<{ manager: string; authorize: Authorize }> {
   const cloud = clouds[options.environment.toUpperCase()]
   if (cloud === undefined)
-    throw new PromhiveError('CONFIG_INVALID', `there is no cloud configuration matching the name "${options.environment.toUpperCase()}"`)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `there is no cloud configuration matching the name "${options.environment.toUpperCase()}"`,
+    )
   const { tenantId, clientId, clientSecret, authenticationMethod } = options
   const identities: Readonly<Record<AzureAccount['authenticationMethod'], AzureIdentity>> = {
     OAuth: { kind: 'secret', tenantId, clientId, secret: clientSecret.reveal() },
@@ -70,7 +85,10 @@ export function azureLogin(options: AzureAccount, ports: LoginPorts): Readonly<{
   return { manager: cloud.manager, authorize }
 }
 
-/** @param scope a resource and `/.default`. @param home URL of the authority that issues tokens, unless the environment names another. */
+/**
+ * @param scope a resource and `/.default`.
+ * @param home URL of the authority that issues tokens, unless the environment names another.
+ */
 export function azureTokens(
   identity: AzureIdentity,
   scope: string,
@@ -87,15 +105,26 @@ export function azureTokens(
     return api.json<Token>(tokenUrl(tenant), { method: 'POST', headers, body: new TextEncoder().encode(body) })
   }
   const assertionType = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer'
-  /** Logs in with a certificate that is registered for the application in Azure, and its key, in one PEM file or two. */
+  /**
+   * Logs in with a certificate that is registered for the application in Azure, and its key, in one PEM file or two.
+   */
   const ofCertificate = (api: Api, given: Extract<AzureIdentity, { kind: 'certificate' }>): Promise<Token> => {
     const { clientId, tenantId, file, keyFile, password, sendsChain } = given
     const certificates = decodeText(disk.read(file))
     if (!certificates.includes('-----BEGIN CERTIFICATE-----'))
-      throw new PromhiveError('DISCOVERY', `${file} contains no certificate in PEM format: openssl pkcs12 -nodes converts a PKCS #12 file`)
+      throw new PromhiveError(
+        'DISCOVERY',
+        `${file} contains no certificate in PEM format: openssl pkcs12 -nodes converts a PKCS #12 file`,
+      )
     const privateKey = keyFile === '' ? certificates : decodeText(disk.read(keyFile))
     const nowSeconds = Math.floor(clock.nowMs() / 1000)
-    const claims = { iss: clientId, sub: clientId, nbf: nowSeconds, exp: nowSeconds + assertionSeconds, aud: tokenUrl(tenantId) }
+    const claims = {
+      iss: clientId,
+      sub: clientId,
+      nbf: nowSeconds,
+      exp: nowSeconds + assertionSeconds,
+      aud: tokenUrl(tenantId),
+    }
     return ofClient(api, tenantId, {
       client_id: clientId,
       client_assertion_type: assertionType,
@@ -103,7 +132,10 @@ export function azureTokens(
     })
   }
   /** Logs in with the service account of a Kubernetes pod, which Azure trusts. */
-  const ofWorkload = (api: Api, given: Readonly<{ clientId: string; tenantId: string; tokenFile: string }>): Promise<Token> => {
+  const ofWorkload = (
+    api: Api,
+    given: Readonly<{ clientId: string; tenantId: string; tokenFile: string }>,
+  ): Promise<Token> => {
     const clientId = given.clientId || env('AZURE_CLIENT_ID')
     const tenant = given.tenantId || env('AZURE_TENANT_ID')
     const file = given.tokenFile || env('AZURE_FEDERATED_TOKEN_FILE')
@@ -126,7 +158,9 @@ export function azureTokens(
     }).toString()
     const service = env('IDENTITY_ENDPOINT')
     if (service !== '' && env('IDENTITY_HEADER') !== '')
-      return api.json<Token>(`${service}?api-version=2019-08-01&${query}`, { headers: { 'x-identity-header': env('IDENTITY_HEADER') } })
+      return api.json<Token>(`${service}?api-version=2019-08-01&${query}`, {
+        headers: { 'x-identity-header': env('IDENTITY_HEADER') },
+      })
     const url = `http://169.254.169.254/metadata/identity/oauth2/token?api-version=2018-02-01&${query}`
     return api.json<Token>(url, { headers: { metadata: 'true' }, timeoutMs: metadataTimeoutMs })
   }

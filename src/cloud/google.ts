@@ -31,10 +31,15 @@ type Login = Readonly<{ http: HttpClientOptions; authorize: (api: Api) => Promis
 type GivenKey = Readonly<{ file?: string; text?: string }>
 
 /**
- * Google's application default credentials: the given key, the key file of the environment, or the machine's service account. Requests must
- * use the returned `http` options, and `authorize` returns their headers. Throws CONFIG_INVALID for an unsupported kind of key.
+ * Google's application default credentials: the given key, the key file of the environment, or the machine's service
+ * account. Requests must use the returned `http` options, and `authorize` returns their headers. Throws CONFIG_INVALID
+ * for an unsupported kind of key.
  */
-export function googleLogin({ clock, disk, environment }: LoginPorts, scope: string, { file = '', text = '' }: GivenKey = {}): Login {
+export function googleLogin(
+  { clock, disk, environment }: LoginPorts,
+  scope: string,
+  { file = '', text = '' }: GivenKey = {},
+): Login {
   const named = file || (environment['GOOGLE_APPLICATION_CREDENTIALS'] ?? '')
   const usual = `${environment['HOME'] ?? ''}/.config/gcloud/application_default_credentials.json`
   const path = text === '' ? named || (hasOptionalFile(disk, usual) ? usual : '') : 'the service account'
@@ -65,7 +70,9 @@ export function googleLogin({ clock, disk, environment }: LoginPorts, scope: str
   const token = new Renewal<{ header: string; untilMs: number }>(clock, earlyMs)
   const authorize = async (api: Api): Promise<Record<string, string>> => {
     const { header } = await token.current(async () => {
-      const { access_token = '', expires_in = 0 } = await (key === null ? ofMachine(api, environment, scope) : ofUser(api, key))
+      const { access_token = '', expires_in = 0 } = await (key === null
+        ? ofMachine(api, environment, scope)
+        : ofUser(api, key))
       if (access_token === '') throw new PromhiveError('DISCOVERY', 'Google gave no access token')
       return { header: `Bearer ${access_token}`, untilMs: clock.nowMs() + expires_in * 1000 }
     })

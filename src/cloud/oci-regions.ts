@@ -40,8 +40,8 @@ const shortNames = `
 type Metadata = Readonly<{ regionIdentifier?: string; realmDomainComponent?: string }>
 
 /**
- * @param name of the region. A name with a dot is a domain. `OCI_REGION_METADATA` gives the domains of regions that are missing in this
- *   table, as for Oracle's own tools.
+ * @param name of the region. A name with a dot is a domain. `OCI_REGION_METADATA` gives the domains of regions that are
+ *   missing in this table, as for Oracle's own tools.
  */
 export function ociUrl(
   service: 'iaas' | 'identity' | 'auth' | 'objectstorage',

@@ -23,7 +23,14 @@ export type OciIdentity = Readonly<{
   key?: Secret
 }>
 /** `region` is the machine's region; '' for a user. */
-type Who = Readonly<{ region: string; tenancy: string; keyId: string; privateKey: string; passphrase: string; untilMs: number }>
+type Who = Readonly<{
+  region: string
+  tenancy: string
+  keyId: string
+  privateKey: string
+  passphrase: string
+  untilMs: number
+}>
 
 const metadata = 'http://169.254.169.254/opc/v2'
 const metadataTimeoutMs = 5_000
@@ -52,7 +59,10 @@ export class OciLogin {
     return (await this.#who(api)).region
   }
 
-  /** Returns the headers of a signed request. @param body of a POST. The signature does not cover the bodies of uploaded objects. */
+  /**
+   * Returns the headers of a signed request.
+   * @param body of a POST. The signature does not cover the bodies of uploaded objects.
+   */
   async headers(api: Api, method: string, url: string, body?: Uint8Array): Promise<Record<string, string>> {
     const content = body === undefined ? {} : contentHeaders(body)
     const names = ['date', '(request-target)', 'host', ...Object.keys(content)]
@@ -68,8 +78,13 @@ export class OciLogin {
   async get<T>(api: Api, url: string): Promise<Readonly<{ value: T; next: string }>> {
     try {
       const signed = await this.headers(api, 'GET', url)
-      const response = await withRetries(this.#ports.clock, () => api.request(url, { headers: { accept: 'application/json', ...signed } }))
-      return { value: parseJsonText(new TextDecoder().decode(response.body)) as T, next: response.headers['opc-next-page'] ?? '' }
+      const response = await withRetries(this.#ports.clock, () =>
+        api.request(url, { headers: { accept: 'application/json', ...signed } }),
+      )
+      return {
+        value: parseJsonText(new TextDecoder().decode(response.body)) as T,
+        next: response.headers['opc-next-page'] ?? '',
+      }
     } catch (thrown) {
       if (thrown instanceof PromhiveError && thrown.detail['status'] === 401) this.forget()
       throw thrown
@@ -84,7 +99,10 @@ export class OciLogin {
     more: Readonly<Record<string, string>> = {},
   ): Record<string, string> {
     const { host, pathname, search } = new URL(url)
-    const headers: Record<string, string> = { ...more, date: new Date(this.#ports.clock.nowMs() + this.aheadMs).toUTCString() }
+    const headers: Record<string, string> = {
+      ...more,
+      date: new Date(this.#ports.clock.nowMs() + this.aheadMs).toUTCString(),
+    }
     const values: Record<string, string> = { ...headers, host, '(request-target)': `${method} ${pathname}${search}` }
     const text = names.map((name) => `${name}: ${values[name]}`).join('\n')
     const signature = this.#ports.keys.sign(text, who.privateKey, who.passphrase)
@@ -96,9 +114,17 @@ export class OciLogin {
     const { auth, tenancy, user, fingerprint, key, keyFile, keyPassphrase, keyPassphraseFile } = this.#options
     if (auth === 'api_key') {
       const read = (path: string): string => decodeText(this.#ports.disk.read(path))
-      const passphrase = keyPassphraseFile === '' ? keyPassphrase.reveal() : read(keyPassphraseFile).replace(/[\r\n]+$/, '')
+      const passphrase =
+        keyPassphraseFile === '' ? keyPassphrase.reveal() : read(keyPassphraseFile).replace(/[\r\n]+$/, '')
       const privateKey = key?.reveal() ?? read(keyFile)
-      return { region: '', tenancy, keyId: `${tenancy}/${user}/${fingerprint}`, privateKey, passphrase, untilMs: Infinity }
+      return {
+        region: '',
+        tenancy,
+        keyId: `${tenancy}/${user}/${fingerprint}`,
+        privateKey,
+        passphrase,
+        untilMs: Infinity,
+      }
     }
     return this.#machine.current(() => this.#ofMachine(api))
   }
@@ -107,7 +133,10 @@ export class OciLogin {
     const { clock, environment, keys } = this.#ports
     const base = environment['OCI_METADATA_BASE_URL'] || metadata
     const read = async (path: string): Promise<string> => {
-      const response = await api.request(base + path, { headers: { authorization: 'Bearer Oracle' }, timeoutMs: metadataTimeoutMs })
+      const response = await api.request(base + path, {
+        headers: { authorization: 'Bearer Oracle' },
+        timeoutMs: metadataTimeoutMs,
+      })
       return new TextDecoder().decode(response.body)
     }
     const region = (await read('/instance/region')).trim()
@@ -157,7 +186,9 @@ const bare = (pem: string): string => pem.replace(/-----[^-]+-----/g, '').replac
 /** The time of expiry of a JSON web token. */
 function endOf(token: string, nowMs: number): number {
   try {
-    const { exp } = JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()) as Readonly<{ exp?: number }>
+    const { exp } = JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()) as Readonly<{
+      exp?: number
+    }>
     return exp === undefined ? nowMs : exp * 1000
   } catch (thrown) {
     throw new PromhiveError('DISCOVERY', 'Oracle gave no token for this machine', {}, thrown)

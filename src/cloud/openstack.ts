@@ -43,7 +43,11 @@ type Access = Readonly<{
     }>[]
   }>
 }>
-type Session = Readonly<{ token: string; catalog: NonNullable<NonNullable<Access['token']>['catalog']>; untilMs: number }>
+type Session = Readonly<{
+  token: string
+  catalog: NonNullable<NonNullable<Access['token']>['catalog']>
+  untilMs: number
+}>
 
 /** How long before its expiry a token is renewed. */
 const earlyMs = 60_000
@@ -105,17 +109,25 @@ function endpointOf(catalog: Session['catalog'], service: string, { region, avai
   const found = endpoints.find(
     (one) => one.interface === availability && (region === '' || one.region_id === region || one.region === region),
   )
-  if (found === undefined) throw new PromhiveError('DISCOVERY', `no ${availability} endpoint of service ${service} in region ${region}`)
+  if (found === undefined)
+    throw new PromhiveError('DISCOVERY', `no ${availability} endpoint of service ${service} in region ${region}`)
   return found.url.replace(/\/+$/, '')
 }
 
-/** The section's user, or the one in the environment variables that `openrc` files set. Throws CONFIG_INVALID if there is none. */
-function identity(options: OpenstackIdentity, environment: LoginPorts['environment']): { endpoint: string; body: object } {
+/**
+ * The section's user, or the one in the environment variables that `openrc` files set. Throws CONFIG_INVALID if there
+ * is none.
+ */
+function identity(
+  options: OpenstackIdentity,
+  environment: LoginPorts['environment'],
+): { endpoint: string; body: object } {
   const own = options.identityEndpoint !== ''
   const pick = (value: string, ...names: readonly string[]): string =>
     own ? value : (names.map((name) => environment[name] ?? '').find((text) => text !== '') ?? '')
   const url = pick(options.identityEndpoint, 'OS_AUTH_URL')
-  if (url === '') throw new PromhiveError('CONFIG_INVALID', 'missing identity_endpoint, and environment variable OS_AUTH_URL')
+  if (url === '')
+    throw new PromhiveError('CONFIG_INVALID', 'missing identity_endpoint, and environment variable OS_AUTH_URL')
   const endpoint = `${url.replace(/\/+$/, '').replace(/\/v\d[\d.]*$/, '')}/v3`
   const domain = (id: string, name: string): object => (id !== '' ? { id } : { name })
   const domainId = pick(options.domainId, 'OS_DOMAIN_ID', 'OS_USER_DOMAIN_ID')
@@ -128,14 +140,25 @@ function identity(options: OpenstackIdentity, environment: LoginPorts['environme
   if (credentialId + credentialName !== '') {
     const secret = pick(options.applicationCredentialSecret.reveal(), 'OS_APPLICATION_CREDENTIAL_SECRET')
     const credential = credentialId !== '' ? { id: credentialId, secret } : { name: credentialName, secret, user }
-    return { endpoint, body: { auth: { identity: { methods: ['application_credential'], application_credential: credential } } } }
+    return {
+      endpoint,
+      body: { auth: { identity: { methods: ['application_credential'], application_credential: credential } } },
+    }
   }
   const password = pick(options.password.reveal(), 'OS_PASSWORD')
   const projectId = pick(options.projectId, 'OS_PROJECT_ID', 'OS_TENANT_ID')
   const projectName = pick(options.projectName, 'OS_PROJECT_NAME', 'OS_TENANT_NAME')
   const { projectDomainId = '', projectDomainName = '' } = options
-  const inOther = projectDomainId + projectDomainName === '' ? inDomain : { domain: domain(projectDomainId, projectDomainName) }
+  const inOther =
+    projectDomainId + projectDomainName === '' ? inDomain : { domain: domain(projectDomainId, projectDomainName) }
   const scope =
-    projectId !== '' ? { project: { id: projectId } } : projectName !== '' ? { project: { name: projectName, ...inOther } } : undefined
-  return { endpoint, body: { auth: { identity: { methods: ['password'], password: { user: { ...user, password } } }, scope } } }
+    projectId !== ''
+      ? { project: { id: projectId } }
+      : projectName !== ''
+        ? { project: { name: projectName, ...inOther } }
+        : undefined
+  return {
+    endpoint,
+    body: { auth: { identity: { methods: ['password'], password: { user: { ...user, password } } }, scope } },
+  }
 }

@@ -1,4 +1,5 @@
-// Keeps the token of a login. Renewal begins early, so that the old token outlasts a short outage of the service that issues them.
+// Keeps the token of a login. Renewal begins early, so that the old token outlasts a short outage of the service that
+// issues them.
 import type { Clock } from '../ports/clock.ts'
 
 /** After a failed renewal, requests use the old token for this long, so that not each of them waits for a timeout. */

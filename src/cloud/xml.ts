@@ -30,7 +30,9 @@ export class Xml {
   /** Its child elements, all or those with this name. */
   all(name?: string): Xml[] {
     const elements = (this.#element?.children ?? []).filter((child) => child instanceof XmlElement)
-    return elements.filter((child) => name === undefined || child.name === name).map((child) => new Xml(child, this.#document))
+    return elements
+      .filter((child) => name === undefined || child.name === name)
+      .map((child) => new Xml(child, this.#document))
   }
   /** The first descendant on this path: `get('placement', 'availabilityZone')`. */
   get(...path: readonly string[]): Xml {

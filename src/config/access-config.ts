@@ -1,7 +1,7 @@
 // The file of --web.access.file: who may do what.
 //
-// A running server keeps the previous file if the new one is invalid. So deleting something to revoke access must never make the file
-// invalid: a grant may name a token that no longer exists, and its lists may be empty.
+// A running server keeps the previous file if the new one is invalid. So deleting something to revoke access must never
+// make the file invalid: a grant may name a token that no longer exists, and its lists may be empty.
 import { rights, type Right } from '../../protocols/http/caller.ts'
 import { isLegacyLabelName, quote } from '../model/labels.ts'
 import { Reader, bool, field, list, optional, struct, text, type ValueOf } from '../schema/schema.ts'
@@ -12,10 +12,13 @@ import { jwtConfig, oidcConfig } from './provider-config.ts'
 
 const name = text({ check: (value) => (value === '' ? 'a name must not be empty' : null) })
 const names = list(name, '[]string', 'a name must not be empty')
-const headerName = text({ check: (value) => (/^[\w-]*$/.test(value) ? null : `${quote(value)} is not the name of a header`) })
+const headerName = text({
+  check: (value) => (/^[\w-]*$/.test(value) ? null : `${quote(value)} is not the name of a header`),
+})
 
 const subnet = text({
-  check: (value) => (subnetOf(value) === null ? `${quote(value)} is neither an IP address nor a subnet such as 10.0.0.0/8` : null),
+  check: (value) =>
+    subnetOf(value) === null ? `${quote(value)} is neither an IP address nor a subnet such as 10.0.0.0/8` : null,
 })
 
 const proxy = struct(
@@ -35,20 +38,26 @@ const token = struct(
     check(value, report) {
       if (value.name === '') report(null, 'name is missing')
       // The message does not repeat the value, which may be the token itself.
-      if (!/^[0-9a-f]{64}$/i.test(value.sha256)) report('sha256', 'expected 64 hex digits, as `promhive tool token` prints them')
+      if (!/^[0-9a-f]{64}$/i.test(value.sha256))
+        report('sha256', 'expected 64 hex digits, as `promhive tool token` prints them')
     },
   },
 )
 
 const right = text({
   check(value) {
-    return rights.includes(value as Right) ? null : `unknown right ${quote(value)}, expected one of: ${rights.join(', ')}`
+    return rights.includes(value as Right)
+      ? null
+      : `unknown right ${quote(value)}, expected one of: ${rights.join(', ')}`
   },
 })
 
 const tenant = text({ check: (value) => (value === '' ? 'a tenant must not be empty' : null) })
 const scopeLabel = text({
-  check: (value) => (isLegacyLabelName(value) && !value.startsWith('__') ? null : `${quote(value)} is not a label name such as tenant_id`),
+  check: (value) =>
+    isLegacyLabelName(value) && !value.startsWith('__')
+      ? null
+      : `${quote(value)} is not a label name such as tenant_id`,
 })
 
 const grant = struct('access.Grant', {
@@ -102,10 +111,15 @@ export function parseAccessConfig(source: string, path: string, replicaLabels: r
 /** Checks what depends on several values, or on whether a key is present. */
 function check(config: ValueOf<typeof accessConfig>, reader: Reader, replicaLabels: readonly string[]): void {
   if (config.scope_label !== '' && replicaLabels.includes(config.scope_label)) {
-    reader.problemIn(config, 'scope_label', `${quote(config.scope_label)} is a replica label, so the series of all tenants would be merged`)
+    reader.problemIn(
+      config,
+      'scope_label',
+      `${quote(config.scope_label)} is a replica label, so the series of all tenants would be merged`,
+    )
   }
   // An empty file is usually one that an editor is just writing.
-  if (!reader.hasKey(config, 'grants')) reader.problemIn(config, null, 'grants is missing; `grants: []` denies everything')
+  if (!reader.hasKey(config, 'grants'))
+    reader.problemIn(config, null, 'grants is missing; `grants: []` denies everything')
   if (config.proxy !== null && !reader.hasKey(config.proxy, 'from')) {
     reader.problemIn(config.proxy, null, 'from is missing: the addresses of the proxy, such as [127.0.0.1]')
   }
@@ -125,8 +139,10 @@ function check(config: ValueOf<typeof accessConfig>, reader: Reader, replicaLabe
     }
     if (!reader.hasKey(one, 'may')) reader.problemIn(one, null, `may is missing: a list of ${rights.join(', ')}`)
     if (!reader.hasKey(one, 'scope')) continue
-    if (config.scope_label === '') reader.problemIn(one, 'scope', 'a scope needs scope_label, the label whose values are the tenants')
-    if (one.may.includes('admin')) reader.problemIn(one, 'scope', 'the right "admin" concerns the whole server, and cannot have a scope')
+    if (config.scope_label === '')
+      reader.problemIn(one, 'scope', 'a scope needs scope_label, the label whose values are the tenants')
+    if (one.may.includes('admin'))
+      reader.problemIn(one, 'scope', 'the right "admin" concerns the whole server, and cannot have a scope')
   }
 }
 

@@ -33,7 +33,10 @@ const alertmanagerConfig = struct(
       const value = checkHttpClient(written, report)
       if (value.scheme !== 'http' && value.scheme !== 'https')
         report('scheme', `unsupported scheme ${quote(value.scheme)}, must be http or https`)
-      if (value.sigv4 !== null && (value.basic_auth !== null || value.authorization !== null || value.oauth2 !== null)) {
+      if (
+        value.sigv4 !== null &&
+        (value.basic_auth !== null || value.authorization !== null || value.oauth2 !== null)
+      ) {
         report('sigv4', 'at most one of basic_auth, authorization, oauth2, & sigv4 must be configured')
       }
       checkStaticTargets(value, report)
@@ -44,7 +47,9 @@ const alertmanagerConfig = struct(
 
 export const alertingConfig = struct('config.plain', {
   alert_relabel_configs: field(relabelConfigs('empty or null alert relabeling rule')),
-  alertmanagers: field(list(alertmanagerConfig, 'config.AlertmanagerConfigs', 'empty or null Alertmanager config section')),
+  alertmanagers: field(
+    list(alertmanagerConfig, 'config.AlertmanagerConfigs', 'empty or null Alertmanager config section'),
+  ),
 })
 export type AlertingValue = ValueOf<typeof alertingConfig>
 
@@ -73,6 +78,8 @@ export function finishAlerting(
   )
   return {
     alerting: Object.freeze({ alertmanagers: Object.freeze(alertmanagers), alertRelabelConfigs, externalLabels }),
-    discovery: Object.freeze(value.alertmanagers.map((entry, i) => Object.freeze({ key: `config-${i}`, discovery: toDiscovery(entry) }))),
+    discovery: Object.freeze(
+      value.alertmanagers.map((entry, i) => Object.freeze({ key: `config-${i}`, discovery: toDiscovery(entry) })),
+    ),
   }
 }

@@ -11,17 +11,27 @@ export type ConfigFiles = Readonly<{
 }>
 
 /** Returns the text of a file, or null after reporting a problem. */
-export function readText(path: string, { readFile }: Pick<ConfigFiles, 'readFile'>, problems: ConfigProblem[]): string | null {
+export function readText(
+  path: string,
+  { readFile }: Pick<ConfigFiles, 'readFile'>,
+  problems: ConfigProblem[],
+): string | null {
   try {
     return decodeText(readFile(path))
   } catch (thrown) {
-    const { line = 0, column = 0 } = (thrown instanceof PromhiveError ? thrown.detail : {}) as { line?: number; column?: number }
+    const { line = 0, column = 0 } = (thrown instanceof PromhiveError ? thrown.detail : {}) as {
+      line?: number
+      column?: number
+    }
     problems.push({ file: path, line, column, path: '', message: messageOf(thrown) })
     return null
   }
 }
 
-/** The directory to which the paths in a file are relative. It is '' for a name without a directory, so that such paths stay unchanged. */
+/**
+ * The directory to which the paths in a file are relative. It is '' for a name without a directory, so that such paths
+ * stay unchanged.
+ */
 export function baseDirectoryOf(path: string): string {
   const slash = path.lastIndexOf('/')
   return slash < 0 ? '' : slash === 0 ? '/' : path.slice(0, slash)

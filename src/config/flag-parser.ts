@@ -13,7 +13,8 @@ import { printSize, readSize } from '../schema/quantity.ts'
  * The type of a flag's value: durations are in ms, sizes in bytes, `texts` may be repeated,
  * `words` are separated by commas and may be repeated.
  */
-export type FlagKind = 'text' | 'texts' | 'words' | 'bool' | 'int' | 'float' | 'duration' | 'goDuration' | 'size' | 'choice'
+export type FlagKind =
+  'text' | 'texts' | 'words' | 'bool' | 'int' | 'float' | 'duration' | 'goDuration' | 'size' | 'choice'
 
 export type FlagSpec = Readonly<{
   name: string
@@ -54,7 +55,9 @@ export type ParsedFlags<T extends readonly FlagSpec[]> =
 
 type Value = string | number | boolean | readonly string[]
 
-/** Parses a command line without the program's name. Stops at the first problem, which it describes in kingpin's words. */
+/**
+ * Parses a command line without the program's name. Stops at the first problem, which it describes in kingpin's words.
+ */
 export function parseFlags<const T extends readonly FlagSpec[]>(table: T, argv: readonly string[]): ParsedFlags<T> {
   const byName = new Map(table.map((spec) => [spec.name, spec]))
   for (const spec of table) if (spec.alias !== undefined) byName.set(spec.alias, spec)
@@ -98,10 +101,14 @@ export function parseFlags<const T extends readonly FlagSpec[]>(table: T, argv: 
   return finish(table, given)
 }
 
-function finish<const T extends readonly FlagSpec[]>(table: T, given: ReadonlyMap<string, readonly string[]>): ParsedFlags<T> {
+function finish<const T extends readonly FlagSpec[]>(
+  table: T,
+  given: ReadonlyMap<string, readonly string[]>,
+): ParsedFlags<T> {
   const flags: Record<string, Value> = {}
   for (const spec of table) {
-    const initial = spec.initial === undefined ? undefined : typeof spec.initial === 'string' ? [spec.initial] : spec.initial
+    const initial =
+      spec.initial === undefined ? undefined : typeof spec.initial === 'string' ? [spec.initial] : spec.initial
     const written = given.get(spec.name) ?? initial
     const value = written === undefined ? zero(spec.kind) : readValue(spec, written)
     if (typeof value === 'object' && 'problem' in value)
@@ -113,13 +120,23 @@ function finish<const T extends readonly FlagSpec[]>(table: T, given: ReadonlyMa
 
 /** Kingpin's messages about a value do not say which flag has it. */
 function adviceFor({ name, kind }: FlagSpec, text: string): string {
-  const usualUnits: Partial<Record<FlagKind, readonly string[]>> = { duration: ['s', 'd'], goDuration: ['s', 'h'], size: ['MB', 'GB'] }
+  const usualUnits: Partial<Record<FlagKind, readonly string[]>> = {
+    duration: ['s', 'd'],
+    goDuration: ['s', 'h'],
+    size: ['MB', 'GB'],
+  }
   const examples = /^\d+$/.test(text) ? usualUnits[kind]?.map((unit) => text + unit) : undefined
   return examples === undefined ? `in --${name}` : `--${name} needs a unit, as in ${examples.join(' or ')}`
 }
 
 function zero(kind: FlagKind): Value {
-  return kind === 'bool' ? false : kind === 'texts' || kind === 'words' ? Object.freeze([]) : kind === 'text' || kind === 'choice' ? '' : 0
+  return kind === 'bool'
+    ? false
+    : kind === 'texts' || kind === 'words'
+      ? Object.freeze([])
+      : kind === 'text' || kind === 'choice'
+        ? ''
+        : 0
 }
 
 function readValue(spec: FlagSpec, written: readonly string[]): Value | { problem: string } {
@@ -177,14 +194,20 @@ export function printFlagHelp(program: string, about: string, table: readonly Fl
   const rows: [string, string][] = [
     ['-h, --[no-]help', 'Show this help.'],
     ['    --[no-]version', 'Show application version.'],
-    ...table.filter(({ hidden }) => hidden !== true).map((spec): [string, string] => [`    ${synopsis(spec)}`, helpOf(spec)]),
+    ...table
+      .filter(({ hidden }) => hidden !== true)
+      .map((spec): [string, string] => [`    ${synopsis(spec)}`, helpOf(spec)]),
   ]
   const left = largest(rows.map(([flag]) => flag.length).filter((length) => length < 30))
   const out = [`usage: ${program} [<flags>]`, '', about, '', '', 'Flags:']
   for (const [flag, help] of rows) {
     const lines = wrap(help, 80 - left - 4)
     if (flag.length >= 30) appendAll(out, [`  ${flag}  `, ...lines.map((line) => ' '.repeat(left + 4) + line)])
-    else appendAll(out, [`  ${flag.padEnd(left)}  ${lines[0]}`, ...lines.slice(1).map((line) => ' '.repeat(left + 4) + line)])
+    else
+      appendAll(out, [
+        `  ${flag.padEnd(left)}  ${lines[0]}`,
+        ...lines.slice(1).map((line) => ' '.repeat(left + 4) + line),
+      ])
   }
   return `${out.join('\n')}\n`
 }
@@ -196,7 +219,8 @@ function helpOf({ help, mode }: FlagSpec): string {
 function synopsis(spec: FlagSpec): string {
   if (spec.kind === 'bool') return `--[no-]${spec.name}`
   const first = typeof spec.initial === 'string' ? spec.initial : spec.initial?.[0]
-  const shown = spec.placeholder ?? (first === undefined ? spec.name.toUpperCase() : spec.kind === 'text' ? quote(first) : first)
+  const shown =
+    spec.placeholder ?? (first === undefined ? spec.name.toUpperCase() : spec.kind === 'text' ? quote(first) : first)
   return `--${spec.name}=${shown}${spec.kind === 'texts' || spec.kind === 'words' ? ' ...' : ''}`
 }
 

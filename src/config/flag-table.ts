@@ -6,7 +6,10 @@ type Flag<K extends FlagKind> = Details & Readonly<{ kind: K; help: string }>
 type Table = Readonly<Record<string, Flag<FlagKind>>>
 type Named<T extends Table> = { [N in keyof T & string]: T[N] & Readonly<{ name: N }> }[keyof T & string]
 
-/** Makes flags from their help. Before it there may be the default, as on the command line, or an object with other details. */
+/**
+ * Makes flags from their help. Before it there may be the default, as on the command line, or an object with other
+ * details.
+ */
 const flagOf =
   <K extends FlagKind>(kind: K) =>
   (...given: readonly [help: string] | readonly [details: string | Details, help: string]): Flag<K> => {
@@ -31,6 +34,9 @@ export function flagTable<T extends Table>(table: T): readonly Named<T>[] {
 }
 
 /** Flags that are only allowed in this mode. */
-export function onlyIn<M extends 'server' | 'agent', T extends Table>(mode: M, table: T): readonly (Named<T> & Readonly<{ mode: M }>)[] {
+export function onlyIn<M extends 'server' | 'agent', T extends Table>(
+  mode: M,
+  table: T,
+): readonly (Named<T> & Readonly<{ mode: M }>)[] {
   return flagTable(table).map((flag) => ({ ...flag, mode }))
 }

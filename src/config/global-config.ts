@@ -23,7 +23,9 @@ import type { Reader, Report, Schema, ValueOf } from '../schema/schema.ts'
 
 /** '' if not set. */
 export const nameValidation: Schema<NameValidation | ''> = {
-  ...text({ check: (name) => (['', 'legacy', 'utf8'].includes(name) ? null : `unrecognized ValidationScheme: ${quote(name)}`) }),
+  ...text({
+    check: (name) => (['', 'legacy', 'utf8'].includes(name) ? null : `unrecognized ValidationScheme: ${quote(name)}`),
+  }),
 } as Schema<NameValidation | ''>
 
 export const scrapeProtocolList = nullableList(text({ into: 'config.ScrapeProtocol' }), '[]config.ScrapeProtocol')
@@ -69,7 +71,8 @@ export const runtimeConfig = struct(
   {
     check(value, report) {
       const log_level = value.log_level.toLowerCase()
-      if (log_level !== '' && !logLevels.includes(log_level)) report('log_level', `unrecognized log level ${value.log_level}`)
+      if (log_level !== '' && !logLevels.includes(log_level))
+        report('log_level', `unrecognized log level ${value.log_level}`)
       return { ...value, log_level }
     },
   },
@@ -99,20 +102,25 @@ export function finishGlobal(
   options: { features: ConfigFeatures; env: (name: string) => string | undefined; warn: (message: string) => void },
 ): GlobalDefaults {
   const report: Report = (where, message) => reader.problemIn(written, where, message)
-  const validation: NameValidation = written.metric_name_validation_scheme === '' ? 'utf8' : written.metric_name_validation_scheme
+  const validation: NameValidation =
+    written.metric_name_validation_scheme === '' ? 'utf8' : written.metric_name_validation_scheme
   const scrape_interval = written.scrape_interval === 0 ? 60_000 : written.scrape_interval
-  if (written.scrape_timeout > scrape_interval) report('scrape_timeout', 'global scrape timeout greater than scrape interval')
+  if (written.scrape_timeout > scrape_interval)
+    report('scrape_timeout', 'global scrape timeout greater than scrape interval')
   for (const [name, value] of Object.entries(written.external_labels)) {
     const valid = validation === 'legacy' ? isLegacyLabelName(name) : isValidName(name)
     if (!valid) report(['external_labels', name], `${quote(name)} is not a valid label name`)
     if (!value.isWellFormed()) report(['external_labels', name], `${quote(value)} is not a valid label value`)
   }
-  const protocols = written.scrape_protocols ?? (options.features.protoFirst === true ? protoFirstScrapeProtocols : null)
+  const protocols =
+    written.scrape_protocols ?? (options.features.protoFirst === true ? protoFirstScrapeProtocols : null)
   if (protocols !== null) {
     const why = protocolsProblem(protocols)
     if (why !== null) report('scrape_protocols', `${why} for global config`)
   }
-  const external = Object.entries(written.external_labels).map(([name, value]) => [name, expandVariables(value, options)] as const)
+  const external = Object.entries(written.external_labels).map(
+    ([name, value]) => [name, expandVariables(value, options)] as const,
+  )
   const value: GlobalValue = {
     ...written,
     scrape_interval,
@@ -155,8 +163,14 @@ export function escapeInExternalLabels(text: string, path: string): string {
   return path.startsWith('global.external_labels.') ? text.replaceAll('$', () => '$$') : text
 }
 
-/** Replaces `${name}`, `$name` and `$$`. For missing or empty variables, inserts nothing and warns. @see Go os.Expand */
-function expandVariables(value: string, options: { env: (name: string) => string | undefined; warn: (message: string) => void }): string {
+/**
+ * Replaces `${name}`, `$name` and `$$`. For missing or empty variables, inserts nothing and warns.
+ * @see Go os.Expand
+ */
+function expandVariables(
+  value: string,
+  options: { env: (name: string) => string | undefined; warn: (message: string) => void },
+): string {
   const lookUp = (name: string): string => {
     if (name === '$') return '$'
     const found = options.env(name) ?? ''

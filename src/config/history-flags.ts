@@ -6,7 +6,10 @@ export const historyFlagTable = onlyIn('server', {
     { initial: '', placeholder: '<path>' },
     'File that configures a bucket, in the format of Thanos: blocks are uploaded to it, and queries read all its blocks.',
   ),
-  'objstore.config': text({ initial: '', placeholder: '<content>' }, 'The content of such a file, instead of --objstore.config-file.'),
+  'objstore.config': text(
+    { initial: '', placeholder: '<content>' },
+    'The content of such a file, instead of --objstore.config-file.',
+  ),
   'history.cache-size': size('10GB', 'Maximum disk space for caching data of the bucket.'),
   'history.compact': choice(
     { initial: 'auto', values: ['auto', 'on', 'off'] },
@@ -27,7 +30,9 @@ export const historyFlagTable = onlyIn('server', {
     { placeholder: '<name>' },
     'Label that distinguishes servers with the same targets: queries merge their series in the bucket. May be repeated.',
   ),
-  'query.external-labels': bool('Add the external labels to the samples of this server in answers, as Thanos’ querier does.'),
+  'query.external-labels': bool(
+    'Add the external labels to the samples of this server in answers, as Thanos’ querier does.',
+  ),
   'query.auto-downsampling': bool(
     'true',
     'Read downsampled points of the bucket if the steps of a query are large, and its samples exceed --query.raw-samples-max.',

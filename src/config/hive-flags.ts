@@ -14,7 +14,10 @@ export const hiveFlagTable = onlyIn('server', {
     { initial: '', placeholder: '<hosts>' },
     'Join the hive of this member, as HOST or HOST:PORT, unless the data directory belongs to a hive. Several are separated by commas.',
   ),
-  'cluster.listen-address': text(':7090', 'With --cluster.secret-file: address for requests of other nodes. NATS uses the next two ports.'),
+  'cluster.listen-address': text(
+    ':7090',
+    'With --cluster.secret-file: address for requests of other nodes. NATS uses the next two ports.',
+  ),
   'cluster.nats': text(
     { initial: '', placeholder: '<URLs>' },
     'NATS servers with JetStream, such as nats://host:4222 or tls://user:password@host, separated by commas. With this flag, the node becomes a member of the hive on these servers.',
@@ -52,8 +55,14 @@ export const hiveFlagTable = onlyIn('server', {
     { initial: '', placeholder: '<file>' },
     'File with NATS credentials: a .creds file (JWT) or an NKey seed. Users and tokens belong in --cluster.nats.',
   ),
-  'cluster.nats-ca': text({ initial: '', placeholder: '<file>' }, 'File with the certificate authorities of the NATS servers, PEM.'),
-  'cluster.nats-cert': text({ initial: '', placeholder: '<file>' }, 'File with the client certificate for the NATS servers, PEM.'),
+  'cluster.nats-ca': text(
+    { initial: '', placeholder: '<file>' },
+    'File with the certificate authorities of the NATS servers, PEM.',
+  ),
+  'cluster.nats-cert': text(
+    { initial: '', placeholder: '<file>' },
+    'File with the client certificate for the NATS servers, PEM.',
+  ),
   'cluster.nats-key': text({ initial: '', placeholder: '<file>' }, 'File with the key of --cluster.nats-cert, PEM.'),
   'cluster.nats-replicas': int(
     '0',

@@ -1,5 +1,6 @@
-// Collects the jobs of prometheus.yml and of its scrape_config_files, for one load. It takes over those of the previous load that have
-// the same text in the same file. That is right only if the `global` section is the same too, which the caller must check afterwards.
+// Collects the jobs of prometheus.yml and of its scrape_config_files, for one load. It takes over those of the previous
+// load that have the same text in the same file. That is right only if the `global` section is the same too, which the
+// caller must check afterwards.
 import { freezeDeep } from '../base/freeze.ts'
 import type { Steps } from '../base/steps.ts'
 import { quote } from '../model/labels.ts'

@@ -1,5 +1,5 @@
-// Flags of `promhive serve` for objects that are read from a Kubernetes API server, besides discovery: resources of prometheus-operator,
-// and dashboards.
+// Flags of `promhive serve` for objects that are read from a Kubernetes API server, besides discovery: resources of
+// prometheus-operator, and dashboards.
 import { bool, onlyIn, text, words } from './flag-table.ts'
 
 export const kubernetesFlagTable = onlyIn('server', {

@@ -12,7 +12,10 @@ export type Loaded = Readonly<{
   seriesLimits: SeriesLimits
   tenantLimits?: TenantLimits | undefined
   warnings: readonly string[]
-  /** The checksum of each file as it was read. The files may have changed since, even before the configuration is applied. */
+  /**
+   * The checksum of each file as it was read. The files may have changed since, even before the configuration is
+   * applied.
+   */
   checksums: ReadonlyMap<string, number>
   /** See `sharedChecksumOf` in src/server/prometheus/configuration.ts. */
   sharedChecksum: number

@@ -1,9 +1,11 @@
-// Converts prometheus.yml to one frozen value, or to a list of problems. The caller provides access to files, globs and the environment.
+// Converts prometheus.yml to one frozen value, or to a list of problems. The caller provides access to files, globs and
+// the environment.
 //
 //   text ──yaml──▶ nodes with positions ──schema──▶ values with the file's names ──finish…──▶ options with the program's names
 //                                                                └──dump──▶ the redacted YAML of /api/v1/status/config
 //
-// A reload takes over the jobs whose text is unchanged. Their positions are not known, so it starts again without them after a problem.
+// A reload takes over the jobs whose text is unchanged. Their positions are not known, so it starts again without them
+// after a problem.
 import { appendAll } from '../base/append-all.ts'
 import { freezeDeep } from '../base/freeze.ts'
 import { sameValue } from '../base/secret.ts'
@@ -91,7 +93,8 @@ export type LoadOptions = ConfigFiles &
     ignoreUnknownFields?: boolean
   }>
 export type LoadResult =
-  Readonly<{ config: PrometheusConfig; problems: readonly [] }> | Readonly<{ config: null; problems: readonly ConfigProblem[] }>
+  | Readonly<{ config: PrometheusConfig; problems: readonly [] }>
+  | Readonly<{ config: null; problems: readonly ConfigProblem[] }>
 
 /** Reads a configuration file and the files that it includes, and finds all problems at once. */
 export function loadConfig(path: string, options: LoadOptions): LoadResult {
@@ -122,7 +125,9 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
   const ignoreUnknown = options.ignoreUnknownFields ?? false
   const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path), ignoreUnknown })
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
-  const value = isNull(tree.root) ? prometheusConfig.defaults() : yield* readSteps(prometheusConfig, tree.root, reader, '')
+  const value = isNull(tree.root)
+    ? prometheusConfig.defaults()
+    : yield* readSteps(prometheusConfig, tree.root, reader, '')
   if (value === undefined) return { config: null, problems: reader.problems }
 
   const warnings = options.expandsEnv === true ? [] : unexpandedWarnings(source, path)
@@ -157,11 +162,15 @@ function* parseConfigSteps(source: string, path: string, options: LoadOptions, j
 
   const gogc = value.runtime.gogc === 0 ? goGc(options.env('GOGC')) : value.runtime.gogc
   // Prometheus prints its default if the section is missing; otherwise each job checks the empty scheme
-  const hasGlobal = tree.root.kind === 'map' && tree.root.pairs.some((pair) => pair.key.text === 'global' && !isNull(pair.value))
+  const hasGlobal =
+    tree.root.kind === 'map' && tree.root.pairs.some((pair) => pair.key.text === 'global' && !isNull(pair.value))
   const printed: PrometheusValue = {
     ...value,
     global: hasGlobal ? global.value : { ...global.value, metric_name_escaping_scheme: 'allow-utf-8' },
-    runtime: { gogc, log_level: value.runtime.log_level === '' ? (options.logLevel ?? 'info') : value.runtime.log_level },
+    runtime: {
+      gogc,
+      log_level: value.runtime.log_level === '' ? (options.logLevel ?? 'info') : value.runtime.log_level,
+    },
     storage: storage.value,
   }
   const config = freezeDeep({
@@ -207,7 +216,8 @@ function* printConfig(value: PrometheusValue, jobs: readonly LoadedJob[]): Steps
     const section = sections.get(name)
     if (section !== undefined) text += yield* printYamlSteps(new DumpMap([[name, section]]))
     // Unlike `join`, adding does not copy the texts of the jobs until the result is read
-    else if (name === 'scrape_configs' && jobs.length > 0) text = jobs.reduce((sum, { yaml }) => sum + yaml, `${text}${name}:\n`)
+    else if (name === 'scrape_configs' && jobs.length > 0)
+      text = jobs.reduce((sum, { yaml }) => sum + yaml, `${text}${name}:\n`)
   }
   return text
 }
@@ -230,7 +240,11 @@ function* includeScrapeConfigs(
       if (text === null) continue
       const tree = yield* loader.parse(text, file)
       appendAll(problems, tree.problems)
-      const reader = new Reader(tree, { file, directory: baseDirectoryOf(file), ignoreUnknown: options.ignoreUnknownFields ?? false })
+      const reader = new Reader(tree, {
+        file,
+        directory: baseDirectoryOf(file),
+        ignoreUnknown: options.ignoreUnknownFields ?? false,
+      })
       const value = tree.problems.length > 0 ? undefined : yield* readSteps(scrapeConfigFile, tree.root, reader, '')
       appendAll(jobs, yield* loader.finish(value?.scrape_configs ?? [], global, reader, 'included'))
       appendAll(problems, reader.problems)

@@ -15,9 +15,13 @@ export const prometheusConfig = struct('config.plain', {
   global: always(globalConfig),
   runtime: field(runtimeConfig),
   alerting: field(alertingConfig),
-  rule_files: field(list(filePath({ check: (path) => (globPath.test(path) ? null : `invalid rule file path ${quote(path)}`) }))),
+  rule_files: field(
+    list(filePath({ check: (path) => (globPath.test(path) ? null : `invalid rule file path ${quote(path)}`) })),
+  ),
   scrape_config_files: field(
-    list(filePath({ check: (path) => (globPath.test(path) ? null : `invalid scrape config file path ${quote(path)}`) })),
+    list(
+      filePath({ check: (path) => (globPath.test(path) ? null : `invalid scrape config file path ${quote(path)}`) }),
+    ),
   ),
   scrape_configs: field(scrapeConfigList),
   storage: field(storageConfig),

@@ -1,4 +1,5 @@
-// The sections `oidc` and `jwt` of the access file: the providers whose word about a caller's name and groups is trusted.
+// The sections `oidc` and `jwt` of the access file: the providers whose word about a caller's name and groups is
+// trusted.
 import { quote } from '../model/labels.ts'
 import { checkHttpClient, httpClientFields } from '../schema/http-client.ts'
 import {

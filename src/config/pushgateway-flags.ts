@@ -11,15 +11,23 @@ export const pushgatewayFlagTable = flagTable({
   'web.telemetry-path': text('/metrics', 'Path under which metrics are scraped.'),
   'web.external-url': text({ placeholder: '<URL>' }, 'URL under which users reach this Pushgateway.'),
   ...webRoutePrefixFlag,
-  'web.cors.origin': text('', 'Regular expression of origins whose pages may push and delete metrics, anchored at both ends. Empty: none.'),
+  'web.cors.origin': text(
+    '',
+    'Regular expression of origins whose pages may push and delete metrics, anchored at both ends. Empty: none.',
+  ),
   'web.enable-lifecycle': bool('Allow shutdown by HTTP request.'),
   'web.enable-admin-api': bool('Allow deleting everything by HTTP request.'),
   'persistence.file': text(
     { placeholder: '<file>' },
     'File that stores the metrics, in the format of Pushgateway. A push is answered when its metrics are stored. Empty: metrics are only kept in memory.',
   ),
-  'persistence.interval': goDuration('5m', 'How often to rewrite the file; until then, changes are in a second file beside it.'),
-  'push.disable-consistency-check': bool('Accept metrics that contradict others. This may make scrapes fail: do not use it in production.'),
+  'persistence.interval': goDuration(
+    '5m',
+    'How often to rewrite the file; until then, changes are in a second file beside it.',
+  ),
+  'push.disable-consistency-check': bool(
+    'Accept metrics that contradict others. This may make scrapes fail: do not use it in production.',
+  ),
   'push.enable-utf8-names': bool(
     'Allow any UTF-8 name for metrics and labels. The URL of a push contains escaped names, as in Prometheus.',
   ),
@@ -39,13 +47,16 @@ export type ParsedPushgatewayFlags =
 /** Parses a command line without the program's name. */
 export function parsePushgatewayFlags(argv: readonly string[], version: string): ParsedPushgatewayFlags {
   const parsed = parseFlags(pushgatewayFlagTable, argv)
-  if (parsed.kind === 'problem') return { kind: 'problem', message: `promhive pushgateway: error: ${parsed.message}, try --help` }
+  if (parsed.kind === 'problem')
+    return { kind: 'problem', message: `promhive pushgateway: error: ${parsed.message}, try --help` }
   if (parsed.kind === 'version') return { kind: 'text', text: version }
   if (parsed.kind === 'help') {
-    const about = 'Stores metrics that batch jobs push, so that a Prometheus can scrape them. The flags are those of Pushgateway.'
+    const about =
+      'Stores metrics that batch jobs push, so that a Prometheus can scrape them. The flags are those of Pushgateway.'
     return { kind: 'text', text: printFlagHelp('promhive pushgateway', about, pushgatewayFlagTable) }
   }
-  if (parsed.flags['persistence.interval'] <= 0) return { kind: 'problem', message: '--persistence.interval must be above 0' }
+  if (parsed.flags['persistence.interval'] <= 0)
+    return { kind: 'problem', message: '--persistence.interval must be above 0' }
   const origins = regexProblem(parsed.flags['web.cors.origin'], { anchored: true })
   if (origins !== null) return { kind: 'problem', message: `error parsing --web.cors.origin: ${origins}` }
   return { kind: 'flags', flags: parsed.flags }
@@ -57,7 +68,10 @@ export const embeddedPushgatewayFlagTable = onlyIn('server', {
     { initial: '', placeholder: '<address>' },
     'Address of a Pushgateway within this server, such as :9091. Scrape it like any other Pushgateway, with honor_labels. Empty: no Pushgateway.',
   ),
-  'pushgateway.web.config.file': text('', '[EXPERIMENTAL] File that configures TLS and users of the embedded Pushgateway.'),
+  'pushgateway.web.config.file': text(
+    '',
+    '[EXPERIMENTAL] File that configures TLS and users of the embedded Pushgateway.',
+  ),
   'pushgateway.web.cors.origin': text(
     '',
     'Regular expression of origins whose pages may push to the embedded Pushgateway, anchored at both ends. Empty: none.',

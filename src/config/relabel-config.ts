@@ -19,7 +19,9 @@ const regex: Schema<string | null> = {
   print: (value) => value ?? '',
 }
 
-const actionText = text({ check: (name) => (isAction(name.toLowerCase()) ? null : `unknown relabel action ${quote(name)}`) })
+const actionText = text({
+  check: (name) => (isAction(name.toLowerCase()) ? null : `unknown relabel action ${quote(name)}`),
+})
 const action: Schema<RelabelAction | ''> = {
   ...actionText,
   read: (node, reader, path) => actionText.read(node, reader, path)?.toLowerCase() as RelabelAction | '' | undefined,
@@ -50,14 +52,21 @@ export function relabelConfigs(nullItem: string): Schema<readonly RelabelValue[]
   return list(relabelConfig, '[]*relabel.Config', nullItem)
 }
 
-/** Accepts the same texts as relabelTargetLegacy of prometheus model/relabel, whose nested repetitions take exponential time in V8. */
+/**
+ * Accepts the same texts as relabelTargetLegacy of prometheus model/relabel, whose nested repetitions take exponential
+ * time in V8.
+ */
 const legacyTemplate = /^(?!\d)(?:\$?\w|\$\{\w+\})+$/
 
 /**
- * Converts rules to those of src/relabel. Combinations of keys are checked here and not during reading, because the checks depend on the
- * validation scheme of the surrounding job.
+ * Converts rules to those of src/relabel. Combinations of keys are checked here and not during reading, because the
+ * checks depend on the validation scheme of the surrounding job.
  */
-export function toRelabelRules(values: readonly RelabelValue[], scheme: NameValidation, reader: Reader): readonly RelabelRule[] {
+export function toRelabelRules(
+  values: readonly RelabelValue[],
+  scheme: NameValidation,
+  reader: Reader,
+): readonly RelabelRule[] {
   return Object.freeze(values.map((value) => toRelabelRule(value, scheme, reader)))
 }
 
@@ -81,7 +90,8 @@ function checkRule(value: RelabelValue, scheme: NameValidation, report: Report):
   const isNameTemplate = (text: string): boolean =>
     scheme === 'legacy' ? text.length <= 256 && legacyTemplate.test(text) : isValidName(text)
   const invalidTarget = `${quote(target)} is invalid 'target_label' for ${action} action`
-  const otherDefaults = value.modulus === 0 && separator === defaultRelabelRule.separator && replacement === defaultRelabelRule.replacement
+  const otherDefaults =
+    value.modulus === 0 && separator === defaultRelabelRule.separator && replacement === defaultRelabelRule.replacement
   if (action === '') return report('action', 'relabel action cannot be empty')
   if (action === 'hashmod' && value.modulus === 0) {
     return report('modulus', 'relabel configuration for hashmod requires non-zero modulus')
@@ -93,7 +103,10 @@ function checkRule(value: RelabelValue, scheme: NameValidation, report: Report):
     case 'replace':
       if (!(isTemplate(target) ? isNameTemplate(target) : isName(target))) return report('target_label', invalidTarget)
       if (target === metricTypeLabel && replacement !== '' && !isTemplate(replacement) && !isMetricType(replacement)) {
-        report('replacement', `${quote(replacement)} is invalid 'replacement' for ${action} action on ${metricTypeLabel}`)
+        report(
+          'replacement',
+          `${quote(replacement)} is invalid 'replacement' for ${action} action on ${metricTypeLabel}`,
+        )
       }
       return
     case 'hashmod':
@@ -104,13 +117,15 @@ function checkRule(value: RelabelValue, scheme: NameValidation, report: Report):
     case 'keepequal':
     case 'dropequal':
       if (!isName(target)) return report('target_label', invalidTarget)
-      if (replacement !== defaultRelabelRule.replacement) return report('replacement', `'replacement' can not be set for ${action} action`)
+      if (replacement !== defaultRelabelRule.replacement)
+        return report('replacement', `'replacement' can not be set for ${action} action`)
       if (action.endsWith('equal') && (value.regex !== null || !otherDefaults)) {
         report(null, `${action} action requires only 'source_labels' and \`target_label\`, and no other fields`)
       }
       return
     case 'labelmap':
-      if (!isNameTemplate(replacement)) report('replacement', `${quote(replacement)} is invalid 'replacement' for labelmap action`)
+      if (!isNameTemplate(replacement))
+        report('replacement', `${quote(replacement)} is invalid 'replacement' for labelmap action`)
       return
     case 'labeldrop':
     case 'labelkeep':

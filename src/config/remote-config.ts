@@ -4,7 +4,22 @@ import type { NameValidation } from '../relabel/rule.ts'
 import { sigv4Config, toSigV4Options } from '../schema/sigv4.ts'
 import { checkHttpClient, httpClientFields, reservedHeaders, toHttpClientOptions } from '../schema/http-client.ts'
 import { relabelConfigs, toRelabelRules } from './relabel-config.ts'
-import { always, bool, duration, field, int, labelSet, list, map, optional, secret, struct, text, uint, url } from '../schema/schema.ts'
+import {
+  always,
+  bool,
+  duration,
+  field,
+  int,
+  labelSet,
+  list,
+  map,
+  optional,
+  secret,
+  struct,
+  text,
+  uint,
+  url,
+} from '../schema/schema.ts'
 import type { Reader, Report, ValueOf } from '../schema/schema.ts'
 
 /** Headers that remote write or the HTTP client itself sets. @see prometheus config reservedHeaders */
@@ -12,14 +27,19 @@ const reserved = new Set(Array.from(reservedHeaders, (name) => name.toLowerCase(
 reserved.delete('x-prometheus-scrape-timeout-seconds')
 
 /** `authorizationWhy` is the message about an Authorization header. */
-export function checkHeaders(headers: Readonly<Record<string, string>>, authorizationWhy: string, report: Report): void {
+export function checkHeaders(
+  headers: Readonly<Record<string, string>>,
+  authorizationWhy: string,
+  report: Report,
+): void {
   for (const header of Object.keys(headers)) {
     const lower = header.toLowerCase()
     if (lower === 'authorization') report(['headers', header], authorizationWhy)
     else if (reserved.has(lower)) report(['headers', header], `${header} is a reserved header. It must not be changed`)
   }
 }
-const useAuthKeys = 'authorization header must be changed via the basic_auth, authorization, oauth2, sigv4, azuread or google_iam parameter'
+const useAuthKeys =
+  'authorization header must be changed via the basic_auth, authorization, oauth2, sigv4, azuread or google_iam parameter'
 
 const queueConfig = struct('config.QueueConfig', {
   capacity: field(int(), 10_000),
@@ -45,11 +65,21 @@ const azureAdConfig = struct(
     managed_identity: field(optional(struct('azuread.ManagedIdentityConfig', { client_id: field(text()) }))),
     workload_identity: field(
       optional(
-        struct('azuread.WorkloadIdentityConfig', { client_id: field(text()), tenant_id: field(text()), token_file_path: field(text()) }),
+        struct('azuread.WorkloadIdentityConfig', {
+          client_id: field(text()),
+          tenant_id: field(text()),
+          token_file_path: field(text()),
+        }),
       ),
     ),
     oauth: field(
-      optional(struct('azuread.OAuthConfig', { client_id: field(text()), client_secret: field(secret()), tenant_id: field(text()) })),
+      optional(
+        struct('azuread.OAuthConfig', {
+          client_id: field(text()),
+          client_secret: field(secret()),
+          tenant_id: field(text()),
+        }),
+      ),
     ),
     sdk: field(optional(struct('azuread.SDKConfig', { tenant_id: field(text()) }))),
     certificate: field(
@@ -70,7 +100,8 @@ const azureAdConfig = struct(
   {
     check(value, report) {
       const cloud = value.cloud === '' ? 'AzurePublic' : value.cloud
-      if (!['AzureChina', 'AzureGovernment', 'AzurePublic'].includes(cloud)) report('cloud', 'must provide a cloud in the Azure AD config')
+      if (!['AzureChina', 'AzureGovernment', 'AzurePublic'].includes(cloud))
+        report('cloud', 'must provide a cloud in the Azure AD config')
       const { managed_identity: managed, workload_identity: workload, oauth, sdk, certificate } = value
       const methods = [managed, workload, oauth, sdk, certificate].filter((method) => method !== null).length
       if (methods === 0) {
@@ -94,7 +125,8 @@ const azureAdConfig = struct(
         }
       }
       if (oauth !== null) {
-        for (const name of ['client_id', 'client_secret', 'tenant_id'] as const) need('oauth', 'OAuth', name, oauth[name])
+        for (const name of ['client_id', 'client_secret', 'tenant_id'] as const)
+          need('oauth', 'OAuth', name, oauth[name])
         uuid('oauth', 'OAuth', 'client_id', oauth.client_id)
       }
       if (certificate !== null) {
@@ -102,7 +134,8 @@ const azureAdConfig = struct(
           need('certificate', 'Certificate', name, certificate[name])
         uuid('certificate', 'Certificate', 'client_id', certificate.client_id)
       }
-      if (value.scope !== '' && !/^[\w\s:/.-]+$/.test(value.scope)) report('scope', 'the provided scope contains invalid characters')
+      if (value.scope !== '' && !/^[\w\s:/.-]+$/.test(value.scope))
+        report('scope', 'the provided scope contains invalid characters')
       return { ...value, cloud }
     },
   },
@@ -118,12 +151,20 @@ const googleIamConfig = struct('googleiam.Config', { credentials_file: field(tex
 
 const protobufMessages = ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'] as const
 
-/** The guarantees that a sender of version 2 can announce for all series: none, known types, or known types and start times. */
+/**
+ * The guarantees that a sender of version 2 can announce for all series: none, known types, or known types and start
+ * times.
+ */
 const writeModes = ['none', 'stateless', 'stateless-st'] as const
 export type WriteMode = (typeof writeModes)[number]
 
 function checkMode(
-  value: Readonly<{ mode: string; protobuf_message: string; convert_nhcb_to_classic: boolean; send_native_histograms: boolean | null }>,
+  value: Readonly<{
+    mode: string
+    protobuf_message: string
+    convert_nhcb_to_classic: boolean
+    send_native_histograms: boolean | null
+  }>,
   report: Report,
 ): void {
   const { mode } = value
@@ -134,7 +175,8 @@ function checkMode(
   if (value.protobuf_message === first) {
     report('mode', `mode ${quote(mode)} is only supported with protobuf message ${quote(second)}, got ${quote(first)}`)
   }
-  const refuse = (key: string, why: string): void => report(key, `${key} cannot be ${why} when remote_write mode is ${quote(mode)}`)
+  const refuse = (key: string, why: string): void =>
+    report(key, `${key} cannot be ${why} when remote_write mode is ${quote(mode)}`)
   if (value.convert_nhcb_to_classic) refuse('convert_nhcb_to_classic', 'enabled')
   if (value.send_native_histograms === false) refuse('send_native_histograms', 'false')
 }
@@ -227,8 +269,16 @@ const remoteReadConfig = struct(
 )
 export type RemoteReadValue = ValueOf<typeof remoteReadConfig>
 
-export const remoteWriteList = list(remoteWriteConfig, '[]*config.RemoteWriteConfig', 'empty or null remote write config section')
-export const remoteReadList = list(remoteReadConfig, '[]*config.RemoteReadConfig', 'empty or null remote read config section')
+export const remoteWriteList = list(
+  remoteWriteConfig,
+  '[]*config.RemoteWriteConfig',
+  'empty or null remote write config section',
+)
+export const remoteReadList = list(
+  remoteReadConfig,
+  '[]*config.RemoteReadConfig',
+  'empty or null remote read config section',
+)
 
 export type RemoteWriteOptions = ReturnType<typeof finishRemoteWrite>
 
@@ -309,8 +359,10 @@ export function checkWriteModes(
 ): void {
   for (const entry of entries) {
     if (entry.mode === '') continue
-    const need = (what: string): void => reader.problemIn(entry, 'mode', `remote_write mode ${quote(entry.mode)} requires ${what}`)
-    if (features.seriesTypes === false) need('--enable-feature=metadata-wal-records or --enable-feature=type-and-unit-labels')
+    const need = (what: string): void =>
+      reader.problemIn(entry, 'mode', `remote_write mode ${quote(entry.mode)} requires ${what}`)
+    if (features.seriesTypes === false)
+      need('--enable-feature=metadata-wal-records or --enable-feature=type-and-unit-labels')
     else if (entry.mode === 'stateless-st' && features.startTimes === false) need('--enable-feature=st-storage')
   }
 }

@@ -1,9 +1,18 @@
 // Rule files: groups of recording and alerting rules. Source: prometheus model/rulefmt.
-// The caller provides the functions that check expressions and templates, so this folder depends on neither PromQL nor templates.
+// The caller provides the functions that check expressions and templates, so this folder depends on neither PromQL nor
+// templates.
 import { appendAll } from '../base/append-all.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
-import { isLegacyLabelName, isLegacyMetricName, metricNameLabel, compareText, labelValue, quote, type Labels } from '../model/labels.ts'
+import {
+  isLegacyLabelName,
+  isLegacyMetricName,
+  metricNameLabel,
+  compareText,
+  labelValue,
+  quote,
+  type Labels,
+} from '../model/labels.ts'
 import { isMetricType } from '../model/metadata.ts'
 import type { NameValidation } from '../relabel/rule.ts'
 import type { RuleGroup, RuleOptions, RulePairs } from '../rules/options.ts'
@@ -12,7 +21,20 @@ import { parseYamlSteps, type YamlNode } from '../yaml/tree.ts'
 import type { ConfigProblem } from '../schema/problem.ts'
 import { readText } from './config-files.ts'
 import type { ConfigFiles } from './config-files.ts'
-import { Reader, always, duration, field, int, isValidName, list, map, optional, readSteps, struct, text } from '../schema/schema.ts'
+import {
+  Reader,
+  always,
+  duration,
+  field,
+  int,
+  isValidName,
+  list,
+  map,
+  optional,
+  readSteps,
+  struct,
+  text,
+} from '../schema/schema.ts'
 import type { ValueOf, Where } from '../schema/schema.ts'
 import type { Dump } from '../schema/dump.ts'
 
@@ -49,7 +71,10 @@ export type RuleChecks = Readonly<{
   ignoreUnknownFields?: boolean
   /** Also accepts a PrometheusRule of prometheus-operator. */
   acceptsResource?: boolean
-  /** Labels that the results get in any case. Another fixed value for one of them is a problem, because it would have no effect. */
+  /**
+   * Labels that the results get in any case. Another fixed value for one of them is a problem, because it would have no
+   * effect.
+   */
   owner?: Labels
 }>
 
@@ -62,7 +87,9 @@ export type RuleFilesResult = Readonly<{
   files: readonly string[]
 }>
 
-/** The results for each path when the files were last read: an unchanged file is not parsed again and keeps its groups. */
+/**
+ * The results for each path when the files were last read: an unchanged file is not parsed again and keeps its groups.
+ */
 export type KnownRuleFiles = ReadonlyMap<string, Readonly<{ stamp: string; result: RuleFilesResult }>>
 
 /** Reads all files that match the globs, each once. The groups must only be used if there are no problems. */
@@ -120,7 +147,9 @@ function* parseRuleFileSteps(source: string, file: string, checks: RuleChecks): 
   const reader = new Reader(tree, { file, ignoreUnknown: checks.ignoreUnknownFields ?? false, yamlVersion: 3 })
   if (tree.problems.length > 0) return { groups: [], problems: tree.problems, warnings: [], files: [file] }
   const warnings =
-    tree.documents > 1 ? [`${file}: Multiple document yaml rules files are not supported, only the first document is processed`] : []
+    tree.documents > 1
+      ? [`${file}: Multiple document yaml rules files are not supported, only the first document is processed`]
+      : []
   const root = (checks.acceptsResource === true ? resourceSpec(tree.root) : undefined) ?? tree.root
   const value = isNull(root) ? ruleFile.defaults() : yield* readSteps(ruleFile, root, reader, '')
   const names = new Set<string>()
@@ -193,12 +222,14 @@ function checkRule(value: RuleValue, groupName: string, index: number, checks: R
   if (expr === '') report('expr', "field 'expr' must be set in rule")
   else if (exprWrong !== null) report('expr', `could not parse expression: ${exprWrong}`)
   if (record !== '') {
-    if (Object.keys(value.annotations).length > 0) report('annotations', "invalid field 'annotations' in recording rule")
+    if (Object.keys(value.annotations).length > 0)
+      report('annotations', "invalid field 'annotations' in recording rule")
     if (value.for !== 0) report('for', "invalid field 'for' in recording rule")
     if (value.keep_firing_for !== 0) report('keep_firing_for', "invalid field 'keep_firing_for' in recording rule")
     const isName = checks.nameValidation === 'legacy' ? isLegacyMetricName(record) : isValidName(record)
     if (!isName) report('record', `invalid recording rule name: ${record}`)
-    if (/[{}]/.test(record)) report('record', `braces present in the recording rule name; should it be in expr?: ${record}`)
+    if (/[{}]/.test(record))
+      report('record', `braces present in the recording rule name; should it be in expr?: ${record}`)
     checkMetadata(value.metadata, report)
   }
   if (alert !== '' && value.metadata !== null) report('metadata', "invalid field 'metadata' in alerting rule")
@@ -221,12 +252,17 @@ function checkRule(value: RuleValue, groupName: string, index: number, checks: R
 function checkMetadata(given: RuleValue['metadata'], report: (where: Where, message: string) => void): void {
   if (given === null) return
   const { type, help, unit } = given
-  if (type !== '' && !isMetricType(type)) report(['metadata', 'type'], `invalid metric type ${quote(type)} in recording rule`)
+  if (type !== '' && !isMetricType(type))
+    report(['metadata', 'type'], `invalid metric type ${quote(type)} in recording rule`)
   if (!help.isWellFormed()) report(['metadata', 'help'], `invalid help value: ${help}`)
   if (!unit.isWellFormed()) report(['metadata', 'unit'], `invalid unit value: ${unit}`)
 }
 
-function checkLabels(labels: Readonly<Record<string, string>>, checks: RuleChecks, report: (where: Where, message: string) => void): void {
+function checkLabels(
+  labels: Readonly<Record<string, string>>,
+  checks: RuleChecks,
+  report: (where: Where, message: string) => void,
+): void {
   for (const [name, value] of Object.entries(labels)) {
     if (!isLabelName(name, checks) || name === metricNameLabel) report(['labels', name], `invalid label name: ${name}`)
     if (!value.isWellFormed()) report(['labels', name], `invalid label value: ${value}`)
@@ -244,8 +280,14 @@ function toRule(value: RuleValue, reader: Reader): RuleOptions {
   const shared = { expr: value.expr, labels: toPairs(value.labels), position: reader.placeOf(value) }
   if (value.alert === '') {
     const { type = '', unit = '', help = '' } = value.metadata ?? {}
-    const given = type === '' && unit === '' && help === '' ? null : { type: isMetricType(type) ? type : 'unknown', unit, help }
-    return Object.freeze({ kind: 'record', name: value.record, ...shared, ...(given !== null && { metadata: Object.freeze(given) }) })
+    const given =
+      type === '' && unit === '' && help === '' ? null : { type: isMetricType(type) ? type : 'unknown', unit, help }
+    return Object.freeze({
+      kind: 'record',
+      name: value.record,
+      ...shared,
+      ...(given !== null && { metadata: Object.freeze(given) }),
+    })
   }
   return Object.freeze({
     kind: 'alert',

@@ -1,4 +1,5 @@
-// An entry of `scrape_configs`: its table, the settings that it inherits from `global`, and the conversion to options of a scrape job.
+// An entry of `scrape_configs`: its table, the settings that it inherits from `global`, and the conversion to options
+// of a scrape job.
 // Source: prometheus config.ScrapeConfig.
 import type { DiscoveryConfig } from '../discovery/open.ts'
 import { quote } from '../model/labels.ts'
@@ -11,7 +12,20 @@ import { limitFields, nameValidation, protocolProblem, protocolsProblem, scrapeP
 import type { GlobalDefaults } from './global-config.ts'
 import { checkHttpClient, httpClientFields, toHttpClientOptions } from '../schema/http-client.ts'
 import { relabelConfigs, toRelabelRules } from './relabel-config.ts'
-import { always, bool, duration, field, filePath, float, list, map, optional, struct, text, uint } from '../schema/schema.ts'
+import {
+  always,
+  bool,
+  duration,
+  field,
+  filePath,
+  float,
+  list,
+  map,
+  optional,
+  struct,
+  text,
+  uint,
+} from '../schema/schema.ts'
 import type { Reader, Report, ValueOf } from '../schema/schema.ts'
 
 const emptyTargetRule = 'empty or null target relabeling rule in scrape config'
@@ -78,19 +92,26 @@ export function checkStaticTargets(value: { readonly relabel_configs: readonly u
 export type ScrapeJob = Readonly<{ options: ScrapeOptions; discovery: readonly DiscoveryConfig[] }>
 
 /** Adds inherited settings and checks the section. Returns the section for printing, and its scrape job. */
-export function finishScrapeConfig(written: ScrapeValue, global: GlobalDefaults, reader: Reader): { value: ScrapeValue; job: ScrapeJob } {
+export function finishScrapeConfig(
+  written: ScrapeValue,
+  global: GlobalDefaults,
+  reader: Reader,
+): { value: ScrapeValue; job: ScrapeJob } {
   const report: Report = (where, message) => reader.problemIn(written, where, message)
   const ofJob = `for scrape config with job name ${quote(written.job_name)}`
   const base = global.value
   const scrape_interval = written.scrape_interval || base.scrape_interval
-  if (written.scrape_timeout > scrape_interval) report('scrape_timeout', `scrape timeout greater than scrape interval ${ofJob}`)
+  if (written.scrape_timeout > scrape_interval)
+    report('scrape_timeout', `scrape timeout greater than scrape interval ${ofJob}`)
   const native = written.scrape_native_histograms ?? base.scrape_native_histograms ?? false
-  const protocols = written.scrape_protocols ?? base.scrape_protocols ?? (native ? protoFirstScrapeProtocols : defaultScrapeProtocols)
+  const protocols =
+    written.scrape_protocols ?? base.scrape_protocols ?? (native ? protoFirstScrapeProtocols : defaultScrapeProtocols)
   const protocolsWrong = written.scrape_protocols === null ? null : protocolsProblem(written.scrape_protocols)
   if (protocolsWrong !== null) report('scrape_protocols', `${protocolsWrong} ${ofJob}`)
   const fallback = written.fallback_scrape_protocol
   const fallbackWrong = fallback === '' ? null : protocolProblem(fallback)
-  if (fallbackWrong !== null) report('fallback_scrape_protocol', `invalid fallback_scrape_protocol ${ofJob}: ${fallbackWrong}`)
+  if (fallbackWrong !== null)
+    report('fallback_scrape_protocol', `invalid fallback_scrape_protocol ${ofJob}: ${fallbackWrong}`)
 
   const ownValidation = written.metric_name_validation_scheme
   const validation: NameValidation = ownValidation === '' ? global.validation : ownValidation
@@ -113,7 +134,8 @@ export function finishScrapeConfig(written: ScrapeValue, global: GlobalDefaults,
     scrape_protocols: protocols,
     metric_name_validation_scheme: validation,
     metric_name_escaping_scheme: escaping,
-    convert_classic_histograms_to_nhcb: written.convert_classic_histograms_to_nhcb ?? base.convert_classic_histograms_to_nhcb,
+    convert_classic_histograms_to_nhcb:
+      written.convert_classic_histograms_to_nhcb ?? base.convert_classic_histograms_to_nhcb,
     always_scrape_classic_histograms: written.always_scrape_classic_histograms ?? base.always_scrape_classic_histograms,
   }
   const options: ScrapeOptions = Object.freeze({
@@ -159,8 +181,8 @@ const schemes = escapingSchemes as readonly string[]
 const schemeNames = "'allow-utf-8', 'underscores', 'dots', or 'values'"
 
 /**
- * The escaping scheme to request, in this order: the job's own scheme, the scheme for the job's own validation, the global scheme, the
- * scheme for the global validation. So a job that only sets `legacy` does not inherit allow-utf-8.
+ * The escaping scheme to request, in this order: the job's own scheme, the scheme for the job's own validation, the
+ * global scheme, the scheme for the global validation. So a job that only sets `legacy` does not inherit allow-utf-8.
  */
 function resolveEscaping(
   job: ScrapeValue,

@@ -4,7 +4,20 @@ import { limits } from '../base/limits.ts'
 import { quote } from '../model/labels.ts'
 import { byMemory, byTotal, type SeriesLimits } from '../model/series-limits.ts'
 import type { ConfigProblem } from '../schema/problem.ts'
-import { bool, duration, field, list, map, optional, Reader, struct, text, uint, type Schema, type ValueOf } from '../schema/schema.ts'
+import {
+  bool,
+  duration,
+  field,
+  list,
+  map,
+  optional,
+  Reader,
+  struct,
+  text,
+  uint,
+  type Schema,
+  type ValueOf,
+} from '../schema/schema.ts'
 import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
 import { baseDirectoryOf, readText, type ConfigFiles } from './config-files.ts'
@@ -18,7 +31,9 @@ const seriesCount: Schema<number> = {
   read(node, reader, path) {
     const written = node.kind === 'scalar' ? node.text : ''
     const isAmbiguous = /^\d{1,3}([.,'\s]\d{3})+$|^0\d+$/.test(written) || Number(written) % 1 > 0
-    return isAmbiguous ? reader.problem(node.at, path, `${quote(written)} is ambiguous: ${advice}`) : uint().read(node, reader, path)
+    return isAmbiguous
+      ? reader.problem(node.at, path, `${quote(written)} is ambiguous: ${advice}`)
+      : uint().read(node, reader, path)
   },
 }
 
@@ -37,7 +52,12 @@ const exceptions: typeof countsByValue = {
 
 const labelLimit = struct(
   'LabelLimit',
-  { by: field(text()), max_series: field(optional(seriesCount)), except: field(exceptions), enforce: field(bool(), true) },
+  {
+    by: field(text()),
+    max_series: field(optional(seriesCount)),
+    except: field(exceptions),
+    enforce: field(bool(), true),
+  },
   {
     check({ by, max_series, except }, report) {
       if (by === '') report(null, 'missing "by", the name of a label')
@@ -53,7 +73,10 @@ const tenantFields = {
   max_concurrent_queries: field(optional(seriesCount)),
 }
 const tenantLimit = struct('TenantLimit', tenantFields)
-const tenantLimits = struct('TenantLimits', { ...tenantFields, except: field(map(tenantLimit, 'map[string]TenantLimit')) })
+const tenantLimits = struct('TenantLimits', {
+  ...tenantFields,
+  except: field(map(tenantLimit, 'map[string]TenantLimit')),
+})
 
 function tenantLimitsOf(section: ValueOf<typeof tenantLimits>): TenantLimits {
   const over = (base: TenantLimit, given: ValueOf<typeof tenantLimit>): TenantLimit => ({
@@ -62,7 +85,10 @@ function tenantLimitsOf(section: ValueOf<typeof tenantLimits>): TenantLimits {
     queriesMax: given.max_concurrent_queries ?? base.queriesMax,
   })
   const usual = over(defaultTenantLimit, section)
-  return { usual, except: new Map(Object.entries(section.except).map(([tenant, given]) => [tenant, over(usual, given)])) }
+  return {
+    usual,
+    except: new Map(Object.entries(section.except).map(([tenant, given]) => [tenant, over(usual, given)])),
+  }
 }
 
 const limitsFile = struct(
@@ -75,10 +101,12 @@ const limitsFile = struct(
   {
     check(file, report) {
       file.limits.forEach(({ by }, i) => {
-        if (file.limits.findIndex((other) => other.by === by) < i) report(['limits', i, 'by'], `a second limit by ${quote(by)}`)
+        if (file.limits.findIndex((other) => other.by === by) < i)
+          report(['limits', i, 'by'], `a second limit by ${quote(by)}`)
       })
       const bytes = utf8Bytes(JSON.stringify({ ...file, tenants: undefined })).length
-      if (bytes > limits.seriesLimitsBytesMax) report('limits', `the limits take ${bytes} bytes, more than ${limits.seriesLimitsBytesMax}`)
+      if (bytes > limits.seriesLimitsBytesMax)
+        report('limits', `the limits take ${bytes} bytes, more than ${limits.seriesLimitsBytesMax}`)
     },
   },
 )
@@ -98,7 +126,8 @@ export function loadSeriesLimits(
   for (const problem of [...tree.problems, ...reader.problems]) problems.push(problem)
   if (file === undefined || reader.problems.length > 0) return null
   if (tree.documents > 1) warnings.push(`${path} has several YAML documents, and only the first one applies`)
-  else if (isNull(tree.root)) warnings.push(`${path} is empty, so it limits no series. If this is intended, write "limits: []"`)
+  else if (isNull(tree.root))
+    warnings.push(`${path} is empty, so it limits no series. If this is intended, write "limits: []"`)
   return {
     ...(file.tenants !== null && { tenants: tenantLimitsOf(file.tenants) }),
     seriesMax: file.max_series,

@@ -12,7 +12,20 @@ import { hiveFlagTable } from './hive-flags.ts'
 import { kubernetesFlagTable } from './kubernetes-flags.ts'
 import { embeddedPushgatewayFlagTable } from './pushgateway-flags.ts'
 import { expandEnvFlag, webConfigFileFlag, webRoutePrefixFlag } from './shared-flags.ts'
-import { bool, choice, duration, flagTable, float, goDuration, int, onlyIn, size, text, texts, words } from './flag-table.ts'
+import {
+  bool,
+  choice,
+  duration,
+  flagTable,
+  float,
+  goDuration,
+  int,
+  onlyIn,
+  size,
+  text,
+  texts,
+  words,
+} from './flag-table.ts'
 
 const writeMessages = ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request']
 const compressions = ['snappy', 'zstd']
@@ -23,7 +36,10 @@ export const serveFlagTable = [
     ...expandEnvFlag,
     'config.auto-reload': bool('Reload the configuration automatically when its files change.'),
     'config.auto-reload-interval': duration('30s', 'How often --config.auto-reload checks for changes.'),
-    'config.fallback-path': text('', 'Directory for a copy of the last valid configuration, which a start uses if the files are invalid.'),
+    'config.fallback-path': text(
+      '',
+      'Directory for a copy of the last valid configuration, which a start uses if the files are invalid.',
+    ),
     'web.listen-address': texts('0.0.0.0:9090', 'Address for UI, API and metrics. May be repeated.'),
     'auto-gomaxprocs': bool('true', 'Accepted, but has no effect: it concerns the Go runtime.'),
     'auto-gomemlimit': bool('true', 'Limit the size of buffers by the memory of the container or machine.'),
@@ -50,7 +66,9 @@ export const serveFlagTable = [
       'Directory of dashboards exported from Grafana. The page /dashboards displays them.',
     ),
     'web.enable-dashboard-editing': bool('Allow dashboards to be created, changed and deleted in the web application.'),
-    'web.enable-config-api': bool('Allow rule groups and Alertmanager configurations to be saved by API and in the web application.'),
+    'web.enable-config-api': bool(
+      'Allow rule groups and Alertmanager configurations to be saved by API and in the web application.',
+    ),
     'web.open-probes': bool('Answer /-/healthy and /-/ready without authentication, for probes that have no password.'),
     'web.enable-lifecycle': bool('Allow reload and shutdown by HTTP request.'),
     'web.enable-admin-api': bool('Allow the API endpoints that change the database.'),
@@ -59,7 +77,8 @@ export const serveFlagTable = [
       {
         initial: writeMessages,
         values: writeMessages,
-        refusal: (value: string) => `unknown type for remote write protobuf message ${value}, supported: ${writeMessages.join(', ')}`,
+        refusal: (value: string) =>
+          `unknown type for remote write protobuf message ${value}, supported: ${writeMessages.join(', ')}`,
       },
       `Accepted remote-write messages. Supported: ${writeMessages.join(', ')}`,
     ),
@@ -83,7 +102,10 @@ export const serveFlagTable = [
       { placeholder: '<duration>', hidden: true },
       'Maximum time range of a block. Defaults to a tenth of the retention, at most 31d.',
     ),
-    'storage.tsdb.max-block-chunk-segment-size': size({ placeholder: '<bytes>', hidden: true }, 'Maximum size of a chunk file in a block.'),
+    'storage.tsdb.max-block-chunk-segment-size': size(
+      { placeholder: '<bytes>', hidden: true },
+      'Maximum size of a chunk file in a block.',
+    ),
     'storage.tsdb.wal-segment-size': size({ placeholder: '<bytes>', hidden: true }, 'Size of a write-ahead-log file.'),
     'storage.tsdb.retention.time': duration(
       '[DEPRECATED] How long to keep samples, in y, w, d, h, m, s or ms. Defaults to 15d if --storage.tsdb.retention.size is not set either. Use storage.tsdb.retention.time in the configuration instead.',
@@ -106,7 +128,10 @@ export const serveFlagTable = [
     ),
     'storage.tsdb.head-chunks-write-queue-size': int('0', 'Has no effect: head chunks are written with snapshots.'),
     'storage.tsdb.samples-per-chunk': int({ initial: '120', hidden: true }, 'Target number of samples per chunk.'),
-    'storage.tsdb.delayed-compaction.max-percent': int({ initial: '10', hidden: true }, 'Has no effect: compactions run between queries.'),
+    'storage.tsdb.delayed-compaction.max-percent': int(
+      { initial: '10', hidden: true },
+      'Has no effect: compactions run between queries.',
+    ),
     'storage.tsdb.delay-compact-file.path': text(
       '',
       'JSON file that lists uploaded blocks, such as the meta file of a Thanos shipper: other blocks are not compacted yet.',
@@ -150,7 +175,10 @@ export const serveFlagTable = [
       '5m',
       'Has no effect: the write-ahead log is truncated as soon as all its samples are sent.',
     ),
-    'storage.agent.retention.max-time': duration('4h', 'Age at which samples are dropped even if they have not been sent.'),
+    'storage.agent.retention.max-time': duration(
+      '4h',
+      'Age at which samples are dropped even if they have not been sent.',
+    ),
     'storage.agent.checkpoint-from-in-memory-series': bool('Has no effect: there are no checkpoints.'),
     'storage.agent.checkpoint-batch-size': int('1000', 'Has no effect: there are no checkpoints.'),
     'storage.agent.no-lockfile': bool('Do not lock the data directory.'),
@@ -167,7 +195,10 @@ export const serveFlagTable = [
       'Maximum number of samples per remote read; 0: no limit. Does not apply to streamed answers.',
     ),
     'storage.remote.read-concurrent-limit': int('10', 'Maximum number of concurrent remote reads; 0: no limit.'),
-    'storage.remote.read-max-bytes-in-frame': int('1048576', 'Maximum size of a frame in a streamed remote read, before marshalling.'),
+    'storage.remote.read-max-bytes-in-frame': int(
+      '1048576',
+      'Maximum size of a frame in a streamed remote read, before marshalling.',
+    ),
     'web.search.max-limit': int(
       '10000',
       'Maximum value for the parameter "limit" of a search; 0: no maximum. Requires the feature search-api.',
@@ -181,7 +212,10 @@ export const serveFlagTable = [
       '128MB',
       'Maximum size of the record of incidents; at most a quarter of the memory limit. The rule that takes the most loses its oldest first.',
     ),
-    'rules.alert.for-outage-tolerance': duration('1h', 'Maximum outage after which the "for" state of alerts is restored.'),
+    'rules.alert.for-outage-tolerance': duration(
+      '1h',
+      'Maximum outage after which the "for" state of alerts is restored.',
+    ),
     'rules.alert.for-grace-period': duration(
       '10m',
       'Minimum time between restoring an alert and its firing, for alerts whose "for" is longer. Applies only if it is set.',
@@ -197,11 +231,20 @@ export const serveFlagTable = [
       { initial: 'true', hidden: true },
       'Align timestamps of scrapes to their schedule, within --scrape.timestamp-tolerance. Experimental.',
     ),
-    'scrape.timestamp-tolerance': goDuration({ initial: '2ms', hidden: true }, 'How far timestamps may be shifted. Experimental.'),
+    'scrape.timestamp-tolerance': goDuration(
+      { initial: '2ms', hidden: true },
+      'How far timestamps may be shifted. Experimental.',
+    ),
   }),
   ...onlyIn('server', {
-    'alertmanager.notification-queue-capacity': int('10000', 'Maximum number of notifications that wait for an Alertmanager.'),
-    'alertmanager.notification-batch-size': int('256', 'Maximum number of notifications that are sent to an Alertmanager at once.'),
+    'alertmanager.notification-queue-capacity': int(
+      '10000',
+      'Maximum number of notifications that wait for an Alertmanager.',
+    ),
+    'alertmanager.notification-batch-size': int(
+      '256',
+      'Maximum number of notifications that are sent to an Alertmanager at once.',
+    ),
     'alertmanager.drain-notification-queue-on-shutdown': bool(
       'true',
       'Send all waiting notifications before shutting down; false drops them.',
@@ -209,7 +252,10 @@ export const serveFlagTable = [
   }),
   ...embeddedAlertmanagerFlagTable,
   ...flagTable({
-    'query.lookback-delta': duration({ initial: '5m', mode: 'server' }, 'How far back to look for the last sample of a series.'),
+    'query.lookback-delta': duration(
+      { initial: '5m', mode: 'server' },
+      'How far back to look for the last sample of a series.',
+    ),
   }),
   ...embeddedPushgatewayFlagTable,
   ...hiveFlagTable,
@@ -218,18 +264,28 @@ export const serveFlagTable = [
   ...onlyIn('server', {
     'query.timeout': duration('2m', 'Maximum time for a query.'),
     'query.max-concurrency': int('20', 'Maximum number of concurrent queries.'),
-    'query.max-samples': int('50000000', 'Maximum number of samples that a query may hold in memory, and so may return.'),
+    'query.max-samples': int(
+      '50000000',
+      'Maximum number of samples that a query may hold in memory, and so may return.',
+    ),
     'query.convert-classic-histograms-from': texts(
       { placeholder: '<kind>', hidden: true },
       'Native histograms that queries for classic ones also find: nhcb, with the feature promql-native-histograms-as-classic.',
     ),
   }),
   ...flagTable({
-    'scrape.discovery-reload-interval': duration({ initial: '5s', hidden: true }, 'Minimum time between updates of the targets.'),
+    'scrape.discovery-reload-interval': duration(
+      { initial: '5s', hidden: true },
+      'Minimum time between updates of the targets.',
+    ),
     'enable-feature': texts({ placeholder: '<features>' }, 'Features to enable, separated by commas. May be repeated.'),
     agent: bool("Run in 'agent mode', which only scrapes and sends samples by remote write."),
     'log.level': choice(
-      { values: ['debug', 'info', 'warn', 'error'], refusal: (value: string) => `unrecognized log level ${value}`, initial: 'info' },
+      {
+        values: ['debug', 'info', 'warn', 'error'],
+        refusal: (value: string) => `unrecognized log level ${value}`,
+        initial: 'info',
+      },
       'Only log messages of this severity or above. One of: [debug, info, warn, error]',
     ),
     'log.format': choice(
@@ -244,7 +300,10 @@ export type ServeFlags = FlagValues<typeof serveFlagTable>
 export type ServeFlagName = keyof ServeFlags
 
 /** Accepted without effect and without a warning, because they only tune the Go runtime. */
-const inertFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>(['auto-gomaxprocs', 'auto-gomemlimit.refresh-interval'])
+const inertFlags: ReadonlySet<ServeFlagName> = new Set<ServeFlagName>([
+  'auto-gomaxprocs',
+  'auto-gomemlimit.refresh-interval',
+])
 
 /**
  * Prometheus' flags for parts that this program doesn't have, and why they have no effect.
@@ -275,11 +334,17 @@ export type ParsedServeFlags =
   | Readonly<{ kind: 'problem'; message: string; exitCode: 1 | 2 | 3 }>
 
 /** Parses the command line of `serve` without the program's name, and checks combinations of flags. */
-export function parseServeFlags(argv: readonly string[], options: { program: string; version: string }): ParsedServeFlags {
+export function parseServeFlags(
+  argv: readonly string[],
+  options: { program: string; version: string },
+): ParsedServeFlags {
   const parsed = parseFlags(serveFlagTable, argv)
   switch (parsed.kind) {
     case 'help':
-      return { kind: 'help', text: printFlagHelp(options.program, 'The Prometheus monitoring server, as a hive of actors', serveFlagTable) }
+      return {
+        kind: 'help',
+        text: printFlagHelp(options.program, 'The Prometheus monitoring server, as a hive of actors', serveFlagTable),
+      }
     case 'version':
       return { kind: 'version', text: `${options.version}\n` }
     case 'problem':
@@ -300,9 +365,13 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
   }
   const converted = flags['query.convert-classic-histograms-from']
   const odd = converted.find((kind) => kind !== 'nhcb')
-  if (odd !== undefined) return fail(`Error parsing command line arguments: enum value must be one of nhcb, got '${odd}'`, 2)
+  if (odd !== undefined)
+    return fail(`Error parsing command line arguments: enum value must be one of nhcb, got '${odd}'`, 2)
   if (converted.length > 0 && !features.has('promql-native-histograms-as-classic')) {
-    return fail('--query.convert-classic-histograms-from requires --enable-feature=promql-native-histograms-as-classic', 1)
+    return fail(
+      '--query.convert-classic-histograms-from requires --enable-feature=promql-native-histograms-as-classic',
+      1,
+    )
   }
   const rangeMs = flags['web.metadata.default-time-range']
   if (features.has('metadata-default-time-range') && rangeMs <= 0) {
@@ -312,8 +381,10 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
     )
   }
   const maxLimit = flags['web.search.max-limit']
-  if (maxLimit < 0) return fail(`--web.search.max-limit must be non-negative; got ${maxLimit} (use 0 to disable the cap)`, 1)
-  // For samples, 0 means no limit or the default. Here it would delete all incidents, and the size would do so on every node
+  if (maxLimit < 0)
+    return fail(`--web.search.max-limit must be non-negative; got ${maxLimit} (use 0 to disable the cap)`, 1)
+  // For samples, 0 means no limit or the default. Here it would delete all incidents, and the size would do so on every
+  // node
   if (flags['incidents.max-size'] < 1 << 20) return fail('--incidents.max-size must be at least 1MB.', 1)
   if (flags['incidents.retention'] <= 0) return fail('--incidents.retention must be greater than 0.', 1)
   const ofMode = (mode: 'server' | 'agent'): string[] =>
@@ -322,16 +393,24 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
       .map((name) => quote(`--${name}`))
   const wrong = ofMode(flags.agent ? 'server' : 'agent')
   if (wrong.length > 0) {
-    return fail(`The following flag(s) can ${flags.agent ? 'not be used' : 'only be used'} in agent mode: [${wrong.join(' ')}]`, 3)
+    return fail(
+      `The following flag(s) can ${flags.agent ? 'not be used' : 'only be used'} in agent mode: [${wrong.join(' ')}]`,
+      3,
+    )
   }
   if (flags.agent && flags['storage.agent.checkpoint-batch-size'] <= 0) {
     return fail('--storage.agent.checkpoint-batch-size must be greater than 0.', 1)
   }
   const bare = (path: string): string => path.replace(/^(?:\.\/+)+|(?<=.)(?:\/+\.?)+$/g, '')
   if (bare(flags['storage.whole-blocks.path']) === bare(flags['storage.tsdb.path'])) {
-    return fail('--storage.whole-blocks.path must be another directory than --storage.tsdb.path: that one has the blocks of shards.', 1)
+    return fail(
+      '--storage.whole-blocks.path must be another directory than --storage.tsdb.path: that one has the blocks of shards.',
+      1,
+    )
   }
-  const replicaLabel = flags['web.remote-write-receiver.replica-label'].find((name) => name === '__name__' || /^$|[\s,=]/.test(name))
+  const replicaLabel = flags['web.remote-write-receiver.replica-label'].find(
+    (name) => name === '__name__' || /^$|[\s,=]/.test(name),
+  )
   if (replicaLabel !== undefined) {
     return fail(
       `--web.remote-write-receiver.replica-label takes the name of one label other than __name__, and may be repeated; got ${quote(replicaLabel)}`,
@@ -339,32 +418,40 @@ function checkTogether(flags: ServeFlags, given: ReadonlySet<ServeFlagName>): Pa
     )
   }
   const ratio = flags['auto-gomemlimit.ratio']
-  if (!(ratio > 0 && ratio <= 1)) return fail('--auto-gomemlimit.ratio must be greater than 0 and less than or equal to 1.', 1)
+  if (!(ratio > 0 && ratio <= 1))
+    return fail('--auto-gomemlimit.ratio must be greater than 0 and less than or equal to 1.', 1)
   const external = flags['web.external-url']
   if (/^["']|["']$/.test(external))
     return fail(`parse external URL ${quote(redactUrl(external))}: URL must not begin or end with quotes`, 2)
   const cors = regexProblem(flags['web.cors.origin'], { anchored: true })
   if (cors !== null) return fail(`could not compile CORS regex string ${quote(flags['web.cors.origin'])}: ${cors}`, 2)
   const raised: { -readonly [K in ServeFlagName]?: ServeFlags[K] } = {}
-  if ((flags['config.auto-reload'] || features.has('auto-reload-config')) && flags['config.auto-reload-interval'] < 1000) {
+  if (
+    (flags['config.auto-reload'] || features.has('auto-reload-config')) &&
+    flags['config.auto-reload-interval'] < 1000
+  ) {
     raised['config.auto-reload-interval'] = 1000
   }
   if (flags['storage.tsdb.block-reload-interval'] < 1000) {
-    warnings.push('The option --storage.tsdb.block-reload-interval is set to a value less than 1s. Setting it to 1s to avoid overload.')
+    warnings.push(
+      'The option --storage.tsdb.block-reload-interval is set to a value less than 1s. Setting it to 1s to avoid overload.',
+    )
     raised['storage.tsdb.block-reload-interval'] = 1000
   }
   return { kind: 'flags', flags: Object.freeze({ ...flags, ...raised }), given, features, warnings }
 }
 
 /**
- * Names and values for /api/v1/status/flags. `effective` contains values that were determined after parsing, which Prometheus shows instead
- * of the flags' values: retention, block duration and route prefix.
+ * Names and values for /api/v1/status/flags. `effective` contains values that were determined after parsing, which
+ * Prometheus shows instead of the flags' values: retention, block duration and route prefix.
  */
 export function flagsForApi(flags: ServeFlags, effective: Partial<ServeFlags> = {}): Record<string, string> {
   const all: ServeFlags = { ...flags, ...effective }
   const namesOf = ({ name, alias }: FlagSpec): string[] => (alias === undefined ? [name] : [name, alias])
   return Object.fromEntries(
-    serveFlagTable.flatMap((spec) => namesOf(spec).map((name) => [name, redact(`--${name}`, printFlag(spec, all[spec.name]))])),
+    serveFlagTable.flatMap((spec) =>
+      namesOf(spec).map((name) => [name, redact(`--${name}`, printFlag(spec, all[spec.name]))]),
+    ),
   )
 }
 

@@ -2,17 +2,25 @@
 import { bool, choice, text } from './flag-table.ts'
 
 export const expandEnvFlag = {
-  'config.expand-env': bool('Replace ${env:NAME} and ${env:NAME:-default} in the values of prometheus.yml and alertmanager.yml.'),
+  'config.expand-env': bool(
+    'Replace ${env:NAME} and ${env:NAME:-default} in the values of prometheus.yml and alertmanager.yml.',
+  ),
 }
 export const webConfigFileFlag = {
   'web.config.file': text('', '[EXPERIMENTAL] File that configures TLS and users of the web server.'),
-  'web.access.file': text('', 'File that grants rights to users, groups and tokens. Empty: all users may do everything.'),
+  'web.access.file': text(
+    '',
+    'File that grants rights to users, groups and tokens. Empty: all users may do everything.',
+  ),
 }
 export const webSystemdSocketFlag = {
   'web.systemd-socket': bool('Listen on the sockets that systemd passes, instead of --web.listen-address.'),
 }
 export const webRoutePrefixFlag = {
-  'web.route-prefix': text({ placeholder: '<path>' }, 'Prefix of the web endpoints. Defaults to the path of --web.external-url.'),
+  'web.route-prefix': text(
+    { placeholder: '<path>' },
+    'Prefix of the web endpoints. Defaults to the path of --web.external-url.',
+  ),
 }
 
 /** Logging of Alertmanager and Pushgateway. A Prometheus rejects invalid values with other messages. */
@@ -21,5 +29,8 @@ export const loggingFlags = {
     { initial: 'info', values: ['debug', 'info', 'warn', 'error'] },
     'Only log messages with the given severity or above. One of: [debug, info, warn, error]',
   ),
-  'log.format': choice({ initial: 'logfmt', values: ['logfmt', 'json'] }, 'Output format of log messages. One of: [logfmt, json]'),
+  'log.format': choice(
+    { initial: 'logfmt', values: ['logfmt', 'json'] },
+    'Output format of log messages. One of: [logfmt, json]',
+  ),
 }

@@ -4,7 +4,22 @@ import { plainOptions } from '../schema/plain-options.ts'
 import { printSize } from '../schema/quantity.ts'
 import { tlsConfig, toTlsOptions } from '../schema/http-client.ts'
 import { checkHeaders } from './remote-config.ts'
-import { address, always, bool, duration, field, float, int, list, map, oneOf, optional, size, struct, text } from '../schema/schema.ts'
+import {
+  address,
+  always,
+  bool,
+  duration,
+  field,
+  float,
+  int,
+  list,
+  map,
+  oneOf,
+  optional,
+  size,
+  struct,
+  text,
+} from '../schema/schema.ts'
 import type { ValueOf } from '../schema/schema.ts'
 
 const retentionConfig = struct(
@@ -16,7 +31,10 @@ const retentionConfig = struct(
         report('size', `'storage.tsdb.retention.size' must be greater than or equal to 0, got ${printSize(value.size)}`)
       }
       if (!(value.percentage >= 0 && value.percentage <= 100)) {
-        report('percentage', `'storage.tsdb.retention.percentage' must be in the range [0, 100], got ${value.percentage}`)
+        report(
+          'percentage',
+          `'storage.tsdb.retention.percentage' must be in the range [0, 100], got ${value.percentage}`,
+        )
       }
     },
   },
@@ -73,7 +91,10 @@ export type StorageOptions = Readonly<{
 export type RetentionDefault = Readonly<{ timeMs: number; sizeBytes: number }>
 
 /** Adds missing parts of the section, as Prometheus does. */
-export function finishStorage(written: StorageValue, byFlags: RetentionDefault): { value: StorageValue; options: StorageOptions } {
+export function finishStorage(
+  written: StorageValue,
+  byFlags: RetentionDefault,
+): { value: StorageValue; options: StorageOptions } {
   const tsdb = written.tsdb ?? tsdbConfig.defaults()
   const retention = tsdb.retention ?? { time: byFlags.timeMs, size: byFlags.sizeBytes, percentage: 0 }
   const value = Object.freeze({ ...written, tsdb: { ...tsdb, retention } })
@@ -152,7 +173,11 @@ export const otlpConfig = struct(
   },
   {
     check(value, report) {
-      const { promote_all_resource_attributes: all, promote_resource_attributes: promoted, ignore_resource_attributes: ignored } = value
+      const {
+        promote_all_resource_attributes: all,
+        promote_resource_attributes: promoted,
+        ignore_resource_attributes: ignored,
+      } = value
       if (all && promoted.length > 0) {
         report(
           'promote_resource_attributes',
@@ -165,7 +190,10 @@ export const otlpConfig = struct(
           "'ignore_resource_attributes' cannot be configured unless 'promote_all_resource_attributes' is true",
         )
       }
-      const clean = (key: 'promote_resource_attributes' | 'ignore_resource_attributes', adjective: string): readonly string[] => {
+      const clean = (
+        key: 'promote_resource_attributes' | 'ignore_resource_attributes',
+        adjective: string,
+      ): readonly string[] => {
         const names = value[key].map((name) => name.trim())
         const whys = names.flatMap((name, i) =>
           name === ''
@@ -198,6 +226,7 @@ export function translationProblem(strategy: string, validation: 'legacy' | 'utf
 }
 
 export function finishOtlp(value: OtlpValue) {
-  const strategy = (value.translation_strategy || 'UnderscoreEscapingWithSuffixes') as (typeof translationStrategies)[number]
+  const strategy = (value.translation_strategy ||
+    'UnderscoreEscapingWithSuffixes') as (typeof translationStrategies)[number]
   return Object.freeze({ ...plainOptions(value), translationStrategy: strategy })
 }

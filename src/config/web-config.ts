@@ -4,7 +4,21 @@ import { isNull } from '../yaml/scalar.ts'
 import { parseYaml } from '../yaml/tree.ts'
 import { baseDirectoryOf } from './config-files.ts'
 import { plainOptions } from '../schema/plain-options.ts'
-import { Reader, bool, field, filePath, goDuration, int, list, map, nullableList, oneOf, secret, struct, text } from '../schema/schema.ts'
+import {
+  Reader,
+  bool,
+  field,
+  filePath,
+  goDuration,
+  int,
+  list,
+  map,
+  nullableList,
+  oneOf,
+  secret,
+  struct,
+  text,
+} from '../schema/schema.ts'
 import type { Report, ValueOf } from '../schema/schema.ts'
 
 const clientAuths = [
@@ -55,8 +69,12 @@ export const tlsServerConfig = struct('web.TLSConfig', {
   key_file: field(filePath()),
   client_auth_type: field(text()),
   client_ca_file: field(filePath()),
-  cipher_suites: field(list(text({ check: (name) => (cipherSuites.has(name) ? null : `unknown cipher: ${name}`) }), '[]web.Cipher')),
-  curve_preferences: field(list(text({ check: (name) => (curves.has(name) ? null : `unknown curve: ${name}`) }), '[]web.Curve')),
+  cipher_suites: field(
+    list(text({ check: (name) => (cipherSuites.has(name) ? null : `unknown cipher: ${name}`) }), '[]web.Cipher'),
+  ),
+  curve_preferences: field(
+    list(text({ check: (name) => (curves.has(name) ? null : `unknown curve: ${name}`) }), '[]web.Curve'),
+  ),
   min_version: field(tlsVersion, 'TLS12'),
   max_version: field(tlsVersion, 'TLS13'),
   prefer_server_cipher_suites: field(bool(), true),
@@ -83,7 +101,9 @@ export type WebConfigChecks = Readonly<{
   checkKeyPair?: (cert: string, key: string) => string | null
 }>
 
-/** Parses the text of a web configuration file and finds all its problems at once. `config` is null if there are any. */
+/**
+ * Parses the text of a web configuration file and finds all its problems at once. `config` is null if there are any.
+ */
 export function parseWebConfig(source: string, path: string, checks: WebConfigChecks = {}) {
   const tree = parseYaml(source, path)
   const reader = new Reader(tree, { file: path, directory: baseDirectoryOf(path) })
@@ -101,7 +121,10 @@ export function parseWebConfig(source: string, path: string, checks: WebConfigCh
     const where = ['http_server_config', 'headers', name]
     if (allowed === undefined) report(where, `HTTP header ${quote(name)} can not be configured`)
     else if (allowed !== null && !allowed.includes(header)) {
-      report(where, `invalid value for ${name}. Expected one of: [${allowed.map(quote).join(' ')}], but got: ${quote(header)}`)
+      report(
+        where,
+        `invalid value for ${name}. Expected one of: [${allowed.map(quote).join(' ')}], but got: ${quote(header)}`,
+      )
     }
   }
   const tls = checkTls(value.tls_server_config, checks, report)
@@ -143,9 +166,12 @@ export function checkTls(tls: ValueOf<typeof tlsServerConfig>, checks: WebConfig
   const why = cert !== '' && key !== '' && checks.checkKeyPair !== undefined ? checks.checkKeyPair(cert, key) : null
   if (why !== null) report(tls.cert_file === '' ? 'cert' : 'cert_file', `failed to load X509KeyPair: ${why}`)
   const written = tls.client_auth_type
-  const clientAuth = written === '' ? 'NoClientCert' : written === 'RequireClientCert' ? 'RequireAnyClientCert' : written
-  if (!(clientAuths as readonly string[]).includes(clientAuth)) report('client_auth_type', `invalid ClientAuth: ${written}`)
-  else if (hasCa && clientAuth === 'NoClientCert') report(null, "client CA's have been configured without a Client Auth Policy")
+  const clientAuth =
+    written === '' ? 'NoClientCert' : written === 'RequireClientCert' ? 'RequireAnyClientCert' : written
+  if (!(clientAuths as readonly string[]).includes(clientAuth))
+    report('client_auth_type', `invalid ClientAuth: ${written}`)
+  else if (hasCa && clientAuth === 'NoClientCert')
+    report(null, "client CA's have been configured without a Client Auth Policy")
   const { client_auth_type: _, ...own } = tls
   return Object.freeze({
     ...plainOptions(own),
@@ -159,8 +185,10 @@ export function checkTls(tls: ValueOf<typeof tlsServerConfig>, checks: WebConfig
 /** The problem with a bcrypt hash, in the words of golang.org/x/crypto/bcrypt, or null. */
 function bcryptProblem(hash: string): string | null {
   if (hash.length < 59) return 'crypto/bcrypt: hashedSecret too short to be a bcrypted password'
-  if (!hash.startsWith('$')) return `crypto/bcrypt: bcrypt hashes must start with '$', but hashedSecret started with '${hash[0]}'`
-  if (hash[1]! > '2') return `crypto/bcrypt: bcrypt algorithm version '${hash[1]}' requested is newer than current version '2'`
+  if (!hash.startsWith('$'))
+    return `crypto/bcrypt: bcrypt hashes must start with '$', but hashedSecret started with '${hash[0]}'`
+  if (hash[1]! > '2')
+    return `crypto/bcrypt: bcrypt algorithm version '${hash[1]}' requested is newer than current version '2'`
   const cost = hash.slice(hash[2] === '$' ? 3 : 4).slice(0, 2)
   if (!/^[-+]?\d+$/.test(cost)) return `strconv.Atoi: parsing ${quote(cost)}: invalid syntax`
   const number = Number(cost)

@@ -19,6 +19,8 @@ export function conditionOf(panel: Json): Readonly<{ condition: ConditionData | 
   if (rules.length === given.length)
     return { condition: rules.length === 0 ? null : { hides, needsAll: condition !== 'or', rules }, remarks: [] }
   // Where Grafana only hides an empty panel, the panel says why it is empty
-  const hidesEmpty = given.every(({ kind, spec }) => kind === 'ConditionalRenderingData' && recordOf(spec)['value'] !== hides)
+  const hidesEmpty = given.every(
+    ({ kind, spec }) => kind === 'ConditionalRenderingData' && recordOf(spec)['value'] !== hides,
+  )
   return { condition: null, remarks: hidesEmpty ? [] : ['the condition that hides it'] }
 }

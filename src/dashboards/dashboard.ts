@@ -13,11 +13,16 @@ import { variablesOf } from './variables.ts'
 
 export type Place = Readonly<{ uid: string; folder: string; isOwn: boolean; readOnly: string }>
 
-export function dashboardOf(given: Json, { uid, folder, isOwn, readOnly }: Place): Omit<DashboardData, 'scrapeInterval'> {
+export function dashboardOf(
+  given: Json,
+  { uid, folder, isOwn, readOnly }: Place,
+): Omit<DashboardData, 'scrapeInterval'> {
   const file = withInputs(given)
   const sourceOf = sourcesOf(file)
   const panels = allPanels(file).map((panel) => withLibraryModel(panel, file))
-  const byId = new Map(panels.flatMap((panel) => (numberOf(panel['id']) === null ? [] : [[numberOf(panel['id'])!, panel] as const])))
+  const byId = new Map(
+    panels.flatMap((panel) => (numberOf(panel['id']) === null ? [] : [[numberOf(panel['id'])!, panel] as const])),
+  )
   const context = {
     sourceOf,
     byId,

@@ -1,5 +1,5 @@
-// Reads the dashboards in a file below --web.dashboards. The file is JSON as Grafana exports it, the answer of its API, a resource of its
-// new API, or YAML with ConfigMaps that hold such JSON.
+// Reads the dashboards in a file below --web.dashboards. The file is JSON as Grafana exports it, the answer of its API,
+// a resource of its new API, or YAML with ConfigMaps that hold such JSON.
 import { PromhiveError, messageOf } from '../base/errors.ts'
 import { resolveScalar } from '../yaml/scalar.ts'
 import { parseYaml, type YamlNode } from '../yaml/tree.ts'
@@ -24,7 +24,9 @@ export const withoutBom = (text: string): string => text.replace(/^\uFEFF/, '')
 /** Names the first line with bytes that could not be decoded; '' if there is none. */
 export function encodingProblem(text: string): string {
   const at = text.indexOf('\uFFFD')
-  return at < 0 ? '' : `line ${text.slice(0, at).split('\n').length} has characters that are shown as \uFFFD: save the file as UTF-8`
+  return at < 0
+    ? ''
+    : `line ${text.slice(0, at).split('\n').length} has characters that are shown as \uFFFD: save the file as UTF-8`
 }
 
 /**
@@ -45,7 +47,9 @@ export function documentsOf(text: string, file: string): readonly Document[] {
   return good
 }
 
-/** The file lists providers of dashboards, or data sources. Before Grafana 5, the list of providers was the whole file. */
+/**
+ * The file lists providers of dashboards, or data sources. Before Grafana 5, the list of providers was the whole file.
+ */
 const isProvisioning = (yaml: string): boolean =>
   !/^(kind|panels|rows):/m.test(yaml) && /^(providers:|datasources:|[- ] type: *['"]?file\b)/m.test(yaml)
 
@@ -64,7 +68,11 @@ function dashboardIn(value: unknown): Json | null {
   if (Object.keys(recordOf(outer['spec'])).length > 0) {
     const spec = recordOf(outer['spec'])
     const uid = textOf(recordOf(outer['metadata'])['name'])
-    return dashboardIn({ uid, folderTitle: recordOf(recordOf(outer['metadata'])['annotations'])['grafana_folder'], ...spec })
+    return dashboardIn({
+      uid,
+      folderTitle: recordOf(recordOf(outer['metadata'])['annotations'])['grafana_folder'],
+      ...spec,
+    })
   }
   if ('elements' in outer && 'layout' in outer) return classicForm(outer)
   return Array.isArray(outer['panels']) || Array.isArray(outer['rows']) ? outer : null
@@ -80,13 +88,16 @@ function ofYaml(text: string, file: string): readonly Found[] {
     if (problem !== undefined)
       throw new PromhiveError('DECODE', `cannot read dashboards from ${file}: line ${problem.line}: ${problem.message}`)
     const resource = recordOf(valueOf(root))
-    return (Array.isArray(resource['items']) ? recordsOf(resource['items']) : [resource]).flatMap((item) => ofResource(item, blocks, file))
+    return (Array.isArray(resource['items']) ? recordsOf(resource['items']) : [resource]).flatMap((item) =>
+      ofResource(item, blocks, file),
+    )
   })
 }
 
 /**
  * Replaces each block of text under a key that ends in `.json` by its number, before the YAML is parsed.
- * These blocks are long dashboards in short resources, and the parser would take most of a second for the dashboards of a cluster.
+ * These blocks are long dashboards in short resources, and the parser would take most of a second for the dashboards of
+ * a cluster.
  */
 function withoutDashboards(text: string): Readonly<{ short: string; blocks: readonly string[] }> {
   const blocks: string[] = []

@@ -1,5 +1,5 @@
-// Resolves what Grafana adds to a dashboard that is exported for another instance: `__elements` has its library panels, and
-// `__inputs` the values of its constants.
+// Resolves what Grafana adds to a dashboard that is exported for another instance: `__elements` has its library panels,
+// and `__inputs` the values of its constants.
 import { defined, recordOf, recordsOf, textOf, type Json } from './json.ts'
 
 /** The library panel to which a panel refers; null if it is an ordinary panel, or if the file lacks it. */
@@ -32,5 +32,8 @@ export function withInputs(dashboard: Json): Json {
   })
   // Some files also use them directly in queries
   const direct = constants.map(({ name, value }) => ({ type: 'constant', name, query: value }))
-  return { ...dashboard, templating: { list: [...list, ...direct.filter(({ name }) => !list.some((one) => one['name'] === name))] } }
+  return {
+    ...dashboard,
+    templating: { list: [...list, ...direct.filter(({ name }) => !list.some((one) => one['name'] === name))] },
+  }
 }

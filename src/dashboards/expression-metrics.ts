@@ -1,7 +1,29 @@
 // Finds the metric names in an expression that still contains dashboard variables, which no PromQL parser accepts.
 
 const groupings = /\b(?:by|without|on|ignoring|group_left|group_right)\s*\([^()]*\)/gi
-const keywords = new Set(['and', 'or', 'unless', 'bool', 'offset', 'by', 'without', 'on', 'ignoring', 'group_left', 'group_right', 'inf', 'nan', 'start', 'end', 'atan2', 'fill', 'fill_left', 'fill_right', 'anchored', 'smoothed']) // prettier-ignore
+const keywords = new Set([
+  'and',
+  'or',
+  'unless',
+  'bool',
+  'offset',
+  'by',
+  'without',
+  'on',
+  'ignoring',
+  'group_left',
+  'group_right',
+  'inf',
+  'nan',
+  'start',
+  'end',
+  'atan2',
+  'fill',
+  'fill_left',
+  'fill_right',
+  'anchored',
+  'smoothed',
+])
 
 export function metricsIn(expr: string): ReadonlySet<string> {
   const found = new Set<string>()
@@ -13,7 +35,8 @@ export function metricsIn(expr: string): ReadonlySet<string> {
     .replace(/\{[^{}]*\}/g, ' ')
     .replace(/\[[^\]]*\]/g, ' ')
     .replace(groupings, ' ')
-  for (const [name] of bare.matchAll(/(?<![\w:])[a-zA-Z_:][\w:]*(?![\w:]*\s*\()/g)) if (!keywords.has(name.toLowerCase())) found.add(name)
+  for (const [name] of bare.matchAll(/(?<![\w:])[a-zA-Z_:][\w:]*(?![\w:]*\s*\()/g))
+    if (!keywords.has(name.toLowerCase())) found.add(name)
   return found
 }
 

@@ -20,7 +20,9 @@ export function fieldOf(from: Json): FieldData {
     displayName: text(from['displayName']),
     noValue: text(from['noValue']),
     thresholds:
-      'thresholds' in from && Object.keys(recordOf(from['thresholds'])).length > 0 ? thresholdsOf(recordOf(from['thresholds'])) : undefined,
+      'thresholds' in from && Object.keys(recordOf(from['thresholds'])).length > 0
+        ? thresholdsOf(recordOf(from['thresholds']))
+        : undefined,
     mappings: listOf(from['mappings']).length > 0 ? recordsOf(from['mappings']).flatMap(mappingsOf) : undefined,
     colorMode: text(color['mode']),
     color: text(color['fixedColor']),
@@ -67,7 +69,14 @@ function thresholdsOf(from: Json): FieldData['thresholds'] {
 export function mappingsOf(from: Json): readonly MappingData[] {
   const options = recordOf(from['options'])
   const result = recordOf(options['result'])
-  const mapping = { kind: 'value', match: '', from: null, to: null, text: textOf(result['text']), color: textOf(result['color']) } as const
+  const mapping = {
+    kind: 'value',
+    match: '',
+    from: null,
+    to: null,
+    text: textOf(result['text']),
+    color: textOf(result['color']),
+  } as const
   if (from['type'] === 'value')
     return Object.entries(options).map(([match, one]) => ({
       ...mapping,
@@ -75,13 +84,15 @@ export function mappingsOf(from: Json): readonly MappingData[] {
       text: textOf(recordOf(one)['text']),
       color: textOf(recordOf(one)['color']),
     }))
-  if (from['type'] === 'range') return [{ ...mapping, kind: 'range', from: numberOf(options['from']), to: numberOf(options['to']) }]
+  if (from['type'] === 'range')
+    return [{ ...mapping, kind: 'range', from: numberOf(options['from']), to: numberOf(options['to']) }]
   if (from['type'] === 'regex') return [{ ...mapping, kind: 'regex', match: textOf(options['pattern']) }]
   if (from['type'] === 'special') return [{ ...mapping, kind: 'special', match: textOf(options['match']) }]
   if (typeof from['type'] === 'string' && numberOf(from['type']) === null) return []
   const text = textOf(from['text'])
   if (from['from'] === 'null') return [{ ...mapping, kind: 'special', match: 'null', text }]
-  if (numberOf(from['type']) === 2) return [{ ...mapping, kind: 'range', from: numberOf(from['from']), to: numberOf(from['to']), text }]
+  if (numberOf(from['type']) === 2)
+    return [{ ...mapping, kind: 'range', from: numberOf(from['from']), to: numberOf(from['to']), text }]
   const match = textOf(from['value'])
   return [{ ...mapping, ...(match === 'null' && { kind: 'special' }), match, text }]
 }
@@ -100,16 +111,26 @@ const matchers = ['byName', 'byNames', 'byRegexp', 'byType', 'byFrameRefID', 'by
 
 /** The names of the matchers in these overrides that are not supported. */
 export const unknownMatchers = (overrides: readonly Json[]): readonly string[] =>
-  overrides.map((one) => textOf(recordOf(one['matcher'])['id'])).filter((id) => id !== '' && !matchers.some((known) => known === id))
+  overrides
+    .map((one) => textOf(recordOf(one['matcher'])['id']))
+    .filter((id) => id !== '' && !matchers.some((known) => known === id))
 
-/** Grafana saves a click in a legend as an override that hides all other series. Applied here, nobody could bring them back. */
+/**
+ * Grafana saves a click in a legend as an override that hides all other series. Applied here, nobody could bring them
+ * back.
+ */
 export const isSavedSelection = ({ __systemRef: origin }: Json): boolean => origin === 'hideSeriesFrom'
 
-/** The properties of an override, whose ids are paths such as `custom.hideFrom.viz`, in the shape of a panel's defaults. */
+/**
+ * The properties of an override, whose ids are paths such as `custom.hideFrom.viz`, in the shape of a panel's defaults.
+ */
 export function propertiesOf(override: Json): Json {
   const withValue = (outer: unknown, [key, ...rest]: readonly string[], value: unknown): unknown =>
     key === undefined ? value : { ...recordOf(outer), [key]: withValue(recordOf(outer)[key], rest, value) }
-  return recordsOf(override['properties']).reduce((all, { id, value }) => recordOf(withValue(all, textOf(id).split('.', 3), value)), {})
+  return recordsOf(override['properties']).reduce(
+    (all, { id, value }) => recordOf(withValue(all, textOf(id).split('.', 3), value)),
+    {},
+  )
 }
 
 /** An override without a value for one of these removes the panel's. */
@@ -130,7 +151,11 @@ export function overrideOf(from: Json): OverrideData | null {
     match: id === 'byNames' ? textsOf(comparison['names']) : id === 'byValue' ? [] : [textOf(options)],
     value:
       id === 'byValue'
-        ? { reducer: textOf(comparison['reducer']), op: textOf(comparison['op'], 'eq'), value: numberOf(comparison['value']) ?? 0 }
+        ? {
+            reducer: textOf(comparison['reducer']),
+            op: textOf(comparison['op'], 'eq'),
+            value: numberOf(comparison['value']) ?? 0,
+          }
         : null,
     field,
     ...(cleared.length > 0 && { cleared }),

@@ -1,6 +1,12 @@
-// All dashboards of this server: saved ones, those of --web.dashboards, of ConfigMaps and of tenants, and built-in ones. A request checks
-// the files for changes, at most every few seconds, and reads changed ones again. Only the data for lists is kept in memory.
-import { tenantUid, type DashboardData, type DashboardList, type ListedDashboard } from '../../protocols/http/dashboards.ts'
+// All dashboards of this server: saved ones, those of --web.dashboards, of ConfigMaps and of tenants, and built-in
+// ones. A request checks the files for changes, at most every few seconds, and reads changed ones again. Only the data
+// for lists is kept in memory.
+import {
+  tenantUid,
+  type DashboardData,
+  type DashboardList,
+  type ListedDashboard,
+} from '../../protocols/http/dashboards.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { isInaccessible } from '../base/file-errors.ts'
 import { limits } from '../base/limits.ts'
@@ -35,7 +41,10 @@ export interface DashboardFiles {
   list(): readonly Found[]
   /** Null if the file has gone, or is a link to a place outside of the directory. */
   read(path: string): string | null
-  /** Why the server cannot replace a file, or for the path '' add one; '' if it can. Missing if the files are in ConfigMaps. */
+  /**
+   * Why the server cannot replace a file, or for the path '' add one; '' if it can. Missing if the files are in
+   * ConfigMaps.
+   */
   whyReadOnly?(path: string): string
   /** Precedes the paths in messages, to tell them from those of --web.dashboards. */
   readonly prefix?: string
@@ -138,7 +147,10 @@ export class DashboardLibrary {
   /** Throws NOT_FOUND. */
   async open(uid: string, viewer = this.#jobs): Promise<Omit<DashboardData, 'scrapeInterval'>> {
     const { document, listed } = await this.#document(uid, viewer)
-    return { ...dashboardOf(document.dashboard, { ...listed, uid }), ...(listed.tenant !== undefined && { tenant: listed.tenant }) }
+    return {
+      ...dashboardOf(document.dashboard, { ...listed, uid }),
+      ...(listed.tenant !== undefined && { tenant: listed.tenant }),
+    }
   }
 
   /** The dashboard as a file for Grafana. Throws NOT_FOUND. */
@@ -155,11 +167,15 @@ export class DashboardLibrary {
   async #document(uid: string, viewer: Viewer): Promise<Located> {
     await this.refresh()
     const files = this.#filesFor(viewer)
-    const inFile = this.#find(files, ({ listed }, file) => listed.uid === uid || namespacedUid(listed.uid, file) === uid)
+    const inFile = this.#find(
+      files,
+      ({ listed }, file) => listed.uid === uid || namespacedUid(listed.uid, file) === uid,
+    )
     if (inFile !== null) return inFile
     if (uid.startsWith(jobUid(''))) return this.#ofJob(uid.slice(jobUid('').length), viewer)
     const own = this.#ownEntries.find(({ listed }) => listed.uid === uid)
-    if (own !== undefined) return { document: builtInDocument(this.#own[own.at]!.dashboard), listed: own.listed, file: null }
+    if (own !== undefined)
+      return { document: builtInDocument(this.#own[own.at]!.dashboard), listed: own.listed, file: null }
     // The links between a tenant's imported dashboards do not name the tenant
     const linked = viewer.hasTenant === undefined ? null : this.#find(files, (_, { owned }) => owned?.uid === uid)
     if (linked === null) throw new PromhiveError('NOT_FOUND', `there is no dashboard ${JSON.stringify(uid)}`)
@@ -182,7 +198,10 @@ export class DashboardLibrary {
     return null
   }
 
-  /** In the order of precedence. ConfigMaps of other namespaces than the viewer's come last, so they cannot take a uid from it. */
+  /**
+   * In the order of precedence. ConfigMaps of other namespaces than the viewer's come last, so they cannot take a uid
+   * from it.
+   */
   #filesFor({ hasTenant = () => true }: Viewer): FileEntry[] {
     const isForeign = ({ namespace }: FileEntry): boolean => namespace !== undefined && !hasTenant(namespace)
     return [...this.#known.values()]
@@ -192,7 +211,8 @@ export class DashboardLibrary {
 
   async #ofJob(job: string, jobs: Jobs): Promise<Located> {
     const metrics = await jobs.metrics(job)
-    if (metrics.names.length === 0) throw new PromhiveError('NOT_FOUND', `there are no metrics of a job ${JSON.stringify(job)}`)
+    if (metrics.names.length === 0)
+      throw new PromhiveError('NOT_FOUND', `there are no metrics of a job ${JSON.stringify(job)}`)
     return { document: builtInDocument(await jobDashboard(job, metrics)), listed: jobEntry(job), file: null }
   }
 
@@ -208,7 +228,8 @@ export class DashboardLibrary {
       if (problem !== '') problems.push({ file, problem })
       for (const entry of entries) {
         const { uid: written, folder } = entry.listed
-        const uid = (shown.get(written)?.namespace ?? namespace) === namespace ? written : namespacedUid(written, { namespace })
+        const uid =
+          (shown.get(written)?.namespace ?? namespace) === namespace ? written : namespacedUid(written, { namespace })
         const first = shown.get(uid) ?? { file, namespace, entry }
         if (first.entry !== entry)
           problems.push({ file, problem: `its uid ${uid} is that of a dashboard in ${first.file}, which is shown` })
@@ -241,7 +262,8 @@ export class DashboardLibrary {
   async #readChanged(): Promise<void> {
     const next = new Map<string, FileEntry>()
     for (const source of this.#sources) {
-      const report = (path: string, problem: string): void => void next.set(path, { path, stamp: '', entries: [], problem, source })
+      const report = (path: string, problem: string): void =>
+        void next.set(path, { path, stamp: '', entries: [], problem, source })
       let found: readonly Found[] = []
       try {
         found = source.list()
@@ -256,7 +278,8 @@ export class DashboardLibrary {
         const before = this.#known.get(key)
         next.set(key, before?.stamp === stamp ? before : await this.#readFile(source, file, stamp))
       }
-      if (found.length > read.length) report(`${source.name} …`, `there are ${found.length} files, of which the first ${filesMax} are read`)
+      if (found.length > read.length)
+        report(`${source.name} …`, `there are ${found.length} files, of which the first ${filesMax} are read`)
     }
     this.#known = next
   }
@@ -315,7 +338,12 @@ const jobEntry = (job: string): ListedDashboard => ({
 })
 
 /** @param path '' for a built-in dashboard. */
-function entryOf(document: Document, path: string, pathFolder: string, readOnly: string): Pick<Entry, 'listed' | 'metrics'> {
+function entryOf(
+  document: Document,
+  path: string,
+  pathFolder: string,
+  readOnly: string,
+): Pick<Entry, 'listed' | 'metrics'> {
   const isOwn = path === ''
   // a dashboard without a uid gets one from the path of its file
   const uid =
@@ -334,5 +362,8 @@ function entryOf(document: Document, path: string, pathFolder: string, readOnly:
     isOwn,
     readOnly,
   }
-  return { listed, metrics: new Set(shown.flatMap(({ queries }) => queries.flatMap(({ expr }) => [...metricsIn(expr)]))) }
+  return {
+    listed,
+    metrics: new Set(shown.flatMap(({ queries }) => queries.flatMap(({ expr }) => [...metricsIn(expr)]))),
+  }
 }

@@ -1,10 +1,21 @@
-// Converts the format that Grafana writes since version 13, which stores panels, queries and positions separately, to the classic format.
+// Converts the format that Grafana writes since version 13, which stores panels, queries and positions separately, to
+// the classic format.
 import { appendAll } from '../base/append-all.ts'
 import { numberOf, recordOf, recordsOf, textOf, type Json } from './json.ts'
 import { withPath } from './panel-paths.ts'
 import { SectionVariables, withRenames, type Renames } from './section-variables.ts'
 
-const sorts = ['disabled', 'alphabeticalAsc', 'alphabeticalDesc', 'numericalAsc', 'numericalDesc', 'alphabeticalCaseInsensitiveAsc', 'alphabeticalCaseInsensitiveDesc', 'naturalAsc', 'naturalDesc'] // prettier-ignore
+const sorts = [
+  'disabled',
+  'alphabeticalAsc',
+  'alphabeticalDesc',
+  'numericalAsc',
+  'numericalDesc',
+  'alphabeticalCaseInsensitiveAsc',
+  'alphabeticalCaseInsensitiveDesc',
+  'naturalAsc',
+  'naturalDesc',
+]
 const variableTypes: Readonly<Record<string, string>> = {
   QueryVariable: 'query',
   CustomVariable: 'custom',
@@ -53,7 +64,12 @@ function variable(whole: Json): Json {
     isOfSection: whole['isOfSection'],
     type: variableTypes[textOf(kind)] ?? '',
     // the classic format stores the type of a data source variable as its query
-    query: kind === 'DatasourceVariable' ? spec['pluginId'] : 'spec' in query ? queryText(recordOf(query['spec'])) : spec['query'],
+    query:
+      kind === 'DatasourceVariable'
+        ? spec['pluginId']
+        : 'spec' in query
+          ? queryText(recordOf(query['spec']))
+          : spec['query'],
     // filter variables have no query, and name their data source themselves
     datasource: kind === 'AdhocVariable' ? (spec['datasource'] ?? sourceOf({ ...whole, kind: '' })) : sourceOf(query),
     sort: Math.max(0, sorts.indexOf(textOf(spec['sort']))),
@@ -91,7 +107,12 @@ function repeatAndCondition(owner: Json, renames: Renames): Json {
     kind,
     spec: { ...recordOf(spec), variable: renamed(recordOf(spec)['variable']) },
   }))
-  return { repeat: renamed(value), repeatDirection: direction, maxPerRow, ...(items.length > 0 && { condition: { ...condition, items } }) }
+  return {
+    repeat: renamed(value),
+    repeatDirection: direction,
+    maxPerRow,
+    ...(items.length > 0 && { condition: { ...condition, items } }),
+  }
 }
 
 /** @param item of a layout, which names the panel among the elements. */
@@ -164,7 +185,10 @@ function inRows(rows: readonly Json[], context: Context, top: number): Arranged 
     const spec = recordOf(given)
     const { depth } = context
     const renames = context.variables.add(spec, context.renames)
-    const header = spec['hideHeader'] === true ? { transparent: true } : { title: spec['title'], collapsed: spec['collapse'] === true }
+    const header =
+      spec['hideHeader'] === true
+        ? { transparent: true }
+        : { title: spec['title'], collapsed: spec['collapse'] === true }
     panels.push({
       type: 'row',
       depth,
@@ -189,7 +213,13 @@ function asPlaced(items: readonly Json[], context: Context, top: number): Arrang
       height = Math.max(height, y + 1 + inside.height)
       const gridPos = { x: 0, y: top + y, w: columns, h: 1 }
       return [
-        { type: 'row', title: spec['title'], collapsed: spec['collapsed'], repeat: recordOf(spec['repeat'])['value'], gridPos },
+        {
+          type: 'row',
+          title: spec['title'],
+          collapsed: spec['collapsed'],
+          repeat: recordOf(spec['repeat'])['value'],
+          gridPos,
+        },
         ...inside.panels,
       ]
     }
@@ -204,7 +234,10 @@ function asPlaced(items: readonly Json[], context: Context, top: number): Arrang
 function evenly(items: readonly Json[], spec: Json, context: Context, top: number): Arranged {
   const perRow = Math.max(1, Math.min(items.length, numberOf(spec['maxColumnCount']) ?? 3, columns))
   const w = Math.floor(columns / perRow)
-  const h = { short: 5, tall: 14, custom: Math.ceil((numberOf(spec['rowHeight']) ?? 320) / 38) }[textOf(spec['rowHeightMode'])] ?? 9
+  const h =
+    { short: 5, tall: 14, custom: Math.ceil((numberOf(spec['rowHeight']) ?? 320) / 38) }[
+      textOf(spec['rowHeightMode'])
+    ] ?? 9
   const panels = items.map(({ spec: item }, i) => {
     const gridPos = { x: (i % perRow) * w, y: top + Math.floor(i / perRow) * h, w, h }
     return panel(recordOf(item), context, gridPos)

@@ -1,4 +1,5 @@
-// Converts old kinds of Grafana panels to the kinds that replaced them: `graph`, `singlestat`, the old `table` and the old heat map.
+// Converts old kinds of Grafana panels to the kinds that replaced them: `graph`, `singlestat`, the old `table` and the
+// old heat map.
 import { numberOf, recordOf, recordsOf, textOf, textsOf, type Json } from './json.ts'
 
 /** Converts a panel of an old kind; returns other panels unchanged. */
@@ -9,10 +10,12 @@ export function migratedPanel(panel: Json): Json {
   if (type === 'singlestat' || type === 'grafana-singlestat-panel') return singleStat(panel)
   const options = recordOf(panel['options'])
   // Grafana 7 added an empty `fieldConfig` to old tables
-  const hasOnlyStyles = !isNew || (!('showHeader' in options) && recordsOf(recordOf(panel['fieldConfig'])['overrides']).length === 0)
+  const hasOnlyStyles =
+    !isNew || (!('showHeader' in options) && recordsOf(recordOf(panel['fieldConfig'])['overrides']).length === 0)
   if ((type === 'table' || type === 'table-old') && 'styles' in panel && hasOnlyStyles) return table(panel)
   if ('fieldOptions' in options && !('reduceOptions' in options)) return withFieldConfig(panel, options)
-  if (type === 'heatmap' && (!isNew || 'dataFormat' in panel) && !('calculate' in recordOf(panel['options']))) return heatMap(panel)
+  if (type === 'heatmap' && (!isNew || 'dataFormat' in panel) && !('calculate' in recordOf(panel['options'])))
+    return heatMap(panel)
   if (type === 'grafana-piechart-panel') return pie(panel)
   if (type === 'grafana-polystat-panel') return polygons(panel)
   if (type === 'alertlist' && Object.keys(options).length === 0) return alertList(panel)
@@ -40,9 +43,13 @@ const override = (id: string, options: unknown, properties: Json): Json => ({
     .map(([name, value]) => ({ id: name, value })),
 })
 
-const byAlias = (alias: string, properties: Json): Json => override(/^\/.*\/[a-z]*$/.test(alias) ? 'byRegexp' : 'byName', alias, properties)
+const byAlias = (alias: string, properties: Json): Json =>
+  override(/^\/.*\/[a-z]*$/.test(alias) ? 'byRegexp' : 'byName', alias, properties)
 
-/** Converts a polystat panel, which draws a polygon for each series, coloured by its value, to a stat panel with the same colours. */
+/**
+ * Converts a polystat panel, which draws a polygon for each series, coloured by its value, to a stat panel with the
+ * same colours.
+ */
 function polygons(panel: Json): Json {
   const options = recordOf(panel['options'])
   const config = recordOf(panel['fieldConfig'])
@@ -68,12 +75,18 @@ function polygons(panel: Json): Json {
   }
 }
 
-const legendHeadings = new Map(Object.entries({ min: 'Min', max: 'Max', avg: 'Mean', current: 'Last *', total: 'Total' }))
+const legendHeadings = new Map(
+  Object.entries({ min: 'Min', max: 'Max', avg: 'Mean', current: 'Last *', total: 'Total' }),
+)
 
 /** Grafana 6 kept the reducer, unit and thresholds of stats and gauges in `fieldOptions`. */
 function withFieldConfig(panel: Json, options: Json): Json {
   const { calcs, values, limit, defaults, overrides, ...oldest } = recordOf(options['fieldOptions'])
-  const { thresholds, title, ...rest }: Json = { thresholds: oldest['thresholds'], mappings: oldest['mappings'], ...recordOf(defaults) }
+  const { thresholds, title, ...rest }: Json = {
+    thresholds: oldest['thresholds'],
+    mappings: oldest['mappings'],
+    ...recordOf(defaults),
+  }
   const steps = Array.isArray(thresholds) ? { mode: 'absolute', steps: thresholds } : thresholds
   return {
     fieldConfig: { defaults: { ...rest, displayName: title, thresholds: steps }, overrides },
@@ -87,14 +100,19 @@ function graph(panel: Json): Json {
   const legend = recordOf(panel['legend'])
   const overrides: Json[] = []
   for (const [alias, color] of Object.entries(recordOf(panel['aliasColors']))) {
-    if (typeof color === 'string') overrides.push(override('byName', alias, { color: { mode: 'fixed', fixedColor: color } }))
+    if (typeof color === 'string')
+      overrides.push(override('byName', alias, { color: { mode: 'fixed', fixedColor: color } }))
   }
   for (const series of recordsOf(panel['seriesOverrides']))
     overrides.push(byAlias(textOf(series['alias']), seriesProperties(series, right)))
   for (const [option, reducer] of Object.entries({ hideZero: 'allIsZero', hideEmpty: 'allIsNull' }))
     if (legend[option] === true)
       overrides.push(
-        override('byValue', { reducer, op: 'gte', value: 0 }, { 'custom.hideFrom': { legend: true, tooltip: true, viz: false } }),
+        override(
+          'byValue',
+          { reducer, op: 'gte', value: 0 },
+          { 'custom.hideFrom': { legend: true, tooltip: true, viz: false } },
+        ),
       )
   const mode = textOf(recordOf(panel['xaxis'])['mode'])
   const thresholds = recordsOf(panel['thresholds']).filter((one) => numberOf(one['value']) !== null)
@@ -106,7 +124,9 @@ function graph(panel: Json): Json {
     ...(thresholds.length > 0 && { thresholdsStyle: { mode: thresholdsStyle(thresholds) } }),
   }
   const sortBy = legendHeadings.get(textOf(legend['sort']))
-  const calcs = ['min', 'max', 'avg', 'current', 'total'].filter((name) => legend[name] === true).map((name) => reducers[name])
+  const calcs = ['min', 'max', 'avg', 'current', 'total']
+    .filter((name) => legend[name] === true)
+    .map((name) => reducers[name])
   return {
     ...panel,
     type: mode === 'series' ? 'barchart' : mode === 'histogram' ? 'histogram' : 'timeseries',
@@ -176,8 +196,10 @@ function seriesProperties(series: Json, right: Json): Json {
   const isRight = numberOf(series['yaxis']) === 2
   return {
     'custom.fillOpacity': set('fill', (numberOf(series['fill']) ?? 0) * 10),
-    'custom.lineWidth': series['lines'] === false && series['bars'] !== true ? 0 : set('linewidth', series['linewidth']),
-    'custom.drawStyle': series['bars'] === true ? 'bars' : series['points'] === true && series['lines'] === false ? 'points' : undefined,
+    'custom.lineWidth':
+      series['lines'] === false && series['bars'] !== true ? 0 : set('linewidth', series['linewidth']),
+    'custom.drawStyle':
+      series['bars'] === true ? 'bars' : series['points'] === true && series['lines'] === false ? 'points' : undefined,
     'custom.lineStyle': series['dashes'] === true ? { fill: 'dash' } : undefined,
     'custom.lineInterpolation': series['steppedLine'] === true ? 'stepAfter' : undefined,
     'custom.stacking': set('stack', { mode: series['stack'] === false ? 'none' : 'normal' }),
@@ -197,7 +219,9 @@ function seriesProperties(series: Json, right: Json): Json {
 
 /** Converts thresholds such as `"50,80"`, with one colour below, between and above them. */
 function oldThresholds(text: unknown, colors: readonly string[]): Json | undefined {
-  const values = (Array.isArray(text) ? textsOf(text) : textOf(text).split(',')).map(numberOf).filter((value) => value !== null)
+  const values = (Array.isArray(text) ? textsOf(text) : textOf(text).split(','))
+    .map(numberOf)
+    .filter((value) => value !== null)
   if (colors.length === 0) return undefined
   return {
     mode: 'absolute',
@@ -213,14 +237,19 @@ function oldMappings(from: Json): readonly Json[] {
   )
   const ranges = recordsOf(from['rangeMaps'])
     .filter((one) => one['from'] !== 'null')
-    .map((one) => ({ type: 'range', options: { from: numberOf(one['from']), to: numberOf(one['to']), result: { text: one['text'] } } }))
+    .map((one) => ({
+      type: 'range',
+      options: { from: numberOf(one['from']), to: numberOf(one['to']), result: { text: one['text'] } },
+    }))
   return numberOf(from['mappingType']) === 2 ? ranges : values
 }
 
 function singleStat(panel: Json): Json {
   const gauge = recordOf(panel['gauge'])
   const isGauge = gauge['show'] === true
-  const column = recordsOf(panel['targets']).some(({ format }) => format === 'table') ? textOf(panel['tableColumn']) : ''
+  const column = recordsOf(panel['targets']).some(({ format }) => format === 'table')
+    ? textOf(panel['tableColumn'])
+    : ''
   const prefix = textOf(panel['prefix'])
   const postfix = textOf(panel['postfix']).trim()
   const affix = postfix !== '' ? `suffix:${postfix}` : prefix !== '' ? `prefix:${prefix}` : 'none'
@@ -240,7 +269,10 @@ function singleStat(panel: Json): Json {
       overrides: [],
     },
     options: {
-      reduceOptions: { calcs: [reducerOf(panel['valueName'], 'mean')], ...(column !== '' && { fields: `/^${column}$/` }) },
+      reduceOptions: {
+        calcs: [reducerOf(panel['valueName'], 'mean')],
+        ...(column !== '' && { fields: `/^${column}$/` }),
+      },
       colorMode: panel['colorBackground'] === true ? 'background' : panel['colorValue'] === true ? 'value' : 'none',
       graphMode: recordOf(panel['sparkline'])['show'] === true ? 'area' : 'none',
       textMode: panel['valueName'] === 'name' ? 'name' : 'value',
@@ -257,16 +289,24 @@ function table(panel: Json): Json {
     timeseries_aggregations: [
       {
         id: 'reduce',
-        options: { reducers: recordsOf(panel['columns']).map(({ value }) => reducerOf(value, 'mean')), includeTimeField: false },
+        options: {
+          reducers: recordsOf(panel['columns']).map(({ value }) => reducerOf(value, 'mean')),
+          includeTimeField: false,
+        },
       },
     ],
   }
   const sort = recordOf(panel['sort'])
   // The style for all columns is a default, so the others must override it
-  const styles = recordsOf(panel['styles']).toSorted((a, b) => Number(b['pattern'] === '/.*/') - Number(a['pattern'] === '/.*/'))
+  const styles = recordsOf(panel['styles']).toSorted(
+    (a, b) => Number(b['pattern'] === '/.*/') - Number(a['pattern'] === '/.*/'),
+  )
   return {
     ...panel,
-    transformations: [...recordsOf(panel['transformations']), ...(transformations[transform] ?? [{ id: 'merge', options: {} }])],
+    transformations: [
+      ...recordsOf(panel['transformations']),
+      ...(transformations[transform] ?? [{ id: 'merge', options: {} }]),
+    ],
     fieldConfig: { defaults: {}, overrides: styles.map(style) },
     options: { showHeader: panel['showHeader'] !== false, oldSort: sort },
   }
@@ -285,9 +325,12 @@ function style(from: Json): Json {
     'custom.hidden': type === 'hidden',
     'custom.align': textOf(from['align']) === 'auto' ? undefined : from['align'],
     thresholds: colorMode === '' ? undefined : thresholds,
-    'custom.cellOptions': colorMode === '' ? undefined : { type: colorMode === 'value' ? 'color-text' : 'color-background' },
+    'custom.cellOptions':
+      colorMode === '' ? undefined : { type: colorMode === 'value' ? 'color-text' : 'color-background' },
     mappings: type === 'string' ? oldMappings(from) : undefined,
-    links: isLink ? [{ title: from['linkTooltip'], url: from['linkUrl'], targetBlank: from['linkTargetBlank'] }] : undefined,
+    links: isLink
+      ? [{ title: from['linkTooltip'], url: from['linkUrl'], targetBlank: from['linkTargetBlank'] }]
+      : undefined,
   })
 }
 
@@ -300,7 +343,11 @@ function heatMap(panel: Json): Json {
     options: {
       calculate: panel['dataFormat'] !== 'tsbuckets',
       yAxis: { unit: yAxis['format'] },
-      color: { ...color, scheme: textOf(color['colorScheme']).replace(/^interpolate|Default$/g, ''), fill: color['cardColor'] },
+      color: {
+        ...color,
+        scheme: textOf(color['colorScheme']).replace(/^interpolate|Default$/g, ''),
+        fill: color['cardColor'],
+      },
       legend: { show: recordOf(panel['legend'])['show'] === true },
     },
   }

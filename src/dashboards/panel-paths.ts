@@ -1,4 +1,5 @@
-// Panels are copied and reordered when a file is converted. Each copy carries the path of its original, by which edits find that.
+// Panels are copied and reordered when a file is converted. Each copy carries the path of its original, by which edits
+// find that.
 import { listOf, recordOf, type Json } from './json.ts'
 
 /** A symbol survives copies by spreading, but cannot come from a file or end up in one. */

@@ -53,13 +53,21 @@ export type PanelContext = Readonly<{
 export const missingText = (remarks: readonly string[]): string =>
   remarks.length === 0 ? '' : `not shown: ${[...new Set(remarks)].join(' and ')}`
 
-export function panelOf(given: Json, { sourceOf, byId, schemaVersion, distinctSources, variableRemarks }: PanelContext): PanelData {
+export function panelOf(
+  given: Json,
+  { sourceOf, byId, schemaVersion, distinctSources, variableRemarks }: PanelContext,
+): PanelData {
   const panel = migratedPanel(given)
   const type = textOf(panel['type'])
   const options = recordOf(panel['options'])
   const config = recordOf(panel['fieldConfig'])
   const kind = Object.hasOwn(kinds, type) ? kinds[type]! : 'none'
-  const { queries, sources, others, transformations: listed } = queriesOf(withoutQueries.includes(kind) ? {} : panel, sourceOf, byId)
+  const {
+    queries,
+    sources,
+    others,
+    transformations: listed,
+  } = queriesOf(withoutQueries.includes(kind) ? {} : panel, sourceOf, byId)
   const checked = listed
     .filter(({ disabled }) => disabled !== true)
     // Before Grafana 8.2, `labelsToFields` also merged its results
@@ -82,7 +90,9 @@ export function panelOf(given: Json, { sourceOf, byId, schemaVersion, distinctSo
     ? [notShown(type, kind, others)]
     : [
         ...(others.length > 0 ? [`what it asks ${others.join(', ')}`] : []),
-        ...sources.filter((name) => distinctSources.has(name)).map((name) => `the data source ${name} (these values are this server's)`),
+        ...sources
+          .filter((name) => distinctSources.has(name))
+          .map((name) => `the data source ${name} (these values are this server's)`),
         ...(sourceOf(`$${textOf(panel['repeat'])}`).kind === 'own' ? ['a copy for each data source'] : []),
         ...checked.flatMap((one) => one.remarks),
         ...variableRemarks(JSON.stringify(texts)),
@@ -99,11 +109,17 @@ export function panelOf(given: Json, { sourceOf, byId, schemaVersion, distinctSo
     kind: isLost ? 'none' : kind,
     title: textOf(panel['title']),
     description: textOf(panel['description']),
-    place: [numberOf(place['x']) ?? 0, numberOf(place['y']) ?? 0, numberOf(place['w']) ?? 12, numberOf(place['h']) ?? 8],
+    place: [
+      numberOf(place['x']) ?? 0,
+      numberOf(place['y']) ?? 0,
+      numberOf(place['w']) ?? 12,
+      numberOf(place['h']) ?? 8,
+    ],
     repeat: textOf(panel['repeat']),
     isRepeatedDown: panel['repeatDirection'] === 'v',
     maxPerRow:
-      numberOf(panel['maxPerRow']) ?? (numberOf(panel['minSpan']) === null ? 4 : Math.max(1, Math.floor(24 / numberOf(panel['minSpan'])!))),
+      numberOf(panel['maxPerRow']) ??
+      (numberOf(panel['minSpan']) === null ? 4 : Math.max(1, Math.floor(24 / numberOf(panel['minSpan'])!))),
     isCollapsed: panel['collapsed'] === true,
     isTransparent: panel['transparent'] === true,
     ...(kind === 'row' && typeof panel['depth'] === 'number' && { depth: Math.max(0, panel['depth']) }),
@@ -127,16 +143,22 @@ export function panelOf(given: Json, { sourceOf, byId, schemaVersion, distinctSo
 
 /** Kinds of panels that draw no element for a single series, which could carry its links. */
 const withoutDataLinks: readonly PanelKind[] = ['heat', 'histogram', 'timeline']
-const unsupportedCells: Readonly<Record<string, string>> = { sparkline: 'sparklines in cells', image: 'images in cells' }
+const unsupportedCells: Readonly<Record<string, string>> = {
+  sparkline: 'sparklines in cells',
+  image: 'images in cells',
+}
 
 function unsupportedOptions(kind: PanelKind, options: Json, fields: readonly FieldData[]): readonly string[] {
   const color = recordOf(options['color'])
-  const hasUnknownScheme = color['mode'] !== 'opacity' && textOf(color['scheme']) !== '' && heatColorsOf(color).scheme === undefined
+  const hasUnknownScheme =
+    color['mode'] !== 'opacity' && textOf(color['scheme']) !== '' && heatColorsOf(color).scheme === undefined
   return [
     ...(withoutDataLinks.includes(kind) && fields.some(({ links }) => links !== undefined) ? ['data links'] : []),
     ...(kind === 'heat' && hasUnknownScheme ? [`the colour scheme ${textOf(color['scheme'])}`] : []),
     ...(kind === 'table'
-      ? new Set(fields.flatMap(({ cell = '' }) => (Object.hasOwn(unsupportedCells, cell) ? [unsupportedCells[cell]!] : [])))
+      ? new Set(
+          fields.flatMap(({ cell = '' }) => (Object.hasOwn(unsupportedCells, cell) ? [unsupportedCells[cell]!] : [])),
+        )
       : []),
   ]
 }
@@ -188,10 +210,14 @@ function optionsOf(kind: PanelKind, options: Json, panel: Json): PanelOptions {
         placement: textOf(legend['placement'], 'bottom'),
         calcs: textsOf(legend['calcs']),
       },
-      sortBy: textOf(legend['sortBy']) === '' ? undefined : { name: textOf(legend['sortBy']), isDescending: legend['sortDesc'] === true },
+      sortBy:
+        textOf(legend['sortBy']) === ''
+          ? undefined
+          : { name: textOf(legend['sortBy']), isDescending: legend['sortDesc'] === true },
     }),
     ...(kind === 'table' && {
-      sortBy: sort === undefined ? undefined : { name: textOf(sort['displayName']), isDescending: sort['desc'] === true },
+      sortBy:
+        sort === undefined ? undefined : { name: textOf(sort['displayName']), isDescending: sort['desc'] === true },
       ...(numberOf(oldSort['col']) !== null && {
         sortBy: { name: `#${numberOf(oldSort['col'])}`, isDescending: oldSort['desc'] === true },
       }),

@@ -1,5 +1,5 @@
-// Puts all panels of a dashboard into one list. Old files have `rows` of 12 columns with a height in pixels, and newer files store the
-// panels of a collapsed row inside the row.
+// Puts all panels of a dashboard into one list. Old files have `rows` of 12 columns with a height in pixels, and newer
+// files store the panels of a collapsed row inside the row.
 import { numberOf, textOf, type Json } from './json.ts'
 import { childrenOf } from './panel-paths.ts'
 
@@ -25,7 +25,10 @@ export function allPanels(dashboard: Json): readonly Json[] {
 
 function byPlace(a: Json, b: Json): number {
   const [one, other] = [a, b].map(({ gridPos }) => gridPos as Json | undefined)
-  const [y, x] = ['y', 'x'].map((name) => (numberOf(one?.[name]) ?? 0) - (numberOf(other?.[name]) ?? 0)) as [number, number]
+  const [y, x] = ['y', 'x'].map((name) => (numberOf(one?.[name]) ?? 0) - (numberOf(other?.[name]) ?? 0)) as [
+    number,
+    number,
+  ]
   return y === 0 ? x : y
 }
 
@@ -40,7 +43,9 @@ function linesOf(height: unknown): number {
 
 function ofRows(rows: readonly Json[]): readonly Json[] {
   const panels: Json[] = []
-  const hasRows = rows.some((row) => row['collapse'] === true || row['showTitle'] === true || textOf(row['repeat']) !== '')
+  const hasRows = rows.some(
+    (row) => row['collapse'] === true || row['showTitle'] === true || textOf(row['repeat']) !== '',
+  )
   let top = 0
   for (const row of rows) {
     if (hasRows)

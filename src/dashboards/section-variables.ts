@@ -1,5 +1,6 @@
-// In Grafana's new format, rows and tabs have variables of their own. They become variables of the whole dashboard, because all tabs
-// are shown on one page. One whose name is taken by a different variable gets a number, in its section's references too.
+// In Grafana's new format, rows and tabs have variables of their own. They become variables of the whole dashboard,
+// because all tabs are shown on one page. One whose name is taken by a different variable gets a number, in its
+// section's references too.
 import { variableReference } from '../../protocols/http/dashboard-syntax.ts'
 import { recordOf, recordsOf, textOf, type Json } from './json.ts'
 

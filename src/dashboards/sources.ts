@@ -15,7 +15,10 @@ const names: Readonly<Record<string, string>> = {
   __expr__: "Grafana's expressions",
 }
 
-/** `kind` '': unknown, so it is guessed from the query. For that kind and `own`, `name` is as in the file, or `$variable`. */
+/**
+ * `kind` '': unknown, so it is guessed from the query. For that kind and `own`, `name` is as in the file, or
+ * `$variable`.
+ */
 export type Source = Readonly<{ kind: '' | 'own' | 'mixed' | 'panel' | 'other'; name: string }>
 
 export type SourceOf = (datasource: unknown) => Source
@@ -35,24 +38,31 @@ export function sourcesOf(dashboard: Json): SourceOf {
     const variable = /^\$\{?(\w+)/.exec(uid)?.[1] ?? /^\[\[(\w+)/.exec(uid)?.[1]
     const kind =
       (type !== 'datasource' && type) ||
-      (variable !== undefined ? (variables.get(variable) ?? '') : /^-- Grafana --$|^grafana$/.test(uid) ? 'grafana' : '')
+      (variable !== undefined
+        ? (variables.get(variable) ?? '')
+        : /^-- Grafana --$|^grafana$/.test(uid)
+          ? 'grafana'
+          : '')
     const name = variable === undefined ? uid : variables.has(variable) ? `$${variable}` : ''
     if (kind === '') {
       // older files have the user's name for the data source
       const named = Object.keys(names).find((one) => uid.toLowerCase().includes(one))
       return named === undefined ? { kind: '', name } : { kind: 'other', name: names[named]! }
     }
-    return own.test(kind) ? { kind: 'own', name } : { kind: 'other', name: names[kind] ?? kind.replace(/^grafana-|-datasource$/g, '') }
+    return own.test(kind)
+      ? { kind: 'own', name }
+      : { kind: 'other', name: names[kind] ?? kind.replace(/^grafana-|-datasource$/g, '') }
   }
 }
 
 /**
- * The Prometheus data sources that a dashboard tells apart, so that this server cannot stand for all of them: several variables, several
- * inputs of an export, several fixed names, or a fixed name beside any other form.
+ * The Prometheus data sources that a dashboard tells apart, so that this server cannot stand for all of them: several
+ * variables, several inputs of an export, several fixed names, or a fixed name beside any other form.
  */
 export function distinctSources(used: readonly string[], dashboard: Json): ReadonlySet<string> {
   const inputs = recordsOf(dashboard['__inputs']).map(({ name }) => `$${textOf(name)}`)
-  const formOf = (name: string): string => (inputs.includes(name) ? 'input' : name.startsWith('$') ? 'variable' : 'fixed')
+  const formOf = (name: string): string =>
+    inputs.includes(name) ? 'input' : name.startsWith('$') ? 'variable' : 'fixed'
   const forms = Map.groupBy(new Set(used.filter((name) => name !== '' && name !== 'default')), formOf)
   const ofOneForm = [...forms.values()].filter((all) => new Set(all.map((name) => name.toLowerCase())).size > 1).flat()
   const fixed = forms.get('fixed') ?? []
@@ -63,5 +73,8 @@ export function distinctSources(used: readonly string[], dashboard: Json): Reado
 /** Whether a fixed name is the one that Grafana suggests for the first source, or the saved choice of a variable. */
 function isMainSource(name: string, dashboard: Json): boolean {
   const variables = recordsOf(recordOf(dashboard['templating'])['list']).filter(({ type }) => type === 'datasource')
-  return name.toLowerCase() === 'prometheus' || variables.some(({ current }) => Object.values(recordOf(current)).includes(name))
+  return (
+    name.toLowerCase() === 'prometheus' ||
+    variables.some(({ current }) => Object.values(recordOf(current)).includes(name))
+  )
 }

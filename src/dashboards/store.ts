@@ -78,17 +78,24 @@ export class DashboardStore {
     // The response to this change may have been lost
     const isRepeated = origin?.readOnly === '' && origin.text === change.text
     if (current !== expected && !isRepeated)
-      throw refusal('CONFLICT', change, expected === null ? 'there is already one with this uid' : whoChanged(this.versions(uid), current))
+      throw refusal(
+        'CONFLICT',
+        change,
+        expected === null ? 'there is already one with this uid' : whoChanged(this.versions(uid), current),
+      )
     const conflict = this.#deps.saved.folder.conflictOf(uid)
     if (conflict !== undefined && !change.resolves) throw refusal('CONFLICT', change, conflict)
-    if (origin !== null && origin.readOnly !== '') throw refusal('FORBIDDEN', change, `${origin.readOnly}. Save a copy with another uid`)
+    if (origin !== null && origin.readOnly !== '')
+      throw refusal('FORBIDDEN', change, `${origin.readOnly}. Save a copy with another uid`)
     const { files, folder, path } = origin === null ? this.#newFile(change) : this.#fileOf(change, origin)
     // An unchanged text still resolves a conflict between nodes
     if (isRepeated && (current !== expected || conflict === undefined)) return current!
     // Without a uid in its text, a dashboard is known by the path of its file
     const needsUid = !hasUid && files !== origin?.files
     const text =
-      needsUid && change.text !== null ? edited({ text: change.text, edits: [{ kind: 'dashboard', uid }], path: '' }).text : change.text
+      needsUid && change.text !== null
+        ? edited({ text: change.text, edits: [{ kind: 'dashboard', uid }], path: '' }).text
+        : change.text
     const bytes = text === null ? null : utf8Bytes(text)
     if (bytes !== null && bytes.length > limits.dashboardBytesMax)
       throw refusal('TOO_LARGE', change, `it has more than ${limits.dashboardBytesMax} bytes`)
@@ -113,9 +120,12 @@ export class DashboardStore {
     const { given, saved } = this.#deps
     const name = fileNameOf(change.uid)
     // A file of this name may hold another dashboard
-    const free = [name, `${nameOf(change.uid)}.${versionOf(change.uid)}.json`].find((path) => given?.folder.has(path) === false)
+    const free = [name, `${nameOf(change.uid)}.${versionOf(change.uid)}.json`].find(
+      (path) => given?.folder.has(path) === false,
+    )
     if (free !== undefined && given?.files.whyReadOnly?.('') === '') return { ...given, path: free }
-    if (saved.folder.has(name)) throw refusal('CONFLICT', change, `${saved.folder.directory}/${name} exists, and has something else in it`)
+    if (saved.folder.has(name))
+      throw refusal('CONFLICT', change, `${saved.folder.directory}/${name} exists, and has something else in it`)
     return { ...saved, path: name }
   }
 
@@ -123,8 +133,10 @@ export class DashboardStore {
     const { given, saved, sharing } = this.#deps
     if (files === given?.files) return { ...given, path }
     if (files === saved.files && (sharing === null || path === fileNameOf(change.uid))) return { ...saved, path }
-    if (files === saved.files) throw refusal('FORBIDDEN', change, `in a hive, its file must be named ${fileNameOf(change.uid)}`)
-    if (change.text === null) throw refusal('FORBIDDEN', change, `each node has its own ${path} in --web.dashboards. Delete it there`)
+    if (files === saved.files)
+      throw refusal('FORBIDDEN', change, `in a hive, its file must be named ${fileNameOf(change.uid)}`)
+    if (change.text === null)
+      throw refusal('FORBIDDEN', change, `each node has its own ${path} in --web.dashboards. Delete it there`)
     return this.#newFile(change)
   }
 }
@@ -132,9 +144,11 @@ export class DashboardStore {
 /** Returns the uid in the text of a change; '' if it has none. @throws PromhiveError BAD_REQUEST or DECODE. */
 export function checkUid(change: Change): string {
   const { uid, text, expected } = change
-  if (expected === null && !validUid.test(uid)) throw refusal('BAD_REQUEST', change, 'a uid has 1 to 40 letters, digits, "-" and "_"')
+  if (expected === null && !validUid.test(uid))
+    throw refusal('BAD_REQUEST', change, 'a uid has 1 to 40 letters, digits, "-" and "_"')
   const named = text === null ? uid : textOf(dashboardIn(text)['uid'])
-  if (named !== '' && named !== uid) throw refusal('BAD_REQUEST', change, `its text has the uid ${JSON.stringify(named)}`)
+  if (named !== '' && named !== uid)
+    throw refusal('BAD_REQUEST', change, `its text has the uid ${JSON.stringify(named)}`)
   return named
 }
 

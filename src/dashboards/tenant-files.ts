@@ -5,14 +5,23 @@ import type { DashboardFiles } from './library.ts'
 
 const extension = '.json'
 
-export const documentKeyOf = ({ uid, tenant }: Readonly<{ uid: string; tenant: string }>): DocumentKey => ({ owner: tenant, name: uid })
+export const documentKeyOf = ({ uid, tenant }: Readonly<{ uid: string; tenant: string }>): DocumentKey => ({
+  owner: tenant,
+  name: uid,
+})
 
 export function tenantFiles(store: DocumentStore): DashboardFiles {
   return {
     name: 'dashboards of tenants',
     list: () =>
       store.list().map(({ owner: tenant, name: uid, text, version }) => {
-        return { path: tenantUid(uid, tenant) + extension, folder: tenant, sizeBytes: text.length, version, owned: { tenant, uid } }
+        return {
+          path: tenantUid(uid, tenant) + extension,
+          folder: tenant,
+          sizeBytes: text.length,
+          version,
+          owned: { tenant, uid },
+        }
       }),
     read: (path) => store.get(documentKeyOf(splitTenantUid(path.slice(0, -extension.length))))?.text ?? null,
     whyReadOnly: () => '',

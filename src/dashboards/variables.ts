@@ -16,7 +16,10 @@ const kinds: Readonly<Record<string, VariableData['kind']>> = {
 
 const queryOf = ({ query }: Json): string => textOf(typeof query === 'object' ? recordOf(query)['query'] : query)
 
-/** A variable that queries another data source keeps its saved values. Only labels are asked for in the same words everywhere. */
+/**
+ * A variable that queries another data source keeps its saved values. Only labels are asked for in the same words
+ * everywhere.
+ */
 export const keepsSavedValues = (from: Json, sourceOf: SourceOf): boolean =>
   from['type'] === 'query' && sourceOf(from['datasource']).kind === 'other' && !/^\s*label_values\(/.test(queryOf(from))
 
@@ -32,9 +35,9 @@ export function variableOf(from: Json, sourceOf: SourceOf): VariableData | null 
   const order = from['staticOptionsOrder']
   const value = recordOf(from['current'])['value']
   const text = isSaved ? '' : queryOf(from)
-  const current = (Array.isArray(value) ? textsOf(value) : value === undefined || value === null ? [] : [textOf(value)]).filter(
-    (one) => one !== '' || kind === 'text',
-  )
+  const current = (
+    Array.isArray(value) ? textsOf(value) : value === undefined || value === null ? [] : [textOf(value)]
+  ).filter((one) => one !== '' || kind === 'text')
   return {
     name,
     label: textOf(from['label']),
@@ -58,7 +61,10 @@ export function variableOf(from: Json, sourceOf: SourceOf): VariableData | null 
             ? optionsOf(text, isSaved ? current.map((one) => ({ text: one, value: one })) : recordsOf(from['options']))
             : namedOptions(recordsOf(from['staticOptions'])),
     ...((order === 'after' || order === 'sorted') && { optionsOrder: order }),
-    auto: from['auto'] === true ? { count: numberOf(from['auto_count']) ?? 30, min: textOf(from['auto_min'], '10s') } : null,
+    auto:
+      from['auto'] === true
+        ? { count: numberOf(from['auto_count']) ?? 30, min: textOf(from['auto_min'], '10s') }
+        : null,
     isHidden: numberOf(from['hide']) === 2 || kind === 'constant',
   }
 }

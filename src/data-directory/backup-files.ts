@@ -1,5 +1,5 @@
-// Keeps this node's part of a backup while a client downloads it. The part is a snapshot, whose hard links would occupy disk space after
-// retention has removed the blocks, so it is also removed if the client disappears.
+// Keeps this node's part of a backup while a client downloads it. The part is a snapshot, whose hard links would occupy
+// disk space after retention has removed the blocks, so it is also removed if the client disappears.
 import { filesBelow } from '../replication/replicas/replica-fetcher.ts'
 import type { BackupFile } from '../../protocols/http/backup-responses.ts'
 import { PromhiveError } from '../base/errors.ts'
@@ -7,7 +7,10 @@ import { quote } from '../model/labels.ts'
 import type { Clock, Timer } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
 
-/** A part that has not been read for this long is removed. It is longer than the time that other nodes have to write theirs. */
+/**
+ * A part that has not been read for this long is removed. It is longer than the time that other nodes have to write
+ * theirs.
+ */
 export const backupIdleMsMax = 15 * 60_000
 export const backupPieceBytes = 4 << 20
 
@@ -32,7 +35,10 @@ export class BackupFiles {
     const directory = `${this.#root}/${name}`
     disk.makeDirectory(this.#root)
     disk.rename(snapshot, directory)
-    const files = filesBelow(disk, directory).map((path) => ({ path: path.slice(directory.length + 1), bytes: disk.stat(path).sizeBytes }))
+    const files = filesBelow(disk, directory).map((path) => ({
+      path: path.slice(directory.length + 1),
+      bytes: disk.stat(path).sizeBytes,
+    }))
     this.#parts.set(name, { paths: new Set(files.map(({ path }) => path)), expiry: this.#expire(name) })
     return files
   }
@@ -40,7 +46,8 @@ export class BackupFiles {
   /** Returns the next piece of a file; it is empty at the file's end. */
   read(name: string, path: string, position: number): Uint8Array {
     const part = this.#parts.get(name)
-    if (part === undefined) throw new PromhiveError('NOT_FOUND', `backup ${quote(name)} has expired, or its node has restarted`)
+    if (part === undefined)
+      throw new PromhiveError('NOT_FOUND', `backup ${quote(name)} has expired, or its node has restarted`)
     if (!part.paths.has(path)) throw new PromhiveError('NOT_FOUND', `backup ${name} has no file ${quote(path)}`)
     part.expiry.cancel()
     part.expiry = this.#expire(name)

@@ -1,4 +1,5 @@
-// ‹data›/promhive/layout.json: how many shards a data directory has before any split, and whether the last run ended in order.
+// ‹data›/promhive/layout.json: how many shards a data directory has before any split, and whether the last run ended in
+// order.
 import { PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { count, fail, flag, integer, object, text, withDefault } from '../base/shape.ts'
@@ -15,9 +16,15 @@ const layoutShape = object({
   clean: flag,
   /** The oldest release that can read the directory; missing if an early build of 0.1.0 wrote the file. */
   needs: withDefault(text, ''),
-  /** The hive whose identity all blocks of the shards have. A single server and older releases drop it when they write the file. */
+  /**
+   * The hive whose identity all blocks of the shards have. A single server and older releases drop it when they write
+   * the file.
+   */
   hive: withDefault<string | undefined>(text, undefined),
-  /** Random. It makes the names of blocks differ from those of other servers, which a Thanos sidecar needs. Releases before 0.6 drop it. */
+  /**
+   * Random. It makes the names of blocks differ from those of other servers, which a Thanos sidecar needs. Releases
+   * before 0.6 drop it.
+   */
   salt: withDefault<string | undefined>(text, undefined),
 })
 export type Layout = ReturnType<typeof layoutShape>
@@ -52,13 +59,19 @@ export function openLayout(
   if (typeof problem !== 'string') return { layout: problem, damaged: false }
   const found = listNumbered(disk, `${own}/shards`)
   const written = disk.list(`${own}/log`).some((name) => name.includes('.log'))
-  if (found.length === 0 && !written) return { layout: { ...newLayout, shards: shardsWanted, clean: true }, damaged: false }
+  if (found.length === 0 && !written)
+    return { layout: { ...newLayout, shards: shardsWanted, clean: true }, damaged: false }
   const numbers = new Set(found.map(Number))
-  const whole = found.length > 0 && (found.length & (found.length - 1)) === 0 && found.every((_, shard) => numbers.has(shard))
+  const whole =
+    found.length > 0 && (found.length & (found.length - 1)) === 0 && found.every((_, shard) => numbers.has(shard))
   if (!whole && !isInHive)
-    throw new PromhiveError('STORAGE_CORRUPT', `cannot open ${path}: ${problem}, and ${own}/shards has ${found.length} directories`, {
-      path,
-    })
+    throw new PromhiveError(
+      'STORAGE_CORRUPT',
+      `cannot open ${path}: ${problem}, and ${own}/shards has ${found.length} directories`,
+      {
+        path,
+      },
+    )
   const [shards, source] = isInHive ? [shardsWanted, 'the hive'] : [found.length, 'their directories']
   logger.error({ path, problem, shards }, `the layout is damaged: the number of shards is taken from ${source}`)
   if (disk.exists(path)) disk.rename(path, `${own}/damaged-layout.json`)
@@ -68,7 +81,8 @@ export function openLayout(
 /** Returns the layout, or the problem with the file. */
 function readLayout(disk: Disk, path: string): Layout | string {
   const layout = readState(disk, path, format) ?? 'the file is missing'
-  if (typeof layout !== 'string' && (layout.shards & (layout.shards - 1)) !== 0) return `${layout.shards} shards are not a power of two`
+  if (typeof layout !== 'string' && (layout.shards & (layout.shards - 1)) !== 0)
+    return `${layout.shards} shards are not a power of two`
   return layout
 }
 

@@ -1,8 +1,9 @@
 // Checks, before a start changes anything, whether a newer Promhive has written to the data directory.
 // An older version would take the new files for damaged ones and rename them.
 //
-// To change a format so that released versions cannot read it, raise the version of the file and `layoutVersion`, and set `neededVersion`.
-// A test (test/compatibility/version.test.ts) fails if a format changes while the version in package.json does not.
+// To change a format so that released versions cannot read it, raise the version of the file and `layoutVersion`, and
+// set `neededVersion`. A test (test/compatibility/version.test.ts) fails if a format changes while the version in
+// package.json does not.
 import { utf8Text } from '../base/bytes.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { ifUsable } from '../base/file-errors.ts'
@@ -14,11 +15,15 @@ import { checkSnapshot } from '../tsdb/head/snapshot-read.ts'
 import { baseMagic } from '../remote-write/positions-file.ts'
 
 /**
- * Newest version of layout.json, and thereby of the whole data directory. A directory gets version 2 only when its log may have replica
- * tags (src/model/senders/replica-tag.ts) or its hive splits shards, so that earlier releases still open all others.
+ * Newest version of layout.json, and thereby of the whole data directory. A directory gets version 2 only when its log
+ * may have replica tags (src/model/senders/replica-tag.ts) or its hive splits shards, so that earlier releases still
+ * open all others.
  */
 export const layoutVersion = 2
-/** The first release that can read the files of this one. It is written to layout.json, so that older versions can name it. */
+/**
+ * The first release that can read the files of this one. It is written to layout.json, so that older versions can name
+ * it.
+ */
 export const neededVersion = '0.2.0'
 export const takeoverVersion = 2
 export const placesVersion = 1
@@ -32,7 +37,9 @@ export function refuseNewerFormats(disk: Disk, own: string): void {
     if (version <= known || version > versionMax) return
     const { needs } = jsonOf(disk, `${own}/layout.json`)
     const wanted =
-      typeof needs === 'string' && needs !== neededVersion ? `Promhive ${needs} or newer` : 'the Promhive that wrote it, or a newer one'
+      typeof needs === 'string' && needs !== neededVersion
+        ? `Promhive ${needs} or newer`
+        : 'the Promhive that wrote it, or a newer one'
     const path = `${own}/${name}`
     throw new PromhiveError(
       'STORAGE_NEWER',
@@ -40,7 +47,11 @@ export function refuseNewerFormats(disk: Disk, own: string): void {
       { path, version, needs },
     )
   }
-  const jsonFiles = { 'layout.json': layoutVersion, 'takeover.json': takeoverVersion, 'remote-write/places.json': placesVersion }
+  const jsonFiles = {
+    'layout.json': layoutVersion,
+    'takeover.json': takeoverVersion,
+    'remote-write/places.json': placesVersion,
+  }
   for (const [name, known] of Object.entries(jsonFiles)) {
     const { version } = jsonOf(disk, `${own}/${name}`)
     if (typeof version === 'number') refuse(name, version, known)
@@ -50,7 +61,8 @@ export function refuseNewerFormats(disk: Disk, own: string): void {
       if (!name.startsWith(prefix) || name.endsWith('.tmp')) continue
       const [first, second] = firstWords(disk, `${own}/${directory}/${name}`)
       if (first !== magic || second <= known) continue
-      if (!hasDamagedVersion(disk.read(`${own}/${directory}/${name}`), name, known, check)) refuse(`${directory}/${name}`, second, known)
+      if (!hasDamagedVersion(disk.read(`${own}/${directory}/${name}`), name, known, check))
+        refuse(`${directory}/${name}`, second, known)
     }
   }
   binary('log', '', segmentMagic, segmentVersion, (bytes, name) => checkSegmentHead(bytes, Number.parseInt(name)))
@@ -61,14 +73,18 @@ export function refuseNewerFormats(disk: Disk, own: string): void {
     if (!name.startsWith('base-')) continue
     const [magic] = firstWords(disk, `${own}/remote-write/${name}`)
     const digit = (word: number): number => (word >>> 24) - 0x30
-    if ((magic ^ baseMagic) << 8 === 0 && digit(magic) < 10) refuse(`remote-write/${name}`, digit(magic), digit(baseMagic))
+    if ((magic ^ baseMagic) << 8 === 0 && digit(magic) < 10)
+      refuse(`remote-write/${name}`, digit(magic), digit(baseMagic))
   }
 }
 
 /** Returns null if a file is valid, else the problem. */
 type Check = (bytes: Uint8Array, name: string) => string | null
 
-/** Whether the file's checksum matches once a known version is put back. Then damage has changed that number, not a newer program. */
+/**
+ * Whether the file's checksum matches once a known version is put back. Then damage has changed that number, not a
+ * newer program.
+ */
 function hasDamagedVersion(file: Uint8Array, name: string, known: number, check: Check): boolean {
   const bytes = new Uint8Array(file)
   for (let version = known; version >= 1; version--) {

@@ -1,5 +1,6 @@
-// After a restart, the last build of 0.1.0 could miss series of the head when it applied a deletion. Repeating the deletions automatically
-// could remove samples that were written again since, so the first start of a later version asks the operator to do it.
+// After a restart, the last build of 0.1.0 could miss series of the head when it applied a deletion. Repeating the
+// deletions automatically could remove samples that were written again since, so the first start of a later version
+// asks the operator to do it.
 import type { Logger } from '../base/logger.ts'
 import type { Disk } from '../ports/disk.ts'
 import type { Layout } from './layout.ts'
@@ -7,9 +8,17 @@ import { loadManifest } from '../storage/shared/manifest-file.ts'
 import { shardDirectory } from '../storage/shared/shard-files.ts'
 
 /** @param layout as the previous run has left it. */
-export function warnOfEarlierDeletions(disk: Disk, dataDirectory: string, { needs, shards }: Layout, logger: Logger): void {
+export function warnOfEarlierDeletions(
+  disk: Disk,
+  dataDirectory: string,
+  { needs, shards }: Layout,
+  logger: Logger,
+): void {
   if (needs !== '0.1.0') return
-  const offsets = Array.from({ length: shards }, (_, shard) => loadManifest(disk, shardDirectory(dataDirectory, shard)).deletedUntil)
+  const offsets = Array.from(
+    { length: shards },
+    (_, shard) => loadManifest(disk, shardDirectory(dataDirectory, shard)).deletedUntil,
+  )
   if (offsets.some((offset) => offset > 0))
     logger.warn(
       {},

@@ -1,12 +1,13 @@
-// Recovers head snapshots after a downgrade. The first builds of 0.1.0 take a snapshot of a newer format for a damaged one and rename it to
-// `damaged-snapshot-…`, even if they then refuse to start. The log no longer has the samples in it, up to three hours.
-// For each such file with a valid checksum:
+// Recovers head snapshots after a downgrade. The first builds of 0.1.0 take a snapshot of a newer format for a damaged
+// one and rename it to `damaged-snapshot-…`, even if they then refuse to start. The log no longer has the samples in
+// it, up to three hours. For each such file with a valid checksum:
 //
 //   no server has moved on from it      ─▶ it gets its name back, and the start continues as if nothing had happened
 //   a server has run on without it      ─▶ its samples become blocks beside what that server has stored, which stays as it is
 //   … and unknown series were deleted   ─▶ the blocks are put in ‹data›/promhive/recovered/, because serving them could undo a deletion
 //
-// The file is removed last, and the names of the blocks depend only on it, so a crash at any point is followed by the same steps.
+// The file is removed last, and the names of the blocks depend only on it, so a crash at any point is followed by the
+// same steps.
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { finishSteps } from '../base/steps.ts'
@@ -35,8 +36,15 @@ export type RecoveryDependencies = Readonly<{
   hive?: string | undefined
 }>
 
-/** To be called before the storage workers start. A failure, such as a full disk, is logged and leaves the files for the next start. */
-export async function recoverSnapshots(options: RecoveryOptions, shards: readonly number[], given: RecoveryDependencies): Promise<void> {
+/**
+ * To be called before the storage workers start. A failure, such as a full disk, is logged and leaves the files for the
+ * next start.
+ */
+export async function recoverSnapshots(
+  options: RecoveryOptions,
+  shards: readonly number[],
+  given: RecoveryDependencies,
+): Promise<void> {
   for (const shard of shards) {
     try {
       await recoverShard(options, shard, given)
@@ -58,7 +66,8 @@ async function recoverShard(options: RecoveryOptions, id: number, dependencies: 
     const snapshot = SetAsideSnapshot.load(disk, directory, name, { samplesPerChunk, chunkRangeMs })
     if (snapshot?.shard.id !== id) continue
     const path = `${directory}/${name}`
-    // A shard that has skipped records notes this, so with equal notes this is simply the snapshot before the one that was taken back
+    // A shard that has skipped records notes this, so with equal notes this is simply the snapshot before the one that
+    // was taken back
     if (takenBack?.shard.lacksUntilMs === snapshot.shard.lacksUntilMs) {
       takeBackSnapshot(disk, dataDirectory, id, name)
       continue
@@ -71,8 +80,10 @@ async function recoverShard(options: RecoveryOptions, id: number, dependencies: 
       logger.info({ shard: id, path }, 'a head snapshot that an older version has renamed is valid, and is used again')
       continue
     }
-    // Nothing is missing if the log was complete, because the server has then replayed all of it. Agents have no blocks.
-    if (continuing?.first(id) !== 1 && options.forgetsChunks !== true) await writeBlocks(options, snapshot, continuing, dependencies)
+    // Nothing is missing if the log was complete, because the server has then replayed all of it. Agents have no
+    // blocks.
+    if (continuing?.first(id) !== 1 && options.forgetsChunks !== true)
+      await writeBlocks(options, snapshot, continuing, dependencies)
     disk.remove(path)
     disk.syncDirectory(directory)
   }

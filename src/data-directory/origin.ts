@@ -1,4 +1,5 @@
-// Passes a storage's external labels, id and ledger on to the one that is made from its blocks (src/storage/shared/origin-file.ts).
+// Passes a storage's external labels, id and ledger on to the one that is made from its blocks
+// (src/storage/shared/origin-file.ts).
 import type { StorageOrigin } from '../../protocols/bus/peer-message.ts'
 import { silentLogger, type Logger } from '../base/logger.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -21,16 +22,23 @@ type Files = Readonly<{ disk: Disk; dataDirectory: string }>
 
 const historyDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/history`
 
-/** To be called before the blocks are written, so that these have all its deletions. Null if there is nothing to pass on. */
+/**
+ * To be called before the blocks are written, so that these have all its deletions. Null if there is nothing to pass
+ * on.
+ */
 export async function originOf(
   { disk, dataDirectory, clock }: Files & Readonly<{ clock: Pick<Clock, 'nowMs'> }>,
   holders: Pick<SeriesHolders, 'requestAll'>,
 ): Promise<StorageOrigin | null> {
   const earlier = readOrigin(disk, dataDirectory, silentLogger)
   const { labels, id, tokens, renewedMs, startedMs } = identityOf({ disk, dataDirectory })
-  // A storage that has not held its claim since its start may be a copy, which shares only the earlier samples with its original
-  const takenMs = startedMs === 0 ? Math.ceil(clock.nowMs()) : tokens.length === 0 && renewedMs > 0 ? renewedMs : startedMs
-  const requests = new Map([...(earlier?.deletions ?? []), ...requestsOf(await readLedgers(holders))].map((one) => [one.id, one]))
+  // A storage that has not held its claim since its start may be a copy, which shares only the earlier samples with its
+  // original
+  const takenMs =
+    startedMs === 0 ? Math.ceil(clock.nowMs()) : tokens.length === 0 && renewedMs > 0 ? renewedMs : startedMs
+  const requests = new Map(
+    [...(earlier?.deletions ?? []), ...requestsOf(await readLedgers(holders))].map((one) => [one.id, one]),
+  )
   const deletions = Array.from(requests.values(), ({ owner = labels, ...request }) =>
     owner.length === 0 ? request : { ...request, owner, isInherited: true },
   )
@@ -39,10 +47,17 @@ export async function originOf(
 
 function identityOf({ disk, dataDirectory }: Files): StoredIdentity {
   const stored = readIdentityFile(disk, historyDirectory(dataDirectory))
-  return (typeof stored === 'string' ? null : stored) ?? identityOfOrigin(readOrigin(disk, dataDirectory, silentLogger)) ?? noIdentity
+  return (
+    (typeof stored === 'string' ? null : stored) ??
+    identityOfOrigin(readOrigin(disk, dataDirectory, silentLogger)) ??
+    noIdentity
+  )
 }
 
-/** Records the first start since the claim on the external labels was renewed. A copy may run for a long time before it gets the bucket. */
+/**
+ * Records the first start since the claim on the external labels was renewed. A copy may run for a long time before it
+ * gets the bucket.
+ */
 export function noteStart({ disk, dataDirectory }: Files, nowMs: number, logger: Logger): void {
   const identity = identityOf({ disk, dataDirectory })
   if (identity.renewedMs === 0 || identity.startedMs > 0) return
@@ -55,8 +70,8 @@ export function noteStart({ disk, dataDirectory }: Files, nowMs: number, logger:
 }
 
 /**
- * To be called before the first claim, which gives the storage the id of the server that it replaces. An empty file remembers that its
- * samples are not that server's. Null if their origin is known.
+ * To be called before the first claim, which gives the storage the id of the server that it replaces. An empty file
+ * remembers that its samples are not that server's. Null if their origin is known.
  */
 export function unknownOriginOf(
   files: Files,
@@ -66,7 +81,8 @@ export function unknownOriginOf(
   const directory = historyDirectory(files.dataDirectory)
   const path = `${directory}/unknown-origin`
   const { labels, renewedMs } = identityOf(files)
-  // An empty node cannot tell where the samples of other nodes come from. One with a backup has applied its deletions before it joined.
+  // An empty node cannot tell where the samples of other nodes come from. One with a backup has applied its deletions
+  // before it joined.
   const isUnknown = labels.length === 0 && ((isAlone && renewedMs === 0) || (isInHive && hasSamples))
   if (isUnknown && !disk.exists(path)) replaceFile(disk, path, new Uint8Array(0))
   const settle = (): void => {
@@ -76,24 +92,37 @@ export function unknownOriginOf(
   return disk.exists(path) ? { isInHive, settle } : null
 }
 
-/** Gives an id to a storage that runs without a bucket. It is then no empty disk, which might replace any server in a bucket. */
+/**
+ * Gives an id to a storage that runs without a bucket. It is then no empty disk, which might replace any server in a
+ * bucket.
+ */
 export function noteRunWithoutBucket({ disk, dataDirectory }: Files, id: string, logger: Logger): void {
   const known = identityOf({ disk, dataDirectory })
   if (known.id !== '' || known.labels.length > 0) return
   try {
-    writeOrigin(disk, `${dataDirectory}/promhive`, { deletions: [], ...readOrigin(disk, dataDirectory, silentLogger), labels: [], id })
+    writeOrigin(disk, `${dataDirectory}/promhive`, {
+      deletions: [],
+      ...readOrigin(disk, dataDirectory, silentLogger),
+      labels: [],
+      id,
+    })
   } catch (thrown) {
     logger.debug({ err: messageOf(thrown) }, 'Cannot give the storage an id: the next start tries again')
   }
 }
 
 /** Moves the deletions of the storage's origin to its ledger. */
-export async function inheritDeletions({ disk, dataDirectory }: Files, appender: LogAppender, logger: Logger): Promise<void> {
+export async function inheritDeletions(
+  { disk, dataDirectory }: Files,
+  appender: LogAppender,
+  logger: Logger,
+): Promise<void> {
   const origin = readOrigin(disk, dataDirectory, logger)
   if (origin === null || origin.deletions.length === 0) return
   try {
     for (const deletion of origin.deletions) await appender.appendDeletion(recordOnly(deletion))
-    if (!(await appender.barrier()).pending) writeOrigin(disk, `${dataDirectory}/promhive`, { ...origin, deletions: [] })
+    if (!(await appender.barrier()).pending)
+      writeOrigin(disk, `${dataDirectory}/promhive`, { ...origin, deletions: [] })
   } catch (thrown) {
     logger.warn({ err: messageOf(thrown) }, 'Cannot record the deletions of the backup: the next start tries again')
   }

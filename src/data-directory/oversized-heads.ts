@@ -1,9 +1,10 @@
-// Lets a server start whose heads do not fit into its memory, because its limit was lowered or because a release without series limits
-// wrote them. One shard after the other is opened in a thread of its own, which writes series to blocks, saves a snapshot without them,
-// and ends.
-// These are the steps of a running shard, so a crash at any point loses nothing.
+// Lets a server start whose heads do not fit into its memory, because its limit was lowered or because a release
+// without series limits wrote them. One shard after the other is opened in a thread of its own, which writes series to
+// blocks, saves a snapshot without them, and ends. These are the steps of a running shard, so a crash at any point
+// loses nothing.
 //
-// A replica in a hive can only give up series that have ended: other nodes have refs to the rest, and its log is not read here.
+// A replica in a hive can only give up series that have ended: other nodes have refs to the rest, and its log is not
+// read here.
 import type { Logger } from '../base/logger.ts'
 import type { MemoryBudget } from '../base/memory/memory-budget.ts'
 import type { Disk } from '../ports/disk.ts'
@@ -28,7 +29,10 @@ const smallSeriesBytes = seriesCost.series + 5 * seriesCost.label
 
 export class OversizedHeads {
   readonly #deps: OversizedHeadsDependencies
-  /** Heads up to this size are loaded. It is more than their share, so that a server that has fitted before keeps its series. */
+  /**
+   * Heads up to this size are loaded. It is more than their share, so that a server that has fitted before keeps its
+   * series.
+   */
   readonly bytesMax: number
 
   constructor(deps: OversizedHeadsDependencies) {
@@ -39,7 +43,9 @@ export class OversizedHeads {
   /** Whether the snapshots alone have too many series. */
   areInSnapshots(): boolean {
     const { disk, dataDirectory, shards } = this.#deps
-    return this.bytesMax < Infinity && snapshotSizes(disk, dataDirectory, shards).series * smallSeriesBytes > this.bytesMax
+    return (
+      this.bytesMax < Infinity && snapshotSizes(disk, dataDirectory, shards).series * smallSeriesBytes > this.bytesMax
+    )
   }
 
   /** @param log null in a hive. */

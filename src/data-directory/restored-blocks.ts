@@ -1,5 +1,6 @@
-// The list of the blocks that `restore-backup` has written. Only their samples are known to be older than a deletion that the backup
-// lacks. The list lies beside the origin (src/storage/shared/origin-file.ts), and moves into promhive/ with it.
+// The list of the blocks that `restore-backup` has written. Only their samples are known to be older than a deletion
+// that the backup lacks. The list lies beside the origin (src/storage/shared/origin-file.ts), and moves into promhive/
+// with it.
 import { originFile } from '../../protocols/http/backup-responses.ts'
 import type { Logger } from '../base/logger.ts'
 import { list, object, text } from '../base/shape.ts'
@@ -13,7 +14,10 @@ const format: StateFormat<Readonly<{ keys: readonly string[] }>> = { shape: obje
 
 const pathIn = (directory: string): string => `${directoryOf(`${directory}/${originFile}`)}/restored-blocks.json`
 
-/** Records all blocks in a directory. A backup without an origin gets no list, because nothing tells which deletions it lacks. */
+/**
+ * Records all blocks in a directory. A backup without an origin gets no list, because nothing tells which deletions it
+ * lacks.
+ */
 export function recordRestoredBlocks(disk: Disk, directory: string): void {
   // A backup that has a list is itself a restored directory, to which blocks may have been added
   if (!disk.exists(`${directory}/${originFile}`) || disk.exists(pathIn(directory))) return
@@ -23,7 +27,8 @@ export function recordRestoredBlocks(disk: Disk, directory: string): void {
 }
 
 /**
- * Returns the `importKey` of each restored block. Names would not do, because a shard names a new block after its window.
+ * Returns the `importKey` of each restored block. Names would not do, because a shard names a new block after its
+ * window.
  * @param directory the data directory before its first start, and its promhive/ afterwards.
  */
 export function restoredKeys(disk: Disk, directory: string, logger: Logger): readonly string[] {

@@ -29,7 +29,10 @@ export type TakeoverDependencies = Readonly<{
   appender: TakeoverAppender
   decompress: Decompressors
   logger: Logger
-  /** Length of the shards' blocks. Without an out-of-order window, samples of different series may differ in time by half of it. */
+  /**
+   * Length of the shards' blocks. Without an out-of-order window, samples of different series may differ in time by
+   * half of it.
+   */
   chunkRangeMs: number
 }>
 
@@ -45,8 +48,9 @@ export type Takeover = Readonly<{
 const sliceMsMin = 60_000
 
 /**
- * Takes over the head of a Prometheus, unless this has been done before. Returns null if there is nothing to do. After a crash, the next
- * start repeats the takeover, and samples that are there already are refused as duplicates. Rejects if the storage does.
+ * Takes over the head of a Prometheus, unless this has been done before. Returns null if there is nothing to do. After
+ * a crash, the next start repeats the takeover, and samples that are there already are refused as duplicates. Rejects
+ * if the storage does.
  */
 export async function takeOver(dataDirectory: string, deps: TakeoverDependencies): Promise<Takeover | null> {
   const { disk, appender, decompress, logger, chunkRangeMs } = deps
@@ -64,15 +68,18 @@ export async function takeOver(dataDirectory: string, deps: TakeoverDependencies
   }
   if (record.head === head) return null
   const { fromMs, blocks, lateSamples } = newestBlockEnd(disk, dataDirectory, decompress)
-  logger.info({ blocks, from: fromMs === -Infinity ? 'the start' : printMoment(momentOf(fromMs)) }, 'Taking over the head of a Prometheus')
+  logger.info(
+    { blocks, from: fromMs === -Infinity ? 'the start' : printMoment(momentOf(fromMs)) },
+    'Taking over the head of a Prometheus',
+  )
   const gathered = new GatheredBatch(appender)
   const sliceMs = Math.max(chunkRangeMs / 2, sliceMsMin)
   const steps = importHead(disk, dataDirectory, decompress, gathered, { fromMs, sliceMs })
   let step = steps.next()
   const { outOfOrderWindowMs } = appender
   try {
-    // The log also has late samples, including refused ones. Those that Prometheus accepted are in its log of late samples, so the others
-    // are refused here, whatever is configured now
+    // The log also has late samples, including refused ones. Those that Prometheus accepted are in its log of late
+    // samples, so the others are refused here, whatever is configured now
     appender.outOfOrderWindowMs = 0
     for (; step.done !== true; step = steps.next()) await gathered.append()
     await gathered.append()
@@ -81,8 +88,10 @@ export async function takeOver(dataDirectory: string, deps: TakeoverDependencies
   }
   gathered.release()
   const { series, samples, orphans, damages } = step.value
-  for (const damage of damages) logger.warn({ err: damage.message }, 'a part of the head cannot be read: everything before it is there')
-  if (orphans > 0) logger.warn({ samples: orphans }, 'Samples of the head are of series that its log does not name: they are left out')
+  for (const damage of damages)
+    logger.warn({ err: damage.message }, 'a part of the head cannot be read: everything before it is there')
+  if (orphans > 0)
+    logger.warn({ samples: orphans }, 'Samples of the head are of series that its log does not name: they are left out')
   const refused = gathered.refused(lateSamples)
   const { firstRefusal } = gathered
   if (refused > 0) {
@@ -95,7 +104,10 @@ export async function takeOver(dataDirectory: string, deps: TakeoverDependencies
   return { series, samples, refused, damages: damages.length }
 }
 
-/** True if the head of a Prometheus has been taken over in its present state, or if the record of the takeover is damaged. */
+/**
+ * True if the head of a Prometheus has been taken over in its present state, or if the record of the takeover is
+ * damaged.
+ */
 export function isTakenOver(disk: Disk, dataDirectory: string): boolean {
   const { head, why } = readRecord(disk, recordPath(dataDirectory))
   return why !== null || head === headState(disk, dataDirectory)
@@ -110,13 +122,16 @@ function recordPath(dataDirectory: string): string {
   return `${dataDirectory}/promhive/takeover.json`
 }
 
-/** Collects the samples of one step of the import, and appends them as one batch. Series are opened with their first sample. */
+/**
+ * Collects the samples of one step of the import, and appends them as one batch. Series are opened with their first
+ * sample.
+ */
 class GatheredBatch implements HeadSink {
   firstRefusal = ''
   #refused = 0
   /**
-   * Number of samples that were refused as late while samples in order were read. If Prometheus accepted them, they are also in its log of
-   * late samples or in a block.
+   * Number of samples that were refused as late while samples in order were read. If Prometheus accepted them, they are
+   * also in its log of late samples or in a block.
    */
   #outOfOrder = 0
   /** Number of samples from the log of late samples that were accepted. */
@@ -159,7 +174,12 @@ class GatheredBatch implements HeadSink {
     for (let i = 0; i < columns.length; i++) {
       const histogram = columns.histograms?.[i] ?? null
       if (histogram !== null && !isStaleAt(columns.bits, i)) {
-        this.#histograms.push({ handle, timeMs: columns.times[i]!, histogram, startTimeMs: columns.startTimes?.[i] ?? 0 })
+        this.#histograms.push({
+          handle,
+          timeMs: columns.times[i]!,
+          histogram,
+          startTimeMs: columns.startTimes?.[i] ?? 0,
+        })
         continue
       }
       const at = into.length++
@@ -227,7 +247,11 @@ function newestBlockEnd(
     const whole = wholeBlocks(disk, dataDirectory, decompress, theirs)
     const fromMs = whole.at(-1)?.meta.maxTime ?? -Infinity
     const late = theirs.filter(({ meta }) => meta.maxTime > fromMs && !isOfSomeSeries(meta))
-    return { fromMs, blocks: theirs.length, lateSamples: late.reduce((sum, { meta }) => sum + meta.stats.numSamples, 0) }
+    return {
+      fromMs,
+      blocks: theirs.length,
+      lateSamples: late.reduce((sum, { meta }) => sum + meta.stats.numSamples, 0),
+    }
   } finally {
     for (const block of blocks) block.close()
   }
@@ -248,7 +272,10 @@ function headState(disk: Disk, dataDirectory: string): string {
 }
 
 const recordFormat: StateFormat<Readonly<{ version: number; head: string }>> = {
-  shape: object({ version: (value, path) => (value === 1 || value === takeoverVersion ? value : fail(path, 'is unknown')), head: text }),
+  shape: object({
+    version: (value, path) => (value === 1 || value === takeoverVersion ? value : fail(path, 'is unknown')),
+    head: text,
+  }),
   checked: ({ head }) => head,
   checkKey: 'crc',
   mayLackCheck: ({ version }) => version === 1,

@@ -1,5 +1,6 @@
-// ‹data›/promhive/workers.json: the number of storage workers that ingestion last needed, with which a node starts. A node that has never
-// needed more than one has no such file. It is only a hint, so any problem with it counts as one worker.
+// ‹data›/promhive/workers.json: the number of storage workers that ingestion last needed, with which a node starts. A
+// node that has never needed more than one has no such file. It is only a hint, so any problem with it counts as one
+// worker.
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { count, object } from '../base/shape.ts'

@@ -1,4 +1,5 @@
-// File patterns with the rules of Go's filepath.Glob: `*`, `?`, `[a-z]`, `[^a-z]` and `\`, in any segment of a path. Source: path/filepath.
+// File patterns with the rules of Go's filepath.Glob: `*`, `?`, `[a-z]`, `[^a-z]` and `\`, in any segment of a path.
+// Source: path/filepath.
 import type { Disk } from '../ports/disk.ts'
 import { unlessAbsent } from '../base/file-errors.ts'
 

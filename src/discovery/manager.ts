@@ -18,7 +18,8 @@ type Provider = {
   /** The first set that contained the section. It is a label of the section's metrics. */
   readonly firstSet: string
   /**
-   * Groups by the mechanism's source. Each group has a source that is unique over all providers, and is the same object until it changes.
+   * Groups by the mechanism's source. Each group has a source that is unique over all providers, and is the same object
+   * until it changes.
    */
   readonly groups: Map<string, TargetGroup>
   /** Whether the provider has reported any result yet. */
@@ -82,8 +83,9 @@ export class DiscoveryManager {
   }
 
   /**
-   * Replaces the discovered sets, and immediately sends each set its known groups. A section that replaces a changed one of the same kind
-   * keeps the old groups until it has found its own, for at most one update interval. So changed secrets do not interrupt all series.
+   * Replaces the discovered sets, and immediately sends each set its known groups. A section that replaces a changed
+   * one of the same kind keeps the old groups until it has found its own, for at most one update interval. So changed
+   * secrets do not interrupt all series.
    * @param all false sends groups only to sets that are new or have other sections than before.
    */
   apply(sets: ReadonlyMap<string, readonly DiscoveryConfig[]>, all = true): void {
@@ -137,7 +139,9 @@ export class DiscoveryManager {
     const replaceable = new Set(gone)
     for (const provider of fresh) {
       const candidates = [...provider.sets].flatMap((set) => goneBySet.get(set) ?? [])
-      const replaced = candidates.find(({ old }) => replaceable.has(old) && old.config.kind === provider.config.kind)?.old
+      const replaced = candidates.find(
+        ({ old }) => replaceable.has(old) && old.config.kind === provider.config.kind,
+      )?.old
       if (replaced !== undefined) {
         replaceable.delete(replaced)
         this.#inherit(provider, replaced)
@@ -154,7 +158,9 @@ export class DiscoveryManager {
   /** Current problems, for every set that contains the affected section. */
   troubles(): DiscoveryTrouble[] {
     const ofProviders = this.#providers.flatMap(({ config, sets, troubles }) =>
-      [...sets].flatMap((set) => Array.from(troubles.values(), (one) => ({ set, mechanism: mechanismOf(config), ...one }))),
+      [...sets].flatMap((set) =>
+        Array.from(troubles.values(), (one) => ({ set, mechanism: mechanismOf(config), ...one })),
+      ),
     )
     return [...this.#unopened, ...ofProviders]
   }
@@ -206,8 +212,14 @@ export class DiscoveryManager {
     } catch (thrown) {
       const reason = messageOf(thrown)
       const known = reported.find((one) => one.set === set && one.reason === reason)
-      this.#unopened.push({ set, mechanism: mechanismOf(config), reason, sinceMs: known?.sinceMs ?? this.#ports.clock.nowMs() })
-      if (known === undefined) this.#ports.log.error({ err: reason, type: config.kind, config: set }, 'Cannot create service discovery')
+      this.#unopened.push({
+        set,
+        mechanism: mechanismOf(config),
+        reason,
+        sinceMs: known?.sinceMs ?? this.#ports.clock.nowMs(),
+      })
+      if (known === undefined)
+        this.#ports.log.error({ err: reason, type: config.kind, config: set }, 'Cannot create service discovery')
       return null
     }
   }
@@ -216,7 +228,8 @@ export class DiscoveryManager {
     provider.mechanism.stop()
     provider.inheritanceTimer?.cancel()
     const kind = mechanismOf(provider.config)
-    const hasSame = (other: Provider): boolean => other.firstSet === provider.firstSet && mechanismOf(other.config) === kind
+    const hasSame = (other: Provider): boolean =>
+      other.firstSet === provider.firstSet && mechanismOf(other.config) === kind
     if (this.#providers.some((other) => other !== provider && hasSame(other))) return
     this.#ports.metrics.refreshFailures.remove(kind, provider.firstSet)
     this.#ports.metrics.refreshDuration.remove(kind, provider.firstSet)
@@ -279,7 +292,9 @@ export class DiscoveryManager {
     metrics.updates.labels(this.#name).inc()
     for (const [set, providers] of dirty) {
       const groups = providers.flatMap((provider) => provider.inherited ?? [...provider.groups.values()])
-      metrics.discoveredTargets.labels(this.#name, set).set(groups.reduce((targets, group) => targets + group.targets.length, 0))
+      metrics.discoveredTargets
+        .labels(this.#name, set)
+        .set(groups.reduce((targets, group) => targets + group.targets.length, 0))
       metrics.lastUpdate.labels(this.#name, set).set(clock.nowMs() / 1000)
       this.#onGroups(set, groups)
     }

@@ -50,20 +50,29 @@ export function readNames(names: string): readonly Field[] {
 }
 
 /**
- * Labels for fields of a response, such as `vmState image.id:image_id memory=0`: the label `vm_state` has the value of the field `vmState`.
- * A dot leads into a nested object, a colon precedes a label name that can't be derived, and an equals sign the value for a missing field.
+ * Labels for fields of a response, such as `vmState image.id:image_id memory=0`: the label `vm_state` has the value of
+ * the field `vmState`. A dot leads into a nested object, a colon precedes a label name that can't be derived, and an
+ * equals sign the value for a missing field.
  */
 export function fieldsOf(response: object, names: string, start = ''): Meta {
   const valueAt = (path: readonly string[]): unknown =>
-    path.reduce<unknown>((value, key) => (value as Readonly<Record<string, unknown>> | null | undefined)?.[key], response)
-  return Object.fromEntries(readNames(names).map(({ path, label, missing }) => [start + label, (valueAt(path) ?? missing) as Meta[string]]))
+    path.reduce<unknown>(
+      (value, key) => (value as Readonly<Record<string, unknown>> | null | undefined)?.[key],
+      response,
+    )
+  return Object.fromEntries(
+    readNames(names).map(({ path, label, missing }) => [start + label, (valueAt(path) ?? missing) as Meta[string]]),
+  )
 }
 
 /**
- * Joins items as `,a,b,`: with a separator on both sides, a regular expression finds each item in any position. Returns '' for no items.
+ * Joins items as `,a,b,`: with a separator on both sides, a regular expression finds each item in any position. Returns
+ * '' for no items.
  */
 export function listed(items: readonly string[] | null | undefined, separator = ','): string {
-  return items === null || items === undefined || items.length === 0 ? '' : separator + items.join(separator) + separator
+  return items === null || items === undefined || items.length === 0
+    ? ''
+    : separator + items.join(separator) + separator
 }
 
 /** Merges label sets. If several contain the same name, the last one applies. */

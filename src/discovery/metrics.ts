@@ -4,7 +4,10 @@ import { addTo } from '../base/multi-map.ts'
 
 export type DiscoveryMetrics = ReturnType<typeof discoveryMetrics>
 
-/** Modification times of files. Several sections may read the same file, whose time is exported until the last of them stops. */
+/**
+ * Modification times of files. Several sections may read the same file, whose time is exported until the last of them
+ * stops.
+ */
 class FileTimes {
   readonly #gauge: Numbers
   readonly #owners = new Map<string, Set<object>>()
@@ -35,7 +38,10 @@ export function discoveryMetrics(registry: MetricsRegistry) {
   )
   for (const call of ['services', 'service']) consulDuration.labels('catalog', call)
   return {
-    discoveredTargets: registry.gauge('prometheus_sd_discovered_targets', 'Current number of discovered targets.', ['name', 'config']),
+    discoveredTargets: registry.gauge('prometheus_sd_discovered_targets', 'Current number of discovered targets.', [
+      'name',
+      'config',
+    ]),
     failedConfigs: registry.gauge(
       'prometheus_sd_failed_configs',
       'Current number of service discovery configurations that failed to load.',
@@ -51,15 +57,21 @@ export function discoveryMetrics(registry: MetricsRegistry) {
       "Total number of update events that couldn't be sent immediately.",
       ['name'],
     ),
-    updates: registry.counter('prometheus_sd_updates_total', 'Total number of update events sent to the SD consumers.', ['name']),
-    lastUpdate: registry.gauge('prometheus_sd_last_update_timestamp_seconds', 'Timestamp of the last update sent to the SD consumers.', [
-      'name',
-      'config',
-    ]),
-    refreshFailures: registry.counter('prometheus_sd_refresh_failures_total', 'Number of refresh failures for the given SD mechanism.', [
-      'mechanism',
-      'config',
-    ]),
+    updates: registry.counter(
+      'prometheus_sd_updates_total',
+      'Total number of update events sent to the SD consumers.',
+      ['name'],
+    ),
+    lastUpdate: registry.gauge(
+      'prometheus_sd_last_update_timestamp_seconds',
+      'Timestamp of the last update sent to the SD consumers.',
+      ['name', 'config'],
+    ),
+    refreshFailures: registry.counter(
+      'prometheus_sd_refresh_failures_total',
+      'Number of refresh failures for the given SD mechanism.',
+      ['mechanism', 'config'],
+    ),
     refreshDuration: registry.summary(
       'prometheus_sd_refresh_duration_seconds',
       'The duration of a refresh in seconds for the given SD mechanism.',
@@ -74,9 +86,11 @@ export function discoveryMetrics(registry: MetricsRegistry) {
     ),
     fileReadErrors: registry.counter('prometheus_sd_file_read_errors_total', 'The number of File-SD read errors.'),
     fileTimes: new FileTimes(
-      registry.gauge('prometheus_sd_file_mtime_seconds', 'Timestamp (mtime) of files read by FileSD. Timestamp is set at read time.', [
-        'filename',
-      ]),
+      registry.gauge(
+        'prometheus_sd_file_mtime_seconds',
+        'Timestamp (mtime) of files read by FileSD. Timestamp is set at read time.',
+        ['filename'],
+      ),
     ),
     fileWatcherErrors: registry.counter(
       'prometheus_sd_file_watcher_errors_total',
@@ -87,18 +101,42 @@ export function discoveryMetrics(registry: MetricsRegistry) {
       'The duration of the File-SD scan in seconds.',
       [0.5, 0.9, 0.99],
     ),
-    httpFailures: registry.counter('prometheus_sd_http_failures_total', 'Number of HTTP service discovery refresh failures.'),
+    httpFailures: registry.counter(
+      'prometheus_sd_http_failures_total',
+      'Number of HTTP service discovery refresh failures.',
+    ),
     dnsLookups: registry.counter('prometheus_sd_dns_lookups_total', 'The number of DNS-SD lookups.'),
     kubernetes: kubernetesMetrics(registry),
-    consulFailures: registry.counter('prometheus_sd_consul_rpc_failures_total', 'The number of Consul RPC call failures.'),
+    consulFailures: registry.counter(
+      'prometheus_sd_consul_rpc_failures_total',
+      'The number of Consul RPC call failures.',
+    ),
     consulDuration,
-    nomadFailures: registry.counter('prometheus_sd_nomad_failures_total', 'Number of nomad service discovery refresh failures.'),
-    linodeFailures: registry.counter('prometheus_sd_linode_failures_total', 'Number of Linode service discovery refresh failures.'),
-    azureFailures: registry.counter('prometheus_sd_azure_failures_total', 'Number of Azure service discovery refresh failures.'),
+    nomadFailures: registry.counter(
+      'prometheus_sd_nomad_failures_total',
+      'Number of nomad service discovery refresh failures.',
+    ),
+    linodeFailures: registry.counter(
+      'prometheus_sd_linode_failures_total',
+      'Number of Linode service discovery refresh failures.',
+    ),
+    azureFailures: registry.counter(
+      'prometheus_sd_azure_failures_total',
+      'Number of Azure service discovery refresh failures.',
+    ),
     azureCacheHits: registry.counter('prometheus_sd_azure_cache_hit_total', 'Number of cache hit during refresh.'),
-    zookeeperFailures: registry.counter('prometheus_treecache_zookeeper_failures_total', 'The total number of ZooKeeper failures.'),
-    zookeeperWatchers: registry.gauge('prometheus_treecache_watcher_goroutines', 'The current number of watched ZooKeeper nodes.'),
-    kumaFailures: registry.counter('prometheus_sd_kuma_fetch_failures_total', 'The number of Kuma MADS fetch call failures.'),
+    zookeeperFailures: registry.counter(
+      'prometheus_treecache_zookeeper_failures_total',
+      'The total number of ZooKeeper failures.',
+    ),
+    zookeeperWatchers: registry.gauge(
+      'prometheus_treecache_watcher_goroutines',
+      'The current number of watched ZooKeeper nodes.',
+    ),
+    kumaFailures: registry.counter(
+      'prometheus_sd_kuma_fetch_failures_total',
+      'The number of Kuma MADS fetch call failures.',
+    ),
     kumaSkippedUpdates: registry.counter(
       'prometheus_sd_kuma_fetch_skipped_updates_total',
       'The number of Kuma MADS fetch calls that result in no updates to the targets.',
@@ -108,6 +146,9 @@ export function discoveryMetrics(registry: MetricsRegistry) {
       'The duration of a Kuma MADS fetch call.',
       [0.5, 0.9, 0.99],
     ),
-    dnsLookupFailures: registry.counter('prometheus_sd_dns_lookup_failures_total', 'The number of DNS-SD lookup failures.'),
+    dnsLookupFailures: registry.counter(
+      'prometheus_sd_dns_lookup_failures_total',
+      'The number of DNS-SD lookup failures.',
+    ),
   }
 }

@@ -1,4 +1,5 @@
-// Derived from the table of mechanisms: the keys of their sections in the configuration, and the function that starts a section.
+// Derived from the table of mechanisms: the keys of their sections in the configuration, and the function that starts a
+// section.
 import { field, type Field } from '../schema/schema.ts'
 import { namedHttp } from '../ports/http.ts'
 import * as table from './mechanisms.ts'
@@ -30,10 +31,15 @@ export const discoveryFields: Readonly<Record<`${string}_configs`, Field<readonl
 /** The discovery sections in such a section. */
 export function toDiscovery(value: object): readonly DiscoveryConfig[] {
   const written = value as Readonly<Record<string, readonly object[]>>
-  return Object.freeze(discoverySections.flatMap(({ key, toOptions }) => toOptions(written[key]!) as readonly DiscoveryConfig[]))
+  return Object.freeze(
+    discoverySections.flatMap(({ key, toOptions }) => toOptions(written[key]!) as readonly DiscoveryConfig[]),
+  )
 }
 
-/** Creates a mechanism that is ready to start. Throws CONFIG_INVALID if its settings can't work, for example because of an invalid key. */
+/**
+ * Creates a mechanism that is ready to start. Throws CONFIG_INVALID if its settings can't work, for example because of
+ * an invalid key.
+ */
 export function openMechanism(config: DiscoveryConfig, set: string, ports: DiscoveryPorts): Mechanism {
   // connections are counted with the same names as in Prometheus
   const name = config.kind === 'http' || config.kind === 'puppetdb' ? 'http' : `${config.kind}_sd`

@@ -10,7 +10,8 @@ type Polled = Readonly<{ kind: string; refreshIntervalMs: number; http: HttpClie
 
 /**
  * A mechanism whose targets are one group, which `find` returns. If `find` throws, the last targets are kept.
- * @param find gets a second client for logins, which uses the section's own proxy, or else the one that the environment names.
+ * @param find gets a second client for logins, which uses the section's own proxy, or else the one that the environment
+ * names.
  */
 export function pollingApi(
   options: Polled,
@@ -22,7 +23,8 @@ export function pollingApi(
   const client = ports.http.client(options.http)
   const isProxyNamed = options.http.proxyUrl !== undefined || options.http.proxyFromEnvironment === true
   let loginClient: HttpClient | null = null
-  const logins = (): HttpClient => (loginClient ??= isProxyNamed ? client : ports.http.client({ ...options.http, ...environmentProxy }))
+  const logins = (): HttpClient =>
+    (loginClient ??= isProxyNamed ? client : ports.http.client({ ...options.http, ...environmentProxy }))
   const refresh = async (signal: AbortSignal) => {
     const by = (through: HttpClient): Api => new Api(through, ports.clock, intervalMs, ports.userAgent, signal)
     const targets = await find(by(client), () => by(logins()))

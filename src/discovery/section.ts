@@ -1,12 +1,22 @@
 // Defines the section of a discovery mechanism in the configuration, and its conversion to the mechanism's options.
 import { checkHttpClient, httpClientFields, toHttpClientOptions, type HttpClientValue } from '../schema/http-client.ts'
-import { always, list, struct, text, type Fields, type FieldsValue, type Report, type Schema } from '../schema/schema.ts'
+import {
+  always,
+  list,
+  struct,
+  text,
+  type Fields,
+  type FieldsValue,
+  type Report,
+  type Schema,
+} from '../schema/schema.ts'
 import { plainOptions, type PlainOptions } from '../schema/plain-options.ts'
 import { parseGoUrl } from '../model/net/url.ts'
 import type { HttpClientOptions } from '../model/http-options.ts'
 
 /**
- * `K` is the name of the mechanism in Prometheus, `O` are the options of one section: validated, frozen, with defaults and absolute paths.
+ * `K` is the name of the mechanism in Prometheus, `O` are the options of one section: validated, frozen, with defaults
+ * and absolute paths.
  */
 export type DiscoverySection<K extends string, O extends object> = Readonly<{
   kind: K
@@ -46,12 +56,16 @@ export function discoverySection<K extends string, F extends Fields, O extends o
     kind,
     key,
     list: list(schema, `[]*${goType}`, `empty or null section in ${key}`),
-    toOptions: (values) => values.map((value) => Object.freeze({ kind, ...about.options(withInterval(value) as FieldsValue<F>) })),
+    toOptions: (values) =>
+      values.map((value) => Object.freeze({ kind, ...about.options(withInterval(value) as FieldsValue<F>) })),
   }
 }
 
 /** Adds the HTTP client's keys between other keys, because Prometheus prints them in the middle of some sections. */
-export function withHttp<A extends Fields, B extends Fields>(before: A, after: B): A & ReturnType<typeof httpClientFields> & B {
+export function withHttp<A extends Fields, B extends Fields>(
+  before: A,
+  after: B,
+): A & ReturnType<typeof httpClientFields> & B {
   return { ...before, ...httpClientFields(), ...after }
 }
 
@@ -64,13 +78,16 @@ export function httpSection<K extends string, F extends Fields & ReturnType<type
 ) {
   return discoverySection(kind, {
     ...about,
-    check: (value, report) => checkHttpClient((check(value, report) ?? value) as FieldsValue<F> & HttpClientValue, report),
+    check: (value, report) =>
+      checkHttpClient((check(value, report) ?? value) as FieldsValue<F> & HttpClientValue, report),
     options: (value: FieldsValue<F>) => optionsWithHttp(value as FieldsValue<F> & HttpClientValue),
   })
 }
 
 /** Like `plainOptions`, with the HTTP client's keys as `http`. */
-export function optionsWithHttp<V extends HttpClientValue>(value: V): PlainOptions<V> & { readonly http: HttpClientOptions } {
+export function optionsWithHttp<V extends HttpClientValue>(
+  value: V,
+): PlainOptions<V> & { readonly http: HttpClientOptions } {
   return { ...plainOptions(value), http: toHttpClientOptions(value) }
 }
 

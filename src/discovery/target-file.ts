@@ -1,5 +1,6 @@
-// The format of target groups in files and HTTP answers: `[{ "targets": ["host:port"], "labels": { "name": "value" } }]`, as JSON or YAML.
-// Wrong types and unknown fields are errors. In YAML, any plain scalar is accepted as text (`port: 9100`), as in Go's decoder.
+// The format of target groups in files and HTTP answers: `[{ "targets": ["host:port"], "labels": { "name": "value" }
+// }]`, as JSON or YAML. Wrong types and unknown fields are errors. In YAML, any plain scalar is accepted as text
+// (`port: 9100`), as in Go's decoder.
 // Source: prometheus discovery/targetgroup.
 import { limits } from '../base/limits.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
@@ -13,8 +14,14 @@ import type { YamlNode } from '../yaml/tree.ts'
 /** The common form of both formats. Only JSON contains numbers and booleans, which are always errors. */
 type Plain = string | number | boolean | null | readonly Plain[] | ReadonlyMap<string, Plain>
 
-/** @throws PromhiveError DISCOVERY that names the invalid group and the problem. `source(i)` is the source of group i. */
-export function parseTargetGroups(bytes: Uint8Array, format: 'json' | 'yaml', source: (index: number) => string): TargetGroup[] {
+/**
+ * @throws PromhiveError DISCOVERY that names the invalid group and the problem. `source(i)` is the source of group i.
+ */
+export function parseTargetGroups(
+  bytes: Uint8Array,
+  format: 'json' | 'yaml',
+  source: (index: number) => string,
+): TargetGroup[] {
   if (bytes.length > limits.configBytesMax) throw bad(`${bytes.length} bytes, limit ${limits.configBytesMax}`)
   let value: Plain
   try {
@@ -42,7 +49,9 @@ function parseGroup(group: Plain, index: number, source: string, format: 'json' 
   if (labels !== null && !(labels instanceof Map)) throw bad(`group ${index}: labels is not a map`)
   return {
     source,
-    targets: (targets ?? []).map((target, t) => labelsFrom([['__address__', textOf(target, () => `group ${index}: target ${t}`)]])),
+    targets: (targets ?? []).map((target, t) =>
+      labelsFrom([['__address__', textOf(target, () => `group ${index}: target ${t}`)]]),
+    ),
     labels: labelsFrom(
       Array.from((labels ?? new Map()) as ReadonlyMap<string, Plain>, ([name, value]): [string, string] => {
         if (!isUtf8Name(name)) throw bad(`group ${index}: ${JSON.stringify(name)} is not a valid label name`)
@@ -63,7 +72,8 @@ function isList(value: Plain): value is readonly Plain[] {
 
 function fromJson(value: unknown): Plain {
   if (Array.isArray(value)) return value.map(fromJson)
-  if (typeof value === 'object' && value !== null) return new Map(Object.entries(value).map(([key, inner]) => [key, fromJson(inner)]))
+  if (typeof value === 'object' && value !== null)
+    return new Map(Object.entries(value).map(([key, inner]) => [key, fromJson(inner)]))
   return value as string | number | boolean | null
 }
 
@@ -76,7 +86,8 @@ function fromYaml(text: string): Plain {
     if (node.kind === 'list') return node.items.map(fromNode)
     const out = new Map<string, Plain>()
     for (const { key, value } of node.pairs) {
-      if (out.has(key.text)) throw new Error(`line ${place(key.at).line}: key ${JSON.stringify(key.text)} already set in map`)
+      if (out.has(key.text))
+        throw new Error(`line ${place(key.at).line}: key ${JSON.stringify(key.text)} already set in map`)
       out.set(key.text, fromNode(value))
     }
     return out

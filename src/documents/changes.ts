@@ -1,4 +1,5 @@
-// What all changes of saved documents have in common: they wait for each other, and are refused if their author saw an older version.
+// What all changes of saved documents have in common: they wait for each other, and are refused if their author saw an
+// older version.
 import type { VersionData } from '../../protocols/http/dashboard-edits.ts'
 import type { Version } from '../../protocols/bus/document-messages.ts'
 
@@ -21,7 +22,9 @@ export class ChangeQueue {
   }
 
   async run<T>(uid: string, lock: string, change: () => Promise<T>): Promise<T> {
-    const result = Promise.resolve(this.#last.get(lock)).then(() => this.#sharing?.exclusively(uid, change, lock) ?? change())
+    const result = Promise.resolve(this.#last.get(lock)).then(
+      () => this.#sharing?.exclusively(uid, change, lock) ?? change(),
+    )
     const ended = result.catch(() => {})
     this.#last.set(lock, ended)
     await ended
@@ -30,7 +33,12 @@ export class ChangeQueue {
   }
 }
 
-export const versionData = ({ hash, author, isFromFile, timeMs }: Version): VersionData => ({ version: hash, author, isFromFile, timeMs })
+export const versionData = ({ hash, author, isFromFile, timeMs }: Version): VersionData => ({
+  version: hash,
+  author,
+  isFromFile,
+  timeMs,
+})
 
 /** Says who has replaced the version that an author expected. @param current null if the document was deleted. */
 export function whoChanged(versions: readonly VersionData[], current: string | null): string {

@@ -34,7 +34,12 @@ export class DocumentFolder {
   readonly #unwritten: Set<string>
 
   /** @param historyDirectory by default it begins with a dot, so that listings of the files skip it. */
-  constructor(kind: DocumentKind, directory: string, deps: FolderDependencies, historyDirectory = `${directory}/.versions`) {
+  constructor(
+    kind: DocumentKind,
+    directory: string,
+    deps: FolderDependencies,
+    historyDirectory = `${directory}/.versions`,
+  ) {
     this.kind = kind
     this.directory = directory
     this.history = new VersionHistory(deps.disk, historyDirectory, deps.logger)
@@ -52,10 +57,15 @@ export class DocumentFolder {
     return disk
       .list(`${this.directory}/${prefix}`.slice(0, -1))
       .filter((name) => !name.startsWith('.') && this.has(prefix + name))
-      .flatMap((name) => (disk.stat(`${this.directory}/${prefix}${name}`).isDirectory ? this.files(`${prefix}${name}/`) : prefix + name))
+      .flatMap((name) =>
+        disk.stat(`${this.directory}/${prefix}${name}`).isDirectory ? this.files(`${prefix}${name}/`) : prefix + name,
+      )
   }
 
-  /** The text of the current version, from the history or else from the file. Null if it was deleted, or if both are damaged. */
+  /**
+   * The text of the current version, from the history or else from the file. Null if it was deleted, or if both are
+   * damaged.
+   */
   current(uid: string): Uint8Array | null {
     const hash = this.history.heads(uid)[0]?.hash ?? ''
     try {
@@ -78,7 +88,9 @@ export class DocumentFolder {
     })
   }
 
-  /** Adds a text that was changed on disk and the versions of another node, and writes the current version to the file. */
+  /**
+   * Adds a text that was changed on disk and the versions of another node, and writes the current version to the file.
+   */
   merge(uid: string, versions: readonly Version[] = [], texts: ReadonlyMap<string, Uint8Array> = new Map()): void {
     const { history } = this
     const path = this.kind.pathOf(uid)
@@ -103,7 +115,8 @@ export class DocumentFolder {
       }
       write()
     } finally {
-      if (hasSecrets) for (const written of [`${this.directory}/${path}`, this.history.directoryOf(uid)]) disk.makePrivate?.(written)
+      if (hasSecrets)
+        for (const written of [`${this.directory}/${path}`, this.history.directoryOf(uid)]) disk.makePrivate?.(written)
       this.onChange(uid)
     }
   }
@@ -124,11 +137,14 @@ export class DocumentFolder {
     const heads = this.history.heads(uid)
     const others = heads.filter(({ hash }) => hash !== heads[0]!.hash)
     if (others.length === 0) return undefined
-    const name = ({ author, hash }: Version): string => `a ${hash === '' ? 'deletion' : 'save'}${author === '' ? '' : ` by ${author}`}`
+    const name = ({ author, hash }: Version): string =>
+      `a ${hash === '' ? 'deletion' : 'save'}${author === '' ? '' : ` by ${author}`}`
     return `nodes without contact to each other have both changed it. It shows ${name(heads[0]!)}, but not ${others.map(name).join(' and ')}`
   }
 
-  /** Adds the file's text to the history if somebody has changed it on disk. Returns its hash; '' if there is no file. */
+  /**
+   * Adds the file's text to the history if somebody has changed it on disk. Returns its hash; '' if there is no file.
+   */
   #keepFile(uid: string, path: string, isNew: (hash: string) => boolean): string {
     const { disk } = this.#deps
     const file = `${this.directory}/${path}`
@@ -136,7 +152,11 @@ export class DocumentFolder {
     const bytes = disk.read(file)
     const hash = hashOf(bytes)
     if (isNew(hash))
-      this.history.append(uid, bytes, { author: '', isFromFile: true, timeMs: Math.max(0, Math.round(disk.stat(file).modifiedMs)) })
+      this.history.append(uid, bytes, {
+        author: '',
+        isFromFile: true,
+        timeMs: Math.max(0, Math.round(disk.stat(file).modifiedMs)),
+      })
     return hash
   }
 

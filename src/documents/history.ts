@@ -1,7 +1,8 @@
-// The last versions of saved documents. Each version names those that it replaced, so the histories of two nodes can be merged, and
-// saves that did not know of each other can be detected.
+// The last versions of saved documents. Each version names those that it replaced, so the histories of two nodes can be
+// merged, and saves that did not know of each other can be detected.
 //
-//   ‹directory›/‹name›/index.json     { "version": 1, "uid": …, "versions": [Version, …], "check": ‹hash of both› }, the newest first
+//   ‹directory›/‹name›/index.json     { "version": 1, "uid": …, "versions": [Version, …], "check": ‹hash of both› },
+//                                     the newest first
 //   ‹directory›/‹name›/spare.json     a copy of the index, because nothing else has the owner and name of a document
 //   ‹directory›/‹name›/‹hash›.json    a text, in any format; it is written before the index that refers to it
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
@@ -20,7 +21,10 @@ export const hashOf = (bytes: Uint8Array): string => xxhash64(bytes).toString(16
 /** The ETag of a document's text. */
 export const versionOf = (text: string): string => hashOf(utf8Bytes(text))
 
-/** A name for a file or directory that is safe on all file systems, also on those that ignore case. Different uids get different names. */
+/**
+ * A name for a file or directory that is safe on all file systems, also on those that ignore case. Different uids get
+ * different names.
+ */
 export function nameOf(uid: string, fallback = 'dashboard'): string {
   if (/^[a-z0-9][a-z0-9_-]{0,39}$/.test(uid)) return uid
   return `${
@@ -49,7 +53,8 @@ const indexShape = object({ uid: text, versions: versionsShape, check: withDefau
 const indexFiles = ['index.json', 'spare.json']
 
 /** The shape gives the keys a fixed order. */
-const checkOf = (uid: string, versions: readonly Version[]): string => versionOf(JSON.stringify([uid, versionsShape(versions, '')]))
+const checkOf = (uid: string, versions: readonly Version[]): string =>
+  versionOf(JSON.stringify([uid, versionsShape(versions, '')]))
 
 /** All nodes choose the same versions, in the same order. */
 const newest = (versions: readonly Version[]): readonly Version[] =>
@@ -92,7 +97,8 @@ export class VersionHistory {
     if (object({ version: count })(json, '').version > indexVersion)
       throw new PromhiveError('STORAGE_NEWER', `cannot open ${path}: a newer Promhive has written it`, { path })
     const { uid, versions, check } = indexShape(json, '')
-    if (check !== '' && check !== checkOf(uid, versions)) throw new PromhiveError('STORAGE_CORRUPT', 'checksum does not match', { path })
+    if (check !== '' && check !== checkOf(uid, versions))
+      throw new PromhiveError('STORAGE_CORRUPT', 'checksum does not match', { path })
     this.#versions.set(uid, versions)
     return uid
   }
@@ -106,7 +112,9 @@ export class VersionHistory {
     return this.#versions.get(uid) ?? []
   }
 
-  /** The versions that no other one has replaced. The first is the current one; a text takes precedence over a deletion. */
+  /**
+   * The versions that no other one has replaced. The first is the current one; a text takes precedence over a deletion.
+   */
   heads(uid: string): readonly Version[] {
     const replaced = new Set(this.versions(uid).flatMap(({ parents }) => parents))
     return this.versions(uid)
@@ -120,7 +128,8 @@ export class VersionHistory {
       throw new PromhiveError('NOT_FOUND', `there is no version ${JSON.stringify(hash)} of ${JSON.stringify(uid)}`)
     const path = `${this.directoryOf(uid)}/${hash}.json`
     const bytes = this.#disk.read(path)
-    if (hashOf(bytes) !== hash) throw new PromhiveError('STORAGE_CORRUPT', `cannot read a saved version: ${path} is damaged`, { path })
+    if (hashOf(bytes) !== hash)
+      throw new PromhiveError('STORAGE_CORRUPT', `cannot read a saved version: ${path} is damaged`, { path })
     return bytes
   }
 
@@ -142,7 +151,11 @@ export class VersionHistory {
       hash,
       ...more,
     }
-    this.add(uid, [{ id: hashOf(utf8Bytes(JSON.stringify(content))), ...content }], new Map(bytes === null ? [] : [[hash, bytes]]))
+    this.add(
+      uid,
+      [{ id: hashOf(utf8Bytes(JSON.stringify(content))), ...content }],
+      new Map(bytes === null ? [] : [[hash, bytes]]),
+    )
   }
 
   /** Those of another node's versions that this history lacks, and would keep. */
@@ -168,7 +181,9 @@ export class VersionHistory {
     const kept = newest([...complete, ...this.versions(uid)])
     makeDurableDirectory(disk, directory)
     for (const [hash, bytes] of texts) replaceFile(disk, `${directory}/${hash}.json`, bytes)
-    const index = utf8Bytes(JSON.stringify({ version: indexVersion, uid, versions: kept, check: checkOf(uid, kept) }, null, 1))
+    const index = utf8Bytes(
+      JSON.stringify({ version: indexVersion, uid, versions: kept, check: checkOf(uid, kept) }, null, 1),
+    )
     for (const file of indexFiles.toReversed()) replaceFile(disk, `${directory}/${file}`, index)
     this.#versions.set(uid, kept)
     this.#damaged.delete(uid)

@@ -1,15 +1,20 @@
-// The kinds of documents that users save through the server, and where they are stored. None is below `promhive/`, which is emptied when
-// a node joins another hive.
+// The kinds of documents that users save through the server, and where they are stored. None is below `promhive/`,
+// which is emptied when a node joins another hive.
 import { limits } from '../base/limits.ts'
 import type { Disk } from '../ports/disk.ts'
 import { DocumentFolder, type DocumentKind, type FolderDependencies } from './folder.ts'
 import { nameOf } from './history.ts'
 
 /** Joins texts with slashes, so that `splitName` returns them whatever they contain. */
-export const joinName = (...parts: readonly string[]): string => parts.map((part) => part.replace(/[%/]/g, encodeURIComponent)).join('/')
-export const splitName = (name: string): string[] => name.split('/').map((part) => part.replace(/%(25|2F)/g, decodeURIComponent))
+export const joinName = (...parts: readonly string[]): string =>
+  parts.map((part) => part.replace(/[%/]/g, encodeURIComponent)).join('/')
+export const splitName = (name: string): string[] =>
+  name.split('/').map((part) => part.replace(/%(25|2F)/g, decodeURIComponent))
 
-/** The uid of such a document is `‹owner›/‹name›`, and each part is a directory. `_` is that of documents without an owner. */
+/**
+ * The uid of such a document is `‹owner›/‹name›`, and each part is a directory. `_` is that of documents without an
+ * owner.
+ */
 const withOwners = (name: string, noun: string, extension: string, bytesMax: number): DocumentKind => ({
   noun,
   directory: `saved/${name}`,
@@ -32,13 +37,18 @@ export const documentKinds = {
   },
   dashboards: withOwners('dashboards', 'dashboard', '.json', limits.dashboardBytesMax),
   rules: withOwners('rules', 'rule group', '.yml', limits.savedYamlBytesMax),
-  alertmanager: { ...withOwners('alertmanager', 'Alertmanager configuration', '.yml', limits.savedYamlBytesMax), hasSecrets: true },
+  alertmanager: {
+    ...withOwners('alertmanager', 'Alertmanager configuration', '.yml', limits.savedYamlBytesMax),
+    hasSecrets: true,
+  },
 } as const satisfies Record<string, DocumentKind>
 
 export type KindName = keyof typeof documentKinds
 export const kindNames = Object.keys(documentKinds) as readonly KindName[]
 
-/** Makes the documents with secrets private, in a data directory or a backup. Returns false if the file system refuses. */
+/**
+ * Makes the documents with secrets private, in a data directory or a backup. Returns false if the file system refuses.
+ */
 export const protectSecrets = (disk: Disk, root: string): boolean =>
   disk.makePrivate?.(`${root}/${documentKinds.alertmanager.directory}`) ?? true
 

@@ -29,7 +29,10 @@ export type DocumentChange = DocumentKey &
     author: string
     /** The version that is replaced; `*` if there must be one; null if there must be none; undefined for any. */
     expected: string | null | undefined
-    /** Returns the new text, or null to delete the document. Throws to refuse the change. No document of this owner changes meanwhile. */
+    /**
+     * Returns the new text, or null to delete the document. Throws to refuse the change. No document of this owner
+     * changes meanwhile.
+     */
     edit: (current: string | null) => string | null | Promise<string | null>
   }>
 
@@ -96,7 +99,10 @@ export class DocumentStore {
   unreadable(): string[] {
     const { history, kind, directory } = this.#folder
     const expected = history.uids().filter((uid) => history.heads(uid)[0]?.hash !== '')
-    const paths = new Set([...expected.map(kind.pathOf), ...this.#folder.files().filter((path) => /\.(yml|json)$/.test(path))])
+    const paths = new Set([
+      ...expected.map(kind.pathOf),
+      ...this.#folder.files().filter((path) => /\.(yml|json)$/.test(path)),
+    ])
     for (const uid of this.#documents.keys()) paths.delete(kind.pathOf(uid))
     return Array.from(paths, (path) => `${directory}/${path}`)
   }
@@ -154,13 +160,17 @@ export class DocumentStore {
     // Tools send unchanged documents again and again, which must not push earlier versions out of the history
     if (text === (before?.text ?? null) && before?.conflict === undefined) return current ?? ''
     if (expected === '*' ? current === null : expected !== undefined && expected !== current)
-      throw refusal('CONFLICT', expected === null ? 'there is already one of this name' : whoChanged(this.versions(change), current))
+      throw refusal(
+        'CONFLICT',
+        expected === null ? 'there is already one of this name' : whoChanged(this.versions(change), current),
+      )
     const bytes = text === null ? null : utf8Bytes(text)
     if (bytes !== null) {
       const { savedDocumentsMax, savedBytesMax } = limits
       const others = this.list(owner).filter((one) => one.name !== name)
       if (bytes.length > bytesMax) throw refusal('TOO_LARGE', `it has more than ${bytesMax} bytes`)
-      if (before === null && others.length >= savedDocumentsMax) throw refusal('TOO_LARGE', `there are already ${savedDocumentsMax}`)
+      if (before === null && others.length >= savedDocumentsMax)
+        throw refusal('TOO_LARGE', `there are already ${savedDocumentsMax}`)
       if (others.reduce((sum, one) => sum + Buffer.byteLength(one.text), bytes.length) > savedBytesMax)
         throw refusal('TOO_LARGE', `all of them together would have more than ${savedBytesMax} bytes`)
       const excess = this.#memoryExcess(owner, before, text!)
@@ -170,7 +180,10 @@ export class DocumentStore {
     return bytes === null ? '' : hashOf(bytes)
   }
 
-  /** Null if the text fits. A document may always shrink, and those from the disk and from other nodes are never refused. */
+  /**
+   * Null if the text fits. A document may always shrink, and those from the disk and from other nodes are never
+   * refused.
+   */
   #memoryExcess(owner: string, before: SavedDocument | null, text: string): string | null {
     if (this.#memory === null) return null
     const { bytesMax, bytesOf } = this.#memory
@@ -179,7 +192,8 @@ export class DocumentStore {
       return this.#memoryBytes.get(document)!
     }
     const growth = bytesOf(text) - (before === null ? 0 : sizeOf(before))
-    const totalOf = (documents: readonly SavedDocument[]): number => documents.reduce((sum, one) => sum + sizeOf(one), growth)
+    const totalOf = (documents: readonly SavedDocument[]): number =>
+      documents.reduce((sum, one) => sum + sizeOf(one), growth)
     const fits = growth <= 0 || totalOf(this.list()) <= limitForTenant(bytesMax, totalOf(this.list(owner)))
     return fits ? null : memoryExcess('all of them together', bytesMax)
   }
@@ -193,7 +207,15 @@ export class DocumentStore {
     const bytes = this.#folder.current(uid)
     const key = { owner: splitName(uid)[0]!, name: uid.slice(uid.indexOf('/') + 1) }
     if (bytes === null) this.#documents.delete(uid)
-    else this.#documents.set(uid, { ...key, text: textOf(bytes), version, author, timeMs, ...(conflict !== undefined && { conflict }) })
+    else
+      this.#documents.set(uid, {
+        ...key,
+        text: textOf(bytes),
+        version,
+        author,
+        timeMs,
+        ...(conflict !== undefined && { conflict }),
+      })
     for (const listener of this.#listeners) listener()
   }
 }

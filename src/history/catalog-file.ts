@@ -1,7 +1,8 @@
 // Descriptions of blocks, kept over restarts: a bucket may have ten thousand, and each costs a request.
 // The file is only a cache of the bucket's own descriptions, so an unreadable one is ignored.
 //
-//   {"version":2}                     and a line for each block: its members, with `sources` as the bytes of their numbers in Base64
+//   {"version":2}                     and a line for each block: its members, with `sources` as the bytes of their
+//                                     numbers in Base64
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { ifUsable } from '../base/file-errors.ts'
 import { replaceFile, type Disk } from '../ports/disk.ts'
@@ -17,7 +18,9 @@ export function writeCatalog(disk: Disk, path: string, known: Iterable<KnownBloc
   const lines = [head]
   for (const { block, metaBytes } of known) {
     const { buffer, byteOffset, byteLength } = block.sources
-    lines.push(JSON.stringify({ ...block, metaBytes, sources: Buffer.from(buffer, byteOffset, byteLength).toString('base64') }))
+    lines.push(
+      JSON.stringify({ ...block, metaBytes, sources: Buffer.from(buffer, byteOffset, byteLength).toString('base64') }),
+    )
   }
   replaceFile(disk, path, utf8Bytes(lines.join('\n') + '\n'))
 }
@@ -28,7 +31,10 @@ export function readCatalog(disk: Disk, path: string): KnownBlock[] {
     const [first, ...lines] = utf8Text(disk.read(path)).trimEnd().split('\n')
     if (first !== head) return []
     return lines.map((line) => {
-      const { metaBytes, sources, ...block } = JSON.parse(line) as Omit<HistoryBlock, 'sources'> & { metaBytes: number; sources: string }
+      const { metaBytes, sources, ...block } = JSON.parse(line) as Omit<HistoryBlock, 'sources'> & {
+        metaBytes: number
+        sources: string
+      }
       const bytes = Uint8Array.from(Buffer.from(sources, 'base64'))
       return { metaBytes, block: { ...block, labels: interned(block.labels), sources: new Float64Array(bytes.buffer) } }
     })

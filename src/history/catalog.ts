@@ -1,4 +1,5 @@
-// The blocks of a bucket: lists the bucket, reads the description of each new block once, and leaves out deleted blocks and duplicates.
+// The blocks of a bucket: lists the bucket, reads the description of each new block once, and leaves out deleted blocks
+// and duplicates.
 //
 //   list ─▶ files by block ─▶ no meta.json: half uploaded │ known │ new: read meta.json ─▶ without deleted ones and duplicates ─▶ blocks
 import type { Cancellation } from '../base/cancel.ts'
@@ -32,7 +33,12 @@ const decoderOf = (key: string): ((bytes: Uint8Array, path: string) => BucketRec
 
 type Files = { metaBytes: number; indexBytes: number; segmentBytes: number[]; marks: Set<string>; bytes: number }
 
-export type CatalogEntry = Readonly<{ block: HistoryBlock; bytes: number; marks: ReadonlySet<string>; markedForDeletionMs: number | null }>
+export type CatalogEntry = Readonly<{
+  block: HistoryBlock
+  bytes: number
+  marks: ReadonlySet<string>
+  markedForDeletionMs: number | null
+}>
 export type Catalog = Readonly<{
   /** All whole blocks, by start and name. */
   entries: readonly CatalogEntry[]
@@ -40,7 +46,9 @@ export type Catalog = Readonly<{
   blocks: readonly HistoryBlock[]
   /** Blocks without a description: being uploaded, or left behind by an upload that ended. */
   partial: readonly string[]
-  /** Partial blocks whose removal was interrupted: they are marked for deletion, and the description is removed first. */
+  /**
+   * Partial blocks whose removal was interrupted: they are marked for deletion, and the description is removed first.
+   */
   halfRemoved: readonly string[]
   /** Blocks with missing or truncated files or a damage mark, unless they are marked for deletion. */
   damaged: readonly DamagedBlock[]
@@ -129,10 +137,15 @@ export class CatalogReader {
     const whole = [...found].filter(([, { metaBytes }]) => metaBytes >= 0)
     await inParallel(whole, descriptionsAtOnce, async ([ulid, files]) => {
       const before = this.#known.get(ulid)
-      if (before !== undefined && hasSameSizes(before, files) && !files.marks.has(marks.damage)) return void known.set(ulid, before)
+      if (before !== undefined && hasSameSizes(before, files) && !files.marks.has(marks.damage))
+        return void known.set(ulid, before)
       const path = `${ulid}/meta.json`
       try {
-        const { block, damage } = readDescription(await this.#bucket.get(path, undefined, signal), `${this.#bucket.name}/${path}`, files)
+        const { block, damage } = readDescription(
+          await this.#bucket.get(path, undefined, signal),
+          `${this.#bucket.name}/${path}`,
+          files,
+        )
         if (damage !== null || files.marks.has(marks.damage)) {
           if (files.marks.has(marks.deletion)) return
           const why = damage ?? `block ${ulid} is damaged: its ${marks.damage} says how`
@@ -151,7 +164,8 @@ export class CatalogReader {
     })
     this.#known = known
     const marked = whole.filter(([ulid, files]) => known.has(ulid) && files.marks.has(marks.deletion))
-    for (const ulid of this.#marked.keys()) if (found.get(ulid)?.marks.has(marks.deletion) !== true) this.#marked.delete(ulid)
+    for (const ulid of this.#marked.keys())
+      if (found.get(ulid)?.marks.has(marks.deletion) !== true) this.#marked.delete(ulid)
     await inParallel(marked, descriptionsAtOnce, ([ulid]) => this.#readMark(ulid, signal))
     const entries = whole
       .filter(([ulid]) => known.has(ulid))
@@ -205,23 +219,33 @@ export class CatalogReader {
 
 /** The blocks that queries will read when those that are marked for deletion are gone. */
 export function stayingBlocks(entries: readonly CatalogEntry[]): HistoryBlock[] {
-  return withoutDuplicates(entries.filter(({ markedForDeletionMs }) => markedForDeletionMs === null).map(({ block }) => block))
+  return withoutDuplicates(
+    entries.filter(({ markedForDeletionMs }) => markedForDeletionMs === null).map(({ block }) => block),
+  )
 }
 
-/** When a block was marked for deletion; null if it is not. A mark that cannot be understood marks nothing, as in Thanos. */
+/**
+ * When a block was marked for deletion; null if it is not. A mark that cannot be understood marks nothing, as in
+ * Thanos.
+ */
 export async function readDeletionMark(bucket: Bucket, ulid: string, signal?: Cancellation): Promise<number | null> {
   try {
     const mark: unknown = JSON.parse(utf8Text(await bucket.get(`${ulid}/${marks.deletion}`, undefined, signal)))
     const seconds = (mark as { deletion_time?: unknown } | null)?.deletion_time
     return typeof seconds === 'number' ? seconds * 1000 : null
   } catch (thrown) {
-    if (!(thrown instanceof SyntaxError) && !isCode(thrown, 'NOT_FOUND') && !isCode(thrown, 'STORAGE_CORRUPT')) throw thrown
+    if (!(thrown instanceof SyntaxError) && !isCode(thrown, 'NOT_FOUND') && !isCode(thrown, 'STORAGE_CORRUPT'))
+      throw thrown
     return null
   }
 }
 
 function hasSameSizes({ block, metaBytes }: KnownBlock, files: Files): boolean {
-  return metaBytes === files.metaBytes && block.indexBytes === files.indexBytes && String(block.segmentBytes) === String(files.segmentBytes)
+  return (
+    metaBytes === files.metaBytes &&
+    block.indexBytes === files.indexBytes &&
+    String(block.segmentBytes) === String(files.segmentBytes)
+  )
 }
 
 function isCode(thrown: unknown, code: string): boolean {
@@ -232,7 +256,8 @@ function noteFile(found: Map<string, Files>, key: string, sizeBytes: number): vo
   const ulid = key.slice(0, 26)
   if (key[26] !== '/' || !isUlid(ulid)) return
   let files = found.get(ulid)
-  if (files === undefined) found.set(ulid, (files = { metaBytes: -1, indexBytes: 0, segmentBytes: [], marks: new Set(), bytes: 0 }))
+  if (files === undefined)
+    found.set(ulid, (files = { metaBytes: -1, indexBytes: 0, segmentBytes: [], marks: new Set(), bytes: 0 }))
   const path = key.slice(27)
   files.bytes += sizeBytes
   if (path === 'meta.json') files.metaBytes = sizeBytes

@@ -1,9 +1,10 @@
 // Decides which blocks of a server in the bucket are merged or downsampled next. Source: thanos pkg/compact/planner.go.
 //
-// A block that cannot be merged stands alone, and the blocks before and behind it are merged without it, so that one bad block never holds
-// up a range. Such blocks are marked by people or by this compactor, or they overlap others: merging overlapping blocks cannot be undone,
-// so it happens only where the user has allowed it. Patch blocks are made to be merged into the block that they overlap. Until then, or if
-// only downsampled points are left of that block, they are merged and downsampled among themselves.
+// A block that cannot be merged stands alone, and the blocks before and behind it are merged without it, so that one
+// bad block never holds up a range. Such blocks are marked by people or by this compactor, or they overlap others:
+// merging overlapping blocks cannot be undone, so it happens only where the user has allowed it. Patch blocks are made
+// to be merged into the block that they overlap. Until then, or if only downsampled points are left of that block, they
+// are merged and downsampled among themselves.
 import { labelsKey, type Labels } from '../model/labels.ts'
 import { ulidTimeMs } from '../tsdb/block/ulid.ts'
 import { marks } from './blocks/marks.ts'
@@ -18,16 +19,26 @@ import { rangeOf, touches } from './ranges.ts'
 const hourMs = 3_600_000
 const windowMs = 2 * hourMs
 const rangesMs = [8 * hourMs, 48 * hourMs, 14 * 24 * hourMs]
-/** How long the newest block of another compactor says that this compactor still runs: it makes at least three a day. */
+/**
+ * How long the newest block of another compactor says that this compactor still runs: it makes at least three a day.
+ */
 const runsAfterBlockMs = 48 * hourMs
 
 /** Blocks of one resolution that become one block. If its resolution is coarser, there is a single old block. */
 export type CompactionJob = Readonly<{ parents: readonly CatalogEntry[]; resolutionMs: number; makesPatch?: boolean }>
 
 /** The blocks that were uploaded with one set of labels, by start: `all` of them, and those that queries `read`. */
-export type BlockGroup = Readonly<{ labels: Labels; isOwn: boolean; all: readonly CatalogEntry[]; read: readonly CatalogEntry[] }>
+export type BlockGroup = Readonly<{
+  labels: Labels
+  isOwn: boolean
+  all: readonly CatalogEntry[]
+  read: readonly CatalogEntry[]
+}>
 
-/** The blocks of this server, then those of each other one. Blocks without labels are left out, because Thanos could not read new ones. */
+/**
+ * The blocks of this server, then those of each other one. Blocks without labels are left out, because Thanos could not
+ * read new ones.
+ */
 export function blockGroups({ entries, blocks }: Catalog, own: Labels): BlockGroup[] {
   const read = new Set(blocks)
   const ownKey = labelsKey(own)
@@ -41,12 +52,21 @@ export function blockGroups({ entries, blocks }: Catalog, own: Labels): BlockGro
     .sort((a, b) => Number(b.isOwn) - Number(a.isOwn))
 }
 
-/** All jobs that are due, the most urgent first: blocks are merged as far as possible before they are downsampled. @param own by start. */
-export function* dueJobs(own: readonly CatalogEntry[], resolutions: Resolutions, mergesOverlapping: boolean): Generator<CompactionJob> {
+/**
+ * All jobs that are due, the most urgent first: blocks are merged as far as possible before they are downsampled.
+ * @param own by start.
+ */
+export function* dueJobs(
+  own: readonly CatalogEntry[],
+  resolutions: Resolutions,
+  mergesOverlapping: boolean,
+): Generator<CompactionJob> {
   for (const resolutionMs of Object.values(resolutionsMs)) {
     const group = own.filter(({ block }) => block.resolutionMs === resolutionMs)
     const isRaw = resolutionMs === resolutionsMs.raw
-    const { patches = [], others = [] } = Object.groupBy(group, ({ block }) => (isPatch(block.ulid) ? 'patches' : 'others'))
+    const { patches = [], others = [] } = Object.groupBy(group, ({ block }) =>
+      isPatch(block.ulid) ? 'patches' : 'others',
+    )
     const merges = [
       ...(isRaw ? patched(others, patches) : []),
       ...dueMerges(others, mergesOverlapping && isRaw, resolutions.endedMs),
@@ -60,12 +80,21 @@ export function* dueJobs(own: readonly CatalogEntry[], resolutions: Resolutions,
     // After late samples, the new points may overlap a longer block that they do not replace
     const staying = own
       .map((other) => other.block)
-      .filter((other) => other.resolutionMs === resolutionMs && !isPatch(other.ulid) && !hasAll(block.sources, other.sources))
-    yield { parents: [entry], resolutionMs, makesPatch: isPatch(block.ulid) || touches(staying.map(rangeOf), rangeOf(block)) }
+      .filter(
+        (other) => other.resolutionMs === resolutionMs && !isPatch(other.ulid) && !hasAll(block.sources, other.sources),
+      )
+    yield {
+      parents: [entry],
+      resolutionMs,
+      makesPatch: isPatch(block.ulid) || touches(staying.map(rangeOf), rangeOf(block)),
+    }
   }
 }
 
-/** Each block with the patches that overlap only it. They may fill up its first and last window, which a sidecar's blocks leave short. */
+/**
+ * Each block with the patches that overlap only it. They may fill up its first and last window, which a sidecar's
+ * blocks leave short.
+ */
 function* patched(blocks: readonly CatalogEntry[], patches: readonly CatalogEntry[]): Generator<CatalogEntry[]> {
   const targetOf = (patch: CatalogEntry): CatalogEntry | null => {
     const [target, ...others] = blocks.filter(({ block }) => touches([rangeOf(block)], rangeOf(patch.block)))
@@ -82,7 +111,11 @@ function canMerge(entries: readonly CatalogEntry[]): boolean {
 }
 
 /** @param group blocks of one resolution, by start. */
-function* dueMerges(group: readonly CatalogEntry[], mergesOverlapping: boolean, endedMs: number): Generator<CatalogEntry[]> {
+function* dueMerges(
+  group: readonly CatalogEntry[],
+  mergesOverlapping: boolean,
+  endedMs: number,
+): Generator<CatalogEntry[]> {
   const runs = overlappingRuns(group)
   if (mergesOverlapping) yield* runs
   const alone = new Set(runs.flat())
@@ -127,18 +160,25 @@ export function overlappingRuns(group: readonly CatalogEntry[]): CatalogEntry[][
 
 /**
  * The newest block that another compactor has made of this server's samples, if it has made one lately.
- * Blocks of this program are named by the end of their samples, and those of Thanos by the time at which they were written.
- * Thanos may remove replica labels, so a block with a part of the labels counts, too.
+ * Blocks of this program are named by the end of their samples, and those of Thanos by the time at which they were
+ * written. Thanos may remove replica labels, so a block with a part of the labels counts, too.
  */
 export function blockOfOtherCompactor({ entries }: Catalog, labels: Labels, nowMs: number): CatalogEntry | null {
   const own = new Set<string>()
   for (let i = 0; i < labels.length; i += 2) own.add(`${labels[i]}=${labels[i + 1]}`)
-  const isOfThis = (of: Labels): boolean => of.length > 0 && of.every((name, i) => i % 2 === 1 || own.has(`${name}=${of[i + 1]}`))
+  const isOfThis = (of: Labels): boolean =>
+    of.length > 0 && of.every((name, i) => i % 2 === 1 || own.has(`${name}=${of[i + 1]}`))
   let newest: CatalogEntry | null = null
   for (const entry of entries) {
     const { ulid, maxTime, level, resolutionMs, labels: its } = entry.block
     const writtenMs = ulidTimeMs(ulid)
-    if ((level === 1 && resolutionMs === 0) || writtenMs === maxTime || writtenMs < nowMs - runsAfterBlockMs || !isOfThis(its)) continue
+    if (
+      (level === 1 && resolutionMs === 0) ||
+      writtenMs === maxTime ||
+      writtenMs < nowMs - runsAfterBlockMs ||
+      !isOfThis(its)
+    )
+      continue
     if (newest === null || writtenMs > ulidTimeMs(newest.block.ulid)) newest = entry
   }
   return newest

@@ -28,8 +28,8 @@ import { rangeOf } from './ranges.ts'
 const copiedAtOnceBytes = 8 << 20
 const cacheBytes = 8 << 20
 /**
- * Only small chunks are joined, because their header and index entry take much of their space. Joining larger ones means decoding and
- * encoding all samples, which triples the time of a merge.
+ * Only small chunks are joined, because their header and index entry take much of their space. Joining larger ones
+ * means decoding and encoding all samples, which triples the time of a merge.
  */
 const joinedBytesMax = 256
 /** Series checked between two pauses. */
@@ -47,7 +47,8 @@ export type CompactorDependencies = Readonly<{
 }>
 
 /**
- * `empty`: the old blocks have no samples, or none that are numbers. `failed`: these blocks are to blame; each of the others can be read.
+ * `empty`: the old blocks have no samples, or none that are numbers. `failed`: these blocks are to blame; each of the
+ * others can be read.
  */
 export type CompactionResult =
   | Readonly<{ kind: 'written'; ulid: string }>
@@ -55,13 +56,20 @@ export type CompactionResult =
   | Readonly<{ kind: 'failed'; blamed: readonly string[]; why: string }>
 
 /** Whether the blocks, their copies and the new block fit on the disk, and as much again stays free. */
-export function hasRoomFor({ parents }: CompactionJob, { disk, directory }: Pick<CompactorDependencies, 'disk' | 'directory'>): boolean {
+export function hasRoomFor(
+  { parents }: CompactionJob,
+  { disk, directory }: Pick<CompactorDependencies, 'disk' | 'directory'>,
+): boolean {
   disk.makeDirectory(directory)
   return disk.space(directory).freeBytes >= 4 * parents.reduce((sum, entry) => sum + entry.bytes, 0)
 }
 
 /** Carries out a job. The old blocks stay. Throws as the bucket and the disk do. */
-export async function compactHistory(job: CompactionJob, labels: Labels, deps: CompactorDependencies): Promise<CompactionResult> {
+export async function compactHistory(
+  job: CompactionJob,
+  labels: Labels,
+  deps: CompactorDependencies,
+): Promise<CompactionResult> {
   const { bucket, disk, clock, logger, directory, node } = deps
   const { parents, resolutionMs } = job
   const from = parents[0]!.block.resolutionMs
@@ -141,7 +149,10 @@ function isOfBlocks(thrown: unknown): boolean {
 }
 
 /** The blocks that cannot be read to their end. If all can, they do not go together, and each of them is to blame. */
-async function blamedFor({ parents }: CompactionJob, { disk, clock, directory }: CompactorDependencies): Promise<string[]> {
+async function blamedFor(
+  { parents }: CompactionJob,
+  { disk, clock, directory }: CompactorDependencies,
+): Promise<string[]> {
   const all = parents.map(({ block }) => block.ulid)
   const damaged: string[] = []
   for (const ulid of all) {
@@ -170,7 +181,8 @@ async function blamedFor({ parents }: CompactionJob, { disk, clock, directory }:
 type Download = Pick<CompactorDependencies, 'bucket' | 'disk' | 'directory'>
 
 export async function downloadBlock(ulid: string, deps: Download): Promise<void> {
-  for await (const page of deps.bucket.list(`${ulid}/`)) for (const { key, sizeBytes } of page) await download(deps, key, sizeBytes)
+  for await (const page of deps.bucket.list(`${ulid}/`))
+    for (const { key, sizeBytes } of page) await download(deps, key, sizeBytes)
 }
 
 async function download({ bucket, disk, directory }: Download, key: string, sizeBytes: number): Promise<void> {

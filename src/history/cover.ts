@@ -1,8 +1,10 @@
 // Which blocks are read for a range of time: for each moment, those with the coarsest resolution that is fine enough.
-// Finer blocks fill the gaps, and coarser blocks the rest, so that a graph that is zoomed in shows fewer points rather than none.
+// Finer blocks fill the gaps, and coarser blocks the rest, so that a graph that is zoomed in shows fewer points rather
+// than none.
 // Source: thanos pkg/store/bucket.go, bucketBlockSet.getFor, which leaves the last gaps empty.
 //
-// Time alone does not show that one block can stand for another, because a block may have only late samples. Their sources must show it.
+// Time alone does not show that one block can stand for another, because a block may have only late samples. Their
+// sources must show it.
 import { appendAll } from '../base/append-all.ts'
 import type { HistoryBlock } from './blocks/description.ts'
 import { hasAll } from './duplicates.ts'
@@ -11,7 +13,10 @@ import { hasAll } from './duplicates.ts'
 export type TimeRange = Readonly<{ startMs: number; endMs: number }>
 export type BlockPart = Readonly<{ block: HistoryBlock }> & TimeRange
 
-/** @param blocks of one source. @returns parts by start; they overlap where blocks have different samples of one time. */
+/**
+ * @param blocks of one source.
+ * @returns parts by start; they overlap where blocks have different samples of one time.
+ */
 export function coverRange(blocks: readonly HistoryBlock[], range: TimeRange, resolutionMaxMs: number): BlockPart[] {
   const parts = blocks
     .flatMap((block): BlockPart[] => {
@@ -26,7 +31,9 @@ export function coverRange(blocks: readonly HistoryBlock[], range: TimeRange, re
   for (const [, candidates] of [...byResolution].sort(([a], [b]) => rank(a) - rank(b))) {
     for (const part of candidates) {
       const taken = preferred
-        .filter(({ block, startMs, endMs }) => startMs <= part.endMs && endMs >= part.startMs && standsFor(block, part.block))
+        .filter(
+          ({ block, startMs, endMs }) => startMs <= part.endMs && endMs >= part.startMs && standsFor(block, part.block),
+        )
         .map((other) => overlap(other, part)!)
       for (const left of without(
         part,
@@ -40,11 +47,15 @@ export function coverRange(blocks: readonly HistoryBlock[], range: TimeRange, re
 }
 
 /**
- * Whether a block has all samples that another one has in their common time: it was made from that one, or it is a finer block from which
- * that one was made. A coarser block with fewer sources does not count, because late samples may have been merged into the finer one since.
+ * Whether a block has all samples that another one has in their common time: it was made from that one, or it is a
+ * finer block from which that one was made. A coarser block with fewer sources does not count, because late samples may
+ * have been merged into the finer one since.
  */
 function standsFor(block: HistoryBlock, other: HistoryBlock): boolean {
-  return hasAll(block.sources, other.sources) || (block.resolutionMs < other.resolutionMs && hasAll(other.sources, block.sources))
+  return (
+    hasAll(block.sources, other.sources) ||
+    (block.resolutionMs < other.resolutionMs && hasAll(other.sources, block.sources))
+  )
 }
 
 /** The time that two ranges share; null if there is none. */

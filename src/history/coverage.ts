@@ -1,9 +1,9 @@
-// The record of which samples the storage and the bucket have of each other. Queries skip the bucket, and retention removes local blocks,
-// only as far as it allows.
+// The record of which samples the storage and the bucket have of each other. Queries skip the bucket, and retention
+// removes local blocks, only as far as it allows.
 //
-// Times of blocks prove nothing: a block may have one backfilled series, or the first minutes of a window. The only proof is a comparison
-// of a window's samples (window.ts), which also uploads what the bucket lacks. It holds until either side changes, and that shows in the
-// sources of the blocks, which compaction preserves:
+// Times of blocks prove nothing: a block may have one backfilled series, or the first minutes of a window. The only
+// proof is a comparison of a window's samples (window.ts), which also uploads what the bucket lacks. It holds until
+// either side changes, and that shows in the sources of the blocks, which compaction preserves:
 //
 //   change                                                           its time becomes
 //   a local source appears       cut, late samples, backfill         pending
@@ -14,8 +14,9 @@
 //   a bucket's block is lost     damage, removal without a mark      lost, and pending
 //   a deletion appears           one of release 0.2 is repeated      pending, if it is uncovered
 //
-// The record lies beside the blocks and not in the bucket, so that it is lost or restored with them. Shards name blocks by their window, so
-// a new disk has sources of the same names with fewer samples. Without a record all sources are new, which costs time but no samples.
+// The record lies beside the blocks and not in the bucket, so that it is lost or restored with them. Shards name blocks
+// by their window, so a new disk has sources of the same names with fewer samples. Without a record all sources are
+// new, which costs time but no samples.
 import { largest } from '../base/extremes.ts'
 import type { TimeRange } from './cover.ts'
 import { asExpected, finestBlocks, lostTimes, markedAmong, type BucketBlock } from './lost-blocks.ts'
@@ -51,7 +52,9 @@ export type Observation = Readonly<{
   local: readonly LocalBlock[]
   /** This server's blocks. */
   bucket: readonly BucketBlock[]
-  /** The marked ones that a check has shown to be intact. They were removed on purpose, so they are no longer expected. */
+  /**
+   * The marked ones that a check has shown to be intact. They were removed on purpose, so they are no longer expected.
+   */
   released?: ReadonlySet<string>
   /** The time of the samples that are not in blocks. A shard whose series have ended keeps them there. */
   heads: TimeRange
@@ -68,12 +71,21 @@ export type Observation = Readonly<{
 }>
 
 /** The times that queries must read from the bucket, given the present blocks. */
-export function uncoveredBy(coverage: Coverage, local: readonly LocalBlock[], bucket: readonly BucketBlock[]): TimeRange[] {
+export function uncoveredBy(
+  coverage: Coverage,
+  local: readonly LocalBlock[],
+  bucket: readonly BucketBlock[],
+): TimeRange[] {
   const untilMs = Math.max(coverage.uploadedUntilMs, largest(bucket.map(({ maxTime }) => maxTime)))
   const { lost } = splitSources(coverage, local)
   // Another node may have replaced a damaged block since this one listed the bucket
-  const current = bucket.filter((block) => block.state !== 'damaged' || difference([rangeOf(block)], coverage.expected ?? []).length > 0)
-  return intersection([...coverage.uncovered, ...unreplaced(lost, local), ...unknownIn(current, coverage)], before(untilMs))
+  const current = bucket.filter(
+    (block) => block.state !== 'damaged' || difference([rangeOf(block)], coverage.expected ?? []).length > 0,
+  )
+  return intersection(
+    [...coverage.uncovered, ...unreplaced(lost, local), ...unknownIn(current, coverage)],
+    before(untilMs),
+  )
 }
 
 /** The times at which the bucket has lost a block that has not been uploaded again. */
@@ -85,12 +97,26 @@ export function knownLosses({ expected = [], lost = [] }: Coverage, bucket: read
 export function lostBy(coverage: Coverage, bucket: readonly BucketBlock[]): TimeRange[] {
   if (coverage.expected !== undefined) return knownLosses(coverage, bucket)
   const { damaged = [], intact = [], marked = [] } = Object.groupBy(bucket, ({ state }) => state)
-  return union([...damaged.map(rangeOf), ...difference(before(coverage.uploadedUntilMs), [...intact, ...marked].map(rangeOf))])
+  return union([
+    ...damaged.map(rangeOf),
+    ...difference(before(coverage.uploadedUntilMs), [...intact, ...marked].map(rangeOf)),
+  ])
 }
 
 /** Notes all changes of both sides. Returns the same record if there are none. */
 export function observed(coverage: Coverage, observation: Observation): Coverage {
-  const { nowMs, local, bucket, released, heads, uncut, headLosses = [], deletions = [], dueUntilMs, leavingUntilMs } = observation
+  const {
+    nowMs,
+    local,
+    bucket,
+    released,
+    heads,
+    uncut,
+    headLosses = [],
+    deletions = [],
+    dueUntilMs,
+    leavingUntilMs,
+  } = observation
   const { kept, lost } = splitSources(coverage, local)
   const known = new Set(kept.map(([name]) => name))
   const added = local.flatMap(sourcesOf).filter(([name]) => !known.has(name))
@@ -101,7 +127,9 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
   const deleted = deletions.length === coverage.deletions ? [] : intersection(coverage.uncovered, deletions)
   const stored = union([heads, ...uncut, ...local.map(rangeOf)])
   const lostInBucket = intersection(lostBy(coverage, bucket), stored)
-  const unchecked = new Set(markedAmong(coverage.expected ?? [], bucket).filter(({ ulid }) => released?.has(ulid) !== true))
+  const unchecked = new Set(
+    markedAmong(coverage.expected ?? [], bucket).filter(({ ulid }) => released?.has(ulid) !== true),
+  )
   const unknown = unknownIn(bucket, coverage)
   const pending = [
     ...settled.filter(({ key }) => !noted.has(key)),
@@ -120,7 +148,10 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
     bucketSources: [...new Set(bucket.flatMap(({ sources }) => [...sources]))].sort((a, b) => a - b),
     uploadedUntilMs,
     headsUntilMs,
-    uncovered: intersection([...uncoveredBy(coverage, local, bucket), ...unknown, ...expired, ...headLosses], bucket.map(rangeOf)),
+    uncovered: intersection(
+      [...uncoveredBy(coverage, local, bucket), ...unknown, ...expired, ...headLosses],
+      bucket.map(rangeOf),
+    ),
     pending: intersection(pending, stored),
     expected: [...finestBlocks(bucket), ...unchecked].map(asExpected).filter((block) => touches(stored, block)),
     lost: lostInBucket,
@@ -129,7 +160,10 @@ export function observed(coverage: Coverage, observation: Observation): Coverage
   return isSame ? coverage : { ...next, revision: coverage.revision + 1, observedMs: Math.round(nowMs) }
 }
 
-/** `isCovered`: the storage has all samples of the bucket. `source`: that of the block with the rest of its own; null if there are none. */
+/**
+ * `isCovered`: the storage has all samples of the bucket. `source`: that of the block with the rest of its own; null if
+ * there are none.
+ */
 export type Comparison = Readonly<{ isCovered: boolean; source: number | null }>
 
 /** Notes that a window was compared and uploaded. It must have been collected after the record's last observation. */
@@ -154,14 +188,24 @@ export function compared(coverage: Coverage, window: TimeRange, { isCovered, sou
 /** Withdraws the proof for some times, because the storage is about to lose samples there while its sources stay. */
 export function doubted(coverage: Coverage, ranges: readonly TimeRange[]): Coverage {
   const { revision, uncovered, pending } = coverage
-  return { ...coverage, revision: revision + 1, uncovered: union([...uncovered, ...ranges]), pending: union([...pending, ...ranges]) }
+  return {
+    ...coverage,
+    revision: revision + 1,
+    uncovered: union([...uncovered, ...ranges]),
+    pending: union([...pending, ...ranges]),
+  }
 }
 
 /**
  * Returns a test of whether the bucket has all samples of a local block.
- * Its `sinceMs` serves replicas whose sources have other names than the observed ones: the time from which all replicas had the samples.
+ * Its `sinceMs` serves replicas whose sources have other names than the observed ones: the time from which all replicas
+ * had the samples.
  */
-export function uploadTest({ localSources, pending, observedMs }: Coverage): (block: LocalBlock, sinceMs: number) => boolean {
+export function uploadTest({
+  localSources,
+  pending,
+  observedMs,
+}: Coverage): (block: LocalBlock, sinceMs: number) => boolean {
   const known = new Set(localSources.map(([name]) => name))
   return (block, sinceMs) =>
     !touches(pending, rangeOf(block)) && (sinceMs < observedMs || sourcesOf(block).every(([name]) => known.has(name)))
@@ -177,7 +221,10 @@ function sourcesOf(block: LocalBlock): LocalSource[] {
 }
 
 /** Divides the recorded sources into those that the storage still has, and the rest. */
-function splitSources({ localSources }: Coverage, local: readonly LocalBlock[]): Record<'kept' | 'lost', LocalSource[]> {
+function splitSources(
+  { localSources }: Coverage,
+  local: readonly LocalBlock[],
+): Record<'kept' | 'lost', LocalSource[]> {
   const present = Map.groupBy(local.flatMap(sourcesOf), ([name]) => name)
   const split: Record<'kept' | 'lost', LocalSource[]> = { kept: [], lost: [] }
   for (const source of localSources) {
@@ -190,12 +237,15 @@ function splitSources({ localSources }: Coverage, local: readonly LocalBlock[]):
 }
 
 /**
- * The times of lost sources for which their shards have no other blocks. After late samples, repairs and splits, the replicas of a hive
- * have equal samples under different names, and a replica that lacks some says so itself (docs/internals/repair.md).
+ * The times of lost sources for which their shards have no other blocks. After late samples, repairs and splits, the
+ * replicas of a hive have equal samples under different names, and a replica that lacks some says so itself
+ * (docs/internals/repair.md).
  */
 function unreplaced(lost: readonly LocalSource[], local: readonly LocalBlock[]): TimeRange[] {
   // What is left of a damaged block has a parent, but is its own source
-  const whole = local.filter(({ ulid, compaction: { sources = [], parents = [] } }) => parents.length === 0 || sources[0] !== ulid)
+  const whole = local.filter(
+    ({ ulid, compaction: { sources = [], parents = [] } }) => parents.length === 0 || sources[0] !== ulid,
+  )
   return [...Map.groupBy(lost, (source) => source[3] ?? null)].flatMap(([shard, sources]) =>
     difference(sources.map(timeOf), whole.filter((block) => shard !== null && shardOf(block) === shard).map(rangeOf)),
   )

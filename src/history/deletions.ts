@@ -1,9 +1,12 @@
-// Deletions in a bucket. Its blocks never change, so each request of the admin API is an object of its own, which every reader applies:
+// Deletions in a bucket. Its blocks never change, so each request of the admin API is an object of its own, which every
+// reader applies:
 //
-//   promhive/deletions/‹id›.json     { "id", "owner": [name, value, …], "ofAllServers", "matchers", "startMs", "endMs" }
+//   promhive/deletions/‹id›.json     { "id", "owner": [name, value, …], "ofAllServers", "matchers", "startMs", "endMs"
+//                                    }
 //
-// People delete wrong samples in order to write correct ones. A block with samples that were written after a deletion is exempt from it.
-// It says so in a hint of its meta.json, with a time range, so that the hint stays true when the block is merged with its neighbours.
+// People delete wrong samples in order to write correct ones. A block with samples that were written after a deletion
+// is exempt from it. It says so in a hint of its meta.json, with a time range, so that the hint stays true when the
+// block is merged with its neighbours.
 import { flag, integer, list, object, text, textOf, type Shape } from '../base/shape.ts'
 import { labelsEqual, labelValue, type Labels } from '../model/labels.ts'
 import type { Matcher } from '../model/matcher.ts'
@@ -24,7 +27,11 @@ export type DeletedTimes = (labels: Labels) => readonly TimeRange[]
 
 export const deletionsPrefix = 'promhive/deletions/'
 
-const matcherShape = object({ name: text, kind: textOf((kind) => ['=', '!=', '=~', '!~'].includes(kind), 'an operator'), value: text })
+const matcherShape = object({
+  name: text,
+  kind: textOf((kind) => ['=', '!=', '=~', '!~'].includes(kind), 'an operator'),
+  value: text,
+})
 export const deletionShape: Shape<Deletion> = object({
   id: text,
   owner: list(text),
@@ -48,17 +55,25 @@ export const decodeDeletion = recordDecoder((value, path) => {
 const compiledMatchers = new WeakMap<readonly Matcher[], readonly CompiledMatcher[]>()
 
 /** @param external labels that count as those of each series. */
-export function seriesTest({ matchers }: Pick<Deletion, 'matchers'>, external: Labels = []): (labels: Labels) => boolean {
+export function seriesTest(
+  { matchers }: Pick<Deletion, 'matchers'>,
+  external: Labels = [],
+): (labels: Labels) => boolean {
   const compiled = compiledMatchers.get(matchers) ?? compileMatchers(matchers)
   compiledMatchers.set(matchers, compiled)
-  return (labels) => compiled.every((matcher) => matcher.matches(labelValue(external, matcher.name) || labelValue(labels, matcher.name)))
+  return (labels) =>
+    compiled.every((matcher) => matcher.matches(labelValue(external, matcher.name) || labelValue(labels, matcher.name)))
 }
 
 /**
  * What is deleted in a block; null if nothing can be. A downsampled point is deleted if any time of its window is.
  * @param shownAs the labels of other servers that show the block's series as their own.
  */
-export function deletedIn(block: HistoryBlock, deletions: readonly Deletion[], shownAs: readonly Labels[] = []): DeletedTimes | null {
+export function deletedIn(
+  block: HistoryBlock,
+  deletions: readonly Deletion[],
+  shownAs: readonly Labels[] = [],
+): DeletedTimes | null {
   const { resolutionMs } = block
   const widened = ({ startMs, endMs }: TimeRange): TimeRange => ({
     startMs: beforeWindow(startMs, resolutionMs) + 1,
@@ -69,38 +84,70 @@ export function deletedIn(block: HistoryBlock, deletions: readonly Deletion[], s
     const isOwn = isOwnerOf(block, deletion, shownAs)
     if (range === null || !(isOwn || deletion.ofAllServers)) return []
     const isOfPartner = isOwn && !isOwnerOf(block, deletion, [])
-    const exempt = [...exemptionsFrom(deletion.id, block), ...(isOfPartner ? rewrittenAfter(deletion, block, deletions) : [])]
+    const exempt = [
+      ...exemptionsFrom(deletion.id, block),
+      ...(isOfPartner ? rewrittenAfter(deletion, block, deletions) : []),
+    ]
     const ranges = difference([range], resolutionMs === 0 ? exempt : withoutSeams(exempt))
-    return [{ matches: seriesTest(deletion, isOwn ? [] : block.labels), ranges: resolutionMs === 0 ? ranges : ranges.map(widened) }]
+    return [
+      {
+        matches: seriesTest(deletion, isOwn ? [] : block.labels),
+        ranges: resolutionMs === 0 ? ranges : ranges.map(widened),
+      },
+    ]
   })
-  return applying.length === 0 ? null : (labels) => applying.flatMap(({ matches, ranges }) => (matches(labels) ? ranges : []))
+  return applying.length === 0
+    ? null
+    : (labels) => applying.flatMap(({ matches, ranges }) => (matches(labels) ? ranges : []))
 }
 
-/** A pair gets each deletion twice. What a replica has written after the later request is also newer than the earlier one. */
-function rewrittenAfter({ id, matchers }: Deletion, { exemptions = [] }: HistoryBlock, deletions: readonly Deletion[]): Exemption[] {
+/**
+ * A pair gets each deletion twice. What a replica has written after the later request is also newer than the earlier
+ * one.
+ */
+function rewrittenAfter(
+  { id, matchers }: Deletion,
+  { exemptions = [] }: HistoryBlock,
+  deletions: readonly Deletion[],
+): Exemption[] {
   return exemptions.flatMap((exemption) => {
     const later = exemption.id > id ? deletions.find((one) => one.id === exemption.id) : undefined
-    const range = later !== undefined && JSON.stringify(later.matchers) === JSON.stringify(matchers) ? overlap(later, exemption) : null
+    const range =
+      later !== undefined && JSON.stringify(later.matchers) === JSON.stringify(matchers)
+        ? overlap(later, exemption)
+        : null
     return range === null ? [] : [{ id, ...range }]
   })
 }
 
-function isOwnerOf({ labels, sharedBy }: HistoryBlock, { id, owner, isInherited }: Deletion, shownAs: readonly Labels[]): boolean {
+function isOwnerOf(
+  { labels, sharedBy }: HistoryBlock,
+  { id, owner, isInherited }: Deletion,
+  shownAs: readonly Labels[],
+): boolean {
   const original = sharedBy?.find((one) => labelsEqual(owner, one.labels))
   if (original !== undefined) return isInherited === true || ulidTimeMs(id) <= original.untilMs
   return isInherited !== true && (labelsEqual(owner, labels) || shownAs.some((other) => labelsEqual(owner, other)))
 }
 
-/** Whether blocks may be merged. Where only one of them is exempt from a deletion, their samples could no longer be told apart. */
+/**
+ * Whether blocks may be merged. Where only one of them is exempt from a deletion, their samples could no longer be told
+ * apart.
+ */
 export function haveSameExemptions(blocks: readonly HistoryBlock[]): boolean {
   const isShared = (exemption: Exemption, block: HistoryBlock): boolean => {
     const common = overlap(exemption, rangeOf(block))
     return common === null || difference([common], exemptionsFrom(exemption.id, block)).length === 0
   }
-  return blocks.every(({ exemptions = [] }) => exemptions.every((exemption) => blocks.every((block) => isShared(exemption, block))))
+  return blocks.every(({ exemptions = [] }) =>
+    exemptions.every((exemption) => blocks.every((block) => isShared(exemption, block))),
+  )
 }
 
-/** The exemptions of a merged block. They include the gaps between its parents, or points that reach into a gap would count as deleted. */
+/**
+ * The exemptions of a merged block. They include the gaps between its parents, or points that reach into a gap would
+ * count as deleted.
+ */
 export function mergedExemptions(parents: readonly HistoryBlock[], range: TimeRange): Exemption[] {
   const ids = new Set(parents.flatMap(({ exemptions = [] }) => exemptions.map(({ id }) => id)))
   return [...ids].flatMap((id) => {

@@ -1,5 +1,5 @@
-// Finds superseded blocks of a bucket: those whose sources are all in another block with the same labels and resolution.
-// Compaction leaves them behind for some days.
+// Finds superseded blocks of a bucket: those whose sources are all in another block with the same labels and
+// resolution. Compaction leaves them behind for some days.
 // Source: thanos pkg/block/fetcher.go, DefaultDeduplicateFilter.
 import type { HistoryBlock } from './blocks/description.ts'
 import { isPatch } from './blocks/patches.ts'

@@ -1,4 +1,5 @@
-// Copies the samples of one shard back from this server's blocks in the bucket, for a repair (src/replication/repair/bucket-repair.ts).
+// Copies the samples of one shard back from this server's blocks in the bucket, for a repair
+// (src/replication/repair/bucket-repair.ts).
 import { appendAll } from '../base/append-all.ts'
 import { ByteWriter } from '../base/bytes.ts'
 import { PromhiveError } from '../base/errors.ts'
@@ -71,12 +72,15 @@ function partsFor(ranges: readonly TimeRange[], { catalog, labels }: ExtractionD
   return parts
 }
 
-async function* merged(sources: readonly AsyncGenerator<BucketSeries, void>[]): AsyncGenerator<readonly [Labels, ChunkData[]], void> {
+async function* merged(
+  sources: readonly AsyncGenerator<BucketSeries, void>[],
+): AsyncGenerator<readonly [Labels, ChunkData[]], void> {
   const current: (BucketSeries | void)[] = []
   for (const source of sources) current.push((await source.next()).value)
   for (;;) {
     let labels: Labels | null = null
-    for (const series of current) if (series && (labels === null || compareLabels(series.labels, labels) < 0)) labels = series.labels
+    for (const series of current)
+      if (series && (labels === null || compareLabels(series.labels, labels) < 0)) labels = series.labels
     if (labels === null) return
     const chunks: ChunkData[] = []
     for (const [i, series] of current.entries()) {

@@ -1,5 +1,6 @@
-// What has been fetched of a bucket's objects, in sparse files below one directory: page by page, up to a number of bytes. Readers ask for
-// bytes without waiting; where some are missing, they say which (MissingBytes), the bytes are fetched, and the reader asks again.
+// What has been fetched of a bucket's objects, in sparse files below one directory: page by page, up to a number of
+// bytes. Readers ask for bytes without waiting; where some are missing, they say which (MissingBytes), the bytes are
+// fetched, and the reader asks again.
 import { PromhiveError } from '../base/errors.ts'
 import type { Disk, DiskFile } from '../ports/disk.ts'
 import { pageBytes, type PagedFiles } from '../tsdb/block/pages.ts'
@@ -11,7 +12,9 @@ export class MissingBytes extends Error {
   readonly file: FetchedFile
   readonly range: ByteRange
   constructor(file: FetchedFile, range: ByteRange) {
-    super(`BUG: bytes ${range.offset} to ${range.offset + range.length} of ${file.key} were read before they were fetched`)
+    super(
+      `BUG: bytes ${range.offset} to ${range.offset + range.length} of ${file.key} were read before they were fetched`,
+    )
     this.file = file
     this.range = range
   }
@@ -66,7 +69,10 @@ export class FetchedFiles implements PagedFiles {
     return { read: (into, position) => file.read(into, position), close: () => {} }
   }
 
-  /** Keeps bytes that were fetched: whole pages, or up to the end. Returns false if files in use take all the allowed space. */
+  /**
+   * Keeps bytes that were fetched: whole pages, or up to the end. Returns false if files in use take all the allowed
+   * space.
+   */
   keep(file: FetchedFile, offset: number, bytes: Uint8Array): boolean {
     if (!this.#makeRoom(bytes.length, file)) return false
     this.#bytes += file.write(offset, bytes)
@@ -144,7 +150,9 @@ export class FetchedFile {
     this.#path = path
   }
 
-  /** The bytes to fetch before a range can be read: whole pages, from the first missing one to the last; null: nothing. */
+  /**
+   * The bytes to fetch before a range can be read: whole pages, from the first missing one to the last; null: nothing.
+   */
   missing(offset: number, length: number): ByteRange | null {
     const end = Math.min(offset + length, this.sizeBytes)
     let first = Math.floor(Math.max(0, offset) / pageBytes)

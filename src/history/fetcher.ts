@@ -29,7 +29,10 @@ export class Fetcher {
     this.files = files
   }
 
-  /** Fetches the missing bytes of these ranges into the file, as far as the object has them. Throws STORAGE_FULL if they do not fit. */
+  /**
+   * Fetches the missing bytes of these ranges into the file, as far as the object has them. Throws STORAGE_FULL if they
+   * do not fit.
+   */
   async load(file: FetchedFile, ranges: readonly ByteRange[], signal: Cancellation): Promise<void> {
     const pieces = ranges.flatMap(({ offset, length }) => {
       const missing = file.missing(offset, length)
@@ -41,7 +44,10 @@ export class Fetcher {
     })
   }
 
-  /** Fills `into` with the bytes from `offset` on. They are cached if there is room, so a query may read more than the cache holds. */
+  /**
+   * Fills `into` with the bytes from `offset` on. They are cached if there is room, so a query may read more than the
+   * cache holds.
+   */
   async copy(file: FetchedFile, offset: number, into: Uint8Array, signal: Cancellation): Promise<void> {
     const end = offset + into.length
     const missing = file.missing(offset, into.length) ?? { offset: end, length: 0 }
@@ -83,7 +89,9 @@ export class Fetcher {
     return unlessAborted(pending, signal)
   }
 
-  /** The request continues when the query that began it has ended, because other queries may wait for the same bytes. */
+  /**
+   * The request continues when the query that began it has ended, because other queries may wait for the same bytes.
+   */
   async #request(file: FetchedFile, range: ByteRange): Promise<Uint8Array> {
     this.files.use(file, 1)
     try {
@@ -131,8 +139,8 @@ export function joined(ranges: Iterable<ByteRange>, gapMax = gapBytesMax): ByteR
 }
 
 /**
- * Joins ranges over gaps as wide as possible, while no more than about four times the needed bytes are fetched: few requests, but no
- * gigabytes for a few series.
+ * Joins ranges over gaps as wide as possible, while no more than about four times the needed bytes are fetched: few
+ * requests, but no gigabytes for a few series.
  */
 export function joinedSparingly(ranges: readonly ByteRange[]): ByteRange[] {
   const bytesOf = (some: readonly ByteRange[]): number => some.reduce((sum, { length }) => sum + length, 0)

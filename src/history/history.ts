@@ -110,7 +110,10 @@ export function waitingDirectory(directory: string): string {
   return `${directory}/waiting`
 }
 
-/** A list that is so much older than it should be may lack blocks which other nodes of a hive have uploaded, and no longer have. */
+/**
+ * A list that is so much older than it should be may lack blocks which other nodes of a hive have uploaded, and no
+ * longer have.
+ */
 export const outdatedMs = 60_000
 /** A block that begins further ahead of the clock than this was written by a wrong clock. */
 const futureMsMax = 86_400_000
@@ -189,7 +192,9 @@ export class History {
       directory: waitingDirectory(options.directory),
       labelsOf: (meta) => {
         // A patch can only be merged into a block with the same labels
-        const patched = this.#confirmed.blocks.find((block) => this.#isOwn(block) && touches([rangeOf(block)], rangeOf(meta)))
+        const patched = this.#confirmed.blocks.find(
+          (block) => this.#isOwn(block) && touches([rangeOf(block)], rangeOf(meta)),
+        )
         return isPatch(meta.ulid) && patched !== undefined ? storedLabelsOf(patched) : this.#identity.externalLabels
       },
       list: async () => {
@@ -219,13 +224,17 @@ export class History {
   /** Uploads the samples of a window that the last list of the bucket lacks. Throws as the bucket and the disk do. */
   async ship(window: CollectedWindow): Promise<Comparison> {
     const { directory, node = '' } = this.#options
-    const comparison = await prepareUpload({ ...window, deletions: this.#owned(window.deletions) }, waitingDirectory(directory), {
-      ...this.#deps,
-      catalog: this.#catalog,
-      open: (block) => this.#reader.open(block),
-      labels: this.#identity.externalLabels,
-      node,
-    })
+    const comparison = await prepareUpload(
+      { ...window, deletions: this.#owned(window.deletions) },
+      waitingDirectory(directory),
+      {
+        ...this.#deps,
+        catalog: this.#catalog,
+        open: (block) => this.#reader.open(block),
+        labels: this.#identity.externalLabels,
+        node,
+      },
+    )
     await this.upload()
     return comparison
   }
@@ -234,26 +243,42 @@ export class History {
   async discard(ulid: string): Promise<void> {
     const damage = this.#confirmed.damaged.find(({ block }) => block.ulid === ulid && this.#isOwn(block))?.why
     if (damage === undefined) return
-    await removeBlocks({ ...this.#deps, bucket: this.#bucket, removals: this.#removals }, [{ ulid, reason: 'replaced', damage }])
+    await removeBlocks({ ...this.#deps, bucket: this.#bucket, removals: this.#removals }, [
+      { ulid, reason: 'replaced', damage },
+    ])
     await this.listAgain()
   }
 
-  /** Downloads a block and compares its checksums. If it is damaged, the status says so afterwards. Throws as the bucket does. */
+  /**
+   * Downloads a block and compares its checksums. If it is damaged, the status says so afterwards. Throws as the bucket
+   * does.
+   */
   async check({ ulid, ageMsMax }: CheckRequest): Promise<CheckResult> {
     // The block as it is stored: a copy reads only a part of its time
     const block = this.#listed.entries.find((entry) => entry.block.ulid === ulid)?.block
     if (block === undefined) return { kind: 'unknown' }
-    const isOwn = this.#standing.state === 'held' && labelsEqual(this.#lineage.presentOf(block.labels), this.#identity.externalLabels)
+    const isOwn =
+      this.#standing.state === 'held' &&
+      labelsEqual(this.#lineage.presentOf(block.labels), this.#identity.externalLabels)
     const result = await checkBlock(block, { ageMsMax, isOwn }, { ...this.#deps, bucket: this.#bucket })
     if (result.kind === 'damaged') await this.listAgain()
     return result
   }
 
-  /** Writes a shard's samples as a block, without those that this server has deleted. Throws as the bucket and the disk do. */
+  /**
+   * Writes a shard's samples as a block, without those that this server has deleted. Throws as the bucket and the disk
+   * do.
+   */
   extract(request: BucketExtraction): Promise<void> {
     const labels = this.#identity.externalLabels
     const deletions = this.#reader.deletions.map((one) => ({ ...one, ofAllServers: false }))
-    return extractShard(request, { ...this.#deps, catalog: this.#catalog, open: (block) => this.#reader.open(block), labels, deletions })
+    return extractShard(request, {
+      ...this.#deps,
+      catalog: this.#catalog,
+      open: (block) => this.#reader.open(block),
+      labels,
+      deletions,
+    })
   }
 
   /** Applies the storage's deletions to all further reads. */
@@ -266,7 +291,10 @@ export class History {
     const own = this.#identity.externalLabels
     // The bucket may have one under other labels: those of the original, or of another node of the hive
     const stored = new Set(this.#catalog.deletions.flatMap(({ id, owner }) => (labelsEqual(owner, own) ? [id] : [])))
-    this.#reader.deletions = [...this.#catalog.deletions, ...this.#owned(this.#deletions.filter(({ id }) => !stored.has(id)))]
+    this.#reader.deletions = [
+      ...this.#catalog.deletions,
+      ...this.#owned(this.#deletions.filter(({ id }) => !stored.has(id))),
+    ]
   }
 
   /** Those of the storage's deletions that the bucket lacks and may have. */
@@ -282,7 +310,11 @@ export class History {
     // The ledger drops a deletion when a later one covers it
     const isApplied = ({ id, matchers, startMs, endMs }: Deletion): boolean =>
       this.#deletions.some(
-        (one) => one.id >= id && one.startMs <= startMs && one.endMs >= endMs && JSON.stringify(one.matchers) === JSON.stringify(matchers),
+        (one) =>
+          one.id >= id &&
+          one.startMs <= startMs &&
+          one.endMs >= endMs &&
+          JSON.stringify(one.matchers) === JSON.stringify(matchers),
       )
     return this.#listed.deletions.filter((one) => owners.has(presentOf(one.owner)) && !isApplied(one))
   }
@@ -435,7 +467,8 @@ export class History {
   async compact(): Promise<boolean> {
     // Uploads report why the claim is not held
     if (['unchecked', 'waiting', 'refused'].includes(this.#standing.state)) return false
-    if (this.#listedMs === null || !(await this.#maintenance.run(this.#confirmed, this.#identity.externalLabels))) return false
+    if (this.#listedMs === null || !(await this.#maintenance.run(this.#confirmed, this.#identity.externalLabels)))
+      return false
     await this.listAgain()
     return true
   }
@@ -484,7 +517,9 @@ export class History {
     const { trouble, name: bucket } = this.#bucket
     const uploadedUntilMs = this.#uploadedUntilMs()
     const failures = new Set(
-      [trouble ?? '', this.#standing.problem, this.#uploadTrouble, this.#maintenance.trouble].filter((why) => why !== ''),
+      [trouble ?? '', this.#standing.problem, this.#uploadTrouble, this.#maintenance.trouble].filter(
+        (why) => why !== '',
+      ),
     )
     return {
       bucket,
@@ -508,7 +543,10 @@ export class History {
    */
   #uploadedUntilMs(): number {
     const latestMs = this.#deps.clock.nowMs() + futureMsMax
-    return this.#ownBlocks().reduce((end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)), -Infinity)
+    return this.#ownBlocks().reduce(
+      (end, { minTime, maxTime }) => (minTime > latestMs ? end : Math.max(end, maxTime)),
+      -Infinity,
+    )
   }
 
   #ownBlocks(): BucketBlock[] {
@@ -537,7 +575,8 @@ export class History {
     if (!this.#isOutdated) return []
     const isListed = this.#listedMs !== null
     const why =
-      this.#bucket.trouble ?? `${this.#bucket.name} ${isListed ? 'has not been listed for some minutes' : 'is still being listed'}`
+      this.#bucket.trouble ??
+      `${this.#bucket.name} ${isListed ? 'has not been listed for some minutes' : 'is still being listed'}`
     const state = {
       isListed,
       isInHive: this.#options.node !== undefined,
@@ -562,15 +601,22 @@ export class History {
       this.#saveCatalog()
     } catch (thrown) {
       if (before === null)
-        logger.warn({ bucket: this.#bucket.name, err: messageOf(thrown) }, 'the bucket cannot be listed; it is tried again')
+        logger.warn(
+          { bucket: this.#bucket.name, err: messageOf(thrown) },
+          'the bucket cannot be listed; it is tried again',
+        )
       throw thrown
     }
   }
 
-  /** Saves the servers, and the descriptions of blocks once enough are new; after a restart, the others are read again. */
+  /**
+   * Saves the servers, and the descriptions of blocks once enough are new; after a restart, the others are read again.
+   */
   #saveCatalog(): void {
     const { disk, logger } = this.#deps
-    const bucket = this.#catalog.entries.some(({ markedForDeletionMs }) => markedForDeletionMs === null) ? this.#bucket.name : ''
+    const bucket = this.#catalog.entries.some(({ markedForDeletionMs }) => markedForDeletionMs === null)
+      ? this.#bucket.name
+      : ''
     this.#servers = { listedMs: Math.round(this.#listedMs!), bucket, extents: this.#reader.extents() }
     try {
       const content = JSON.stringify([bucket, this.#servers.extents])

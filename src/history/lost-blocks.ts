@@ -1,6 +1,7 @@
-// Tells the blocks that a bucket has lost from those that were merged or removed on purpose, by comparing two of its lists.
-// Compactors, retention and the tools all mark a block before they remove it, so a block that goes without a mark is lost.
-// Operators also mark blocks because they are damaged. So a marked block stays expected until a check shows that it is intact.
+// Tells the blocks that a bucket has lost from those that were merged or removed on purpose, by comparing two of its
+// lists. Compactors, retention and the tools all mark a block before they remove it, so a block that goes without a
+// mark is lost. Operators also mark blocks because they are damaged. So a marked block stays expected until a check
+// shows that it is intact.
 import type { TimeRange } from './cover.ts'
 import { rangeOf } from './ranges.ts'
 import type { ExpectedBlock } from '../../protocols/bus/history-messages.ts'
@@ -24,10 +25,15 @@ export function rawBlocks(bucket: readonly BucketBlock[]): BucketBlock[] {
   return bucket.filter(({ state, resolutionMs }) => state === 'intact' && resolutionMs === 0)
 }
 
-/** The intact blocks with the best copy of some samples: raw ones, and downsampled ones of which no finer blocks are left. */
+/**
+ * The intact blocks with the best copy of some samples: raw ones, and downsampled ones of which no finer blocks are
+ * left.
+ */
 export function finestBlocks(bucket: readonly BucketBlock[]): BucketBlock[] {
   const isHeld = holdingTest(bucket, 'intact')
-  return bucket.filter(({ state, sources, resolutionMs }) => state === 'intact' && !isHeld({ sources, resolutionMs: resolutionMs - 1 }))
+  return bucket.filter(
+    ({ state, sources, resolutionMs }) => state === 'intact' && !isHeld({ sources, resolutionMs: resolutionMs - 1 }),
+  )
 }
 
 /** The expected blocks that are marked for deletion, although no other block has their samples. */
@@ -35,7 +41,10 @@ export function markedAmong(expected: readonly ExpectedBlock[], bucket: readonly
   return absentAmong(expected, bucket).flatMap(({ marked }) => marked)
 }
 
-/** The times of the expected blocks that are neither marked, nor intact, nor part of an intact block of their resolution. */
+/**
+ * The times of the expected blocks that are neither marked, nor intact, nor part of an intact block of their
+ * resolution.
+ */
 export function lostTimes(expected: readonly ExpectedBlock[], bucket: readonly BucketBlock[]): TimeRange[] {
   return absentAmong(expected, bucket).flatMap(({ block, marked }) => (marked.length === 0 ? [block] : []))
 }
@@ -63,6 +72,8 @@ type Content = Readonly<{ sources: readonly number[] | Float64Array; resolutionM
 function holdingTest(bucket: readonly BucketBlock[], state: BucketBlock['state']): (content: Content) => boolean {
   const finestMs = new Map<number, number>()
   for (const block of bucket.filter((one) => one.state === state))
-    for (const source of block.sources) finestMs.set(source, Math.min(block.resolutionMs, finestMs.get(source) ?? Infinity))
-  return ({ sources, resolutionMs = 0 }) => sources.every((source) => (finestMs.get(source) ?? Infinity) <= resolutionMs)
+    for (const source of block.sources)
+      finestMs.set(source, Math.min(block.resolutionMs, finestMs.get(source) ?? Infinity))
+  return ({ sources, resolutionMs = 0 }) =>
+    sources.every((source) => (finestMs.get(source) ?? Infinity) <= resolutionMs)
 }

@@ -1,14 +1,28 @@
-// Maintains this server's part of the bucket, or all of it, one job at a time: merges blocks, downsamples them, and removes those that are
-// covered or too old. Samples of other servers are deleted only with a setting of its own.
+// Maintains this server's part of the bucket, or all of it, one job at a time: merges blocks, downsamples them, and
+// removes those that are covered or too old. Samples of other servers are deleted only with a setting of its own.
 //
-// A job that fails because of its blocks is tried three times, an hour apart, while other jobs continue. Then the responsible blocks are
-// marked, so that neither this compactor nor that of Thanos tries them again. A failure of the bucket or of the disk pauses all jobs.
-// Removals need more rights than the rest, so they pause separately.
+// A job that fails because of its blocks is tried three times, an hour apart, while other jobs continue. Then the
+// responsible blocks are marked, so that neither this compactor nor that of Thanos tries them again. A failure of the
+// bucket or of the disk pauses all jobs. Removals need more rights than the rest, so they pause separately.
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import { labelsEqual, labelsKey, printLabels, type Labels } from '../model/labels.ts'
 import { readDeletionMark, stayingBlocks, type Catalog, type CatalogEntry } from './catalog.ts'
-import { abandonedAfterMs, defaultDeleteDelayMs, markForNoCompaction, markForNoDownsampling, marks, removeMark } from './blocks/marks.ts'
-import { blockGroups, blockOfOtherCompactor, dueJobs, overlappingRuns, type BlockGroup, type CompactionJob } from './compaction-plan.ts'
+import {
+  abandonedAfterMs,
+  defaultDeleteDelayMs,
+  markForNoCompaction,
+  markForNoDownsampling,
+  marks,
+  removeMark,
+} from './blocks/marks.ts'
+import {
+  blockGroups,
+  blockOfOtherCompactor,
+  dueJobs,
+  overlappingRuns,
+  type BlockGroup,
+  type CompactionJob,
+} from './compaction-plan.ts'
 import { compactHistory, hasRoomFor, type CompactorDependencies } from './compactor.ts'
 import { overlaps } from './overview.ts'
 import { removeBlocks, removePartialBlock, type BucketRemoval, type FromBucket } from './blocks/remove.ts'
@@ -20,13 +34,16 @@ import { isPatch } from './blocks/patches.ts'
 const restMs = 3_600_000
 const triesMax = 3
 /**
- * A range of another server is complete this long after its end, even without a newer block. Otherwise the last blocks of a retired server
- * would never be downsampled, and so retention would never remove them.
+ * A range of another server is complete this long after its end, even without a newer block. Otherwise the last blocks
+ * of a retired server would never be downsampled, and so retention would never remove them.
  */
 const retiredAfterMs = 48 * 3_600_000
 
 export type MaintenanceOptions = Readonly<{
-  /** `auto`: the blocks of this server, unless another compactor makes blocks of its samples. `on`: the blocks of all servers. */
+  /**
+   * `auto`: the blocks of this server, unless another compactor makes blocks of its samples. `on`: the blocks of all
+   * servers.
+   */
   compacts: 'auto' | 'on' | 'off'
   /** Default: forever. */
   retention?: HistoryRetention
@@ -65,12 +82,19 @@ export class Maintenance {
     this.#deps = deps
   }
 
-  /** @returns whether blocks were added or marked, so that the bucket has to be listed again. Throws as the bucket and the disk do. */
+  /**
+   * @returns whether blocks were added or marked, so that the bucket has to be listed again. Throws as the bucket and
+   * the disk do.
+   */
   async run(catalog: Catalog, labels: Labels): Promise<boolean> {
     if (this.#options.compacts === 'off') return false
     const { clock, logger } = this.#deps
-    const problems = [...this.problems(catalog, labels), ...overlaps(this.#readEntries(catalog, labels).map(({ block }) => block))]
-    for (const problem of problems) if (!this.#reported.has(problem)) logger.warn({ problem }, 'blocks in the bucket are not compacted')
+    const problems = [
+      ...this.problems(catalog, labels),
+      ...overlaps(this.#readEntries(catalog, labels).map(({ block }) => block)),
+    ]
+    for (const problem of problems)
+      if (!this.#reported.has(problem)) logger.warn({ problem }, 'blocks in the bucket are not compacted')
     this.#reported = new Set(problems)
     if (clock.monotonicMs() < this.#restsUntilMs) return false
     this.trouble = ''
@@ -88,9 +112,16 @@ export class Maintenance {
 
   async #run(catalog: Catalog, labels: Labels): Promise<boolean> {
     const { clock } = this.#deps
-    const { retention = keepAll, deleteDelayMs = defaultDeleteDelayMs, mergesOverlapping = false, deletesOthers = false } = this.#options
+    const {
+      retention = keepAll,
+      deleteDelayMs = defaultDeleteDelayMs,
+      mergesOverlapping = false,
+      deletesOthers = false,
+    } = this.#options
     const cleanUp =
-      this.cleanupFailure === null ? (step: () => Promise<void>) => step().catch((thrown) => this.#pauseCleanup(thrown)) : null
+      this.cleanupFailure === null
+        ? (step: () => Promise<void>) => step().catch((thrown) => this.#pauseCleanup(thrown))
+        : null
     await cleanUp?.(() => this.#removePartial(catalog))
     const nowMs = clock.nowMs()
     const before = JSON.stringify(this.#deps.removals)
@@ -102,15 +133,21 @@ export class Maintenance {
       const staying = group.read.filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
       const endedMs = labelsEqual(group.labels, labels) ? -Infinity : nowMs - retiredAfterMs
       const resolutions = new Resolutions(staying, mayDelete ? retention : keepAll, nowMs, endedMs)
-      const expired = resolutions
-        .expired()
-        .map(({ block: { ulid, resolutionMs, maxTime } }): BucketRemoval => ({ ulid, reason: 'expired', resolutionMs, maxTime }))
+      const expired = resolutions.expired().map(({ block: { ulid, resolutionMs, maxTime } }): BucketRemoval => ({
+        ulid,
+        reason: 'expired',
+        resolutionMs,
+        maxTime,
+      }))
       await cleanUp?.(() => removeBlocks(this.#deps, expired))
       planned.push([group, dueJobs(group.read, resolutions, mergesOverlapping && mayDelete)])
     }
     for (const [group, jobs] of planned)
       for (const job of jobs) {
-        if (job.parents.some(({ block }) => clock.monotonicMs() < (this.#resting.get(block.ulid)?.untilMs ?? -Infinity))) continue
+        if (
+          job.parents.some(({ block }) => clock.monotonicMs() < (this.#resting.get(block.ulid)?.untilMs ?? -Infinity))
+        )
+          continue
         if (hasRoomFor(job, this.#deps)) return this.#carryOut(job, group, labels, catalog)
         // smaller blocks may still fit
         this.#rest(job, `too little space is free in ${this.#deps.directory}`)
@@ -169,16 +206,23 @@ export class Maintenance {
       if (nowMs - sinceMs >= abandonedAfterMs) await removePartialBlock(this.#deps, ulid, 'abandoned')
   }
 
-  async #carryOut(job: CompactionJob, { labels, isOwn, all }: BlockGroup, own: Labels, { damaged }: Catalog): Promise<boolean> {
+  async #carryOut(
+    job: CompactionJob,
+    { labels, isOwn, all }: BlockGroup,
+    own: Labels,
+    { damaged }: Catalog,
+  ): Promise<boolean> {
     // another server may be merging its blocks at the same time, and two writers must never use one name
     const deps = isOwn ? this.#deps : { ...this.#deps, node: `${printLabels(own)} ${this.#deps.node ?? ''}` }
     const result = await compactHistory(job, labels, deps)
     if (result.kind === 'written') {
       this.done++
       // A damaged block that was made of the same blocks has the same name, so its files have just been replaced
-      if (damaged.some(({ block }) => block.ulid === result.ulid)) await removeMark(deps.bucket, result.ulid, marks.damage)
+      if (damaged.some(({ block }) => block.ulid === result.ulid))
+        await removeMark(deps.bucket, result.ulid, marks.damage)
       // The name follows from the old blocks. If it has a deletion mark, the job stays due until that block is removed.
-      if (all.some(({ block }) => block.ulid === result.ulid)) this.#rest(job, `${result.ulid} is needed, but marked for deletion`)
+      if (all.some(({ block }) => block.ulid === result.ulid))
+        this.#rest(job, `${result.ulid} is needed, but marked for deletion`)
       return true
     }
     const { bucket, clock } = this.#deps
@@ -188,7 +232,8 @@ export class Maintenance {
       for (const { block } of job.parents)
         if (!isMerge) await markForNoDownsampling(bucket, block.ulid, 'no sample is a number', clock.nowMs())
         else if (block.samples === 0) await removeBlocks(this.#deps, [{ ulid: block.ulid, reason: 'empty' }])
-        else await markForNoCompaction(bucket, block.ulid, 'none of its samples are within its time range', clock.nowMs())
+        else
+          await markForNoCompaction(bucket, block.ulid, 'none of its samples are within its time range', clock.nowMs())
       return true
     }
     this.#rest(job, result.why)
@@ -199,7 +244,10 @@ export class Maintenance {
       if (tries < triesMax) continue
       const details = `given up after ${tries} tries: ${result.why}`
       await (isMerge ? markForNoCompaction : markForNoDownsampling)(bucket, ulid, details, clock.nowMs())
-      this.#deps.logger.error({ ulid, err: result.why }, `a block in the bucket is not ${isMerge ? 'merged' : 'downsampled'} any more`)
+      this.#deps.logger.error(
+        { ulid, err: result.why },
+        `a block in the bucket is not ${isMerge ? 'merged' : 'downsampled'} any more`,
+      )
       this.#tries.delete(ulid)
       marked = true
     }
@@ -221,7 +269,9 @@ export class Maintenance {
     if (this.#options.compacts === 'off') return { overlapping: 0, marked: 0 }
     const own = this.#readEntries(catalog, labels)
     const groups = Map.groupBy(own, ({ block }) => `${block.resolutionMs} ${labelsKey(storedLabelsOf(block))}`)
-    const overlapping = [...groups.values()].flatMap((group) => overlappingRuns(group.filter(({ block }) => !isPatch(block.ulid))).flat())
+    const overlapping = [...groups.values()].flatMap((group) =>
+      overlappingRuns(group.filter(({ block }) => !isPatch(block.ulid))).flat(),
+    )
     return { overlapping: overlapping.length, marked: own.filter(isMarked).length }
   }
 
@@ -246,7 +296,10 @@ export class Maintenance {
       ...waits,
       ...(this.cleanupFailure === null ? [] : [`old blocks are not removed: ${this.cleanupFailure.why}`]),
       ...new Set(resting),
-      ...marked.map(({ block, marks: set }) => `${block.ulid} is left as it is: ${[...set].filter(isHalting).join(' and ')} says why`),
+      ...marked.map(
+        ({ block, marks: set }) =>
+          `${block.ulid} is left as it is: ${[...set].filter(isHalting).join(' and ')} says why`,
+      ),
     ]
   }
 

@@ -11,7 +11,8 @@ export function groupsOf({ entries, blocks }: Pick<Catalog, 'entries' | 'blocks'
   const own = labelsKey(ownLabels)
   const groups = Map.groupBy(
     entries.filter(({ block }) => read.has(block)),
-    ({ block }) => `${labelsKey(block.labels) === own ? 0 : 1} ${printLabels(block.labels)} ${String(block.resolutionMs).padStart(9, '0')}`,
+    ({ block }) =>
+      `${labelsKey(block.labels) === own ? 0 : 1} ${printLabels(block.labels)} ${String(block.resolutionMs).padStart(9, '0')}`,
   )
   return [...groups].sort(([a], [b]) => (a < b ? -1 : 1)).map(([key, group]) => groupOf(group, key.startsWith('0')))
 }

@@ -6,7 +6,9 @@ import type { Aggregate } from './downsampling/downsampled.ts'
 export type Piece = Readonly<{
   range: TimeRange
   resolutionMs: number
-  /** Equal for the pieces of one server. This server is replica 0. Replicas that share blocks differ in the fraction. */
+  /**
+   * Equal for the pieces of one server. This server is replica 0. Replicas that share blocks differ in the fraction.
+   */
   replica: number
   decode: (range: TimeRange, aggregate: Aggregate | 'count', into: SampleColumns) => void
 }>

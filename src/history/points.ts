@@ -27,10 +27,17 @@ export class Points {
     const { columns } = this
     const at = columns.length
     columns.reserve(to - from)
-    if (source.histograms === null && columns.histograms === null && source.startTimes === null && columns.startTimes === null) {
+    if (
+      source.histograms === null &&
+      columns.histograms === null &&
+      source.startTimes === null &&
+      columns.startTimes === null
+    ) {
       columns.times.set(source.times.subarray(from, to), at)
       columns.length += to - from
-    } else for (let i = from; i < to; i++) columns.push(source.times[i]!, 0, source.histograms?.[i] ?? null, source.startTimes?.[i] ?? 0)
+    } else
+      for (let i = from; i < to; i++)
+        columns.push(source.times[i]!, 0, source.histograms?.[i] ?? null, source.startTimes?.[i] ?? 0)
     columns.bits.set(source.bits.subarray(from * 2, to * 2), at * 2)
     if (source.weights !== null) for (let i = from; i < to; i++) columns.weigh(at + i - from, source.weights[i]!)
     if (resolutions === null) this.setResolution(at, columns.length, 0)

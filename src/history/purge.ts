@@ -1,7 +1,7 @@
 // Removes deleted samples (deletions.ts) from a bucket for good, by writing their blocks again.
 //
-// The new block lists the deletions among its sources. It thus has more sources than the old one, so that every reader and compactor,
-// also those of Thanos, prefers it. An interrupted purge leaves both, which is harmless.
+// The new block lists the deletions among its sources. It thus has more sources than the old one, so that every reader
+// and compactor, also those of Thanos, prefers it. An interrupted purge leaves both, which is harmless.
 import { Cancel } from '../base/cancel.ts'
 import { finishSteps } from '../base/steps.ts'
 import { labelsEqual, labelValue } from '../model/labels.ts'
@@ -48,8 +48,14 @@ export async function findDeleted(
   return { found: [...found], series: refs.size }
 }
 
-/** Uploads the block without its deleted samples, and marks the old one. Returns the new name; null if nothing is left. */
-export async function purgeBlock(block: HistoryBlock, deletions: readonly Deletion[], deps: CompactorDependencies): Promise<string | null> {
+/**
+ * Uploads the block without its deleted samples, and marks the old one. Returns the new name; null if nothing is left.
+ */
+export async function purgeBlock(
+  block: HistoryBlock,
+  deletions: readonly Deletion[],
+  deps: CompactorDependencies,
+): Promise<string | null> {
   const { bucket, disk, clock, directory } = deps
   let reader: BlockReader | null = null
   try {
@@ -65,8 +71,15 @@ export async function purgeBlock(block: HistoryBlock, deletions: readonly Deleti
     const hints = [...compaction.hints, ...deletions.map(({ id }) => printExemption({ id, ...rangeOf(block) }))]
     const description = { minTime, maxTime, compaction: { ...compaction, sources, hints }, shard: null }
     const ulid = isPatch(block.ulid) ? patchUlid(name) : name
-    const meta = finishSteps(writeSeries(disk, directory, ulid, description, remaining(reader, deletedIn(block, deletions)!)))
-    const as = { labels: storedLabelsOf(block), source: 'compactor', resolutionMs: block.resolutionMs, nowMs: clock.nowMs() } as const
+    const meta = finishSteps(
+      writeSeries(disk, directory, ulid, description, remaining(reader, deletedIn(block, deletions)!)),
+    )
+    const as = {
+      labels: storedLabelsOf(block),
+      source: 'compactor',
+      resolutionMs: block.resolutionMs,
+      nowMs: clock.nowMs(),
+    } as const
     if (meta !== null) await uploadBlock(bucket, disk, `${directory}/${ulid}`, meta, as)
     const by = meta && ulid
     await removeBlocks(deps, [{ ulid: block.ulid, reason: 'purged', deletions: deletions.map(({ id }) => id), by }])

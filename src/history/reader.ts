@@ -29,10 +29,15 @@ export class HistoryReader {
 
   /** Sets the blocks to read from now on. */
   use(intact: readonly HistoryBlock[], damaged: readonly DamagedBlock[] = []): void {
-    // One changed byte must not hide weeks of all series. Queries compare checksums themselves, and report what they cannot read.
-    const { readable = [], unreadable = [] } = Object.groupBy(damaged, (one) => (one.isReadable === true ? 'readable' : 'unreadable'))
+    // One changed byte must not hide weeks of all series. Queries compare checksums themselves, and report what they
+    // cannot read.
+    const { readable = [], unreadable = [] } = Object.groupBy(damaged, (one) =>
+      one.isReadable === true ? 'readable' : 'unreadable',
+    )
     const isNeeded = ({ labels, resolutionMs, sources }: HistoryBlock): boolean =>
-      !intact.some((other) => other.labels === labels && other.resolutionMs <= resolutionMs && hasAll(other.sources, sources))
+      !intact.some(
+        (other) => other.labels === labels && other.resolutionMs <= resolutionMs && hasAll(other.sources, sources),
+      )
     const blocks = [...intact, ...readable.map(({ block }) => block).filter(isNeeded)]
     this.#sources = blocksBySource(blocks, unreadable)
     const names = new Set(blocks.map(({ ulid }) => ulid))

@@ -1,5 +1,5 @@
-// One query's access to a bucket: chooses the blocks for its selectors, keeps their indexes in the cache meanwhile, and reports what could
-// not be read.
+// One query's access to a bucket: chooses the blocks for its selectors, keeps their indexes in the cache meanwhile, and
+// reports what could not be read.
 import type { Cancellation } from '../base/cancel.ts'
 import { messageOf } from '../base/errors.ts'
 import { labelPairs, labelsEqual, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
@@ -33,7 +33,10 @@ export type ReadScope = Readonly<{
   covered?: readonly TimeRange[]
   /** Set if nothing is known about the bucket. Results from `localFromMs` on are then kept, with a warning. */
   isUnrecorded?: boolean
-  /** Times at which this server has probably no blocks. If the bucket cannot be listed, their results are kept, with a warning. */
+  /**
+   * Times at which this server has probably no blocks. If the bucket cannot be listed, their results are kept, with a
+   * warning.
+   */
   downtime?: readonly TimeRange[]
   /** The time of the storage's oldest sample. Default: `ownUntilMs`. */
   localFromMs?: number
@@ -51,7 +54,10 @@ export function timesRead(kind: SourceKind, range: TimeRange, { ownUntilMs, cove
   return kind === 'own' ? difference(older, covered) : older
 }
 
-/** Blocks that the list of the bucket may lack. `isLikely`: the steps that need them are left out; otherwise there is only a warning. */
+/**
+ * Blocks that the list of the bucket may lack. `isLikely`: the steps that need them are left out; otherwise there is
+ * only a warning.
+ */
 export type Unlisted = SourceExtent & Readonly<{ why: string; isLikely: boolean }>
 
 /** The bucket as one query sees it. */
@@ -106,20 +112,34 @@ export class Reading {
     return this.#parts.some((parts) => parts.some(({ failure }) => failure?.code === 'NOT_FOUND'))
   }
 
-  /** Lists the series of these sources. Throws BAD_REQUEST for a bad pattern, QUERY_CANCELED, and what `expect` throws (Selection.list). */
-  async select(selector: HistorySelector, sources = this.sources, expect: (bytes: number) => void = () => {}): Promise<Selection> {
+  /**
+   * Lists the series of these sources. Throws BAD_REQUEST for a bad pattern, QUERY_CANCELED, and what `expect` throws
+   * (Selection.list).
+   */
+  async select(
+    selector: HistorySelector,
+    sources = this.sources,
+    expect: (bytes: number) => void = () => {},
+  ): Promise<Selection> {
     const selection = new Selection(this.#partsOf(selector, sources), this.#signal)
     await selection.list(({ block }) => this.#opened(block), expect)
     return selection
   }
 
-  /** What a selector lacks of these sources, once its parts have been read: failed parts, and blocks that are known to be damaged. */
+  /**
+   * What a selector lacks of these sources, once its parts have been read: failed parts, and blocks that are known to
+   * be damaged.
+   */
   missing(selector: HistorySelector, parts: readonly SelectedPart[], sources = this.sources): MissingPart[] {
     const failed = parts.flatMap((part) =>
       part.failure === null ? [] : [{ source: part.source, range: part, why: messageOf(part.failure) }],
     )
     const damaged = this.#matching(selector, sources).flatMap((source) =>
-      source.damaged.map(({ block, why }) => ({ source, range: { startMs: block.minTime, endMs: block.maxTime - 1 }, why })),
+      source.damaged.map(({ block, why }) => ({
+        source,
+        range: { startMs: block.minTime, endMs: block.maxTime - 1 },
+        why,
+      })),
     )
     const needed = [...failed, ...damaged].flatMap((one) =>
       intersection([one.range], this.#rangesOf(one.source, selector)).map((range) => ({ ...one, range })),
@@ -137,7 +157,10 @@ export class Reading {
   /** The times for which a selector may need blocks that are not known, because the bucket could not be listed. */
   unlisted(selector: HistorySelector): MissingPart[] {
     return this.#view.unlisted.flatMap(({ why, isLikely, ...extent }) => {
-      const [source] = this.#matching(selector, sourcesOf([{ ...extent, blocks: [], damaged: [] }], this.#view.identity))
+      const [source] = this.#matching(
+        selector,
+        sourcesOf([{ ...extent, blocks: [], damaged: [] }], this.#view.identity),
+      )
       if (source === undefined) return []
       const ranges = intersection(timesRead(source.kind, extent, this.scope), [selector])
       const { isUnrecorded = false, localFromMs = Infinity, downtime = [] } = this.scope
@@ -166,7 +189,9 @@ export class Reading {
       .filter(({ block }) => block.resolutionMs > selector.resolutionLimitMs)
   }
 
-  /** Label names, or the values of one: in the range, of all series, or only of series that match any of the selectors. */
+  /**
+   * Label names, or the values of one: in the range, of all series, or only of series that match any of the selectors.
+   */
   async labelTexts({ name, matchers, startMs, endMs }: LabelRequest): Promise<LabelResponse> {
     const texts = new Set<string>()
     const missing: MissingPart[] = []
@@ -182,21 +207,33 @@ export class Reading {
       const block = await this.#opened(part.block)
       const isAdded = name !== null && labelValue(added, name) !== ''
       if (part.matchers.length > 0)
-        return listPart(block, part, this.#signal, (labels) => (note(added), isAdded || note(withoutLabels(labels, removed))))
+        return listPart(
+          block,
+          part,
+          this.#signal,
+          (labels) => (note(added), isAdded || note(withoutLabels(labels, removed))),
+        )
       note(added)
-      if (!isAdded) for (const text of await block.labelTexts(name, this.#signal)) if (name !== null || !removed.has(text)) texts.add(text)
+      if (!isAdded)
+        for (const text of await block.labelTexts(name, this.#signal))
+          if (name !== null || !removed.has(text)) texts.add(text)
     }
     for (const one of matchers.length === 0 ? [[]] : matchers) {
       const selector = labelSelector(one, { startMs, endMs })
       const sources = this.listedSources(selector)
       const parts = this.#partsOf(selector, sources)
-      await inParallel(parts, partsAtOnce, (part) => readPart(part).catch((thrown: unknown) => noteFailure(part, thrown)))
+      await inParallel(parts, partsAtOnce, (part) =>
+        readPart(part).catch((thrown: unknown) => noteFailure(part, thrown)),
+      )
       for (const part of [...this.unlisted(selector), ...this.missing(selector, parts, sources)]) missing.push(part)
     }
     return { texts: [...texts], missing }
   }
 
-  /** The sources for lists of series and labels. Where this server's storage has them, its partners' blocks are not opened. */
+  /**
+   * The sources for lists of series and labels. Where this server's storage has them, its partners' blocks are not
+   * opened.
+   */
   listedSources({ startMs }: TimeRange): readonly Source[] {
     return startMs < this.scope.ownUntilMs ? this.sources : this.sources.filter(({ kind }) => kind === 'other')
   }
@@ -229,10 +266,14 @@ export class Reading {
     return kind === 'own' ? timesRead(kind, range, this.scope) : [range]
   }
 
-  /** Where the replica label is the name of a pod, a partner's deletion is that of this server before its last start. */
+  /**
+   * Where the replica label is the name of a pod, a partner's deletion is that of this server before its last start.
+   */
   #deletingReplicas(): Labels[] {
     const { deletions, identity } = this.#view
-    return [...new Set(deletions.map(({ owner }) => interned(owner)))].filter((owner) => kindOf(owner, identity) !== 'other')
+    return [...new Set(deletions.map(({ owner }) => interned(owner)))].filter(
+      (owner) => kindOf(owner, identity) !== 'other',
+    )
   }
 
   #partsOf(selector: HistorySelector, sources: readonly Source[]): SelectedPart[] {
@@ -246,7 +287,9 @@ export class Reading {
       const found = this.#rangesOf(source, allTime).flatMap((bounds) => {
         const range = overlap(bounds, selector)
         if (range === null) return []
-        return readsAround ? partsAround(blocks, range, bounds, resolutionMaxMs) : coverRange(blocks, range, resolutionMaxMs)
+        return readsAround
+          ? partsAround(blocks, range, bounds, resolutionMaxMs)
+          : coverRange(blocks, range, resolutionMaxMs)
       })
       const replica = source.kind === 'own' ? 0 : rank + 1
       const shownAs = source.kind === 'partner' ? (replicas ??= this.#deletingReplicas()) : [source.labels]

@@ -1,6 +1,7 @@
-// Continues a counter where a merged series switches from one replica to another. The replicas' counters may differ, for example if they
-// come from recording rules or were downsampled. A lower one would look like a reset, and a higher one like a burst. So the merged counter
-// grows over a switch by as much as one replica's own counter did in that time. Where both have the same counter, nothing changes.
+// Continues a counter where a merged series switches from one replica to another. The replicas' counters may differ,
+// for example if they come from recording rules or were downsampled. A lower one would look like a reset, and a higher
+// one like a burst. So the merged counter grows over a switch by as much as one replica's own counter did in that time.
+// Where both have the same counter, nothing changes.
 import { firstAtOrBeyond } from '../kernels/counter.ts'
 import { firstAfter } from '../kernels/window.ts'
 import { add, multiply, subtract, withCounterReset } from '../model/histogram-arithmetic.ts'
@@ -24,7 +25,8 @@ interface Arithmetic<T> {
 }
 
 const floats: Arithmetic<number> = {
-  at: ({ values, histograms }, i) => ((histograms?.[i] ?? null) === null && Number.isFinite(values[i]) ? values[i]! : null),
+  at: ({ values, histograms }, i) =>
+    (histograms?.[i] ?? null) === null && Number.isFinite(values[i]) ? values[i]! : null,
   set: ({ values }, i, value) => void (values[i] = value),
   falls: (value, before) => value < before,
   plus: (a, b) => a + b,
@@ -53,7 +55,10 @@ const histograms: Arithmetic<Histogram> = {
 
 /** Samples that are at most this many scrape intervals apart are close enough to compare counters. */
 const closeIntervals = 3
-/** At a takeover, a difference of more than this many times the expected growth means that the replicas have different counters. */
+/**
+ * At a takeover, a difference of more than this many times the expected growth means that the replicas have different
+ * counters.
+ */
 const burstFactorMax = 2
 
 /** @param merged the samples of the runs, one after the other, without staleness markers. They are changed. */
@@ -71,8 +76,17 @@ export function continueCounter(merged: SampleColumns, runs: readonly Run[]): vo
   }
 }
 
-/** Shifts a run, which begins at `at` in `merged`, up to its first reset. Returns whether its last sample is shifted. */
-function continueRun<T>(math: Arithmetic<T>, merged: SampleColumns, at: number, before: Run, run: Run, isShifted: boolean): boolean {
+/**
+ * Shifts a run, which begins at `at` in `merged`, up to its first reset. Returns whether its last sample is shifted.
+ */
+function continueRun<T>(
+  math: Arithmetic<T>,
+  merged: SampleColumns,
+  at: number,
+  before: Run,
+  run: Run,
+  isShifted: boolean,
+): boolean {
   const own = run.replica.columns
   const last = math.at(before.replica.columns, before.to - 1)
   const first = math.at(own, run.from)
@@ -100,20 +114,34 @@ function sideOf<T>({ replica: { columns, resolutions } }: Run, index: number, va
   return { columns, timeMs: columns.times[index]!, value, isRaw: (resolutions?.[index] ?? 0) === 0 }
 }
 
-/** The growth from the last sample of one run to the first of the next; null if the two values show it, because they are of one counter. */
+/**
+ * The growth from the last sample of one run to the first of the next; null if the two values show it, because they are
+ * of one counter.
+ */
 function growthOverSwitch<T>(math: Arithmetic<T>, last: Side<T>, first: Side<T>): T | null {
-  const witnesses = [witnessOf(first.columns, last), witnessOf(last.columns, first)].filter((witness) => witness !== null)
+  const witnesses = [witnessOf(first.columns, last), witnessOf(last.columns, first)].filter(
+    (witness) => witness !== null,
+  )
   const close = last.isRaw && first.isRaw ? witnesses.find(({ isClose }) => isClose) : undefined
   if (close !== undefined && isOnCounter(math, close.columns, close.sample)) return null
   const best = close ?? witnesses.sort((a, b) => a.distanceMs - b.distanceMs || b.weight - a.weight)[0]
-  return best === undefined ? growthWithoutOverlap(math, last, first) : growthBetween(math, best.columns, last.timeMs, first.timeMs)
+  return best === undefined
+    ? growthWithoutOverlap(math, last, first)
+    : growthBetween(math, best.columns, last.timeMs, first.timeMs)
 }
 
 /**
- * A replica with samples on both sides of the other replica's `sample`. `isClose`: it has no gap there. `distanceMs` and `weight` are those
- * of its nearest sample; a downsampled point with fewer samples may have the value of an earlier time.
+ * A replica with samples on both sides of the other replica's `sample`. `isClose`: it has no gap there. `distanceMs`
+ * and `weight` are those of its nearest sample; a downsampled point with fewer samples may have the value of an earlier
+ * time.
  */
-type Witness<T> = Readonly<{ columns: SampleColumns; sample: Side<T>; isClose: boolean; distanceMs: number; weight: number }>
+type Witness<T> = Readonly<{
+  columns: SampleColumns
+  sample: Side<T>
+  isClose: boolean
+  distanceMs: number
+  weight: number
+}>
 
 function witnessOf<T>(columns: SampleColumns, sample: Side<T>): Witness<T> | null {
   const { times, weights, length } = columns
@@ -122,7 +150,13 @@ function witnessOf<T>(columns: SampleColumns, sample: Side<T>): Witness<T> | nul
   const sinceMs = sample.timeMs - times[next - 1]!
   const untilMs = times[next]! - sample.timeMs
   const isClose = sinceMs + untilMs <= intervalAt(columns, next) * closeIntervals
-  return { columns, sample, isClose, distanceMs: Math.min(sinceMs, untilMs), weight: weights?.[sinceMs < untilMs ? next - 1 : next] ?? 1 }
+  return {
+    columns,
+    sample,
+    isClose,
+    distanceMs: Math.min(sinceMs, untilMs),
+    weight: weights?.[sinceMs < untilMs ? next - 1 : next] ?? 1,
+  }
 }
 
 /** Whether a sample of another replica fits between those of this counter. */

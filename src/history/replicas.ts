@@ -1,15 +1,16 @@
-// Merges the samples that two replicas have of one series: takes those of the preferred one, and fills its gaps from the other.
+// Merges the samples that two replicas have of one series: takes those of the preferred one, and fills its gaps from
+// the other.
 //
 //   preferred  ● ● ● ●           ● ● ●
 //   other       ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○
 //   merged     ● ● ● ●  ○ ○ ○ ○  ● ● ●
 //
-// Queries relate series to each other, so all series of a target change replicas at the same scrape: at the outages that its `up` shows
-// (target-outages.ts). Elsewhere, a sample or two that only the other replica has are no gap. It has just seen a series begin earlier or
-// end later, and the series would overlap its predecessor or successor.
+// Queries relate series to each other, so all series of a target change replicas at the same scrape: at the outages
+// that its `up` shows (target-outages.ts). Elsewhere, a sample or two that only the other replica has are no gap. It
+// has just seen a series begin earlier or end later, and the series would overlap its predecessor or successor.
 //
-// Thanos' penalty algorithm (pkg/dedup/iter.go) is not used. It skips two intervals at each switch, which empties short ranges, and after a
-// gap of both replicas it ignores one of them for twice as long as that gap.
+// Thanos' penalty algorithm (pkg/dedup/iter.go) is not used. It skips two intervals at each switch, which empties short
+// ranges, and after a gap of both replicas it ignores one of them for twice as long as that gap.
 import { firstAtOrBeyond } from '../kernels/counter.ts'
 import { isStaleAt, staleHigh, staleLow } from '../model/staleness.ts'
 import type { SampleColumns } from '../model/samples.ts'
@@ -18,9 +19,15 @@ import { beforeWindow, type Points } from './points.ts'
 
 /** Consecutive samples [from, to) of one replica. */
 export type Run = Readonly<{ replica: Points; from: number; to: number }>
-/** The first and last scrape of a target that come from the other replica, and the scrapes before and after them, or ∓Infinity. */
+/**
+ * The first and last scrape of a target that come from the other replica, and the scrapes before and after them, or
+ * ∓Infinity.
+ */
 export type Outage = Readonly<{ afterMs: number; fromMs: number; toMs: number; untilMs: number }>
-/** The preferred replica's samples around a gap and the staleness marker with which it begins, each infinite if there is none. */
+/**
+ * The preferred replica's samples around a gap and the staleness marker with which it begins, each infinite if there is
+ * none.
+ */
 type Gap = Readonly<{ afterMs: number; markerMs: number; nextMs: number }>
 
 /** A replica that scrapes the target lacks a series if the other one has more than this many samples of it in a row. */
@@ -31,7 +38,10 @@ const gapIntervals = 1.5
 const edgeIntervals = 1.1
 /** Assumed for a series with a single sample. */
 const intervalMsDefault = 60_000
-/** A downsampled window is taken from the other replica if that has this many more samples in it. Scrape offsets account for one. */
+/**
+ * A downsampled window is taken from the other replica if that has this many more samples in it. Scrape offsets account
+ * for one.
+ */
 const surplusMin = 2
 
 /** Whether raw samples cover a range at a steady interval, so that no other replica needs to be decoded. */
@@ -54,7 +64,12 @@ export function isGapless({ columns, resolutions }: Points, { startMs, endMs }: 
  * The samples of the merged series, in the order of time.
  * @param range the time that was read of both. @param outages those of the series' target; null if they are unknown.
  */
-export function chooseRuns(preferred: Points, other: Points, range: TimeRange, outages: readonly Outage[] | null): Run[] {
+export function chooseRuns(
+  preferred: Points,
+  other: Points,
+  range: TimeRange,
+  outages: readonly Outage[] | null,
+): Run[] {
   const { times, length } = preferred.columns
   const isThin = withOutages(thinWindows(preferred, other), preferred, other, outages ?? [])
   const runs: Run[] = []
@@ -72,9 +87,11 @@ export function chooseRuns(preferred: Points, other: Points, range: TimeRange, o
     let from = -1
     let to = -1
     for (; next < others.length && others.times[next]! < nextMs; next++) {
-      const standsIn = others.times[next]! > afterMs && others.times[next]! <= beforeMs && isInOutage(outages, other, next)
+      const standsIn =
+        others.times[next]! > afterMs && others.times[next]! <= beforeMs && isInOutage(outages, other, next)
       // The results of rules have the labels of a target too, but continue while it cannot be reached
-      const isDue = length === 0 || (standsIn && (i > previous + 1 || nextMs - afterMs > intervalAt(others, next) * gapIntervals))
+      const isDue =
+        length === 0 || (standsIn && (i > previous + 1 || nextMs - afterMs > intervalAt(others, next) * gapIntervals))
       if (!isDue && !fillsGap(other, next, afterMs, beforeMs, range)) continue
       if (from < 0) from = next
       to = next + 1
@@ -84,11 +101,15 @@ export function chooseRuns(preferred: Points, other: Points, range: TimeRange, o
       const markerMs = marker < i && isStale(preferred.columns, marker) ? times[marker]! : Infinity
       const filling = withoutOffsets({ replica: other, from, to }, { afterMs, markerMs, nextMs }, range, outages)
       if (filling.length > 0) {
-        // A staleness marker stays if it is from the last scrape before an outage, or the other replica does not continue the series at
-        // once
+        // A staleness marker stays if it is from the last scrape before an outage, or the other replica does not
+        // continue the series at once
         const first = filling[0]!.from
         const continues = first > 0 && !isStale(others, first - 1) && !precedesOutage(outages, markerMs)
-        take(preferred, runStart, markerMs + (continues ? intervalAt(others, first) : 0) < others.times[first]! ? marker + 1 : marker)
+        take(
+          preferred,
+          runStart,
+          markerMs + (continues ? intervalAt(others, first) : 0) < others.times[first]! ? marker + 1 : marker,
+        )
         for (const run of filling) runs.push(run)
         runStart = i
       }
@@ -100,7 +121,12 @@ export function chooseRuns(preferred: Points, other: Points, range: TimeRange, o
 }
 
 /** Removes from the samples in a gap those that the replicas' scrape offsets explain. */
-function withoutOffsets({ replica, from: start, to: end }: Run, gap: Gap, range: TimeRange, outages: readonly Outage[] | null): Run[] {
+function withoutOffsets(
+  { replica, from: start, to: end }: Run,
+  gap: Gap,
+  range: TimeRange,
+  outages: readonly Outage[] | null,
+): Run[] {
   const { columns, resolutions } = replica
   // An outage explains why a marker is missing, and `endAtChanges` adds it
   const lacksMarker = gap.afterMs > -Infinity && gap.markerMs === Infinity && !precedesOutage(outages, gap.afterMs)
@@ -121,13 +147,18 @@ function withoutOffsets({ replica, from: start, to: end }: Run, gap: Gap, range:
   return runs
 }
 
-/** Whether a sample is the first or last of its series, and within an interval of where the preferred replica begins or ends it. */
+/**
+ * Whether a sample is the first or last of its series, and within an interval of where the preferred replica begins or
+ * ends it.
+ */
 function isOffset(columns: SampleColumns, index: number, { markerMs, nextMs }: Gap, range: TimeRange): boolean {
   const timeMs = columns.times[index]!
   const reachMs = intervalAt(columns, index) * edgeIntervals
   const isFirst = index === 0 ? timeMs > range.startMs + reachMs : isStale(columns, index - 1)
   const isLast = index + 1 === columns.length || isStale(columns, index + 1)
-  return (isFirst && Math.min(nextMs, range.endMs) - timeMs <= reachMs) || (isLast && Math.abs(timeMs - markerMs) <= reachMs)
+  return (
+    (isFirst && Math.min(nextMs, range.endMs) - timeMs <= reachMs) || (isLast && Math.abs(timeMs - markerMs) <= reachMs)
+  )
 }
 
 function isInOutage(outages: readonly Outage[] | null, { columns, resolutions }: Points, index: number): boolean {
@@ -165,15 +196,19 @@ function withOutages(
     if (first === others.length || others.times[first] !== fromMs) continue
     const intervalMs = intervalAt(others, first)
     const endMs = Math.min(untilMs, toMs + intervalMs)
-    for (let i = firstAtOrBeyond(times, 0, length, Math.max(afterMs + 1, fromMs - intervalMs)); i < length && times[i]! < endMs; i++)
+    for (
+      let i = firstAtOrBeyond(times, 0, length, Math.max(afterMs + 1, fromMs - intervalMs));
+      i < length && times[i]! < endMs;
+      i++
+    )
       if ((preferred.resolutions?.[i] ?? 0) === 0) (marks ??= new Uint8Array(length))[i] = 1
   }
   return marks
 }
 
 /**
- * Copies a merged series, and ends it at each change of replicas where the new one does not have it. That replica has written its
- * staleness marker earlier, or has never seen the series.
+ * Copies a merged series, and ends it at each change of replicas where the new one does not have it. That replica has
+ * written its staleness marker earlier, or has never seen the series.
  */
 export function endAtChanges(merged: Points, outages: readonly Outage[], into: Points): void {
   const { columns } = merged
@@ -203,7 +238,13 @@ export function endAtChanges(merged: Points, outages: readonly Outage[], into: P
 }
 
 /** Whether a sample belongs between two times, between which the preferred replica has none. */
-function fillsGap({ columns, resolutions }: Points, index: number, afterMs: number, beforeMs: number, range: TimeRange): boolean {
+function fillsGap(
+  { columns, resolutions }: Points,
+  index: number,
+  afterMs: number,
+  beforeMs: number,
+  range: TimeRange,
+): boolean {
   const timeMs = columns.times[index]!
   if (timeMs <= afterMs) return false
   const resolutionMs = resolutions === null ? 0 : resolutions[index]!
@@ -221,7 +262,10 @@ function fillsGap({ columns, resolutions }: Points, index: number, afterMs: numb
   )
 }
 
-/** The scrape interval around a sample: the median of three distances, so that neither a gap nor an early staleness marker counts. */
+/**
+ * The scrape interval around a sample: the median of three distances, so that neither a gap nor an early staleness
+ * marker counts.
+ */
 export function intervalAt({ times, length }: SampleColumns, index: number): number {
   if (length < 2) return intervalMsDefault
   if (length < 4) return Math.min(times[1]! - times[0]!, times[length - 1]! - times[length - 2]!)
@@ -232,7 +276,10 @@ export function intervalAt({ times, length }: SampleColumns, index: number): num
   return Math.max(Math.min(a, b), Math.min(Math.max(a, b), c))
 }
 
-/** Marks the samples in downsampled windows of which the other replica has more, because the preferred one was down for a part of them. */
+/**
+ * Marks the samples in downsampled windows of which the other replica has more, because the preferred one was down for
+ * a part of them.
+ */
 function thinWindows(preferred: Points, other: Points): Uint8Array | null {
   if (preferred.resolutions === null && other.resolutions === null) return null
   const isThin = new Uint8Array(preferred.columns.length)
@@ -244,7 +291,8 @@ function thinWindows(preferred: Points, other: Points): Uint8Array | null {
       const resolutionMs = resolutions[i]!
       if (resolutionMs === 0) continue
       const afterMs = beforeWindow(columns.times[i]!, resolutionMs)
-      if (theirs.count(afterMs, resolutionMs) - own.count(afterMs, resolutionMs) >= surplusMin) isThin.fill(1, own.from, own.to)
+      if (theirs.count(afterMs, resolutionMs) - own.count(afterMs, resolutionMs) >= surplusMin)
+        isThin.fill(1, own.from, own.to)
     }
   }
   return isThin

@@ -1,5 +1,5 @@
-// The series that a selector finds in a bucket. Their labels are listed first. Their samples then come in batches, so that a query holds
-// the chunks of two batches and the samples of one series, however many it reads.
+// The series that a selector finds in a bucket. Their labels are listed first. Their samples then come in batches, so
+// that a query holds the chunks of two batches and the samples of one series, however many it reads.
 //
 //   all parts of blocks ─ index ─▶ series, by labels ─▶ batch: chunks of all parts, and local samples ─▶ one series after the other
 //                                                       the next batch is fetched meanwhile
@@ -42,11 +42,17 @@ export interface LocalSeries {
   samples(series: readonly Labels[]): Promise<readonly (() => SampleColumns | null)[]>
 }
 
-/** `entries` has three numbers for each occurrence: the index of the part, the series' reference in its block, and its replica. */
+/**
+ * `entries` has three numbers for each occurrence: the index of the part, the series' reference in its block, and its
+ * replica.
+ */
 type Series = { readonly labels: Labels; readonly entries: number[]; isLocal: boolean }
 
 const partsAtOnce = 32
-/** A batch has this many bytes of chunks for each part, so that requests are not too small, but within the following bounds. */
+/**
+ * A batch has this many bytes of chunks for each part, so that requests are not too small, but within the following
+ * bounds.
+ */
 const partBytes = 256 << 10
 const batchBytesMin = 4 << 20
 const batchBytesMax = 32 << 20
@@ -145,13 +151,19 @@ export class Selection {
     return series
   }
 
-  /** Notes the chunks of the series from `from` on, until they fill a batch. Returns the pieces of each of these series. */
+  /**
+   * Notes the chunks of the series from `from` on, until they fill a batch. Returns the pieces of each of these series.
+   */
   #plan(all: readonly Series[], from: number, localsMax: number, buffers: readonly FetchedChunks[]): Piece[][] {
     buffers.forEach((chunks) => chunks.clear())
     const planned: Piece[][] = []
     let bytes = 0
     let locals = 0
-    for (let i = from; i < all.length && bytes < this.#batchBytes && locals < localsMax && planned.length < batchSeriesMax; i++) {
+    for (
+      let i = from;
+      i < all.length && bytes < this.#batchBytes && locals < localsMax && planned.length < batchSeriesMax;
+      i++
+    ) {
       const { entries, isLocal } = all[i]!
       const pieces: Piece[] = []
       for (let e = 0; e < entries.length; e += 3) {
@@ -190,7 +202,8 @@ export class Selection {
     return {
       length: series.length,
       labels: (index) => series[index]!.labels,
-      read: (index, into) => samples.read(series[index]!.labels, pieces[index]!, localSamples.get(series[index]!)?.() ?? null, into),
+      read: (index, into) =>
+        samples.read(series[index]!.labels, pieces[index]!, localSamples.get(series[index]!)?.() ?? null, into),
     }
   }
 
@@ -201,11 +214,16 @@ export class Selection {
   }
 }
 
-/** Estimates the samples that the listed series of some parts have in the finest resolution, from the averages of its blocks. */
+/**
+ * Estimates the samples that the listed series of some parts have in the finest resolution, from the averages of its
+ * blocks.
+ */
 export function finestSamples(parts: readonly SelectedPart[]): number {
   let sum = 0
   for (const part of parts)
-    for (const { block, startMs, endMs } of part.block.resolutionMs === 0 ? [part] : coverRange(part.source.blocks, part, 0)) {
+    for (const { block, startMs, endMs } of part.block.resolutionMs === 0
+      ? [part]
+      : coverRange(part.source.blocks, part, 0)) {
       const share = Math.min(1, part.series / Math.max(1, block.series))
       sum += (block.samples * share * (endMs + 1 - startMs)) / (block.maxTime - block.minTime)
     }
@@ -224,7 +242,10 @@ export function listPart(
   })
 }
 
-/** A number in (0, 1) for the values of a series' replica labels, so that all queries prefer the same replica; 0 if it has none. */
+/**
+ * A number in (0, 1) for the values of a series' replica labels, so that all queries prefer the same replica; 0 if it
+ * has none.
+ */
 function replicaFraction(labels: Labels, names: ReadonlySet<string>): number {
   let values = ''
   for (const name of names) values += `${labelValue(labels, name)},`
@@ -243,7 +264,9 @@ function pieceOf(part: SelectedPart, replica: number, chunks: FetchedChunks, fro
         const isDamage = thrown instanceof PromhiveError
         noteFailure(
           part,
-          isDamage ? new PromhiveError('STORAGE_CORRUPT', `block ${part.block.ulid} is damaged: ${messageOf(thrown)}`) : thrown,
+          isDamage
+            ? new PromhiveError('STORAGE_CORRUPT', `block ${part.block.ulid} is damaged: ${messageOf(thrown)}`)
+            : thrown,
         )
       }
     },

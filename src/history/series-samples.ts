@@ -30,7 +30,10 @@ export type SampleUse = TimeRange &
     isCounter: boolean
   }>
 
-/** The replicas that scrape a series' target, each with the outages of the preferred ones in which it stands in; null if unknown. */
+/**
+ * The replicas that scrape a series' target, each with the outages of the preferred ones in which it stands in; null if
+ * unknown.
+ */
 export type ReplicaOrder = (labels: Labels, first: Piece) => ReadonlyMap<number, readonly Outage[] | null>
 
 export class SeriesSamples {
@@ -47,7 +50,10 @@ export class SeriesSamples {
     this.#use = use
   }
 
-  /** @param pieces by replica, then by start. @param local the samples in this server's storage; null if it has none. */
+  /**
+   * @param pieces by replica, then by start.
+   * @param local the samples in this server's storage; null if it has none.
+   */
   read(labels: Labels, pieces: readonly Piece[], local: SampleColumns | null, into: SampleColumns): void {
     const byReplica = Map.groupBy(pieces, ({ replica }) => replica)
     const ofTarget = pieces.length === 0 ? undefined : this.#order?.(labels, pieces[0]!)
@@ -95,7 +101,8 @@ export class SeriesSamples {
   }
 
   #append(piece: Piece, into: SampleColumns): void {
-    if (into.length === 0 || piece.range.startMs > into.times[into.length - 1]!) return piece.decode(piece.range, this.#use.aggregate, into)
+    if (into.length === 0 || piece.range.startMs > into.times[into.length - 1]!)
+      return piece.decode(piece.range, this.#use.aggregate, into)
     this.#piece.clear()
     piece.decode(piece.range, this.#use.aggregate, this.#piece)
     mergeInto(into, this.#piece)
@@ -107,7 +114,8 @@ export class SeriesSamples {
     all.clear()
     for (const piece of pieces) piece.decode(piece.range, 'counter', all)
     if (all.histograms === null) return endAt(into, joinCounters(all, into))
-    for (let i = 0; i < all.length; i++) if (into.length === 0 || all.times[i]! > into.times[into.length - 1]!) copySample(all, i, into)
+    for (let i = 0; i < all.length; i++)
+      if (into.length === 0 || all.times[i]! > into.times[into.length - 1]!) copySample(all, i, into)
   }
 
   /** Gives the points [from, to) their numbers of samples, which show the replica that has more of a window. */
@@ -144,7 +152,10 @@ export class SeriesSamples {
   }
 }
 
-/** Removes the staleness markers, which range functions ignore, from the runs' replicas. Returns the runs of the remaining samples. */
+/**
+ * Removes the staleness markers, which range functions ignore, from the runs' replicas. Returns the runs of the
+ * remaining samples.
+ */
 function withoutMarkers(runs: readonly Run[]): Run[] {
   const ranges = runs.map(({ replica, from, to }) => ({
     replica,

@@ -1,13 +1,23 @@
-// The servers that have blocks in a bucket, as a query sees them: which labels their series get, which of them are replicas of each other,
-// and which of their blocks a selector reads.
+// The servers that have blocks in a bucket, as a query sees them: which labels their series get, which of them are
+// replicas of each other, and which of their blocks a selector reads.
 import { largest, smallest } from '../base/extremes.ts'
-import { labelPairs, labelsEqual, labelsFrom, labelsKey, labelValue, withoutLabels, type Labels } from '../model/labels.ts'
+import {
+  labelPairs,
+  labelsEqual,
+  labelsFrom,
+  labelsKey,
+  labelValue,
+  withoutLabels,
+  type Labels,
+} from '../model/labels.ts'
 import type { CompiledMatcher } from '../model/matching.ts'
 import { interned, type DamagedBlock, type HistoryBlock } from './blocks/description.ts'
 import { coverRange, overlap, type BlockPart, type TimeRange } from './cover.ts'
 
 export type HistoryIdentity = Readonly<{
-  /** This server's external labels. Its own history is shown without them, so that old and new samples are one series. */
+  /**
+   * This server's external labels. Its own history is shown without them, so that old and new samples are one series.
+   */
   externalLabels: Labels
   /** Labels that distinguish servers which scrape the same targets. Their series are merged. */
   replicaLabels: readonly string[]
@@ -17,7 +27,8 @@ export type HistoryIdentity = Readonly<{
 export type SourceExtent = TimeRange & Readonly<{ labels: Labels }>
 /** `own`: this server. `partner`: a replica of this server. `other`: any other server. */
 export type SourceKind = 'own' | 'partner' | 'other'
-export type SourceBlocks = SourceExtent & Readonly<{ blocks: readonly HistoryBlock[]; damaged: readonly DamagedBlock[] }>
+export type SourceBlocks = SourceExtent &
+  Readonly<{ blocks: readonly HistoryBlock[]; damaged: readonly DamagedBlock[] }>
 export type Source = SourceBlocks &
   Readonly<{
     kind: SourceKind
@@ -32,7 +43,9 @@ export type Source = SourceBlocks &
 /** External labels by which Mimir and Cortex divide the blocks of one tenant. A series moves between their values. */
 const partitionLabels = new Set(['__compactor_shard_id__', '__ingester_id__', '__shard_id__', '__out_of_order__'])
 
-/** Groups blocks by server. A damaged block is left out if other blocks have all its samples, in whatever resolution. */
+/**
+ * Groups blocks by server. A damaged block is left out if other blocks have all its samples, in whatever resolution.
+ */
 export function blocksBySource(blocks: readonly HistoryBlock[], damaged: readonly DamagedBlock[]): SourceBlocks[] {
   const serverOf = ({ labels }: HistoryBlock): Labels => interned(withoutLabels(labels, partitionLabels))
   const good = Map.groupBy(blocks, serverOf)
@@ -54,7 +67,9 @@ function isReplaced({ labels, sources }: HistoryBlock, readable: readonly Histor
 export function kindOf(labels: Labels, { externalLabels, replicaLabels }: HistoryIdentity): SourceKind {
   if (labelsKey(labels) === labelsKey(externalLabels)) return 'own'
   const replicas = new Set(replicaLabels)
-  return labelsKey(withoutLabels(labels, replicas)) === labelsKey(withoutLabels(externalLabels, replicas)) ? 'partner' : 'other'
+  return labelsKey(withoutLabels(labels, replicas)) === labelsKey(withoutLabels(externalLabels, replicas))
+    ? 'partner'
+    : 'other'
 }
 
 /** The labels that a server would have as this one, or as its partner. */
@@ -69,20 +84,30 @@ export function sourcesOf(all: readonly SourceBlocks[], identity: HistoryIdentit
   const sources = all.map((source): Source => {
     const kind = kindOf(source.labels, identity)
     const shown = withoutLabels(source.labels, replicas)
-    return { ...source, kind, added: kind === 'other' ? shown : [], group: shown, removed: kind === 'other' ? replicas : new Set() }
+    return {
+      ...source,
+      kind,
+      added: kind === 'other' ? shown : [],
+      group: shown,
+      removed: kind === 'other' ? replicas : new Set(),
+    }
   })
   const rank = ({ kind, labels }: Source): string => (kind === 'own' ? '' : labelsKey(labels))
   return sources.sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
 }
 
 /** The matchers that remain for the index of a source's blocks; null if its external labels rule out all its series. */
-export function matchersFor({ kind, labels, group }: Source, matchers: readonly CompiledMatcher[]): CompiledMatcher[] | null {
+export function matchersFor(
+  { kind, labels, group }: Source,
+  matchers: readonly CompiledMatcher[],
+): CompiledMatcher[] | null {
   if (kind === 'own') return [...matchers]
   const left: CompiledMatcher[] = []
   for (const matcher of matchers) {
     const value = labelValue(labels, matcher.name)
     // A partner's series are shown as this server's, without external labels. Its replica label can still select it.
-    const isExternal = value !== '' && (kind === 'other' || (labelValue(group, matcher.name) === '' && matcher.matches(value)))
+    const isExternal =
+      value !== '' && (kind === 'other' || (labelValue(group, matcher.name) === '' && matcher.matches(value)))
     if (!isExternal) left.push(matcher)
     else if (!matcher.matches(value)) return null
   }
@@ -90,18 +115,28 @@ export function matchersFor({ kind, labels, group }: Source, matchers: readonly 
 }
 
 /**
- * Whether the selector of a rule reads a server's blocks. For another server, it must test an external label in which the two differ.
- * A matcher that also accepts this server and a missing label, such as `env!="test"`, only filters this server's series.
+ * Whether the selector of a rule reads a server's blocks. For another server, it must test an external label in which
+ * the two differ. A matcher that also accepts this server and a missing label, such as `env!="test"`, only filters this
+ * server's series.
  */
 export function isReadByRule(labels: Labels, matchers: readonly CompiledMatcher[], identity: HistoryIdentity): boolean {
   const own = identity.externalLabels
   const asks = (matcher: CompiledMatcher): boolean => {
     const value = labelValue(labels, matcher.name)
     const ownValue = labelValue(own, matcher.name)
-    return value !== '' && value !== ownValue && matcher.matches(value) && !(matcher.matches('') && matcher.matches(ownValue))
+    return (
+      value !== '' &&
+      value !== ownValue &&
+      matcher.matches(value) &&
+      !(matcher.matches('') && matcher.matches(ownValue))
+    )
   }
   // Thanos' compactor may merge the blocks of replicas, and then removes their replica labels
-  return labelsEqual(labels, own) || labelsEqual(labels, withoutLabels(own, new Set(identity.replicaLabels))) || matchers.some(asks)
+  return (
+    labelsEqual(labels, own) ||
+    labelsEqual(labels, withoutLabels(own, new Set(identity.replicaLabels))) ||
+    matchers.some(asks)
+  )
 }
 
 /** Labels of the source win over those of the series, as in Thanos. */
@@ -113,9 +148,18 @@ export function withAdded(labels: Labels, added: Labels): Labels {
  * The parts of blocks that cover a range, and around it the downsampled points whose windows reach into the range.
  * @param bounds nothing outside of them is read.
  */
-export function partsAround(blocks: readonly HistoryBlock[], range: TimeRange, bounds: TimeRange, resolutionMaxMs: number): BlockPart[] {
+export function partsAround(
+  blocks: readonly HistoryBlock[],
+  range: TimeRange,
+  bounds: TimeRange,
+  resolutionMaxMs: number,
+): BlockPart[] {
   const cover = (marginMs: number): BlockPart[] =>
-    coverRange(blocks, overlap(bounds, { startMs: range.startMs - marginMs, endMs: range.endMs + marginMs })!, resolutionMaxMs)
+    coverRange(
+      blocks,
+      overlap(bounds, { startMs: range.startMs - marginMs, endMs: range.endMs + marginMs })!,
+      resolutionMaxMs,
+    )
   const parts = cover(0)
   const coarsestMs = largest(parts.map(({ block }) => block.resolutionMs))
   if (coarsestMs <= 0) return parts

@@ -1,5 +1,6 @@
-// Finds the times in which a replica did not scrape a target, from the target's `up`. A single series cannot show them: where it has no
-// samples, the replica may have been down, or may have seen the series begin later than its partner did.
+// Finds the times in which a replica did not scrape a target, from the target's `up`. A single series cannot show them:
+// where it has no samples, the replica may have been down, or may have seen the series begin later than its partner
+// did.
 import { largest, smallest } from '../base/extremes.ts'
 import { labelPairs, labelsKey, labelValue, type Labels } from '../model/labels.ts'
 import { equals } from '../model/matcher.ts'
@@ -43,7 +44,9 @@ export async function replicaOrder(
     .flat()
     .filter(({ block }) => block.resolutionMs === 0)
   if (raw.length === 0 || selection.length === 0) return null
-  const groupOf = new Map(groups.entries().flatMap(([group, parts]) => parts.map(({ replica }) => [replica, group] as const)))
+  const groupOf = new Map(
+    groups.entries().flatMap(([group, parts]) => parts.map(({ replica }) => [replica, group] as const)),
+  )
   const keyOf = (labels: Labels, { replica }: Piece): string =>
     JSON.stringify([groupOf.get(Math.floor(replica)), ...targetNames.map((name) => labelValue(labels, name))])
 
@@ -73,7 +76,11 @@ export async function replicaOrder(
     new Map(atEnd.get(groupOf.get(piece.replica))?.map(({ replica }) => [replica, null]))
 }
 
-function upSelector(selection: Selection, selector: HistorySelector, parts: readonly SelectedPart[]): HistorySelector & SampleUse {
+function upSelector(
+  selection: Selection,
+  selector: HistorySelector,
+  parts: readonly SelectedPart[],
+): HistorySelector & SampleUse {
   const all = selection.labels()
   const ofTargets = targetNames.flatMap((name) => {
     const values = [...new Set(all.map((labels) => labelValue(labels, name)))]

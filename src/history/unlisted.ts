@@ -1,10 +1,13 @@
-// Which blocks a bucket may have beyond those that are known, while it cannot be listed. Queries of those times get a warning.
+// Which blocks a bucket may have beyond those that are known, while it cannot be listed. Queries of those times get a
+// warning.
 import { labelsEqual, type Labels } from '../model/labels.ts'
 import type { KnownServers } from './catalog-file.ts'
 import { allTime } from './ranges.ts'
 import type { Unlisted } from './reading.ts'
 
-/** Prometheus cuts a block an hour after its end, so an outage does not concern queries and rules over the last hour. */
+/**
+ * Prometheus cuts a block an hour after its end, so an outage does not concern queries and rules over the last hour.
+ */
 export const uploadDelayMs = 3_600_000
 /** A server that had uploaded nothing for this long is not expected to do so again. */
 const retiredMs = 86_400_000
@@ -15,12 +18,17 @@ const unknownServer: Labels = ['__server__', 'unknown']
 export type ListState = Readonly<{ isListed: boolean; isInHive: boolean; own: Labels; nowMs: number }>
 
 /** @param known from the last list, which may be that of an earlier run; null if there is none. */
-export function unlistedBlocks(known: KnownServers | null, { isListed, isInHive, own, nowMs }: ListState): Omit<Unlisted, 'why'>[] {
+export function unlistedBlocks(
+  known: KnownServers | null,
+  { isListed, isInHive, own, nowMs }: ListState,
+): Omit<Unlisted, 'why'>[] {
   const found: Omit<Unlisted, 'why'>[] = []
   const latestMs = nowMs - uploadDelayMs
   if (!isListed) found.push({ ...allTime, labels: own, isLikely: true })
   if (known === null) return [...found, { ...allTime, endMs: latestMs, labels: unknownServer, isLikely: false }]
-  const { mine = [], others = [] } = Object.groupBy(known.extents, ({ labels }) => (labelsEqual(labels, own) ? 'mine' : 'others'))
+  const { mine = [], others = [] } = Object.groupBy(known.extents, ({ labels }) =>
+    labelsEqual(labels, own) ? 'mine' : 'others',
+  )
   // Other nodes may have uploaded new windows, or late samples of any time, and have removed them from their storage
   if (isListed && isInHive)
     found.push(
@@ -29,7 +37,8 @@ export function unlistedBlocks(known: KnownServers | null, { isListed, isInHive,
     )
   for (const extent of others) {
     if (!isListed) found.push({ ...extent, isLikely: true })
-    if (extent.endMs > known.listedMs - retiredMs) found.push({ ...extent, startMs: extent.endMs + 1, endMs: latestMs, isLikely: false })
+    if (extent.endMs > known.listedMs - retiredMs)
+      found.push({ ...extent, startMs: extent.endMs + 1, endMs: latestMs, isLikely: false })
   }
   return found
 }

@@ -1,5 +1,5 @@
-// Uploads the copies of windows that wait in a directory, oldest first, and removes each when the bucket lists it whole.
-// The list of the bucket shows which uploads are complete, so after a crash at most one block is uploaded again.
+// Uploads the copies of windows that wait in a directory, oldest first, and removes each when the bucket lists it
+// whole. The list of the bucket shows which uploads are complete, so after a crash at most one block is uploaded again.
 // In a hive another node may have uploaded a window meanwhile; then the copy here is not needed.
 import type { Logger } from '../base/logger.ts'
 import type { Labels } from '../model/labels.ts'
@@ -79,13 +79,19 @@ export class Uploader {
       const meta = readMeta(disk, path)
       if (!there.names.has(ulid) && !isCovered(meta, there)) {
         try {
-          await uploadBlock(bucket, disk, path, meta, { labels: labelsOf(meta), source: 'sidecar', resolutionMs: 0, nowMs: clock.nowMs() })
+          await uploadBlock(bucket, disk, path, meta, {
+            labels: labelsOf(meta),
+            source: 'sidecar',
+            resolutionMs: 0,
+            nowMs: clock.nowMs(),
+          })
         } catch (thrown) {
           this.failed++
           throw thrown
         }
         there = await list()
-        if (!there.names.has(ulid)) throw new PromhiveError('UNAVAILABLE', `${bucket.name} does not list block ${ulid} after its upload`)
+        if (!there.names.has(ulid))
+          throw new PromhiveError('UNAVAILABLE', `${bucket.name} does not list block ${ulid} after its upload`)
         this.uploaded++
         logger.info({ ulid, bucket: bucket.name }, 'a block is uploaded')
       }

@@ -1,5 +1,5 @@
-// Compares the series of a local window with this server's blocks in the bucket. Both are sorted by labels, so it holds one series of the
-// window and one batch of chunks for each block.
+// Compares the series of a local window with this server's blocks in the bucket. Both are sorted by labels, so it holds
+// one series of the window and one batch of chunks for each block.
 import { Cancel } from '../base/cancel.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { forgetResets } from '../model/histogram-reset.ts'
@@ -41,7 +41,8 @@ export class WindowDifference {
     let isKnown: Uint8Array | null = null
     for (const cursor of this.#cursors) {
       if (cursor.current === undefined) await this.#advance(cursor)
-      for (; cursor.current && compareLabels(cursor.current.labels, labels) < 0; await this.#advance(cursor)) this.#isCovered = false
+      for (; cursor.current && compareLabels(cursor.current.labels, labels) < 0; await this.#advance(cursor))
+        this.#isCovered = false
       if (!cursor.current || compareLabels(cursor.current.labels, labels) > 0) continue
       if (isKnown === null) {
         local.clear()
@@ -73,8 +74,10 @@ export class WindowDifference {
     try {
       cursor.current = (await cursor.series.next()).value ?? null
     } catch (thrown) {
-      // A block that is damaged, or too large for the cache, would hold up retention for good. The window is uploaded beside it instead.
-      if (!(thrown instanceof PromhiveError) || !['STORAGE_CORRUPT', 'DECODE', 'STORAGE_FULL'].includes(thrown.code)) throw thrown
+      // A block that is damaged, or too large for the cache, would hold up retention for good. The window is uploaded
+      // beside it instead.
+      if (!(thrown instanceof PromhiveError) || !['STORAGE_CORRUPT', 'DECODE', 'STORAGE_FULL'].includes(thrown.code))
+        throw thrown
       cursor.current = null
       this.#isCovered = false
     }
@@ -93,8 +96,15 @@ function markSamples({ samples }: BucketSeries, local: SampleColumns, isKnown: U
   return found === samples.length
 }
 
-/** The same if the bucket has only downsampled points, so that only numbers of samples can be compared. Points leave out NaN. */
-function markPoints({ samples: counts, resolutionMs }: BucketSeries, local: SampleColumns, isKnown: Uint8Array): boolean {
+/**
+ * The same if the bucket has only downsampled points, so that only numbers of samples can be compared. Points leave out
+ * NaN.
+ */
+function markPoints(
+  { samples: counts, resolutionMs }: BucketSeries,
+  local: SampleColumns,
+  isKnown: Uint8Array,
+): boolean {
   let isCovered = true
   for (let i = 0; i < counts.length; i++) {
     const [from, to] = indexesIn(local, spanOf(counts, i, resolutionMs))
@@ -126,7 +136,8 @@ export async function* seriesOf(
     for (let next = 0; next < refs.length; chunks.clear()) {
       const first = next
       const bounds = [0]
-      for (; next < refs.length && chunks.sizeBytes < batchBytes; bounds.push(chunks.length)) chunks.add(block.entry(refs[next++]!), part)
+      for (; next < refs.length && chunks.sizeBytes < batchBytes; bounds.push(chunks.length))
+        chunks.add(block.entry(refs[next++]!), part)
       await chunks.load(signal)
       for (let i = 0; first + i < next; i++) {
         const labels = block.labels(refs[first + i]!)

@@ -1,8 +1,8 @@
-// Makes the block that brings the bucket up to date for one window: the samples of all shards, without those that the bucket has.
-// Usually it has none of that time, and the block is the whole window.
+// Makes the block that brings the bucket up to date for one window: the samples of all shards, without those that the
+// bucket has. Usually it has none of that time, and the block is the whole window.
 //
-// Several nodes of a hive may do this at once. Their blocks have different names, since their bytes may differ. If they have the same
-// samples, they also have the same source, so that readers and compactors drop all but one.
+// Several nodes of a hive may do this at once. Their blocks have different names, since their bytes may differ. If they
+// have the same samples, they also have the same source, so that readers and compactors drop all but one.
 import { labelsEqual, printLabels, type Labels } from '../model/labels.ts'
 import type { Clock } from '../ports/clock.ts'
 import { makeDurableDirectory, type Disk } from '../ports/disk.ts'
@@ -33,7 +33,10 @@ export type CollectedWindow = Readonly<{
   endMs: number
   /** It is removed afterwards. */
   directory: string
-  /** Paths of the blocks in `from`, by default the directory. Of samples with the same time, that of the first block counts. */
+  /**
+   * Paths of the blocks in `from`, by default the directory. Of samples with the same time, that of the first block
+   * counts.
+   */
   parts: readonly string[]
   from?: string
   /** The source of the new block. By default, it follows from the content. */
@@ -57,13 +60,20 @@ const cacheBytes = 8 << 20
 const seriesPerStep = 256
 
 /** Writes the block to the directory `to`, unless it would be empty. Throws as the bucket and the disk do. */
-export async function prepareUpload(window: CollectedWindow, to: string, deps: WindowDependencies): Promise<Comparison> {
+export async function prepareUpload(
+  window: CollectedWindow,
+  to: string,
+  deps: WindowDependencies,
+): Promise<Comparison> {
   const { disk, catalog, labels, node } = deps
   const range = { startMs: window.startMs, endMs: window.endMs - 1 }
-  const isMeant = (block: HistoryBlock): boolean => labelsEqual(block.labels, labels) && overlap(rangeOf(block), range) !== null
+  const isMeant = (block: HistoryBlock): boolean =>
+    labelsEqual(block.labels, labels) && overlap(rangeOf(block), range) !== null
   const { isLost = false } = window
   const listed = [...catalog.entries, ...catalog.damaged].map(({ block }) => block).filter(isMeant)
-  const staying = stayingBlocks(catalog.entries.filter(({ block }) => isMeant(block) && (!isLost || block.resolutionMs === 0)))
+  const staying = stayingBlocks(
+    catalog.entries.filter(({ block }) => isMeant(block) && (!isLost || block.resolutionMs === 0)),
+  )
   const present = isLost ? staying.filter(({ ulid }) => !isPatch(ulid)) : listed
   const difference = new WindowDifference(coverRange(staying, range, 0), window.deletions, deps.open)
   try {
@@ -71,13 +81,25 @@ export async function prepareUpload(window: CollectedWindow, to: string, deps: W
     const isCovered = (await difference.isCovered()) && !catalog.damaged.some(({ block }) => present.includes(block))
     if (meta === null) return { isCovered, source: null }
     const { minTime, maxTime, stats, compaction } = meta
-    const content = [printLabels(labels), minTime, stats.numSeries, stats.numSamples, compaction.hints, listed.map(({ ulid }) => ulid)]
+    const content = [
+      printLabels(labels),
+      minTime,
+      stats.numSeries,
+      stats.numSamples,
+      compaction.hints,
+      listed.map(({ ulid }) => ulid),
+    ]
     // The name of the lost block may have a deletion mark, and other servers may have cached its bytes
     if (isLost) content.push(deps.clock.nowMs())
     const source = window.source ?? ulidFrom(maxTime, JSON.stringify(content))
-    const name = node === '' && window.source === undefined ? source : ulidFrom(maxTime, JSON.stringify([source, content, node]))
+    const name =
+      node === '' && window.source === undefined ? source : ulidFrom(maxTime, JSON.stringify([source, content, node]))
     const ulid = touches(present.map(rangeOf), rangeOf(meta)) ? patchUlid(name) : name
-    writeMeta(disk, `${window.directory}/${meta.ulid}`, { ...meta, ulid, compaction: newCompaction(source, compaction.hints) })
+    writeMeta(disk, `${window.directory}/${meta.ulid}`, {
+      ...meta,
+      ulid,
+      compaction: newCompaction(source, compaction.hints),
+    })
     makeDurableDirectory(disk, to)
     if (!disk.exists(`${to}/${ulid}`)) disk.rename(`${window.directory}/${meta.ulid}`, `${to}/${ulid}`)
     disk.syncDirectory(to)
@@ -88,7 +110,10 @@ export async function prepareUpload(window: CollectedWindow, to: string, deps: W
   }
 }
 
-/** Writes a block to the window's directory, under a temporary name. @param present the bucket's blocks of that time. */
+/**
+ * Writes a block to the window's directory, under a temporary name.
+ * @param present the bucket's blocks of that time.
+ */
 async function writeAdded(
   { directory, from = directory, parts, startMs, endMs, deletions }: CollectedWindow,
   present: readonly HistoryBlock[],
@@ -99,8 +124,11 @@ async function writeAdded(
   const tests = deletions.flatMap((deletion) =>
     overlap(deletion, { startMs, endMs }) ? [{ deletion, matches: seriesTest(deletion) }] : [],
   )
-  // Only blocks with equal exemptions can be merged, so it claims those of the present blocks, and those that its samples need
-  const shared = present.flatMap(({ exemptions = [] }) => exemptions.filter((one) => overlap(one, { startMs, endMs: endMs - 1 }) !== null))
+  // Only blocks with equal exemptions can be merged, so it claims those of the present blocks, and those that its
+  // samples need
+  const shared = present.flatMap(({ exemptions = [] }) =>
+    exemptions.filter((one) => overlap(one, { startMs, endMs: endMs - 1 }) !== null),
+  )
   const exempt = new Set(deletions.flatMap(({ id }) => (shared.some((one) => one.id === id) ? [id] : [])))
   const blocks: BlockReader[] = []
   const writer = new BlockWriter(disk, directory, ulidFrom(endMs, 'added'))
@@ -115,7 +143,8 @@ async function writeAdded(
       writer.add(labels, joinChunks(inCommonEncodings(added)))
       bounds.startMs = Math.min(bounds.startMs, added[0]!.minTime)
       bounds.endMs = Math.max(bounds.endMs, added.at(-1)!.maxTime)
-      // A window's first block also claims those that it needs once it is downsampled, when points reach into the deleted time
+      // A window's first block also claims those that it needs once it is downsampled, when points reach into the
+      // deleted time
       for (const { deletion, matches } of tests)
         if (matches(labels) && (present.length === 0 || hasSampleIn(added, deletion))) exempt.add(deletion.id)
     }
@@ -123,7 +152,12 @@ async function writeAdded(
       writer.ulid,
       Array.from(exempt, (id) => printExemption({ id, ...bounds })),
     )
-    const steps = writer.finishing(() => ({ minTime: bounds.startMs, maxTime: bounds.endMs + 1, compaction, shard: null }))
+    const steps = writer.finishing(() => ({
+      minTime: bounds.startMs,
+      maxTime: bounds.endMs + 1,
+      compaction,
+      shard: null,
+    }))
     let step = steps.next()
     for (; step.done !== true; step = steps.next()) await clock.sleep(0)
     return step.value

@@ -1,5 +1,6 @@
-// Records what the embedded Alertmanager knows: the alerts that other programs post, and for all alerts who was notified and what muted
-// them. An alert of an own rule names its incident in its origin, whatever relabelling has made of its labels.
+// Records what the embedded Alertmanager knows: the alerts that other programs post, and for all alerts who was
+// notified and what muted them. An alert of an own rule names its incident in its origin, whatever relabelling has made
+// of its labels.
 import { detailRanks, type IncidentEnd, type RecordedEvent } from '../../protocols/bus/incident-records.ts'
 import { isResolved, type Alert } from '../alerting/alerts/alert.ts'
 import { hasEnded, versionOf } from '../alerting/alerts/versions.ts'
@@ -25,7 +26,10 @@ const urlCharactersMax = 8_192
 export type AlertmanagerFactsDependencies = Readonly<{
   store: IncidentStore
   tenantLabel: () => string
-  /** Whether the store has what the other nodes have recorded. Until then, an incident may look active although it has ended. */
+  /**
+   * Whether the store has what the other nodes have recorded. Until then, an incident may look active although it has
+   * ended.
+   */
   isCurrent: () => boolean
 }>
 
@@ -55,7 +59,8 @@ export class AlertmanagerFacts {
       if (addedLabels.length > 0 && entry.traits.addedLabels.length === 0) amend(store, entry, () => ({ addedLabels }))
       const nowMs = store.options.clock.nowMs()
       for (const silence of silences.matching(alert.identity.labels))
-        if (silenceState(silence, nowMs) === 'active' && silence.startsAtMs < alert.endsAt.ms) this.#silenced(entry, alert, silence)
+        if (silenceState(silence, nowMs) === 'active' && silence.startsAtMs < alert.endsAt.ms)
+          this.#silenced(entry, alert, silence)
     }
     return entries
   }
@@ -69,7 +74,8 @@ export class AlertmanagerFacts {
     for (const alert of alerts()) {
       if (++count % 256 === 0) yield
       if (hasEnded(alert) || silence.endsAtMs <= firedMsOf(alert)) continue
-      if (!sets.some((set) => set.every((matcher) => matcher.matches(labelValue(alert.identity.labels, matcher.name))))) continue
+      if (!sets.some((set) => set.every((matcher) => matcher.matches(labelValue(alert.identity.labels, matcher.name)))))
+        continue
       const entry = this.#incidentOf(alert)
       if (entry !== undefined) this.#silenced(entry, alert, silence)
       yield
@@ -93,14 +99,26 @@ export class AlertmanagerFacts {
       named: names.filter((name) => matcherSets.every((set) => listedValues(set, name) !== null)),
     }
     const isSame = (one: RecordedEvent): boolean =>
-      'silenceId' in one && one.silenceId === silenceId && one.updatedMs === updatedMs && one.untilMs === silence.endsAtMs
+      'silenceId' in one &&
+      one.silenceId === silenceId &&
+      one.updatedMs === updatedMs &&
+      one.untilMs === silence.endsAtMs
     this.#add(entry, event, (events) => events.some(isSame))
   }
 
   *notified(alerts: readonly Alert[], snapshotMs: number, result: NotificationResult): Steps {
     const { receiver, integration, outcome, reason, atMs } = result
     const group = crc32c(utf8Bytes(result.groupKey))
-    const shared = { kind: 'notified', atMs, group, receiver, integration, outcome, reason, alerts: alerts.length } as const
+    const shared = {
+      kind: 'notified',
+      atMs,
+      group,
+      receiver,
+      integration,
+      outcome,
+      reason,
+      alerts: alerts.length,
+    } as const
     const error = shortened(result.error, textCharactersMax)
     for (const alert of alerts) {
       yield
@@ -109,7 +127,11 @@ export class AlertmanagerFacts {
       if (entry === undefined) continue
       this.#add(entry, { ...shared, status, error }, (events) => {
         const last = events.findLast(
-          (one) => one.kind === 'notified' && one.group === group && one.receiver === receiver && one.integration === integration,
+          (one) =>
+            one.kind === 'notified' &&
+            one.group === group &&
+            one.receiver === receiver &&
+            one.integration === integration,
         )
         return outcome === 'failed' && last?.kind === 'notified' && last.outcome === 'failed' && last.status === status
       })
@@ -144,7 +166,8 @@ export class AlertmanagerFacts {
     const startMs = origin?.beganAtMs ?? origin?.activeAtMs ?? firedMs
     const overlapping = origin?.beganAtMs === undefined ? this.#overlapping(hash, alert, source) : undefined
     const known = overlapping ?? store.index.find(hash, startMs)
-    if (known !== undefined) return known.traits.endReason === 'duplicate' ? store.index.find(hash, known.endMs!) : known
+    if (known !== undefined)
+      return known.traits.endReason === 'duplicate' ? store.index.find(hash, known.endMs!) : known
     // Senders repeat resolutions, and one without a start begins at its end
     if (alert.endsAt.ms <= firedMs) return undefined
     const details = {
@@ -159,8 +182,9 @@ export class AlertmanagerFacts {
   }
 
   /**
-   * The incident of an alert that names none. As in the Alertmanager, updates whose times overlap are the same incident. If the servers of
-   * an HA pair have posted to different nodes at the same time, each has begun one, and the earlier one continues.
+   * The incident of an alert that names none. As in the Alertmanager, updates whose times overlap are the same
+   * incident. If the servers of an HA pair have posted to different nodes at the same time, each has begun one, and the
+   * earlier one continues.
    */
   #overlapping(hash: string, alert: Alert, source: 'posted' | 'rule'): IndexEntry | undefined {
     const { store, isCurrent } = this.#deps
@@ -168,7 +192,8 @@ export class AlertmanagerFacts {
     let found: IndexEntry | undefined
     for (let i = entries.length - 1; i >= 0; i--) {
       const entry = entries[i]!
-      if (entry.traits.source !== source || entry.traits.endReason === 'duplicate' || entry.startMs > alert.endsAt.ms) continue
+      if (entry.traits.source !== source || entry.traits.endReason === 'duplicate' || entry.startMs > alert.endsAt.ms)
+        continue
       // An end in the future is from a clock that was ahead, and would overlap all incidents until then
       if (entry.endMs !== null && entry.endMs > store.options.clock.nowMs() + skewMsMax) continue
       const hasSameEnd = found === undefined && entry.endMs === alert.endsAt.ms
@@ -181,7 +206,10 @@ export class AlertmanagerFacts {
   }
 }
 
-/** An alert that is posted with only an end has that as its start too. It fires from its arrival, like any whose start is in the future. */
+/**
+ * An alert that is posted with only an end has that as its start too. It fires from its arrival, like any whose start
+ * is in the future.
+ */
 function firedMsOf({ startsAt, endsAt, updatedAtMs, origin }: Alert): number {
   const isSendersTime = origin !== undefined || (startsAt.ms < endsAt.ms && startsAt.ms <= updatedAtMs + skewMsMax)
   return isSendersTime ? startsAt.ms : Math.min(startsAt.ms, updatedAtMs)
@@ -196,7 +224,9 @@ function mustReopen({ endMs, traits }: IndexEntry, alert: Alert): boolean {
   return endMs !== null && traits.ruleKey === '' && (traits.endReason === 'unknown' || versionOf(alert) > endMs)
 }
 
-/** The expiry of a rule's alert proves nothing: after a change of the external labels, it goes on under the new ones. */
+/**
+ * The expiry of a rule's alert proves nothing: after a change of the external labels, it goes on under the new ones.
+ */
 function mustEnd({ endMs, traits }: IndexEntry, { reason }: IncidentEnd): boolean {
   return (endMs === null || traits.endReason === 'unknown') && (reason === 'resolved' || traits.ruleKey === '')
 }

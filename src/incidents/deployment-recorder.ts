@@ -1,7 +1,8 @@
 // Copies deployments from samples into the incidents around them, because samples expire long before incidents do.
 //
-// It works by hours rather than by incidents, so a thousand alerts cost no more reads than one. Nothing says which hours are done: after a
-// start, all hours with incidents are examined again, a few in each round. That also covers downtimes and incidents of older releases.
+// It works by hours rather than by incidents, so a thousand alerts cost no more reads than one. Nothing says which
+// hours are done: after a start, all hours with incidents are examined again, a few in each round. That also covers
+// downtimes and incidents of older releases.
 import type { RecordedDeployment } from '../../protocols/bus/incident-records.ts'
 import { isRelated, isSameEvent, rangesAround } from '../../protocols/http/target-events.ts'
 import { messageOf } from '../base/errors.ts'
@@ -55,7 +56,8 @@ export class DeploymentRecorder {
         this.#dueHours.delete(hour)
       } catch (thrown) {
         this.#dueHours.set(hour, failures + 1)
-        if (failures === 1) logger.warn({ err: messageOf(thrown) }, 'Cannot read the deployments around incidents. Retrying')
+        if (failures === 1)
+          logger.warn({ err: messageOf(thrown) }, 'Cannot read the deployments around incidents. Retrying')
       }
     }
   }
@@ -66,14 +68,17 @@ export class DeploymentRecorder {
       for (const { startMs, endMs } of rangesAround(entry)) {
         if (Math.max(endMs, entry.firedMs!) + marginMs < sinceMs) continue
         const first = Math.floor(Math.max(startMs, this.#store.keptSinceMs) / hourMs)
-        for (let hour = first; hour * hourMs <= Math.min(endMs, nowMs); hour++) this.#dueHours.set(hour, this.#dueHours.get(hour) ?? 0)
+        for (let hour = first; hour * hourMs <= Math.min(endMs, nowMs); hour++)
+          this.#dueHours.set(hour, this.#dueHours.get(hour) ?? 0)
       }
     }
   }
 
   /** The incidents that have fired, and had not ended before this time. */
   #firedSince(sinceMs: number): IndexEntry[] {
-    return this.#store.index.entries().filter(({ firedMs, endMs }) => firedMs !== null && (endMs ?? Infinity) >= sinceMs)
+    return this.#store.index
+      .entries()
+      .filter(({ firedMs, endMs }) => firedMs !== null && (endMs ?? Infinity) >= sinceMs)
   }
 
   async #examine(source: DeploymentSource, startMs: number, nowMs: number): Promise<void> {

@@ -1,14 +1,23 @@
-// Chooses the incidents that must go when the record is too large. The tenants that take the most space lose some, and there the rules
-// that take the most lose their oldest, so a flapping rule pushes out nobody else. Alerts that never fired count as a rule of their own.
+// Chooses the incidents that must go when the record is too large. The tenants that take the most space lose some, and
+// there the rules that take the most lose their oldest, so a flapping rule pushes out nobody else. Alerts that never
+// fired count as a rule of their own.
 //
-// The choice is a floor for each group: its incidents that ended until then are gone. Nodes exchange floors and keep the highest. A list
-// of evicted ids would grow without bound, and without either, nodes would fetch evicted incidents from each other for ever.
+// The choice is a floor for each group: its incidents that ended until then are gone. Nodes exchange floors and keep
+// the highest. A list of evicted ids would grow without bound, and without either, nodes would fetch evicted incidents
+// from each other for ever.
 import { sizeOf, type IndexEntry, type Traits } from './incident-index.ts'
 
-/** If rules with no more incidents than this fill the record, their tenant loses its oldest. That bounds the number of floors. */
+/**
+ * If rules with no more incidents than this fill the record, their tenant loses its oldest. That bounds the number of
+ * floors.
+ */
 const keptPerRule = 10
 
-export type Evictable = Readonly<{ traits: Pick<Traits, 'tenant' | 'name'>; firedMs: number | null; endMs: number | null }>
+export type Evictable = Readonly<{
+  traits: Pick<Traits, 'tenant' | 'name'>
+  firedMs: number | null
+  endMs: number | null
+}>
 export type Floors = ReadonlyMap<string, number>
 /** Without a name, it is the whole tenant. */
 export type FloorGroup = readonly [tenant: string, name?: string, hasFired?: boolean]
@@ -22,7 +31,11 @@ const knownKeys = new WeakMap<Evictable['traits'], GroupKeys>()
 function keysOf(traits: Evictable['traits']): GroupKeys {
   const { tenant, name } = traits
   if (!knownKeys.has(traits))
-    knownKeys.set(traits, { tenant: groupKey(tenant), fired: groupKey(tenant, name, true), cleared: groupKey(tenant, name, false) })
+    knownKeys.set(traits, {
+      tenant: groupKey(tenant),
+      fired: groupKey(tenant, name, true),
+      cleared: groupKey(tenant, name, false),
+    })
   return knownKeys.get(traits)!
 }
 
@@ -31,7 +44,10 @@ export const parseFloorGroup = (key: string): FloorGroup => JSON.parse(key) as F
 
 export function isBelowFloor(incident: Evictable, floors: Floors): boolean {
   if (incident.endMs === null || floors.size === 0) return false
-  return incident.endMs <= Math.max(floors.get(ruleKeyOf(incident)) ?? -Infinity, floors.get(keysOf(incident.traits).tenant) ?? -Infinity)
+  return (
+    incident.endMs <=
+    Math.max(floors.get(ruleKeyOf(incident)) ?? -Infinity, floors.get(keysOf(incident.traits).tenant) ?? -Infinity)
+  )
 }
 
 /** The floors that free at least `excess`, as far as incidents that have ended can. */
@@ -59,9 +75,17 @@ export function floorsToFree(entries: readonly IndexEntry[], excess: number): Ma
 
 const totalSize = (entries: readonly IndexEntry[]): number => entries.reduce((sum, entry) => sum + sizeOf(entry), 0)
 
-/** Cuts the largest groups down to the same size, so that `excess` is freed. Returns these groups, each with its part of the excess. */
-function largest(groups: ReadonlyMap<string, IndexEntry[]>, excess: number): (readonly [string, IndexEntry[], number])[] {
-  const sized = Array.from(groups, ([key, entries]) => ({ key, entries, size: totalSize(entries) })).sort((a, b) => b.size - a.size)
+/**
+ * Cuts the largest groups down to the same size, so that `excess` is freed. Returns these groups, each with its part of
+ * the excess.
+ */
+function largest(
+  groups: ReadonlyMap<string, IndexEntry[]>,
+  excess: number,
+): (readonly [string, IndexEntry[], number])[] {
+  const sized = Array.from(groups, ([key, entries]) => ({ key, entries, size: totalSize(entries) })).sort(
+    (a, b) => b.size - a.size,
+  )
   let count = 0
   let sum = 0
   let level = -Infinity
@@ -73,6 +97,7 @@ function largest(groups: ReadonlyMap<string, IndexEntry[]>, excess: number): (re
 function oldestOf(entries: readonly IndexEntry[], size: number, countMax: number): IndexEntry[] {
   const sorted = entries.toSorted((a, b) => a.endMs! - b.endMs!)
   let count = 0
-  for (let freed = 0; count < Math.min(sorted.length, countMax) && freed < size; count++) freed += sizeOf(sorted[count]!)
+  for (let freed = 0; count < Math.min(sorted.length, countMax) && freed < size; count++)
+    freed += sizeOf(sorted[count]!)
   return sorted.slice(0, count)
 }

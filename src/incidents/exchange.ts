@@ -1,5 +1,6 @@
-// Gives every node of a hive the same incidents. Changes are pushed like the states of the embedded Alertmanager. But where those are
-// exchanged as a whole, nodes send only a digest of two or three KiB, and then pull the incidents of the buckets that differ.
+// Gives every node of a hive the same incidents. Changes are pushed like the states of the embedded Alertmanager. But
+// where those are exchanged as a whole, nodes send only a digest of two or three KiB, and then pull the incidents of
+// the buckets that differ.
 //
 //   digest ─▶ for each bucket with another sum: pull with the known checksums ─▶ up to 1 MiB of other incidents ─▶ merge ─▶ again
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
@@ -50,7 +51,8 @@ export class IncidentExchange implements GossipedState {
     this.#hive = hive
     const request: GossipHive['request'] = async (node, ...rest) =>
       (nodeOf(hive.membership.table, node)?.reads ?? 1) < recordFormats.incidents ? absent : hive.request(node, ...rest)
-    const serve: GossipHive['serve'] = (respond) => hive.serve((received) => this.#withPulled(received, respond(received)))
+    const serve: GossipHive['serve'] = (respond) =>
+      hive.serve((received) => this.#withPulled(received, respond(received)))
     this.peer = new HivePeer(
       hasAlertmanager ? nameWithAlertmanager : this.key,
       { membership: hive.membership, request, serve },
@@ -67,7 +69,9 @@ export class IncidentExchange implements GossipedState {
 
   /** Whether a node that responds has an embedded Alertmanager. Those of an older release may have one. */
   get hasAlertmanager(): boolean {
-    return this.peer.addresses('absent').length > 0 || this.peer.members().some(({ name }) => name === nameWithAlertmanager)
+    return (
+      this.peer.addresses('absent').length > 0 || this.peer.members().some(({ name }) => name === nameWithAlertmanager)
+    )
   }
 
   /** Whether it is pulling, or has yet to compare itself with a node. */
@@ -77,7 +81,12 @@ export class IncidentExchange implements GossipedState {
 
   encode(): Uint8Array {
     const sinceMs = this.#store.keptSinceMs
-    const digest = encodeFrame({ kind: 'digest', node: this.#hive.membership.number, sinceMs, sums: this.#store.index.sums(sinceMs) })
+    const digest = encodeFrame({
+      kind: 'digest',
+      node: this.#hive.membership.number,
+      sinceMs,
+      sums: this.#store.index.sums(sinceMs),
+    })
     return Buffer.concat([this.#store.boundsFrame(), digest])
   }
 
@@ -134,8 +143,16 @@ export class IncidentExchange implements GossipedState {
   async #pull(node: NodeId, bucket: number): Promise<void> {
     const known = this.#store.index.inBucket(bucket).map(({ checksum }) => checksum)
     for (let hasMore = true; hasMore && !this.#isClosed;) {
-      const parts = [{ key: pullKey, data: encodeFrame({ kind: 'pull', bucket, sinceMs: this.#store.keptSinceMs, known }) }]
-      const request: GossipRequest = { kind: 'gossip', from: this.#hive.membership.number, name: this.key, parts, pull: 'none' }
+      const parts = [
+        { key: pullKey, data: encodeFrame({ kind: 'pull', bucket, sinceMs: this.#store.keptSinceMs, known }) },
+      ]
+      const request: GossipRequest = {
+        kind: 'gossip',
+        from: this.#hive.membership.number,
+        name: this.key,
+        parts,
+        pull: 'none',
+      }
       const response = (await this.#hive.request(node, request, pullTimeoutMs)) as GossipResponse
       const data = Buffer.concat(response.parts.map((part) => part.data))
       await this.#mergeInSlices(data)

@@ -14,13 +14,21 @@ export function hashOfLabels(labels: Labels): string {
 
 export const withoutEvents = { addedLabels: [], events: [], isShortened: false } as const
 
-export function nextStatus(entry: IndexEntry | undefined, end: IncidentEnd | null, ruleKey = entry?.traits.ruleKey ?? ''): IncidentStatus {
+export function nextStatus(
+  entry: IndexEntry | undefined,
+  end: IncidentEnd | null,
+  ruleKey = entry?.traits.ruleKey ?? '',
+): IncidentStatus {
   // An incident that is first seen when it has ended must win against another node's record of its beginning
   return { version: entry === undefined ? Number(end !== null) : entry.traits.version + 1, ruleKey, end }
 }
 
 /** Merges facts into a known incident. `factsOf` returns null if the record has them already. */
-export function amend(store: IncidentStore, entry: IndexEntry, factsOf: (record: IncidentRecord) => Partial<IncidentRecord> | null): void {
+export function amend(
+  store: IncidentStore,
+  entry: IndexEntry,
+  factsOf: (record: IncidentRecord) => Partial<IncidentRecord> | null,
+): void {
   const record = store.read(entry)
   const facts = record && factsOf(record)
   if (facts !== null) store.put({ ...record!, ...facts }, 'own')

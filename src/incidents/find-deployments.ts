@@ -1,7 +1,18 @@
-// Finds the deployments in a time range. The index says which jobs had several versions, so usually no samples are read.
+// Finds the deployments in a time range. The index says which jobs had several versions, so usually no samples are
+// read.
 import type { RecordedDeployment } from '../../protocols/bus/incident-records.ts'
 import { startMetric, targetEvents, versionMetrics, type RawSeries } from '../../protocols/http/target-events.ts'
-import { compareLabels, labelPairs, labelsFrom, labelsKey, labelsToObject, labelValue, metricName, metricNameLabel, type Labels } from '../model/labels.ts' // prettier-ignore
+import {
+  compareLabels,
+  labelPairs,
+  labelsFrom,
+  labelsKey,
+  labelsToObject,
+  labelValue,
+  metricName,
+  metricNameLabel,
+  type Labels,
+} from '../model/labels.ts'
 import { equals, type Matcher } from '../model/matcher.ts'
 import { matcherOfValues } from '../model/scope.ts'
 import type { SeriesReads } from '../rules/selectors/stored-series.ts'
@@ -31,13 +42,19 @@ const versions: readonly Matcher[] = [
 ]
 
 const instanceOf = (labels: Labels): string => labelValue(labels, 'instance')
-const hasSeveralVersions = (series: readonly Labels[]): boolean => new Set(series.map((one) => labelValue(one, 'version'))).size > 1
+const hasSeveralVersions = (series: readonly Labels[]): boolean =>
+  new Set(series.map((one) => labelValue(one, 'version'))).size > 1
 
-export async function findDeployments(source: DeploymentSource, search: DeploymentSearch): Promise<RecordedDeployment[]> {
+export async function findDeployments(
+  source: DeploymentSource,
+  search: DeploymentSearch,
+): Promise<RecordedDeployment[]> {
   const { startMs, endMs, tenantLabel, isPreferred } = search
   const names = ['job', 'namespace', 'cluster', ...(tenantLabel === '' ? [] : [tenantLabel])]
   const all = await source.series({ matchers: [versions], startMs, endMs, limit: 0 })
-  const programs = Map.groupBy(all, (labels) => labelsKey([metricName(labels), ...names.map((name) => labelValue(labels, name))]))
+  const programs = Map.groupBy(all, (labels) =>
+    labelsKey([metricName(labels), ...names.map((name) => labelValue(labels, name))]),
+  )
   const found: RecordedDeployment[][] = []
   for (const series of programs.values().filter(hasSeveralVersions)) {
     const first = series.sort(compareLabels)[0]!
@@ -56,7 +73,9 @@ export async function findDeployments(source: DeploymentSource, search: Deployme
     const events = targetEvents(samples.map(rawSeries), search).filter(({ kind }) => kind === 'deployed')
     found.push(
       events.map(({ atMs, text, labels: { instance = '' } }) => {
-        const pairs = [...labelPairs(series.find((one) => instanceOf(one) === instance)!)].filter(([name]) => !buildLabels.has(name))
+        const pairs = [...labelPairs(series.find((one) => instanceOf(one) === instance)!)].filter(
+          ([name]) => !buildLabels.has(name),
+        )
         return { atMs: Math.round(atMs), text: shortened(text, textCharactersMax), labels: labelsFrom(pairs) }
       }),
     )

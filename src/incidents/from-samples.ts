@@ -1,5 +1,6 @@
-// Reads the incidents from before the record out of the raw samples of ALERTS. An incident is a run of samples of one alert, pending or
-// firing, up to a staleness marker or a gap. Runs are followed beyond the requested range, so that times and ids do not depend on it.
+// Reads the incidents from before the record out of the raw samples of ALERTS. An incident is a run of samples of one
+// alert, pending or firing, up to a staleness marker or a gap. Runs are followed beyond the requested range, so that
+// times and ids do not depend on it.
 import { detailRanks, type IncidentRecord } from '../../protocols/bus/incident-records.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { labelsKey, labelValue, metricNameLabel, withoutLabels, type Labels } from '../model/labels.ts'
@@ -32,7 +33,10 @@ const pieceMs = 86_400_000
 const runsMax = 20_000
 const notOfAlert = new Set([...metadataLabels, metricNameLabel, 'alertstate'])
 
-/** The incidents that were active in the range, and whose labels pass `accepts`. `matchers` only narrow the reads. May throw TOO_LARGE. */
+/**
+ * The incidents that were active in the range, and whose labels pass `accepts`. `matchers` only narrow the reads. May
+ * throw TOO_LARGE.
+ */
 export async function incidentsFromSamples(
   source: SampleSource,
   range: Readonly<{ startMs: number; endMs: number }>,
@@ -43,7 +47,11 @@ export async function incidentsFromSamples(
   const alerts = new Map<string, AlertRuns>()
   let runCount = 0
   const read = async (startMs: number, endMs: number, names: readonly string[] | null): Promise<number> => {
-    const selector = [equals(metricNameLabel, 'ALERTS'), ...matchers, ...(names === null ? [] : [matcherOfValues('alertname', names)])]
+    const selector = [
+      equals(metricNameLabel, 'ALERTS'),
+      ...matchers,
+      ...(names === null ? [] : [matcherOfValues('alertname', names)]),
+    ]
     const found = await source.select(selector, startMs, endMs)
     for (const series of found) {
       const labels = withoutLabels(series.labels, notOfAlert)
@@ -55,15 +63,24 @@ export async function incidentsFromSamples(
       addRuns(series, gapMs, runs)
       runCount += runs.length
       if (runCount > runsMax)
-        throw new PromhiveError('TOO_LARGE', `alerts began or fired more than ${runsMax} times: shorten the range, or add matchers`)
+        throw new PromhiveError(
+          'TOO_LARGE',
+          `alerts began or fired more than ${runsMax} times: shorten the range, or add matchers`,
+        )
     }
     return found.length
   }
   const isActive = (run: Run): boolean => source.isLive === true && run.endMs === null && run.lastMs + gapMs > newestMs
   const inRange = ({ runs }: AlertRuns): Run[] =>
-    joined(runs, gapMs).filter((run) => run.startMs <= range.endMs && (isActive(run) || (run.endMs ?? run.lastMs) >= range.startMs))
+    joined(runs, gapMs).filter(
+      (run) => run.startMs <= range.endMs && (isActive(run) || (run.endMs ?? run.lastMs) >= range.startMs),
+    )
   const namesWith = (isCut: (run: Run) => boolean): string[] => [
-    ...new Set([...alerts.values()].filter((alert) => inRange(alert).some(isCut)).map(({ labels }) => labelValue(labels, 'alertname'))),
+    ...new Set(
+      [...alerts.values()]
+        .filter((alert) => inRange(alert).some(isCut))
+        .map(({ labels }) => labelValue(labels, 'alertname')),
+    ),
   ]
   let fromMs = Math.max(oldestMs, range.startMs - gapMs)
   let toMs = Math.min(newestMs, range.endMs + gapMs)
@@ -74,12 +91,18 @@ export async function incidentsFromSamples(
     atMs -= lengthMs
     lengthMs = count === 0 ? 2 * lengthMs : pieceMs
   }
-  for (let names; fromMs > oldestMs && (names = namesWith((run) => run.startMs - gapMs < fromMs)).length > 0; fromMs -= pieceMs)
+  for (
+    let names;
+    fromMs > oldestMs && (names = namesWith((run) => run.startMs - gapMs < fromMs)).length > 0;
+    fromMs -= pieceMs
+  )
     await read(Math.max(oldestMs, fromMs - pieceMs), fromMs - 1, names)
   const isOpen = (run: Run): boolean => run.endMs === null && run.lastMs + gapMs > toMs
   for (let names; toMs < newestMs && (names = namesWith(isOpen)).length > 0; toMs += pieceMs)
     await read(toMs + 1, Math.min(newestMs, toMs + pieceMs), names)
-  return [...alerts.values()].flatMap((alert) => inRange(alert).map((run) => recordOf(alert.labels, run, isActive(run))))
+  return [...alerts.values()].flatMap((alert) =>
+    inRange(alert).map((run) => recordOf(alert.labels, run, isActive(run))),
+  )
 }
 
 /** A marker whose samples are in the previous piece becomes a run without samples. */
@@ -115,7 +138,8 @@ function joined(runs: readonly Run[], gapMs: number): Run[] {
 }
 
 function recordOf(labels: Labels, { startMs, firedMs, lastMs, endMs }: Run, isActive: boolean): IncidentRecord {
-  const end = endMs === null ? ({ reason: 'unknown', atMs: lastMs } as const) : ({ reason: 'resolved', atMs: endMs } as const)
+  const end =
+    endMs === null ? ({ reason: 'unknown', atMs: lastMs } as const) : ({ reason: 'resolved', atMs: endMs } as const)
   const details = { rank: detailRanks.ofAlertmanager, annotations: [], generatorUrl: '', rule: null }
   return {
     labels,

@@ -1,5 +1,5 @@
-// The file of incidents: frames are appended, read by their offsets, and from time to time copied to a new file without the outdated
-// ones. Unlike the other state files, it is never in memory as a whole.
+// The file of incidents: frames are appended, read by their offsets, and from time to time copied to a new file without
+// the outdated ones. Unlike the other state files, it is never in memory as a whole.
 // Methods throw as the disk does. Only `read` may be called while another one runs.
 import { frameBytesMax, framesIn } from '../../protocols/bus/incident-records.ts'
 import { byteBatches } from '../base/memory/byte-batches.ts'
@@ -23,7 +23,10 @@ export class IncidentFile {
     this.#path = path
   }
 
-  /** Passes each intact frame to `take`. Returns the number of damaged bytes between them. May be repeated after a failure. */
+  /**
+   * Passes each intact frame to `take`. Returns the number of damaged bytes between them. May be repeated after a
+   * failure.
+   */
   *load(take: (frame: Uint8Array, offset: number) => void): Steps<number> {
     if (!this.#disk.exists(this.#path)) return 0
     const file = (this.#file ??= this.#disk.open(this.#path, 'append'))

@@ -3,7 +3,10 @@ import { checksumOf, type IncidentEnd, type IncidentRecord } from '../../protoco
 import { labelValue, type Labels } from '../model/labels.ts'
 import { hashOfTexts, printIncidentId, receiversOf } from './incident.ts'
 
-/** The incidents with the same labels, by start. The labels are JSON, because an array of texts takes three times the memory. */
+/**
+ * The incidents with the same labels, by start. The labels are JSON, because an array of texts takes three times the
+ * memory.
+ */
 export type IncidentSeries = Readonly<{ hash: string; labelsJson: string; entries: IndexEntry[] }>
 
 /** The fields that most incidents of a rule have in common, so that they share one object. */
@@ -39,7 +42,8 @@ const bucketCount = 256
 const entryBytes = 256
 const sharedTraitsMax = 10_000
 
-export const idOf = ({ series, startMs }: Pick<IndexEntry, 'series' | 'startMs'>): string => printIncidentId(series.hash, startMs)
+export const idOf = ({ series, startMs }: Pick<IndexEntry, 'series' | 'startMs'>): string =>
+  printIncidentId(series.hash, startMs)
 export const labelsOf = ({ labelsJson }: IncidentSeries): Labels => JSON.parse(labelsJson) as Labels
 export const sizeOf = ({ bytes }: IndexEntry): number => bytes + entryBytes
 
@@ -61,7 +65,8 @@ export class IncidentIndex {
   entries(): IndexEntry[] {
     // flatMap takes several times as long
     const all: IndexEntry[] = []
-    for (const bucket of this.#buckets) for (const { entries } of bucket.values()) for (const entry of entries) all.push(entry)
+    for (const bucket of this.#buckets)
+      for (const { entries } of bucket.values()) for (const entry of entries) all.push(entry)
     return all
   }
 
@@ -73,7 +78,9 @@ export class IncidentIndex {
     return [...(this.#buckets[bucket]?.values() ?? [])].flatMap(({ entries }) => entries)
   }
 
-  /** The sum of the checksums in each bucket. Nodes delete expired incidents at different times, so these are left out. */
+  /**
+   * The sum of the checksums in each bucket. Nodes delete expired incidents at different times, so these are left out.
+   */
   sums(sinceMs: number): number[] {
     return this.#buckets.map((bucket) => {
       let sum = 0
@@ -169,7 +176,17 @@ export function traitsOf(record: IncidentRecord): Traits {
   const { source, tenant, labels, status, details, addedLabels } = record
   const { version, ruleKey, end } = status
   const name = labelValue(labels, 'alertname')
-  return { source, tenant, name, version, ruleKey, endReason: end?.reason ?? null, detailRank: details.rank, addedLabels, receivers: receiversOf(record) } // prettier-ignore
+  return {
+    source,
+    tenant,
+    name,
+    version,
+    ruleKey,
+    endReason: end?.reason ?? null,
+    detailRank: details.rank,
+    addedLabels,
+    receivers: receiversOf(record),
+  }
 }
 
 /** Of the first entry that starts at this time or later. */

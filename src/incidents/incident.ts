@@ -1,5 +1,6 @@
-// What identifies an incident, and how two records of it are merged. Merging is commutative, associative and idempotent, so nodes that
-// have got the same facts have the same record, in whichever order and however often these came.
+// What identifies an incident, and how two records of it are merged. Merging is commutative, associative and
+// idempotent, so nodes that have got the same facts have the same record, in whichever order and however often these
+// came.
 import {
   detailsRow,
   eventRow,
@@ -20,7 +21,8 @@ const annotationCharactersMax = 4_096
 const annotationsCharactersMax = 16_384
 
 /** 16 hexadecimal digits. The hash is cryptographic, so that no tenant can write into the incidents of another. */
-export const hashOfTexts = (texts: readonly string[]): string => Buffer.from(sha256Hex(labelsKey(texts)), 'hex').toString('hex', 0, 8)
+export const hashOfTexts = (texts: readonly string[]): string =>
+  Buffer.from(sha256Hex(labelsKey(texts)), 'hex').toString('hex', 0, 8)
 
 export const printIncidentId = (labelsHash: string, startMs: number): string => `${labelsHash}-${startMs.toString(36)}`
 
@@ -66,18 +68,26 @@ const greater = <T>(a: T, b: T, compare: (a: T, b: T) => number): T => (compare(
 
 function mergeEvents(all: readonly RecordedEvent[]): RecordedEvent[] {
   const byText = new Map(all.map((event) => [JSON.stringify(eventRow(event)), event]))
-  return [...byText].sort(([aText, a], [bText, b]) => a.atMs - b.atMs || compareText(aText, bText)).map(([, event]) => event)
+  return [...byText]
+    .sort(([aText, a], [bText, b]) => a.atMs - b.atMs || compareText(aText, bText))
+    .map(([, event]) => event)
 }
 
 /** Keeps those that are nearest to the start. */
-function mergeDeployments(all: readonly RecordedDeployment[], { labels, startMs }: IncidentRecord): RecordedDeployment[] {
+function mergeDeployments(
+  all: readonly RecordedDeployment[],
+  { labels, startMs }: IncidentRecord,
+): RecordedDeployment[] {
   const alert = labelsToObject(labels)
   const nearest = [...new Map(all.map((one) => [JSON.stringify([one.atMs, one.text, one.labels]), one]))]
-    .sort(([aText, a], [bText, b]) => Math.abs(a.atMs - startMs) - Math.abs(b.atMs - startMs) || compareText(aText, bText))
+    .sort(
+      ([aText, a], [bText, b]) => Math.abs(a.atMs - startMs) - Math.abs(b.atMs - startMs) || compareText(aText, bText),
+    )
     .map(([, one]) => one)
   const room = { ...deploymentsMax }
   const kept: RecordedDeployment[] = []
-  for (const one of nearest) if (room[isRelated(labelsToObject(one.labels), alert) ? 'related' : 'elsewhere']-- > 0) kept.push(one)
+  for (const one of nearest)
+    if (room[isRelated(labelsToObject(one.labels), alert) ? 'related' : 'elsewhere']-- > 0) kept.push(one)
   return kept.sort((a, b) => a.atMs - b.atMs)
 }
 

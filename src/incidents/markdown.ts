@@ -22,6 +22,8 @@ export function incidentMarkdown(incident: Incident, zone: TimeZone, url: string
     duration: roundedDuration,
     labels: (labels) => printLabels(labelsFromObject(labels)),
   }
-  const { related = [], elsewhere = [] } = Object.groupBy(incident.deployments ?? [], (one) => (one.isRelated ? 'related' : 'elsewhere'))
+  const { related = [], elsewhere = [] } = Object.groupBy(incident.deployments ?? [], (one) =>
+    one.isRelated ? 'related' : 'elsewhere',
+  )
   return markdownOf(incident, format, url, { related, elsewhere, notes: [] })
 }

@@ -1,5 +1,5 @@
-// Finds incidents for the API: in the index of the store, and in samples for the time before the record. Only those of one page are read
-// from the file.
+// Finds incidents for the API: in the index of the store, and in samples for the time before the record. Only those of
+// one page are read from the file.
 import type { IncidentRecord } from '../../protocols/bus/incident-records.ts'
 import type {
   Incident,
@@ -50,7 +50,8 @@ export type ReaderDependencies = Readonly<{
 type Sampled = CountedIncident & Readonly<{ record: IncidentRecord }>
 type Position = Readonly<{ startMs: number; series: Readonly<{ hash: string }> }>
 
-const latestFirst = (a: Position, b: Position): number => b.startMs - a.startMs || compareText(a.series.hash, b.series.hash)
+const latestFirst = (a: Position, b: Position): number =>
+  b.startMs - a.startMs || compareText(a.series.hash, b.series.hash)
 const namesShown = 5
 /** To bound its memory, a page ends early once its labels and annotations exceed both of these lengths. */
 const pageTextMax = { total: 1 << 20, average: 4 << 10 } as const
@@ -64,7 +65,8 @@ const countedIncidentsMax = 2_000
 
 function labelTest(filter: IncidentFilter): (labels: Labels) => boolean {
   const selectors = filter.selectors.map(compileMatchers)
-  return (labels) => selectors.length === 0 || selectors.some((all) => all.every((one) => one.matches(labelValue(labels, one.name))))
+  return (labels) =>
+    selectors.length === 0 || selectors.some((all) => all.every((one) => one.matches(labelValue(labels, one.name))))
 }
 
 /** Serves one request. */
@@ -80,8 +82,11 @@ export class IncidentReader {
     this.#nowMs = options.clock.nowMs()
     this.warnings = [...deps.warnings]
     if (deps.hidesAlertmanager === true)
-      this.warnings.push('notifications, silences and alerts of other senders are not shown, because the Alertmanager has its own users')
-    if (problem !== null) this.warnings.push('the record of incidents cannot be written, so a restart loses the latest changes')
+      this.warnings.push(
+        'notifications, silences and alerts of other senders are not shown, because the Alertmanager has its own users',
+      )
+    if (problem !== null)
+      this.warnings.push('the record of incidents cannot be written, so a restart loses the latest changes')
     if (incompleteTenants.values().some((tenant) => tenant === null || this.#sees(tenant)))
       this.warnings.push('some incidents or events were not recorded, because too many were active or waiting')
     if (counts.damaged > 0) this.warnings.push('the record of incidents was damaged, so some may be missing')
@@ -91,15 +96,27 @@ export class IncidentReader {
   async list(filter: IncidentFilter, limit: number, after: string): Promise<IncidentList> {
     const { store } = this.#deps
     const last = parseIncidentId(after)
-    if (last === null && after !== '') throw new PromhiveError('BAD_REQUEST', `invalid parameter "after": ${quote(after)} is not an id`)
+    if (last === null && after !== '')
+      throw new PromhiveError('BAD_REQUEST', `invalid parameter "after": ${quote(after)} is not an id`)
     const all = await this.#find(filter)
     const position = last && { startMs: last.startMs, series: { hash: last.labelsHash } }
     const rest = all.filter((one) => position === null || latestFirst(position, one) < 0)
     // Sorting numbers is many times quicker than sorting all incidents
-    const oldestMs = Float64Array.from(rest, ({ startMs }) => startMs).sort().at(-limit) ?? -Infinity // prettier-ignore
-    const page = rest.filter(({ startMs }) => startMs >= oldestMs).sort(latestFirst).slice(0, limit) // prettier-ignore
+    const oldestMs =
+      Float64Array.from(rest, ({ startMs }) => startMs)
+        .sort()
+        .at(-limit) ?? -Infinity
+    const page = rest
+      .filter(({ startMs }) => startMs >= oldestMs)
+      .sort(latestFirst)
+      .slice(0, limit)
     const { incidents, count } = this.#readPage(page)
-    return { incidents, total: all.length, next: rest.length > count ? idOf(page[count - 1]!) : null, recordedSinceMs: store.beganMs }
+    return {
+      incidents,
+      total: all.length,
+      next: rest.length > count ? idOf(page[count - 1]!) : null,
+      recordedSinceMs: store.beganMs,
+    }
   }
 
   /** Reads as many incidents as fit on a page, and at least one. `count` includes those that cannot be read. */
@@ -129,7 +146,9 @@ export class IncidentReader {
   }
 
   *#countNotifications(filter: IncidentFilter): Steps<NotificationCount> {
-    const paged = (yield* this.#findRecorded(filter, labelTest(filter))).filter(({ traits }) => this.#receiversOf(traits).length > 0)
+    const paged = (yield* this.#findRecorded(filter, labelTest(filter))).filter(
+      ({ traits }) => this.#receiversOf(traits).length > 0,
+    )
     const sent = new Set<string>()
     let lastMs: number | null = null
     let isComplete = paged.length <= countedIncidentsMax
@@ -138,7 +157,13 @@ export class IncidentReader {
       const { events = [], isShortened = false } = this.#read(entry) ?? {}
       isComplete &&= !isShortened
       for (const event of events) {
-        if (event.kind !== 'notified' || event.outcome !== 'sent' || event.atMs < filter.startMs || event.atMs > filter.endMs) continue
+        if (
+          event.kind !== 'notified' ||
+          event.outcome !== 'sent' ||
+          event.atMs < filter.startMs ||
+          event.atMs > filter.endMs
+        )
+          continue
         if (filter.receiver !== '' && event.receiver !== filter.receiver) continue
         sent.add(`${event.atMs} ${event.group} ${event.integration} ${event.receiver}`)
         lastMs = Math.max(lastMs ?? 0, event.atMs)
@@ -151,22 +176,29 @@ export class IncidentReader {
   async get(id: string): Promise<Incident> {
     const parsed = parseIncidentId(id)
     const incident =
-      parsed && (this.#recorded(parsed.labelsHash, parsed.startMs) ?? (await this.#sampled(parsed.labelsHash, parsed.startMs)))
-    if (incident === null) throw new PromhiveError('NOT_FOUND', `there is no incident ${quote(id)}, or it is no longer kept`)
+      parsed &&
+      (this.#recorded(parsed.labelsHash, parsed.startMs) ?? (await this.#sampled(parsed.labelsHash, parsed.startMs)))
+    if (incident === null)
+      throw new PromhiveError('NOT_FOUND', `there is no incident ${quote(id)}, or it is no longer kept`)
     return incident
   }
 
   #recorded(hash: string, startMs: number): Incident | null {
     const { store, scope } = this.#deps
     let entry = store.index.find(hash, startMs)
-    while (entry?.traits.endReason === 'duplicate') entry = entry.endMs! < entry.startMs ? store.index.find(hash, entry.endMs!) : undefined
+    while (entry?.traits.endReason === 'duplicate')
+      entry = entry.endMs! < entry.startMs ? store.index.find(hash, entry.endMs!) : undefined
     const record = entry === undefined || store.hasExpired(entry) ? null : this.#read(entry)
-    return record === null || scope?.includes(record.labels) === false ? null : wholeIncident(record, scope, this.#nowMs)
+    return record === null || scope?.includes(record.labels) === false
+      ? null
+      : wholeIncident(record, scope, this.#nowMs)
   }
 
   #read(entry: IndexEntry): IncidentRecord | null {
     const record = this.#isHidden(entry.traits) ? null : this.#deps.store.read(entry)
-    return record !== null && this.#deps.hidesAlertmanager === true ? { ...record, events: [], isShortened: false } : record
+    return record !== null && this.#deps.hidesAlertmanager === true
+      ? { ...record, events: [], isShortened: false }
+      : record
   }
 
   #isHidden({ source }: Traits): boolean {
@@ -178,7 +210,12 @@ export class IncidentReader {
   }
 
   async #sampled(hash: string, startMs: number): Promise<Incident | null> {
-    const found = await incidentsFromSamples(this.#source(), { startMs, endMs: startMs }, [], (labels) => hashOfTexts(labels) === hash)
+    const found = await incidentsFromSamples(
+      this.#source(),
+      { startMs, endMs: startMs },
+      [],
+      (labels) => hashOfTexts(labels) === hash,
+    )
     if (found.length === 0) return null
     const recorded = this.#recordedInsteadOf(hash, found[0]!)
     if (recorded !== undefined) return this.#recorded(hash, recorded.startMs)
@@ -234,7 +271,10 @@ export class IncidentReader {
         if (receiver !== '' && !this.#receiversOf(entry.traits).includes(receiver)) continue
         if (needsLabels && tested?.added !== added) {
           labels ??= labelsOf(series)
-          tested = { added, isMatch: scope?.includes(labels) !== false && (matches(labels) || matches(mergeLabels(labels, added))) }
+          tested = {
+            added,
+            isMatch: scope?.includes(labels) !== false && (matches(labels) || matches(mergeLabels(labels, added))),
+          }
         }
         if (tested?.isMatch !== false) found.push(entry)
       }
@@ -246,17 +286,26 @@ export class IncidentReader {
   async #findSampled(filter: IncidentFilter, matches: (labels: Labels) => boolean): Promise<Sampled[]> {
     let records: IncidentRecord[]
     try {
-      records = await incidentsFromSamples(this.#source(), filter, filter.selectors.length === 1 ? filter.selectors[0]! : [], matches)
+      records = await incidentsFromSamples(
+        this.#source(),
+        filter,
+        filter.selectors.length === 1 ? filter.selectors[0]! : [],
+        matches,
+      )
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError) || thrown.code === 'QUERY_CANCELED') throw thrown
-      this.warnings.push(`incidents from before the record are missing, because their samples cannot be read: ${thrown.message}`)
+      this.warnings.push(
+        `incidents from before the record are missing, because their samples cannot be read: ${thrown.message}`,
+      )
       return []
     }
     return records.flatMap((record) => {
       const { labels, startMs, firedMs, status } = record
       const series = { hash: hashOfTexts(labels), labelsJson: '', entries: [] }
       const incident = { series, startMs, firedMs, endMs: status.end?.atMs ?? null, traits: traitsOf(record), record }
-      return filter.states.includes(stateOf(incident)) && this.#recordedInsteadOf(series.hash, record) === undefined ? [incident] : []
+      return filter.states.includes(stateOf(incident)) && this.#recordedInsteadOf(series.hash, record) === undefined
+        ? [incident]
+        : []
     })
   }
 
@@ -270,7 +319,9 @@ export class IncidentReader {
     }
     if (names.size === 0) return
     const shown = [...names].slice(0, namesShown).join(', ') + (names.size > namesShown ? ' and others' : '')
-    this.warnings.push(`the oldest incidents of ${shown} were removed, because the record has reached its size (--incidents.max-size)`)
+    this.warnings.push(
+      `the oldest incidents of ${shown} were removed, because the record has reached its size (--incidents.max-size)`,
+    )
   }
 
   #sees(tenant: string): boolean {

@@ -1,8 +1,8 @@
-// The one way by which facts enter the record. Its methods only queue work, so recording can neither delay nor break paging. The work
-// runs in order and in slices, once the store has been loaded.
+// The one way by which facts enter the record. Its methods only queue work, so recording can neither delay nor break
+// paging. The work runs in order and in slices, once the store has been loaded.
 //
-// Once a minute, a review ends the incidents whose end nobody will report: their rule is no longer evaluated, or the Alertmanager has
-// lost their alert. If that was wrong, the next report of the alert reopens the incident.
+// Once a minute, a review ends the incidents whose end nobody will report: their rule is no longer evaluated, or the
+// Alertmanager has lost their alert. If that was wrong, the next report of the alert reopens the incident.
 import type { Alert } from '../alerting/alerts/alert.ts'
 import type { NotificationRecorder, NotificationResult } from '../alerting/notifying/dependencies.ts'
 import type { GroupSnapshot } from '../alerting/notifying/group-snapshot.ts'
@@ -17,10 +17,15 @@ import { setEnd } from './facts.ts'
 import type { IndexEntry } from './incident-index.ts'
 import { recordRule, ruleKeyOf } from './rule-facts.ts'
 
-export type RecordedAlertmanager = Readonly<{ alerts: () => Iterable<Alert>; silences: Pick<Silences, 'matching' | 'onChange'> }>
+export type RecordedAlertmanager = Readonly<{
+  alerts: () => Iterable<Alert>
+  silences: Pick<Silences, 'matching' | 'onChange'>
+}>
 
 /** The last slot of each rule that has a record, and whether that is so long ago that its alerts have expired. */
-export type RuleSlots = () => Iterable<Readonly<{ record: EvaluatedRule['record']; slotMs: number; isOutdated: () => boolean }>>
+export type RuleSlots = () => Iterable<
+  Readonly<{ record: EvaluatedRule['record']; slotMs: number; isOutdated: () => boolean }>
+>
 
 /** Limits the alerts that queued work refers to. */
 const queuedAlertsMax = 500_000
@@ -46,7 +51,9 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
   /** Follows the silences of the embedded Alertmanager. */
   watch(alertmanager: RecordedAlertmanager): void {
     this.#alertmanager = alertmanager
-    alertmanager.silences.onChange((silence) => this.#enqueue(this.#facts.silenceChanged(silence, alertmanager.alerts), 1))
+    alertmanager.silences.onChange((silence) =>
+      this.#enqueue(this.#facts.silenceChanged(silence, alertmanager.alerts), 1),
+    )
   }
 
   evaluated(rule: EvaluatedRule): void {
@@ -59,7 +66,8 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
 
   /** Takes new versions of the Alertmanager's alerts. */
   received(alerts: readonly Alert[]): void {
-    if (this.#alertmanager !== null) this.#enqueue(this.#facts.received(alerts, this.#alertmanager.silences), alerts.length)
+    if (this.#alertmanager !== null)
+      this.#enqueue(this.#facts.received(alerts, this.#alertmanager.silences), alerts.length)
   }
 
   notified(alerts: readonly Alert[], snapshotMs: number, result: NotificationResult): void {
@@ -77,7 +85,8 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
 
   /**
    * @param ruleSlots null while it is unknown which rules other nodes evaluate.
-   * @param hasOtherAlertmanager whether another node may have alerts that this one, without an embedded Alertmanager, cannot know.
+   * @param hasOtherAlertmanager whether another node may have alerts that this one, without an embedded Alertmanager,
+   * cannot know.
    */
   review(ruleSlots: RuleSlots | null, hasOtherAlertmanager = false): void {
     this.#enqueue(this.#review(ruleSlots, hasOtherAlertmanager), 1)
@@ -95,7 +104,8 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
     if (ruleSlots !== null && ruleKeys.size > 0) {
       for (const { record, slotMs, isOutdated } of ruleSlots()) {
         const key = ruleKeyOf(record)
-        if (ruleKeys.delete(key) && isOutdated()) for (const entry of store.index.activeOf(key)) orphans.set(entry, slotMs)
+        if (ruleKeys.delete(key) && isOutdated())
+          for (const entry of store.index.activeOf(key)) orphans.set(entry, slotMs)
         yield
       }
       for (const key of ruleKeys) for (const entry of store.index.activeOf(key)) orphans.set(entry, nowMs)
@@ -113,7 +123,8 @@ export class IncidentRecorder implements RuleRecorder, NotificationRecorder {
     if (this.#isClosed) return
     const { store } = this.#deps
     const isUnreadable = !store.isLoaded && store.problem !== null
-    if (this.#queuedAlerts > (isUnreadable ? unreadableQueuedAlertsMax : queuedAlertsMax)) return store.noteDropped(alerts, null)
+    if (this.#queuedAlerts > (isUnreadable ? unreadableQueuedAlertsMax : queuedAlertsMax))
+      return store.noteDropped(alerts, null)
     this.#queue.push(steps)
     this.#queuedAlerts += alerts
     this.resume()

@@ -1,5 +1,5 @@
-// Records the alerts of a rule. After each evaluation they are compared with the rule's incidents, so whatever a crash, a partition or a
-// restore has left behind is corrected by the next one.
+// Records the alerts of a rule. After each evaluation they are compared with the rule's incidents, so whatever a crash,
+// a partition or a restore has left behind is corrected by the next one.
 import { detailRanks, type IncidentEnd } from '../../protocols/bus/incident-records.ts'
 import type { Alert } from '../../protocols/bus/rule-records.ts'
 import type { Steps } from '../base/steps.ts'
@@ -41,20 +41,26 @@ export function* recordRule(store: IncidentStore, rule: EvaluatedRule, tenantLab
 }
 
 /**
- * The incidents that began while this alert was active: another node has evaluated the rule without its record. One that has fired and was
- * resolved meanwhile is another outage, from before the clock was set back.
+ * The incidents that began while this alert was active: another node has evaluated the rule without its record. One
+ * that has fired and was resolved meanwhile is another outage, from before the clock was set back.
  */
 function duplicatesOf(entry: IndexEntry, { seenAtMs }: Alert, ruleKey: string): IndexEntry[] {
   const { entries } = entry.series
   return entries
     .slice(entries.lastIndexOf(entry) + 1)
-    .filter(({ startMs, traits }) => startMs <= seenAtMs && traits.ruleKey === ruleKey && traits.endReason !== 'duplicate')
+    .filter(
+      ({ startMs, traits }) => startMs <= seenAtMs && traits.ruleKey === ruleKey && traits.endReason !== 'duplicate',
+    )
     .filter(({ firedMs, endMs, traits }) => firedMs === null || traits.endReason !== 'resolved' || endMs! >= seenAtMs)
 }
 
 type Context = Readonly<{ rule: EvaluatedRule; ruleKey: string; tenantLabel: string }>
 
-function recordAlert(store: IncidentStore, alert: Alert, { rule, ruleKey, tenantLabel }: Context): IndexEntry | undefined {
+function recordAlert(
+  store: IncidentStore,
+  alert: Alert,
+  { rule, ruleKey, tenantLabel }: Context,
+): IndexEntry | undefined {
   const { labels, firedAtMs: firedMs, resolvedAtMs } = alert
   const startMs = alert.beganAtMs
   const entry = store.index.find(hashOfLabels(labels), startMs)
@@ -68,15 +74,23 @@ function recordAlert(store: IncidentStore, alert: Alert, { rule, ruleKey, tenant
   const status = known && !isOutdated ? known.status : nextStatus(entry, end, ruleKey)
   // The annotations and the value change with each evaluation, and the first ones of each rank are kept
   const hasDetails = known && known.details.rank >= rank
-  const details = hasDetails ? known.details : { rank, annotations: keptAnnotations(alert.annotations), generatorUrl: '', rule: ofRule }
+  const details = hasDetails
+    ? known.details
+    : { rank, annotations: keptAnnotations(alert.annotations), generatorUrl: '', rule: ofRule }
   const tenant = labelValue(labels, tenantLabel)
   return store.put({ labels, startMs, source: 'rule', tenant, firedMs, status, details, ...withoutEvents }, 'own')
 }
 
-function hasOutdatedStatus({ endMs, traits }: IndexEntry, { resolvedAtMs, seenAtMs }: Alert, slotMs: number, nowMs: number): boolean {
+function hasOutdatedStatus(
+  { endMs, traits }: IndexEntry,
+  { resolvedAtMs, seenAtMs }: Alert,
+  slotMs: number,
+  nowMs: number,
+): boolean {
   if (endMs === null) return resolvedAtMs !== null || traits.ruleKey === ''
   if (traits.endReason === 'duplicate') return false
-  // A rule that fails repeats its last slot, and its alerts expire. An end in the future is from before the clock was set back
+  // A rule that fails repeats its last slot, and its alerts expire. An end in the future is from before the clock was
+  // set back
   if (traits.endReason === 'unknown') return resolvedAtMs !== null || slotMs > endMs || endMs > nowMs
   // An alert that its rule has seen since has not ended then, whatever the Alertmanager or another node has concluded
   return seenAtMs > endMs && resolvedAtMs !== endMs

@@ -1,5 +1,5 @@
-// Which rules are still evaluated, for the record of incidents. Every node has the records of all rules, and a rule with alerts writes its
-// record at least once per resend delay.
+// Which rules are still evaluated, for the record of incidents. Every node has the records of all rules, and a rule
+// with alerts writes its record at least once per resend delay.
 import { unpackRecord } from '../../protocols/bus/rule-records.ts'
 import type { RuleSlots } from './recorder.ts'
 import type { Clock } from '../ports/clock.ts'

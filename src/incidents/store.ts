@@ -1,5 +1,5 @@
-// Keeps the incidents of a node within their time and size. Each change is merged with the known record, and the result is appended to the
-// file as a whole. Only the index stays in memory.
+// Keeps the incidents of a node within their time and size. Each change is merged with the known record, and the result
+// is appended to the file as a whole. Only the index stays in memory.
 //
 //   put ─▶ read, merge ─▶ index ─▶ unwritten ─▶ file          too large ─▶ floors (eviction.ts) ─▶ index; the file follows when rewritten
 //
@@ -76,7 +76,10 @@ export class IncidentStore {
     this.#file = new IncidentFile(options.disk, options.path)
   }
 
-  /** Reads the file in slices, and tries again while that fails. Resolves when it has succeeded, or the store was closed. */
+  /**
+   * Reads the file in slices, and tries again while that fails. Resolves when it has succeeded, or the store was
+   * closed.
+   */
   async load(): Promise<void> {
     const { clock, logger, path } = this.options
     while (!this.#isClosed && !this.isLoaded) {
@@ -88,7 +91,8 @@ export class IncidentStore {
         this.isLoaded = true
         this.problem = null
       } catch (thrown) {
-        if (this.problem === null) logger.error({ file: path, err: messageOf(thrown) }, 'Cannot read the record of incidents. Retrying')
+        if (this.problem === null)
+          logger.error({ file: path, err: messageOf(thrown) }, 'Cannot read the record of incidents. Retrying')
         this.problem = messageOf(thrown)
         await clock.sleep(retryMs)
       }
@@ -97,7 +101,9 @@ export class IncidentStore {
     this.#changed()
   }
 
-  /** A restored file has those of several nodes one after the other, so a later frame may lack facts of an earlier one. */
+  /**
+   * A restored file has those of several nodes one after the other, so a later frame may lack facts of an earlier one.
+   */
   #take(frame: Uint8Array, offset: number): void {
     const message = decodeFrame(frame)
     if (message.kind === 'bounds') {
@@ -117,7 +123,10 @@ export class IncidentStore {
     this.#setUnwritten(entry, checksumOf(merged) === checksumOf(frame) ? null : merged)
   }
 
-  /** Null if the incident has been removed, or is damaged. A damaged one is removed, so that another node can replace it. */
+  /**
+   * Null if the incident has been removed, or is damaged. A damaged one is removed, so that another node can replace
+   * it.
+   */
   frameOf(entry: IndexEntry): Uint8Array | null {
     if (!this.index.has(entry)) return null
     const frame = this.#unwritten.get(entry) ?? this.#file.read(entry.offset, entry.bytes)
@@ -145,7 +154,9 @@ export class IncidentStore {
     if (!before && (this.hasExpired(incident) || this.#isEvicted(incident))) return undefined
     const isBacklogFull = this.problem !== null && this.#unwrittenBytes > unwrittenBytesMax
     const gainsDeployments = (record.deployments?.length ?? 0) > (before?.deployments?.length ?? 0)
-    const needsRoom = origin === 'own' && (!before || gainsDeployments || record.events.length > Math.max(eventsMin, before.events.length))
+    const needsRoom =
+      origin === 'own' &&
+      (!before || gainsDeployments || record.events.length > Math.max(eventsMin, before.events.length))
     if (isBacklogFull || frame.length > frameBytesMax || (needsRoom && !this.#hasRoomFor(incident))) {
       this.noteDropped(1, record.tenant)
       return before ? known : undefined
@@ -159,8 +170,8 @@ export class IncidentStore {
   }
 
   /**
-   * Active incidents cannot be evicted, so they get half of the size, and those of one rule a quarter. Another quarter is for tenants that
-   * have few, or without tenants for such rules, so that no flood keeps them out.
+   * Active incidents cannot be evicted, so they get half of the size, and those of one rule a quarter. Another quarter
+   * is for tenants that have few, or without tenants for such rules, so that no flood keeps them out.
    */
   #hasRoomFor({ traits: { tenant, name }, endMs }: Evictable): boolean {
     const { sizeMax } = this.options
@@ -168,7 +179,8 @@ export class IncidentStore {
     if (endMs !== null) return true
     if (index.activeSize < sizeMax / 2) return index.activeSizeOf(tenant, name) < sizeMax / 4
     return (
-      index.activeSize < (3 * sizeMax) / 4 && (tenant === '' ? index.activeSizeOf('', name) : index.activeSizeOf(tenant)) < sizeMax / 100
+      index.activeSize < (3 * sizeMax) / 4 &&
+      (tenant === '' ? index.activeSizeOf('', name) : index.activeSizeOf(tenant)) < sizeMax / 100
     )
   }
 
@@ -299,7 +311,8 @@ export class IncidentStore {
       if (this.problem !== null) logger.info({ file: path }, 'The record of incidents can be written again')
       this.problem = null
     } catch (thrown) {
-      const message = 'Cannot write the record of incidents: changes are kept in memory only, and a restart loses them. Retrying'
+      const message =
+        'Cannot write the record of incidents: changes are kept in memory only, and a restart loses them. Retrying'
       if (this.problem === null) logger.error({ file: path, err: messageOf(thrown) }, message)
       this.problem = messageOf(thrown)
       if (!this.#isClosed) this.#retry = clock.after(retryMs, () => ((this.#retry = null), this.#write()))
@@ -337,7 +350,9 @@ export class IncidentStore {
     const entries = this.index.entries()
     const offsets = new Float64Array(entries.length)
     try {
-      await this.#file.replace(this.#currentFrames(entries, offsets), () => entries.forEach((entry, i) => (entry.offset = offsets[i]!)))
+      await this.#file.replace(this.#currentFrames(entries, offsets), () =>
+        entries.forEach((entry, i) => (entry.offset = offsets[i]!)),
+      )
       this.#hasDamage = false
       this.#rewriteAfterMs = clock.monotonicMs() + rewritePauseMs
     } catch (thrown) {

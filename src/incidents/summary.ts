@@ -1,5 +1,10 @@
 // Counts incidents by rule and receiver.
-import { nightHours, shortIncidentMs, type IncidentCounts, type IncidentSummary } from '../../protocols/http/incidents.ts'
+import {
+  nightHours,
+  shortIncidentMs,
+  type IncidentCounts,
+  type IncidentSummary,
+} from '../../protocols/http/incidents.ts'
 import type { Steps } from '../base/steps.ts'
 import type { TimeZone } from '../base/time-zone.ts'
 import { compareText } from '../model/labels.ts'
@@ -10,12 +15,21 @@ export type CountedIncident = Pick<IndexEntry, 'series' | 'startMs' | 'firedMs' 
 
 const rulesMax = 1_000
 const hourMs = 3_600_000
-const noCounts = (): Counts => ({ incidents: 0, paged: 0, atNight: 0, pagedAtNight: 0, short: 0, pagedShort: 0, firingMs: 0 })
+const noCounts = (): Counts => ({
+  incidents: 0,
+  paged: 0,
+  atNight: 0,
+  pagedAtNight: 0,
+  short: 0,
+  pagedShort: 0,
+  firingMs: 0,
+})
 
 /** Finding the offset of a zone is slow, so it is done once for a day in which it does not change. */
 function nightTest(zone: TimeZone): (ms: number) => boolean {
   const offsets = new Map<number, number>()
-  const offsetOfDay = (day: number): number => offsets.get(day) ?? (offsets.set(day, zone(day * 24 * hourMs).seconds), offsets.get(day)!)
+  const offsetOfDay = (day: number): number =>
+    offsets.get(day) ?? (offsets.set(day, zone(day * 24 * hourMs).seconds), offsets.get(day)!)
   return (ms) => {
     const day = Math.floor(ms / 24 / hourMs)
     const seconds = offsetOfDay(day) === offsetOfDay(day + 1) ? offsetOfDay(day) : zone(ms).seconds
@@ -57,7 +71,8 @@ export function* summarize(
     for (const receiver of receivers) byReceiver.set(receiver, (byReceiver.get(receiver) ?? 0) + 1)
   }
   const rules = [...byName].sort(
-    ([aName, { counts: a }], [bName, { counts: b }]) => b.paged - a.paged || b.incidents - a.incidents || compareText(aName, bName),
+    ([aName, { counts: a }], [bName, { counts: b }]) =>
+      b.paged - a.paged || b.incidents - a.incidents || compareText(aName, bName),
   )
   return {
     total,

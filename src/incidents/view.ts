@@ -46,7 +46,9 @@ export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs
     ...(firedMs === null ? [] : [{ kind: 'fired', atMs: firedMs } as const]),
     ...(endMs === null ? [] : [{ kind: 'ended', atMs: endMs, reason: endReason! } as const]),
     ...silenceEvents(record.events, scope, endMs ?? nowMs),
-    ...record.events.flatMap((event, i) => (record.events.slice(0, i).some((one) => hasSameCause(one, event)) ? [] : shown(event, scope))),
+    ...record.events.flatMap((event, i) =>
+      record.events.slice(0, i).some((one) => hasSameCause(one, event)) ? [] : shown(event, scope),
+    ),
   ]
   return {
     ...listed,
@@ -64,7 +66,8 @@ export function wholeIncident(record: IncidentRecord, scope: Scope | null, nowMs
 function shown(event: RecordedEvent, scope: Scope | null): IncidentEvent[] {
   const { kind, atMs } = event
   if (kind === 'muted') return [{ kind, atMs, intervals: event.intervals }]
-  if (kind === 'inhibited') return [{ kind, atMs, by: scope?.includes(event.by) === false ? {} : labelsToObject(event.by) }]
+  if (kind === 'inhibited')
+    return [{ kind, atMs, by: scope?.includes(event.by) === false ? {} : labelsToObject(event.by) }]
   if (kind !== 'notified') return []
   const { receiver, integration, status, outcome, reason, alerts } = event
   const error = scope === null || alerts === 1 ? event.error : ''
@@ -93,5 +96,7 @@ function silenceEvents(events: readonly RecordedEvent[], scope: Scope | null, un
 
 /** As in the API of silences, a tenant sees only those that name it. */
 function textsOf({ name, note, named }: SilenceEvent, scope: Scope | null): Readonly<{ name: string; note: string }> {
-  return (scope?.matchers ?? []).every((matcher) => named.includes(matcher.name)) ? { name, note } : { name: '', note: '' }
+  return (scope?.matchers ?? []).every((matcher) => named.includes(matcher.name))
+    ? { name, note }
+    : { name: '', note: '' }
 }

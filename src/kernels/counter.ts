@@ -20,7 +20,13 @@ function findFalls(values: Float64Array, length: number, into: Uint32Array): num
  * The growth in each window, extrapolated to its bounds: rate (counter, per second), increase (counter), delta (gauge).
  * Windows with fewer than 2 samples have no result.
  */
-export function extrapolatedGrowth(frame: WindowFrame, from: number, to: number, isCounter: boolean, perSecond: boolean): void {
+export function extrapolatedGrowth(
+  frame: WindowFrame,
+  from: number,
+  to: number,
+  isCounter: boolean,
+  perSecond: boolean,
+): void {
   const { times, values, lo, hi, out, present, base, firstEndMs, stepMs, rangeMs, omitted, indexes: falls } = frame
   const fallCount = isCounter ? findFalls(values, frame.length, falls) : 0
   let fall = 0
@@ -35,7 +41,9 @@ export function extrapolatedGrowth(frame: WindowFrame, from: number, to: number,
       for (let f = fall; f < fallCount && falls[f]! < b; f++) result += values[falls[f]! - 1]!
     }
     const end = firstEndMs + k * stepMs
-    out[base + k] = result * growthFactor(result, first, times[a]!, times[b - 1]!, b - a - 1 + omitted, end, rangeMs, isCounter, perSecond)
+    out[base + k] =
+      result *
+      growthFactor(result, first, times[a]!, times[b - 1]!, b - a - 1 + omitted, end, rangeMs, isCounter, perSecond)
     present[base + k] = 1
   }
 }
@@ -44,7 +52,8 @@ export function extrapolatedGrowth(frame: WindowFrame, from: number, to: number,
 export function startedAnew(previousStart: number, previousTime: number, start: number, time: number): boolean {
   if (start === previousStart || start === 0 || start >= time || start < previousTime) return false
   if (start > previousTime) return true
-  // If the start is the time of the previous sample, the series has deltas, unless the previous sample had no known start either
+  // If the start is the time of the previous sample, the series has deltas, unless the previous sample had no known
+  // start either
   if (previousStart > previousTime) return false
   return previousStart !== 0 && previousStart !== previousTime
 }
@@ -55,7 +64,8 @@ export function startOverlaps(previousStart: number, previousTime: number, start
 }
 
 /**
- * Like extrapolatedGrowth for counters, but also uses start times. One sample is enough if the counter started within the window.
+ * Like extrapolatedGrowth for counters, but also uses start times. One sample is enough if the counter started within
+ * the window.
  * @returns number of windows in which a start time was before the previous sample.
  */
 export function growthWithStarts(frame: WindowFrame, from: number, to: number, perSecond: boolean): number {
@@ -70,7 +80,8 @@ export function growthWithStarts(frame: WindowFrame, from: number, to: number, p
     let overlap = false
     for (let i = a + 1; i < b; i++) {
       overlap ||= startOverlaps(starts[i - 1]!, times[i - 1]!, starts[i]!)
-      if (values[i]! < values[i - 1]! || startedAnew(starts[i - 1]!, times[i - 1]!, starts[i]!, times[i]!)) growth += values[i - 1]!
+      if (values[i]! < values[i - 1]! || startedAnew(starts[i - 1]!, times[i - 1]!, starts[i]!, times[i]!))
+        growth += values[i - 1]!
     }
     if (overlap) overlaps++
     const end = firstEndMs + k * stepMs
@@ -83,7 +94,8 @@ export function growthWithStarts(frame: WindowFrame, from: number, to: number, p
       out[base + k] = growth * growthFactorFromStart(began, firstMs, lastMs, b - a - 1, end, perSecond, rangeMs)
       present[base + k] = 1
     } else if (b - a > 1) {
-      out[base + k] = growth * growthFactor(growth, values[a]!, firstMs, lastMs, b - a - 1, end, rangeMs, true, perSecond)
+      out[base + k] =
+        growth * growthFactor(growth, values[a]!, firstMs, lastMs, b - a - 1, end, rangeMs, true, perSecond)
       present[base + k] = 1
     }
   }
@@ -121,7 +133,8 @@ export function instantGrowth(frame: WindowFrame, from: number, to: number, isRa
     const before = values[b - 2]!
     const anew =
       isRate &&
-      (last < before || (startTimes !== null && startedAnew(startTimes[b - 2]!, times[b - 2]!, startTimes[b - 1]!, times[b - 1]!)))
+      (last < before ||
+        (startTimes !== null && startedAnew(startTimes[b - 2]!, times[b - 2]!, startTimes[b - 1]!, times[b - 1]!)))
     const growth = anew ? last : last - before
     out[base + k] = isRate ? growth / (elapsed / 1000) : growth
     present[base + k] = 1
@@ -137,7 +150,11 @@ export function countEvents(frame: WindowFrame, from: number, to: number, resets
     const value = values[i]!
     const previous = values[i - 1]!
     if (resets) {
-      if (value < previous || (startTimes !== null && startedAnew(startTimes[i - 1]!, times[i - 1]!, startTimes[i]!, times[i]!))) count++
+      if (
+        value < previous ||
+        (startTimes !== null && startedAnew(startTimes[i - 1]!, times[i - 1]!, startTimes[i]!, times[i]!))
+      )
+        count++
     } else if (value !== previous && (value === value || previous === previous)) count++
     before[i] = count // events between sample 0 and sample i
   }
@@ -150,7 +167,9 @@ export function countEvents(frame: WindowFrame, from: number, to: number, resets
   }
 }
 
-/** The factor that extrapolates a growth to the bounds of its window. For histograms, counts take the place of values. */
+/**
+ * The factor that extrapolates a growth to the bounds of its window. For histograms, counts take the place of values.
+ */
 export function growthFactor(
   growth: number,
   first: number,
@@ -185,8 +204,8 @@ function startedAfter(limit: number, start: number, time: number): boolean {
 }
 
 /**
- * The growth between the bounds of the range. Values at the bounds are those of samples outside of it (anchored), or interpolated
- * (smoothed). With start times, a counter has the value 0 at its start.
+ * The growth between the bounds of the range. Values at the bounds are those of samples outside of it (anchored), or
+ * interpolated (smoothed). With start times, a counter has the value 0 at its start.
  * Here, windows also have the samples of `lookbackMs` before the range and, if smoothed,
  * after it. start and end are the bounds of the range in the query.
  */
@@ -221,7 +240,8 @@ export function extendedGrowth(
     let left = values[first]!
     let leftStart = firstStart > start && firstMs !== start ? 0 : firstStart
     if (firstMs > start) {
-      if (beganInLookback) left = smoothed && firstStart <= start ? interpolated(firstStart, 0, firstMs, left, start, true) : 0
+      if (beganInLookback)
+        left = smoothed && firstStart <= start ? interpolated(firstStart, 0, firstMs, left, start, true) : 0
     } else if (firstMs < start) {
       let t1 = firstMs
       let v1 = left

@@ -1,7 +1,7 @@
 // The *_over_time functions for floats. Source of the arithmetic: prometheus promql/functions.go.
-// Results are carried from window to window where possible: minima and maxima with a monotone queue, sums of whole numbers with prefix sums
-// (which are exact), and quantiles with a sorted window. Sums of fractions are computed anew for each window, unless windows overlap so
-// much that sums of blocks are faster.
+// Results are carried from window to window where possible: minima and maxima with a monotone queue, sums of whole
+// numbers with prefix sums (which are exact), and quantiles with a sorted window. Sums of fractions are computed anew
+// for each window, unless windows overlap so much that sums of blocks are faster.
 import { firstAtOrBeyond } from './counter.ts'
 import { selectNth, smallestFirst } from './select.ts'
 import type { WindowFrame } from './window.ts'
@@ -101,7 +101,8 @@ function separateExtremes(frame: WindowFrame, from: number, to: number, sign: 1 
 }
 
 /**
- * Writes prefix sums of whole numbers into `into[0 … length]`. Returns false if a value is not whole, or if a sum is too large to be exact.
+ * Writes prefix sums of whole numbers into `into[0 … length]`. Returns false if a value is not whole, or if a sum is
+ * too large to be exact.
  */
 function wholePrefixSums(values: Float64Array, length: number, into: Float64Array): boolean {
   let sum = 0
@@ -359,7 +360,9 @@ export function madOverTime(frame: WindowFrame, from: number, to: number): void 
   }
 }
 
-/** The φ-quantile of numbers[from, to) and `nans` further NaN values. The numbers may be in any order, which is changed. */
+/**
+ * The φ-quantile of numbers[from, to) and `nans` further NaN values. The numbers may be in any order, which is changed.
+ */
 export function quantileOfAny(phi: number, numbers: Float64Array, from: number, to: number, nans: number): number {
   const lower = Math.floor(phi * (to - from + nans - 1)) - nans
   if (phi >= 0 && phi <= 1 && lower >= 0) {

@@ -4,8 +4,8 @@
 const fewMax = 24
 
 /**
- * Rearranges numbers in [from, to) so that the one at `nth` is the same as after sorting, with no larger number before it and no smaller
- * one behind it. There must be no NaN.
+ * Rearranges numbers in [from, to) so that the one at `nth` is the same as after sorting, with no larger number before
+ * it and no smaller one behind it. There must be no NaN.
  */
 export function selectNth(numbers: Float64Array, from: number, to: number, nth: number): void {
   let left = from

@@ -1,9 +1,10 @@
-// deriv, predict_linear, double_exponential_smoothing and integral on floats. Source of the arithmetic: prometheus promql/functions.go.
+// deriv, predict_linear, double_exponential_smoothing and integral on floats. Source of the arithmetic: prometheus
+// promql/functions.go.
 import type { WindowFrame } from './window.ts'
 
 /**
- * Fits a line to the samples of each window with at least 2 samples. Returns its slope per second (deriv) or, with `predict`, its value
- * params[0][k] seconds after the evaluation time (predict_linear).
+ * Fits a line to the samples of each window with at least 2 samples. Returns its slope per second (deriv) or, with
+ * `predict`, its value params[0][k] seconds after the evaluation time (predict_linear).
  */
 export function regressionOverTime(frame: WindowFrame, from: number, to: number, predict: boolean): void {
   const { times, values, lo, hi, out, present, base, params, evalStartMs, evalStepMs } = frame
@@ -65,7 +66,8 @@ export function regressionOverTime(frame: WindowFrame, from: number, to: number,
 }
 
 /**
- * Holt's linear smoothing of each window with at least 2 samples, with the smoothing factor params[0][k] and the trend factor params[1][k].
+ * Holt's linear smoothing of each window with at least 2 samples, with the smoothing factor params[0][k] and the trend
+ * factor params[1][k].
  */
 export function smoothingOverTime(frame: WindowFrame, from: number, to: number): void {
   const { values, lo, hi, out, present, base, params } = frame
@@ -91,16 +93,16 @@ export function smoothingOverTime(frame: WindowFrame, from: number, to: number):
 }
 
 /**
- * Whether this is a valid rule of integral() for the time between two samples: 0 uses the earlier value, 1 the later one,
- * 2 a line between both.
+ * Whether this is a valid rule of integral() for the time between two samples: 0 uses the earlier value, 1 the later
+ * one, 2 a line between both.
  */
 export function isIntegralRule(rule: number): boolean {
   return rule === 0 || rule === 1 || rule === 2
 }
 
 /**
- * The area under the samples of each window, in value · seconds, with the rule params[0][k] or, by default, rule 2. NaN counts as 0.
- * The area ends at the first and last sample.
+ * The area under the samples of each window, in value · seconds, with the rule params[0][k] or, by default, rule 2. NaN
+ * counts as 0. The area ends at the first and last sample.
  */
 export function integralOverTime(frame: WindowFrame, from: number, to: number): void {
   const { times, values, lo, hi, out, present, base, params } = frame

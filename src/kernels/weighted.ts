@@ -1,4 +1,5 @@
-// Sums over windows of points that each stand for many samples, as in downsampled blocks, which have means of five minutes or an hour.
+// Sums over windows of points that each stand for many samples, as in downsampled blocks, which have means of five
+// minutes or an hour.
 import type { WindowFrame } from './window.ts'
 
 export type WeightedResult = 'sum' | 'mean' | 'count'
@@ -7,7 +8,13 @@ export type WeightedResult = 'sum' | 'mean' | 'count'
  * Computes the sum, mean or count of the original samples for steps [from, to).
  *   weights  Float64Array[length]  number of samples that each point stands for
  */
-export function weightedOverTime(frame: WindowFrame, weights: Float64Array, from: number, to: number, wanted: WeightedResult): void {
+export function weightedOverTime(
+  frame: WindowFrame,
+  weights: Float64Array,
+  from: number,
+  to: number,
+  wanted: WeightedResult,
+): void {
   const { values, lo, hi, out, present, base } = frame
   for (let k = from; k < to; k++) {
     const a = lo[k]!

@@ -5,7 +5,8 @@ const shared = { indexes: new Uint32Array(1 << 14), numbers: new Float64Array(1 
  * Windows over one series, for all window kernels. One object is used for all series.
  *   times   Float64Array[length]  ms, ascending         values  Float64Array[length]  no staleness markers
  *   lo, hi  Uint32Array[steps]    window k has the samples [lo, hi); both never fall
- * Kernels write out[base + k] and set present[base + k] = 1 for windows that have a result, and do not change the others.
+ * Kernels write out[base + k] and set present[base + k] = 1 for windows that have a result, and do not change the
+ * others.
  */
 export class WindowFrame {
   times: Float64Array = new Float64Array(0)
@@ -20,7 +21,8 @@ export class WindowFrame {
   lo = new Uint32Array(0)
   hi = new Uint32Array(0)
   /**
-   * End of window 0 in ms. Window k ends stepMs · k later, and is left-open: (end − rangeMs, end]. stepMs is 0 if all windows are the same.
+   * End of window 0 in ms. Window k ends stepMs · k later, and is left-open: (end − rangeMs, end]. stepMs is 0 if all
+   * windows are the same.
    */
   firstEndMs = 0
   stepMs = 0
@@ -30,7 +32,10 @@ export class WindowFrame {
   base = 0
   /** Scalar arguments of the function, with a value for each step. */
   params: readonly Float64Array[] = []
-  /** Evaluation time of step 0, and the distance between steps, in ms. With an offset or `@`, it differs from the end of the window. */
+  /**
+   * Evaluation time of step 0, and the distance between steps, in ms. With an offset or `@`, it differs from the end of
+   * the window.
+   */
   evalStartMs = 0
   evalStepMs = 0
   /** Memory for kernels, with at least `length + 1` entries. */
@@ -56,8 +61,8 @@ export class WindowFrame {
 }
 
 /**
- * Window bounds: lo[k] = first sample with time > end_k − rangeMs, hi[k] = first sample with time > end_k, end_k = firstEndMs + k · stepMs.
- * O(steps) for a regular series, otherwise O(steps · log samples).
+ * Window bounds: lo[k] = first sample with time > end_k − rangeMs, hi[k] = first sample with time > end_k, end_k =
+ * firstEndMs + k · stepMs. O(steps) for a regular series, otherwise O(steps · log samples).
  */
 export function windowBounds(
   times: Float64Array,
@@ -85,7 +90,10 @@ export function windowBounds(
 /** If a guess is wrong by more samples than this, a binary search follows. */
 export const guessErrorMax = 4
 
-/** Like `firstAfter`, with a guess ≥ from. Most series are regular, so that each step advances by about as many samples as the last one. */
+/**
+ * Like `firstAfter`, with a guess ≥ from. Most series are regular, so that each step advances by about as many samples
+ * as the last one.
+ */
 function firstAfterNear(times: Float64Array, from: number, to: number, limit: number, guess: number): number {
   let i = guess < to ? guess : to
   for (let error = 0; error <= guessErrorMax; error++) {
@@ -107,8 +115,8 @@ export function firstAfter(times: Float64Array, from: number, to: number, limit:
 }
 
 /**
- * The newest sample of every step within the lookback: at[k] = index of the last time in (t − lookbackMs, t] with t = firstMs + k · stepMs,
- * or −1. Costs as much as `windowBounds`.
+ * The newest sample of every step within the lookback: at[k] = index of the last time in (t − lookbackMs, t] with t =
+ * firstMs + k · stepMs, or −1. Costs as much as `windowBounds`.
  */
 export function newestSamples(
   times: Float64Array,

@@ -3,7 +3,8 @@ import { MetricRegistry, type RegistryOptions } from './client/registry.ts'
 
 /** The part of OpenTelemetry's `trace` (from `@opentelemetry/api`) that is needed for exemplars. */
 export type Tracing = Readonly<{
-  getActiveSpan(): Readonly<{ spanContext(): Readonly<{ traceId: string; spanId: string; traceFlags: number }> }> | undefined
+  getActiveSpan():
+    Readonly<{ spanContext(): Readonly<{ traceId: string; spanId: string; traceFlags: number }> }> | undefined
 }>
 
 /** Contains metrics and collectors, and writes their values. There is no global registry. */
@@ -28,7 +29,13 @@ function spanLabels(trace: Tracing): readonly string[] | null {
   return span === undefined || (span.traceFlags & 1) === 0 ? null : ['trace_id', span.traceId, 'span_id', span.spanId]
 }
 
-export { ConstDesc as Desc, type ConstHistogram, type ConstKind, type ConstMetric, type ConstSummary } from './client/const-metric.ts'
+export {
+  ConstDesc as Desc,
+  type ConstHistogram,
+  type ConstKind,
+  type ConstMetric,
+  type ConstSummary,
+} from './client/const-metric.ts'
 export { fqName, type LabelValues, type MetricOptions } from './client/desc.ts'
 export type { Collector } from './client/gather.ts'
 export { defaultBuckets, exponentialBuckets, linearBuckets } from './client/histogram-metric.ts'

@@ -10,7 +10,8 @@ export type DefaultMetricsOptions = Readonly<{
   /** How often the delay of the event loop is measured. Each measurement wakes the process. */
   eventLoopResolutionMs?: number
   /**
-   * Adds gauges of prom-client whose names end in `_total`. Some dashboards use them, but `promtool check metrics` complains about them.
+   * Adds gauges of prom-client whose names end in `_total`. Some dashboards use them, but `promtool check metrics`
+   * complains about them.
    */
   totals?: boolean
 }>
@@ -22,7 +23,10 @@ const heapSpaceSizes = [
   ['available', 'space_available_size'],
 ] as const
 
-/** Adds metrics of the process, the event loop, the heap and garbage collection. @returns a function that stops the measurements. */
+/**
+ * Adds metrics of the process, the event loop, the heap and garbage collection.
+ * @returns a function that stops the measurements.
+ */
 export function collectDefaultMetrics(registry: MetricRegistry, options: DefaultMetricsOptions = {}): () => void {
   const { gcDurationBuckets = [0.001, 0.01, 0.1, 1, 2, 5], eventLoopResolutionMs = 10 } = options
   const gauge = (name: string, help: string, read: () => number): void => {
@@ -35,7 +39,11 @@ export function collectDefaultMetrics(registry: MetricRegistry, options: Default
   const cpu = (): NodeJS.CpuUsage => process.cpuUsage()
   counter('process_cpu_user_seconds_total', 'Total user CPU time spent in seconds.', () => cpu().user / 1e6)
   counter('process_cpu_system_seconds_total', 'Total system CPU time spent in seconds.', () => cpu().system / 1e6)
-  counter('process_cpu_seconds_total', 'Total user and system CPU time spent in seconds.', () => (cpu().user + cpu().system) / 1e6)
+  counter(
+    'process_cpu_seconds_total',
+    'Total user and system CPU time spent in seconds.',
+    () => (cpu().user + cpu().system) / 1e6,
+  )
   const startSeconds = Math.round(performance.timeOrigin) / 1000
   gauge('process_start_time_seconds', 'Start time of the process since unix epoch in seconds.', () => startSeconds)
   gauge('process_resident_memory_bytes', 'Resident memory size in bytes.', () => process.memoryUsage.rss())
@@ -44,8 +52,16 @@ export function collectDefaultMetrics(registry: MetricRegistry, options: Default
   gauge('process_open_fds', 'Number of open file descriptors.', openFiles)
   gauge('process_max_fds', 'Maximum number of open file descriptors.', openFilesMax)
 
-  gauge('nodejs_heap_size_total_bytes', 'Process heap size from Node.js in bytes.', () => process.memoryUsage().heapTotal)
-  gauge('nodejs_heap_size_used_bytes', 'Process heap size used from Node.js in bytes.', () => process.memoryUsage().heapUsed)
+  gauge(
+    'nodejs_heap_size_total_bytes',
+    'Process heap size from Node.js in bytes.',
+    () => process.memoryUsage().heapTotal,
+  )
+  gauge(
+    'nodejs_heap_size_used_bytes',
+    'Process heap size used from Node.js in bytes.',
+    () => process.memoryUsage().heapUsed,
+  )
   gauge('nodejs_external_memory_bytes', 'Node.js external memory size in bytes.', () => process.memoryUsage().external)
   for (const [name, key] of heapSpaceSizes) {
     registry.gauge({
@@ -53,7 +69,8 @@ export function collectDefaultMetrics(registry: MetricRegistry, options: Default
       help: `Process heap space size ${name} from Node.js in bytes.`,
       labels: ['space'],
       collect(metric) {
-        for (const space of v8.getHeapSpaceStatistics()) metric.set({ space: space.space_name.replace(/_space$/, '') }, space[key])
+        for (const space of v8.getHeapSpaceStatistics())
+          metric.set({ space: space.space_name.replace(/_space$/, '') }, space[key])
       },
     })
   }
@@ -106,10 +123,19 @@ function activeResources(registry: MetricRegistry): void {
 
 function activeTotals(gauge: (name: string, help: string, read: () => number) => void): void {
   // These two lists are not documented, so they may disappear
-  const { _getActiveHandles: handles, _getActiveRequests: requests } = process as unknown as Record<string, (() => unknown[]) | undefined>
-  gauge('nodejs_active_resources_total', 'Total number of active resources.', () => process.getActiveResourcesInfo().length)
-  if (handles !== undefined) gauge('nodejs_active_handles_total', 'Total number of active handles.', () => handles.call(process).length)
-  if (requests !== undefined) gauge('nodejs_active_requests_total', 'Total number of active requests.', () => requests.call(process).length)
+  const { _getActiveHandles: handles, _getActiveRequests: requests } = process as unknown as Record<
+    string,
+    (() => unknown[]) | undefined
+  >
+  gauge(
+    'nodejs_active_resources_total',
+    'Total number of active resources.',
+    () => process.getActiveResourcesInfo().length,
+  )
+  if (handles !== undefined)
+    gauge('nodejs_active_handles_total', 'Total number of active handles.', () => handles.call(process).length)
+  if (requests !== undefined)
+    gauge('nodejs_active_requests_total', 'Total number of active requests.', () => requests.call(process).length)
 }
 
 function eventLoop(registry: MetricRegistry, resolution: number): () => void {
@@ -126,7 +152,10 @@ function eventLoop(registry: MetricRegistry, resolution: number): () => void {
     p99: () => delay.percentile(99),
   }
   const gauges = Object.entries(seconds).map(([name, read]) => {
-    const gauge = registry.gauge({ name: `nodejs_eventloop_lag_${name}_seconds`, help: `Event loop delay since the last scrape: ${name}.` })
+    const gauge = registry.gauge({
+      name: `nodejs_eventloop_lag_${name}_seconds`,
+      help: `Event loop delay since the last scrape: ${name}.`,
+    })
     return { gauge, read }
   })
   registry.gauge({

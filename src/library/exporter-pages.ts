@@ -26,10 +26,21 @@ export type PageOptions = Readonly<{
   logger: Logger
 }>
 
-export function exporterSurface({ name, version, about, telemetryPath, registry, probe, logger }: PageOptions): Surface {
+export function exporterSurface({
+  name,
+  version,
+  about,
+  telemetryPath,
+  registry,
+  probe,
+  logger,
+}: PageOptions): Surface {
   const onError = (error: Error): void => logger.warn({ err: error.message }, 'Some metrics could not be collected')
   // If one collector fails, the metrics of the others are still shown. The log and a counter report the failure
-  const failures = registry.counter({ name: `${name}_collect_failures_total`, help: 'Collectors that failed, or gave what does not fit.' })
+  const failures = registry.counter({
+    name: `${name}_collect_failures_total`,
+    help: 'Collectors that failed, or gave what does not fit.',
+  })
   const metrics = metricsHandler(registry, {
     registry,
     onFailure: 'continue',
@@ -90,7 +101,9 @@ export function exporterSurface({ name, version, about, telemetryPath, registry,
 }
 
 function landingPage(name: string, version: string, about: string, telemetryPath: string, hasProbe: boolean): string {
-  const probe = hasProbe ? '<form action="/probe"><label>Target <input name="target" required></label> <button>Probe</button></form>' : ''
+  const probe = hasProbe
+    ? '<form action="/probe"><label>Target <input name="target" required></label> <button>Probe</button></form>'
+    : ''
   return `<!DOCTYPE html>
 <html lang="en">
 <meta charset="utf-8">

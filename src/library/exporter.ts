@@ -20,13 +20,20 @@ export type { FlagSpec, FlagValues, Logger, Probe }
 
 const webFlags = (listenAddress: string) =>
   flagTable({
-    'web.listen-address': texts(listenAddress, 'Address on which to expose metrics and web interface. May be repeated.'),
+    'web.listen-address': texts(
+      listenAddress,
+      'Address on which to expose metrics and web interface. May be repeated.',
+    ),
     'web.telemetry-path': text('/metrics', 'Path under which to expose metrics.'),
     'web.config.file': text('', 'File that configures TLS and users, in the format of Prometheus exporters.'),
     ...loggingFlags,
   })
 
-export type ExporterContext<F extends readonly FlagSpec[]> = Readonly<{ flags: FlagValues<F>; registry: Registry; logger: Logger }>
+export type ExporterContext<F extends readonly FlagSpec[]> = Readonly<{
+  flags: FlagValues<F>
+  registry: Registry
+  logger: Logger
+}>
 
 export type ExporterOptions<F extends readonly FlagSpec[] = readonly []> = Readonly<{
   /** Name of the program, such as `redis_exporter`. It is also the prefix of `redis_exporter_build_info`. */
@@ -52,7 +59,8 @@ export async function startExporter<const F extends readonly FlagSpec[] = readon
   argv: readonly string[],
 ): Promise<RunningExporter> {
   const parsed = parseFlags(tableOf(options), argv)
-  if (parsed.kind !== 'flags') throw new Error(parsed.kind === 'problem' ? parsed.message : `--${parsed.kind} is for runExporter`)
+  if (parsed.kind !== 'flags')
+    throw new Error(parsed.kind === 'problem' ? parsed.message : `--${parsed.kind} is for runExporter`)
   return start(options, parsed.flags as Flags<F>)
 }
 
@@ -62,7 +70,10 @@ const tableOf = (options: ExporterOptions<readonly FlagSpec[]>): readonly FlagSp
   ...webFlags(options.listenAddress),
 ]
 
-async function start<F extends readonly FlagSpec[]>(options: ExporterOptions<F>, flags: Flags<F>): Promise<RunningExporter> {
+async function start<F extends readonly FlagSpec[]>(
+  options: ExporterOptions<F>,
+  flags: Flags<F>,
+): Promise<RunningExporter> {
   const { name, version, about, setup, probe } = options
   const logger = nodeLogger({ level: flags['log.level'] as LogLevel, format: flags['log.format'] as LogFormat })
   const registry = new Registry()
@@ -106,7 +117,9 @@ async function start<F extends readonly FlagSpec[]>(options: ExporterOptions<F>,
 }
 
 /** The main program of an exporter: reads the command line, serves until it gets a signal, and exits. */
-export async function runExporter<const F extends readonly FlagSpec[] = readonly []>(options: ExporterOptions<F>): Promise<void> {
+export async function runExporter<const F extends readonly FlagSpec[] = readonly []>(
+  options: ExporterOptions<F>,
+): Promise<void> {
   const { name, version, about } = options
   const table = tableOf(options)
   const parsed = parseFlags(table, process.argv.slice(2))

@@ -10,8 +10,8 @@ import type { Format, MetricRegistry } from './client/registry.ts'
 
 export type HandlerOptions = Readonly<{
   /**
-   * What to do if metrics cannot be collected: answer 500 with the reason (`fail`, the default), show the others (`continue`), or reject,
-   * so that the program handles the error (`throw`).
+   * What to do if metrics cannot be collected: answer 500 with the reason (`fail`, the default), show the others
+   * (`continue`), or reject, so that the program handles the error (`throw`).
    */
   onFailure?: 'fail' | 'continue' | 'throw'
   /** Called for each error. */
@@ -51,7 +51,9 @@ const encoders: Readonly<Partial<Record<string, Compress>>> = {
   // Only newer versions of Node support it
   ...(typeof zlib.zstdCompress === 'function' && { zstd: promisify(zlib.zstdCompress) as Compress }),
   gzip: (body) =>
-    promisify(zlib.gzip as (body: Uint8Array, options: object, done: (error: Error | null, out: Buffer) => void) => void)(body, {
+    promisify(
+      zlib.gzip as (body: Uint8Array, options: object, done: (error: Error | null, out: Buffer) => void) => void,
+    )(body, {
       level: 1,
     }),
 }
@@ -61,7 +63,13 @@ export function metricsHandler(
   source: MetricRegistry | ((request: IncomingMessage) => MetricRegistry | Promise<MetricRegistry>),
   options: HandlerOptions = {},
 ): MetricsHandler {
-  const { onFailure = 'fail', onError, compression = true, requestsMax = 0, formats = ['openmetrics', 'protobuf'] } = options
+  const {
+    onFailure = 'fail',
+    onError,
+    compression = true,
+    requestsMax = 0,
+    formats = ['openmetrics', 'protobuf'],
+  } = options
   const own = options.registry === undefined ? null : handlerMetrics(options.registry)
   let inFlight = 0
   const respond: MetricsHandler = async (request, response) => {
@@ -78,9 +86,16 @@ export function metricsHandler(
     }
     if (errors.length > 0 && onFailure === 'throw') throw errors[0]!
     if (errors.length > 0 && (onFailure === 'fail' || body.length === 0)) {
-      return refuse(response, 500, `An error has occurred while serving metrics:\n\n${errors.map(messageOf).join('\n')}`)
+      return refuse(
+        response,
+        500,
+        `An error has occurred while serving metrics:\n\n${errors.map(messageOf).join('\n')}`,
+      )
     }
-    const encoding = compression && body.length >= compressBytesMin ? encodingOf(String(request.headers['accept-encoding'] ?? '')) : null
+    const encoding =
+      compression && body.length >= compressBytesMin
+        ? encodingOf(String(request.headers['accept-encoding'] ?? ''))
+        : null
     const sent = encoding === null ? body : await encoders[encoding]!(body)
     if (response.destroyed) return
     response.writeHead(200, {
@@ -99,7 +114,8 @@ export function metricsHandler(
         own.requests.inc({ code: response.statusCode })
       })
     }
-    if (request.method !== 'GET' && request.method !== 'HEAD') return refuse(response, 405, 'Method Not Allowed', { Allow: 'GET, HEAD' })
+    if (request.method !== 'GET' && request.method !== 'HEAD')
+      return refuse(response, 405, 'Method Not Allowed', { Allow: 'GET, HEAD' })
     if (requestsMax > 0 && inFlight >= requestsMax) {
       return refuse(response, 503, `Limit of concurrent requests reached (${requestsMax}), try again later.`)
     }
@@ -117,7 +133,9 @@ export function metricsHandler(
 }
 
 /** Metrics that all handlers of a registry share. */
-function handlerMetrics(registry: MetricRegistry): Readonly<{ requests: Counter<'code'>; inFlight: Gauge; errors: Counter<'cause'> }> {
+function handlerMetrics(
+  registry: MetricRegistry,
+): Readonly<{ requests: Counter<'code'>; inFlight: Gauge; errors: Counter<'cause'> }> {
   const shared = <M>(make: () => M): M => {
     try {
       return make()
@@ -143,18 +161,34 @@ function handlerMetrics(registry: MetricRegistry): Readonly<{ requests: Counter<
   )
   for (const cause of ['encoding', 'gathering']) errors.inc({ cause }, 0)
   const inFlight = shared(() =>
-    registry.gauge({ name: 'promhttp_metric_handler_requests_in_flight', help: 'Current number of scrapes being served.' }),
+    registry.gauge({
+      name: 'promhttp_metric_handler_requests_in_flight',
+      help: 'Current number of scrapes being served.',
+    }),
   )
   return { requests, inFlight, errors }
 }
 
-export function refuse(response: ServerResponse, status: number, message: string, headers: Readonly<Record<string, string>> = {}): void {
+export function refuse(
+  response: ServerResponse,
+  status: number,
+  message: string,
+  headers: Readonly<Record<string, string>> = {},
+): void {
   if (response.headersSent || response.destroyed) return
-  response.writeHead(status, { 'Content-Type': 'text/plain; charset=utf-8', 'X-Content-Type-Options': 'nosniff', ...headers })
+  response.writeHead(status, {
+    'Content-Type': 'text/plain; charset=utf-8',
+    'X-Content-Type-Options': 'nosniff',
+    ...headers,
+  })
   response.end(`${message}\n`)
 }
 
-function startTimer(limit: AbortController, timeoutMs: number, header: string | string[] | undefined): NodeJS.Timeout | undefined {
+function startTimer(
+  limit: AbortController,
+  timeoutMs: number,
+  header: string | string[] | undefined,
+): NodeJS.Timeout | undefined {
   const scrapeTimeoutMs = Number(header) * 1000 - sendMarginMs
   const ms = Math.min(timeoutMs > 0 ? timeoutMs : Infinity, scrapeTimeoutMs > 0 ? scrapeTimeoutMs : Infinity)
   return ms === Infinity ? undefined : setTimeout(() => limit.abort(), Math.min(ms, 2 ** 31 - 1))

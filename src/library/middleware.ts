@@ -16,7 +16,10 @@ type Routed = IncomingMessage & { baseUrl?: string; route?: { path?: unknown } }
 type FastifyRequest = { raw: IncomingMessage; routeOptions?: { url?: string | undefined } }
 type FastifyReply = { raw: ServerResponse; hijack: () => unknown }
 type FastifyApp = {
-  addHook: (name: 'onRequest', hook: (request: FastifyRequest, reply: FastifyReply, done: () => void) => void) => unknown
+  addHook: (
+    name: 'onRequest',
+    hook: (request: FastifyRequest, reply: FastifyReply, done: () => void) => void,
+  ) => unknown
 }
 
 export type RequestMetrics = Readonly<{
@@ -48,7 +51,10 @@ export function requestMetrics(registry: MetricRegistry, options: RequestMetrics
     ...(buckets !== undefined && { buckets }),
     ...(native !== undefined && { native }),
   })
-  const inFlight = registry.gauge({ name: `${prefix}http_requests_in_flight`, help: 'Requests that are being answered.' })
+  const inFlight = registry.gauge({
+    name: `${prefix}http_requests_in_flight`,
+    help: 'Requests that are being answered.',
+  })
   const watch = (request: IncomingMessage, response: ServerResponse, routeOf: () => string): void => {
     const end = duration.startTimer({ method: request.method ?? '' })
     inFlight.inc()
@@ -75,14 +81,19 @@ export function requestMetrics(registry: MetricRegistry, options: RequestMetrics
         listener(request, response)
       },
     express(request: Routed, response, next) {
-      watch(request, response, () => (request.route === undefined ? '' : `${request.baseUrl ?? ''}${String(request.route.path)}`))
+      watch(request, response, () =>
+        request.route === undefined ? '' : `${request.baseUrl ?? ''}${String(request.route.path)}`,
+      )
       next()
     },
     fastify,
   }
 }
 
-/** For `app.get('/metrics', fastifyMetrics(registry))`. Express and node:http can use the result of `metricsHandler` directly. */
+/**
+ * For `app.get('/metrics', fastifyMetrics(registry))`. Express and node:http can use the result of `metricsHandler`
+ * directly.
+ */
 export function fastifyMetrics(
   registry: MetricRegistry,
   options?: HandlerOptions,

@@ -56,7 +56,9 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
     listen()
   }
 
-  /** The metrics of all workers in the text format. Rejects if a worker fails, or does not answer within five seconds. */
+  /**
+   * The metrics of all workers in the text format. Rejects if a worker fails, or does not answer within five seconds.
+   */
   async clusterMetrics(): Promise<string> {
     const workers = Object.values(cluster.workers ?? {}).filter((worker) => worker?.isConnected() === true)
     if (workers.length === 0) return ''
@@ -81,7 +83,9 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
     return AggregatorRegistry.aggregate(lists, this.contentType).metrics()
   }
 
-  /** A registry with the sums of lists from `getMetricsAsJSON`, or with other results if metrics have an `aggregator`. */
+  /**
+   * A registry with the sums of lists from `getMetricsAsJSON`, or with other results if metrics have an `aggregator`.
+   */
   static aggregate<T extends RegistryContentType>(lists: readonly MetricObject[][], contentType?: T): Registry<T> {
     const whole = new Registry(contentType)
     for (const [name, metrics] of grouped(lists.flat(), (metric) => metric.name)) {
@@ -93,9 +97,27 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
         JSON.stringify([metricName, Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))])
       const all = metrics.flatMap((metric) => metric.values)
       const byLabels = grouped(all, keyOf)
-      const values = Array.from(byLabels.values(), (same) => ({ ...same[0]!, value: add(same.map(({ value }) => value)) }))
-      const get = async (): Promise<MetricObject> => ({ name, help, type, aggregator, values: values.map((value) => ({ ...value })) })
-      whole.registerMetric({ name, help, type, aggregator, instrument: null, get, reset: () => void values.splice(0), update: () => {} })
+      const values = Array.from(byLabels.values(), (same) => ({
+        ...same[0]!,
+        value: add(same.map(({ value }) => value)),
+      }))
+      const get = async (): Promise<MetricObject> => ({
+        name,
+        help,
+        type,
+        aggregator,
+        values: values.map((value) => ({ ...value })),
+      })
+      whole.registerMetric({
+        name,
+        help,
+        type,
+        aggregator,
+        instrument: null,
+        get,
+        reset: () => void values.splice(0),
+        update: () => {},
+      })
     }
     return whole
   }
@@ -103,7 +125,8 @@ export class AggregatorRegistry<T extends RegistryContentType = RegistryContentT
   /** For workers: sets the registries whose metrics are sent, instead of the global one. */
   static setRegistries(given: Registry | readonly Registry[]): void {
     const all = Array.isArray(given) ? (given as readonly Registry[]) : [given as Registry]
-    for (const registry of all) if (!(registry instanceof Registry)) throw new TypeError(`Expected Registry, got ${typeof registry}`)
+    for (const registry of all)
+      if (!(registry instanceof Registry)) throw new TypeError(`Expected Registry, got ${typeof registry}`)
     registries = all
   }
 }

@@ -6,7 +6,16 @@ import type { LabelObject } from './client/label-table.ts'
 import type { Metric, MetricContext } from './client/metric.ts'
 import { NumberMetric } from './client/number-metric.ts'
 import { SummaryMetric } from './client/summary-metric.ts'
-import { openMetricsContentType, register, valuesOf, type Aggregator, type MetricObject, type MetricTypeName, type Registered, type Registry } from './prom-client-registry.ts' // prettier-ignore
+import {
+  openMetricsContentType,
+  register,
+  valuesOf,
+  type Aggregator,
+  type MetricObject,
+  type MetricTypeName,
+  type Registered,
+  type Registry,
+} from './prom-client-registry.ts'
 
 export type LabelValues<T extends string> = Partial<Record<T, string | number>>
 
@@ -51,8 +60,8 @@ abstract class PromMetric<T extends string, I extends Metric> implements Registe
   readonly instrument: I
   protected readonly hasExemplars: boolean
   /**
-   * Called before each scrape. Declared as a method, because a subclass could not define a method in place of a property.
-   * It may be assigned as well.
+   * Called before each scrape. Declared as a method, because a subclass could not define a method in place of a
+   * property. It may be assigned as well.
    */
   collect?(): unknown
   constructor(kind: MetricTypeName, config: MetricConfiguration<T, never>, make: (desc: Desc) => I) {
@@ -173,7 +182,10 @@ export type GaugeSeries<T extends string> = {
   setToCurrentTime: () => void
   startTimer: () => (labels?: LabelValues<T>) => number
 }
-export type ObserverSeries<T extends string> = { observe: (value: number) => void; startTimer: () => (labels?: LabelValues<T>) => number }
+export type ObserverSeries<T extends string> = {
+  observe: (value: number) => void
+  startTimer: () => (labels?: LabelValues<T>) => number
+}
 
 /** In prom-client, the methods of a series work without `this`. */
 function bound<T extends string>(series: ObserverSeries<T>): ObserverSeries<T> {
@@ -183,7 +195,11 @@ function bound<T extends string>(series: ObserverSeries<T>): ObserverSeries<T> {
 export class Histogram<T extends string = string> extends PromMetric<T, HistogramMetric> {
   readonly type = 'histogram'
   constructor(config: HistogramConfiguration<T>) {
-    super('histogram', config, (desc) => new HistogramMetric(desc, context, config.buckets ?? defaultBuckets, null, true))
+    super(
+      'histogram',
+      config,
+      (desc) => new HistogramMetric(desc, context, config.buckets ?? defaultBuckets, null, true),
+    )
   }
   observe(value: number): void
   observe(labels: LabelValues<T>, value: number): void
@@ -220,7 +236,12 @@ const errorOf = (quantile: number): number => Math.min(quantile, 1 - quantile) /
 export class Summary<T extends string = string> extends PromMetric<T, SummaryMetric> {
   readonly type = 'summary'
   constructor(config: SummaryConfiguration<T>) {
-    const { percentiles = [0.01, 0.05, 0.5, 0.9, 0.95, 0.99, 0.999], maxAgeSeconds, ageBuckets, pruneAgedBuckets = false } = config
+    const {
+      percentiles = [0.01, 0.05, 0.5, 0.9, 0.95, 0.99, 0.999],
+      maxAgeSeconds,
+      ageBuckets,
+      pruneAgedBuckets = false,
+    } = config
     const objectives = [...percentiles].sort((a, b) => a - b).map((quantile) => [quantile, errorOf(quantile)] as const)
     const isWindow = maxAgeSeconds !== undefined && ageBuckets !== undefined
     const settings = {

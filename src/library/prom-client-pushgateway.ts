@@ -12,7 +12,11 @@ export class Pushgateway {
   readonly #options: RequestOptions
   readonly #requireJobName: boolean
   readonly #registry: Registry
-  constructor(url: string, options: (RequestOptions & { requireJobName?: boolean }) | null = {}, registry: Registry = register) {
+  constructor(
+    url: string,
+    options: (RequestOptions & { requireJobName?: boolean }) | null = {},
+    registry: Registry = register,
+  ) {
     const { requireJobName = true, ...rest } = options ?? {}
     this.#url = url
     this.#options = rest
@@ -48,16 +52,20 @@ export class Pushgateway {
       if (headers['Content-Encoding'] === 'gzip') body = gzipSync(body)
     }
     return new Promise((resolve, reject) => {
-      const request = (url.protocol === 'https:' ? https : http).request(url, { ...this.#options, method, headers }, (resp) => {
-        let text = ''
-        resp.setEncoding('utf8')
-        resp.on('data', (part: string) => (text += part))
-        resp.on('error', reject)
-        resp.on('end', () => {
-          if (resp.statusCode! >= 400) reject(new Error(`push failed with status ${resp.statusCode}, ${text}`))
-          else resolve({ resp, body: text })
-        })
-      })
+      const request = (url.protocol === 'https:' ? https : http).request(
+        url,
+        { ...this.#options, method, headers },
+        (resp) => {
+          let text = ''
+          resp.setEncoding('utf8')
+          resp.on('data', (part: string) => (text += part))
+          resp.on('error', reject)
+          resp.on('end', () => {
+            if (resp.statusCode! >= 400) reject(new Error(`push failed with status ${resp.statusCode}, ${text}`))
+            else resolve({ resp, body: text })
+          })
+        },
+      )
       request.on('error', reject)
       request.on('timeout', () => request.destroy(new Error('Pushgateway request timed out')))
       request.end(body)

@@ -1,4 +1,5 @@
-// The registry of prom-client. Its metrics are based on src/library/client, with the names and labels that prom-client allows.
+// The registry of prom-client. Its metrics are based on src/library/client, with the names and labels that prom-client
+// allows.
 import { TextWriter } from '../../protocols/exposition/text-writer.ts'
 import { SampleList } from '../../protocols/exposition/sample-list.ts'
 import type { FamilyWriter, RowLabels } from '../../protocols/exposition/family-writer.ts'
@@ -11,7 +12,8 @@ export type PrometheusContentType = 'text/plain; version=0.0.4; charset=utf-8'
 export type OpenMetricsContentType = 'application/openmetrics-text; version=1.0.0; charset=utf-8'
 export type RegistryContentType = PrometheusContentType | OpenMetricsContentType
 export const prometheusContentType: PrometheusContentType = 'text/plain; version=0.0.4; charset=utf-8'
-export const openMetricsContentType: OpenMetricsContentType = 'application/openmetrics-text; version=1.0.0; charset=utf-8'
+export const openMetricsContentType: OpenMetricsContentType =
+  'application/openmetrics-text; version=1.0.0; charset=utf-8'
 
 export type Aggregator = 'omit' | 'sum' | 'first' | 'min' | 'max' | 'average'
 export type MetricTypeName = 'counter' | 'gauge' | 'histogram' | 'summary'
@@ -19,7 +21,13 @@ export type MetricTypeName = 'counter' | 'gauge' | 'histogram' | 'summary'
 type ValueLabels<T extends string> = Partial<Record<T, string | number>> & Record<string, string | number>
 export type MetricValue<T extends string = string> = { value: number; labels: ValueLabels<T>; metricName?: string }
 /** A metric with its values. Also sent between the processes of a cluster. */
-export type MetricObject = { name: string; help: string; type: MetricTypeName; aggregator: Aggregator; values: MetricValue[] }
+export type MetricObject = {
+  name: string
+  help: string
+  type: MetricTypeName
+  aggregator: Aggregator
+  values: MetricValue[]
+}
 
 /** A member of a registry: a metric of this process, or the sum of several processes. */
 export interface Registered {
@@ -66,13 +74,16 @@ export class Registry<T extends RegistryContentType = RegistryContentType> {
   }
   getSingleMetricAsString(name: string): Promise<string> {
     const metric = this.#metrics.get(name)
-    return metric === undefined ? Promise.reject(new Error(`There is no metric ${name}`)) : this.#write([metric as Registered])
+    return metric === undefined
+      ? Promise.reject(new Error(`There is no metric ${name}`))
+      : this.#write([metric as Registered])
   }
   registerMetric(metric: Registered | ForeignMetric): void {
     // The metrics have a name, although prom-client's declarations do not mention it
     const named = metric as Registered
     const known = this.#metrics.get(named.name)
-    if (known !== undefined && known !== metric) throw new Error(`A metric with the name ${named.name} has already been registered.`)
+    if (known !== undefined && known !== metric)
+      throw new Error(`A metric with the name ${named.name} has already been registered.`)
     this.#metrics.set(named.name, named)
   }
   removeSingleMetric(name: string): void {
@@ -140,20 +151,26 @@ export class Registry<T extends RegistryContentType = RegistryContentType> {
     }))
     const text = new TextDecoder()
     const front =
-      listed.length === 0 ? '' : text.decode(writeFamilies(listed, openMetrics ? 'openmetrics' : 'text')).replace(/# EOF\n$/, '')
+      listed.length === 0
+        ? ''
+        : text.decode(writeFamilies(listed, openMetrics ? 'openmetrics' : 'text')).replace(/# EOF\n$/, '')
     return front + text.decode(out.finish())
   }
 }
 
 /** Adds labels to each series that does not have them. */
 function withLabels(out: TextWriter, defaults: Readonly<Record<string, unknown>>): FamilyWriter {
-  const all = Object.entries(defaults).map(([name, value]) => ({ name, text: utf8Bytes(`,${name}="${escapeValue(String(value))}"`) }))
+  const all = Object.entries(defaults).map(([name, value]) => ({
+    name,
+    text: utf8Bytes(`,${name}="${escapeValue(String(value))}"`),
+  }))
   let inner: RowLabels
   const labels: RowLabels = {
     putText(bytes, row) {
       const own = inner.pairs(row)
       for (const { name, text } of all) {
-        if (!own.some((label, i) => i % 2 === 0 && label === name && own[i + 1] !== '')) putBytes(bytes, text, 0, text.length)
+        if (!own.some((label, i) => i % 2 === 0 && label === name && own[i + 1] !== ''))
+          putBytes(bytes, text, 0, text.length)
       }
       inner.putText(bytes, row)
     },

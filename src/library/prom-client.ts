@@ -53,7 +53,8 @@ export type MetricObjectWithValues<V extends MetricValue = MetricValue> = Omit<M
 export type MetricValueWithName<T extends string> = MetricValue<T>
 export type Collector = () => void
 export type CollectFunction<T> = (this: T) => void | Promise<void>
-export type DefaultMetricsCollectorConfiguration<T extends RegistryContentType = RegistryContentType> = DefaultMetricsConfiguration<T>
+export type DefaultMetricsCollectorConfiguration<T extends RegistryContentType = RegistryContentType> =
+  DefaultMetricsConfiguration<T>
 export type Charset = 'utf-8'
 export type PrometheusMIME = 'text/plain'
 export type PrometheusMetricsVersion = '0.0.4'

@@ -1,4 +1,5 @@
-// For programs that cannot be scraped: sends the metrics of a registry to a Pushgateway, or to a Prometheus by remote write.
+// For programs that cannot be scraped: sends the metrics of a registry to a Pushgateway, or to a Prometheus by remote
+// write.
 import snappy from 'snappyjs'
 import { messageOf } from '../base/errors.ts'
 import { labelsFrom } from '../model/labels.ts'
@@ -23,7 +24,8 @@ async function send(
   options: SendOptions,
 ): Promise<void> {
   const { user, timeoutMs = 10_000 } = options
-  if (user !== undefined) headers['Authorization'] = `Basic ${Buffer.from(`${user.name}:${user.password}`).toString('base64')}`
+  if (user !== undefined)
+    headers['Authorization'] = `Basic ${Buffer.from(`${user.name}:${user.password}`).toString('base64')}`
   let response: Response
   try {
     const signal = AbortSignal.timeout(timeoutMs)
@@ -34,7 +36,8 @@ async function send(
     throw new SendError(`cannot ${method} ${url}: ${messageOf(cause)}`, 0, thrown)
   }
   const text = await response.text().catch(() => '')
-  if (!response.ok) throw new SendError(`cannot ${method} ${url}: ${response.status} ${text.trim().slice(0, 500)}`, response.status)
+  if (!response.ok)
+    throw new SendError(`cannot ${method} ${url}: ${response.status} ${text.trim().slice(0, 500)}`, response.status)
 }
 
 /** `status` is 0 if there was no response. */
@@ -86,7 +89,9 @@ export class Pusher {
 function pathPart(name: string, value: string): string {
   if (value === '') return `/${name}@base64/=`
   const changesPath = value.includes('/') || value === '.' || value === '..'
-  return changesPath ? `/${name}@base64/${Buffer.from(value).toString('base64url')}` : `/${name}/${encodeURIComponent(value)}`
+  return changesPath
+    ? `/${name}@base64/${Buffer.from(value).toString('base64url')}`
+    : `/${name}/${encodeURIComponent(value)}`
 }
 
 const retriesMax = 5
@@ -98,7 +103,10 @@ export class RemoteWriter {
   #timer: NodeJS.Timeout | null = null
   #sending: Promise<void> = Promise.resolve()
   /** @param options `labels` for all series, such as `job` and `instance`. */
-  constructor(registry: MetricRegistry, options: SendOptions & Readonly<{ url: string; labels?: Readonly<Record<string, string>> }>) {
+  constructor(
+    registry: MetricRegistry,
+    options: SendOptions & Readonly<{ url: string; labels?: Readonly<Record<string, string>> }>,
+  ) {
     this.#registry = registry
     this.#options = options
   }
@@ -121,12 +129,17 @@ export class RemoteWriter {
       return { labels: labelsFrom(own), family: family.name, value, timeMs: timeMs === 0 ? nowMs : timeMs }
     })
     const body = snappy.compress(encodeWriteV1(series, metadata))
-    const headers = { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy', 'X-Prometheus-Remote-Write-Version': '0.1.0' }
+    const headers = {
+      'Content-Type': 'application/x-protobuf',
+      'Content-Encoding': 'snappy',
+      'X-Prometheus-Remote-Write-Version': '0.1.0',
+    }
     for (let tried = 0; ; tried++) {
       try {
         return await send('POST', url, body, { ...headers }, this.#options)
       } catch (thrown) {
-        const isRetryable = thrown instanceof SendError && (thrown.status === 0 || thrown.status === 429 || thrown.status >= 500)
+        const isRetryable =
+          thrown instanceof SendError && (thrown.status === 0 || thrown.status === 429 || thrown.status >= 500)
         if (!isRetryable || tried === retriesMax) throw thrown
         await new Promise((resolve) => setTimeout(resolve, 100 * 2 ** tried))
       }

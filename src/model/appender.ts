@@ -3,14 +3,21 @@ import { hasRepeatedName, type Labels } from './labels.ts'
 import type { Origin } from './senders/sample-origin.ts'
 import type { LimitCause } from './series-limits.ts'
 
-/** Identifies a series towards the storage. It is opened once with the labels, and then used in columns. An unsigned 32-bit number. */
+/**
+ * Identifies a series towards the storage. It is opened once with the labels, and then used in columns. An unsigned
+ * 32-bit number.
+ */
 export type SeriesHandle = number
 
 /**
- * The only way to write to the storage, used by scrapes, rules and remote write. Every sample is written to the log before it is applied.
+ * The only way to write to the storage, used by scrapes, rules and remote write. Every sample is written to the log
+ * before it is applied.
  */
 export interface Appender {
-  /** Throws UNAVAILABLE if the storage is behind. Receivers ask before they decode, because opening series adds to the backlog. */
+  /**
+   * Throws UNAVAILABLE if the storage is behind. Receivers ask before they decode, because opening series adds to the
+   * backlog.
+   */
   admit?(): void
   /**
    * Opens a handle for a label set. This is fast enough for each new line of a scrape.
@@ -18,16 +25,22 @@ export interface Appender {
    * @param isExempt no series limit refuses the series.
    */
   open(labels: Labels, isExempt?: boolean): SeriesHandle
-  /** Like `open`, with canonical label bytes (src/model/label-bytes.ts), for callers that have no strings. The bytes are copied. */
+  /**
+   * Like `open`, with canonical label bytes (src/model/label-bytes.ts), for callers that have no strings. The bytes are
+   * copied.
+   */
   openBytes(labels: Uint8Array): SeriesHandle
-  /** Whether a limit has refused the series. Its samples are then dropped; to try again, release the handle and open another one. */
+  /**
+   * Whether a limit has refused the series. Its samples are then dropped; to try again, release the handle and open
+   * another one.
+   */
   isRefused(handle: SeriesHandle): boolean
   /** Releases a handle, which must not be used again. Earlier appends are not affected. */
   release(handle: SeriesHandle): void
   /**
-   * Appends a batch. The batch is copied before the call returns, so the caller may reuse its columns and buckets at once.
-   * Resolves when the batch is durable and, unless this takes too long, applied. Rejects with PromhiveError STORAGE_FULL or UNAVAILABLE;
-   * the batch may then be stored or not.
+   * Appends a batch. The batch is copied before the call returns, so the caller may reuse its columns and buckets at
+   * once. Resolves when the batch is durable and, unless this takes too long, applied. Rejects with PromhiveError
+   * STORAGE_FULL or UNAVAILABLE; the batch may then be stored or not.
    */
   append(batch: SampleBatch): Promise<AppendResult>
 }
@@ -49,17 +62,31 @@ export type SampleBatch = Readonly<{
   /** Default: plain. */
   origin?: Origin
   /**
-   * The times of start zeros, each of which directly precedes its sample. They have the origin `synthetic`, and their refusal is not
-   * reported. The map is not copied, so it must not be reused.
+   * The times of start zeros, each of which directly precedes its sample. They have the origin `synthetic`, and their
+   * refusal is not reported. The map is not copied, so it must not be reused.
    */
   zeros?: Map<SeriesHandle, Set<number>>
   /** Default: the batch becomes visible on its own. */
   transaction?: Transaction | undefined
 }>
-export type HistogramSample = Readonly<{ handle: SeriesHandle; timeMs: number; histogram: Histogram; startTimeMs?: number }>
-export type ExemplarSample = Readonly<{ handle: SeriesHandle; labels: Labels; value: number; timeMs: number; hasTime: boolean }>
+export type HistogramSample = Readonly<{
+  handle: SeriesHandle
+  timeMs: number
+  histogram: Histogram
+  startTimeMs?: number
+}>
+export type ExemplarSample = Readonly<{
+  handle: SeriesHandle
+  labels: Labels
+  value: number
+  timeMs: number
+  hasTime: boolean
+}>
 
-/** Makes several appends visible to queries together: once its creator has left it, and all of them have ended. Nothing is rolled back. */
+/**
+ * Makes several appends visible to queries together: once its creator has left it, and all of them have ended. Nothing
+ * is rolled back.
+ */
 export class Transaction {
   #members = 1
   get isOpen(): boolean {

@@ -1,5 +1,6 @@
-// Bucket arrays for histograms that only pass through a write or a query. An array with its own buffer costs more to allocate than
-// the rest of decoding, so these are views of shared pages. Whoever keeps one for long must copy it, because it holds its whole page.
+// Bucket arrays for histograms that only pass through a write or a query. An array with its own buffer costs more to
+// allocate than the rest of decoding, so these are views of shared pages. Whoever keeps one for long must copy it,
+// because it holds its whole page.
 import type { Histogram } from './histogram.ts'
 
 const pageBytes = 16 << 10
@@ -20,7 +21,10 @@ export function pooledBuckets(length: number): Float64Array {
   return new Float64Array(page, usedBytes - bytes, length)
 }
 
-/** A copy that holds no page. Bounds outside of a page stay shared, because queries reserve no memory for a copy in each sample. */
+/**
+ * A copy that holds no page. Bounds outside of a page stay shared, because queries reserve no memory for a copy in each
+ * sample.
+ */
 export function unpooled(histogram: Histogram): Histogram {
   const own = (buckets: Float64Array): Float64Array => (buckets.length === 0 ? none : buckets.slice())
   const { positiveBuckets, negativeBuckets, customBounds } = histogram

@@ -1,6 +1,6 @@
 /**
- * A Kahan–Neumaier sum with the value `sum + rest`. Bit-equal to prometheus util/kahansum: an infinite sum drops the rest.
- * Loops over columns keep sum and rest in local variables instead.
+ * A Kahan–Neumaier sum with the value `sum + rest`. Bit-equal to prometheus util/kahansum: an infinite sum drops the
+ * rest. Loops over columns keep sum and rest in local variables instead.
  */
 export class Compensated {
   sum = 0

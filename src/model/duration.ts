@@ -1,4 +1,5 @@
-// Durations as Prometheus writes them in configuration, PromQL and templates: `1h30m`, `5m`, `250ms`. Whole milliseconds.
+// Durations as Prometheus writes them in configuration, PromQL and templates: `1h30m`, `5m`, `250ms`. Whole
+// milliseconds.
 
 import { quote } from './labels.ts'
 
@@ -17,7 +18,8 @@ const units: readonly (readonly [name: string, ms: number])[] = [
 export const durationMsMax = 9_223_372_036_854
 
 /**
- * Parses `1h30m`, `0`, `1y2w3d4h5m6s7ms`. Signs, fractions and spaces are not allowed. Each unit may occur once, the largest first.
+ * Parses `1h30m`, `0`, `1y2w3d4h5m6s7ms`. Signs, fractions and spaces are not allowed. Each unit may occur once, the
+ * largest first.
  * @returns ms ≥ 0, and the problem in Prometheus' words, or null. If there is a problem, ms is 0.
  * @see prometheus/common model.ParseDuration
  */
@@ -56,7 +58,8 @@ function failed(problem: string): { ms: number; problem: string } {
 }
 
 /**
- * Prints milliseconds without fractions: `0s`, `1h30m`, `90d`, `2w`. Years and weeks are used only if there is no remainder.
+ * Prints milliseconds without fractions: `0s`, `1h30m`, `90d`, `2w`. Years and weeks are used only if there is no
+ * remainder.
  * @see prometheus/common model.Duration.String
  */
 export function printDuration(ms: number): string {

@@ -1,13 +1,23 @@
 import { durationMsMax } from './duration.ts'
 
-const goUnitsMs: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, µs: 1e-3, μs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 }
+const goUnitsMs: Readonly<Record<string, number>> = {
+  ns: 1e-6,
+  us: 1e-3,
+  µs: 1e-3,
+  μs: 1e-3,
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+}
 
 /** Parses Go's durations (`1.5h`, `-10s`) for flags that use them. Returns milliseconds. @see Go time.ParseDuration */
 export function readGoDuration(text: string): number | { problem: string } {
   const match = /^([-+]?)((?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+|0)$/.exec(text)
   if (match === null) return { problem: `time: invalid duration ${JSON.stringify(text)}` }
   let ms = 0
-  for (const [, count, unit] of match[2]!.matchAll(/(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g)) ms += Number(count) * goUnitsMs[unit!]!
+  for (const [, count, unit] of match[2]!.matchAll(/(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g))
+    ms += Number(count) * goUnitsMs[unit!]!
   // Removes the rounding error of the products: 1.1h would be 3960000.0000000005 ms
   ms = Number(ms.toPrecision(15))
   if (ms > durationMsMax) return { problem: `time: invalid duration ${JSON.stringify(text)}` }
@@ -23,5 +33,9 @@ export function printGoDuration(durationMs: number): string {
   const hours = Math.floor(ms / 3_600_000)
   const minutes = Math.floor((ms % 3_600_000) / 60_000)
   const seconds = `${Math.round(ms % 60_000) / 1000}s`
-  return hours > 0 ? `${sign}${hours}h${minutes}m${seconds}` : minutes > 0 ? `${sign}${minutes}m${seconds}` : sign + seconds
+  return hours > 0
+    ? `${sign}${hours}h${minutes}m${seconds}`
+    : minutes > 0
+      ? `${sign}${minutes}m${seconds}`
+      : sign + seconds
 }

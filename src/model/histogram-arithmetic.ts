@@ -1,9 +1,19 @@
 // Arithmetic of native histograms. Every operation returns a new histogram and leaves its arguments unchanged,
 // so that samples can be shared.
-// Source: prometheus model/histogram/float_histogram.go. Sums are compensated (Kahan–Neumaier) wherever Prometheus does so.
+// Source: prometheus model/histogram/float_histogram.go. Sums are compensated (Kahan–Neumaier) wherever Prometheus does
+// so.
 import { counterReset, customBucketsSchema, type CounterReset, type Histogram, type Span } from './histogram.ts'
 import { bucketBound, exponentialBound, isExponentialSchema } from './histogram-bounds.ts'
-import { noBuckets, noSpans, reduceSide, sideOf, spansAlike, spansMatch, spansOf, type Side } from './histogram-buckets.ts'
+import {
+  noBuckets,
+  noSpans,
+  reduceSide,
+  sideOf,
+  spansAlike,
+  spansMatch,
+  spansOf,
+  type Side,
+} from './histogram-buckets.ts'
 import { Compensated } from './compensated.ts'
 
 export type MutableHistogram = { -readonly [K in keyof Histogram]: Histogram[K] }
@@ -79,7 +89,10 @@ export function add(a: Histogram, b: Histogram): Combined<Histogram> | null {
   return combine(a, b, 1)
 }
 
-/** a − b, with the counter reset hint of an addition. Null if one histogram has exponential and the other custom buckets. */
+/**
+ * a − b, with the counter reset hint of an addition. Null if one histogram has exponential and the other custom
+ * buckets.
+ */
 export function subtract(a: Histogram, b: Histogram): Combined<Histogram> | null {
   return combine(a, b, -1)
 }
@@ -98,7 +111,11 @@ function combine(a: Histogram, b: Histogram, sign: 1 | -1): Combined<Histogram> 
   const resetCollision = hint === collision
   if (custom) {
     if (boundsMatch(a.customBounds, b.customBounds)) {
-      setSide(out, true, mergeSides(a.positiveSpans, a.positiveBuckets, sideOf(a, true), b.positiveSpans, sideOf(b, true), sign))
+      setSide(
+        out,
+        true,
+        mergeSides(a.positiveSpans, a.positiveBuckets, sideOf(a, true), b.positiveSpans, sideOf(b, true), sign),
+      )
       return { result: out, resetCollision, boundsReconciled: false }
     }
     const bounds = commonBounds(a.customBounds, b.customBounds)
@@ -263,7 +280,10 @@ export function populated(values: Float64Array, rest: Float64Array): { values: S
   return { values: { spans, counts: counts.slice(0, n) }, rest: { spans, counts: rests.slice(0, n) } }
 }
 
-/** Count, threshold and compensation of a zero bucket that is widened to `threshold`, or further if this is within a populated bucket. */
+/**
+ * Count, threshold and compensation of a zero bucket that is widened to `threshold`, or further if this is within a
+ * populated bucket.
+ */
 export function zeroCountFor(
   histogram: Histogram,
   compensation: Histogram | null,
@@ -277,7 +297,8 @@ export function zeroCountFor(
     let widened = false
     for (const positive of sides) {
       const side = sideOf(histogram, positive)
-      const sideRest = compensation === null ? null : positive ? compensation.positiveBuckets : compensation.negativeBuckets
+      const sideRest =
+        compensation === null ? null : positive ? compensation.positiveBuckets : compensation.negativeBuckets
       for (let i = 0; i < side.indexes.length; i++) {
         if (bucketBound(side.indexes[i]! - 1, schema, null) >= threshold) break
         kahan.add(side.counts[i]!)
@@ -297,7 +318,10 @@ export function zeroCountFor(
   }
 }
 
-/** Widens the zero buckets of two histograms until they are equal. The other histogram is not changed; its new zero count is returned. */
+/**
+ * Widens the zero buckets of two histograms until they are equal. The other histogram is not changed; its new zero
+ * count is returned.
+ */
 export function reconcileZero(
   value: Histogram,
   compensation: Histogram | null,
@@ -316,7 +340,10 @@ export function reconcileZero(
     }
     if (otherThreshold > value.zeroThreshold) {
       const wider = zeroCountFor(value, compensation, otherThreshold)
-      const trimmed = withoutZeroBuckets({ ...value, zeroCount: wider.count, zeroThreshold: wider.threshold }, compensation)
+      const trimmed = withoutZeroBuckets(
+        { ...value, zeroCount: wider.count, zeroThreshold: wider.threshold },
+        compensation,
+      )
       value = trimmed.value
       compensation = trimmed.compensation === null ? null : { ...trimmed.compensation, zeroCount: wider.rest }
     }
@@ -325,12 +352,16 @@ export function reconcileZero(
 }
 
 /** Removes empty buckets, and those within the zero bucket. */
-function withoutZeroBuckets(value: Histogram, compensation: Histogram | null): { value: Histogram; compensation: Histogram | null } {
+function withoutZeroBuckets(
+  value: Histogram,
+  compensation: Histogram | null,
+): { value: Histogram; compensation: Histogram | null } {
   const out: MutableHistogram = { ...value }
   const rest: MutableHistogram | null = compensation === null ? null : { ...compensation }
   for (const positive of sides) {
     const side = sideOf(value, positive)
-    const sideRest = compensation === null ? null : positive ? compensation.positiveBuckets : compensation.negativeBuckets
+    const sideRest =
+      compensation === null ? null : positive ? compensation.positiveBuckets : compensation.negativeBuckets
     const indexes = new Int32Array(side.indexes.length)
     const counts = new Float64Array(side.indexes.length)
     const rests = new Float64Array(side.indexes.length)
@@ -353,7 +384,13 @@ function withoutZeroBuckets(value: Histogram, compensation: Histogram | null): {
 /** Converts a histogram to a lower resolution. As in Prometheus, the result has no counter reset hint. */
 export function copyToSchema(histogram: Histogram, schema: number): Histogram {
   if (schema === histogram.schema) return histogram
-  const out: MutableHistogram = { ...histogram, isFloat: true, schema, counterReset: counterReset.unknown, customBounds: null }
+  const out: MutableHistogram = {
+    ...histogram,
+    isFloat: true,
+    schema,
+    counterReset: counterReset.unknown,
+    customBounds: null,
+  }
   for (const positive of sides) {
     const side = reduceSide(sideOf(histogram, positive), histogram.schema, schema)
     setSide(out, positive, { spans: spansOf(side.indexes, side.indexes.length), counts: side.counts.slice() })
@@ -379,7 +416,8 @@ export function compact(histogram: Histogram, emptyMax = 0): Histogram {
 function compactSide(spans: readonly Span[], counts: Float64Array, emptyMax: number): SpannedSide | null {
   let clean = true
   for (let i = 0; clean && i < counts.length; i++) clean = counts[i] !== 0
-  for (let i = 0; clean && i < spans.length; i++) clean = spans[i]!.length > 0 && (i === 0 || spans[i]!.offset > emptyMax)
+  for (let i = 0; clean && i < spans.length; i++)
+    clean = spans[i]!.length > 0 && (i === 0 || spans[i]!.offset > emptyMax)
   if (clean) return null
   const side = { indexes: new Int32Array(counts.length), counts }
   let at = 0
@@ -411,7 +449,10 @@ function compactSide(spans: readonly Span[], counts: Float64Array, emptyMax: num
   return { spans: spansOf(indexes, n), counts: kept }
 }
 
-/** Whether two histograms have the same data, bit by bit. Spans may be divided differently. The counter reset hint is ignored. */
+/**
+ * Whether two histograms have the same data, bit by bit. Spans may be divided differently. The counter reset hint is
+ * ignored.
+ */
 export function equals(a: Histogram, b: Histogram): boolean {
   if (a === b) return true
   return (
@@ -449,8 +490,8 @@ function isInfinite(value: number): boolean {
 }
 
 /**
- * The size of a histogram for --query.max-samples, in units of 16 bytes, calculated like Prometheus: its Go struct, spans, counts, bounds
- * and a timestamp.
+ * The size of a histogram for --query.max-samples, in units of 16 bytes, calculated like Prometheus: its Go struct,
+ * spans, counts, bounds and a timestamp.
  */
 export function histogramSize(histogram: Histogram): number {
   const elements =

@@ -1,11 +1,12 @@
 // Bucket boundaries of native histograms.
 //
-//   exponential schema s in −4 … 8: bucket i is (base^(i−1), base^i] with base = 2^(2^−s); the boundary of i is 2^(i / 2^s)
+//   exponential schema s in −4 … 8: bucket i is (base^(i−1), base^i] with base = 2^(2^−s); the boundary of i is 2^(i /
+//   2^s)
 //   custom buckets (schema −53):    bucket i is (bounds[i−1], bounds[i]], the first from −Inf, the last to +Inf
 //
-// Source: prometheus model/histogram/generic.go. The fractions of schema 8 are computed once with big integers; lower schemas use every
-// 2nd, 4th, … of them. The numbers in Prometheus' own table differ from the nearest doubles by up to four units in the last place.
-// Since answers show all digits of the boundaries, these deviations are applied.
+// Source: prometheus model/histogram/generic.go. The fractions of schema 8 are computed once with big integers; lower
+// schemas use every 2nd, 4th, … of them. The numbers in Prometheus' own table differ from the nearest doubles by up to
+// four units in the last place. Since answers show all digits of the boundaries, these deviations are applied.
 import { customBucketsSchema } from './histogram.ts'
 
 export const exponentialSchemaMin = -4
@@ -15,7 +16,10 @@ export function isExponentialSchema(schema: number): boolean {
   return schema >= exponentialSchemaMin && schema <= exponentialSchemaMax
 }
 
-/** How far Prometheus' fractions are below the exact ones, in units of 2^-53. Each digit is one entry, and 2 stands for 0. */
+/**
+ * How far Prometheus' fractions are below the exact ones, in units of 2^-53. Each digit is one entry, and 2 stands for
+ * 0.
+ */
 const deviations =
   '2222223222322222223422333333333322322232233322332233213322332233' +
   '2222223333443243223222322223222222232122324422332333223232443333' +
@@ -49,7 +53,10 @@ function squareRoot(n: bigint): bigint {
   }
 }
 
-/** The boundary of an exponential bucket. The last bucket for finite numbers ends at the largest double, the one after it at +Inf. */
+/**
+ * The boundary of an exponential bucket. The last bucket for finite numbers ends at the largest double, the one after
+ * it at +Inf.
+ */
 export function exponentialBound(index: number, schema: number): number {
   if (schema < 0) {
     const exponent = index * 2 ** -schema
@@ -67,7 +74,10 @@ function powerOfTwo(exponent: number): number {
   return exponent > 1023 ? Infinity : 2 ** exponent
 }
 
-/** The upper bound of the positive bucket `index`. With custom buckets, −1 gives −Inf, and the number of bounds gives +Inf. */
+/**
+ * The upper bound of the positive bucket `index`. With custom buckets, −1 gives −Inf, and the number of bounds gives
+ * +Inf.
+ */
 export function bucketBound(index: number, schema: number, customBounds: Float64Array | null): number {
   if (schema !== customBucketsSchema) return exponentialBound(index, schema)
   if (index < 0) return -Infinity

@@ -1,6 +1,6 @@
 // The buckets of a native histogram, by index, or as (lower, upper, count) from the lowest to the highest.
-// Chunks and protocols have spans, which are converted to explicit indexes here. The indexes are cached for each list of spans, because all
-// samples of a chunk share one.
+// Chunks and protocols have spans, which are converted to explicit indexes here. The indexes are cached for each list
+// of spans, because all samples of a chunk share one.
 import { assert } from '../base/assert.ts'
 import { customBucketsSchema, type Histogram, type Span } from './histogram.ts'
 import { bucketBound, reducedIndex } from './histogram-bounds.ts'
@@ -10,7 +10,10 @@ export const noBuckets = new Float64Array(0)
 
 const indexesOfSpans = new WeakMap<readonly Span[], Int32Array>()
 
-/** The bucket index of each count, ascending. `length` is the number of counts; invalid spans never exceed it. Must not be changed. */
+/**
+ * The bucket index of each count, ascending. `length` is the number of counts; invalid spans never exceed it. Must not
+ * be changed.
+ */
 function bucketIndexes(spans: readonly Span[], length: number): Int32Array {
   const known = indexesOfSpans.get(spans)
   if (known !== undefined && known.length === length) return known
@@ -92,7 +95,10 @@ export function reduceSide(side: Side, from: number, to: number): Side {
   return { indexes: indexes.subarray(0, n), counts: counts.subarray(0, n) }
 }
 
-/** Buckets in ascending order. The object is reused. inclusive: 0 (lower, upper], 1 [lower, upper), 2 (lower, upper), 3 [lower, upper]. */
+/**
+ * Buckets in ascending order. The object is reused. inclusive: 0 (lower, upper], 1 [lower, upper), 2 (lower, upper), 3
+ * [lower, upper].
+ */
 export class BucketList {
   length = 0
   lower = new Float64Array(64)
@@ -108,8 +114,9 @@ export class BucketList {
     this.inclusive = new Uint8Array(capacity)
   }
   /**
-   * Fills the list with all buckets: negative ones from the lowest, the zero bucket if its count is above 0, then positive ones.
-   * Buckets that overlap the zero bucket are cut at the zero threshold, as in Prometheus' AllBucketIterator.
+   * Fills the list with all buckets: negative ones from the lowest, the zero bucket if its count is above 0, then
+   * positive ones. Buckets that overlap the zero bucket are cut at the zero threshold, as in Prometheus'
+   * AllBucketIterator.
    */
   fill(histogram: Histogram): void {
     const { schema, zeroThreshold, customBounds } = histogram

@@ -48,7 +48,10 @@ function checkCustom(histogram: Histogram): string | null {
   }
   if (bounds[bounds.length - 1] === Infinity)
     return 'custom buckets: last +Inf bound must not be explicitly defined: histogram custom bounds must be finite'
-  const spans = prefixed('custom buckets: ', checkSpans(histogram.positiveSpans, histogram.positiveBuckets.length, false))
+  const spans = prefixed(
+    'custom buckets: ',
+    checkSpans(histogram.positiveSpans, histogram.positiveBuckets.length, false),
+  )
   if (spans !== null) return spans
   let covered = 0
   for (const span of histogram.positiveSpans) covered += span.offset + span.length

@@ -1,12 +1,15 @@
 // Converts classic histograms (…_bucket, …_sum, …_count) to native ones with custom buckets.
-// Source: prometheus util/convertnhcb; used by scraping (`convert_classic_histograms_to_nhcb`) and by promqltest's load_with_nhcb.
+// Source: prometheus util/convertnhcb; used by scraping (`convert_classic_histograms_to_nhcb`) and by promqltest's
+// load_with_nhcb.
 import { counterReset, customBucketsSchema, type Histogram } from './histogram.ts'
 import { compact } from './histogram-arithmetic.ts'
 import { noBuckets, noSpans } from './histogram-buckets.ts'
 
 export type ClassicSuffix = 'bucket' | 'sum' | 'count'
 
-/** Which part of a classic histogram a metric name stands for, and the name without its suffix; null for any other name. */
+/**
+ * Which part of a classic histogram a metric name stands for, and the name without its suffix; null for any other name.
+ */
 export function classicPart(name: string): { part: ClassicSuffix; base: string } | null {
   if (name.endsWith('_bucket')) return { part: 'bucket', base: name.slice(0, -7) }
   if (name.endsWith('_sum')) return { part: 'sum', base: name.slice(0, -4) }

@@ -7,8 +7,8 @@ import type { SampleColumns } from './samples.ts'
 const sides = [true, false] as const
 
 /**
- * Whether the counter was reset between `previous` and `current`. If the hint does not tell, this is the case if a count fell, a populated
- * bucket disappeared, the resolution rose, or the zero bucket shrank.
+ * Whether the counter was reset between `previous` and `current`. If the hint does not tell, this is the case if a
+ * count fell, a populated bucket disappeared, the resolution rose, or the zero bucket shrank.
  */
 export function detectReset(current: Histogram, previous: Histogram): boolean {
   if (current.counterReset === counterReset.reset) return true
@@ -41,7 +41,11 @@ export function detectReset(current: Histogram, previous: Histogram): boolean {
       continue
     }
     const a = dropWithinZero(sideOf(current, positive), current.schema, current.zeroThreshold)
-    const b = dropWithinZero(reduceSide(sideOf(previous, positive), previous.schema, current.schema), current.schema, current.zeroThreshold)
+    const b = dropWithinZero(
+      reduceSide(sideOf(previous, positive), previous.schema, current.schema),
+      current.schema,
+      current.zeroThreshold,
+    )
     for (let i = 0, j = 0; j < b.indexes.length; j++) {
       while (i < a.indexes.length && a.indexes[i]! < b.indexes[j]!) i++
       if (i < a.indexes.length && a.indexes[i] === b.indexes[j]) {
@@ -82,7 +86,12 @@ export function forgetResets({ histograms, length }: SampleColumns, from: number
   if (histograms === null) return
   for (let i = from; i < length; i++) {
     const histogram = histograms[i] ?? null
-    if (histogram === null || histogram.counterReset === counterReset.unknown || histogram.counterReset === counterReset.gauge) continue
+    if (
+      histogram === null ||
+      histogram.counterReset === counterReset.unknown ||
+      histogram.counterReset === counterReset.gauge
+    )
+      continue
     histograms[i] = { ...histogram, counterReset: counterReset.unknown }
   }
 }

@@ -1,4 +1,5 @@
-// Sums of native histograms with compensated rounding (Kahan–Neumaier) in every count. Source: prometheus FloatHistogram.KahanAdd.
+// Sums of native histograms with compensated rounding (Kahan–Neumaier) in every count. Source: prometheus
+// FloatHistogram.KahanAdd.
 import { unpooled } from './bucket-pool.ts'
 import { Compensated } from './compensated.ts'
 import { counterReset, type Histogram } from './histogram.ts'
@@ -81,7 +82,15 @@ export function addToSum(sum: HistogramSum, other: Histogram): Combined<Histogra
       setSide(compensation, true, both.rest)
       return { result: { value, compensation }, resetCollision, boundsReconciled: true }
     }
-    addSideToSum(value, compensation, sideOf(value, true), compensation.positiveBuckets, sideOf(other, true), null, true)
+    addSideToSum(
+      value,
+      compensation,
+      sideOf(value, true),
+      compensation.positiveBuckets,
+      sideOf(other, true),
+      null,
+      true,
+    )
     return { result: { value, compensation }, resetCollision, boundsReconciled: false }
   }
   const schema = Math.min(a.schema, other.schema)
@@ -92,7 +101,8 @@ export function addToSum(sum: HistogramSum, other: Histogram): Combined<Histogra
     let otherSide = theirs.side
     let otherRest = theirs.rest
     const kept = dropWithinZero(otherSide, schema, value.zeroThreshold)
-    if (kept !== otherSide && otherRest !== null) otherRest = otherRest.subarray(otherSide.counts.length - kept.counts.length)
+    if (kept !== otherSide && otherRest !== null)
+      otherRest = otherRest.subarray(otherSide.counts.length - kept.counts.length)
     otherSide = kept
     addSideToSum(value, compensation, own.side, own.rest!, otherSide, otherRest, positive)
   }
@@ -166,14 +176,23 @@ function addSideToSum(
   setSide(compensation, positive, { spans, counts: n === rest.length ? rest : rest.slice(0, n) })
 }
 
-function reduceCompensated(side: Side, rest: Float64Array | null, from: number, to: number): { side: Side; rest: Float64Array | null } {
+function reduceCompensated(
+  side: Side,
+  rest: Float64Array | null,
+  from: number,
+  to: number,
+): { side: Side; rest: Float64Array | null } {
   if (from === to) return { side, rest }
   const reduced = reduceSide(side, from, to)
   const counts = new Float64Array(reduced.indexes.length)
   const restOut = new Float64Array(reduced.indexes.length)
   let n = -1
   for (let i = 0; i < side.indexes.length; i++) {
-    const index = reduceSide({ indexes: side.indexes.subarray(i, i + 1), counts: side.counts.subarray(i, i + 1) }, from, to).indexes[0]!
+    const index = reduceSide(
+      { indexes: side.indexes.subarray(i, i + 1), counts: side.counts.subarray(i, i + 1) },
+      from,
+      to,
+    ).indexes[0]!
     if (n >= 0 && reduced.indexes[n] === index) {
       kahan.set(counts[n]!, restOut[n]!)
       kahan.add(side.counts[i]!)

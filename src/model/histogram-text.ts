@@ -1,4 +1,5 @@
-// Prints native histograms: `{count:3, sum:6, (1,2]:3}` in label values and logs, `{{schema:0 count:3 sum:6 buckets:[3]}}` in test files.
+// Prints native histograms: `{count:3, sum:6, (1,2]:3}` in label values and logs,
+// `{{schema:0 count:3 sum:6 buckets:[3]}}` in test files.
 // Source: prometheus FloatHistogram.String and TestExpression.
 import { counterReset, type Histogram, type Span } from './histogram.ts'
 import { compact, usesCustomBuckets } from './histogram-arithmetic.ts'

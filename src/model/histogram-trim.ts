@@ -1,5 +1,6 @@
-// PromQL's `</` and `>/`, which remove the observations above or below a value from a histogram. A bucket that contains the value is
-// divided by interpolation, and the sum is estimated from the middles of the buckets. Source: prometheus FloatHistogram.TrimBuckets.
+// PromQL's `</` and `>/`, which remove the observations above or below a value from a histogram. A bucket that contains
+// the value is divided by interpolation, and the sum is estimated from the middles of the buckets. Source: prometheus
+// FloatHistogram.TrimBuckets.
 import type { Histogram } from './histogram.ts'
 import { compact, usesCustomBuckets, type MutableHistogram } from './histogram-arithmetic.ts'
 import { bucketBound } from './histogram-bounds.ts'
@@ -74,7 +75,12 @@ export function trimHistogram(histogram: Histogram, at: number, keepBelow: boole
 
 type Part = Readonly<{ count: number; middle: number }>
 
-function splitZero(histogram: Histogram, at: number, keepBelow: boolean, populated: { positive: boolean; negative: boolean }): Part {
+function splitZero(
+  histogram: Histogram,
+  at: number,
+  keepBelow: boolean,
+  populated: { positive: boolean; negative: boolean },
+): Part {
   const upper = populated.negative && !populated.positive ? 0 : histogram.zeroThreshold
   const lower = populated.positive && !populated.negative ? 0 : -histogram.zeroThreshold
   const all = { count: histogram.zeroCount, middle: (lower + upper) / 2 }
@@ -113,7 +119,8 @@ function splitInfinite(lower: number, upper: number, count: number, at: number, 
       return upper <= 0 ? { count, middle: at } : { count: 0, middle: finite(upper) }
     }
     if (at <= lower) return { count, middle: 0 }
-    if (at >= 0 && upper > at && upper !== Infinity) return { count: count * (1 - at / upper), middle: (at + upper) / 2 }
+    if (at >= 0 && upper > at && upper !== Infinity)
+      return { count: count * (1 - at / upper), middle: (at + upper) / 2 }
     return { count: 0, middle: finite(upper) }
   }
   if (keepBelow) return { count: 0, middle: finite(lower) }

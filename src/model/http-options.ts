@@ -21,11 +21,18 @@ export type HttpClientOptions = Readonly<{
   roundRobinDns?: boolean
   /** Limits that are stricter than the client's own. */
   connections?: ConnectionLimits
-  httpHeaders?: Readonly<Record<string, Readonly<{ values: readonly string[]; secrets: readonly string[]; files: readonly string[] }>>>
+  httpHeaders?: Readonly<
+    Record<string, Readonly<{ values: readonly string[]; secrets: readonly string[]; files: readonly string[] }>>
+  >
 }>
 
 /** For connections with HTTP/1.1. Infinity: no further limit. */
-export type ConnectionLimits = Readonly<{ idleMs: number; idlePerHostMax: number; connectTimeoutMs: number; handshakeTimeoutMs: number }>
+export type ConnectionLimits = Readonly<{
+  idleMs: number
+  idlePerHostMax: number
+  connectTimeoutMs: number
+  handshakeTimeoutMs: number
+}>
 
 export type TlsOptions = Readonly<{
   ca: string
@@ -80,7 +87,8 @@ export type OAuth2Options = Readonly<{
 export const defaultHttpClientOptions: HttpClientOptions = { followRedirects: true, enableHttp2: true }
 
 /**
- * The proxy of the environment. Metadata services of clouds are asked without a proxy, because they would answer about the proxy's machine.
+ * The proxy of the environment. Metadata services of clouds are asked without a proxy, because they would answer about
+ * the proxy's machine.
  */
 export const environmentProxy = {
   proxyFromEnvironment: true,

@@ -2,7 +2,8 @@
 //
 //   page ┌ written ┐  page ┌ written ┐  page ┌ written │ room ┐      parts() are views of the pages, in order
 //
-// Numbers, times and escapes are the same, byte for byte, as those of prometheus web/api/v1/json_codec.go and util/jsonutil.
+// Numbers, times and escapes are the same, byte for byte, as those of prometheus web/api/v1/json_codec.go and
+// util/jsonutil.
 import { viewOf } from '../base/byte-ranges.ts'
 import { labelTexts } from './label-texts.ts'
 import type { Labels } from './labels.ts'
@@ -39,7 +40,10 @@ export class JsonBytes {
     return this.at === 0 && this.#parts.length > 0 ? this.#parts : [...this.#parts, this.bytes.subarray(0, this.at)]
   }
 
-  /** Removes the full pages and returns them, so that they can be sent while the rest is written. They still count in `length`. */
+  /**
+   * Removes the full pages and returns them, so that they can be sent while the rest is written. They still count in
+   * `length`.
+   */
   takeFullParts(): Uint8Array[] {
     return this.#parts.splice(0)
   }
@@ -224,8 +228,8 @@ export function readyText(write: (out: JsonBytes) => void): ReadyText {
 }
 
 /**
- * Longest text of a sample value with its quotes: 17 digits, a sign, a point, and up to 5 zeros before or 4 behind the digits,
- * or an exponent.
+ * Longest text of a sample value with its quotes: 17 digits, a sign, a point, and up to 5 zeros before or 4 behind the
+ * digits, or an exponent.
  */
 export const sampleBytesMax = 40
 
@@ -263,8 +267,8 @@ export function writeSample(bytes: Uint8Array, start: number, value: number): nu
       bytes[at++] = 34
       return at
     }
-    // Numbers with up to 6 decimals: if the value in millionths is a whole number below 10^15 that gives the same double,
-    // its digits are the shortest
+    // Numbers with up to 6 decimals: if the value in millionths is a whole number below 10^15 that gives the same
+    // double, its digits are the shortest
     if (size < 1e9 && size >= 1e-6) {
       const millionths = Math.round(size * 1e6)
       if (millionths / 1e6 === size) {
@@ -308,7 +312,10 @@ function writeMillionths(bytes: Uint8Array, start: number, millionths: number): 
 
 const encoder = new TextEncoder()
 
-/** Go has no short form for these two escapes. All escapes are matched, so that an escaped backslash is not taken for the start of one. */
+/**
+ * Go has no short form for these two escapes. All escapes are matched, so that an escaped backslash is not taken for
+ * the start of one.
+ */
 function asGo(escape: string): string {
   return escape === '\\b' ? '\\u0008' : escape === '\\f' ? '\\u000c' : escape
 }

@@ -23,7 +23,10 @@ export function labelBytes(labels: Labels): Uint8Array {
 /** Throws PromhiveError DECODE if the bytes are not canonical label bytes within the limits. */
 export function decodeLabels(bytes: Uint8Array): Labels {
   if (bytes.length > limits.labelBytesPerSeriesMax) {
-    throw new PromhiveError('DECODE', `cannot decode labels: ${bytes.length} bytes, limit ${limits.labelBytesPerSeriesMax}`)
+    throw new PromhiveError(
+      'DECODE',
+      `cannot decode labels: ${bytes.length} bytes, limit ${limits.labelBytesPerSeriesMax}`,
+    )
   }
   const reader = new ByteReader(bytes)
   const out: string[] = []
@@ -76,8 +79,8 @@ function finishHash(hash: number, rest: number, length: number): number {
 
 /**
  * The hash that assigns a series to a shard.
- * It ignores `le` and `quantile`, so that all series of a classic histogram or summary are in the same shard, and a replica tag
- * (replica-tag.ts), so that both servers of an HA pair write to the same log.
+ * It ignores `le` and `quantile`, so that all series of a classic histogram or summary are in the same shard, and a
+ * replica tag (replica-tag.ts), so that both servers of an HA pair write to the same log.
  * The writer must have canonical label bytes.
  */
 export function placementHash({ bytes, view, length: end }: ByteWriter): number {

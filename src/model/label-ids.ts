@@ -10,15 +10,23 @@ export interface PartSet extends SeriesSet {
   readonly selectionId?: number | undefined
   /** Returns a function that appends the ids of a series' names and values, sorted by name. */
   idReader(ids: LabelIds): (index: number, into: IdList) => void
-  /** Like `read`, but follows the hint `summary`. Returns true if samples may be missing, so that overlaps cannot be merged. */
+  /**
+   * Like `read`, but follows the hint `summary`. Returns true if samples may be missing, so that overlaps cannot be
+   * merged.
+   */
   readSummary?(index: number, into: SampleColumns): boolean
 }
 
-/** For this many series, looking up each text costs less than a table with an entry for each text of the whole index. */
+/**
+ * For this many series, looking up each text costs less than a table with an entry for each text of the whole index.
+ */
 export const fewSeries = 8
 
 /** An `idReader` without such a table. */
-export function labelIdReader(labelsOf: (index: number) => Labels, ids: LabelIds): (index: number, into: IdList) => void {
+export function labelIdReader(
+  labelsOf: (index: number) => Labels,
+  ids: LabelIds,
+): (index: number, into: IdList) => void {
   return (index, into) => {
     for (const text of labelsOf(index)) into.push(ids.of(text))
   }

@@ -6,13 +6,19 @@ import { compareLabels, compareText, type Labels } from './labels.ts'
 /** Groups of up to this size are sorted by comparing label sets. */
 const compareMax = 24
 
-/** The last lists of known label sets that were sorted. A query that is repeated gives the same objects again (label-texts.ts). */
+/**
+ * The last lists of known label sets that were sorted. A query that is repeated gives the same objects again
+ * (label-texts.ts).
+ */
 const sortedBefore: { labels: readonly Labels[]; rows: Int32Array }[] = []
 const sortedBeforeMax = 4
 /** Shorter lists are sorted quickly. */
 const rememberedMin = 64
 
-/** Indexes of the label sets, sorted with `compareLabels`. Equal ones keep their order. The list and the result must not be changed. */
+/**
+ * Indexes of the label sets, sorted with `compareLabels`. Equal ones keep their order. The list and the result must not
+ * be changed.
+ */
 export function orderOf(labels: readonly Labels[]): Int32Array {
   const before = sortedBefore.find((one) => isSame(one.labels, labels))
   if (before !== undefined) return before.rows

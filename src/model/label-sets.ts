@@ -1,4 +1,5 @@
-// Stores distinct label sets as ids in one column. They are compared as numbers, so a million label sets need no strings of their own.
+// Stores distinct label sets as ids in one column. They are compared as numbers, so a million label sets need no
+// strings of their own.
 import { growTo } from '../base/grow-column.ts'
 import type { IdList, LabelIds } from './label-ids.ts'
 import type { Labels } from './labels.ts'
@@ -24,14 +25,17 @@ export class LabelSets {
     return this.#column.byteLength + this.#starts.byteLength + this.#hashes.byteLength + this.#table.byteLength
   }
 
-  /** Returns the number of a label set, and adds the set if it is new. In this case, the number is the previous `count`. */
+  /**
+   * Returns the number of a label set, and adds the set if it is new. In this case, the number is the previous `count`.
+   */
   add(list: IdList): number {
     const known = this.find(list)
     if (known !== -1) return known
     const { ids, length } = list
     const set = this.count++
     const start = this.#starts[set]!
-    if (start + length > this.#column.length) this.#column = growTo(this.#column, Math.max(start + length, this.#column.length * 2))
+    if (start + length > this.#column.length)
+      this.#column = growTo(this.#column, Math.max(start + length, this.#column.length * 2))
     for (let i = 0; i < length; i++) this.#column[start + i] = ids[i]!
     if (set >= this.#hashes.length) {
       this.#hashes = growTo(this.#hashes, set * 2)

@@ -1,6 +1,6 @@
 // Keeps the JSON of label sets that answers contain repeatedly: dashboards ask for the same series every few seconds.
-// A label set never changes, so its JSON is found by the object itself. Only label sets that were announced with `expect` are kept, because
-// most others are made anew for each query.
+// A label set never changes, so its JSON is found by the object itself. Only label sets that were announced with
+// `expect` are kept, because most others are made anew for each query.
 import { lengthen } from '../base/grow-column.ts'
 import type { Labels } from './labels.ts'
 
@@ -32,7 +32,9 @@ class LabelTexts {
     return this.#texts.has(labels)
   }
 
-  /** Appends `{"name":"value",…}` if the text is known. Else returns whether it should be given to `keep` after writing. */
+  /**
+   * Appends `{"name":"value",…}` if the text is known. Else returns whether it should be given to `keep` after writing.
+   */
   write(labels: Labels, into: Output): 'written' | 'wanted' | 'unknown' {
     const text = this.#texts.get(labels)
     if (text === undefined) return 'unknown'
@@ -42,7 +44,8 @@ class LabelTexts {
     into.room(length + overrun)
     const { view, at } = into
     const from = this.#view
-    // Eight bytes at a time. Valid UTF-8 is never NaN, whose bits may change: its last bytes are F0 7F or greater, and 7F cannot follow F0
+    // Eight bytes at a time. Valid UTF-8 is never NaN, whose bits may change: its last bytes are F0 7F or greater, and
+    // 7F cannot follow F0
     for (let i = 0; i < length; i += 8) view.setFloat64(at + i, from.getFloat64(start + i, true), true)
     into.at = at + length
     return 'written'

@@ -1,6 +1,7 @@
 /**
  * A label set as a flat array sorted by name in UTF-8 byte order: `[name, value, name, value, …]`.
- * Names are unique, and no value is empty, because an empty value means that there is no label. Never changed after its creation.
+ * Names are unique, and no value is empty, because an empty value means that there is no label. Never changed after its
+ * creation.
  */
 export type Labels = readonly string[]
 
@@ -27,7 +28,10 @@ export function compareText(a: string, b: string): number {
   return a.length - b.length
 }
 
-/** Makes labels from pairs in any order. Pairs with empty values are dropped. If a name occurs several times, the last pair wins. */
+/**
+ * Makes labels from pairs in any order. Pairs with empty values are dropped. If a name occurs several times, the last
+ * pair wins.
+ */
 export function labelsFrom(pairs: Iterable<readonly [string, string]>): Labels {
   const values = new Map(pairs)
   const out: string[] = []
@@ -87,7 +91,10 @@ export function metricName(labels: Labels): string {
   return labelValue(labels, metricNameLabel)
 }
 
-/** A copy without spare capacity. An array that grew by `push` has room for 16 more items, which triples the size of a small set. */
+/**
+ * A copy without spare capacity. An array that grew by `push` has room for 16 more items, which triples the size of a
+ * small set.
+ */
 export function trimmed(labels: string[]): Labels {
   return labels.slice()
 }
@@ -128,14 +135,22 @@ export function labelsKey(labels: Labels): string {
   return needsEscapes ? labels.map(keyPart).join('\xff') : key
 }
 
-/** A key of the values of these labels. It is joined, because a concatenated string takes several times the memory of its text. */
+/**
+ * A key of the values of these labels. It is joined, because a concatenated string takes several times the memory of
+ * its text.
+ */
 export function valuesKey(labels: Labels, names: readonly string[]): string {
   return names.length === 1 ? labelValue(labels, names[0]!) : labelsKey(names.map((name) => labelValue(labels, name)))
 }
 
-/** Escapes a text for a key whose parts are separated by U+00FF. Unlike the byte 0xff in UTF-8, that character (ÿ) is legal in labels. */
+/**
+ * Escapes a text for a key whose parts are separated by U+00FF. Unlike the byte 0xff in UTF-8, that character (ÿ) is
+ * legal in labels.
+ */
 export function keyPart(text: string): string {
-  return text.includes('\xff') || text.includes('\0') ? text.replaceAll('\0', '\x000').replaceAll('\xff', '\x001') : text
+  return text.includes('\xff') || text.includes('\0')
+    ? text.replaceAll('\0', '\x000').replaceAll('\xff', '\x001')
+    : text
 }
 
 export function labelsEqual(a: Labels, b: Labels): boolean {
@@ -154,7 +169,10 @@ export function compareLabels(a: Labels, b: Labels): number {
   return a.length - b.length
 }
 
-/** Prints `{a="b", c="d"}` like Prometheus' labels.Labels.String. Names with other than the classic characters are quoted. */
+/**
+ * Prints `{a="b", c="d"}` like Prometheus' labels.Labels.String. Names with other than the classic characters are
+ * quoted.
+ */
 export function printLabels(labels: Labels): string {
   const parts: string[] = []
   for (let i = 0; i < labels.length; i += 2) {

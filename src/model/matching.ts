@@ -18,8 +18,8 @@ export interface CompiledMatcher {
   /** Whether a label value passes. '' stands for an absent label. */
   matches(value: string): boolean
   /**
-   * The finite set of values in the matcher, or null. For `=` and `=~`, exactly these values pass; for `!=` and `!~`, all others.
-   * Without duplicates, in the order of the text. '' may be among them.
+   * The finite set of values in the matcher, or null. For `=` and `=~`, exactly these values pass; for `!=` and `!~`,
+   * all others. Without duplicates, in the order of the text. '' may be among them.
    */
   readonly setMatches: readonly string[] | null
   /**
@@ -36,7 +36,8 @@ export interface CompiledMatcher {
 }
 
 /**
- * @throws PromhiveError BAD_REQUEST if the pattern of `=~` or `!~` is invalid: error parsing regexp: missing closing ): `(a`
+ * @throws PromhiveError BAD_REQUEST if the pattern of `=~` or `!~` is invalid: error parsing regexp: missing closing ):
+ * `(a`
  */
 export function compileMatcher(matcher: Matcher): CompiledMatcher {
   const { name, kind, value } = matcher
@@ -57,12 +58,18 @@ export function patternBytes({ kind, value }: Matcher): number {
 /** The part of `patternBytes` that the compiled matcher holds. */
 export const keptPatternBytes = (matcher: Matcher): number => patternBytes(matcher) * keptShare
 
-/** Returns the memory of a request's patterns. Throws BAD_REQUEST if that is too much. @param bytes that of its earlier ones. */
+/**
+ * Returns the memory of a request's patterns. Throws BAD_REQUEST if that is too much.
+ * @param bytes that of its earlier ones.
+ */
 export function checkPatterns(matchers: readonly Matcher[], bytes = 0): number {
   for (const matcher of matchers) {
     bytes += patternBytes(matcher)
     if (bytes > compileLimit.bytesMax)
-      throw new PromhiveError('BAD_REQUEST', `cannot compile the regular expressions: ${memoryExcess('they', compileLimit.bytesMax)}`)
+      throw new PromhiveError(
+        'BAD_REQUEST',
+        `cannot compile the regular expressions: ${memoryExcess('they', compileLimit.bytesMax)}`,
+      )
   }
   return bytes
 }
@@ -71,7 +78,10 @@ function measurePattern(source: string): number {
   const shape = regexShape(source)
   if (shape === null) return 2 * regexBytes(source)
   const textsBytes = (texts: readonly string[]): number => texts.reduce((sum, text) => sum + 150 + 4 * text.length, 0)
-  const shapeBytes = shape.globs.reduce((sum, glob) => sum + 300 + textsBytes(glob.literals), 2_000 + textsBytes(shape.literals))
+  const shapeBytes = shape.globs.reduce(
+    (sum, glob) => sum + 300 + textsBytes(glob.literals),
+    2_000 + textsBytes(shape.literals),
+  )
   return hasManyGlobs(shape) ? shapeBytes + regexBytes(source) : shapeBytes
 }
 
@@ -80,7 +90,10 @@ export function compileMatchers(matchers: readonly Matcher[]): CompiledMatcher[]
   return matchers.map(compileMatcher)
 }
 
-/** Cached matchers with patterns, including their results for label values, because rules and dashboards repeat their queries. */
+/**
+ * Cached matchers with patterns, including their results for label values, because rules and dashboards repeat their
+ * queries.
+ */
 const remembered = new Map<string, CompiledMatcher>()
 const patternSizes = new Map<string, number>()
 /** The rest of what compiling takes is garbage. */
@@ -98,7 +111,13 @@ class ReadyMatcher implements CompiledMatcher {
   readonly isEmptyMatch: boolean
   readonly isAllMatch: boolean
   readonly isNegative: boolean
-  constructor(matcher: Matcher, matches: Test, setMatches: readonly string[] | null, prefix: string, isAllMatch: boolean) {
+  constructor(
+    matcher: Matcher,
+    matches: Test,
+    setMatches: readonly string[] | null,
+    prefix: string,
+    isAllMatch: boolean,
+  ) {
     this.name = matcher.name
     this.kind = matcher.kind
     this.value = matcher.value
@@ -162,7 +181,9 @@ function anyOf(literals: readonly string[], globs: readonly Glob[]): Test {
   }
 }
 const fewGlobs = 8
-/** If there are more alternatives, RE2 is used, because it reads a value only once and not once for each alternative. */
+/**
+ * If there are more alternatives, RE2 is used, because it reads a value only once and not once for each alternative.
+ */
 const manyGlobs = 64
 const hasManyGlobs = ({ globs }: Shape): boolean => globs.filter((glob) => !isPrefix(glob)).length > manyGlobs
 

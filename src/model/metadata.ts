@@ -1,7 +1,16 @@
 import { metricNameLabel } from './labels.ts'
 
 /** Metric types, in the order of their numbers in protobuf messages. */
-export const metricTypes = ['unknown', 'counter', 'gauge', 'histogram', 'gaugehistogram', 'summary', 'info', 'stateset'] as const
+export const metricTypes = [
+  'unknown',
+  'counter',
+  'gauge',
+  'histogram',
+  'gaugehistogram',
+  'summary',
+  'info',
+  'stateset',
+] as const
 export type MetricType = (typeof metricTypes)[number]
 export type Metadata = Readonly<{ type: MetricType; help: string; unit: string }>
 

@@ -1,5 +1,5 @@
-// A time with its time zone and all digits. Alerts keep their times in this form, so that notifications repeat them as they were received.
-// For comparisons, `ms` is enough.
+// A time with its time zone and all digits. Alerts keep their times in this form, so that notifications repeat them as
+// they were received. For comparisons, `ms` is enough.
 import { calendarDay, daysInMonth, daysOf } from '../base/calendar.ts'
 
 export type Moment = Readonly<{
@@ -29,7 +29,14 @@ const rfc3339 = /^(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:[.,](\d+))?(?:
 export function parseMoment(text: string): Moment | null {
   const match = rfc3339.exec(text)
   if (match === null) return null
-  const [year, month, day, hour, minute, second] = match.slice(1, 7).map(Number) as [number, number, number, number, number, number]
+  const [year, month, day, hour, minute, second] = match.slice(1, 7).map(Number) as [
+    number,
+    number,
+    number,
+    number,
+    number,
+    number,
+  ]
   const zoneHours = Number(match[10] ?? 0)
   const zoneMinutes = Number(match[11] ?? 0)
   if (month < 1 || month > 12 || day < 1 || day > daysInMonth(year, month)) return null
@@ -46,7 +53,8 @@ export function parseMoment(text: string): Moment | null {
 }
 
 /**
- * Formats a time in its own time zone like RFC 3339, without zeros at the end of the fraction: `2026-01-02T03:04:05.81Z`.
+ * Formats a time in its own time zone like RFC 3339, without zeros at the end of the fraction:
+ * `2026-01-02T03:04:05.81Z`.
  * @see Go time.RFC3339Nano
  */
 export function printMoment({ ms, nanos, offsetMinutes }: Moment): string {
@@ -60,6 +68,7 @@ export function printMoment({ ms, nanos, offsetMinutes }: Moment): string {
     .padStart(9, '0')
     .replace(/0+$/, '')
   const size = Math.abs(offsetMinutes)
-  const zone = offsetMinutes === 0 ? 'Z' : `${offsetMinutes < 0 ? '-' : '+'}${two(Math.floor(size / 60))}:${two(size % 60)}`
+  const zone =
+    offsetMinutes === 0 ? 'Z' : `${offsetMinutes < 0 ? '-' : '+'}${two(Math.floor(size / 60))}:${two(size % 60)}`
   return `${String(year).padStart(4, '0')}-${two(month)}-${two(day)}T${time}${fraction === '' ? '' : `.${fraction}`}${zone}`
 }

@@ -1,5 +1,6 @@
-// Prints and parses numbers like Go's strconv, as used in Prometheus' API, text exposition, PromQL printer and configuration.
-// JavaScript and Go find the same shortest digits for a float64. They differ in when they use an exponent, and in its form.
+// Prints and parses numbers like Go's strconv, as used in Prometheus' API, text exposition, PromQL printer and
+// configuration. JavaScript and Go find the same shortest digits for a float64. They differ in when they use an
+// exponent, and in its form.
 
 import { quote } from './labels.ts'
 
@@ -47,8 +48,8 @@ export function formatFloatE(value: number): string {
 }
 
 /**
- * strconv.FormatFloat(value, 'g', -1, 64), fmt's `%v` and `%g`, and the text exposition: with an exponent below 1e-4 and from 1e6 on,
- * `1e+06`.
+ * strconv.FormatFloat(value, 'g', -1, 64), fmt's `%v` and `%g`, and the text exposition: with an exponent below 1e-4
+ * and from 1e6 on, `1e+06`.
  */
 export function formatFloatG(value: number): string {
   const size = Math.abs(value)
@@ -72,7 +73,8 @@ export function formatSampleValue(value: number): string {
 /**
  * strconv.ParseFloat(text, 64): decimal, hexadecimal with a `p` exponent, underscores between digits, `Inf`,
  * `Infinity` and `NaN` in any case.
- * Spaces are not allowed. @returns null if Go returns an error: invalid syntax, or a number that is too large for a float64.
+ * Spaces are not allowed. @returns null if Go returns an error: invalid syntax, or a number that is too large for a
+ * float64.
  */
 export function parseGoFloat(text: string): number | null {
   if (plainDecimal.test(text)) {
@@ -89,7 +91,10 @@ export function parseGoFloat(text: string): number | null {
 }
 const plainDecimal = /^[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]+)?$/
 
-/** Go's error for a text that `parseGoFloat` refuses, such as strconv.ParseFloat: parsing "x": invalid syntax; null if it is a number. */
+/**
+ * Go's error for a text that `parseGoFloat` refuses, such as strconv.ParseFloat: parsing "x": invalid syntax; null if
+ * it is a number.
+ */
 export function goFloatProblem(text: string): string | null {
   if (parseGoFloat(text) !== null) return null
   const bare = text.includes('_') ? withoutUnderscores(text) : text

@@ -1,9 +1,11 @@
-// Recognizes simple patterns, which most matchers have (literals, alternations, `.*`, `.+`, small classes), without the RE2 engine.
-// They can be tested with string operations, and looked up in an index. All other patterns have no shape, and are left to RE2.
+// Recognizes simple patterns, which most matchers have (literals, alternations, `.*`, `.+`, small classes), without the
+// RE2 engine. They can be tested with string operations, and looked up in an index. All other patterns have no shape,
+// and are left to RE2.
 import { appendAll } from '../base/append-all.ts'
 
 /**
- * An alternative of a pattern: literals with wildcards between them. gaps[i] is before literals[i], the last gap behind the last literal.
+ * An alternative of a pattern: literals with wildcards between them. gaps[i] is before literals[i], the last gap behind
+ * the last literal.
  */
 export type Glob = Readonly<{
   literals: readonly string[]
@@ -17,7 +19,10 @@ export type Shape = Readonly<{
   /** Alternatives that are plain values. */
   literals: readonly string[]
   globs: readonly Glob[]
-  /** Whether the case of ASCII letters is ignored (the pattern starts with `(?i)`). All literals are then lower-case ASCII. */
+  /**
+   * Whether the case of ASCII letters is ignored (the pattern starts with `(?i)`). All literals are then lower-case
+   * ASCII.
+   */
   foldCase: boolean
 }>
 
@@ -44,7 +49,8 @@ export function regexShape(source: string): Shape | null {
   const reader = new ShapeReader(source, flags === null ? 0 : flags[0].length)
   const sequences = reader.alternation(0)
   if (sequences === null || reader.at !== source.length) return null
-  const lengthOf = (sequence: Sequence): number => sequence.reduce((sum, part) => sum + ('text' in part ? part.text.length : 0), 0)
+  const lengthOf = (sequence: Sequence): number =>
+    sequence.reduce((sum, part) => sum + ('text' in part ? part.text.length : 0), 0)
   if (sequences.reduce((sum, sequence) => sum + lengthOf(sequence), 0) > charactersMax) return null
   const literals: string[] = []
   const globs: Glob[] = []
@@ -62,8 +68,8 @@ export function regexShape(source: string): Shape | null {
 export const isPrefix = ({ literals, gaps }: Glob): boolean => literals.length === 1 && gaps[0] === 'none'
 
 /**
- * Text with which every matching value of an anchored pattern starts, as far as this is easy to see; '' if it is unknown.
- * For patterns without a shape, such as `node-[0-9]+.*`.
+ * Text with which every matching value of an anchored pattern starts, as far as this is easy to see; '' if it is
+ * unknown. For patterns without a shape, such as `node-[0-9]+.*`.
  */
 export function regexPrefix(source: string): string {
   if (hasTopLevelBar(source)) return ''
@@ -256,7 +262,10 @@ function isRepeat(c: string | undefined): boolean {
   return c === '*' || c === '+' || c === '?' || c === '{'
 }
 
-/** Joins neighbouring texts and wildcards. Null if two `.+` are next to each other, because string search cannot require two characters. */
+/**
+ * Joins neighbouring texts and wildcards. Null if two `.+` are next to each other, because string search cannot require
+ * two characters.
+ */
 function toGlob(sequence: Sequence, foldCase: boolean): Glob | null {
   const literals: string[] = []
   const gaps: Gap[] = ['none']

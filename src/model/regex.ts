@@ -1,5 +1,5 @@
-// Regular expressions with RE2's syntax and linear time (re2js). They behave like Go's regexp package: error messages, `.` across lines,
-// and replacement templates. Used by matchers, relabelling, label_replace and templates.
+// Regular expressions with RE2's syntax and linear time (re2js). They behave like Go's regexp package: error messages,
+// `.` across lines, and replacement templates. Used by matchers, relabelling, label_replace and templates.
 
 import { RE2JS } from 're2js'
 import { compileLimit, memoryExcess } from '../base/memory/client-memory.ts'
@@ -7,7 +7,9 @@ import { threadCaches } from '../base/memory/thread-caches.ts'
 import { PromhiveError, messageOf } from '../base/errors.ts'
 import { regexBytes } from '../base/memory/regex-size.ts'
 
-/** Longest pattern in UTF-16 units. It is as long as a query or rule file may be, so every pattern in them is accepted. */
+/**
+ * Longest pattern in UTF-16 units. It is as long as a query or rule file may be, so every pattern in them is accepted.
+ */
 const regexLengthMax = 1 << 20
 
 export type RegexMatch = Readonly<{
@@ -25,7 +27,10 @@ export interface Regex {
   test(text: string): boolean
   /** The leftmost match, or null. */
   match(text: string): RegexMatch | null
-  /** Go's Regexp.ExpandString: replaces `$1`, `${1}`, `$name`, `${name}` and `$$` in a template. Unknown groups are empty. */
+  /**
+   * Go's Regexp.ExpandString: replaces `$1`, `${1}`, `$name`, `${name}` and `$$` in a template. Unknown groups are
+   * empty.
+   */
   expand(template: string, match: RegexMatch): string
   /** Go's Regexp.ReplaceAllString: replaces each match by the expanded template. */
   replaceAll(text: string, template: string): string
@@ -48,7 +53,10 @@ export function compileRegex(source: string, options: RegexOptions = {}): Regex 
   // Many patterns of a large configuration never see a text, and would only push others out of the cache
   if (known !== undefined || isCertainlyValid(source)) return known ?? new Re2Regex(source, anchored, null)
   if (options.isTrusted !== true && regexBytes(source) > compileLimit.bytesMax)
-    throw new PromhiveError('BAD_REQUEST', `error parsing regexp: ${memoryExcess('the expression', compileLimit.bytesMax)}`)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `error parsing regexp: ${memoryExcess('the expression', compileLimit.bytesMax)}`,
+    )
   return compiledRegex(source, anchored)
 }
 
@@ -66,7 +74,10 @@ export function regexProblem(source: string, options: RegexOptions = {}): string
 const term = String.raw`(?:[\w:/ ;,=@.-]|\\[.dw])[*+?]?|\|`
 const usual = new RegExp(String.raw`^(?:${term}|\((?:${term})*\)[*+?]?)*$`)
 
-/** Most patterns are. Compiling one takes much longer than this check, even milliseconds while the compiler's code is new. */
+/**
+ * Most patterns are. Compiling one takes much longer than this check, even milliseconds while the compiler's code is
+ * new.
+ */
 const isCertainlyValid = (source: string): boolean => source.length <= 500 && usual.test(source)
 
 const remembered = new Map<string, Re2Regex>()
@@ -85,7 +96,10 @@ function compiledRegex(source: string, anchored: boolean): Re2Regex {
 function compilePattern(pattern: string, source: string): RE2JS {
   if (source.length > regexLengthMax) {
     const start = source.slice(0, 60)
-    throw new PromhiveError('BAD_REQUEST', `error parsing regexp: expression too large: \`${start}\`… (${source.length} characters)`)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `error parsing regexp: expression too large: \`${start}\`… (${source.length} characters)`,
+    )
   }
   try {
     return RE2JS.compile(pattern)

@@ -5,9 +5,11 @@ import type { Labels } from './labels.ts'
 import type { Matcher } from './matcher.ts'
 
 /**
- * Samples of one series in columns, sorted by time. One object is reused for many series, so that nothing is allocated for each sample.
+ * Samples of one series in columns, sorted by time. One object is reused for many series, so that nothing is allocated
+ * for each sample.
  *   times   Float64Array  milliseconds since the epoch (integers)      values  Float64Array  staleness markers are recognized by `bits`
- *   histograms[i]  set if sample i is a native histogram (values[i] is then its sum or StaleNaN); null if there are no histograms
+ *   histograms[i]  set if sample i is a native histogram (values[i] is then its sum or StaleNaN); null if there are no
+ *                  histograms
  *   startTimes  Float64Array of start (created) times in ms, 0 = unknown; null if all are unknown
  */
 export class SampleColumns {
@@ -19,13 +21,19 @@ export class SampleColumns {
   startTimes: Float64Array | null = null
   /** For each sample that is a mean of several, their number; null if all samples stand for themselves. */
   weights: Float64Array | null = null
-  /** The number of samples in the storage that are missing here, because others stand for them (`countsOnly`, `summary`). */
+  /**
+   * The number of samples in the storage that are missing here, because others stand for them (`countsOnly`,
+   * `summary`).
+   */
   omitted = 0
   /** How many more changes of the value there would be with the omitted samples. */
   omittedChanges = 0
   /** Where decoders may put the buckets of histograms. Set by a reader that copies the histograms that it keeps. */
   reusedBuckets: ReusedBuckets | null = null
-  /** The memory of earlier weights. A query reads all its series into the same columns, and would leave an array behind for each. */
+  /**
+   * The memory of earlier weights. A query reads all its series into the same columns, and would leave an array behind
+   * for each.
+   */
   #spareWeights: Float64Array | null = null
   constructor(capacity = 256) {
     this.times = new Float64Array(capacity)
@@ -81,7 +89,10 @@ const sparesMax = 2
 const spareCapacityMax = 1 << 15
 const spares: SampleColumns[] = []
 
-/** Empty columns, of an earlier selector if possible. For a few series, allocating and growing them takes longer than decoding. */
+/**
+ * Empty columns, of an earlier selector if possible. For a few series, allocating and growing them takes longer than
+ * decoding.
+ */
 export function takeColumns(): SampleColumns {
   return spares.pop() ?? new SampleColumns()
 }
@@ -97,14 +108,20 @@ export function returnColumns(columns: SampleColumns): void {
 /** The closed ranges [end − widthMs, end] that the steps of a query look at, with end = firstEndMs + k · stepMs. */
 export type StepWindows = Readonly<{ firstEndMs: number; stepMs: number; widthMs: number }>
 
-/** Which samples a function needs besides the first and the last: those around counter resets, or the smallest and the largest. */
+/**
+ * Which samples a function needs besides the first and the last: those around counter resets, or the smallest and the
+ * largest.
+ */
 export type SummaryKind = 'resets' | 'extremes'
 
 /** What a query does not need. A source may use this to save work, or ignore it. */
 export type SelectHints = Readonly<{
   /** Whether only the newest sample of each series is needed, so that `read` may omit the others. */
   newestOnly?: boolean
-  /** Whether only the number of samples is needed, so that `read` may give one that stands for many, and count the others as omitted. */
+  /**
+   * Whether only the number of samples is needed, so that `read` may give one that stands for many, and count the
+   * others as omitted.
+   */
   countsOnly?: boolean
   /** The whole range is one window, of which `read` may omit and count the samples that are not of this kind. */
   summary?: SummaryKind | null
@@ -122,9 +139,15 @@ export type SelectQuery = SelectHints &
     /** Closed range in ms. */
     startMs: number
     endMs: number
-    /** Called with the amount of work while labels are searched, which may take long. It throws if the result is not needed any more. */
+    /**
+     * Called with the amount of work while labels are searched, which may take long. It throws if the result is not
+     * needed any more.
+     */
     tick?: (work: number, mayPause: boolean) => void
-    /** Called with the size of the copies of labels that the set keeps, also while it is read. It throws if there is no room for them. */
+    /**
+     * Called with the size of the copies of labels that the set keeps, also while it is read. It throws if there is no
+     * room for them.
+     */
     reserve?: (bytes: number) => void
   }>
 
@@ -156,7 +179,11 @@ export interface SeriesSet {
 }
 
 /** Copies a sample, bit for bit, to an earlier index of the same columns. */
-export function moveSample({ times, bits, histograms, startTimes, weights }: SampleColumns, from: number, to: number): void {
+export function moveSample(
+  { times, bits, histograms, startTimes, weights }: SampleColumns,
+  from: number,
+  to: number,
+): void {
   if (from === to) return
   times[to] = times[from]!
   bits[to * 2] = bits[from * 2]!
@@ -167,7 +194,8 @@ export function moveSample({ times, bits, histograms, startTimes, weights }: Sam
 }
 
 /**
- * Data that PromQL can query: the head and blocks of a shard, or memory in tests. It is synchronous, because queries run next to the data.
+ * Data that PromQL can query: the head and blocks of a shard, or memory in tests. It is synchronous, because queries
+ * run next to the data.
  */
 export interface SeriesSource {
   select(query: SelectQuery): SeriesSet

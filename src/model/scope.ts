@@ -1,4 +1,5 @@
-// The part of all series, alerts and targets that one request may read or write: those whose labels pass all of some matchers.
+// The part of all series, alerts and targets that one request may read or write: those whose labels pass all of some
+// matchers.
 import { escapeRegex } from '../base/escapes.ts'
 import { labelValue, metricNameLabel, quote, withLabel, type Labels } from './labels.ts'
 import type { Matcher } from './matcher.ts'
@@ -21,7 +22,10 @@ export class Scope {
     return this.#compiled.every((matcher) => matcher.matches(labelValue(labels, matcher.name)))
   }
 
-  /** The labels under which written data is stored: it gets each missing label that has only one allowed value. Null if it is outside. */
+  /**
+   * The labels under which written data is stored: it gets each missing label that has only one allowed value. Null if
+   * it is outside.
+   */
   assign(labels: Labels): Labels | null {
     let assigned = labels
     for (const { name, kind, value } of this.matchers) {
@@ -44,7 +48,10 @@ export function narrowedSelector(selector: readonly Matcher[], scope: readonly M
 }
 
 /** The same for alternative selectors. An empty list stands for all series. */
-export function narrowedSelectors(selectors: readonly (readonly Matcher[])[], scope: readonly Matcher[]): (readonly Matcher[])[] {
+export function narrowedSelectors(
+  selectors: readonly (readonly Matcher[])[],
+  scope: readonly Matcher[],
+): (readonly Matcher[])[] {
   return (selectors.length === 0 ? [[]] : selectors).map((selector) => narrowedSelector(selector, scope))
 }
 
@@ -54,7 +61,10 @@ export function matcherOfValues(name: string, values: readonly string[]): Matche
   return { name, kind: '=~', value: values.map(escapeRegex).join('|') }
 }
 
-/** The tenants that the matchers of a scope name: the inverse of `matcherOfValues`. Empty if they do not restrict the label. */
+/**
+ * The tenants that the matchers of a scope name: the inverse of `matcherOfValues`. Empty if they do not restrict the
+ * label.
+ */
 export function tenantsOf(matchers: readonly Matcher[], label: string): readonly string[] {
   const own = matchers.filter(({ name }) => name === label)
   // A further matcher may choose one of the tenants that the first allows

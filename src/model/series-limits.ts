@@ -1,4 +1,5 @@
-// Limits of the number of series, and the causes for which a new series is refused. src/tsdb/head/series-limiter.ts applies them.
+// Limits of the number of series, and the causes for which a new series is refused. src/tsdb/head/series-limiter.ts
+// applies them.
 import { labelValue, quote, type Labels } from './labels.ts'
 
 /** A limit for each value of the label `by`. 0 means no limit. */
@@ -15,12 +16,16 @@ export type SeriesLimits = Readonly<{ seriesMax: number; labels: readonly LabelL
 
 export const noSeriesLimits: SeriesLimits = { seriesMax: 0, labels: [] }
 
-/** The limits as a record carries them to its shard. `headBytesMax` is the memory for the series of this one shard, or Infinity. */
+/**
+ * The limits as a record carries them to its shard. `headBytesMax` is the memory for the series of this one shard, or
+ * Infinity.
+ */
 export type ShardLimits = SeriesLimits & Readonly<{ shards: number; headBytesMax: number; accounting?: Accounting }>
 
 /**
- * How memory is counted. With 1, the default and all that release 0.2 knows, ended series never make room, and all native histograms cost
- * the same. Records name it, so that a replay after an upgrade, and the replicas of a hive during one, refuse the same series.
+ * How memory is counted. With 1, the default and all that release 0.2 knows, ended series never make room, and all
+ * native histograms cost the same. Records name it, so that a replay after an upgrade, and the replicas of a hive
+ * during one, refuse the same series.
  */
 export type Accounting = 1 | 2
 
@@ -28,7 +33,10 @@ export type Accounting = 1 | 2
 export const byTotal = '__total__'
 export const byMemory = '__memory__'
 
-/** The metric that most of some series belong to, its share of them from 0 to 1, and its label with the most values ('' for none). */
+/**
+ * The metric that most of some series belong to, its share of them from 0 to 1, and its label with the most values (''
+ * for none).
+ */
 export type SeriesSource = Readonly<{ metric: string; share: number; label: string }>
 
 /** The limit that has refused a series. With `byMemory`, the value is the series' job. */
@@ -37,7 +45,10 @@ export type LimitCause = Readonly<{ by: string; value: string; seriesMax: number
 /** For a series of which only the refusal is remembered. */
 export const forgottenCause: LimitCause = { by: '', value: '', seriesMax: 0, source: null }
 
-/** One shard's part of a limit. Hashing divides series unevenly, so it allows for four standard deviations more than the mean. */
+/**
+ * One shard's part of a limit. Hashing divides series unevenly, so it allows for four standard deviations more than the
+ * mean.
+ */
 export function shardShare(seriesMax: number, shards: number): number {
   if (seriesMax === 0) return Infinity
   const mean = seriesMax / shards
@@ -72,12 +83,15 @@ export function withoutSharedSource(text: string, ownLabels: readonly string[]):
 
 /** Finds the source of many series from a sample of them; null if the sample is empty. */
 export function sourceOf(sample: readonly Labels[]): SeriesSource | null {
-  const [first] = [...Map.groupBy(sample, (labels) => labelValue(labels, '__name__'))].sort(([, a], [, b]) => b.length - a.length)
+  const [first] = [...Map.groupBy(sample, (labels) => labelValue(labels, '__name__'))].sort(
+    ([, a], [, b]) => b.length - a.length,
+  )
   if (first === undefined) return null
   const [metric, series] = first
   const values = new Map<string, Set<string>>()
   for (const labels of series)
-    for (let i = 0; i < labels.length; i += 2) values.set(labels[i]!, (values.get(labels[i]!) ?? new Set<string>()).add(labels[i + 1]!))
+    for (let i = 0; i < labels.length; i += 2)
+      values.set(labels[i]!, (values.get(labels[i]!) ?? new Set<string>()).add(labels[i + 1]!))
   // In a small sample, the buckets of a histogram may outnumber the values of the label that multiplies them
   const rank = ([name, { size }]: [string, Set<string>]): number => (name === 'le' ? Math.min(size, 1.5) : size)
   const [most] = [...values].filter(([, { size }]) => size > 1).sort((a, b) => rank(b) - rank(a))
@@ -85,8 +99,8 @@ export function sourceOf(sample: readonly Labels[]): SeriesSource | null {
 }
 
 /**
- * Gives numbers from 1 on to the causes of refusals, so that a column can hold them. The oldest are forgotten. With more causes than are
- * kept, each refusal may take a new number, so numbers start over before they outgrow 31 bits.
+ * Gives numbers from 1 on to the causes of refusals, so that a column can hold them. The oldest are forgotten. With
+ * more causes than are kept, each refusal may take a new number, so numbers start over before they outgrow 31 bits.
  */
 export class CauseTable<T> {
   readonly #ids = new Map<string, number>()

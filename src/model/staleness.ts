@@ -1,7 +1,7 @@
 // Prometheus marks the end of a series with a special NaN, 0x7ff0000000000002, which is a *signalling* NaN.
 // JavaScript may set the quiet bit of a NaN whenever the number passes through a register or a plain array.
-// So the marker is recognized with and without this bit. Nothing else writes 0x7ff8000000000002: Prometheus' ordinary NaN ends in 1, and
-// JavaScript's in 0. Encoders always write the exact marker.
+// So the marker is recognized with and without this bit. Nothing else writes 0x7ff8000000000002: Prometheus' ordinary
+// NaN ends in 1, and JavaScript's in 0. Encoders always write the exact marker.
 
 export const staleHigh = 0x7ff00000
 export const staleLow = 2

@@ -1,5 +1,5 @@
-// Makes TLS accept what Go accepts. By default OpenSSL refuses RSA keys of 1,024 bits, and also TLS 1.0 and 1.1 if they are configured.
-// This depends on its security level, which is a part of the list of ciphers.
+// Makes TLS accept what Go accepts. By default OpenSSL refuses RSA keys of 1,024 bits, and also TLS 1.0 and 1.1 if they
+// are configured. This depends on its security level, which is a part of the list of ciphers.
 // Source: OpenSSL's SSL_CTX_set_security_level, Go's crypto/tls.
 
 /**
@@ -15,11 +15,14 @@ export function ciphersAsInGo(suites: string, minVersion: 'TLS10' | 'TLS11' | 'T
 }
 
 /** The context of a tls.Server. Node has no option for this setting. */
-type WithContext = Readonly<{ _sharedCreds?: Readonly<{ context?: Readonly<{ setAllowPartialTrustChain?: () => void }> }> }>
+type WithContext = Readonly<{
+  _sharedCreds?: Readonly<{ context?: Readonly<{ setAllowPartialTrustChain?: () => void }> }>
+}>
 
 /**
- * Makes a server accept client certificates that are signed by any certificate in `ca`, also by an intermediate authority, and those in
- * `ca` themselves, as in Go. By default Node requires the root certificate. To be called whenever the server gets new options.
+ * Makes a server accept client certificates that are signed by any certificate in `ca`, also by an intermediate
+ * authority, and those in `ca` themselves, as in Go. By default Node requires the root certificate. To be called
+ * whenever the server gets new options.
  */
 export function trustAnyOf(ca: unknown, server: object): void {
   if (ca !== undefined) (server as WithContext)._sharedCreds?.context?.setAllowPartialTrustChain?.()

@@ -8,7 +8,11 @@ import type { DiscoveryPorts } from '../discovery/mechanism.ts'
 import { defaultHttpClientOptions } from '../model/http-options.ts'
 import { compareText } from '../model/labels.ts'
 import type { Timer } from '../ports/clock.ts'
-import { alertmanagerSections, type AlertmanagerConfigSpec, type AlertmanagerSections } from './alertmanager-sections.ts'
+import {
+  alertmanagerSections,
+  type AlertmanagerConfigSpec,
+  type AlertmanagerSections,
+} from './alertmanager-sections.ts'
 import { AssetWatches, NotReadYet } from './assets.ts'
 import { reportRejected, type EventPorts } from './events.ts'
 import { checkFileAccess, type FileAccess } from './file-access.ts'
@@ -25,7 +29,10 @@ export type AlertmanagerConfigOptions = Readonly<{
   isEnforced: boolean
   fileAccess: FileAccess
 }>
-export type AlertmanagerConfigPorts = Pick<DiscoveryPorts, 'clock' | 'disk' | 'environment' | 'kubernetes' | 'log' | 'userAgent'> &
+export type AlertmanagerConfigPorts = Pick<
+  DiscoveryPorts,
+  'clock' | 'disk' | 'environment' | 'kubernetes' | 'log' | 'userAgent'
+> &
   Readonly<{ registry: MetricsRegistry; hostname: string }>
 
 type State = 'used' | 'rejected' | 'waiting'
@@ -75,9 +82,19 @@ export class AlertmanagerConfigs {
     this.#changed = changed
     const everywhere = { ownNamespace: false, names: [] }
     const { kubeconfigFile } = options
-    this.#access = kubernetesAccess({ apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces: everywhere }, ports)
+    this.#access = kubernetesAccess(
+      { apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces: everywhere },
+      ports,
+    )
     const { clock, log, userAgent, hostname: reporter } = ports
-    this.#eventPorts = { client: ports.kubernetes.client(this.#access), server: this.#access.server, clock, log, userAgent, reporter }
+    this.#eventPorts = {
+      client: ports.kubernetes.client(this.#access),
+      server: this.#access.server,
+      clock,
+      log,
+      userAgent,
+      reporter,
+    }
     this.#assets = new AssetWatches(
       ({ path, field, ...rest }) => this.#collection(path, { ...rest, selector: { label: '', field } }),
       () => this.#schedule(),
@@ -100,7 +117,15 @@ export class AlertmanagerConfigs {
           const known = this.#entries.get(key)
           if (now === undefined) this.#entries.delete(key)
           else if (known !== undefined) known.resource = now
-          else this.#entries.set(key, { resource: now, sections: null, state: 'waiting', reported: '', fileWarning: '', assets: new Set() })
+          else
+            this.#entries.set(key, {
+              resource: now,
+              sections: null,
+              state: 'waiting',
+              reported: '',
+              fileWarning: '',
+              assets: new Set(),
+            })
           this.#schedule()
         },
         synced: () => {
@@ -154,7 +179,8 @@ export class AlertmanagerConfigs {
         this.#reported = JSON.stringify(this.sections())
         this.#changed()
       }
-      if (this.#unread.size === 0 && ![...this.#entries.values()].some(({ state }) => state === 'waiting')) this.#first.resolve()
+      if (this.#unread.size === 0 && ![...this.#entries.values()].some(({ state }) => state === 'waiting'))
+        this.#first.resolve()
     })
   }
 

@@ -1,5 +1,6 @@
-// Converts an AlertmanagerConfig to sections of alertmanager.yml, as prometheus-operator does: names of receivers begin with the names of
-// the namespace and the resource, and its routes and inhibition rules apply only to alerts of its namespace.
+// Converts an AlertmanagerConfig to sections of alertmanager.yml, as prometheus-operator does: names of receivers begin
+// with the names of the namespace and the resource, and its routes and inhibition rules apply only to alerts of its
+// namespace.
 // Source: prometheus-operator pkg/alertmanager/amcfg.go.
 import { isLegacyLabelName } from '../model/labels.ts'
 import { httpClient, type HttpClient } from './http-client.ts'
@@ -28,7 +29,11 @@ type TimeInterval = Readonly<{
 export type AlertmanagerConfigSpec = Readonly<{
   route?: Route
   receivers?: readonly Readonly<{ name: string } & Record<string, unknown>>[]
-  inhibitRules?: readonly Readonly<{ sourceMatch?: readonly Matcher[]; targetMatch?: readonly Matcher[]; equal?: readonly string[] }>[]
+  inhibitRules?: readonly Readonly<{
+    sourceMatch?: readonly Matcher[]
+    targetMatch?: readonly Matcher[]
+    equal?: readonly string[]
+  }>[]
   muteTimeIntervals?: readonly Readonly<{ name: string; timeIntervals?: readonly TimeInterval[] }>[]
 }>
 export type AlertmanagerSections = Readonly<{
@@ -39,8 +44,15 @@ export type AlertmanagerSections = Readonly<{
 }>
 type Named = Readonly<{ namespace: string; name: string; spec: AlertmanagerConfigSpec }>
 
-/** Throws if a Secret is missing, and names the field. @param isEnforced false: the routes match alerts of all namespaces. */
-export function alertmanagerSections({ namespace, name, spec }: Named, isEnforced: boolean, assets: Assets): AlertmanagerSections {
+/**
+ * Throws if a Secret is missing, and names the field.
+ * @param isEnforced false: the routes match alerts of all namespaces.
+ */
+export function alertmanagerSections(
+  { namespace, name, spec }: Named,
+  isEnforced: boolean,
+  assets: Assets,
+): AlertmanagerSections {
   const own = (text: string): string => `${namespace}/${name}/${text}`
   const ofNamespace = isEnforced ? [`namespace=${JSON.stringify(namespace)}`] : []
   const inhibitRules = (spec.inhibitRules ?? []).map(({ sourceMatch = [], targetMatch = [], equal }) => ({
@@ -117,7 +129,9 @@ function integration(path: string, entry: Section, assets: Assets): Section {
   for (const [field, value] of Object.entries(entry)) {
     const place = `${path}.${field}`
     if (value === undefined || value === null || (value === '' && !maybeEmpty.has(place))) continue
-    section[renamed[place] ?? renamed[field] ?? snakeCase(field)] = within(field, () => valueOf(place, field, value, assets))
+    section[renamed[place] ?? renamed[field] ?? snakeCase(field)] = within(field, () =>
+      valueOf(place, field, value, assets),
+    )
   }
   return section
 }
@@ -127,14 +141,19 @@ function valueOf(place: string, field: string, value: unknown, assets: Assets): 
     const { proxyURL, ...client } = value as HttpClient & { proxyURL?: string }
     return httpClient(proxyURL ? { ...client, proxyUrl: proxyURL } : client, assets)
   }
-  if (field === 'tlsConfig') return httpClient({ tlsConfig: value as NonNullable<HttpClient['tlsConfig']> }, assets)['tls_config']
-  if (field === 'threading') return { enabled: true, thread_by_date: (value as { threadByDate?: string }).threadByDate?.toLowerCase() }
+  if (field === 'tlsConfig')
+    return httpClient({ tlsConfig: value as NonNullable<HttpClient['tlsConfig']> }, assets)['tls_config']
+  if (field === 'threading')
+    return { enabled: true, thread_by_date: (value as { threadByDate?: string }).threadByDate?.toLowerCase() }
   if (field === 'attributes') return value
   if (pairs.has(field))
-    return Object.fromEntries((value as readonly Readonly<{ key: string; value: string }>[]).map((one) => [one.key, one.value]))
+    return Object.fromEntries(
+      (value as readonly Readonly<{ key: string; value: string }>[]).map((one) => [one.key, one.value]),
+    )
   if (Array.isArray(value)) return value.map((one: unknown) => (isObject(one) ? integration(place, one, assets) : one))
   if (!isObject(value)) return value
   return typeof value['key'] === 'string' ? assets.secret(value as KeyOf).trim() : integration(place, value, assets)
 }
 
-const isObject = (value: unknown): value is Section => typeof value === 'object' && value !== null && !Array.isArray(value)
+const isObject = (value: unknown): value is Section =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)

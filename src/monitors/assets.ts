@@ -1,4 +1,5 @@
-// Secrets and ConfigMaps that resources name. Each is watched separately, so that the service account needs rights only for these.
+// Secrets and ConfigMaps that resources name. Each is watched separately, so that the service account needs rights only
+// for these.
 import { PromhiveError } from '../base/errors.ts'
 import type { Collection, RawObject } from '../discovery/kubernetes/collection.ts'
 import type { Assets, KeyOf } from './resource.ts'
@@ -50,7 +51,10 @@ export class AssetWatches {
   #value(kind: 'secrets' | 'configmaps', namespace: string, of: KeyOf | undefined, used: Set<string>): string {
     const { name = '', key = '' } = of ?? {}
     if (name === '' || key === '')
-      throw new PromhiveError('CONFIG_INVALID', `the name and the key of a ${kind === 'secrets' ? 'Secret' : 'ConfigMap'} are missing`)
+      throw new PromhiveError(
+        'CONFIG_INVALID',
+        `the name and the key of a ${kind === 'secrets' ? 'Secret' : 'ConfigMap'} are missing`,
+      )
     const id = `${kind}/${namespace}/${name}`
     const what = `${kind === 'secrets' ? 'Secret' : 'ConfigMap'} ${namespace}/${name}`
     used.add(id)

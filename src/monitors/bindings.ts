@@ -1,6 +1,6 @@
 // Writes to the status of each resource whether it is used: into `status.bindings`, as prometheus-operator does, where
-// `kubectl get -o yaml` shows it. All nodes of a hive write the same binding, so each waits a different time, and writes only if the
-// binding is still missing.
+// `kubectl get -o yaml` shows it. All nodes of a hive write the same binding, so each waits a different time, and
+// writes only if the binding is still missing.
 import { crc32c } from '../base/crc32c.ts'
 import { utf8Bytes } from '../base/bytes.ts'
 import { messageOf } from '../base/errors.ts'
@@ -38,7 +38,11 @@ export class Bindings {
     const binding =
       rejected === null
         ? null
-        : { isAccepted: rejected === '', message: rejected.slice(0, messageCharactersMax), generation: resource.generation }
+        : {
+            isAccepted: rejected === '',
+            message: rejected.slice(0, messageCharactersMax),
+            generation: resource.generation,
+          }
     if (isSame(resource.binding, binding)) this.#wanted.delete(id)
     else this.#wanted.set(id, { resource, binding })
     if (this.#wanted.size > 0 && !this.#writing) void this.#write()
@@ -67,7 +71,9 @@ export class Bindings {
     this.#writing = false
   }
 
-  /** Uses server-side apply, which replaces earlier bindings of this field manager and leaves those of others unchanged. */
+  /**
+   * Uses server-side apply, which replaces earlier bindings of this field manager and leaves those of others unchanged.
+   */
   async #patch({ resource, binding }: Wanted): Promise<'done' | 'retry'> {
     const { client, server, userAgent, log } = this.#ports
     const { kind, namespace, name } = resource
@@ -91,7 +97,10 @@ export class Bindings {
       // logged once for each kind, because usually a right is missing for the whole kind
       if (this.#reported.has(kind)) return outcome
       this.#reported.add(kind)
-      log.warn({ kind, namespace, name, err: messageOf(thrown) }, 'Cannot write the status of resources of prometheus-operator')
+      log.warn(
+        { kind, namespace, name, err: messageOf(thrown) },
+        'Cannot write the status of resources of prometheus-operator',
+      )
     }
     return outcome
   }
@@ -108,7 +117,12 @@ export class Bindings {
   }
 }
 
-const keyOf = ({ namespace, name }: Workload) => ({ group: 'monitoring.coreos.com', resource: 'prometheuses', name, namespace })
+const keyOf = ({ namespace, name }: Workload) => ({
+  group: 'monitoring.coreos.com',
+  resource: 'prometheuses',
+  name,
+  namespace,
+})
 
 function isSame(a: Binding | null, b: Binding | null): boolean {
   if (a === null || b === null) return a === b
@@ -126,9 +140,14 @@ type RawBinding = Readonly<{
 export function readBinding(status: unknown, workload: Workload): Binding | null {
   const { bindings = [] } = (status ?? {}) as Readonly<{ bindings?: readonly RawBinding[] }>
   const own = bindings.find(
-    ({ resource, name, namespace }) => resource === 'prometheuses' && name === workload.name && namespace === workload.namespace,
+    ({ resource, name, namespace }) =>
+      resource === 'prometheuses' && name === workload.name && namespace === workload.namespace,
   )
   if (own === undefined) return null
   const accepted = own.conditions?.find(({ type }) => type === 'Accepted')
-  return { isAccepted: accepted?.status === 'True', message: accepted?.message ?? '', generation: accepted?.observedGeneration ?? 0 }
+  return {
+    isAccepted: accepted?.status === 'True',
+    message: accepted?.message ?? '',
+    generation: accepted?.observedGeneration ?? 0,
+  }
 }

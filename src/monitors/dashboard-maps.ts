@@ -15,9 +15,23 @@ export type DashboardMapOptions = Readonly<{
   kubeconfigFile: string
 }>
 /** `bytes` 0: the files are left out, because all ConfigMaps together would be too large. */
-type DashboardMap = Readonly<{ folder: string; createdAt: string; version: number; files: Readonly<Record<string, string>>; bytes: number }>
-type Listed = Readonly<{ path: string; namespace: string; folder: string; sizeBytes: number; version: string; problem?: string }>
-type RawConfigMap = RawObject & Readonly<{ metadata?: Readonly<{ creationTimestamp?: string }>; data?: Readonly<Record<string, string>> }>
+type DashboardMap = Readonly<{
+  folder: string
+  createdAt: string
+  version: number
+  files: Readonly<Record<string, string>>
+  bytes: number
+}>
+type Listed = Readonly<{
+  path: string
+  namespace: string
+  folder: string
+  sizeBytes: number
+  version: string
+  problem?: string
+}>
+type RawConfigMap = RawObject &
+  Readonly<{ metadata?: Readonly<{ creationTimestamp?: string }>; data?: Readonly<Record<string, string>> }>
 
 export class DashboardMaps {
   readonly name = '--kubernetes.dashboards'
@@ -39,7 +53,10 @@ export class DashboardMaps {
     this.#ports = ports
     this.#bytesMax = bytesMax
     const everywhere = { ownNamespace: false, names: [] }
-    this.#access = kubernetesAccess({ apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces: everywhere }, ports)
+    this.#access = kubernetesAccess(
+      { apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces: everywhere },
+      ports,
+    )
     const { clock, log, userAgent } = ports
     const client = ports.kubernetes.client(this.#access)
     this.#collections = (namespaces.length === 0 ? [''] : namespaces).map((namespace) => {

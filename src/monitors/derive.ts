@@ -37,32 +37,60 @@ export type DeriveOptions = Readonly<{
 
 type MakeJobs = (resource: Resource<never>, settings: MonitorSettings, assets: Assets) => JobSection[]
 const makeJobs: Readonly<Record<Exclude<MonitorKind, 'PrometheusRule'>, MakeJobs>> = {
-  ServiceMonitor: serviceMonitorJobs as (resource: Resource<ServiceMonitorSpec>, settings: MonitorSettings, assets: Assets) => JobSection[],
-  PodMonitor: podMonitorJobs as (resource: Resource<PodMonitorSpec>, settings: MonitorSettings, assets: Assets) => JobSection[],
+  ServiceMonitor: serviceMonitorJobs as (
+    resource: Resource<ServiceMonitorSpec>,
+    settings: MonitorSettings,
+    assets: Assets,
+  ) => JobSection[],
+  PodMonitor: podMonitorJobs as (
+    resource: Resource<PodMonitorSpec>,
+    settings: MonitorSettings,
+    assets: Assets,
+  ) => JobSection[],
   Probe: probeJobs as (resource: Resource<ProbeSpec>, settings: MonitorSettings, assets: Assets) => JobSection[],
-  ScrapeConfig: scrapeConfigJobs as (resource: Resource<ScrapeConfigSpec>, settings: MonitorSettings, assets: Assets) => JobSection[],
+  ScrapeConfig: scrapeConfigJobs as (
+    resource: Resource<ScrapeConfigSpec>,
+    settings: MonitorSettings,
+    assets: Assets,
+  ) => JobSection[],
 }
 
 /** Throws with the reason. */
 export function derive(resource: Resource, assets: Assets, options: DeriveOptions): Derived {
   const { kind } = resource
   if (kind === 'PrometheusRule') {
-    const groups = ruleGroups(resource as Resource<PrometheusRuleSpec>, options.settings, options.checks, options.promql)
+    const groups = ruleGroups(
+      resource as Resource<PrometheusRuleSpec>,
+      options.settings,
+      options.checks,
+      options.promql,
+    )
     return { jobs: [], groups, yaml: '' }
   }
   const sections = jobsOfSpec(kind, resource, assets, options)
   if (sections.length === 0) return { jobs: [], groups: [], yaml: '' }
   const text = JSON.stringify({ global: options.global, scrape_configs: sections.map(({ job }) => job) })
-  const { config, problems } = parseConfig(text, kind, { readFile, glob: () => [], env: () => undefined, features: options.features })
+  const { config, problems } = parseConfig(text, kind, {
+    readFile,
+    glob: () => [],
+    env: () => undefined,
+    features: options.features,
+  })
   if (config === null) {
-    throw new PromhiveError('CONFIG_INVALID', problems.map(({ path, message }) => inResource(path, message, sections)).join('; '))
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      problems.map(({ path, message }) => inResource(path, message, sections)).join('; '),
+    )
   }
   config.scrapeJobs.forEach(({ options: { http }, discovery }, i) => {
     const clients = [http, ...discovery.flatMap((one) => ('http' in one ? [one.http] : []))]
     for (const tls of clients.flatMap((client) => [client.tls, client.oauth2?.tls])) {
       const why = tls === undefined ? null : options.tlsProblem(tls)
       if (why !== null)
-        throw new PromhiveError('CONFIG_INVALID', [sections[i]!.at, 'tlsConfig', why].filter((part) => part !== '').join(': '))
+        throw new PromhiveError(
+          'CONFIG_INVALID',
+          [sections[i]!.at, 'tlsConfig', why].filter((part) => part !== '').join(': '),
+        )
     }
   })
   return { jobs: config.scrapeJobs, groups: [], yaml: jobsOf(config.yaml) }
@@ -82,7 +110,8 @@ function jobsOfSpec(
     return makeJobs[kind](resource as Resource<never>, settings, assets)
   } catch (thrown) {
     if (!(thrown instanceof TypeError)) throw thrown
-    const [, place = '', field] = /^(.*?)Cannot read properties of (?:undefined|null) \(reading '(.*)'\)$/.exec(thrown.message) ?? []
+    const [, place = '', field] =
+      /^(.*?)Cannot read properties of (?:undefined|null) \(reading '(.*)'\)$/.exec(thrown.message) ?? []
     const why = field === undefined ? thrown.message : `${place}something is missing that has the field "${field}"`
     throw new PromhiveError('CONFIG_INVALID', why, {}, thrown)
   }

@@ -13,11 +13,23 @@ const timeoutMs = 10_000
 /** The longest note an event may have. */
 const noteCharactersMax = 1000
 
-export type EventPorts = Readonly<{ client: HttpClient; clock: Clock; log: Logger; server: string; userAgent: string; reporter: string }>
+export type EventPorts = Readonly<{
+  client: HttpClient
+  clock: Clock
+  log: Logger
+  server: string
+  userAgent: string
+  reporter: string
+}>
 
-type Rejected = Pick<Resource, 'namespace' | 'name' | 'uid' | 'generation'> & Readonly<{ kind: Parameters<typeof apiVersionOf>[0] }>
+type Rejected = Pick<Resource, 'namespace' | 'name' | 'uid' | 'generation'> &
+  Readonly<{ kind: Parameters<typeof apiVersionOf>[0] }>
 
-export async function reportRejected({ kind, namespace, name, uid, generation }: Rejected, why: string, ports: EventPorts): Promise<void> {
+export async function reportRejected(
+  { kind, namespace, name, uid, generation }: Rejected,
+  why: string,
+  ports: EventPorts,
+): Promise<void> {
   const { client, clock, log, server, userAgent, reporter } = ports
   const note = `Promhive cannot use it: ${why}`.slice(0, noteCharactersMax)
   const number = crc32c(utf8Bytes(`${uid} ${generation} ${note}`))
@@ -46,8 +58,12 @@ export async function reportRejected({ kind, namespace, name, uid, generation }:
       bodyBytesMax: 0,
     })
     // 409: the event exists already, from another node or from before a restart
-    if (status >= 300 && status !== 409) throw new Error(`server answered ${status}: ${new TextDecoder().decode(body).slice(0, 200)}`)
+    if (status >= 300 && status !== 409)
+      throw new Error(`server answered ${status}: ${new TextDecoder().decode(body).slice(0, 200)}`)
   } catch (thrown) {
-    log.warn({ kind, namespace, name, err: messageOf(thrown) }, 'Cannot write a Kubernetes event about a wrong resource')
+    log.warn(
+      { kind, namespace, name, err: messageOf(thrown) },
+      'Cannot write a Kubernetes event about a wrong resource',
+    )
   }
 }

@@ -1,5 +1,5 @@
-// Decides which resources may name files of the pod. A resource also says where to send a file's content, so its author could read the
-// token of the service account, and with it every Secret that the pod may read.
+// Decides which resources may name files of the pod. A resource also says where to send a file's content, so its author
+// could read the token of the service account, and with it every Secret that the pod may read.
 import { PromhiveError } from '../base/errors.ts'
 import { snakeCase } from './resource.ts'
 
@@ -16,17 +16,29 @@ export type FileAccess = Readonly<{
  */
 const pathKey = /(?:^|_)(?:files?|file_path|key_path)$/
 /** Maps whose keys the user chooses, such as a label `log_file`. */
-const userMaps = new Set(['labels', 'matchLabels', 'params', 'endpointParams', 'proxyConnectHeader', 'attributes', 'nodeMeta'])
+const userMaps = new Set([
+  'labels',
+  'matchLabels',
+  'params',
+  'endpointParams',
+  'proxyConnectHeader',
+  'attributes',
+  'nodeMeta',
+])
 
 /**
  * Returns a warning if the resource names files and no namespaces are configured, otherwise ''.
  * @throws PromhiveError CONFIG_INVALID if it names files and may not.
  */
-export function checkFileAccess({ namespace, spec }: Readonly<{ namespace: string; spec: unknown }>, access: FileAccess): string {
+export function checkFileAccess(
+  { namespace, spec }: Readonly<{ namespace: string; spec: unknown }>,
+  access: FileAccess,
+): string {
   if (access.namespaces.includes('*') || access.namespaces.includes(namespace)) return ''
   const fields = fileFields(spec, '').join(', ')
   if (fields === '') return ''
-  if (access.namespaces.length === 0) return `${fields}: its author can read any file of this pod; restrict this with --${access.flag}`
+  if (access.namespaces.length === 0)
+    return `${fields}: its author can read any file of this pod; restrict this with --${access.flag}`
   throw new PromhiveError(
     'CONFIG_INVALID',
     `${fields}: resources in namespace ${namespace} may not name files: use a Secret, or add the namespace to --${access.flag} (fileNamespaces in the Helm chart)`,

@@ -1,6 +1,15 @@
 // Converts the HTTP client settings of resources (authentication, TLS, proxies) to keys of prometheus.yml.
 // The result contains the values from Secrets and ConfigMaps.
-import { eitherOf, given, sameFields, within, type Assets, type KeyOf, type SecretOrConfigMap, type Section } from './resource.ts'
+import {
+  eitherOf,
+  given,
+  sameFields,
+  within,
+  type Assets,
+  type KeyOf,
+  type SecretOrConfigMap,
+  type Section,
+} from './resource.ts'
 
 export type TlsConfig = Readonly<{
   ca?: SecretOrConfigMap
@@ -76,7 +85,9 @@ export function httpClient(client: HttpClient, assets: Assets, defaults: ClientD
       ),
     tls_config: tls && within('tlsConfig', () => tlsSection(tls, assets)),
     bearer_token_file: client.bearerTokenFile,
-    bearer_token: bearerTokenSecret?.name ? within('bearerTokenSecret', () => assets.secret(bearerTokenSecret)) : undefined,
+    bearer_token: bearerTokenSecret?.name
+      ? within('bearerTokenSecret', () => assets.secret(bearerTokenSecret))
+      : undefined,
   })
 }
 
@@ -104,14 +115,19 @@ function proxy(of: ProxyConfig, assets: Assets): Section {
     proxy_connect_header:
       headers &&
       within('proxyConnectHeader', () =>
-        Object.fromEntries(Object.entries(headers).map(([name, values]) => [name, values.map((value) => assets.secret(value))])),
+        Object.fromEntries(
+          Object.entries(headers).map(([name, values]) => [name, values.map((value) => assets.secret(value))]),
+        ),
       ),
   }
 }
 
 const isEmpty = (value: object | undefined): boolean => value === undefined || Object.keys(value).length === 0
 
-function mergedAuthorization(own: Authorization | undefined, general: Authorization | undefined): Authorization | undefined {
+function mergedAuthorization(
+  own: Authorization | undefined,
+  general: Authorization | undefined,
+): Authorization | undefined {
   if (isEmpty(own) || general === undefined) return isEmpty(own) ? general : own
   if (own!.credentials !== undefined || own!.credentialsFile !== undefined) return own
   return { ...general, ...own }
@@ -124,7 +140,11 @@ function mergedTls(own: TlsConfig | undefined, general: TlsConfig | undefined): 
   return {
     ...own,
     ...(ca === undefined && caFile === undefined && general.caFile !== undefined && { caFile: general.caFile }),
-    ...(cert === undefined && certFile === undefined && general.certFile !== undefined && { certFile: general.certFile }),
-    ...(keySecret === undefined && keyFile === undefined && general.keyFile !== undefined && { keyFile: general.keyFile }),
+    ...(cert === undefined &&
+      certFile === undefined &&
+      general.certFile !== undefined && { certFile: general.certFile }),
+    ...(keySecret === undefined &&
+      keyFile === undefined &&
+      general.keyFile !== undefined && { keyFile: general.keyFile }),
   }
 }

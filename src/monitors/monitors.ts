@@ -1,6 +1,5 @@
-// Converts a ServiceMonitor or PodMonitor to one scrape job for each endpoint, as prometheus-operator does, but without the rules that
-// divide targets between shards. Source:
-// prometheus-operator pkg/prometheus/promcfg.go.
+// Converts a ServiceMonitor or PodMonitor to one scrape job for each endpoint, as prometheus-operator does, but without
+// the rules that divide targets between shards. Source: prometheus-operator pkg/prometheus/promcfg.go.
 import { PromhiveError } from '../base/errors.ts'
 import { sanitized } from '../discovery/meta-labels.ts'
 import type { Assets, Resource, Section } from './resource.ts'
@@ -35,13 +34,21 @@ type MonitorSpec = JobSpec &
   }>
 type Port = Readonly<{ port?: string; portNumber?: number; targetPort?: string | number }>
 export type ServiceMonitorSpec = MonitorSpec &
-  Readonly<{ targetLabels?: readonly string[]; serviceDiscoveryRole?: string; endpoints?: readonly (EndpointSpec & Port)[] }>
+  Readonly<{
+    targetLabels?: readonly string[]
+    serviceDiscoveryRole?: string
+    endpoints?: readonly (EndpointSpec & Port)[]
+  }>
 export type PodMonitorSpec = MonitorSpec & Readonly<{ podMetricsEndpoints?: readonly (EndpointSpec & Port)[] }>
 
 const podLabel = (key: string): string => `__meta_kubernetes_pod_label_${sanitized(key)}`
 const serviceLabel = (key: string): string => `__meta_kubernetes_service_label_${sanitized(key)}`
 
-export function serviceMonitorJobs(resource: Resource<ServiceMonitorSpec>, settings: MonitorSettings, assets: Assets): JobSection[] {
+export function serviceMonitorJobs(
+  resource: Resource<ServiceMonitorSpec>,
+  settings: MonitorSettings,
+  assets: Assets,
+): JobSection[] {
   const { spec, namespace, name } = resource
   const { prometheus } = settings
   const scrapeClass = scrapeClassOf(spec, prometheus)
@@ -91,7 +98,11 @@ export function serviceMonitorJobs(resource: Resource<ServiceMonitorSpec>, setti
   )
 }
 
-export function podMonitorJobs(resource: Resource<PodMonitorSpec>, settings: MonitorSettings, assets: Assets): JobSection[] {
+export function podMonitorJobs(
+  resource: Resource<PodMonitorSpec>,
+  settings: MonitorSettings,
+  assets: Assets,
+): JobSection[] {
   const { spec, namespace, name } = resource
   const scrapeClass = scrapeClassOf(spec, settings.prometheus)
   return (spec.podMetricsEndpoints ?? []).map((endpoint, i) =>
@@ -145,7 +156,8 @@ function portRules({ port = '', portNumber = 0, targetPort = '' }: Port, nameLab
   const keep = (label: string, value: string): Section[] => [{ action: 'keep', source_labels: [label], regex: value }]
   if (port !== '') return keep(nameLabel, port)
   if (portNumber !== 0) return keep('__meta_kubernetes_pod_container_port_number', String(portNumber))
-  if (typeof targetPort === 'string') return targetPort === '' ? [] : keep('__meta_kubernetes_pod_container_port_name', targetPort)
+  if (typeof targetPort === 'string')
+    return targetPort === '' ? [] : keep('__meta_kubernetes_pod_container_port_name', targetPort)
   return targetPort === 0 ? [] : keep('__meta_kubernetes_pod_container_port_number', String(targetPort))
 }
 
@@ -169,5 +181,8 @@ function attached(
 function refuseFiles({ bearerTokenFile = '', tlsConfig = {} }: EndpointSpec): void {
   const { caFile = '', certFile = '', keyFile = '' } = tlsConfig
   if (bearerTokenFile + caFile + certFile + keyFile === '') return
-  throw new PromhiveError('CONFIG_INVALID', 'it names files, which arbitraryFSAccessThroughSMs of the Prometheus resource denies')
+  throw new PromhiveError(
+    'CONFIG_INVALID',
+    'it names files, which arbitraryFSAccessThroughSMs of the Prometheus resource denies',
+  )
 }

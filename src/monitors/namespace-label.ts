@@ -18,9 +18,13 @@ export function withNamespaceLabel(
 }
 
 /** Name of the label; '' if none is enforced, or this resource is exempt. */
-export function enforcedNamespaceLabel({ kind, namespace, name }: Resource, settings: MonitorSettings['prometheus']): string {
+export function enforcedNamespaceLabel(
+  { kind, namespace, name }: Resource,
+  settings: MonitorSettings['prometheus'],
+): string {
   const excepted = (settings.excludedFromEnforcement ?? []).some(
-    (one) => one.resource === `${kind.toLowerCase()}s` && one.namespace === namespace && ['', name].includes(one.name ?? ''),
+    (one) =>
+      one.resource === `${kind.toLowerCase()}s` && one.namespace === namespace && ['', name].includes(one.name ?? ''),
   )
   return excepted ? '' : (settings.enforcedNamespaceLabel ?? '')
 }

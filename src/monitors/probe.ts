@@ -1,4 +1,5 @@
-// Converts a Probe to a scrape job of a prober, such as the blackbox exporter. The probed targets come from a list or from ingresses.
+// Converts a Probe to a scrape job of a prober, such as the blackbox exporter. The probed targets come from a list or
+// from ingresses.
 import { PromhiveError } from '../base/errors.ts'
 import { httpClient, type HttpClient } from './http-client.ts'
 import { at } from './monitors.ts'
@@ -35,7 +36,11 @@ export type ProbeSpec = JobSpec &
         labels?: Readonly<Record<string, string>>
         relabelingConfigs?: readonly Relabeling[]
       }>
-      ingress?: Readonly<{ selector?: LabelSelector; namespaceSelector?: NamespaceSelector; relabelingConfigs?: readonly Relabeling[] }>
+      ingress?: Readonly<{
+        selector?: LabelSelector
+        namespaceSelector?: NamespaceSelector
+        relabelingConfigs?: readonly Relabeling[]
+      }>
     }>
     metricRelabelings?: readonly Relabeling[]
   }>
@@ -49,7 +54,8 @@ export function probeJobs(resource: Resource<ProbeSpec>, settings: MonitorSettin
   if (prober === undefined || !isAddress(prober.url)) {
     throw wrong(`prober.url "${prober?.url ?? ''}" is neither a host nor host:port`)
   }
-  if (staticConfig === undefined && ingress === undefined) throw wrong('targets: either staticConfig or ingress is required')
+  if (staticConfig === undefined && ingress === undefined)
+    throw wrong('targets: either staticConfig or ingress is required')
   const params = Object.fromEntries((spec.params ?? []).map((param) => [param.name, param.values ?? []]))
   const { proxyUrl, noProxy, proxyFromEnvironment, proxyConnectHeader } = prober
   const proxy = given({ proxyUrl, noProxy, proxyFromEnvironment, proxyConnectHeader })
@@ -107,9 +113,10 @@ function ingressRules(selector: LabelSelector): Section[] {
 
 /** Whether a text is an address such as `example.org`, `10.0.0.1:9115` or `[::1]:9115`, and not a URL. */
 function isAddress(text: string): boolean {
-  const match = /^(?:\[[\da-fA-F:.]+\]|[\da-fA-F]*:[\da-fA-F:.]+(?!.)|[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_.])?)(?::(\d{1,5}))?$/.exec(
-    text,
-  )
+  const match =
+    /^(?:\[[\da-fA-F:.]+\]|[\da-fA-F]*:[\da-fA-F:.]+(?!.)|[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_.])?)(?::(\d{1,5}))?$/.exec(
+      text,
+    )
   return match !== null && (match[1] === undefined || (Number(match[1]) > 0 && Number(match[1]) < 65_536))
 }
 

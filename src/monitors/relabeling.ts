@@ -12,10 +12,12 @@ export type Relabeling = Readonly<{
 }>
 
 /**
- * Position of each rule in its resource, such as `relabelings[0]`, for messages. In the job it differs, because generated rules come first.
+ * Position of each rule in its resource, such as `relabelings[0]`, for messages. In the job it differs, because
+ * generated rules come first.
  */
 const places = new WeakMap<Section, string>()
-export const placeOf = (rule: Section | undefined): string | undefined => (rule === undefined ? undefined : places.get(rule))
+export const placeOf = (rule: Section | undefined): string | undefined =>
+  rule === undefined ? undefined : places.get(rule)
 
 /** @param field of the resource that contains the rules. */
 export function relabelRules(rules: readonly Relabeling[] = [], field = 'relabelings'): Section[] {
@@ -24,7 +26,15 @@ export function relabelRules(rules: readonly Relabeling[] = [], field = 'relabel
   return sections
 }
 
-function sectionOf({ sourceLabels = [], separator, targetLabel, regex, modulus, replacement, action }: Relabeling): Section {
+function sectionOf({
+  sourceLabels = [],
+  separator,
+  targetLabel,
+  regex,
+  modulus,
+  replacement,
+  action,
+}: Relabeling): Section {
   return {
     ...given({
       source_labels: sourceLabels.length > 0 ? sourceLabels : undefined,

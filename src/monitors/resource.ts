@@ -1,5 +1,5 @@
-// The resources of prometheus-operator that say what to scrape and which rules to evaluate, as the API server returns them.
-// It has checked them against their definitions; any remaining error affects only the resource itself.
+// The resources of prometheus-operator that say what to scrape and which rules to evaluate, as the API server returns
+// them. It has checked them against their definitions; any remaining error affects only the resource itself.
 import type { RawObject } from '../discovery/kubernetes/collection.ts'
 
 /** A section of prometheus.yml, with the names of the file. */
@@ -26,11 +26,26 @@ export type Resource<Spec = unknown> = Readonly<{
 export type Binding = Readonly<{ isAccepted: boolean; message: string; generation: number }>
 
 type RawResource = RawObject &
-  Readonly<{ metadata?: Readonly<{ generation?: number; creationTimestamp?: string }>; spec?: unknown; status?: unknown }>
+  Readonly<{
+    metadata?: Readonly<{ generation?: number; creationTimestamp?: string }>
+    spec?: unknown
+    status?: unknown
+  }>
 
-export function readResource(kind: MonitorKind, raw: RawObject, bindingOf: (status: unknown) => Binding | null): Resource {
+export function readResource(
+  kind: MonitorKind,
+  raw: RawObject,
+  bindingOf: (status: unknown) => Binding | null,
+): Resource {
   const { metadata, spec = {}, status } = raw as RawResource
-  const { namespace = '', name = '', uid = '', labels = {}, generation = 0, creationTimestamp: createdAt = '' } = metadata ?? {}
+  const {
+    namespace = '',
+    name = '',
+    uid = '',
+    labels = {},
+    generation = 0,
+    creationTimestamp: createdAt = '',
+  } = metadata ?? {}
   return { kind, namespace, name, uid, createdAt, labels, generation, spec, binding: bindingOf(status) }
 }
 
@@ -48,11 +63,14 @@ export function eitherOf(of: SecretOrConfigMap, assets: Assets): string {
 
 /** Removes keys that are not set. */
 export function given(section: Section): Section {
-  return Object.fromEntries(Object.entries(section).filter(([, value]) => value !== undefined && value !== null && value !== ''))
+  return Object.fromEntries(
+    Object.entries(section).filter(([, value]) => value !== undefined && value !== null && value !== ''),
+  )
 }
 
 /** `subscriptionID` → `subscription_id` */
-export const snakeCase = (key: string): string => key.replace(/(?<=[a-z\d])[A-Z]+/g, (capitals) => `_${capitals}`).toLowerCase()
+export const snakeCase = (key: string): string =>
+  key.replace(/(?<=[a-z\d])[A-Z]+/g, (capitals) => `_${capitals}`).toLowerCase()
 
 /** Fields that the configuration has too, with their names there: `scrapeInterval` is `scrape_interval`. */
 export function sameFields<T extends object>(of: T, ...keys: readonly (keyof T & string)[]): Section {
@@ -64,7 +82,8 @@ export function within<T>(place: string, make: () => T): T {
   try {
     return make()
   } catch (thrown) {
-    if (thrown instanceof Error) thrown.message = `${place}${thrown.message.startsWith('[') ? '' : ': '}${thrown.message}`
+    if (thrown instanceof Error)
+      thrown.message = `${place}${thrown.message.startsWith('[') ? '' : ': '}${thrown.message}`
     throw thrown
   }
 }

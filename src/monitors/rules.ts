@@ -1,4 +1,5 @@
-// Converts a PrometheusRule to rule groups. They have the format of a rule file, except for keys that only other programs use.
+// Converts a PrometheusRule to rule groups. They have the format of a rule file, except for keys that only other
+// programs use.
 import { PromhiveError } from '../base/errors.ts'
 import { parseRuleFile, type RuleChecks } from '../config/rule-files.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
@@ -39,7 +40,9 @@ export function ruleGroups(
   const { prometheus } = settings
   const label = enforcedNamespaceLabel(resource, prometheus)
   const general =
-    settings.namespace === '' ? {} : given({ interval: prometheus.evaluationInterval ?? '30s', query_offset: prometheus.ruleQueryOffset })
+    settings.namespace === ''
+      ? {}
+      : given({ interval: prometheus.evaluationInterval ?? '30s', query_offset: prometheus.ruleQueryOffset })
   const groups = (spec.groups ?? []).map(({ partial_response_strategy: _, interval, rules = [], ...group }) => ({
     ...general,
     ...group,
@@ -49,12 +52,19 @@ export function ruleGroups(
       return { ...rest, expr: String(expr), ...(pendingFor && { for: pendingFor }) }
     }),
   }))
-  const { groups: read, problems } = parseRuleFile(JSON.stringify({ groups }), `${resourceFilePrefix}${namespace}/${name}`, checks)
+  const { groups: read, problems } = parseRuleFile(
+    JSON.stringify({ groups }),
+    `${resourceFilePrefix}${namespace}/${name}`,
+    checks,
+  )
   if (problems.length > 0) throw new PromhiveError('CONFIG_INVALID', problems.map(({ message }) => message).join('; '))
   return read.map((group) => ({ ...group, namespace, createdAt, ...(label !== '' && { owner: [label, namespace] }) }))
 }
 
-/** Rewrites a rule as prometheus-operator does, so that the API shows the same. The group's owner covers what this misses. */
+/**
+ * Rewrites a rule as prometheus-operator does, so that the API shows the same. The group's owner covers what this
+ * misses.
+ */
 function ofNamespace(rule: RuleSpec, label: string, namespace: string, features: PromqlFeatures): RuleSpec {
   const { expr, problems } = parseExpr(String(rule.expr), features)
   if (expr === null || problems.length > 0) return rule // reported when the rule is checked

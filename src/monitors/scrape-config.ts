@@ -1,12 +1,29 @@
-// Converts a ScrapeConfig to a scrape job with any service discovery. Its fields have the names of prometheus.yml in camel case:
-// `azureSDConfigs[].subscriptionID` is `azure_sd_configs[].subscription_id`.
+// Converts a ScrapeConfig to a scrape job with any service discovery. Its fields have the names of prometheus.yml in
+// camel case: `azureSDConfigs[].subscriptionID` is `azure_sd_configs[].subscription_id`.
 // If a field refers to a key of a Secret, the job gets the value of that key.
 import { httpClient, type HttpClient } from './http-client.ts'
 import { at } from './monitors.ts'
 import { withNamespaceLabel } from './namespace-label.ts'
 import { relabelRules, type Relabeling } from './relabeling.ts'
-import { given, sameFields, snakeCase, within, type Assets, type KeyOf, type Resource, type Section } from './resource.ts'
-import { classField, honorTimestamps, jobSection, keepJobName, scrapeClassOf, type JobSection, type JobSpec } from './scrape-job.ts'
+import {
+  given,
+  sameFields,
+  snakeCase,
+  within,
+  type Assets,
+  type KeyOf,
+  type Resource,
+  type Section,
+} from './resource.ts'
+import {
+  classField,
+  honorTimestamps,
+  jobSection,
+  keepJobName,
+  scrapeClassOf,
+  type JobSection,
+  type JobSpec,
+} from './scrape-job.ts'
 import { nameSchemes, type MonitorSettings } from './settings.ts'
 
 export type ScrapeConfigSpec = JobSpec &
@@ -36,18 +53,25 @@ const clientKeys: ReadonlySet<string> = new Set<keyof HttpClient>([
   'proxyUrl', 'noProxy', 'proxyFromEnvironment', 'proxyConnectHeader',
 ]) // prettier-ignore
 
-export function scrapeConfigJobs(resource: Resource<ScrapeConfigSpec>, settings: MonitorSettings, assets: Assets): JobSection[] {
+export function scrapeConfigJobs(
+  resource: Resource<ScrapeConfigSpec>,
+  settings: MonitorSettings,
+  assets: Assets,
+): JobSection[] {
   const { spec, namespace, name } = resource
   const { prometheus } = settings
   const scrapeClass = scrapeClassOf(spec, prometheus)
   // prometheus-operator leaves the label of the namespace out where a ScrapeConfig has no rules of its own
-  const relabelings = (spec.relabelings ?? []).length > 0 ? withNamespaceLabel(resource, settings, spec.relabelings) : []
+  const relabelings =
+    (spec.relabelings ?? []).length > 0 ? withNamespaceLabel(resource, settings, spec.relabelings) : []
   return [
     at('', () => ({
       job_name: `scrapeConfig/${namespace}/${name}`,
       ...given({
-        honor_timestamps: spec.honorTimestamps === undefined ? undefined : honorTimestamps(spec.honorTimestamps, prometheus),
-        honor_labels: spec.honorLabels === undefined ? undefined : spec.honorLabels && prometheus.overrideHonorLabels !== true,
+        honor_timestamps:
+          spec.honorTimestamps === undefined ? undefined : honorTimestamps(spec.honorTimestamps, prometheus),
+        honor_labels:
+          spec.honorLabels === undefined ? undefined : spec.honorLabels && prometheus.overrideHonorLabels !== true,
         ...sameFields(
           spec,
           'trackTimestampsStaleness',
@@ -92,13 +116,17 @@ function discoverySections(spec: ScrapeConfigSpec, settings: MonitorSettings, as
 
 function discoverySection(mechanism: string, written: Discovery, settings: MonitorSettings, assets: Assets): Section {
   const section: Record<string, unknown> = {}
-  for (const [key, value] of Object.entries(written)) if (!clientKeys.has(key)) section[snakeCase(key)] = valueOf(key, value, assets)
+  for (const [key, value] of Object.entries(written))
+    if (!clientKeys.has(key)) section[snakeCase(key)] = valueOf(key, value, assets)
   if (mechanism === 'consul' && written['tokenRef'] !== undefined) {
     section['token'] = section['token_ref']
     delete section['token_ref']
   }
   // an access key needs both of its parts
-  if (['ec2', 'lightsail'].includes(mechanism) && (section['access_key'] === undefined) !== (section['secret_key'] === undefined)) {
+  if (
+    ['ec2', 'lightsail'].includes(mechanism) &&
+    (section['access_key'] === undefined) !== (section['secret_key'] === undefined)
+  ) {
     delete section['access_key']
     delete section['secret_key']
   }
@@ -115,8 +143,10 @@ function valueOf(key: string, value: unknown, assets: Assets): unknown {
     if (key === 'service') return snakeCase(value) // of OVHcloud: VPS, DedicatedServer
     return key === 'role' || key === 'scheme' ? value.toLowerCase() : value
   }
-  if (key === 'namespaces') return Object.fromEntries(Object.entries(value as object).map(([name, inner]) => [snakeCase(name), inner]))
-  if (key === 'selectors') return (value as readonly { role?: string }[]).map((one) => ({ ...one, role: one.role?.toLowerCase() }))
+  if (key === 'namespaces')
+    return Object.fromEntries(Object.entries(value as object).map(([name, inner]) => [snakeCase(name), inner]))
+  if (key === 'selectors')
+    return (value as readonly { role?: string }[]).map((one) => ({ ...one, role: one.role?.toLowerCase() }))
   return value
 }
 

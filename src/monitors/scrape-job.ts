@@ -8,7 +8,10 @@ import { selectorText, type LabelSelector } from './selector.ts'
 import { histogramSection, limitSection } from './settings.ts'
 import type { Histograms, Limits, MonitorSettings, PrometheusSpec, Protocols, ScrapeClass } from './settings.ts'
 
-/** A section of `scrape_configs`, and the part of the resource that it comes from: `endpoints[0]`, or '' for the whole resource. */
+/**
+ * A section of `scrape_configs`, and the part of the resource that it comes from: `endpoints[0]`, or '' for the whole
+ * resource.
+ */
 export type JobSection = Readonly<{ at: string; job: Section }>
 
 export type NamespaceSelector = Readonly<{ any?: boolean; matchNames?: readonly string[] }>
@@ -30,7 +33,12 @@ export type EndpointSpec = HttpClient &
     metricRelabelings?: readonly Relabeling[]
   }>
 
-export function endpointSection(endpoint: EndpointSpec, scrapeClass: ScrapeClass, spec: PrometheusSpec, assets: Assets): Section {
+export function endpointSection(
+  endpoint: EndpointSpec,
+  scrapeClass: ScrapeClass,
+  spec: PrometheusSpec,
+  assets: Assets,
+): Section {
   return {
     ...given({
       honor_labels: endpoint.honorLabels === true && spec.overrideHonorLabels !== true,
@@ -64,11 +72,17 @@ export function jobSection(own: JobSpec, scrapeClass: ScrapeClass, spec: Prometh
 const noClass: ScrapeClass = { name: '' }
 
 /** The scrape class of a job. Throws if the Prometheus resource has none with this name. */
-export function scrapeClassOf({ scrapeClass: name = '' }: JobSpec, { scrapeClasses = [] }: PrometheusSpec): ScrapeClass {
+export function scrapeClassOf(
+  { scrapeClass: name = '' }: JobSpec,
+  { scrapeClasses = [] }: PrometheusSpec,
+): ScrapeClass {
   if (name === '') return scrapeClasses.find((one) => one.default === true) ?? noClass
   const found = scrapeClasses.find((one) => one.name === name)
   if (found === undefined)
-    throw new PromhiveError('CONFIG_INVALID', `scrapeClass "${name}" is none of the Prometheus resource's scrapeClasses`)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `scrapeClass "${name}" is none of the Prometheus resource's scrapeClasses`,
+    )
   return found
 }
 
@@ -86,17 +100,29 @@ export function kubernetesSection(
 }
 
 /** Selectors for the API server, which replace relabelling rules with `selectorMechanism: RoleSelector`. */
-export function roleSelectors(mechanism: string | undefined, selector: LabelSelector, roles: readonly string[]): Section {
+export function roleSelectors(
+  mechanism: string | undefined,
+  selector: LabelSelector,
+  roles: readonly string[],
+): Section {
   const label = selectorText(selector)
   return mechanism === 'RoleSelector' ? { selectors: roles.map((role) => ({ role, label })) } : {}
 }
 
 export const keepJobName: Section = { source_labels: ['job'], target_label: '__tmp_prometheus_job_name' }
-export const dropFinished: Section = { action: 'drop', source_labels: ['__meta_kubernetes_pod_phase'], regex: '(Failed|Succeeded)' }
+export const dropFinished: Section = {
+  action: 'drop',
+  source_labels: ['__meta_kubernetes_pod_phase'],
+  regex: '(Failed|Succeeded)',
+}
 export const copy = (from: string, to: string): Section => ({ source_labels: [from], target_label: to })
 export const set = (label: string, value: string): Section => ({ target_label: label, replacement: value })
 /** Copies the label only if it has a value. */
-export const copyGiven = (from: string, to: string): Section => ({ ...copy(from, to), regex: '(.+)', replacement: '${1}' })
+export const copyGiven = (from: string, to: string): Section => ({
+  ...copy(from, to),
+  regex: '(.+)',
+  replacement: '${1}',
+})
 
 /** Name of a field of a scrape class in messages, to distinguish it from the resource's own fields. */
 export const classField = ({ name }: ScrapeClass, field: string): string => `scrapeClass "${name}": ${field}`

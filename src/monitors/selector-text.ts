@@ -1,4 +1,5 @@
-// Parses label selectors in the text format of kubectl: `release=main,tier in (a,b),!legacy`. Source: apimachinery labels.Parse.
+// Parses label selectors in the text format of kubectl: `release=main,tier in (a,b),!legacy`. Source: apimachinery
+// labels.Parse.
 import { PromhiveError } from '../base/errors.ts'
 import type { LabelSelector } from './selector.ts'
 
@@ -24,7 +25,11 @@ export function parseSelector(text: string): LabelSelector {
     }
     if (found['absent'] !== undefined) matchExpressions.push({ key: found['absent'], operator: 'DoesNotExist' })
     else if (found['sign'] !== undefined) {
-      matchExpressions.push({ key: found['key']!, operator: found['sign'] === '!=' ? 'NotIn' : 'In', values: [found['value'] ?? ''] })
+      matchExpressions.push({
+        key: found['key']!,
+        operator: found['sign'] === '!=' ? 'NotIn' : 'In',
+        values: [found['value'] ?? ''],
+      })
     } else if (found['set'] !== undefined) {
       const values = found['values']!.split(',').map((one) => one.trim())
       matchExpressions.push({ key: found['key']!, operator: found['set'] === 'in' ? 'In' : 'NotIn', values })

@@ -1,4 +1,5 @@
-// Label selectors of Kubernetes: matches them against labels, and converts them to text for the API server and to relabelling rules.
+// Label selectors of Kubernetes: matches them against labels, and converts them to text for the API server and to
+// relabelling rules.
 // Source: apimachinery meta/v1.LabelSelector.
 import { PromhiveError } from '../base/errors.ts'
 import { sanitized } from '../discovery/meta-labels.ts'
@@ -9,16 +10,24 @@ export type LabelSelector = Readonly<{
   matchLabels?: Readonly<Record<string, string>>
   matchExpressions?: readonly Readonly<{ key: string; operator: string; values?: readonly string[] }>[]
 }>
-type Requirement = Readonly<{ key: string; operator: 'In' | 'NotIn' | 'Exists' | 'DoesNotExist'; values: readonly string[] }>
+type Requirement = Readonly<{
+  key: string
+  operator: 'In' | 'NotIn' | 'Exists' | 'DoesNotExist'
+  values: readonly string[]
+}>
 
-/** All requirements of a selector: its labels sorted by key, then its expressions in their order. Throws for an unknown operator. */
+/**
+ * All requirements of a selector: its labels sorted by key, then its expressions in their order. Throws for an unknown
+ * operator.
+ */
 function requirements({ matchLabels = {}, matchExpressions = [] }: LabelSelector): Requirement[] {
   const found: Requirement[] = Object.entries(matchLabels)
     .sort(([a], [b]) => compareText(a, b))
     .map(([key, value]) => ({ key, operator: 'In', values: [value] }))
   for (const { key, operator, values = [] } of matchExpressions) {
     const sets = operator === 'In' || operator === 'NotIn'
-    if (!sets && operator !== 'Exists' && operator !== 'DoesNotExist') throw wrong(`"${operator}" is not a valid label selector operator`)
+    if (!sets && operator !== 'Exists' && operator !== 'DoesNotExist')
+      throw wrong(`"${operator}" is not a valid label selector operator`)
     if (sets && values.length === 0) throw wrong(`for 'in', 'notin' operators, values set can't be empty: ${key}`)
     if (!sets && values.length > 0) throw wrong(`values set must be empty for exists and does not exist: ${key}`)
     found.push({ key, operator, values })
@@ -63,6 +72,10 @@ export function selectorRules(resource: 'service' | 'pod' | 'ingress', selector:
     const action = operator === 'In' || operator === 'Exists' ? 'keep' : 'drop'
     return values.length === 0
       ? { action, source_labels: [present], regex: 'true' }
-      : { action, source_labels: [`__meta_kubernetes_${resource}_label_${name}`, present], regex: `(${values.join('|')});true` }
+      : {
+          action,
+          source_labels: [`__meta_kubernetes_${resource}_label_${name}`, present],
+          regex: `(${values.join('|')});true`,
+        }
   })
 }

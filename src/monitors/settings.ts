@@ -1,4 +1,5 @@
-// Settings for all resources: selectors, limits and defaults. They come from a Prometheus resource of prometheus-operator, if one is named.
+// Settings for all resources: selectors, limits and defaults. They come from a Prometheus resource of
+// prometheus-operator, if one is named.
 import type { Authorization, HttpClient, TlsConfig } from './http-client.ts'
 import type { Relabeling } from './relabeling.ts'
 import { given, sameFields, type MonitorKind, type Resource, type Section } from './resource.ts'
@@ -15,7 +16,9 @@ const limitKeys = {
 } as const
 type LimitKey = keyof typeof limitKeys
 export type Limits = Readonly<{ [K in LimitKey]?: number } & { bodySizeLimit?: string }>
-type EnforcedLimits = Readonly<{ [K in `enforced${Capitalize<LimitKey>}`]?: number } & { enforcedBodySizeLimit?: string }>
+type EnforcedLimits = Readonly<
+  { [K in `enforced${Capitalize<LimitKey>}`]?: number } & { enforcedBodySizeLimit?: string }
+>
 
 /** Settings for the native histograms of one job, or of all jobs. */
 export type Histograms = Readonly<{
@@ -82,7 +85,10 @@ export type MonitorSettings = Readonly<{
   access: Section
 }>
 
-/** The selectors for resources of a kind; null = none are selected. `namespaces` null: only the namespace of the Prometheus resource. */
+/**
+ * The selectors for resources of a kind; null = none are selected. `namespaces` null: only the namespace of the
+ * Prometheus resource.
+ */
 export function selectionOf(kind: MonitorKind, { prometheus }: MonitorSettings): Selection | null {
   const key = selectorKeys[kind]
   const labels = prometheus[`${key}Selector`] ?? null
@@ -98,7 +104,8 @@ export function whyUnselected(
 ): string {
   const selection = selectionOf(kind, settings)
   if (selection === null) return `the Prometheus resource has no ${selectorKeys[kind]}Selector`
-  if (!selects(selection.labels, labels)) return `its labels do not match the selector ${selectorText(selection.labels)}`
+  if (!selects(selection.labels, labels))
+    return `its labels do not match the selector ${selectorText(selection.labels)}`
   if (selection.namespaces === null)
     return namespace === settings.namespace ? '' : `only those in namespace ${settings.namespace} are selected`
   const match = selects(selection.namespaces, labelsOfNamespace(namespace))
@@ -138,10 +145,16 @@ export function nameSchemes(of: Readonly<{ nameValidationScheme?: string; nameEs
 }
 
 function enforced(spec: PrometheusSpec, key: LimitKey): number {
-  return spec[`enforced${key[0]!.toUpperCase()}${key.slice(1)}` as keyof EnforcedLimits & `enforced${Capitalize<LimitKey>}`] ?? 0
+  return (
+    spec[
+      `enforced${key[0]!.toUpperCase()}${key.slice(1)}` as keyof EnforcedLimits & `enforced${Capitalize<LimitKey>}`
+    ] ?? 0
+  )
 }
 
-/** Limits of a job: its own, but not above the enforced ones. A job without limits inherits those of the global section. */
+/**
+ * Limits of a job: its own, but not above the enforced ones. A job without limits inherits those of the global section.
+ */
 export function limitSection(own: Limits, spec: PrometheusSpec): Section {
   const section: Record<string, unknown> = {}
   for (const [key, name] of Object.entries(limitKeys)) {

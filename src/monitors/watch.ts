@@ -1,4 +1,5 @@
-// Watches the resources of prometheus-operator on the API server, and provides the scrape jobs and rule groups that they define.
+// Watches the resources of prometheus-operator on the API server, and provides the scrape jobs and rule groups that
+// they define.
 //
 //   Prometheus resource or flags ─▶ settings ─┐
 //   namespaces ──────────────────────────────▶ which are selected ─▶ derive, each by itself ─▶ jobs and groups of all
@@ -101,7 +102,10 @@ export class Monitors {
   #unsent = true
   #stopped = false
 
-  /** @param global the `global` section of the configuration file, which jobs inherit where no Prometheus resource is named. */
+  /**
+   * @param global the `global` section of the configuration file, which jobs inherit where no Prometheus resource is
+   * named.
+   */
   constructor(
     options: MonitorOptions,
     global: Section,
@@ -116,7 +120,10 @@ export class Monitors {
     this.#changed = changed
     const { kubeconfigFile } = options
     const namespaces = { ownNamespace: false, names: [] }
-    const access = kubernetesAccess({ apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces }, ports)
+    const access = kubernetesAccess(
+      { apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces },
+      ports,
+    )
     this.#client = ports.kubernetes.client(access)
     this.#access = access
     const { clock, log, userAgent, hostname: reporter } = ports
@@ -261,7 +268,12 @@ export class Monitors {
         changed: (_, key, __, now) => {
           const id = `${kind}/${key}`
           const known = this.#entries.get(id)
-          if (known !== undefined && now !== undefined && !this.#dirty.has(id) && differsOnlyInStatus(known.resource, now)) {
+          if (
+            known !== undefined &&
+            now !== undefined &&
+            !this.#dirty.has(id) &&
+            differsOnlyInStatus(known.resource, now)
+          ) {
             // Usually this program's own status write, which needs no new conversion
             known.resource = now
             return this.#updateBinding(id, known)
@@ -343,7 +355,8 @@ export class Monitors {
     let failed = false
     try {
       let sliceEndMs = clock.monotonicMs() + sliceMs
-      // Resources that change during the loop wait for the next round, or a steady stream of changes would hold back all results
+      // Resources that change during the loop wait for the next round, or a steady stream of changes would hold back
+      // all results
       for (const id of Array.from(this.#dirty)) {
         // New settings need the labels of namespaces; reading that list schedules the next round
         if (this.#waitingFor > 0) break
@@ -421,7 +434,8 @@ export class Monitors {
   #checkFiles(entry: Entry): void {
     const { kind, namespace, name } = entry.resource
     const warning = checkFileAccess(entry.resource, this.#options.fileAccess)
-    if (warning !== '' && warning !== entry.fileWarning) this.#ports.log.warn({ kind, namespace, name, warning }, 'A resource names files')
+    if (warning !== '' && warning !== entry.fileWarning)
+      this.#ports.log.warn({ kind, namespace, name, warning }, 'A resource names files')
     entry.fileWarning = warning
   }
 

@@ -2,7 +2,10 @@ import { assert } from '../base/assert.ts'
 import { labelValue } from '../model/labels.ts'
 import type { OutgoingAlert } from './alert.ts'
 
-/** Alerts that wait for one Alertmanager. If the queue is full, the oldest are dropped, because newer alerts matter more. */
+/**
+ * Alerts that wait for one Alertmanager. If the queue is full, the oldest are dropped, because newer alerts matter
+ * more.
+ */
 export class AlertQueue {
   readonly #capacity: number
   readonly #tenantLabel: () => string
@@ -31,14 +34,19 @@ export class AlertQueue {
     return alerts.length - fitting.length + over
   }
 
-  /** Drops alerts only of the tenants that have the most, and there of the names that have the most, so a flood displaces no others. */
+  /**
+   * Drops alerts only of the tenants that have the most, and there of the names that have the most, so a flood
+   * displaces no others.
+   */
   #addFairly(alerts: readonly OutgoingAlert[]): number {
     const all = this.take(Infinity).concat(alerts)
     const dropped = new Set<number>()
     const keep = (indexes: readonly number[], room: number, [label, ...others]: readonly string[]): void => {
       if (indexes.length <= room) return
       if (label === undefined) return indexes.slice(0, indexes.length - room).forEach((i) => dropped.add(i))
-      const groups = [...Map.groupBy(indexes, (i) => labelValue(all[i]!.labels, label)).values()].sort((a, b) => a.length - b.length)
+      const groups = [...Map.groupBy(indexes, (i) => labelValue(all[i]!.labels, label)).values()].sort(
+        (a, b) => a.length - b.length,
+      )
       for (const [done, group] of groups.entries()) {
         const kept = Math.min(group.length, Math.ceil(room / (groups.length - done)))
         keep(group, kept, others)

@@ -4,14 +4,19 @@ import type { OutgoingAlert } from './alert.ts'
 import type { Relabel } from './options.ts'
 
 /**
- * Adds external labels that an alert does not have yet, and then relabels it. Dropped alerts are removed. Unchanged alerts are the same
- * objects. Source: prometheus notifier/alert.go relabelAlerts.
+ * Adds external labels that an alert does not have yet, and then relabels it. Dropped alerts are removed. Unchanged
+ * alerts are the same objects. Source: prometheus notifier/alert.go relabelAlerts.
  */
-export function relabelAlerts(alerts: readonly OutgoingAlert[], externalLabels: Labels, relabel: Relabel): OutgoingAlert[] {
+export function relabelAlerts(
+  alerts: readonly OutgoingAlert[],
+  externalLabels: Labels,
+  relabel: Relabel,
+): OutgoingAlert[] {
   const out: OutgoingAlert[] = []
   for (const alert of alerts) {
     let labels = alert.labels
-    for (const [name, value] of labelPairs(externalLabels)) if (labelValue(labels, name) === '') labels = withLabel(labels, name, value)
+    for (const [name, value] of labelPairs(externalLabels))
+      if (labelValue(labels, name) === '') labels = withLabel(labels, name, value)
     const kept = relabel(labels)
     if (kept !== null) out.push(labelsEqual(kept, alert.labels) ? alert : { ...alert, labels: kept })
   }

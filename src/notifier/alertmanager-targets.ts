@@ -4,7 +4,10 @@ import { labelPairs, labelValue, labelsFrom } from '../model/labels.ts'
 import type { TargetGroup } from '../model/target-group.ts'
 import type { AlertmanagerOptions, Relabel } from './options.ts'
 
-/** Converts discovered target groups to URLs of Alertmanagers. Source: prometheus notifier/alertmanager.go, alertmanagerset.go. */
+/**
+ * Converts discovered target groups to URLs of Alertmanagers. Source: prometheus notifier/alertmanager.go,
+ * alertmanagerset.go.
+ */
 
 export type AlertmanagerTargets = Readonly<{
   /** URLs in the order of discovery, without duplicates. */
@@ -17,7 +20,11 @@ export type AlertmanagerTargets = Readonly<{
 
 const pathLabel = '__alerts_path__'
 
-export function alertmanagerTargets(groups: readonly TargetGroup[], options: AlertmanagerOptions, relabel: Relabel): AlertmanagerTargets {
+export function alertmanagerTargets(
+  groups: readonly TargetGroup[],
+  options: AlertmanagerOptions,
+  relabel: Relabel,
+): AlertmanagerTargets {
   const active = new Set<string>()
   const dropped: string[] = []
   const problems: string[] = []
@@ -75,5 +82,8 @@ function urlOf(labels: Labels): string {
 
 /** Escapes a path like Go's url.URL. */
 function encodePath(path: string): string {
-  return encodeURI(path.toWellFormed()).replace(/[?#[\]]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
+  return encodeURI(path.toWellFormed()).replace(
+    /[?#[\]]/g,
+    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
+  )
 }

@@ -12,14 +12,41 @@ export class NotifierMetrics {
 
   constructor(registry: MetricsRegistry, queueCapacity: number) {
     const byUrl = ['alertmanager']
-    this.errors = registry.counter('prometheus_notifications_errors_total', 'Total number of sent alerts affected by errors.', byUrl)
+    this.errors = registry.counter(
+      'prometheus_notifications_errors_total',
+      'Total number of sent alerts affected by errors.',
+      byUrl,
+    )
     this.sent = registry.counter('prometheus_notifications_sent_total', 'Total number of alerts sent.', byUrl)
-    this.dropped = registry.counter('prometheus_notifications_dropped_total', 'Total number of alerts dropped due to errors when sending to Alertmanager.', byUrl) // prettier-ignore
-    this.queueLength = registry.gauge('prometheus_notifications_queue_length', 'The number of alert notifications in the queue.', byUrl)
-    this.discovered = registry.gauge('prometheus_notifications_alertmanagers_discovered', 'The number of alertmanagers discovered and active.') // prettier-ignore
-    registry.gauge('prometheus_notifications_queue_capacity', 'The capacity of the alert notifications queue.').set(queueCapacity)
-    this.#summary = registry.summary('prometheus_notifications_latency_seconds', 'Latency quantiles for sending alert notifications.', [0.5, 0.9, 0.99], byUrl) // prettier-ignore
-    this.#histogram = registry.histogram('prometheus_notifications_latency_histogram_seconds', 'Latency histogram for sending alert notifications.', [0.01, 0.1, 1, 10], byUrl) // prettier-ignore
+    this.dropped = registry.counter(
+      'prometheus_notifications_dropped_total',
+      'Total number of alerts dropped due to errors when sending to Alertmanager.',
+      byUrl,
+    )
+    this.queueLength = registry.gauge(
+      'prometheus_notifications_queue_length',
+      'The number of alert notifications in the queue.',
+      byUrl,
+    )
+    this.discovered = registry.gauge(
+      'prometheus_notifications_alertmanagers_discovered',
+      'The number of alertmanagers discovered and active.',
+    )
+    registry
+      .gauge('prometheus_notifications_queue_capacity', 'The capacity of the alert notifications queue.')
+      .set(queueCapacity)
+    this.#summary = registry.summary(
+      'prometheus_notifications_latency_seconds',
+      'Latency quantiles for sending alert notifications.',
+      [0.5, 0.9, 0.99],
+      byUrl,
+    )
+    this.#histogram = registry.histogram(
+      'prometheus_notifications_latency_histogram_seconds',
+      'Latency histogram for sending alert notifications.',
+      [0.01, 0.1, 1, 10],
+      byUrl,
+    )
   }
 
   observeLatency(url: string, seconds: number): void {

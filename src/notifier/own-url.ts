@@ -1,9 +1,10 @@
-// Recognizes the embedded Alertmanager in `alerting`, where a configuration that was written for Prometheus still names its address.
+// Recognizes the embedded Alertmanager in `alerting`, where a configuration that was written for Prometheus still names
+// its address.
 import { isWildcard, parseAddress, splitHostPort } from '../model/net/address.ts'
 
 /**
- * Whether a URL certainly leads to one of the listeners. Names are not looked up: a URL that is not recognized only causes a second
- * delivery, whereas a wrong match would keep alerts from another Alertmanager.
+ * Whether a URL certainly leads to one of the listeners. Names are not looked up: a URL that is not recognized only
+ * causes a second delivery, whereas a wrong match would keep alerts from another Alertmanager.
  * @param listeners `ip:port`, as bound.
  * @param machine returns the name and the addresses of this machine.
  */

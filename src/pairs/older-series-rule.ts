@@ -1,17 +1,23 @@
-// The rule of release 0.2 for the samples of an HA pair, which chooses a server for each series on its own. It applies to records without
-// an election: those in the log at an upgrade, and those of a hive that still has older nodes, whose replicas must stay equal.
+// The rule of release 0.2 for the samples of an HA pair, which chooses a server for each series on its own. It applies
+// to records without an election: those in the log at an upgrade, and those of a hive that still has older nodes, whose
+// replicas must stay equal.
 //
 // The standby becomes active
-//   - when it is ahead of the newest stored sample by more than a step and a margin, because the active replica is down or slow;
+//   - when it is ahead of the newest stored sample by more than a step and a margin, because the active replica is down
+//     or slow;
 //   - when the active replica ends the series and the standby does not, because only one of them can reach the target;
-//   - when it has the lower number and has caught up. So all series of a healthy pair come from one server, and the buckets of a histogram
-//     stay consistent.
+//   - when it has the lower number and has caught up. So all series of a healthy pair come from one server, and the
+//     buckets of a histogram stay consistent.
 //
-// After a change, the next stored sample is at least half a step newer than the previous one. A timestamp marks the start of a scrape, so
-// of two scrapes at nearly the same time the later one may have read the lower value, which would look like a counter reset.
+// After a change, the next stored sample is at least half a step newer than the previous one. A timestamp marks the
+// start of a scrape, so of two scrapes at nearly the same time the later one may have read the lower value, which would
+// look like a counter reset.
 import { rowTime, rowTimes, rowWords, verdict, word, type PairRows, type Verdict } from './series-state.ts'
 
-/** Senders hold samples back for up to 5 s (`batch_send_deadline`), so a healthy replica may be this far behind its partner. */
+/**
+ * Senders hold samples back for up to 5 s (`batch_send_deadline`), so a healthy replica may be this far behind its
+ * partner.
+ */
 const healthyLagMsMax = 7_500
 /** The share of the observed lag that is remembered after each sample. */
 const lagDecay = 0.999
@@ -24,7 +30,13 @@ const activeEnded = 1
 const standbyEnded = 2
 
 /** Must be called for every sample of a replica, in the order of the log. */
-export function judgeWithoutElection(rows: PairRows, series: number, replica: number, timeMs: number, isMarker: boolean): Verdict {
+export function judgeWithoutElection(
+  rows: PairRows,
+  series: number,
+  replica: number,
+  timeMs: number,
+  isMarker: boolean,
+): Verdict {
   const isActive = rows.enter(series, replica)
   const { times, words } = rows
   const t = series * rowTimes
@@ -55,7 +67,10 @@ export function judgeWithoutElection(rows: PairRows, series: number, replica: nu
   return verdict.store
 }
 
-/** The estimate at most halves or doubles with each sample, so that an outage or a restart of a sender hardly changes it. */
+/**
+ * The estimate at most halves or doubles with each sample, so that an outage or a restart of a sender hardly changes
+ * it.
+ */
 function learnStep(rows: PairRows, series: number, distanceMs: number): void {
   const at = series * rowWords + word.step
   const before = rows.words[at]!
@@ -83,7 +98,10 @@ function takesOver(rows: PairRows, series: number, leadMs: number, isMarker: boo
   return !isMarker && words[w + word.standby]! < words[w + word.active]! && leadMs > -marginMs / 2
 }
 
-/** Swaps the replicas. @param hasEnded the newest stored sample is a staleness marker, which any sample may follow closely. */
+/**
+ * Swaps the replicas.
+ * @param hasEnded the newest stored sample is a staleness marker, which any sample may follow closely.
+ */
 function change(rows: PairRows, series: number, hasEnded: boolean): void {
   const { times, words } = rows
   const t = series * rowTimes

@@ -1,4 +1,5 @@
-// Applies the choice between the servers of an HA pair (src/pairs/series-rule.ts) to a record. The log has the samples of both servers.
+// Applies the choice between the servers of an HA pair (src/pairs/series-rule.ts) to a record. The log has the samples
+// of both servers.
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { growTo } from '../base/grow-column.ts'
 import { origin } from '../model/senders/sample-origin.ts'
@@ -24,8 +25,15 @@ export function setReplica(publisher: PublisherRefs, ref: number, replica: numbe
   publisher.replicas![ref] = replica
 }
 
-/** The verdict on each entry of a record: its floats, then its histograms. Null if all are `store`, and none is a standby's. */
-export function judgeRecord(batch: WriteBatch, { refs: known, replicas }: PublisherRefs, choice: PairRows): Uint8Array | null {
+/**
+ * The verdict on each entry of a record: its floats, then its histograms. Null if all are `store`, and none is a
+ * standby's.
+ */
+export function judgeRecord(
+  batch: WriteBatch,
+  { refs: known, replicas }: PublisherRefs,
+  choice: PairRows,
+): Uint8Array | null {
   if (replicas === undefined) return null
   const { refs, times, bits, length, histograms, origins } = batch
   let verdicts: Uint8Array | null = null
@@ -38,7 +46,8 @@ export function judgeRecord(batch: WriteBatch, { refs: known, replicas }: Publis
       role === origin.plain
         ? judgeWithoutElection(choice, series, replica, timeMs, isMarker)
         : judgeWithElection(choice, series, replica, role === origin.elected, timeMs, isMarker)
-    if (result !== verdict.store || role === origin.standby) (verdicts ??= new Uint8Array(length + histograms.length))[entry] = result
+    if (result !== verdict.store || role === origin.standby)
+      (verdicts ??= new Uint8Array(length + histograms.length))[entry] = result
   }
   const judgeHistogram = (index: number): void => {
     const { ref, timeMs, histogram } = histograms[index]!

@@ -1,5 +1,6 @@
-// The state that a head keeps for each series of an HA pair: a row of 56 bytes, which snapshots and checkpoints store as it is.
-// The active replica is the server that sent the newest stored sample, and the standby is the last other one that sent the series.
+// The state that a head keeps for each series of an HA pair: a row of 56 bytes, which snapshots and checkpoints store
+// as it is. The active replica is the server that sent the newest stored sample, and the standby is the last other one
+// that sent the series.
 import { growTo } from '../base/grow-column.ts'
 import { unknownStepMs } from './timing.ts'
 
@@ -22,7 +23,10 @@ export type Verdict = (typeof verdict)[keyof typeof verdict]
 /** The rows of some series, for a snapshot. `series` has their indexes in the snapshot. */
 export type SavedPairRows = Readonly<{ series: Uint32Array; rows: Uint8Array }>
 
-/** Indexes into a row as doubles: the times of the newest stored sample and of each replica's newest one. A rule defines 1 and 4. */
+/**
+ * Indexes into a row as doubles: the times of the newest stored sample and of each replica's newest one. A rule defines
+ * 1 and 4.
+ */
 export const rowTime = { newest: 0, active: 2, standby: 3 } as const
 /** Indexes into a row as 32-bit words. */
 export const word = { active: 10, standby: 11, step: 12, flags: 13 } as const
@@ -101,7 +105,9 @@ export class PairRows {
 
   /** The state of a series, as a view; empty if no replica has sent it. */
   row(series: number): Uint8Array {
-    return this.active(series) === 0 ? new Uint8Array(0) : new Uint8Array(this.words.buffer, series * rowBytes, rowBytes)
+    return this.active(series) === 0
+      ? new Uint8Array(0)
+      : new Uint8Array(this.words.buffer, series * rowBytes, rowBytes)
   }
 
   /** Gives a series a state that `row` has returned, unless it has one already. */

@@ -1,8 +1,10 @@
-// Reusable memory for the bodies of responses. A response is written into it and parsed; then the next response uses the same memory.
+// Reusable memory for the bodies of responses. A response is written into it and parsed; then the next response uses
+// the same memory.
 //
 //   BodyBuffer (one request) ──reserve──▶ takes a free piece of BodyMemory, or creates one ──free──▶ the piece is free again
 //
-// A buffer has memory only from its first byte until `free`, so a thousand requests that wait for slow servers need no memory.
+// A buffer has memory only from its first byte until `free`, so a thousand requests that wait for slow servers need no
+// memory.
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import { freeColumn } from '../base/short-lived-columns.ts'
 
@@ -105,7 +107,10 @@ export class BodyBuffer {
     this.#memory = memory
   }
 
-  /** Makes room for this number of bytes in total. The first time, exactly this size is used; later, the size is at least doubled. */
+  /**
+   * Makes room for this number of bytes in total. The first time, exactly this size is used; later, the size is at
+   * least doubled.
+   */
   reserve(bytes: number): void {
     const before = this.bytes
     if (bytes <= before.length) return
@@ -119,7 +124,8 @@ export class BodyBuffer {
   /** Appends source[from, to). */
   append(source: Uint8Array, from: number, to: number): void {
     const length = this.length + to - from
-    if (length > this.bytes.length) this.reserve(this.bytes.length > 0 ? length : Math.max(length, this.#memory?.usualBytes ?? 4096))
+    if (length > this.bytes.length)
+      this.reserve(this.bytes.length > 0 ? length : Math.max(length, this.#memory?.usualBytes ?? 4096))
     this.bytes.set(from === 0 && to === source.length ? source : source.subarray(from, to), this.length)
     this.length = length
   }
@@ -142,7 +148,10 @@ export class BodyBuffer {
   }
 }
 
-/** Sizes are rounded up in steps of a quarter, so that a slightly larger body still fits into the piece of the previous one. */
+/**
+ * Sizes are rounded up in steps of a quarter, so that a slightly larger body still fits into the piece of the previous
+ * one.
+ */
 function pieceBytes(bytes: number): number {
   let step = 4096
   while (step * 8 < bytes) step *= 2

@@ -17,14 +17,17 @@ export interface Timer {
 }
 
 /**
- * Time until the wall clock reaches a multiple of `everyMs`. Threads and nodes that do their periodic work at the same moments wake up each
- * other, and servers, less often.
+ * Time until the wall clock reaches a multiple of `everyMs`. Threads and nodes that do their periodic work at the same
+ * moments wake up each other, and servers, less often.
  */
 export function untilMark(clock: Clock, everyMs: number): number {
   return everyMs - (clock.nowMs() % everyMs)
 }
 
-/** Moves the end of a delay to the nearest whole second of the wall clock, where polls share one wake-up. Shorter delays stay. */
+/**
+ * Moves the end of a delay to the nearest whole second of the wall clock, where polls share one wake-up. Shorter delays
+ * stay.
+ */
 export function untilSecond(clock: Clock, delayMs: number): number {
   const nowMs = clock.nowMs()
   return delayMs < 1000 ? delayMs : Math.round((nowMs + delayMs) / 1000) * 1000 - nowMs

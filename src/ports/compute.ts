@@ -8,13 +8,13 @@ export interface Compute {
   /** The CPU time that all threads of the process have used. */
   cpuMs(): number
   /**
-   * Starts threads that load a program now, for workers that are started later. Resolves when they have loaded it, with a function that
-   * ends those that have not been used. Inline workers need no preparation.
+   * Starts threads that load a program now, for workers that are started later. Resolves when they have loaded it, with
+   * a function that ends those that have not been used. Inline workers need no preparation.
    */
   prepare?(entry: WorkerEntry, count: number): Promise<() => void>
   /**
-   * Starts a worker, which runs the program at `entry` with `setup` and gets the port. Rejects if the worker ends before it is ready.
-   * `onExit` is called once when the worker ends, for whatever reason.
+   * Starts a worker, which runs the program at `entry` with `setup` and gets the port. Rejects if the worker ends
+   * before it is ready. `onExit` is called once when the worker ends, for whatever reason.
    */
   start(entry: WorkerEntry, setup: unknown, onExit: (why: string) => void): Promise<RunningWorker>
 }

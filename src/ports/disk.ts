@@ -2,11 +2,11 @@ import { ifUsable } from '../base/file-errors.ts'
 import type { Steps } from '../base/steps.ts'
 
 /**
- * Files and directories. Paths are absolute or relative to the process. Reads and writes of open files are synchronous, because storage
- * workers need them next to the data. `writeSynced` and `sync` are asynchronous for the log, which is on the main thread.
- * After a crash, only synced data is certain to exist (contents after sync, names after syncDirectory).
- * Anything else may be incomplete or lost.
- * Errors are PromhiveError NOT_FOUND, STORAGE_FULL (no space left) or INTERNAL, with the path. test/conformance/disk.ts is the contract.
+ * Files and directories. Paths are absolute or relative to the process. Reads and writes of open files are synchronous,
+ * because storage workers need them next to the data. `writeSynced` and `sync` are asynchronous for the log, which is
+ * on the main thread. After a crash, only synced data is certain to exist (contents after sync, names after
+ * syncDirectory). Anything else may be incomplete or lost. Errors are PromhiveError NOT_FOUND, STORAGE_FULL (no space
+ * left) or INTERNAL, with the path. test/conformance/disk.ts is the contract.
  */
 export interface Disk {
   open(path: string, mode: 'read' | 'create' | 'append'): DiskFile
@@ -88,7 +88,10 @@ export function makeDurableDirectory(disk: Disk, path: string): void {
   disk.syncDirectory(at < 0 ? '.' : parent || '/')
 }
 
-/** Replaces or creates a file. After a crash, it has either its old or its new content. A failure leaves no draft behind. */
+/**
+ * Replaces or creates a file. After a crash, it has either its old or its new content. A failure leaves no draft
+ * behind.
+ */
 export function replaceFile(disk: Disk, path: string, bytes: Uint8Array, draft = `${path}.tmp`): void {
   const file = disk.open(draft, 'create')
   try {
@@ -142,7 +145,8 @@ function discardDraft(disk: Disk, draft: string, file: DiskFile): void {
 }
 
 /** For a file at a default place, such as the home directory. Services often may not look there, which is no error. */
-export const hasOptionalFile = (disk: Pick<Disk, 'exists'>, path: string): boolean => ifUsable(() => disk.exists(path)) === true
+export const hasOptionalFile = (disk: Pick<Disk, 'exists'>, path: string): boolean =>
+  ifUsable(() => disk.exists(path)) === true
 
 /** The directory of a file; `.` for a name without one. */
 export function directoryOf(path: string): string {

@@ -11,4 +11,5 @@ const foreign = [
 export const isForeignFile = (name: string): boolean => foreign.some((pattern) => pattern.test(name))
 
 /** Lists a directory of shards or chunk segments, without whatever else somebody has put there. */
-export const listNumbered = (disk: Pick<Disk, 'list'>, path: string): string[] => disk.list(path).filter((name) => /^\d+$/.test(name))
+export const listNumbered = (disk: Pick<Disk, 'list'>, path: string): string[] =>
+  disk.list(path).filter((name) => /^\d+$/.test(name))

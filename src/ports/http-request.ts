@@ -1,4 +1,5 @@
-// What all Http adapters have in common: request headers from the options of a client, and redirects as in Go's http.Client.
+// What all Http adapters have in common: request headers from the options of a client, and redirects as in Go's
+// http.Client.
 import { PromhiveError } from '../base/errors.ts'
 import type { HttpClientOptions } from '../model/http-options.ts'
 import { redactUrl } from '../model/net/url.ts'
@@ -6,11 +7,14 @@ import type { HttpRequest } from './http.ts'
 import { parseHttpUrl } from './http-url.ts'
 
 /**
- * Returns a secret from the configuration, or from a file. The result has one character for each byte: secrets in files are sent byte for
- * byte, whatever their encoding, and text of the configuration as UTF-8.
+ * Returns a secret from the configuration, or from a file. The result has one character for each byte: secrets in files
+ * are sent byte for byte, whatever their encoding, and text of the configuration as UTF-8.
  */
 export interface Secrets {
-  /** @param purpose name of the secret in error messages, such as `authorization credentials`. Throws PromhiveError CONFIG_INVALID. */
+  /**
+   * @param purpose name of the secret in error messages, such as `authorization credentials`. Throws PromhiveError
+   * CONFIG_INVALID.
+   */
   secret(text: string, path: string, purpose: string): string
 }
 
@@ -79,7 +83,8 @@ export async function follow<A extends Readonly<{ status: number; headers: Reado
 }
 
 /** As in Go, an address that is only a port means this machine. */
-const withLocalHost = (url: string): string => url.replace(/^(https?:\/\/(?:[^/?#]*@)?)(?=:\d+(?:[/?#]|$))/i, '$1localhost')
+const withLocalHost = (url: string): string =>
+  url.replace(/^(https?:\/\/(?:[^/?#]*@)?)(?=:\d+(?:[/?#]|$))/i, '$1localhost')
 
 /** Go's rule for sending credentials after a redirect: only to the same host or a subdomain. */
 function isDomainOrSubdomain(name: string, parent: string): boolean {
@@ -98,7 +103,9 @@ const sensitive: ReadonlySet<string> = new Set([
 /** A flat list of names and values, and whether it has certain headers. */
 export type RequestHeaders = { list: string[]; authorized: boolean; host: boolean }
 
-/** Headers of the request come first, then `http_headers` and credentials. The request's own Authorization header wins. */
+/**
+ * Headers of the request come first, then `http_headers` and credentials. The request's own Authorization header wins.
+ */
 export function requestHeaders(
   request: HttpRequest,
   hop: Hop,
@@ -142,7 +149,8 @@ export function requestHeaders(
 
 /** The Authorization header, from the user in the URL, basic_auth or authorization, in this order. */
 function credentials(url: URL, { basicAuth, authorization }: HttpClientOptions, secrets: Secrets): string | null {
-  const basic = (user: string, password: string): string => `Basic ${Buffer.from(`${user}:${password}`, 'latin1').toString('base64')}`
+  const basic = (user: string, password: string): string =>
+    `Basic ${Buffer.from(`${user}:${password}`, 'latin1').toString('base64')}`
   if (url.username !== '' || url.password !== '') return basic(unescaped(url.username), unescaped(url.password))
   if (basicAuth !== undefined) {
     const user = secrets.secret(basicAuth.username, basicAuth.usernameFile, 'basic auth username')

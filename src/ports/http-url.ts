@@ -1,8 +1,11 @@
-// Parses URLs without changing their hosts. JavaScript's URL class changes hosts like a browser: `010.0.0.1` becomes 8.0.0.1, and `4711`
-// becomes 0.0.18.103. It refuses `node.1`, and IPv6 addresses with a zone. Credentials would go to another machine.
-// For Prometheus' HTTP client, and so for this one, all hosts except IP addresses in their usual form are names that have to be looked up.
+// Parses URLs without changing their hosts. JavaScript's URL class changes hosts like a browser: `010.0.0.1` becomes
+// 8.0.0.1, and `4711` becomes 0.0.18.103. It refuses `node.1`, and IPv6 addresses with a zone. Credentials would go to
+// another machine. For Prometheus' HTTP client, and so for this one, all hosts except IP addresses in their usual form
+// are names that have to be looked up.
 
-/** End of the name that replaces such a host in a URL object. The name has the host in hexadecimal, and cannot exist. */
+/**
+ * End of the name that replaces such a host in a URL object. The name has the host in hexadecimal, and cannot exist.
+ */
 const standInEnd = '.as-written.invalid'
 
 /** Finds the host: [scheme, slashes and user, host]. */
@@ -22,7 +25,9 @@ export function parseHttpUrl(text: string, base?: URL): URL | null {
   if (url !== null && (!ipv4.test(url.hostname) || url.hostname === host)) return url
   if (!plainHost.test(host!) && !zoned.test(host!)) return null
   const name = host!.toLowerCase().replace(zoned, '[$1%$2]')
-  return withHost(URL.parse(`${before}${Buffer.from(name).toString('hex')}${standInEnd}${text.slice(all.length)}`, from))
+  return withHost(
+    URL.parse(`${before}${Buffer.from(name).toString('hex')}${standInEnd}${text.slice(all.length)}`, from),
+  )
 }
 
 /** The original host for a replacement name; returns other names unchanged. */
@@ -45,14 +50,21 @@ function withHost(url: URL | null): URL | null {
   if (url === null || !url.hostname.endsWith(standInEnd)) return url
   const { hostname: standIn } = url
   const hostname = realHost(standIn)
-  const overrides = { hostname, host: url.host.replace(standIn, hostname), origin: url.origin.replace(standIn, hostname) }
+  const overrides = {
+    hostname,
+    host: url.host.replace(standIn, hostname),
+    origin: url.origin.replace(standIn, hostname),
+  }
   for (const [name, value] of Object.entries(overrides)) Object.defineProperty(url, name, { value })
   // href is computed, because search parameters may be added later
   Object.defineProperty(url, 'href', { get: () => ownHref(url).replace(standIn, hostname) })
   return url
 }
 
-/** The name for the system's resolver. Like C programs, it treats `4711` and `0x7f.1` as addresses. A dot at the end makes them names. */
+/**
+ * The name for the system's resolver. Like C programs, it treats `4711` and `0x7f.1` as addresses. A dot at the end
+ * makes them names.
+ */
 export function nameToResolve(host: string): string {
   return /^(?:0x[0-9a-f]*|\d+)(?:\.(?:0x[0-9a-f]*|\d+)){0,3}$/i.test(host) && !ipv4.test(host) ? `${host}.` : host
 }

@@ -6,7 +6,8 @@ import type { BodyBuffer } from './body-buffer.ts'
 /** HTTP requests to other programs. Adapters: node/http.ts (sockets), simulated/http.ts (virtual network). */
 export interface Http {
   /**
-   * A client with certain options. Its requests share connections, which are kept open. Credential files are read when they are used.
+   * A client with certain options. Its requests share connections, which are kept open. Credential files are read when
+   * they are used.
    * @param name label for counting its connections. Default: `default`.
    */
   client(options: HttpClientOptions, name?: string): HttpClient
@@ -20,8 +21,8 @@ export function namedHttp(http: Http, name: string): Http {
 export interface HttpClient {
   /**
    * Sends a request, follows redirects if the options allow it, and decompresses the body.
-   * Throws PromhiveError UNAVAILABLE (no connection, or a reset), QUERY_TIMEOUT (after timeoutMs), TOO_LARGE (body larger than
-   * bodyBytesMax), CONFIG_INVALID (unreadable credential file).
+   * Throws PromhiveError UNAVAILABLE (no connection, or a reset), QUERY_TIMEOUT (after timeoutMs), TOO_LARGE (body
+   * larger than bodyBytesMax), CONFIG_INVALID (unreadable credential file).
    * If a response had begun, `detail.status` is its status.
    */
   request(request: HttpRequest): Promise<HttpResponse>

@@ -16,9 +16,10 @@ export type KafkaProducerOptions = Readonly<{
 
 export interface KafkaProducer {
   /**
-   * Makes one attempt to write a batch to the partition that Kafka's own clients choose for the key. Only one call at a time.
-   * Never rejects, and every wait has a deadline.
-   * @returns null if the batch was delivered. After a failure, the next call connects again and looks up the partition's leader.
+   * Makes one attempt to write a batch to the partition that Kafka's own clients choose for the key. Only one call at a
+   * time. Never rejects, and every wait has a deadline.
+   * @returns null if the batch was delivered. After a failure, the next call connects again and looks up the
+   * partition's leader.
    */
   send(key: Uint8Array, records: readonly KafkaRecord[]): Promise<KafkaFailure | null>
   /** Closes all connections. A running `send` and all later ones fail. May be repeated. */

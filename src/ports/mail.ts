@@ -6,8 +6,8 @@ export interface Mail {
   /**
    * Sends a mail to a server. Resolves when the server has accepted it, with the recipients that it did not accept.
    * If it accepts no recipient, this is an error.
-   * Throws PromhiveError BAD_REQUEST (an invalid address), CONFIG_INVALID (an invalid certificate or key), UNAVAILABLE (errors of the
-   * server or the connection; its detail is a MailFailure), QUERY_CANCELED.
+   * Throws PromhiveError BAD_REQUEST (an invalid address), CONFIG_INVALID (an invalid certificate or key), UNAVAILABLE
+   * (errors of the server or the connection; its detail is a MailFailure), QUERY_CANCELED.
    */
   send(mail: OutgoingMail, server: MailServer, signal: Cancellation): Promise<UnreachedRecipients>
 }

@@ -1,5 +1,6 @@
-// The ports through which a server can change something outside of its process. Servers get them as one set, so that a trial can replace
-// them all (src/trial/confinement.ts). A port that is added here does not compile until the trial has decided on it.
+// The ports through which a server can change something outside of its process. Servers get them as one set, so that a
+// trial can replace them all (src/trial/confinement.ts). A port that is added here does not compile until the trial has
+// decided on it.
 import type { Disk } from './disk.ts'
 import type { Http } from './http.ts'
 import type { OpenKafkaProducer } from './kafka.ts'
@@ -11,7 +12,13 @@ import type { Sockets } from './sockets.ts'
 export type OutsidePorts = Readonly<{ http: Http; disk: Disk; sockets: Sockets; openLineFile: OpenLineFile }>
 
 /** What finds and scrapes targets. No other part may use these. */
-export type TargetPorts = Readonly<{ scrapeHttp: Http; discoveryHttp: Http; kubernetesHttp: Http; sockets: Sockets; programs: Programs }>
+export type TargetPorts = Readonly<{
+  scrapeHttp: Http
+  discoveryHttp: Http
+  kubernetesHttp: Http
+  sockets: Sockets
+  programs: Programs
+}>
 
 export type ServerOutside = OutsidePorts & Readonly<{ programs: Programs; targets?: TargetPorts }>
 export type AlertmanagerOutside = OutsidePorts & Readonly<{ mail: Mail; openKafka: OpenKafkaProducer }>

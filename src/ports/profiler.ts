@@ -1,14 +1,20 @@
-/** Profiles the CPU time and the heap of all threads. Adapter: node/profiler.ts. Only one profile of a kind at a time. */
+/**
+ * Profiles the CPU time and the heap of all threads. Adapter: node/profiler.ts. Only one profile of a kind at a time.
+ */
 export interface Profiler {
   /**
-   * Samples all threads for this time. If the signal aborts, returns the samples so far. Throws UNAVAILABLE if another profile is running.
+   * Samples all threads for this time. If the signal aborts, returns the samples so far. Throws UNAVAILABLE if another
+   * profile is running.
    */
   cpu(durationMs: number, signal: AbortSignal): Promise<readonly ThreadProfile[]>
   /** Starts sampling allocations in all threads, for `heap`. Costs almost nothing. */
   watch(): Promise<void>
   /** Objects that were allocated since `watch` and still exist. @param collect collects garbage first. */
   heap(collect: boolean): Promise<readonly ThreadProfile[]>
-  /** Allocations within this time, including garbage. Afterwards, `heap` starts again. Throws UNAVAILABLE if another profile is running. */
+  /**
+   * Allocations within this time, including garbage. Afterwards, `heap` starts again. Throws UNAVAILABLE if another
+   * profile is running.
+   */
   allocations(durationMs: number, signal: AbortSignal): Promise<readonly ThreadProfile[]>
   /** Names of the threads that run JavaScript. */
   threads(): readonly string[]

@@ -3,8 +3,8 @@ import type { Reservation } from '../base/query-memory/reservation.ts'
 import { BodyBuffer } from './body-buffer.ts'
 
 /**
- * The body of a response that a query reads from another server. Reserves memory for the bytes as they arrive. If that fails, it only
- * counts the rest, so that the query's next attempt knows how much it needs.
+ * The body of a response that a query reads from another server. Reserves memory for the bytes as they arrive. If that
+ * fails, it only counts the rest, so that the query's next attempt knows how much it needs.
  */
 export class ReservedBody extends BodyBuffer {
   readonly #reservation: Reservation
@@ -19,7 +19,8 @@ export class ReservedBody extends BodyBuffer {
   }
 
   override append(source: Uint8Array, from: number, to: number): void {
-    if (this.#droppedBytes === 0 && this.#reservation.tryReserve((to - from) * this.#expansion)) super.append(source, from, to)
+    if (this.#droppedBytes === 0 && this.#reservation.tryReserve((to - from) * this.#expansion))
+      super.append(source, from, to)
     else this.#droppedBytes += to - from
   }
 

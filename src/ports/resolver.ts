@@ -3,7 +3,10 @@
  * Throws PromhiveError DISCOVERY with the name if the servers do not answer, or answer with an error.
  */
 export interface Resolver {
-  /** The records of a name; [] if it does not exist or has no such records. Search domains are used like in the system's resolver. */
+  /**
+   * The records of a name; [] if it does not exist or has no such records. Search domains are used like in the system's
+   * resolver.
+   */
   resolve<T extends RecordType>(name: string, type: T): Promise<readonly RecordOf[T][]>
 }
 export type RecordType = keyof RecordOf

@@ -5,17 +5,23 @@ import type { Clock } from './clock.ts'
 
 /**
  * Streams (TCP, TLS) and datagrams (UDP), for gossip and ZooKeeper. Adapters: node/sockets.ts (the machine's sockets),
- * simulated/sockets.ts (a virtual network with delays, losses and partitions). test/conformance/sockets.ts is the contract.
- * Errors are PromhiveError UNAVAILABLE with Go's messages: `dial tcp 10.0.0.1:25: connect: connection refused`.
+ * simulated/sockets.ts (a virtual network with delays, losses and partitions). test/conformance/sockets.ts is the
+ * contract. Errors are PromhiveError UNAVAILABLE with Go's messages:
+ * `dial tcp 10.0.0.1:25: connect: connection refused`.
  */
 export interface Sockets {
   /** Opens a stream. The host is a name or an address. If a name has several addresses, each is tried. */
   connect(options: ConnectOptions): Promise<Stream>
-  /** Calls `accept` for each stream that is opened to `at`; port 0 uses a free one. Resolves when others can connect. */
+  /**
+   * Calls `accept` for each stream that is opened to `at`; port 0 uses a free one. Resolves when others can connect.
+   */
   listen(at: Address, accept: (stream: Stream) => void, tls?: () => TlsServing): Promise<Listener>
   /** Calls `receive` for each packet to `at`. Resolves when the socket is bound. */
   datagrams(at: Address, receive: (packet: Uint8Array, from: Address) => void): Promise<Datagrams>
-  /** The addresses of a host, including those in the hosts file, IPv4 first. An address returns itself. [] if there are none. */
+  /**
+   * The addresses of a host, including those in the hosts file, IPv4 first. An address returns itself. [] if there are
+   * none.
+   */
   lookUp(host: string): Promise<readonly string[]>
   /** The addresses at which other machines may reach this one, without loopback and link-local addresses. */
   ownAddresses(): readonly string[]
@@ -30,7 +36,10 @@ export type ConnectOptions = Address &
     tls?: TlsOptions | undefined
   }>
 
-/** Certificate and key of a listener in PEM, and its requirements for clients. The names are those of Node's secure contexts. */
+/**
+ * Certificate and key of a listener in PEM, and its requirements for clients. The names are those of Node's secure
+ * contexts.
+ */
 export type TlsServing = Readonly<{
   cert: string | Uint8Array
   key: string | Uint8Array
@@ -61,10 +70,14 @@ export interface Stream {
   readonly remote: Address
   /** Whether the stream uses TLS. */
   readonly secure: boolean
-  /** The next bytes, at least one; null at the end. Only one read at a time. Rejects if the connection is broken or was closed here. */
+  /**
+   * The next bytes, at least one; null at the end. Only one read at a time. Rejects if the connection is broken or was
+   * closed here.
+   */
   read(): Promise<Uint8Array | null>
   /**
-   * Resolves when the bytes have been passed to the system. Wait for this before writing much more. The bytes must not be changed before.
+   * Resolves when the bytes have been passed to the system. Wait for this before writing much more. The bytes must not
+   * be changed before.
    */
   write(bytes: Uint8Array): Promise<void>
   /** Ends writing. The other side may continue. */

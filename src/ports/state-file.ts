@@ -24,10 +24,15 @@ export function writeState<T extends object>(disk: Disk, path: string, format: S
 export function readState<T extends object>(disk: Disk, path: string, format: StateFormat<T>): T | string | null {
   if (!disk.exists(path)) return null
   try {
-    const { [format.checkKey ?? 'check']: check, ...fields } = JSON.parse(utf8Text(disk.read(path))) as Record<string, unknown>
+    const { [format.checkKey ?? 'check']: check, ...fields } = JSON.parse(utf8Text(disk.read(path))) as Record<
+      string,
+      unknown
+    >
     const state = format.shape(fields, '')
     if (check === undefined && format.mayLackCheck?.(state) === true) return state
-    return check === crc32c(utf8Bytes(format.checked?.(state) ?? JSON.stringify(fields))) ? state : 'checksum does not match'
+    return check === crc32c(utf8Bytes(format.checked?.(state) ?? JSON.stringify(fields)))
+      ? state
+      : 'checksum does not match'
   } catch (thrown) {
     if (isInaccessible(thrown)) throw thrown
     return messageOf(thrown)

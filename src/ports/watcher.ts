@@ -1,8 +1,8 @@
 /** Reports changes of files, so that a refresh does not have to wait. A change may be reported twice or not at all. */
 export interface Watcher {
   /**
-   * Calls `changed` after a file in the directory was created, changed or removed. If the directory cannot be watched, or not any more,
-   * calls `failed`, at once or later, and ends the watch.
+   * Calls `changed` after a file in the directory was created, changed or removed. If the directory cannot be watched,
+   * or not any more, calls `failed`, at once or later, and ends the watch.
    */
   watch(directory: string, changed: () => void, failed: (why: string, isShortage: boolean) => void): Watch
 }

@@ -33,8 +33,8 @@ import {
 
 /**
  * The result of an aggregation whose partial result is complete, without groups that have no samples.
- * @param order the groups in the order of the result; null: as they are. @param span position of the aggregated expression,
- *   for annotations.
+ * @param order the groups in the order of the result; null: as they are. @param span position of the aggregated
+ *   expression, for annotations.
  */
 export function finishPart(
   part: PartialAggregate,
@@ -89,7 +89,13 @@ function finishFloat({ state, sum, rest, count, mean }: PartialAggregate, op: Ac
   return sum[cell]!
 }
 
-function finishHistogram(part: PartialAggregate, op: AccumulatedOp, cell: number, span: Span, annotations: Annotations): Histogram | null {
+function finishHistogram(
+  part: PartialAggregate,
+  op: AccumulatedOp,
+  cell: number,
+  span: Span,
+  annotations: Annotations,
+): Histogram | null {
   const state = part.state[cell]!
   if ((state & hasFloat) !== 0) {
     annotations.mixedFloatsHistogramsInAggregation(span)
@@ -101,7 +107,9 @@ function finishHistogram(part: PartialAggregate, op: AccumulatedOp, cell: number
   if (op === 'sum') return compact(finishSum(known.sum))
   if (known.mean !== null) return compact(finishSum(known.mean))
   const count = part.count[cell]!
-  return compact(finishSum({ value: divide(known.sum.value, count), compensation: divide(known.sum.compensation, count) }))
+  return compact(
+    finishSum({ value: divide(known.sum.value, count), compensation: divide(known.sum.compensation, count) }),
+  )
 }
 
 /** Aggregates a whole vector. */
@@ -114,7 +122,14 @@ export function aggregateVector(
   annotations: Annotations,
   budget: Budget,
 ): Vector {
-  return finishPart(accumulated(op, input, names, without, span, annotations, budget), op, null, span, annotations, budget)
+  return finishPart(
+    accumulated(op, input, names, without, span, annotations, budget),
+    op,
+    null,
+    span,
+    annotations,
+    budget,
+  )
 }
 
 /** The partial result of an aggregation of these series. */
@@ -146,6 +161,13 @@ export function accumulated(
 
 export function isAccumulated(op: AggregateOp): op is AccumulatedOp {
   return (
-    op === 'sum' || op === 'avg' || op === 'count' || op === 'group' || op === 'min' || op === 'max' || op === 'stddev' || op === 'stdvar'
+    op === 'sum' ||
+    op === 'avg' ||
+    op === 'count' ||
+    op === 'group' ||
+    op === 'min' ||
+    op === 'max' ||
+    op === 'stddev' ||
+    op === 'stdvar'
   )
 }

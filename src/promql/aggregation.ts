@@ -1,5 +1,6 @@
-// sum, avg, count, group, min, max, stddev and stdvar, computed in columns for all groups and steps. All but stddev and stdvar can be
-// divided: each shard aggregates its own series, and the partial results are merged. Source of the arithmetic: prometheus promql/engine.go.
+// sum, avg, count, group, min, max, stddev and stdvar, computed in columns for all groups and steps. All but stddev and
+// stdvar can be divided: each shard aggregates its own series, and the partial results are merged. Source of the
+// arithmetic: prometheus promql/engine.go.
 import { addInPlace } from './functions/histogram-kernels.ts'
 import { keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
 import { counterReset, type Histogram } from '../model/histogram.ts'
@@ -35,7 +36,10 @@ export class Grouping {
     this.#nameSet = new Set(names)
     this.#without = without
   }
-  /** Labels that describe the metric itself (`__name__`, `__type__`, `__unit__`) belong to a group only if the query names them. */
+  /**
+   * Labels that describe the metric itself (`__name__`, `__type__`, `__unit__`) belong to a group only if the query
+   * names them.
+   */
   groupOf(labels: Labels): number {
     if (this.#seen === null) return this.#find(labels)
     let group = this.#seen.get(labels)
@@ -44,7 +48,9 @@ export class Grouping {
     if (this.#seen.size < seenMax) this.#seen.set(labels, group)
     return group
   }
-  /** The group with exactly these labels, which come from a partial result. A grouping uses either this or `groupOf`. */
+  /**
+   * The group with exactly these labels, which come from a partial result. A grouping uses either this or `groupOf`.
+   */
   groupWith(labels: Labels): number {
     return this.#known(labelsKey(labels), labels)
   }
@@ -140,7 +146,14 @@ export class Accumulator {
   #createdUs: number[] | null = null
   #histograms: Map<number, HistogramCell> | null = null
   /** @param span position of the aggregated expression, for annotations. */
-  constructor(op: AccumulatedOp, steps: number, grouping: Grouping, span: Span, annotations: Annotations, budget: Budget) {
+  constructor(
+    op: AccumulatedOp,
+    steps: number,
+    grouping: Grouping,
+    span: Span,
+    annotations: Annotations,
+    budget: Budget,
+  ) {
     this.#op = op
     this.#steps = steps
     this.#grouping = grouping
@@ -324,7 +337,14 @@ export class Accumulator {
   }
 
   /** Adds a row that has histograms, step by step. */
-  #addMixed(base: number, labels: Labels, values: Float64Array, presence: Uint8Array, from: number, histograms: HistogramRow): void {
+  #addMixed(
+    base: number,
+    labels: Labels,
+    values: Float64Array,
+    presence: Uint8Array,
+    from: number,
+    histograms: HistogramRow,
+  ): void {
     const op = this.#op
     if (op === 'count') return this.#addCounts(base, presence, from)
     if (op === 'group') return this.#addGroup(base, presence, from)
@@ -353,8 +373,15 @@ export class Accumulator {
     if (state[cell] === 0) {
       state[cell] = seen | hasHistogram
       if (this.#op === 'avg') this.#count[cell] = 1
-      this.#budget.reserve(histogramCellBytes + 16 * (histogram.positiveBuckets.length + histogram.negativeBuckets.length))
-      this.#histograms.set(cell, { sum: startSum(histogram), mean: null, ...resetsOf(histogram), name: metricName(labels) })
+      this.#budget.reserve(
+        histogramCellBytes + 16 * (histogram.positiveBuckets.length + histogram.negativeBuckets.length),
+      )
+      this.#histograms.set(cell, {
+        sum: startSum(histogram),
+        mean: null,
+        ...resetsOf(histogram),
+        name: metricName(labels),
+      })
       return
     }
     state[cell]! |= hasHistogram
@@ -388,7 +415,10 @@ export class Accumulator {
     this.#state[cell]! |= incompatible
   }
 
-  /** The partial result so far, to be merged elsewhere. Gives the arrays away, so this accumulator must not be used any more. */
+  /**
+   * The partial result so far, to be merged elsewhere. Gives the arrays away, so this accumulator must not be used any
+   * more.
+   */
   part(): PartialAggregate {
     const groups = this.#grouping.labels.length
     const cells = groups * this.#steps
@@ -411,7 +441,10 @@ export class Accumulator {
     }
   }
 
-  /** Merges the partial result of another accumulator into this one. @param groups for each of its groups, the number here. */
+  /**
+   * Merges the partial result of another accumulator into this one.
+   * @param groups for each of its groups, the number here.
+   */
   merge(part: PartialAggregate, groups: Int32Array): void {
     const steps = this.#steps
     this.#reserve(this.#grouping.labels.length)
@@ -471,7 +504,8 @@ export class Accumulator {
         return
       }
     }
-    // The sum overflows, so it is calculated at a smaller scale. Unlike weights for the two means, a power of two adds no rounding error
+    // The sum overflows, so it is calculated at a smaller scale. Unlike weights for the two means, a power of two adds
+    // no rounding error
     const ownScale = this.#state[cell]! & incremental ? own * sumScale : sumScale
     const otherScale = part.state[from]! & incremental ? other * sumScale : sumScale
     const ownValue = this.#state[cell]! & incremental ? this.#mean[cell]! : this.#sum[cell]!
@@ -516,7 +550,8 @@ function resetsOf(histogram: Histogram): { resetSeen: boolean; notResetSeen: boo
 
 /** A sum multiplied by a factor or, if a divisor is given, divided by it, which is rounded differently. */
 function scaled(sum: HistogramSum, factor: number, divisor: number): HistogramSum {
-  const each = (histogram: Histogram): Histogram => (divisor === 0 ? multiply(histogram, factor) : divide(histogram, divisor))
+  const each = (histogram: Histogram): Histogram =>
+    divisor === 0 ? multiply(histogram, factor) : divide(histogram, divisor)
   return { value: each(sum.value), compensation: each(sum.compensation) }
 }
 

@@ -1,5 +1,6 @@
 // Warnings and infos of a query. Equal texts are reported once, with the position of the last one.
-// Details and the position `(line:column)` are added when the texts are printed. Texts: prometheus util/annotations/annotations.go.
+// Details and the position `(line:column)` are added when the texts are printed. Texts: prometheus
+// util/annotations/annotations.go.
 import { quote } from '../model/labels.ts'
 import { momentOf, printMoment } from '../model/moment.ts'
 import { formatFloatE, formatFloatG } from '../model/number-text.ts'
@@ -10,7 +11,15 @@ type Level = 'warning' | 'info'
 
 /** Fields that are merged over all occurrences and printed with the text. */
 type Detail =
-  | { kind: 'monotonicity'; minMs: number; maxMs: number; minBucket: number; maxBucket: number; maxDiff: number; count: number }
+  | {
+      kind: 'monotonicity'
+      minMs: number
+      maxMs: number
+      minBucket: number
+      maxBucket: number
+      maxDiff: number
+      count: number
+    }
   | { kind: 'overlap'; count: number }
 
 export type Annotation = { level: Level; text: string; span: Span; detail: Detail | null }
@@ -18,7 +27,10 @@ export type Annotation = { level: Level; text: string; span: Span; detail: Detai
 export type HistogramOperation = 'addition' | 'subtraction' | 'aggregation'
 
 export class Annotations {
-  /** Annotations by their text, in the order in which they first occurred. They are plain data and may be sent to another thread. */
+  /**
+   * Annotations by their text, in the order in which they first occurred. They are plain data and may be sent to
+   * another thread.
+   */
   readonly entries: Annotation[]
   readonly #byText: Map<string, Annotation>
   constructor(entries: readonly Annotation[] = []) {
@@ -51,7 +63,10 @@ export class Annotations {
     this.#warn(`strategy should be 0, 1, or 2 (default), using 2, got ${formatFloatG(rule)}`, span)
   }
   invalidRatio(ratio: number, capped: number, span: Span): void {
-    this.#warn(`ratio value should be between -1 and 1, got ${formatFloatG(ratio)}, capping to ${formatFloatG(capped)}`, span)
+    this.#warn(
+      `ratio value should be between -1 and 1, got ${formatFloatG(ratio)}, capping to ${formatFloatG(capped)}`,
+      span,
+    )
   }
   badBucketLabel(name: string, label: string, span: Span): void {
     this.#warn(named(`bucket label "le" is missing or has a malformed value of ${quote(label)}`, name), span)
@@ -72,7 +87,10 @@ export class Annotations {
     this.#warn(`this native histogram metric is not a gauge: ${quote(name)}`, span)
   }
   mixedExponentialCustom(name: string, span: Span): void {
-    this.#warn(`vector contains a mix of histograms with exponential and custom buckets schemas for metric name ${quote(name)}`, span)
+    this.#warn(
+      `vector contains a mix of histograms with exponential and custom buckets schemas for metric name ${quote(name)}`,
+      span,
+    )
   }
   incompatibleBuckets(operator: string, span: Span): void {
     this.#warn(`incompatible bucket layout encountered for binary operator ${operator}`, span)
@@ -97,20 +115,41 @@ export class Annotations {
       span,
     )
   }
-  forcedMonotonicity(name: string, span: Span, timeMs: number, minBucket: number, maxBucket: number, maxDiff: number): void {
+  forcedMonotonicity(
+    name: string,
+    span: Span,
+    timeMs: number,
+    minBucket: number,
+    maxBucket: number,
+    maxDiff: number,
+  ): void {
     const text =
       'input to histogram_quantile needed to be fixed for monotonicity (see https://prometheus.io/docs/prometheus/latest/querying/functions/#histogram_quantile)'
-    const detail = { kind: 'monotonicity', minMs: timeMs, maxMs: timeMs, minBucket, maxBucket, maxDiff, count: 1 } as const
+    const detail = {
+      kind: 'monotonicity',
+      minMs: timeMs,
+      maxMs: timeMs,
+      minBucket,
+      maxBucket,
+      maxDiff,
+      count: 1,
+    } as const
     this.add({ level: 'info', text: `PromQL info: ${named(text, name)}`, span, detail })
   }
   incompatibleTypes(left: string, operator: string, right: string, span: Span): void {
-    this.#info(`incompatible sample types encountered for binary operator ${quote(operator)}: ${left} ${operator} ${right}`, span)
+    this.#info(
+      `incompatible sample types encountered for binary operator ${quote(operator)}: ${left} ${operator} ${right}`,
+      span,
+    )
   }
   ignoredInAggregation(operator: string, span: Span): void {
     this.#info(`ignored histogram in ${operator} aggregation`, span)
   }
   ignoredInMixedRange(name: string, span: Span): void {
-    this.#info(`ignored histograms in a range containing both floats and histograms for metric name ${quote(name)}`, span)
+    this.#info(
+      `ignored histograms in a range containing both floats and histograms for metric name ${quote(name)}`,
+      span,
+    )
   }
   quantileNaNResult(name: string, span: Span): void {
     this.#info(named('input to histogram_quantile has NaN observations, result is NaN', name), span)
@@ -119,7 +158,10 @@ export class Annotations {
     this.#info(named('input to histogram_quantile has NaN observations, result is skewed higher', name), span)
   }
   fractionNaN(name: string, span: Span): void {
-    this.#info(named('input to histogram_fraction has NaN observations, which are excluded from all fractions', name), span)
+    this.#info(
+      named('input to histogram_fraction has NaN observations, which are excluded from all fractions', name),
+      span,
+    )
   }
   boundsReconciled(operation: HistogramOperation, span: Span): void {
     this.#info(`mismatched custom buckets were reconciled during ${operation}`, span)
@@ -169,7 +211,8 @@ function printAnnotation(annotation: Annotation, query: string): string {
   const { text, detail } = annotation
   const position = printPosition(query, annotation.span.from)
   if (detail === null) return `${text} (${position})`
-  if (detail.kind === 'overlap') return detail.count > 1 ? `${text} (${detail.count} occurrences) (${position})` : `${text} (${position})`
+  if (detail.kind === 'overlap')
+    return detail.count > 1 ? `${text} (${detail.count} occurrences) (${position})` : `${text} (${position})`
   const buckets = `from buckets ${formatFloatG(detail.minBucket)} to ${formatFloatG(detail.maxBucket)}, with a max diff of ${twoDigits(detail.maxDiff)}`
   const times = `over ${detail.count} samples from ${printSecond(detail.minMs)} to ${printSecond(detail.maxMs)}`
   return `${text}, ${buckets}, ${times} (${position})`

@@ -12,7 +12,14 @@ export function exprToJson(expr: Expr): JsonValue {
   switch (expr.kind) {
     case 'aggregate': {
       const { op, param, grouping, without } = expr
-      return { type: 'aggregation', op, expr: exprToJson(expr.expr), param: param === null ? null : exprToJson(param), grouping, without }
+      return {
+        type: 'aggregation',
+        op,
+        expr: exprToJson(expr.expr),
+        param: param === null ? null : exprToJson(param),
+        grouping,
+        without,
+      }
     }
     case 'binary': {
       const { op, left, right, matching, returnBool } = expr
@@ -36,7 +43,11 @@ export function exprToJson(expr: Expr): JsonValue {
     }
     case 'call': {
       const { argTypes, variadic, returnType } = functionSignatures.get(expr.func)!
-      return { type: 'call', func: { name: expr.func, argTypes, variadic, returnType }, args: expr.args.map(exprToJson) }
+      return {
+        type: 'call',
+        func: { name: expr.func, argTypes, variadic, returnType },
+        args: expr.args.map(exprToJson),
+      }
     }
     case 'matrix':
       return { ...selectorToJson(expr.selector), type: 'matrixSelector', ...durationToJson('range', expr.range) }
@@ -85,7 +96,10 @@ function atToJson(at: AtModifier | null): JsonObject {
   return at.kind === 'time' ? { timestamp: at.timeMs, startOrEnd: null } : { timestamp: null, startOrEnd: at.kind }
 }
 
-/** A constant becomes milliseconds under `name`. An expression becomes a tree under `<name>Expr`, with 0 milliseconds under `name`. */
+/**
+ * A constant becomes milliseconds under `name`. An expression becomes a tree under `<name>Expr`, with 0 milliseconds
+ * under `name`.
+ */
 function durationToJson(name: string, duration: DurationExpr | null): JsonObject {
   if (duration === null) return { [name]: 0, [`${name}Expr`]: null }
   if (duration.kind === 'constant') return { [name]: duration.ms, [`${name}Expr`]: null }
@@ -108,7 +122,12 @@ function termToJson(term: DurationExpr): JsonValue {
       return durationNode(term.op, null, termToJson(term.operand), false)
     case 'minOf':
     case 'maxOf':
-      return durationNode(term.kind === 'minOf' ? 'min_of' : 'max_of', termToJson(term.left), termToJson(term.right), false)
+      return durationNode(
+        term.kind === 'minOf' ? 'min_of' : 'max_of',
+        termToJson(term.left),
+        termToJson(term.right),
+        false,
+      )
     case 'binary':
       return durationNode(term.op, termToJson(term.left), termToJson(term.right), false)
   }

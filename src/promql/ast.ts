@@ -6,7 +6,8 @@ export type Span = Readonly<{ from: number; to: number }>
 export type ValueType = 'scalar' | 'string' | 'vector' | 'matrix'
 
 /** PromQL's syntax tree: frozen data with a `kind` for each node. Each node has its position in the query. */
-export type Expr = NumberLiteral | StringLiteral | VectorSelector | MatrixSelector | Subquery | Call | Aggregate | Binary | Unary | Paren
+export type Expr =
+  NumberLiteral | StringLiteral | VectorSelector | MatrixSelector | Subquery | Call | Aggregate | Binary | Unary | Paren
 
 export type NumberLiteral = Readonly<{
   kind: 'number'
@@ -34,7 +35,13 @@ export type DurationExpr =
     }>
   | Readonly<{ kind: 'step' | 'range'; span: Span }>
   | Readonly<{ kind: 'unary'; span: Span; op: '-' | '+'; operand: DurationExpr }>
-  | Readonly<{ kind: 'binary'; span: Span; op: '+' | '-' | '*' | '/' | '%' | '^'; left: DurationExpr; right: DurationExpr }>
+  | Readonly<{
+      kind: 'binary'
+      span: Span
+      op: '+' | '-' | '*' | '/' | '%' | '^'
+      left: DurationExpr
+      right: DurationExpr
+    }>
   | Readonly<{ kind: 'minOf' | 'maxOf'; span: Span; left: DurationExpr; right: DurationExpr }>
   | Readonly<{ kind: 'paren'; span: Span; inner: DurationExpr }>
 
@@ -105,7 +112,10 @@ export type Problem = Readonly<{ span: Span; message: string }>
 export type PromqlFeatures = Readonly<{
   experimentalFunctions: boolean
   binopFillModifiers: boolean
-  /** Whether names with dots and letters of all scripts are printed without quotes. They can always be read without quotes. */
+  /**
+   * Whether names with dots and letters of all scripts are printed without quotes. They can always be read without
+   * quotes.
+   */
   printsUnquotedNames: boolean
   delayedNameRemoval: boolean
   /** Whether selectors of classic histograms also find native histograms with custom buckets. */

@@ -5,7 +5,10 @@ import type { MemoryAccount } from '../base/query-memory/account.ts'
 export type BudgetOptions = Readonly<{
   /** --query.max-samples: samples in memory at the same time. */
   samplesMax: number
-  /** Limits of the feature query-cost: series, then samples, that all selectors of the query may read; 0 or undefined = no limit. */
+  /**
+   * Limits of the feature query-cost: series, then samples, that all selectors of the query may read; 0 or undefined =
+   * no limit.
+   */
   seriesMax?: number
   samplesReadMax?: number
   /** Where the query reserves its memory; undefined: it is not limited. */
@@ -26,12 +29,16 @@ export type BudgetOptions = Readonly<{
 const workBetweenPolls = 1 << 17
 
 /**
- * Size of a response: bytes for each sample of --query.max-samples, and a minimum, which is enough for the labels of a few thousand series.
+ * Size of a response: bytes for each sample of --query.max-samples, and a minimum, which is enough for the labels of a
+ * few thousand series.
  */
 const responseBytesPerSample = 40
 const responseBytesMin = 16 << 20
 const settledBytesMin = 256 << 10
-/** Measuring takes time for each value, so a query with more values is measured only after it has reserved these bytes for each. */
+/**
+ * Measuring takes time for each value, so a query with more values is measured only after it has reserved these bytes
+ * for each.
+ */
 const settledValuesMax = 64
 const unsettledBytesPerValue = 4 << 10
 
@@ -65,7 +72,8 @@ export class Budget {
     this.#current -= samples
   }
   /**
-   * Limits the cells of a column, because series with few samples may take far more memory in dense columns than their samples count for.
+   * Limits the cells of a column, because series with few samples may take far more memory in dense columns than their
+   * samples count for.
    */
   get cellsMax(): number {
     return Math.max(this.#options.samplesMax * 4, 1 << 20)
@@ -80,7 +88,10 @@ export class Budget {
     if (count > this.cellsMax) throw tooManySamples()
     this.reserve(count * bytesPerCell)
   }
-  /** To be called before memory is allocated that grows with the data. Throws if the query has to wait for it, or cannot get it. */
+  /**
+   * To be called before memory is allocated that grows with the data. Throws if the query has to wait for it, or cannot
+   * get it.
+   */
   reserve(bytes: number): void {
     this.#options.memory?.reserve(bytes)
   }
@@ -137,7 +148,8 @@ export class Budget {
   poll(mayPause = true): void {
     this.#work = 0
     const { isCanceled, deadlineMs, nowMs, pause } = this.#options
-    if (isCanceled !== undefined && isCanceled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
+    if (isCanceled !== undefined && isCanceled())
+      throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
     if (deadlineMs !== undefined && nowMs !== undefined && nowMs() >= deadlineMs)
       throw new PromhiveError('QUERY_TIMEOUT', 'query timed out in expression evaluation')
     if (mayPause && pause !== undefined && pause()) this.#pauses = true

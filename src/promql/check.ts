@@ -25,7 +25,10 @@ export function valueType(expr: Expr): ValueType {
       return functionSignatures.get(expr.func)!.returnType
     case 'binary':
       if (!binaryTypes.has(expr))
-        binaryTypes.set(expr, valueType(expr.left) === 'scalar' && valueType(expr.right) === 'scalar' ? 'scalar' : 'vector')
+        binaryTypes.set(
+          expr,
+          valueType(expr.left) === 'scalar' && valueType(expr.right) === 'scalar' ? 'scalar' : 'vector',
+        )
       return binaryTypes.get(expr)!
   }
 }
@@ -81,13 +84,17 @@ class Checker {
         const type = this.check(expr.expr)
         if (type !== 'scalar' && type !== 'vector') {
           const got = quote(documentedType(type))
-          this.#problem(expr.span, `unary expression only allowed on expressions of type scalar or instant vector, got ${got}`)
+          this.#problem(
+            expr.span,
+            `unary expression only allowed on expressions of type scalar or instant vector, got ${got}`,
+          )
         }
         return type
       }
       case 'subquery': {
         const type = this.check(expr.expr)
-        if (type !== 'vector') this.#problem(expr.span, `subquery is only allowed on instant vector, got ${type} instead`)
+        if (type !== 'vector')
+          this.#problem(expr.span, `subquery is only allowed on instant vector, got ${type} instead`)
         return 'matrix'
       }
       case 'matrix':
@@ -134,14 +141,18 @@ class Checker {
       const included = new Set(matching.include)
       const operatorSpan = this.#operatorSpan(expr)
       for (const label of matching.labels) {
-        if (included.has(label)) this.#problem(operatorSpan, `label ${quote(label)} must not occur in ON and GROUP clause at once`)
+        if (included.has(label))
+          this.#problem(operatorSpan, `label ${quote(label)} must not occur in ON and GROUP clause at once`)
       }
     }
-    for (const [side, type] of [[left, leftType], [right, rightType]] as const) {
+    for (const [side, type] of [
+      [left, leftType],
+      [right, rightType],
+    ] as const) {
       if (type !== 'scalar' && type !== 'vector') {
         this.#problem(side.span, 'binary expression must contain only scalar and instant vector types')
       }
-    } // prettier-ignore
+    }
     const mutable = expr as Mutable<Binary>
     if (leftType !== 'vector' || rightType !== 'vector') {
       if (matching.labels.length > 0) this.#problem(span, 'vector matching only allowed between instant vectors')
@@ -179,7 +190,8 @@ class Checker {
     } else {
       const least = argTypes.length - 1
       const most = least + variadic
-      if (args.length < least) this.#problem(span, `expected at least ${least} argument(s) in call to ${name}, got ${args.length}`)
+      if (args.length < least)
+        this.#problem(span, `expected at least ${least} argument(s) in call to ${name}, got ${args.length}`)
       else if (variadic > 0 && args.length > most) {
         this.#problem(span, `expected at most ${most} argument(s) in call to ${name}, got ${args.length}`)
       }
@@ -190,7 +202,10 @@ class Checker {
       const wanted = argTypes[Math.min(i, argTypes.length - 1)]!
       const type = arg === selectorOfInfo ? 'vector' : this.check(arg)
       if (type !== wanted) {
-        this.#problem(arg.span, `expected type ${documentedType(wanted)} in call to function ${name}, got ${documentedType(type)}`)
+        this.#problem(
+          arg.span,
+          `expected type ${documentedType(wanted)} in call to function ${name}, got ${documentedType(type)}`,
+        )
       }
     }
     return returnType

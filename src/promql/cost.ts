@@ -10,7 +10,10 @@ export function sampledLeaves(plan: Plan): readonly Leaf[] {
   return standaloneLeaves(plan).map((leaf) => ({ ...leaf, sampledMax, wantsVector: false, aggregates: [] }))
 }
 
-/** All leaves of a plan. Arguments that only an evaluation would give are set to 0.5, because they do not change what is read. */
+/**
+ * All leaves of a plan. Arguments that only an evaluation would give are set to 0.5, because they do not change what is
+ * read.
+ */
 export function standaloneLeaves({ leaves }: Plan): readonly Leaf[] {
   return leaves.map(({ leaf, params }) => {
     const { work, grid } = leaf

@@ -2,23 +2,26 @@
 //
 //   text ─parse─▶ syntax tree ─plan─▶ plan ──leaves──▶ runLeaf next to the data, one per shard ──results──▶ Evaluation ─▶ QueryResult
 //
-// A plan is a graph of nodes and a list of leaves. Each node has its own evaluation times, because subqueries have theirs.
-// A leaf is a selector with the work that can be done for each of its series next to the data: lookback or a range function, operators with
-// scalars, functions of single series, and aggregations that can be divided (sum, avg, min, max, count, group, topk, bottomk).
-// With several shards, further nodes are pushed down with a leaf while the query runs, such as label_replace and joins (leaf-schedule.ts).
+// A plan is a graph of nodes and a list of leaves. Each node has its own evaluation times, because subqueries have
+// theirs. A leaf is a selector with the work that can be done for each of its series next to the data: lookback or a
+// range function, operators with scalars, functions of single series, and aggregations that can be divided (sum, avg,
+// min, max, count, group, topk, bottomk). With several shards, further nodes are pushed down with a leaf while the
+// query runs, such as label_replace and joins (leaf-schedule.ts).
 // Leaves and their results are plain data in typed columns, so they can be sent to other threads.
 // `packLeafResult` makes sure that label strings are not copied for each series.
 //
 // A vector has n series × K steps in one Float64Array, and a byte for each cell that says whether it has a sample.
-// Native histograms are stored beside it, only where there are any. Short-lived series are evaluated in slices (plan/slicing.ts).
-// Functions are loops over columns: nothing is allocated for each sample, and no node is evaluated step by step.
+// Native histograms are stored beside it, only where there are any. Short-lived series are evaluated in slices
+// (plan/slicing.ts). Functions are loops over columns: nothing is allocated for each sample, and no node is evaluated
+// step by step.
 //
 // Invariants:
-//   - A leaf's result depends only on the leaf and the source. Merging the results of several sources gives the result of one source with
-//     all their series, except for the last bits of floating-point sums.
+//   - A leaf's result depends only on the leaf and the source. Merging the results of several sources gives the result
+//     of one source with all their series, except for the last bits of floating-point sums.
 //   - Floats are computed in Prometheus' order of operations. Texts of errors and annotations are those of Prometheus.
 //   - Memory that grows with the data is reserved with the budget before it is allocated.
-//   - Every loop that grows with the data reports to the budget. So cancelling takes milliseconds, and long work pauses for other work.
+//   - Every loop that grows with the data reports to the budget. So cancelling takes milliseconds, and long work pauses
+//     for other work.
 import type { SeriesSource } from '../model/samples.ts'
 import type { Budget } from './budget.ts'
 import { Evaluation } from './evaluate.ts'
@@ -39,7 +42,14 @@ export { leafSteps, runLeaf, type Leaf, type LeafResult } from './leaf/leaf.ts'
 export { columnBuffers, packLeafResult, unpackedBytes, unpackLeafResult, type PackedLeafResult } from './leaf/pack.ts'
 export { plan, type PlanOptions } from './plan/plan.ts'
 export type { Plan } from './plan/node.ts'
-export { matrixSeries, vectorSamplesOf, type QueryResult, type QueryStats, type QueryValue, type VectorSample } from './result.ts'
+export {
+  matrixSeries,
+  vectorSamplesOf,
+  type QueryResult,
+  type QueryStats,
+  type QueryValue,
+  type VectorSample,
+} from './result.ts'
 
 /** Runs a whole query in this thread over one source. */
 export function runQuery(plan: Plan, source: SeriesSource, budget: Budget): QueryResult {
@@ -49,10 +59,15 @@ export function runQuery(plan: Plan, source: SeriesSource, budget: Budget): Quer
 }
 
 /**
- * Runs all leaves over one source, with pauses. Returns null when the evaluation can compute the result, or else the number of slices in
- * which the query has to start again.
+ * Runs all leaves over one source, with pauses. Returns null when the evaluation can compute the result, or else the
+ * number of slices in which the query has to start again.
  */
-export function* leavesSteps(plan: Plan, evaluation: Evaluation, source: SeriesSource, budget: Budget): Steps<number | null> {
+export function* leavesSteps(
+  plan: Plan,
+  evaluation: Evaluation,
+  source: SeriesSource,
+  budget: Budget,
+): Steps<number | null> {
   let isSurveyed = false
   for (const index of plan.stages.flat()) {
     const leaf = evaluation.leaf(index)

@@ -1,6 +1,6 @@
-// Evaluates the part of a plan that is not done next to the data: merges the results of leaves, and computes functions, operators, and
-// aggregations that cannot be divided.
-// Each node is evaluated once for all its steps, and its value is dropped after its last use.
+// Evaluates the part of a plan that is not done next to the data: merges the results of leaves, and computes functions,
+// operators, and aggregations that cannot be divided. Each node is evaluated once for all its steps, and its value is
+// dropped after its last use.
 import { PromhiveError } from '../base/errors.ts'
 import { compareLabels } from '../model/labels.ts'
 import { formatFloatG } from '../model/number-text.ts'
@@ -26,13 +26,27 @@ import { maxOf, minOf, scalarOperation } from './operators.ts'
 import type { Chain } from './plan/chains.ts'
 import { childrenOf, type Node, type Plan } from './plan/node.ts'
 import { countValues, groupQuantile, keepExtremes, keepFirst, keepRatio } from './ranking.ts'
-import { applyOperation, seriesOperationOf, withDistinctSeries, type Operand, type SeriesOperation } from './series-operations.ts'
+import {
+  applyOperation,
+  seriesOperationOf,
+  withDistinctSeries,
+  type Operand,
+  type SeriesOperation,
+} from './series-operations.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
 import { firstStepOf } from './plan/slicing.ts'
 import { samplesOfSlices, type Slice } from './sliced-vector.ts'
 import { mergeSubqueryRead, subqueryCall } from './subquery.ts'
 import { sortedRows, type QueryResult, type QueryValue } from './result.ts'
-import { emptyVector, mergeDuplicates, repeated, settleNames, vectorSamples, withoutMetadata, type Vector } from './vector.ts'
+import {
+  emptyVector,
+  mergeDuplicates,
+  repeated,
+  settleNames,
+  vectorSamples,
+  withoutMetadata,
+  type Vector,
+} from './vector.ts'
 import { LiveMemory } from './memory.ts'
 
 type Value =
@@ -66,12 +80,18 @@ export class Evaluation {
   readonly #plan: Plan
   readonly #budget: Budget
   #annotations = new Annotations()
-  /** Annotations of operands that were evaluated early. They are added in their turn, because the last position of a text counts. */
+  /**
+   * Annotations of operands that were evaluated early. They are added in their turn, because the last position of a
+   * text counts.
+   */
   readonly #earlyAnnotations = new Map<Node, Annotations>()
   readonly #leafResults = new Map<number, Readonly<{ leaf: Leaf; result: LeafResult }>>()
   readonly #pushed = new Map<Node, Pushed>()
   readonly #evaluated = new Map<Node, Evaluated>()
-  /** A failed node is not computed again: it may have removed the names of its operand, which then passes the check for duplicates. */
+  /**
+   * A failed node is not computed again: it may have removed the names of its operand, which then passes the check for
+   * duplicates.
+   */
   readonly #failures = new Map<Node, unknown>()
   readonly #uses = new Map<Node, number>()
   #seriesTouched = 0
@@ -105,7 +125,9 @@ export class Evaluation {
       const nodes = [base, ...links.map(({ node }) => node)]
       if (top !== null) leaf = { ...leaf, wantsVector: false, aggregates: [top.aggregate] }
       this.#pushed.set(top?.node ?? nodes.pop()!, { leaf: index, part: top === null ? -1 : 0 })
-      nodes.forEach((node, i) => this.#pushed.set(node, { annotations: results.flatMap(({ pushdown }) => pushdown!.annotations[i]!) }))
+      nodes.forEach((node, i) =>
+        this.#pushed.set(node, { annotations: results.flatMap(({ pushdown }) => pushdown!.annotations[i]!) }),
+      )
     }
     const result = mergeLeafResults(leaf, results, this.#budget)
     this.count(index, [result])
@@ -113,8 +135,8 @@ export class Evaluation {
   }
 
   /**
-   * Evaluates a node early, to send its value to the shards. Its leaves must have been provided. Returns null if it fails: it then fails
-   * again in its turn, unless an earlier part of the query has an error too.
+   * Evaluates a node early, to send its value to the shards. Its leaves must have been provided. Returns null if it
+   * fails: it then fails again in its turn, unless an earlier part of the query has an error too.
    */
   *operandSteps(node: Node): Steps<Operand | null> {
     if (this.#evaluated.has(node)) return operandOf(this.#evaluate(node).value)
@@ -132,7 +154,8 @@ export class Evaluation {
 
   /**
    * Corrects the query's reservation to the values that are still needed.
-   * @param isReserved whether the newest value was reserved when it was made. A query with many values may then be measured later.
+   * @param isReserved whether the newest value was reserved when it was made. A query with many values may then be
+   * measured later.
    */
   settleMemory(isReserved = false): void {
     const values = isReserved ? this.#leafResults.size + this.#evaluated.size : 0
@@ -219,12 +242,14 @@ export class Evaluation {
     const { value } = evaluated
     let shown: QueryValue
     if (value.kind === 'string') shown = { kind: 'string', timeMs: grid.startMs, value: value.value }
-    else if (value.kind === 'raw') shown = { kind: 'samples', series: value.series.toSorted((a, b) => compareLabels(a.labels, b.labels)) }
+    else if (value.kind === 'raw')
+      shown = { kind: 'samples', series: value.series.toSorted((a, b) => compareLabels(a.labels, b.labels)) }
     else if (value.kind === 'sliced') {
       const series = samplesOfSlices(value.slices, this.#budget)
       evaluated.value = { kind: 'raw', series }
       shown = { kind: 'samples', series, grid }
-    } else if (isInstant && value.kind === 'scalar') shown = { kind: 'scalar', timeMs: grid.startMs, value: value.values[0]! }
+    } else if (isInstant && value.kind === 'scalar')
+      shown = { kind: 'scalar', timeMs: grid.startMs, value: value.values[0]! }
     else {
       let vector = value.kind === 'scalar' ? toVector(value.values, this.#context()) : settleNames(value.vector)
       if (features.delayedNameRemoval) vector = this.#dropDelayed(vector)
@@ -263,7 +288,10 @@ export class Evaluation {
     const known = this.#evaluated.get(node)
     if (known !== undefined) return known
     this.#budget.tick(64 + node.grid.steps)
-    const stats: StepStats = { samples: this.#budget.stepColumn(node.grid.steps), read: this.#budget.stepColumn(node.grid.steps) }
+    const stats: StepStats = {
+      samples: this.#budget.stepColumn(node.grid.steps),
+      read: this.#budget.stepColumn(node.grid.steps),
+    }
     const value = this.#computeOnce(node, stats)
     const samples = samplesOf(value)
     this.#budget.take(samples)
@@ -384,13 +412,17 @@ export class Evaluation {
     if (stats.read.length > 0) stats.read[0] = inner.stats.read[0] ?? 0
     const value = this.#use(node.of, null)
     const { steps } = node.grid
-    if (value.kind === 'scalar') return { kind: 'scalar', values: this.#budget.stepColumn(steps).fill(value.values[0]!) }
+    if (value.kind === 'scalar')
+      return { kind: 'scalar', values: this.#budget.stepColumn(steps).fill(value.values[0]!) }
     if (value.kind !== 'vector') return value
     return { kind: 'vector', vector: repeated(value.vector, steps, this.#budget) }
   }
 
   #sliced(node: Node & { kind: 'sliced' }, stats: StepStats): Value {
-    const slices = node.slices.map((one) => ({ grid: one.grid, vector: this.#vector(one, statsOfSlice(stats, one, node)) }))
+    const slices = node.slices.map((one) => ({
+      grid: one.grid,
+      vector: this.#vector(one, statsOfSlice(stats, one, node)),
+    }))
     return { kind: 'sliced', slices }
   }
 
@@ -413,7 +445,14 @@ export class Evaluation {
     const params = node.params.map((param) => this.#scalar(param, stats))
     const inner = this.#evaluate(node.of)
     mergeSubqueryRead(stats.read, node.grid, inner.stats.read, node.of.grid, node.offsetMs, node.call.rangeMs)
-    const { slices, samples } = subqueryCall(node, params, this.#slices(node.of), this.#plan.features, this.#annotations, this.#budget)
+    const { slices, samples } = subqueryCall(
+      node,
+      params,
+      this.#slices(node.of),
+      this.#plan.features,
+      this.#annotations,
+      this.#budget,
+    )
     addTo(stats.samples, samples)
     return node.slices === null ? { kind: 'vector', vector: slices[0]!.vector } : { kind: 'sliced', slices }
   }
@@ -534,7 +573,15 @@ export class Evaluation {
       case 'histogram_quantiles': {
         const quantiles = args.slice(1).map((_, i) => scalarAt(i + 1))
         const quantileSpans = [spans.list[1]!, ...spans.list.slice(3)]
-        return histogramQuantiles(input, strings[0]!, quantiles, quantileSpans, timeOf(node), this.#annotations, context)
+        return histogramQuantiles(
+          input,
+          strings[0]!,
+          quantiles,
+          quantileSpans,
+          timeOf(node),
+          this.#annotations,
+          context,
+        )
       }
       default:
         throw new Error(`BUG: function ${func} is not implemented`)

@@ -41,7 +41,8 @@ export function withDefaults(labels: Labels, external: Labels): Labels {
 
 /** @param needed external labels that what is above looks at. */
 function shown(expr: Expr, needed: Names, external: External): Expr {
-  const below = <T extends Expr | null>(one: T, names = needed): T => (one === null ? one : (shown(one, names, external) as T))
+  const below = <T extends Expr | null>(one: T, names = needed): T =>
+    one === null ? one : (shown(one, names, external) as T)
   const all = (): Names => new Set(external.values.keys())
   switch (expr.kind) {
     case 'number':
@@ -66,7 +67,11 @@ function shown(expr: Expr, needed: Names, external: External): Expr {
       const { op, grouping, without } = expr
       const grouped = new Set([...external.values.keys()].filter((name) => grouping.includes(name) !== without))
       const keepsLabels = ['topk', 'bottomk', 'limitk', 'limit_ratio'].includes(op)
-      return { ...expr, param: below(expr.param), expr: below(expr.expr, keepsLabels ? new Set([...needed, ...grouped]) : grouped) }
+      return {
+        ...expr,
+        param: below(expr.param),
+        expr: below(expr.expr, keepsLabels ? new Set([...needed, ...grouped]) : grouped),
+      }
     }
     case 'call':
       return shownCall(expr, needed, external)
@@ -78,7 +83,9 @@ function shownCall(call: Call, needed: Names, external: External): Expr {
   if (func === 'absent' || func === 'absent_over_time') {
     // the result has the labels that are asked for by `=`
     const selector = selectorIn(call.args[0])
-    const asked = new Set(selector?.matchers.filter(({ name, kind }) => kind === '=' && external.values.has(name)).map(({ name }) => name))
+    const asked = new Set(
+      selector?.matchers.filter(({ name, kind }) => kind === '=' && external.values.has(name)).map(({ name }) => name),
+    )
     const args = call.args.map((arg) => (selector === null ? shown(arg, needed, external) : bare(arg, external)))
     return labelled({ ...call, args }, asked, external)
   }
@@ -108,7 +115,12 @@ function labelled(expr: Expr, needed: Names, external: External): Expr {
     .filter((name) => !external.hidden.has(name))
     .reduce<Expr>((inner, name) => {
       const texts = [name, external.values.get(name)!.replaceAll('$', '$$$$'), name, '']
-      return { kind: 'call', span, func: 'label_replace', args: [inner, ...texts.map((value) => textNode(value, span))] }
+      return {
+        kind: 'call',
+        span,
+        func: 'label_replace',
+        args: [inner, ...texts.map((value) => textNode(value, span))],
+      }
     }, expr)
 }
 
@@ -141,7 +153,10 @@ function storedMatcher(matcher: Matcher, own: string | undefined): Matcher[] {
   return excluded.length === 0 ? [] : [{ name, kind: '!~', value: excluded.join('|') }]
 }
 
-/** Alternatives that match all that a pattern matches, except the empty text. RE2 has no operator for that, so other patterns throw. */
+/**
+ * Alternatives that match all that a pattern matches, except the empty text. RE2 has no operator for that, so other
+ * patterns throw.
+ */
 function withoutEmpty(name: string, pattern: string): string[] {
   const inner = /^\((?:\?:)?([^()?][^()]*)\)\??$/s.exec(pattern)?.[1] ?? pattern
   const others = inner.replace(/^\|+|(?<!\\)\|+$/g, '')

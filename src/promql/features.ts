@@ -22,7 +22,8 @@ export function promqlFeatures(names: Iterable<string>): PromqlFeatures {
 type Flags = Record<string, boolean>
 
 /**
- * The lists of keywords, operators and functions in /api/v1/features (`promql`, `promql_operators`, `promql_functions`), sorted by name.
+ * The lists of keywords, operators and functions in /api/v1/features (`promql`, `promql_operators`,
+ * `promql_functions`), sorted by name.
  */
 export function promqlFeatureFlags(features: PromqlFeatures): { promql: Flags; operators: Flags; functions: Flags } {
   const promql: Flags = {
@@ -38,10 +39,12 @@ export function promqlFeatureFlags(features: PromqlFeatures): { promql: Flags; o
   }
   for (const word of modifierWords) promql[word] = !word.startsWith('fill') || features.binopFillModifiers
   const operators: Flags = {}
-  for (const sign of '!= !~ % * + - / < </ <= == =~ > >/ >= @ ^ and atan2 bitand bitor bitxor or unless'.split(' ')) operators[sign] = true
+  for (const sign of '!= !~ % * + - / < </ <= == =~ > >/ >= @ ^ and atan2 bitand bitor bitxor or unless'.split(' '))
+    operators[sign] = true
   for (const word of aggregateWords) operators[word] = !word.startsWith('limit') || features.experimentalFunctions
   const functions: Flags = {}
-  for (const { name, experimental } of functionSignatures.values()) functions[name] = !experimental || features.experimentalFunctions
+  for (const { name, experimental } of functionSignatures.values())
+    functions[name] = !experimental || features.experimentalFunctions
   return { promql: inNameOrder(promql), operators: inNameOrder(operators), functions: inNameOrder(functions) }
 }
 

@@ -1,4 +1,5 @@
-// Removes steps for which samples are missing from a result, because a sum of some of the series would look like the sum of all.
+// Removes steps for which samples are missing from a result, because a sum of some of the series would look like the
+// sum of all.
 import type { RawSeries } from './leaf/leaf-result.ts'
 import type { QueryValue } from './result.ts'
 import { absent, rowHasSamples, type Vector } from './vector.ts'
@@ -9,7 +10,8 @@ export type HiddenSteps = readonly Readonly<{ startMs: number; endMs: number }>[
 /** Changes the columns of the result. Samples of a range vector stay, because none of them depends on others. */
 export function withoutSteps(value: QueryValue, hidden: HiddenSteps): QueryValue {
   if (hidden.length === 0) return value
-  const isHidden = (timeMs: number): boolean => hidden.some(({ startMs, endMs }) => startMs <= timeMs && timeMs <= endMs)
+  const isHidden = (timeMs: number): boolean =>
+    hidden.some(({ startMs, endMs }) => startMs <= timeMs && timeMs <= endMs)
   switch (value.kind) {
     case 'scalar':
       return isHidden(value.timeMs) ? { ...value, value: NaN } : value
@@ -30,7 +32,10 @@ export function withoutSteps(value: QueryValue, hidden: HiddenSteps): QueryValue
   }
 }
 
-function withoutTimes({ labels, times, values, histogramTimes, histograms }: RawSeries, isHidden: (timeMs: number) => boolean): RawSeries {
+function withoutTimes(
+  { labels, times, values, histogramTimes, histograms }: RawSeries,
+  isHidden: (timeMs: number) => boolean,
+): RawSeries {
   return {
     labels,
     times: times.filter((timeMs) => !isHidden(timeMs)),

@@ -1,5 +1,6 @@
-// Removes the buckets of histograms if only count and sum are needed (histogram_count, histogram_sum, histogram_avg). Counter resets are
-// detected before, while the buckets are there, and stored in the hint. Source: prometheus promql/histogram_stats_iterator.go.
+// Removes the buckets of histograms if only count and sum are needed (histogram_count, histogram_sum, histogram_avg).
+// Counter resets are detected before, while the buckets are there, and stored in the hint. Source: prometheus
+// promql/histogram_stats_iterator.go.
 import { counterReset, type CounterReset, type Histogram } from '../model/histogram.ts'
 import { detectReset } from '../model/histogram-reset.ts'
 import { noBuckets, noSpans } from '../model/histogram-buckets.ts'
@@ -15,7 +16,8 @@ export function stripBuckets(columns: SampleColumns): void {
     if (histogram === null) continue
     if (columns.values[i] !== columns.values[i] && isStaleAt(columns.bits, i)) continue
     let hint: CounterReset = histogram.counterReset
-    if (hint === counterReset.unknown && before !== null) hint = detectReset(histogram, before) ? counterReset.reset : counterReset.notReset
+    if (hint === counterReset.unknown && before !== null)
+      hint = detectReset(histogram, before) ? counterReset.reset : counterReset.notReset
     before = histogram
     histograms[i] = {
       isFloat: true,

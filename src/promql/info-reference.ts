@@ -8,9 +8,15 @@ import { childrenOf } from './walk.ts'
 /** `fixed`: always looks at the time `ms` (`@`). Otherwise looks `ms` before the evaluation time (`offset`). */
 export type Reference = Readonly<{ fixed: boolean; ms: number }>
 
-export type TimesOfQuery = Readonly<{ durationMs: (duration: DurationExpr) => number; atMs: (at: AtModifier) => number }>
+export type TimesOfQuery = Readonly<{
+  durationMs: (duration: DurationExpr) => number
+  atMs: (at: AtModifier) => number
+}>
 
-/** The time that all selectors of an expression use; null if they differ, or if a part of the expression has no selector. */
+/**
+ * The time that all selectors of an expression use; null if they differ, or if a part of the expression has no
+ * selector.
+ */
 export function sharedReference(expr: Expr, times: TimesOfQuery): Reference | null {
   let shared: Reference | null = null
   let differ = false
@@ -36,7 +42,11 @@ export function sharedReference(expr: Expr, times: TimesOfQuery): Reference | nu
   return differ ? null : shared
 }
 
-function referenceOf(selector: Expr & { kind: 'selector' }, around: readonly Subquery[], times: TimesOfQuery): Reference {
+function referenceOf(
+  selector: Expr & { kind: 'selector' },
+  around: readonly Subquery[],
+  times: TimesOfQuery,
+): Reference {
   let { at } = selector
   let offsetMs = selector.offset === null ? 0 : times.durationMs(selector.offset)
   // The subqueries around it shift its time, up to the first one with an @

@@ -1,11 +1,13 @@
-// Decides in which stage each leaf of a query runs on the shards, and which of the nodes above it (plan/chains.ts) are pushed down with it.
+// Decides in which stage each leaf of a query runs on the shards, and which of the nodes above it (plan/chains.ts) are
+// pushed down with it.
 //
 //   no chain             ─▶ run ─▶ done
 //   chain with a join    ─▶ count its series, or run it if they are few ─▶ wait for the other side ─┐
 //   chain without a join ───────────────────────────────────────────────────────────────────────────┴▶ run with the pushdown ─▶ done
 //                                                              an error, or equal labels on two shards └▶ run without it ─▶ done
 //
-// The last path leaves the chain to the coordinator, so duplicates are merged or reported exactly as if nothing had been pushed down.
+// The last path leaves the chain to the coordinator, so duplicates are merged or reported exactly as if nothing had
+// been pushed down.
 import { limits } from '../base/limits.ts'
 import type { Budget } from './budget.ts'
 import type { Evaluation } from './evaluate.ts'
@@ -66,13 +68,22 @@ export class LeafSchedule {
     this.#fewSeriesMax = options.fewSeriesMax ?? fewSeriesMax
     const chains = chainsOf(plan)
     this.tasks = plan.leaves.map(({ leaf }, index) => {
-      const task = { index, chain: worthwhile(chains.get(index) ?? null), kept: null, selected: null, leaf: null, isDone: false }
+      const task = {
+        index,
+        chain: worthwhile(chains.get(index) ?? null),
+        kept: null,
+        selected: null,
+        leaf: null,
+        isDone: false,
+      }
       if (leaf.startMs < options.pushdownFromMs) keepFrom(task, 0, 'otherSources')
       return task
     })
   }
 
-  /** The leaves of the next stage, whose results must then be provided. None if the evaluation has all that it needs. */
+  /**
+   * The leaves of the next stage, whose results must then be provided. None if the evaluation has all that it needs.
+   */
   *nextSteps(): Steps<ExtendedLeaf[]> {
     const readiness = new Map<Node, boolean>()
     const isReady = (node: Node | null): boolean => node === null || this.#isReady(node, readiness)
@@ -82,8 +93,10 @@ export class LeafSchedule {
       if (task.isDone || !this.#plan.leaves[task.index]!.params.every(isReady)) continue
       const leaf = (task.leaf ??= this.#evaluation.leaf(task.index))
       const links = task.chain?.links ?? []
-      if (task.selected === null && links.some(isJoin)) this.#stage.push({ task, leaf: { ...leaf, countsAbove: this.#fewSeriesMax } })
-      else if (links.every(({ operands }) => operands.every(isReady))) this.#stage.push({ task, leaf: yield* this.#withChain(task, leaf) })
+      if (task.selected === null && links.some(isJoin))
+        this.#stage.push({ task, leaf: { ...leaf, countsAbove: this.#fewSeriesMax } })
+      else if (links.every(({ operands }) => operands.every(isReady)))
+        this.#stage.push({ task, leaf: yield* this.#withChain(task, leaf) })
     }
     return this.#stage.map(({ leaf }) => leaf)
   }
@@ -111,7 +124,11 @@ export class LeafSchedule {
   /** Whether the results of all leaves below a node have been provided. */
   #isReady(node: Node, known: Map<Node, boolean>): boolean {
     if (node.kind === 'leaf') return this.tasks[node.leaf]!.isDone
-    if (!known.has(node)) known.set(node, childrenOf(node).every((child) => this.#isReady(child, known))) // prettier-ignore
+    if (!known.has(node))
+      known.set(
+        node,
+        childrenOf(node).every((child) => this.#isReady(child, known)),
+      )
     return known.get(node)!
   }
 
@@ -126,10 +143,14 @@ export class LeafSchedule {
       }
       operations.push({ operation: link.operation, operands, isChecked: link.isChecked })
     }
-    return task.chain === null ? leaf : { ...leaf, pushdown: { operations, aggregate: task.chain.top?.aggregate ?? null } }
+    return task.chain === null
+      ? leaf
+      : { ...leaf, pushdown: { operations, aggregate: task.chain.top?.aggregate ?? null } }
   }
 
-  /** Null if an operand fails, or if its copies for all workers would be larger than the series that it is joined with. */
+  /**
+   * Null if an operand fails, or if its copies for all workers would be larger than the series that it is joined with.
+   */
   *#operandsOf(link: Link, { selected }: LeafTask): Steps<(PackedOperand | null)[] | null> {
     const packed: (PackedOperand | null)[] = []
     for (const node of link.operands) {
@@ -157,7 +178,11 @@ export class LeafSchedule {
   #areIndependent(results: readonly LeafResult[]): boolean {
     const lists = results.flatMap(({ pushdown }) => (pushdown === undefined ? [] : [pushdown.fingerprints]))
     if (lists.length < results.length) return false
-    const isShared = (i: number): boolean => haveCommonFingerprint(lists.map((list) => list[i]!), this.#budget) // prettier-ignore
+    const isShared = (i: number): boolean =>
+      haveCommonFingerprint(
+        lists.map((list) => list[i]!),
+        this.#budget,
+      )
     return !lists[0]!.some((_, i) => isShared(i))
   }
 }

@@ -1,6 +1,16 @@
 // Binary operators between two vectors. The series that belong together are found once for all steps;
-// then each pair is a loop over columns. Source: prometheus promql/engine.go VectorBinop, VectorAnd, VectorOr, VectorUnless.
-import { labelsKey, labelValue, onlyLabels, valuesKey, printLabels, withLabel, withoutLabels, type Labels } from '../model/labels.ts'
+// then each pair is a loop over columns. Source: prometheus promql/engine.go VectorBinop, VectorAnd, VectorOr,
+// VectorUnless.
+import {
+  labelsKey,
+  labelValue,
+  onlyLabels,
+  valuesKey,
+  printLabels,
+  withLabel,
+  withoutLabels,
+  type Labels,
+} from '../model/labels.ts'
 import type { Annotations } from './annotations.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
 import { executionError, type Budget } from './budget.ts'
@@ -36,7 +46,12 @@ export type BinaryContext = Readonly<{
 }>
 
 /** The labels that have to be equal on both sides, as a key. */
-function signature(labels: Labels, matching: VectorMatching, names: readonly string[], nameSet: ReadonlySet<string>): string {
+function signature(
+  labels: Labels,
+  matching: VectorMatching,
+  names: readonly string[],
+  nameSet: ReadonlySet<string>,
+): string {
   if (matching.on) return valuesKey(labels, names)
   const rest = withoutMetadata(labels)
   return labelsKey(names.length === 0 ? rest : withoutLabels(rest, nameSet))
@@ -73,7 +88,10 @@ class Signatures {
   }
 }
 
-/** Rows of a result by their labels. Rows with equal labels are one series, which must not have two samples at the same step. */
+/**
+ * Rows of a result by their labels. Rows with equal labels are one series, which must not have two samples at the same
+ * step.
+ */
 class ResultRows {
   readonly vector: Vector
   readonly #budget: Budget
@@ -131,7 +149,13 @@ class ResultRows {
       const base = out.length * steps
       out.values.set(vector.values.subarray(row * steps, (row + 1) * steps), base)
       out.presence.set(vector.presence.subarray(row * steps, (row + 1) * steps), base)
-      pushRow(out, vector.labels[row]!, vector.histograms?.[row] ?? null, dropsName(vector, row), createdAt(vector, row))
+      pushRow(
+        out,
+        vector.labels[row]!,
+        vector.histograms?.[row] ?? null,
+        dropsName(vector, row),
+        createdAt(vector, row),
+      )
     }
     return out
   }
@@ -234,7 +258,8 @@ export function vectorOperation(left: Vector, right: Vector, matching: VectorMat
   const { steps } = left
   const { fillLeft, fillRight } = matching
   const noFill = fillLeft === null && fillRight === null
-  if ((left.length === 0 && right.length === 0) || ((left.length === 0 || right.length === 0) && noFill)) return emptyVector(steps)
+  if ((left.length === 0 && right.length === 0) || ((left.length === 0 || right.length === 0) && noFill))
+    return emptyVector(steps)
   settleNames(left)
   settleNames(right)
   context.budget.tick((left.length + right.length) * 8)
@@ -266,7 +291,10 @@ class Join {
   readonly #fillOne: number | null
   /** One-to-one: steps at which a signature has a result. A second result is an error. */
   readonly #matched: Uint8Array
-  /** Many-to-one: steps at which labels of a result are used, for each signature. The same labels twice at one step are an error. */
+  /**
+   * Many-to-one: steps at which labels of a result are used, for each signature. The same labels twice at one step are
+   * an error.
+   */
   readonly #inserted = new Map<string, Uint8Array>()
 
   constructor(left: Vector, right: Vector, matching: VectorMatching, context: BinaryContext) {
@@ -456,9 +484,12 @@ class Join {
     const cell = target.matchedBase + k
     if (target.inserted === null) {
       if (this.#matched[cell] === 1)
-        throw executionError('multiple matches for labels: many-to-one matching must be explicit (group_left/group_right)')
+        throw executionError(
+          'multiple matches for labels: many-to-one matching must be explicit (group_left/group_right)',
+        )
     } else {
-      if (target.inserted[k] === 1) throw executionError('multiple matches for labels: grouping labels must ensure unique matches')
+      if (target.inserted[k] === 1)
+        throw executionError('multiple matches for labels: grouping labels must ensure unique matches')
       target.inserted[k] = 1
     }
     this.#matched[cell] = 1

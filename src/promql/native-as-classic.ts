@@ -1,5 +1,6 @@
-// --enable-feature=promql-native-histograms-as-classic: selectors for …_bucket, …_count or …_sum also find native histograms with custom
-// buckets, and return them as classic series. Source: prometheus storage/native_histograms_as_classic.go.
+// --enable-feature=promql-native-histograms-as-classic: selectors for …_bucket, …_count or …_sum also find native
+// histograms with custom buckets, and return them as classic series. Source: prometheus
+// storage/native_histograms_as_classic.go.
 import { labelSetBytes } from '../base/query-memory/estimate.ts'
 import type { Histogram } from '../model/histogram.ts'
 import { usesCustomBuckets } from '../model/histogram-arithmetic.ts'
@@ -13,7 +14,11 @@ import { isStaleAt, staleHigh, staleLow } from '../model/staleness.ts'
 import type { Budget } from './budget.ts'
 
 /** What a selector needs from native histograms. */
-type Wanted = Readonly<{ suffix: '_bucket' | '_count' | '_sum'; matchers: readonly Matcher[]; takes: (bound: string) => boolean }>
+type Wanted = Readonly<{
+  suffix: '_bucket' | '_count' | '_sum'
+  matchers: readonly Matcher[]
+  takes: (bound: string) => boolean
+}>
 
 /** A series of native histograms. `index` is its position in the second selection, or −1 if that does not have it. */
 type Native = { readonly labels: Labels; readonly createdUs: number | null; index: number }
@@ -23,12 +28,17 @@ function wantedOf(matchers: readonly Matcher[]): Wanted | null {
   const names = matchers.filter(({ name }) => name === metricNameLabel)
   const [only] = names
   const suffix = (['_bucket', '_count', '_sum'] as const).find((one) => only?.value.endsWith(one))
-  if (only === undefined || names.length > 1 || only.kind !== '=' || suffix === undefined || only.value === suffix) return null
+  if (only === undefined || names.length > 1 || only.kind !== '=' || suffix === undefined || only.value === suffix)
+    return null
   const bounds = compileMatchers(matchers.filter(({ name }) => name === 'le'))
   const takes = (bound: string): boolean => bounds.every((matcher) => matcher.matches(bound))
   if (suffix !== '_bucket' && !takes('')) return null
   const others = matchers.filter(({ name }) => name !== metricNameLabel && name !== 'le')
-  return { suffix, matchers: [...others, equals(metricNameLabel, only.value.slice(0, -suffix.length)), equals('le', '')], takes }
+  return {
+    suffix,
+    matchers: [...others, equals(metricNameLabel, only.value.slice(0, -suffix.length)), equals('le', '')],
+    takes,
+  }
 }
 
 /** The matchers of the native histograms that a selector also finds; null if it finds none. */
@@ -51,8 +61,9 @@ export function isSequential(set: SeriesSet): boolean {
 }
 
 /**
- * Classic series, followed by those made from native histograms. A source has only one set at a time. So native histograms are selected
- * twice: first to find their bounds, and again when the classic series have been read. Only one series is in memory at a time.
+ * Classic series, followed by those made from native histograms. A source has only one set at a time. So native
+ * histograms are selected twice: first to find their bounds, and again when the classic series have been read. Only one
+ * series is in memory at a time.
  */
 class BothKinds implements SeriesSet {
   readonly #source: SeriesSource
@@ -175,7 +186,8 @@ function boundsOf({ histograms, length }: SampleColumns): string[] {
   let last: Float64Array | null = null
   for (let i = 0; i < length; i++) {
     const histogram = histograms?.[i] ?? null
-    if (histogram === null || !usesCustomBuckets(histogram) || (last !== null && histogram.customBounds === last)) continue
+    if (histogram === null || !usesCustomBuckets(histogram) || (last !== null && histogram.customBounds === last))
+      continue
     last = histogram.customBounds
     for (const bound of last ?? []) found.add(openMetricsFloat(bound))
     found.add('+Inf')

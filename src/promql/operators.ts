@@ -13,8 +13,8 @@ export function power(base: number, exponent: number): number {
 }
 
 /**
- * Applies the operator to the bits of whole numbers that a float holds exactly, in two halves, because JavaScript's operators work on 32
- * bits. Gives NaN for all other numbers.
+ * Applies the operator to the bits of whole numbers that a float holds exactly, in two halves, because JavaScript's
+ * operators work on 32 bits. Gives NaN for all other numbers.
  */
 function bitwise(op: 'bitand' | 'bitor' | 'bitxor'): (a: number, b: number) => number {
   const half = (a: number, b: number): number => (op === 'bitand' ? a & b : op === 'bitor' ? a | b : a ^ b) >>> 0
@@ -36,7 +36,16 @@ export function isComparison(op: BinaryOp): boolean {
 
 /** Whether the result has another meaning than the operands, so that it loses its name. */
 export function changesMetric(op: BinaryOp): boolean {
-  return op === '+' || op === '-' || op === '*' || op === '/' || op === '%' || op === '^' || op === 'atan2' || op.startsWith('bit')
+  return (
+    op === '+' ||
+    op === '-' ||
+    op === '*' ||
+    op === '/' ||
+    op === '%' ||
+    op === '^' ||
+    op === 'atan2' ||
+    op.startsWith('bit')
+  )
 }
 
 /** The operator for two scalars. Comparisons give 0 or 1. */
@@ -142,7 +151,10 @@ export function histogramOperation(
   return null
 }
 
-/** max_of and min_of, as functions and in durations. Like max and min over series, they give NaN only if both sides are NaN. */
+/**
+ * max_of and min_of, as functions and in durations. Like max and min over series, they give NaN only if both sides are
+ * NaN.
+ */
 export function maxOf(a: number, b: number): number {
   return a < b || a !== a ? b : a
 }

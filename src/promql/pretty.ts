@@ -1,4 +1,5 @@
-// Formats an expression over several lines. What does not fit into a line is divided, and its parts are indented by two spaces.
+// Formats an expression over several lines. What does not fit into a line is divided, and its parts are indented by two
+// spaces.
 
 import { utf8Length } from '../base/bytes.ts'
 import type { Expr } from './ast.ts'

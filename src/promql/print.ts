@@ -50,24 +50,34 @@ export function limitedText(): (text: string) => string {
   return (text) => {
     length += text.length
     if (length <= limits.queryPrintedCharsMax) return text
-    throw new PromhiveError('QUERY_LIMIT', `cannot print the query: the text would exceed ${limits.queryPrintedCharsMax} characters`)
+    throw new PromhiveError(
+      'QUERY_LIMIT',
+      `cannot print the query: the text would exceed ${limits.queryPrintedCharsMax} characters`,
+    )
   }
 }
 
 /** Prints `sum by (a, b) `: the part of an aggregation before the parenthesis. */
-export function printAggregateHead({ op, grouping, without }: Pick<Aggregate, 'op' | 'grouping' | 'without'>, unquoted = false): string {
+export function printAggregateHead(
+  { op, grouping, without }: Pick<Aggregate, 'op' | 'grouping' | 'without'>,
+  unquoted = false,
+): string {
   if (without) return `${op} without (${printLabelNames(grouping, unquoted)}) `
   return grouping.length > 0 ? `${op} by (${printLabelNames(grouping, unquoted)}) ` : op
 }
 
 /** Prints an operator with its modifiers: `== bool on (a) group_left (b) fill (0)`. */
-export function printOperator({ op, returnBool, matching }: Pick<Binary, 'op' | 'returnBool' | 'matching'>, unquoted = false): string {
+export function printOperator(
+  { op, returnBool, matching }: Pick<Binary, 'op' | 'returnBool' | 'matching'>,
+  unquoted = false,
+): string {
   let out = returnBool ? `${op} bool` : op
   if (matching === null) return out
   const { cardinality, labels, on, include, fillLeft, fillRight } = matching
   const isGrouped = cardinality === 'many-to-one' || cardinality === 'one-to-many'
   if (labels.length > 0 || on || isGrouped) out += ` ${on ? 'on' : 'ignoring'} (${printLabelNames(labels, unquoted)})`
-  if (isGrouped) out += ` group_${cardinality === 'many-to-one' ? 'left' : 'right'} (${printLabelNames(include, unquoted)})`
+  if (isGrouped)
+    out += ` group_${cardinality === 'many-to-one' ? 'left' : 'right'} (${printLabelNames(include, unquoted)})`
   if (fillLeft !== null && fillLeft === fillRight) return `${out} fill (${formatFloatG(fillLeft)})`
   if (fillLeft !== null) out += ` fill_left (${formatFloatG(fillLeft)})`
   if (fillRight !== null) out += ` fill_right (${formatFloatG(fillRight)})`
@@ -103,7 +113,8 @@ function isBareName(name: string): boolean {
  */
 export function leftOperand({ op, left, span }: Binary): Expr {
   const signed =
-    left.kind === 'unary' || (left.kind === 'number' && (left.value < 0 || Object.is(left.value, -0) || left.value === Infinity))
+    left.kind === 'unary' ||
+    (left.kind === 'number' && (left.value < 0 || Object.is(left.value, -0) || left.value === Infinity))
   return op === '^' && signed ? { kind: 'paren', span, expr: left } : left
 }
 

@@ -1,5 +1,7 @@
-// topk, bottomk, limitk, limit_ratio, quantile and count_values: aggregations that need the single values or series of a group.
-// Source: prometheus promql/engine.go. Among equal values, the same series stay as in Prometheus, because this uses the same heap.
+// topk, bottomk, limitk, limit_ratio, quantile and count_values: aggregations that need the single values or series of
+// a group.
+// Source: prometheus promql/engine.go. Among equal values, the same series stay as in Prometheus, because this uses the
+// same heap.
 import { keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
 import { appendAll } from '../base/append-all.ts'
 import { quantileOfAny } from '../kernels/over-time.ts'
@@ -38,7 +40,12 @@ export type RankedAggregation = Readonly<{
 const groupRowsBytes = 250
 
 /** Rows of each group, in the order of the series. Groups are in the order in which they appear. */
-function groupRows(input: Vector, grouping: readonly string[], without: boolean, budget: Budget): { labels: Labels[]; rows: Int32Array[] } {
+function groupRows(
+  input: Vector,
+  grouping: readonly string[],
+  without: boolean,
+  budget: Budget,
+): { labels: Labels[]; rows: Int32Array[] } {
   if (groupsByMetadata(grouping, without)) settleNames(input)
   const groups = new Grouping(grouping, without, budget)
   const rows: number[][] = []
@@ -154,7 +161,8 @@ export function keepExtremes(
         }
         const worst = heap.value(heap.rows[0]!)
         const value = values[row * steps + step]!
-        if ((op === 'topk' ? worst < value : worst > value) || (worst !== worst && value === value)) heap.replaceFirst(row)
+        if ((op === 'topk' ? worst < value : worst > value) || (worst !== worst && value === value))
+          heap.replaceFirst(row)
       }
       for (const row of heap.rows) kept[row * steps + step] = 1
       if (steps === 1) appendAll(order, heap.ranked())
@@ -197,7 +205,12 @@ function masked(input: Vector, kept: Uint8Array, order: readonly number[] | null
 }
 
 /** limitk: the first k series of each group that have a sample at the step. */
-export function keepFirst(input: Vector, { grouping, without }: RankedAggregation, ks: Float64Array, budget: Budget): Vector {
+export function keepFirst(
+  input: Vector,
+  { grouping, without }: RankedAggregation,
+  ks: Float64Array,
+  budget: Budget,
+): Vector {
   const { steps, presence } = input
   budget.reserve(input.length * steps)
   const kept = new Uint8Array(input.length * steps)
@@ -294,8 +307,16 @@ export function groupQuantile(
   return out
 }
 
-/** count_values: counts the series of a group that have the same value. Gives one series for each value, which is in the label `name`. */
-export function countValues(input: Vector, { grouping, without }: RankedAggregation, name: string, budget: Budget): Vector {
+/**
+ * count_values: counts the series of a group that have the same value. Gives one series for each value, which is in the
+ * label `name`.
+ */
+export function countValues(
+  input: Vector,
+  { grouping, without }: RankedAggregation,
+  name: string,
+  budget: Budget,
+): Vector {
   settleNames(input)
   const { steps } = input
   if (input.length === 0) return emptyVector(steps)

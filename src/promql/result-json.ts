@@ -2,12 +2,13 @@
 //
 //   {"resultType":"matrix","result":[{"metric":{"__name__":"up"},"values":[[1435781430.781,"1"],…]}]}
 //
-// In the form of columns, a range result omits the times, which are the same for all series, and has numbers as numbers.
-// This takes a third of the bytes and is faster to read.
+// In the form of columns, a range result omits the times, which are the same for all series, and has numbers as
+// numbers. This takes a third of the bytes and is faster to read.
 //
 //   {"resultType":"columns","result":[{"metric":{"__name__":"up"},"column":[1,null,"NaN",…]}]}
 //
-// Numbers, times, histograms and escapes are the same, byte for byte, as those of prometheus web/api/v1/json_codec.go and util/jsonutil.
+// Numbers, times, histograms and escapes are the same, byte for byte, as those of prometheus web/api/v1/json_codec.go
+// and util/jsonutil.
 import { unicodeEscape } from '../base/escapes.ts'
 import type { Histogram } from '../model/histogram.ts'
 import { BucketList } from '../model/histogram-buckets.ts'
@@ -28,7 +29,12 @@ const overrun = 7
 type Cells = Pick<Vector, 'steps' | 'values' | 'presence'>
 
 /** Writes `{"resultType":…,"result":…}`. Observes the deadline of the budget, and pauses between series. */
-export function* queryValueSteps(value: QueryValue, out: JsonBytes, budget: Budget | null, asColumns = false): Steps<void> {
+export function* queryValueSteps(
+  value: QueryValue,
+  out: JsonBytes,
+  budget: Budget | null,
+  asColumns = false,
+): Steps<void> {
   const columnGrid = asColumns && 'grid' in value ? value.grid : null
   const isColumns = columnGrid !== null
   out.ascii(`{"resultType":"${isColumns ? 'columns' : value.kind === 'samples' ? 'matrix' : value.kind}","result":`)
@@ -54,7 +60,8 @@ export function* queryValueSteps(value: QueryValue, out: JsonBytes, budget: Budg
 }
 
 /**
- * Writes a string like Go's encoding/json, which escapes characters that are special in HTML. Only string results are written in this way.
+ * Writes a string like Go's encoding/json, which escapes characters that are special in HTML. Only string results are
+ * written in this way.
  */
 function writeHtmlSafe(text: string, out: JsonBytes): void {
   if (!/[<>&\u2028\u2029]/.test(text)) {
@@ -139,8 +146,16 @@ function* matrixSteps(
   out.byte(93)
 }
 
-/** Writes `,"values":[[1435781430.781,"1"],…]`, or nothing if the row has no floats. Returns whether the row has histograms. */
-function writeFloats({ steps, values, presence }: Vector, base: number, openings: PointOpenings, out: JsonBytes): boolean {
+/**
+ * Writes `,"values":[[1435781430.781,"1"],…]`, or nothing if the row has no floats. Returns whether the row has
+ * histograms.
+ */
+function writeFloats(
+  { steps, values, presence }: Vector,
+  base: number,
+  openings: PointOpenings,
+  out: JsonBytes,
+): boolean {
   const { view: opening, ends } = openings
   const pointBytesMax = openings.bytesMax + sampleBytesMax + 2 + overrun
   let hasHistogram = false
@@ -212,7 +227,8 @@ function writeColumn({ steps, values, presence }: Cells, base: number, out: Json
     else if (!Number.isFinite(value)) out.sample(value)
     else {
       out.room(sampleBytesMax)
-      // The value is written with quotes, which overwrite the byte before it and the one behind it. Both are written again
+      // The value is written with quotes, which overwrite the byte before it and the one behind it. Both are written
+      // again
       const before = out.bytes[out.at - 1]!
       const end = writeSample(out.bytes, out.at - 1, value)
       out.bytes[out.at - 1] = before
@@ -225,14 +241,19 @@ function writeColumn({ steps, values, presence }: Cells, base: number, out: Json
 
 let lastOpenings: Readonly<{ key: string; openings: PointOpenings }> | null = null
 
-/** The panels of a dashboard have the same steps, and so few series that writing the times would take as long as writing the values. */
+/**
+ * The panels of a dashboard have the same steps, and so few series that writing the times would take as long as writing
+ * the values.
+ */
 function openingsOf(startMs: number, stepMs: number, steps: number): PointOpenings {
   const key = `${startMs} ${stepMs} ${steps}`
   if (lastOpenings?.key !== key) lastOpenings = { key, openings: new PointOpenings(startMs, stepMs, steps) }
   return lastOpenings.openings
 }
 
-/** The texts `[1435781430.781,` for all steps, which all series share. That of step k is bytes[ends[k], ends[k + 1]). */
+/**
+ * The texts `[1435781430.781,` for all steps, which all series share. That of step k is bytes[ends[k], ends[k + 1]).
+ */
 class PointOpenings {
   readonly bytes: Uint8Array
   /** Longer than the texts by `overrun`. */
@@ -282,7 +303,12 @@ function columnWriter({ startMs, stepMs, steps }: Grid): typeof writePoints {
   }
 }
 
-function* samplesSteps(all: readonly RawSeries[], out: JsonBytes, budget: Budget | null, columnGrid: Grid | null): Steps<void> {
+function* samplesSteps(
+  all: readonly RawSeries[],
+  out: JsonBytes,
+  budget: Budget | null,
+  columnGrid: Grid | null,
+): Steps<void> {
   const writeValues = columnGrid === null ? writePoints : columnWriter(columnGrid)
   out.byte(91)
   for (const [i, series] of all.entries()) {
@@ -311,8 +337,8 @@ function* samplesSteps(all: readonly RawSeries[], out: JsonBytes, budget: Budget
 const buckets = new BucketList()
 
 /**
- * Writes `{"count":"3","sum":"6","buckets":[[0,"1","2","3"]]}`: each bucket has its kind, lower bound, upper bound and count.
- * Empty buckets are omitted.
+ * Writes `{"count":"3","sum":"6","buckets":[[0,"1","2","3"]]}`: each bucket has its kind, lower bound, upper bound and
+ * count. Empty buckets are omitted.
  */
 function writeHistogram(histogram: Histogram, out: JsonBytes): void {
   out.ascii('{"count":')

@@ -15,7 +15,10 @@ export type QueryValue =
   | Readonly<{ kind: 'vector'; timeMs: number; vector: Vector }>
   /** The result of a range query. `order` has the row numbers, sorted by labels. */
   | Readonly<{ kind: 'matrix'; grid: Grid; vector: Vector; order: Int32Array }>
-  /** A range vector as the result of an instant query, or with `grid` the result of a sliced range query. Sorted by labels. */
+  /**
+   * A range vector as the result of an instant query, or with `grid` the result of a sliced range query. Sorted by
+   * labels.
+   */
   | Readonly<{ kind: 'samples'; series: readonly RawSeries[]; grid?: Grid }>
 
 /** What the parameter `stats` shows, without timings. */

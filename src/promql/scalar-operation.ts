@@ -16,10 +16,21 @@ import {
 } from './vector.ts'
 
 /** Writes the result for the row at `from` to the row at `to`, which may be the same one. Returns its histograms. */
-type ScalarRowOperation = (input: Vector, from: number, own: HistogramRow | null, out: Vector, to: number) => HistogramRow | null
+type ScalarRowOperation = (
+  input: Vector,
+  from: number,
+  own: HistogramRow | null,
+  out: Vector,
+  to: number,
+) => HistogramRow | null
 
 /** An operator between a vector and a scalar with a value for each step. @param swapped the scalar is on the left. */
-export function scalarVectorOperation(vector: Vector, scalar: Float64Array, swapped: boolean, context: BinaryContext): Vector {
+export function scalarVectorOperation(
+  vector: Vector,
+  scalar: Float64Array,
+  swapped: boolean,
+  context: BinaryContext,
+): Vector {
   const { op, returnBool, budget, delayed } = context
   const { steps } = vector
   const operate = scalarRowOperation(scalar, swapped, context)

@@ -1,5 +1,6 @@
-// Operators and functions of whole vectors in which each series of the result comes from one series of an operand. The coordinator and the
-// shards (leaf/pushdown.ts) both use this code, so an operation has the same result and the same errors wherever it runs.
+// Operators and functions of whole vectors in which each series of the result comes from one series of an operand. The
+// coordinator and the shards (leaf/pushdown.ts) both use this code, so an operation has the same result and the same
+// errors wherever it runs.
 import { multiply } from '../model/histogram-arithmetic.ts'
 import type { BinaryOp, Span, VectorMatching } from './ast.ts'
 import { executionError, type Budget } from './budget.ts'
@@ -32,14 +33,26 @@ export function seriesOperationOf(node: Node): SeriesOperation | null {
   if (node.type !== 'vector') return null
   if (node.kind === 'negate') return { kind: 'negate' }
   if (node.kind === 'binary')
-    return { kind: 'binary', op: node.op, returnBool: node.returnBool, matching: node.matching, span: node.spans.list[0]! }
+    return {
+      kind: 'binary',
+      op: node.op,
+      returnBool: node.returnBool,
+      matching: node.matching,
+      span: node.spans.list[0]!,
+    }
   if (node.kind !== 'call' || node.args[0]?.type !== 'vector') return null
   const { func, strings } = node
-  return isRowFunction(func) || labelFunctions.has(func) || checkFunctions.has(func) ? { kind: 'call', func, strings } : null
+  return isRowFunction(func) || labelFunctions.has(func) || checkFunctions.has(func)
+    ? { kind: 'call', func, strings }
+    : null
 }
 
 /** Throws the errors of the budget, and PROMQL_EXECUTION. */
-export function applyOperation(operation: SeriesOperation, operands: readonly Operand[], context: OperationContext): Vector {
+export function applyOperation(
+  operation: SeriesOperation,
+  operands: readonly Operand[],
+  context: OperationContext,
+): Vector {
   switch (operation.kind) {
     case 'negate':
       return negate(operands[0] as Vector, context)
@@ -53,8 +66,8 @@ export function applyOperation(operation: SeriesOperation, operands: readonly Op
 }
 
 /**
- * After an operation that removed names, series must still be distinct at each step. Series with the same labels that never have samples at
- * the same step become one, or are an error too if `isStrict` is set.
+ * After an operation that removed names, series must still be distinct at each step. Series with the same labels that
+ * never have samples at the same step become one, or are an error too if `isStrict` is set.
  */
 export function withDistinctSeries(vector: Vector, budget: Budget, isStrict = false): Vector {
   if (!vector.namesPending || vector.distinctWithoutNames) return vector
@@ -70,7 +83,8 @@ function negate(input: Vector, { delayed, budget }: OperationContext): Vector {
     ...input,
     labels: delayed ? input.labels : input.labels.slice(),
     values: input.values.map((x) => -x),
-    histograms: input.histograms?.map((row) => row?.map((histogram) => histogram && multiply(histogram, -1)) ?? null) ?? null,
+    histograms:
+      input.histograms?.map((row) => row?.map((histogram) => histogram && multiply(histogram, -1)) ?? null) ?? null,
     namesPending: input.namesPending || !delayed,
     dropNames: delayed ? new Uint8Array(input.length).fill(1) : null,
   }
@@ -79,8 +93,10 @@ function negate(input: Vector, { delayed, budget }: OperationContext): Vector {
 
 function binary(left: Operand, right: Operand, matching: VectorMatching | null, context: BinaryContext): Vector {
   const { op, budget } = context
-  if (left instanceof Float64Array) return withDistinctSeries(scalarVectorOperation(right as Vector, left, true, context), budget)
-  if (right instanceof Float64Array) return withDistinctSeries(scalarVectorOperation(left, right, false, context), budget)
+  if (left instanceof Float64Array)
+    return withDistinctSeries(scalarVectorOperation(right as Vector, left, true, context), budget)
+  if (right instanceof Float64Array)
+    return withDistinctSeries(scalarVectorOperation(left, right, false, context), budget)
   return (isSetOperator(op) ? setOperation : vectorOperation)(left, right, matching!, context)
 }
 
@@ -106,7 +122,9 @@ function call(
       return round(input, first ?? null, context)
     default: {
       const ofHistogram = histogramFunctions.get(func)
-      return ofHistogram === undefined ? mapFloats(input, context, floatFunction(func)!) : mapHistograms(input, context, ofHistogram)
+      return ofHistogram === undefined
+        ? mapFloats(input, context, floatFunction(func)!)
+        : mapHistograms(input, context, ofHistogram)
     }
   }
 }

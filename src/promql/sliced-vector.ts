@@ -1,4 +1,5 @@
-// A vector whose steps are divided into slices (plan/slicing.ts). A series has a row in each slice in which it has samples.
+// A vector whose steps are divided into slices (plan/slicing.ts). A series has a row in each slice in which it has
+// samples.
 import { joinedColumns } from '../base/grow-column.ts'
 import { keyBytes, labelSetBytes } from '../base/query-memory/estimate.ts'
 import { compareLabels, labelsKey, type Labels } from '../model/labels.ts'

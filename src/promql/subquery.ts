@@ -11,12 +11,27 @@ import { traitsOf } from './functions/signatures.ts'
 import type { Node } from './plan/node.ts'
 import { withDistinctSeries } from './series-operations.ts'
 import { moveToSlices, seriesOfSlices, type Slice, type SliceRow } from './sliced-vector.ts'
-import { dropsName, emptyVector, floatSample, histogramSample, nextRow, pushRow, rowHasSamples, startVector } from './vector.ts'
+import {
+  dropsName,
+  emptyVector,
+  floatSample,
+  histogramSample,
+  nextRow,
+  pushRow,
+  rowHasSamples,
+  startVector,
+} from './vector.ts'
 
-/** Memory for one step of the row that a range function works on: 16 bytes for the sample, and 24 of the function's scratch space. */
+/**
+ * Memory for one step of the row that a range function works on: 16 bytes for the sample, and 24 of the function's
+ * scratch space.
+ */
 const rowBytesPerStep = 40
 
-/** Returns the result, which is a single slice unless the node asks for several, and the number of samples that each step has used. */
+/**
+ * Returns the result, which is a single slice unless the node asks for several, and the number of samples that each
+ * step has used.
+ */
 export function subqueryCall(
   node: Node & { kind: 'subqueryCall' },
   params: Float64Array[],
@@ -45,7 +60,8 @@ export function subqueryCall(
     const base = nextRow(out, budget)
     const histograms = runner.run(columns, labels, out.values, out.presence, base)
     if (!rowHasSamples(out.presence, base, grid.steps)) continue
-    if (node.slices === null) pushRow(out, labels, histograms, dropsName(rows[0]!.vector, rows[0]!.row) || (drops && delayedNameRemoval))
+    if (node.slices === null)
+      pushRow(out, labels, histograms, dropsName(rows[0]!.vector, rows[0]!.row) || (drops && delayedNameRemoval))
     else {
       moveToSlices(out, labels, histograms, slices, budget)
       moved.push(labels)
@@ -87,8 +103,8 @@ function appendRow({ vector: input, row, grid: { startMs, stepMs } }: SliceRow, 
 }
 
 /**
- * Counts the samples that a subquery has read at the step that uses them first: the earliest outer step whose window contains them.
- * Samples between windows are not counted. Source: prometheus util/stats MergeSamplesReadFromSubquery.
+ * Counts the samples that a subquery has read at the step that uses them first: the earliest outer step whose window
+ * contains them. Samples between windows are not counted. Source: prometheus util/stats MergeSamplesReadFromSubquery.
  */
 export function mergeSubqueryRead(
   into: Float64Array,

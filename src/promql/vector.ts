@@ -1,4 +1,5 @@
-// An instant vector in columns: n series with K steps each. It is plain data, and can be sent to another thread as it is.
+// An instant vector in columns: n series with K steps each. It is plain data, and can be sent to another thread as it
+// is.
 //
 //             step 0   step 1  …  step K−1
 //   series 0  values[0 … K−1]              presence: 0 nothing, 1 float, 2 histogram
@@ -33,9 +34,14 @@ export type Vector = {
   presence: Uint8Array
   /** For each series, null if it has no histograms. Null if no series has any. */
   histograms: (HistogramRow | null)[] | null
-  /** Delayed name removal: 1 for series whose `__name__`, type and unit are removed at the end of the query; null if there are none. */
+  /**
+   * Delayed name removal: 1 for series whose `__name__`, type and unit are removed at the end of the query; null if
+   * there are none.
+   */
   dropNames: Uint8Array | null
-  /** Whether metadata labels have still to be removed from `labels`. `settleNames` does this when the labels are needed. */
+  /**
+   * Whether metadata labels have still to be removed from `labels`. `settleNames` does this when the labels are needed.
+   */
   namesPending: boolean
   /** Whether all series are still distinct without metadata labels. */
   distinctWithoutNames: boolean
@@ -76,19 +82,30 @@ function reserveRows(vector: Vector, rows: number, budget: Budget): void {
   if (before > 0) budget.release(before * cellBytes)
 }
 
-/** Frees the cells of a vector that nothing reads any more. Columns that are part of a larger buffer are left to the garbage collector. */
+/**
+ * Frees the cells of a vector that nothing reads any more. Columns that are part of a larger buffer are left to the
+ * garbage collector.
+ */
 export function freeVector({ values, presence }: Vector): void {
-  for (const column of [values, presence]) if (column.length > 0 && column.byteLength === column.buffer.byteLength) freeColumn(column)
+  for (const column of [values, presence])
+    if (column.length > 0 && column.byteLength === column.buffer.byteLength) freeColumn(column)
 }
 
-/** Makes room for one more row, and returns its start. `pushRow` then adds the row. @param rowsMax the most rows that it can get. */
+/**
+ * Makes room for one more row, and returns its start. `pushRow` then adds the row.
+ * @param rowsMax the most rows that it can get.
+ */
 export function nextRow(vector: Vector, budget: Budget, rowsMax = Infinity): number {
   const base = vector.length * vector.steps
-  if (base + vector.steps > vector.values.length) reserveRows(vector, Math.min(rowsMax, Math.max(4, vector.length * 2)), budget)
+  if (base + vector.steps > vector.values.length)
+    reserveRows(vector, Math.min(rowsMax, Math.max(4, vector.length * 2)), budget)
   return base
 }
 
-/** Adds the row whose cells were written after `nextRow`. @param createdUs must be given for all rows of a vector, or for none. */
+/**
+ * Adds the row whose cells were written after `nextRow`.
+ * @param createdUs must be given for all rows of a vector, or for none.
+ */
 export function pushRow(
   vector: Vector,
   labels: Labels,
@@ -133,11 +150,15 @@ export function vectorSamples(vector: Vector): number {
   const cells = vector.length * vector.steps
   for (let i = 0; i < cells; i++) if (vector.presence[i] === floatSample) count++
   if (vector.histograms !== null)
-    for (const row of vector.histograms) if (row !== null) for (const h of row) if (h !== undefined) count += histogramSize(h)
+    for (const row of vector.histograms)
+      if (row !== null) for (const h of row) if (h !== undefined) count += histogramSize(h)
   return count
 }
 
-/** Whether a label is `__name__`, `__type__` or `__unit__`. These describe the metric itself, and are removed when its meaning changes. */
+/**
+ * Whether a label is `__name__`, `__type__` or `__unit__`. These describe the metric itself, and are removed when its
+ * meaning changes.
+ */
 export function isMetadataLabel(name: string): boolean {
   return name === '__name__' || name === '__type__' || name === '__unit__'
 }
@@ -216,7 +237,13 @@ export function mergeDuplicates(vector: Vector, budget: Budget): Vector {
       out.values.set(vector.values.subarray(from, from + steps), base)
       out.presence.set(vector.presence.subarray(from, from + steps), base)
       rows.set(key, out.length)
-      pushRow(out, vector.labels[i]!, histograms === null ? null : histograms.slice(), dropsName(vector, i), createdAt(vector, i))
+      pushRow(
+        out,
+        vector.labels[i]!,
+        histograms === null ? null : histograms.slice(),
+        dropsName(vector, i),
+        createdAt(vector, i),
+      )
       continue
     }
     budget.tick(steps)

@@ -1,9 +1,11 @@
-// Records which nodes were drained. Members keep no tombstones for such a node, so its groups may have been deleted without a trace.
+// Records which nodes were drained. Members keep no tombstones for such a node, so its groups may have been deleted
+// without a trace.
 //
 //   current ──a table lists the node as left──▶ drained ──a later table lists it as a member──▶ outdated ──reconciled──▶ current
 //
-// Only a current node gives its groups to others. The table alone cannot decide this: a node that was drained and restored while it was
-// frozen never sees itself as left. So every node records the drains that it has seen, and sends them with its requests and responses.
+// Only a current node gives its groups to others. The table alone cannot decide this: a node that was drained and
+// restored while it was frozen never sees itself as left. So every node records the drains that it has seen, and sends
+// them with its requests and responses.
 import { hasLeft } from '../../protocols/http/node-states.ts'
 import type { Drains } from '../../protocols/bus/peer-message.ts'
 import type { ClusterNode } from '../../protocols/bus/cluster-table.ts'
@@ -16,11 +18,19 @@ import { readState, writeState } from '../ports/state-file.ts'
 
 export type PushgatewayMembership = Readonly<{
   number: NodeId
-  /** Whether this node was no member before its start. Members of release 0.4 record no drains, so only the node itself may know. */
+  /**
+   * Whether this node was no member before its start. Members of release 0.4 record no drains, so only the node itself
+   * may know.
+   */
   wasDrained: boolean
   table: Readonly<{ revision: number; nodes: readonly Pick<ClusterNode, 'number' | 'name' | 'state'>[] }>
 }>
-export type DrainRecordDependencies = Readonly<{ membership: PushgatewayMembership; disk: Disk; path: string; logger: Logger }>
+export type DrainRecordDependencies = Readonly<{
+  membership: PushgatewayMembership
+  disk: Disk
+  path: string
+  logger: Logger
+}>
 
 const format = {
   shape: object({
@@ -42,7 +52,8 @@ export class DrainRecord {
   constructor(deps: DrainRecordDependencies) {
     const { membership, disk, path, logger } = (this.#deps = deps)
     const stored = readState(disk, path, format)
-    if (typeof stored === 'string') logger.warn({ file: path, err: stored }, 'The record of drained nodes is damaged: starting a new one')
+    if (typeof stored === 'string')
+      logger.warn({ file: path, err: stored }, 'The record of drained nodes is damaged: starting a new one')
     if (stored !== null && typeof stored !== 'string') {
       for (const { node, revision } of stored.drains) this.#drains.set(node, revision)
       this.#reconciled = stored.reconciled
@@ -96,7 +107,10 @@ export class DrainRecord {
     this.#write()
   }
 
-  /** The lowest version of a change that this node has acknowledged although no member has stored it; undefined if there is none. */
+  /**
+   * The lowest version of a change that this node has acknowledged although no member has stored it; undefined if there
+   * is none.
+   */
   get unsharedFrom(): number | undefined {
     return this.#unsharedFrom
   }
@@ -116,10 +130,15 @@ export class DrainRecord {
     if (!this.#needsWrite) return
     const { disk, path, logger } = this.#deps
     try {
-      writeState(disk, path, format, { drains: [...this.#listed()], reconciled: this.#reconciled, unsharedFrom: this.#unsharedFrom })
+      writeState(disk, path, format, {
+        drains: [...this.#listed()],
+        reconciled: this.#reconciled,
+        unsharedFrom: this.#unsharedFrom,
+      })
       this.#needsWrite = this.#hasWriteFailed = false
     } catch (thrown) {
-      if (!this.#hasWriteFailed) logger.warn({ file: path, err: messageOf(thrown) }, 'Cannot write the record of drained nodes')
+      if (!this.#hasWriteFailed)
+        logger.warn({ file: path, err: messageOf(thrown) }, 'Cannot write the record of drained nodes')
       this.#hasWriteFailed = true
     }
   }

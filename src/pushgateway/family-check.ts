@@ -1,4 +1,5 @@
-// Finds what is wrong with a pushed family regardless of other groups. Such a family would fail every scrape, or expose wrong values.
+// Finds what is wrong with a pushed family regardless of other groups. Such a family would fail every scrape, or expose
+// wrong values.
 import { messageOf } from '../base/errors.ts'
 import { checkHistogram } from '../model/histogram-check.ts'
 import { isUtf8Name, metricNameLabel, quote } from '../model/labels.ts'
@@ -39,10 +40,16 @@ export function familyProblem(family: PushedFamily): string | null {
   return problem && `collected metric ${quote(family.name)} is an invalid native histogram: ${problem}`
 }
 
-/** Reads histograms as a scraper does, which rejects the whole response if the buckets of a native one contradict its count. */
+/**
+ * Reads histograms as a scraper does, which rejects the whole response if the buckets of a native one contradict its
+ * count.
+ */
 function nativeProblem(family: PushedFamily): string | null {
   try {
-    for (const entry of readProtobufEntries(writePushedProtobuf([family]), { ...plainReading, nativeHistograms: true })) {
+    for (const entry of readProtobufEntries(writePushedProtobuf([family]), {
+      ...plainReading,
+      nativeHistograms: true,
+    })) {
       const problem = entry.kind === 'histogram' ? checkHistogram(entry.histogram) : null
       if (problem !== null) return problem
     }
@@ -58,7 +65,8 @@ function metricProblem({ name, type }: PushedFamily, { labels, rest }: PushedMet
   if (!hasField(rest, field)) return `is not a ${type}`
   for (let i = 0; i < labels.length; i += 2) {
     const label = labels[i]!
-    if (!isUtf8Name(label) || escapeName(label, 'underscores') === metricNameLabel) return `has a label with an invalid name: ${label}`
+    if (!isUtf8Name(label) || escapeName(label, 'underscores') === metricNameLabel)
+      return `has a label with an invalid name: ${label}`
     if (label === addedLabel) return `must not have an explicit ${quote(label)} label`
     if (i > 0 && labels[i - 2] === label) return `has two or more labels with the same name: ${label}`
   }

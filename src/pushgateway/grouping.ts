@@ -1,5 +1,6 @@
-// Reads the group of a push from its path: /metrics/job/‹job›{/‹label›/‹value›}. If a name ends in @base64, its value is in URL-safe
-// base64. This is the only way to write a value that is empty or has a slash. Source: pushgateway handler/push.go.
+// Reads the group of a push from its path: /metrics/job/‹job›{/‹label›/‹value›}. If a name ends in @base64, its value
+// is in URL-safe base64. This is the only way to write a value that is empty or has a slash. Source: pushgateway
+// handler/push.go.
 import { PromhiveError } from '../base/errors.ts'
 import { isLegacyLabelName, labelPairs, labelsFrom, labelsKey, quote } from '../model/labels.ts'
 import type { Scope } from '../model/scope.ts'
@@ -10,11 +11,15 @@ export type GroupPath = Readonly<{ labels: GroupLabels }> | Readonly<{ problem: 
 
 const base64Suffix = '@base64'
 
-/** @param parts decoded parts of the path after /metrics/: `job`, its value, and so on. Null if the path is not that of a group. */
+/**
+ * @param parts decoded parts of the path after /metrics/: `job`, its value, and so on. Null if the path is not that of
+ * a group.
+ */
 export function readGroupPath(parts: readonly string[], utf8Names: boolean): GroupPath | null {
   const [jobName, job, ...rest] = parts
   if ((jobName !== 'job' && jobName !== `job${base64Suffix}`) || job === undefined || job === '') return null
-  if (rest.length % 2 !== 0) return { problem: `odd number of components in label string ${quote(`/${rest.join('/')}`)}` }
+  if (rest.length % 2 !== 0)
+    return { problem: `odd number of components in label string ${quote(`/${rest.join('/')}`)}` }
   const labels = new Map<string, string>()
   for (let i = 0; i < parts.length; i += 2) {
     const isPacked = parts[i]!.endsWith(base64Suffix)
@@ -59,7 +64,10 @@ function decodeBase64(text: string): string | null {
   return Buffer.from(bare, 'base64url').toString('utf8')
 }
 
-/** Decodes names with other than the classic characters in URLs: they begin with `U__` and have code points such as `_263a_`. */
+/**
+ * Decodes names with other than the classic characters in URLs: they begin with `U__` and have code points such as
+ * `_263a_`.
+ */
 function unescapeName(name: string): string {
   if (!name.startsWith('U__')) return name
   return name.slice(3).replace(/__|_([0-9a-fA-F]{1,6})_/g, (all, code: string | undefined) => {

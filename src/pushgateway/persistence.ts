@@ -1,19 +1,31 @@
-// The persistence file. It has the format of the original Pushgateway, so that either program can continue with the other one's data.
-// Pushes since the file was last written are in a journal next to it, and are synced before they are acknowledged.
-// The original Pushgateway would lose them in a crash.
+// The persistence file. It has the format of the original Pushgateway, so that either program can continue with the
+// other one's data. Pushes since the file was last written are in a journal next to it, and are synced before they are
+// acknowledged. The original Pushgateway would lose them in a crash.
 //
 //   ‹file›           gob: map[group key]{Labels, Metrics: map[name]{Timestamp, GobbableMetricFamily}}
-//   ‹file›.journal   CRC32C of the file to which it belongs, (length, CRC32C, change)… where a change is the gob of a group, or only its
-//                    labels if the group was deleted
+//   ‹file›.journal   CRC32C of the file to which it belongs, (length, CRC32C, change)… where a change is the gob of a
+//                    group, or only its labels if the group was deleted
 //
-// In a hive, each gob has a second value: a string with the versions of its groups and tombstones (versions.ts), as a JSON array.
-// The original Pushgateway and release 0.3 read only the first value.
+// In a hive, each gob has a second value: a string with the versions of its groups and tombstones (versions.ts), as a
+// JSON array. The original Pushgateway and release 0.3 read only the first value.
 import { Serial } from '../base/serial.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
-import { directoryOf, makeDurableDirectory, replaceFile, replaceFileAsync, type Disk, type DiskFile } from '../ports/disk.ts'
-import { readPushedFamily, valuesOf, writePushedFamily, type PushedFamily } from '../../protocols/exposition/families.ts'
+import {
+  directoryOf,
+  makeDurableDirectory,
+  replaceFile,
+  replaceFileAsync,
+  type Disk,
+  type DiskFile,
+} from '../ports/disk.ts'
+import {
+  readPushedFamily,
+  valuesOf,
+  writePushedFamily,
+  type PushedFamily,
+} from '../../protocols/exposition/families.ts'
 import { readGob, type GobStruct, type GobValue } from '../../protocols/gob/gob-read.ts'
 import { defineType, gobString, GobWriter } from '../../protocols/gob/gob-write.ts'
 import { groupKey, type GroupLabels } from './grouping.ts'
@@ -58,7 +70,10 @@ export class Persistence {
       if (stored.length > 0) this.#load(stored)
     } catch (thrown) {
       this.#damaged = stored
-      logger.error({ file: path, err: messageOf(thrown) }, 'The persistence file is damaged: starting without its metrics')
+      logger.error(
+        { file: path, err: messageOf(thrown) },
+        'The persistence file is damaged: starting without its metrics',
+      )
     }
     // The checksum of a damaged file cannot match, but the journal has whole groups, which are valid without the file
     const isCurrent = changes.length >= headBytes && (this.#damaged !== null || uint32(changes, 0) === crc32c(stored))
@@ -72,7 +87,10 @@ export class Persistence {
       } else await this.#begin(stored)
     } catch (thrown) {
       this.#needsRewrite = true
-      logger.error({ file: path, err: messageOf(thrown) }, 'The persistence file cannot be written: pushes fail until it can')
+      logger.error(
+        { file: path, err: messageOf(thrown) },
+        'The persistence file cannot be written: pushes fail until it can',
+      )
     }
   }
 
@@ -84,7 +102,9 @@ export class Persistence {
     return this.#journal
   }
 
-  /** Starts an empty journal for the present content of the file. A journal that belongs to another content is obsolete. */
+  /**
+   * Starts an empty journal for the present content of the file. A journal that belongs to another content is obsolete.
+   */
   async #begin(stored: Uint8Array): Promise<void> {
     const journal = this.#openJournal()
     journal.truncate(0)
@@ -103,7 +123,10 @@ export class Persistence {
     if (this.#deps.isReplicated === true) for (const [key, one] of versions) this.versions.set(key, one)
   }
 
-  /** Applies the changes in a journal. @returns the size of the complete changes; a crash may have cut off the last one. */
+  /**
+   * Applies the changes in a journal.
+   * @returns the size of the complete changes; a crash may have cut off the last one.
+   */
   #replay(bytes: Uint8Array): number {
     let at = headBytes
     while (at + 8 <= bytes.length) {
@@ -114,14 +137,23 @@ export class Persistence {
       at = end
     }
     if (at < bytes.length)
-      this.#deps.logger.warn({ path: this.#deps.path, bytes: bytes.length - at }, 'A torn change at the end of the journal was cut off')
+      this.#deps.logger.warn(
+        { path: this.#deps.path, bytes: bytes.length - at },
+        'A torn change at the end of the journal was cut off',
+      )
     return at
   }
 
-  /** Resolves when the change of a group is durable. Simultaneous changes share a sync. @param group null if it was deleted. */
+  /**
+   * Resolves when the change of a group is durable. Simultaneous changes share a sync.
+   * @param group null if it was deleted.
+   */
   async changed(labels: GroupLabels, group: Group | null): Promise<void> {
     const versions = this.versions.get(groupKey(labels))
-    const change = writeGroups([group ?? { labels, families: new Map(), pushedMs: 0, failedMs: 0 }], versions ? [versions] : [])
+    const change = writeGroups(
+      [group ?? { labels, families: new Map(), pushedMs: 0, failedMs: 0 }],
+      versions ? [versions] : [],
+    )
     this.#queue.push(uint32Bytes(change.length), uint32Bytes(crc32c(change)), change)
     this.#writing ??= this.#changes.run(() => this.#write())
     await this.#writing
@@ -162,7 +194,10 @@ export class Persistence {
     this.#needsRewrite = false
   }
 
-  /** Copies instead of renaming: after a crash, a missing file would make the journal look obsolete. Earlier copies are kept. */
+  /**
+   * Copies instead of renaming: after a crash, a missing file would make the journal look obsolete. Earlier copies are
+   * kept.
+   */
   #setAsideDamaged(): void {
     if (this.#damaged === null) return
     const { disk, path, logger } = this.#deps
@@ -197,16 +232,28 @@ function uint32Bytes(value: number): Uint8Array {
 
 const types = { groups: 65, group: 66, labels: 67, families: 68, timed: 69, time: 70, family: 71 } as const
 
-const isDeletion = ({ families, pushedMs, failedMs }: Group): boolean => families.size === 0 && pushedMs === 0 && failedMs === 0
+const isDeletion = ({ families, pushedMs, failedMs }: Group): boolean =>
+  families.size === 0 && pushedMs === 0 && failedMs === 0
 
 export function writeGroups(groups: readonly Group[], versions: readonly GroupVersions[]): Uint8Array {
   const out = new GobWriter()
   defineType(out, types.groups, { kind: 'map', name: 'GroupingKeyToMetricGroup', key: gobString, elem: types.group })
-  const fields = [['Labels', types.labels], ['Metrics', types.families]] as const // prettier-ignore
+  const fields = [
+    ['Labels', types.labels],
+    ['Metrics', types.families],
+  ] as const
   defineType(out, types.group, { kind: 'struct', name: 'MetricGroup', fields })
   defineType(out, types.labels, { kind: 'map', name: 'map[string]string', key: gobString, elem: gobString })
-  defineType(out, types.families, { kind: 'map', name: 'NameToTimestampedMetricFamilyMap', key: gobString, elem: types.timed })
-  const timed = [['Timestamp', types.time], ['GobbableMetricFamily', types.family]] as const // prettier-ignore
+  defineType(out, types.families, {
+    kind: 'map',
+    name: 'NameToTimestampedMetricFamilyMap',
+    key: gobString,
+    elem: types.timed,
+  })
+  const timed = [
+    ['Timestamp', types.time],
+    ['GobbableMetricFamily', types.family],
+  ] as const
   defineType(out, types.timed, { kind: 'struct', name: 'TimestampedMetricFamily', fields: timed })
   defineType(out, types.time, { kind: 'opaque', name: 'Time' })
   defineType(out, types.family, { kind: 'opaque', name: 'GobbableMetricFamily' })
@@ -215,9 +262,14 @@ export function writeGroups(groups: readonly Group[], versions: readonly GroupVe
     for (const group of groups) {
       into.bytes(keyBytes(group.labels)).uint(1).uint(group.labels.size)
       for (const [name, value] of group.labels) into.text(name).text(value)
-      const all: [string, PushedFamily, number][] = Array.from(group.families, ([name, { family, timeMs }]) => [name, family, timeMs])
+      const all: [string, PushedFamily, number][] = Array.from(group.families, ([name, { family, timeMs }]) => [
+        name,
+        family,
+        timeMs,
+      ])
       if (!isDeletion(group))
-        for (const family of timesOf(group)) all.push([family.name, family, family.name === pushTimeName ? group.pushedMs : group.failedMs])
+        for (const family of timesOf(group))
+          all.push([family.name, family, family.name === pushTimeName ? group.pushedMs : group.failedMs])
       if (all.length > 0) into.uint(1).uint(all.length)
       for (const [name, family, timeMs] of all)
         into.text(name).uint(1).bytes(timeBytes(timeMs)).uint(1).bytes(writePushedFamily(family)).uint(0)
@@ -230,7 +282,9 @@ export function writeGroups(groups: readonly Group[], versions: readonly GroupVe
 
 /** Names and values, separated by a byte that cannot occur in UTF-8. */
 function keyBytes(labels: GroupLabels): Uint8Array {
-  const parts = Array.from(labels).flat().map((text) => utf8.encode(text)) // prettier-ignore
+  const parts = Array.from(labels)
+    .flat()
+    .map((text) => utf8.encode(text))
   const out = new Uint8Array(parts.reduce((sum, part) => sum + part.length + 1, -1)).fill(255)
   let at = 0
   for (const part of parts) {
@@ -257,7 +311,10 @@ function readTime(bytes: Uint8Array): number {
   return (Number(view.getBigInt64(1)) - yearOneSeconds) * 1000 + view.getInt32(9) / 1e6
 }
 
-/** The groups and tombstones of a gob. The groups of a single server have no versions, and get them from their push times. */
+/**
+ * The groups and tombstones of a gob. The groups of a single server have no versions, and get them from their push
+ * times.
+ */
 export function readVersionedGroups(bytes: Uint8Array): VersionedGroup[] {
   const { groups, versions } = readGroups(bytes)
   const byKey = new Map(groups.map((group) => [groupKey(group.labels), group]))
@@ -268,7 +325,9 @@ export function readVersionedGroups(bytes: Uint8Array): VersionedGroup[] {
 export function readGroups(bytes: Uint8Array): Readonly<{ groups: Group[]; versions: Map<string, GroupVersions> }> {
   const [groups, json = '[]'] = readGob(bytes)
   if (!(groups instanceof Map)) throw new PromhiveError('DECODE', 'it contains no groups of metrics')
-  const versions = (JSON.parse(json as string) as GroupVersions[]).map((one) => [groupKey(new Map(one.labels)), one] as const)
+  const versions = (JSON.parse(json as string) as GroupVersions[]).map(
+    (one) => [groupKey(new Map(one.labels)), one] as const,
+  )
   return { groups: Array.from(groups.values(), readGroup), versions: new Map(versions) }
 }
 

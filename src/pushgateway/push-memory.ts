@@ -1,4 +1,5 @@
-// Counts the memory of pushed metrics. The estimates are measured, and include what a scrape and a save of the metrics need for a moment.
+// Counts the memory of pushed metrics. The estimates are measured, and include what a scrape and a save of the metrics
+// need for a moment.
 import { PromhiveError } from '../base/errors.ts'
 import { memoryExcess } from '../base/memory/client-memory.ts'
 import { limitForTenant } from '../base/memory/tenant-reserve.ts'
@@ -10,7 +11,10 @@ const bytesPerCharacter = 5
 /** The encoded values of a histogram become a line for each bucket. */
 const bytesPerValueByte = 16
 
-/** The same series take more bytes when their counts are higher, so a known group may grow by this share, a little beyond the bound. */
+/**
+ * The same series take more bytes when their counts are higher, so a known group may grow by this share, a little
+ * beyond the bound.
+ */
 const slackShare = 1 / 16
 
 const textBytes = (text: string): number => fixedBytes.text + bytesPerCharacter * text.length
@@ -32,7 +36,10 @@ export function groupBytes(group: GroupLabels, families: readonly PushedFamily[]
   return bytes
 }
 
-/** An owner is a tenant, or else a job. The end of the memory is kept for small owners, so that one careless job cannot block all. */
+/**
+ * An owner is a tenant, or else a job. The end of the memory is kept for small owners, so that one careless job cannot
+ * block all.
+ */
 export class PushMemory {
   readonly #bytesMax: number
   readonly #groups = new Map<string, Readonly<{ owner: string; bytes: number }>>()
@@ -51,13 +58,17 @@ export class PushMemory {
   fits(key: string, owner: string, bytes: number): boolean {
     const before = this.#groups.get(key)?.bytes ?? 0
     const growth = bytes - before
-    if (growth <= 0 || (growth <= before * slackShare && this.#bytes + growth <= this.#bytesMax * (1 + slackShare))) return true
+    if (growth <= 0 || (growth <= before * slackShare && this.#bytes + growth <= this.#bytesMax * (1 + slackShare)))
+      return true
     return this.#bytes + growth <= limitForTenant(this.#bytesMax, (this.#bytesByOwner.get(owner) ?? 0) + growth)
   }
 
   refusal(): PromhiveError {
     const why = memoryExcess('all pushed metrics', this.#bytesMax)
-    return new PromhiveError('TOO_LARGE', `cannot store the push: ${why}. Delete groups, push fewer series, or raise the limit`)
+    return new PromhiveError(
+      'TOO_LARGE',
+      `cannot store the push: ${why}. Delete groups, push fewer series, or raise the limit`,
+    )
   }
 
   /** @param bytes 0 for a deleted group. */

@@ -1,11 +1,12 @@
-// Keeps the groups of the embedded Pushgateways of a hive equal, by digests and pulls like those of saved documents. The requests take
-// the nodes' HTTP route and need no lock, so pushes are accepted and replicated while NATS is down.
+// Keeps the groups of the embedded Pushgateways of a hive equal, by digests and pulls like those of saved documents.
+// The requests take the nodes' HTTP route and need no lock, so pushes are accepted and replicated while NATS is down.
 //
 //   a change:  store it ─▶ let all reachable nodes pull the group ─▶ respond
 //   a poll:    compare digests with each node ─▶ pull the groups that differ ─▶ let it pull those that still differ
 //
-// A node that was drained (drains.ts) gives its groups to nobody until it is a member again and has reconciled them: it takes a member's
-// groups in place of its own, and keeps only the changes that it has acknowledged while it could not reach any member.
+// A node that was drained (drains.ts) gives its groups to nobody until it is a member again and has reconciled them: it
+// takes a member's groups in place of its own, and keeps only the changes that it has acknowledged while it could not
+// reach any member.
 import { otherNodes } from '../../protocols/http/node-states.ts'
 import type { PushgatewayRequest, PushgatewayStep } from '../../protocols/bus/peer-message.ts'
 import type { PeerResponse, PushgatewayResponses, SendToPeer } from '../../protocols/bus/peer-responses.ts'
@@ -99,7 +100,8 @@ export class PushReplication {
 
   /** Throws UNAVAILABLE on a drained node: its groups may be outdated, and no member would take its changes. */
   checkMember(): void {
-    if (this.#isDrained) throw new PromhiveError('UNAVAILABLE', 'this node was drained: use the Pushgateway of a member of the hive')
+    if (this.#isDrained)
+      throw new PromhiveError('UNAVAILABLE', 'this node was drained: use the Pushgateway of a member of the hive')
   }
 
   /**
@@ -109,13 +111,17 @@ export class PushReplication {
   async changed(groups: readonly GroupLabels[], change: GroupChange): Promise<void> {
     const { peers, record, clock } = this.#deps
     if (groups.length === 0) return
-    const changed = groups.map((labels) => versionsAfter(this.#versionsOf(labels), change, clock.nowMs(), peers.membership.number))
+    const changed = groups.map((labels) =>
+      versionsAfter(this.#versionsOf(labels), change, clock.nowMs(), peers.membership.number),
+    )
     const keys = groups.map(groupKey)
     for (const [i, key] of keys.entries()) this.#versions.set(key, changed[i]!)
     const offer = { version: smallest(changed.map(lastVersion)) }
     this.#offering.add(offer)
     const reachable = this.#others().filter(({ number }) => !this.#unreachable.has(number))
-    const stored = await Promise.all(reachable.map((node) => this.#attempt(node, () => this.#offer(node.number, keys, responseDeadlineMs))))
+    const stored = await Promise.all(
+      reachable.map((node) => this.#attempt(node, () => this.#offer(node.number, keys, responseDeadlineMs))),
+    )
     this.#offering.delete(offer)
     if (stored.includes(true)) return
     this.checkMember()
@@ -132,16 +138,21 @@ export class PushReplication {
         // A node that has just started must be offered every change after this response
         this.#unreachable.delete(request.from)
         const digests = this.#digests()
-        return { groups: record.isOutdated || totalOf(digests) === request.total ? null : [...digests], drains: record.drains }
+        return {
+          groups: record.isOutdated || totalOf(digests) === request.total ? null : [...digests],
+          drains: record.drains,
+        }
       }
       case 'read': {
-        if (record.isOutdated) throw new PromhiveError('UNAVAILABLE', 'the node was drained, so its pushed metrics may be outdated')
+        if (record.isOutdated)
+          throw new PromhiveError('UNAVAILABLE', 'the node was drained, so its pushed metrics may be outdated')
         const versions = request.keys.flatMap((key) => this.#versions.get(key) ?? [])
         const groups = versions.flatMap(({ labels }) => store.find(new Map(labels)) ?? [])
         return writeGroups(groups, versions)
       }
       case 'pull':
-        // The response notifies the sender of a drain. Release 0.4 would take any response for a success, so it gets the error below
+        // The response notifies the sender of a drain. Release 0.4 would take any response for a success, so it gets
+        // the error below
         if (request.drains !== undefined && (this.#isDrained || record.isDrained(request.from)))
           return { groups: null, drains: record.drains }
         await this.#pull(request.from, request.keys)
@@ -155,7 +166,10 @@ export class PushReplication {
     if (this.#isDrained && !this.#hasLoggedDrain) {
       logger.warn({}, 'This node was drained: its Pushgateway responds with status 503')
       if (record.unsharedFrom !== undefined && this.#versions.size > 0)
-        logger.error({}, 'This drained node has acknowledged pushes that no member has: run promhive cluster restore to hand them over')
+        logger.error(
+          {},
+          'This drained node has acknowledged pushes that no member has: run promhive cluster restore to hand them over',
+        )
     }
     this.#hasLoggedDrain = this.#isDrained
     if (this.#isRunning) this.#timer = clock.after(pollEveryMs, () => void this.#poll())
@@ -176,7 +190,8 @@ export class PushReplication {
       record.learn(drains)
       this.#unreachable.delete(node)
       if (groups === null) return true
-      // Release 0.4 reports no drains and accepts groups from any node, while this node's table may be from before a freeze
+      // Release 0.4 reports no drains and accepts groups from any node, while this node's table may be from before a
+      // freeze
       if (drains === undefined) await peers.learnTable(node)
       const theirs = new Map(groups)
       return transfers.run(async () => {
@@ -195,20 +210,31 @@ export class PushReplication {
     for (const [key, versions] of expired) if (this.#versions.get(key) === versions) this.#versions.delete(key)
   }
 
-  /** Drops what differs from a member's groups, except the changes that only this node has. The next pull fetches the member's. */
+  /**
+   * Drops what differs from a member's groups, except the changes that only this node has. The next pull fetches the
+   * member's.
+   */
   async #reconcile(theirs: ReadonlyMap<string, number>, revision: number): Promise<void> {
     const { store, peers, record, logger } = this.#deps
     this.#checkRunning()
-    const keptFrom = smallest([record.unsharedFrom ?? Infinity, ...Array.from(this.#offering, ({ version }) => version)])
+    const keptFrom = smallest([
+      record.unsharedFrom ?? Infinity,
+      ...Array.from(this.#offering, ({ version }) => version),
+    ])
     const reduced = this.#differing(theirs).flatMap((key) => {
       const versions = this.#versions.get(key)
       if (versions === undefined || versions.names.length === 0) return []
       return writtenBy({ group: store.find(new Map(versions.labels)), versions }, peers.membership.number, keptFrom)
     })
-    const gone = reduced.filter(({ group, versions }) => group === null && !theirs.has(groupKey(new Map(versions.labels))))
+    const gone = reduced.filter(
+      ({ group, versions }) => group === null && !theirs.has(groupKey(new Map(versions.labels))),
+    )
     if (gone.length > 0) {
       const first = gone.slice(0, groupsLogged).map(({ versions }) => Object.fromEntries(versions.labels))
-      logger.warn({ count: gone.length, first: JSON.stringify(first) }, 'This node was drained: it drops pushed groups that the hive lacks')
+      logger.warn(
+        { count: gone.length, first: JSON.stringify(first) },
+        'This node was drained: it drops pushed groups that the hive lacks',
+      )
     }
     await Promise.all(reduced.map((one) => this.#set(one)))
     record.markReconciled(revision)
@@ -220,19 +246,29 @@ export class PushReplication {
       return await exchange()
     } catch (thrown) {
       if (this.#isRunning && !this.#unreachable.has(number))
-        this.#deps.logger.warn({ node: name, err: messageOf(thrown) }, 'Cannot replicate pushed metrics to a node: it will catch up later')
+        this.#deps.logger.warn(
+          { node: name, err: messageOf(thrown) },
+          'Cannot replicate pushed metrics to a node: it will catch up later',
+        )
       this.#unreachable.add(number)
       return false
     }
   }
 
-  #request<Step extends PushgatewayStep>(node: number, step: Step, deadlineMs: number): Promise<PushgatewayResponses[Step['step']]>
+  #request<Step extends PushgatewayStep>(
+    node: number,
+    step: Step,
+    deadlineMs: number,
+  ): Promise<PushgatewayResponses[Step['step']]>
   #request(node: number, step: PushgatewayStep, deadlineMs: number): Promise<PeerResponse<PushgatewayRequest>> {
     const { peers, record } = this.#deps
     return peers.request(node, { kind: 'pushgateway', drains: record.drains, ...step }, deadlineMs)
   }
 
-  /** Returns whether the node has stored the groups. It has not if it runs no Pushgateway, or if either node was drained. */
+  /**
+   * Returns whether the node has stored the groups. It has not if it runs no Pushgateway, or if either node was
+   * drained.
+   */
   async #offer(node: number, all: readonly string[], deadlineMs: number): Promise<boolean> {
     const { peers, record } = this.#deps
     for (const keys of batchesOf(all)) {
@@ -312,7 +348,8 @@ export class PushReplication {
   }
 }
 
-const totalOf = (digests: ReadonlyMap<string, number>): number => [...digests.values()].reduce((sum, digest) => (sum + digest) >>> 0, 0)
+const totalOf = (digests: ReadonlyMap<string, number>): number =>
+  [...digests.values()].reduce((sum, digest) => (sum + digest) >>> 0, 0)
 
 function* batchesOf(keys: readonly string[]): Iterable<readonly string[]> {
   for (let at = 0; at < keys.length; at += groupsPerTransfer) yield keys.slice(at, at + groupsPerTransfer)

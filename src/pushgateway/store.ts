@@ -1,5 +1,5 @@
-// Stores pushed metrics by group until they are replaced or deleted. A push is accepted as a whole or not at all, because metrics that
-// contradict those of other groups or of the Pushgateway itself would break every scrape.
+// Stores pushed metrics by group until they are replaced or deleted. A push is accepted as a whole or not at all,
+// because metrics that contradict those of other groups or of the Pushgateway itself would break every scrape.
 // Tenants cannot see each other's metrics, so each may use a name with its own type and help text.
 // Source: pushgateway storage/diskmetricstore.go, client_golang prometheus/registry.go.
 import { appendAll } from '../base/append-all.ts'
@@ -30,7 +30,10 @@ export class PushStore {
   readonly #groups = new Map<string, Group>()
   /** By the name of the family, then by labels. */
   readonly #known = new Map<string, Map<string, Known>>()
-  /** The problems of malformed families from the persistence file. These are not exposed, so that the others can be scraped. */
+  /**
+   * The problems of malformed families from the persistence file. These are not exposed, so that the others can be
+   * scraped.
+   */
   readonly #malformed = new WeakMap<TimedFamily, string>()
   readonly #ownType: (name: string) => FamilyType | null
   readonly #isChecked: boolean
@@ -42,7 +45,12 @@ export class PushStore {
    * @param tenantLabel returns the label whose values are the tenants; '' if there are none.
    * @param bytesMax the memory for all groups. Restored groups count, but are never refused.
    */
-  constructor(ownType: (name: string) => FamilyType | null, isChecked: boolean, tenantLabel = () => '', bytesMax = Infinity) {
+  constructor(
+    ownType: (name: string) => FamilyType | null,
+    isChecked: boolean,
+    tenantLabel = () => '',
+    bytesMax = Infinity,
+  ) {
     this.#memory = new PushMemory(bytesMax)
     this.#tenantLabel = tenantLabel
     this.#ownType = ownType
@@ -60,7 +68,9 @@ export class PushStore {
 
   /** Why stored families are not exposed. */
   get problems(): string[] {
-    return this.groups.flatMap(({ families }) => [...families.values()]).flatMap((timed) => this.#malformed.get(timed) ?? [])
+    return this.groups
+      .flatMap(({ families }) => [...families.values()])
+      .flatMap((timed) => this.#malformed.get(timed) ?? [])
   }
 
   find(labels: GroupLabels): Group | null {
@@ -69,8 +79,8 @@ export class PushStore {
 
   /**
    * Adds families to a group. They replace either all families of the group, or only those with the same names.
-   * Throws BAD_REQUEST if they are malformed or inconsistent, and TOO_LARGE if they do not fit into the memory. Then only the time of the
-   * failure is recorded, if the group exists or fits.
+   * Throws BAD_REQUEST if they are malformed or inconsistent, and TOO_LARGE if they do not fit into the memory. Then
+   * only the time of the failure is recorded, if the group exists or fits.
    * @returns the new state of the group.
    */
   push(labels: GroupLabels, families: readonly PushedFamily[], isReplacing: boolean, nowMs: number): Group {
@@ -78,7 +88,8 @@ export class PushStore {
     const before = this.#groups.get(key)
     const given = new Map(families.filter(({ name }) => !reserved.has(name)).map((family) => [family.name, family]))
     const next = new Map(isReplacing ? [] : [...(before?.families ?? [])].filter(([name]) => !given.has(name)))
-    const fits = (all: readonly PushedFamily[]): boolean => this.#memory.fits(key, this.#ownerOf(labels), groupBytes(labels, all))
+    const fits = (all: readonly PushedFamily[]): boolean =>
+      this.#memory.fits(key, this.#ownerOf(labels), groupBytes(labels, all))
     try {
       // Before every series gets a copy of the group's labels
       if (!fits([...familiesIn(next), ...given.values()])) throw this.#memory.refusal()
@@ -93,7 +104,12 @@ export class PushStore {
       }
     } catch (thrown) {
       if (before !== undefined || fits([]))
-        this.#set(key, { labels, families: before?.families ?? new Map(), pushedMs: before?.pushedMs ?? 0, failedMs: nowMs })
+        this.#set(key, {
+          labels,
+          families: before?.families ?? new Map(),
+          pushedMs: before?.pushedMs ?? 0,
+          failedMs: nowMs,
+        })
       throw thrown
     }
     return this.#set(key, { labels, families: next, pushedMs: nowMs, failedMs: before?.failedMs ?? 0 })
@@ -124,7 +140,8 @@ export class PushStore {
 
   /**
    * The metrics of some groups, sorted by name. The help text of a family is that of its tenant's latest push.
-   * A name with several types has a family for each, because a value can only be read as the type with which it was pushed.
+   * A name with several types has a family for each, because a value can only be read as the type with which it was
+   * pushed.
    */
   gather(groups = this.groups): PushedFamily[] {
     const label = this.#tenantLabel()
@@ -177,7 +194,9 @@ export class PushStore {
     }
   }
 
-  /** Throws if a series of a histogram or summary is also a series of another family. Scrapers would drop one of them. */
+  /**
+   * Throws if a series of a histogram or summary is also a series of another family. Scrapers would drop one of them.
+   */
   #checkSuffixes(family: PushedFamily, key: string, groupFamilies: Group['families']): void {
     const { name, type, metrics } = family
     const related = hasSumAndCount(type) ? suffixedNames(family) : (/^.+(?=_(?:sum|count|bucket)$)/.exec(name) ?? [])
@@ -188,17 +207,21 @@ export class PushStore {
       if (others.length === 0) continue
       // A further bucket corrupts a histogram, whatever its bound is.
       const isBucket = name === `${otherName}_bucket` || otherName === `${name}_bucket`
-      const seriesOf = ({ labels }: PushedMetric): string => labelsKey(isBucket ? withoutLabels(labels, boundLabel) : labels)
+      const seriesOf = ({ labels }: PushedMetric): string =>
+        labelsKey(isBucket ? withoutLabels(labels, boundLabel) : labels)
       const taken = new Set(others.flatMap((other) => other.metrics.map(seriesOf)))
       const colliding = metrics.find((metric) => taken.has(seriesOf(metric)))
-      if (colliding !== undefined) refuse(`${describeMetric(family, colliding)} collides with the metric named ${quote(otherName)}`)
+      if (colliding !== undefined)
+        refuse(`${describeMetric(family, colliding)} collides with the metric named ${quote(otherName)}`)
     }
   }
 
   /** The families of this name in all groups, if the group `key` had `groupFamilies`. */
   #familiesNamed(name: string, key: string, groupFamilies: Group['families']): PushedFamily[] {
     const holders = new Set(Array.from(this.#known.get(name)?.values() ?? [], ({ group }) => group)).add(key)
-    return [...holders].flatMap((holder) => (holder === key ? groupFamilies : this.#groups.get(holder)?.families)?.get(name)?.family ?? [])
+    return [...holders].flatMap(
+      (holder) => (holder === key ? groupFamilies : this.#groups.get(holder)?.families)?.get(name)?.family ?? [],
+    )
   }
 
   /** Throws if a family contradicts itself or other groups. */
@@ -227,9 +250,13 @@ export class PushStore {
   }
 }
 
-const familiesIn = (families: Group['families']): PushedFamily[] => Array.from(families.values(), ({ family }) => family)
+const familiesIn = (families: Group['families']): PushedFamily[] =>
+  Array.from(families.values(), ({ family }) => family)
 
-/** Joins the families that tenants have pushed with one name and type. It has a help text or a unit only if they agree on it. */
+/**
+ * Joins the families that tenants have pushed with one name and type. It has a help text or a unit only if they agree
+ * on it.
+ */
 function joinTenants(families: readonly PushedFamily[]): PushedFamily {
   const first = families[0]!
   const common = (key: 'help' | 'unit'): string => (families.every((one) => one[key] === first[key]) ? first[key] : '')
@@ -237,7 +264,8 @@ function joinTenants(families: readonly PushedFamily[]): PushedFamily {
   return { ...first, help: common('help'), unit: common('unit'), metrics }
 }
 
-const hasSumAndCount = (type: FamilyType): boolean => type === 'SUMMARY' || type === 'HISTOGRAM' || type === 'GAUGE_HISTOGRAM'
+const hasSumAndCount = (type: FamilyType): boolean =>
+  type === 'SUMMARY' || type === 'HISTOGRAM' || type === 'GAUGE_HISTOGRAM'
 
 const boundLabel: ReadonlySet<string> = new Set(['le'])
 
@@ -246,13 +274,20 @@ function suffixedNames({ name, type }: PushedFamily): string[] {
   return [`${name}_sum`, `${name}_count`, ...(type === 'SUMMARY' ? [] : [`${name}_bucket`])]
 }
 
-/** The push times of all groups. Groups that differ only by empty labels have the same series, which gets the latest time. */
+/**
+ * The push times of all groups. Groups that differ only by empty labels have the same series, which gets the latest
+ * time.
+ */
 function distinctTimes(groups: readonly Group[]): PushedFamily[] {
   const bySeries = new Map<string, Group>()
   for (const group of groups) {
     const key = labelsKey([...group.labels].filter(([, value]) => value !== '').flat())
     const first = bySeries.get(key) ?? group
-    bySeries.set(key, { ...first, pushedMs: Math.max(first.pushedMs, group.pushedMs), failedMs: Math.max(first.failedMs, group.failedMs) })
+    bySeries.set(key, {
+      ...first,
+      pushedMs: Math.max(first.pushedMs, group.pushedMs),
+      failedMs: Math.max(first.failedMs, group.failedMs),
+    })
   }
   return [...bySeries.values()].flatMap(timesOf)
 }
@@ -262,7 +297,8 @@ function refuse(why: string): never {
 }
 
 /**
- * Adds the labels of the group, which win over those in the body. If there is no `instance`, adds an empty one, so that a scrape adds none.
+ * Adds the labels of the group, which win over those in the body. If there is no `instance`, adds an empty one, so that
+ * a scrape adds none.
  */
 function inGroup(family: PushedFamily, group: GroupLabels): PushedFamily {
   const metrics = family.metrics.map((metric) => {

@@ -1,12 +1,16 @@
-// Merges the states that two nodes of a hive have of a group, so that the last change wins, in whatever order they learn of changes.
-// Each family has its own version, because jobs that POST different names to one group must not overwrite each other.
+// Merges the states that two nodes of a hive have of a group, so that the last change wins, in whatever order they
+// learn of changes. Each family has its own version, because jobs that POST different names to one group must not
+// overwrite each other.
 import type { GroupLabels } from './grouping.ts'
 import { pushFailureName, pushTimeName, type Group } from './store.ts'
 
 /** Stored and sent as JSON. */
 export type GroupVersions = Readonly<{
   labels: readonly (readonly [name: string, value: string])[]
-  /** Of each family and of the two push times, sorted by name. Empty if the group is deleted: then this is its tombstone. */
+  /**
+   * Of each family and of the two push times, sorted by name. Empty if the group is deleted: then this is its
+   * tombstone.
+   */
   names: readonly (readonly [name: string, version: number])[]
   /** Of the last PUT or deletion, which ends all older families; 0 if there was none. */
   replaced: number
@@ -14,7 +18,8 @@ export type GroupVersions = Readonly<{
   deleted: number
 }>
 export type VersionedGroup = Readonly<{ group: Group | null; versions: GroupVersions }>
-export type GroupChange = Readonly<{ kind: 'added' | 'replaced'; names: readonly string[] }> | Readonly<{ kind: 'refused' | 'deleted' }>
+export type GroupChange =
+  Readonly<{ kind: 'added' | 'replaced'; names: readonly string[] }> | Readonly<{ kind: 'refused' | 'deleted' }>
 
 /** A version is a time in milliseconds, with the number of the node in its low bits to break ties. */
 const nodeFactor = 1024
@@ -27,8 +32,13 @@ export const lastChangeMs = (versions: GroupVersions): number => Math.floor(last
 
 /** Reduces a group to the families and push times that a node has written with at least this version. */
 export function writtenBy({ group, versions }: VersionedGroup, node: number, versionMin: number): VersionedGroup {
-  const names = versions.names.filter(([, version]) => version % nodeFactor === node % nodeFactor && version >= versionMin)
-  return mergeGroups({ group, versions: { ...versions, names } }, { group: null, versions: noVersions(new Map(versions.labels)) })
+  const names = versions.names.filter(
+    ([, version]) => version % nodeFactor === node % nodeFactor && version >= versionMin,
+  )
+  return mergeGroups(
+    { group, versions: { ...versions, names } },
+    { group: null, versions: noVersions(new Map(versions.labels)) },
+  )
 }
 
 /** Derives versions from the push times of a group that was not replicated so far. */
@@ -40,7 +50,12 @@ export function initialVersions({ labels, families, pushedMs, failedMs }: Group,
   return mergeVersions(noVersions(labels), { names, replaced: 0, deleted: 0 })
 }
 
-export const noVersions = (labels: GroupLabels): GroupVersions => ({ labels: [...labels], names: [], replaced: 0, deleted: 0 })
+export const noVersions = (labels: GroupLabels): GroupVersions => ({
+  labels: [...labels],
+  names: [],
+  replaced: 0,
+  deleted: 0,
+})
 
 /** The change wins over all earlier ones that this node knows, even if they came from a node whose clock is ahead. */
 export function versionsAfter(before: GroupVersions, change: GroupChange, nowMs: number, node: number): GroupVersions {
@@ -66,11 +81,16 @@ export function mergeGroups(own: VersionedGroup, other: VersionedGroup): Version
   const versions = mergeVersions(own.versions, other.versions)
   if (versions.names.length === 0) return { group: null, versions }
   const ownVersions = new Map(own.versions.names)
-  const winners = new Map(versions.names.map(([name, version]) => [name, ownVersions.get(name) === version ? own.group : other.group]))
+  const winners = new Map(
+    versions.names.map(([name, version]) => [name, ownVersions.get(name) === version ? own.group : other.group]),
+  )
   const families = [...winners].flatMap(([name, winner]) => {
     const family = winner?.families.get(name)
     return family === undefined ? [] : [[name, family] as const]
   })
-  const times = { pushedMs: winners.get(pushTimeName)?.pushedMs ?? 0, failedMs: winners.get(pushFailureName)?.failedMs ?? 0 }
+  const times = {
+    pushedMs: winners.get(pushTimeName)?.pushedMs ?? 0,
+    failedMs: winners.get(pushFailureName)?.failedMs ?? 0,
+  }
   return { group: { labels: new Map(versions.labels), families: new Map(families), ...times }, versions }
 }

@@ -2,8 +2,9 @@
 //
 //   ‹data›/queries.active   `[`, then 1000 bytes per slot: {"query":"…","timestamp_sec":…} NUL … `,`   An empty slot is all NUL.
 //
-// The format is that of Prometheus (promql/query_logger.go). An entry is a single write to the page cache, which takes some microseconds.
-// Nothing is synced, because the file only has to survive the death of the process, not that of the machine.
+// The format is that of Prometheus (promql/query_logger.go). An entry is a single write to the page cache, which takes
+// some microseconds. Nothing is synced, because the file only has to survive the death of the process, not that of the
+// machine.
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -24,8 +25,8 @@ export class ActiveQueries {
   #isClosed = false
 
   /**
-   * Logs the queries that the last run did not finish, and starts a new file. If the old file is damaged or cannot be read, logs this and
-   * continues.
+   * Logs the queries that the last run did not finish, and starts a new file. If the old file is damaged or cannot be
+   * read, logs this and continues.
    * @param slots the maximum number of concurrent queries.
    * @throws PromhiveError if the file cannot be written.
    */
@@ -33,8 +34,13 @@ export class ActiveQueries {
     this.#deps = deps
     const path = `${directory}/queries.active`
     const { queries, why } = unfinishedQueries(deps.disk, path)
-    if (queries.length > 0) deps.logger.info({ queries: `[${queries.join(',')}]` }, "These queries didn't finish in prometheus' last run:")
-    if (why !== null) deps.logger.warn({ file: path, err: why }, 'The log of active queries is damaged: what cannot be read is left out')
+    if (queries.length > 0)
+      deps.logger.info({ queries: `[${queries.join(',')}]` }, "These queries didn't finish in prometheus' last run:")
+    if (why !== null)
+      deps.logger.warn(
+        { file: path, err: why },
+        'The log of active queries is damaged: what cannot be read is left out',
+      )
     this.#file = deps.disk.open(path, 'create')
     const zeroes = new Uint8Array(1 + slots * entryBytes)
     zeroes[0] = 0x5b
@@ -113,7 +119,11 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 function entryText(slot: Uint8Array): string | null {
   // The comma at the end of a slot comes after the padding
   const end = slot.indexOf(0) === -1 ? slot.length : slot.indexOf(0)
-  if (slot.subarray(end).some((byte, i, rest) => byte !== 0 && !(byte === 0x2c && rest.subarray(i + 1).every((after) => after === 0))))
+  if (
+    slot
+      .subarray(end)
+      .some((byte, i, rest) => byte !== 0 && !(byte === 0x2c && rest.subarray(i + 1).every((after) => after === 0)))
+  )
     return null
   try {
     const text = decoder.decode(slot.subarray(0, end)).replace(/,$/, '')

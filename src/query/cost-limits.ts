@@ -23,5 +23,8 @@ export function lowerLimits(ceilings: CostLimits, asked: CostLimits, timeoutMs: 
 function lower(name: string, asked: number, ceiling: number, print: (value: number) => string): number {
   if (asked === 0) return ceiling
   if (ceiling === 0 || asked <= ceiling) return asked
-  throw new PromhiveError('BAD_REQUEST', `requested ${name} of ${print(asked)} exceeds the server limit of ${print(ceiling)}`)
+  throw new PromhiveError(
+    'BAD_REQUEST',
+    `requested ${name} of ${print(asked)} exceeds the server limit of ${print(ceiling)}`,
+  )
 }

@@ -1,4 +1,5 @@
-// Metrics of --enable-feature=query-cost: the cost of queries, and the number of queries that were refused because of it.
+// Metrics of --enable-feature=query-cost: the cost of queries, and the number of queries that were refused because of
+// it.
 import { PromhiveError } from '../base/errors.ts'
 import type { HistogramMetric, MetricsRegistry, Numbers } from '../base/metrics.ts'
 import type { CostLimits } from './cost-limits.ts'
@@ -22,7 +23,11 @@ export class CostMetrics {
       'The number of series touched by a query (per-selector sum, an upper bound on distinct series).',
       powersOfFour(1),
     )
-    this.#read = metrics.histogram('prometheus_engine_query_samples_read', 'The number of samples read by a query.', powersOfFour(100))
+    this.#read = metrics.histogram(
+      'prometheus_engine_query_samples_read',
+      'The number of samples read by a query.',
+      powersOfFour(100),
+    )
   }
 
   answered({ read, series }: Pick<SampleCounts, 'read' | 'series'>): void {

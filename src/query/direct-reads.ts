@@ -1,4 +1,5 @@
-// The fast path of a node whose single storage worker has all series: a lone node, or a node of a hive with a replica of every shard.
+// The fast path of a node whose single storage worker has all series: a lone node, or a node of a hive with a replica
+// of every shard.
 import { PromhiveError } from '../base/errors.ts'
 import { releasePages } from '../base/memory/shared-pages.ts'
 import { reservationOf } from '../base/query-memory/reservation.ts'
@@ -33,7 +34,12 @@ export function replicaReads(workers: StorageWorkers, holders: SeriesHolders): D
           releasePages(response.data)
           if (!response.isLast) await workers.request(0, operations.queryDrop, { id: reservationOf(signal)!.slot })
         }
-        if (signal.aborted || !(thrown instanceof PromhiveError) || !['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(thrown.code)) throw thrown
+        if (
+          signal.aborted ||
+          !(thrown instanceof PromhiveError) ||
+          !['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(thrown.code)
+        )
+          throw thrown
         return null
       }
     },

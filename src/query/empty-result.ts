@@ -1,5 +1,5 @@
-// Explains why an expression has no result, for panels, the query page and backtests. Queries find its innermost empty part. If that is a
-// selector, it gets the same diagnosis as in a rule.
+// Explains why an expression has no result, for panels, the query page and backtests. Queries find its innermost empty
+// part. If that is a selector, it gets the same diagnosis as in a rule.
 import type { QueryDiagnosis } from '../../protocols/http/diagnosis.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { Binary, Expr, VectorSelector } from '../promql/ast.ts'
@@ -12,7 +12,10 @@ import type { Selector, StoredSeries } from '../rules/selectors/stored-series.ts
 
 export type EmptyResultDependencies = Readonly<{
   timeMs: number
-  /** The first value of an instant query at that time. Rejects if samples are missing, which would look like absent series. */
+  /**
+   * The first value of an instant query at that time. Rejects if samples are missing, which would look like absent
+   * series.
+   */
   valueOf: (query: string) => Promise<number | undefined>
   /** The series of the present. */
   stored: StoredSeries
@@ -23,7 +26,16 @@ export type EmptyResultDependencies = Readonly<{
 const queriesMax = 40
 const comparisons = new Set(['==', '!=', '>', '<', '>=', '<='])
 /** Functions that have no result for a single sample. */
-const needTwoSamples = new Set(['rate', 'irate', 'increase', 'delta', 'idelta', 'deriv', 'predict_linear', 'double_exponential_smoothing'])
+const needTwoSamples = new Set([
+  'rate',
+  'irate',
+  'increase',
+  'delta',
+  'idelta',
+  'deriv',
+  'predict_linear',
+  'double_exponential_smoothing',
+])
 
 const isSeries = (expr: Expr): boolean => ['vector', 'matrix'].includes(valueType(expr))
 const filter = (message: string): QueryDiagnosis => ({ cause: 'filter', message })
@@ -48,10 +60,20 @@ export class EmptyResult {
       if (inner !== null) return inner
     }
     if (expr.kind === 'binary') return this.#ofBinary(expr, inputs)
-    const range = valueType(expr) === 'matrix' ? expr : expr.kind === 'call' && needTwoSamples.has(expr.func) ? inputs[0] : undefined
+    const range =
+      valueType(expr) === 'matrix'
+        ? expr
+        : expr.kind === 'call' && needTwoSamples.has(expr.func)
+          ? inputs[0]
+          : undefined
     if (range !== undefined)
-      return { cause: 'range', message: `${printExpr(range)} has too few samples. A range should cover at least two scrapes.` }
-    return filter(`All its selectors have series, but ${expr.kind === 'call' ? expr.func : printExpr(expr)} returns none.`)
+      return {
+        cause: 'range',
+        message: `${printExpr(range)} has too few samples. A range should cover at least two scrapes.`,
+      }
+    return filter(
+      `All its selectors have series, but ${expr.kind === 'call' ? expr.func : printExpr(expr)} returns none.`,
+    )
   }
 
   async #ofSelector({ matchers, offset }: VectorSelector): Promise<QueryDiagnosis> {
@@ -62,7 +84,10 @@ export class EmptyResult {
     const { message, lastSampleMs } = isCurrent
       ? { message: `${text} has ended.`, lastSampleMs: await stored.lastSampleMs(selector) }
       : await diagnose(stored, selector)
-    if ((isCurrent && (await stored.existsAt(selector, stored.nowMs))) || (await stored.hasSamples(selector, timeMs - msOf(offset) + 1)))
+    if (
+      (isCurrent && (await stored.existsAt(selector, stored.nowMs))) ||
+      (await stored.hasSamples(selector, timeMs - msOf(offset) + 1))
+    )
       return { cause: 'selector', message: `${text} has no sample at this time, but has later ones.` }
     return { cause: 'selector', message, ...(lastSampleMs !== null && { lastSampleMs }) }
   }
@@ -70,12 +95,14 @@ export class EmptyResult {
   /** @param inputs the operands that are vectors. All of them have series. */
   async #ofBinary(expr: Binary, inputs: readonly Expr[]): Promise<QueryDiagnosis> {
     const operator = printOperator(expr)
-    if (expr.op === 'unless') return filter(`Every series on the left of ${operator} has a match on the right, which removes it.`)
+    if (expr.op === 'unless')
+      return filter(`Every series on the left of ${operator} has a match on the right, which removes it.`)
     if (inputs.length === 1) {
       const [count, min, max] = await Promise.all(['count', 'min', 'max'].map((op) => this.#aggregate(op, inputs[0]!)))
       const [low, high] = [min, max].map((value = NaN) => String(Number(value.toPrecision(6))))
       const values = low === high ? `the value is ${low}` : `values are from ${low} to ${high}`
-      const condition = inputs[0] === expr.left ? `${operator} ${printExpr(expr.right)}` : `${printExpr(expr.left)} ${operator}`
+      const condition =
+        inputs[0] === expr.left ? `${operator} ${printExpr(expr.right)}` : `${printExpr(expr.left)} ${operator}`
       return filter(`${printExpr(inputs[0]!)} has ${count} series, and none passes ${condition}: ${values}.`)
     }
     if (comparisons.has(expr.op) && (await this.#aggregate('count', { ...expr, returnBool: true })) !== undefined)
@@ -85,7 +112,10 @@ export class EmptyResult {
   }
 
   async #aggregate(op: string, expr: Expr): Promise<number | undefined> {
-    if (++this.#queries > queriesMax) throw new PromhiveError('TOO_LARGE', `cannot examine more than ${queriesMax} parts of an expression`)
-    return this.#deps.valueOf(`${op}(${valueType(expr) === 'matrix' ? `last_over_time(${printExpr(expr)})` : printExpr(expr)})`)
+    if (++this.#queries > queriesMax)
+      throw new PromhiveError('TOO_LARGE', `cannot examine more than ${queriesMax} parts of an expression`)
+    return this.#deps.valueOf(
+      `${op}(${valueType(expr) === 'matrix' ? `last_over_time(${printExpr(expr)})` : printExpr(expr)})`,
+    )
   }
 }

@@ -50,7 +50,10 @@ export class Explanation {
     for (const [i, { operands }] of (leaf.pushdown?.operations ?? []).entries())
       for (const operand of operands)
         if (operand !== null && !(operand instanceof Float64Array))
-          this.#sent.set(chain!.links[i]!.node, { series: operand.vector.length * workers, bytes: encodePeerMessage(operand).length * workers }) // prettier-ignore
+          this.#sent.set(chain!.links[i]!.node, {
+            series: operand.vector.length * workers,
+            bytes: encodePeerMessage(operand).length * workers,
+          })
   }
 
   /** @param tasks none if the query has not run in stages. */
@@ -60,25 +63,41 @@ export class Explanation {
     for (const { index, chain, kept } of tasks) {
       if (kept !== null) add(kept.node, { reason: reasons[kept.reason] })
       if (chain === null) continue
-      const nodes = [...chain.links, ...(chain.top === null ? [] : [chain.top])].map(({ node }) => node).filter((node) => !isCheck(node))
-      for (const node of nodes) add(node, { runsOn: 'shards', ...(this.#sent.has(node) && { toShards: this.#sent.get(node)! }) })
+      const nodes = [...chain.links, ...(chain.top === null ? [] : [chain.top])]
+        .map(({ node }) => node)
+        .filter((node) => !isCheck(node))
+      for (const node of nodes)
+        add(node, { runsOn: 'shards', ...(this.#sent.has(node) && { toShards: this.#sent.get(node)! }) })
       add(nodes.at(-1)!, { toCoordinator: this.#received.get(index)! })
     }
     const describe = (node: Node): PlanNode => {
       if (node.kind === 'constant' || isCheck(node)) return describe(childrenOf(node)[0]!)
       if (node.kind !== 'leaf')
-        return { operation: operationOf(node), runsOn: 'coordinator', inputs: inputsOf(node).map(describe), ...details.get(node) }
+        return {
+          operation: operationOf(node),
+          runsOn: 'coordinator',
+          inputs: inputsOf(node).map(describe),
+          ...details.get(node),
+        }
       const { leaf, params } = this.#plan.leaves[node.leaf]!
       const toCoordinator = (tasks[node.leaf]?.chain ?? null) === null ? this.#received.get(node.leaf) : undefined
-      return { ...this.#leafNode(leaf, node.part, params.map(describe)), ...(toCoordinator !== undefined && { toCoordinator }) }
+      return {
+        ...this.#leafNode(leaf, node.part, params.map(describe)),
+        ...(toCoordinator !== undefined && { toCoordinator }),
+      }
     }
     return { root: describe(this.#plan.root), ...this.#totals }
   }
 
   #leafNode({ span, work, operations = [], aggregates }: Leaf, part: number, params: readonly PlanNode[]): PlanNode {
-    const onShards = (operation: string, inputs: readonly PlanNode[]): PlanNode => ({ operation, runsOn: 'shards', inputs })
+    const onShards = (operation: string, inputs: readonly PlanNode[]): PlanNode => ({
+      operation,
+      runsOn: 'shards',
+      inputs,
+    })
     let node = onShards(this.#query.slice(span.from, span.to), [])
-    if (work.kind === 'range') node = onShards(`${work.call.func}[${printDuration(work.call.rangeMs)}]`, [...params, node])
+    if (work.kind === 'range')
+      node = onShards(`${work.call.func}[${printDuration(work.call.rangeMs)}]`, [...params, node])
     else if (work.kind === 'lookback' && work.mode === 'time') node = onShards('timestamp', [node])
     else if (work.kind === 'lookback' && work.mode === 'startTime') node = onShards('start_timestamp', [node])
     for (const operation of operations) node = onShards(rowOperationText(operation), [node])

@@ -1,8 +1,8 @@
 // Serves lists of label names, label values and series, on a node with a single storage worker.
 //
-// Browsers request all label names and values on every page load and keystroke, so responses without selectors are cached. They stay valid
-// until a series is added or removed, which the worker signals by a counter in shared memory. Cached responses therefore do not wait while
-// the worker is busy with queries.
+// Browsers request all label names and values on every page load and keystroke, so responses without selectors are
+// cached. They stay valid until a series is added or removed, which the worker signals by a counter in shared memory.
+// Cached responses therefore do not wait while the worker is busy with queries.
 import type { Cancellation } from '../base/cancel.ts'
 import type { StorageWorkers } from '../storage/main/workers.ts'
 import { operations, type Holds, type ListResponse, type ListRequest } from '../storage/shared/operations.ts'
@@ -20,9 +20,13 @@ export class LabelLists {
     this.#workers = workers
   }
 
-  /** Null if there are several workers by now. The caller has to call `releasePages` with the data when the response has been sent. */
+  /**
+   * Null if there are several workers by now. The caller has to call `releasePages` with the data when the response has
+   * been sent.
+   */
   async request(request: ListRequest, signal: Cancellation): Promise<ListResponse | null> {
-    if (request.matchers.length > 0 || request.kind === 'series') return this.#workers.requestOnly(operations.listed, request, signal)
+    if (request.matchers.length > 0 || request.kind === 'series')
+      return this.#workers.requestOnly(operations.listed, request, signal)
     const key = `${request.kind} ${request.limit} ${request.name}`
     const kept = this.#kept.get(key)
     if (kept !== undefined) {
@@ -30,7 +34,8 @@ export class LabelLists {
       this.#kept.delete(key)
     }
     const response = await this.#workers.requestOnly(operations.listed, request, signal)
-    // Only small responses are cached: the worker has copied them, while larger ones are in shared pages that it will reuse
+    // Only small responses are cached: the worker has copied them, while larger ones are in shared pages that it will
+    // reuse
     if (response === null || response.holds === null || response.data.length !== 1) return response
     const { buffer, length } = response.data[0]!
     if (!(buffer instanceof ArrayBuffer) || length > responseBytesMax) return response
@@ -40,6 +45,12 @@ export class LabelLists {
   }
 
   #holds({ stamp, startAfter, startUntil, endFrom, endBefore }: Holds, { startMs, endMs }: ListRequest): boolean {
-    return startMs > startAfter && startMs <= startUntil && endMs >= endFrom && endMs < endBefore && stamp === this.#workers.labelStamp(0)
+    return (
+      startMs > startAfter &&
+      startMs <= startUntil &&
+      endMs >= endFrom &&
+      endMs < endBefore &&
+      stamp === this.#workers.labelStamp(0)
+    )
   }
 }

@@ -1,5 +1,6 @@
-// The query log (`global.query_log_file`): a line of JSON for each query, in the format of Prometheus 3. A reload opens the file again, so
-// that rotated files work. Writing never delays a query. Lines that the disk cannot take are dropped and counted.
+// The query log (`global.query_log_file`): a line of JSON for each query, in the format of Prometheus 3. A reload opens
+// the file again, so that rotated files work. Writing never delays a query. Lines that the disk cannot take are dropped
+// and counted.
 import type { Logger } from '../base/logger.ts'
 import type { MetricsRegistry, Numbers } from '../base/metrics.ts'
 import { alertTimeText } from '../notifier/payload.ts'
@@ -8,7 +9,12 @@ import type { LineFile, OpenLineFile } from '../ports/line-file.ts'
 import type { QueryOrigin } from '../rules/querying.ts'
 import type { SampleCounts } from '../storage/shared/query-protocol.ts'
 
-export type QueryLogDependencies = Readonly<{ clock: Clock; logger: Logger; metrics: MetricsRegistry; open: OpenLineFile }>
+export type QueryLogDependencies = Readonly<{
+  clock: Clock
+  logger: Logger
+  metrics: MetricsRegistry
+  open: OpenLineFile
+}>
 
 /** A query that has ended. */
 export type LoggedQuery = Readonly<{
@@ -37,7 +43,10 @@ export class QueryLog {
   constructor(deps: QueryLogDependencies) {
     this.#deps = deps
     this.#enabled = deps.metrics.gauge('prometheus_engine_query_log_enabled', 'State of the query log.')
-    this.#failures = deps.metrics.counter('prometheus_engine_query_log_failures_total', 'The number of query log failures.')
+    this.#failures = deps.metrics.counter(
+      'prometheus_engine_query_log_failures_total',
+      'The number of query log failures.',
+    )
   }
 
   get isOn(): boolean {
@@ -73,12 +82,16 @@ export class QueryLog {
 }
 
 /** Formats a line with the members in Prometheus' order. Without a trace, its identifiers are zeros. */
-function lineOf({ query, startMs, endMs, stepMs, error, timings, samples, origin }: LoggedQuery, nowMs: number): string {
+function lineOf(
+  { query, startMs, endMs, stepMs, error, timings, samples, origin }: LoggedQuery,
+  nowMs: number,
+): string {
   const { span, unsynced: _, ...requester } = origin ?? {}
   const { queuedMs, prepareMs, evalMs, sortMs } = timings
   const evaluatedMs = prepareMs + evalMs + sortMs
   const { total, read, peak, series, perStep } = samples
-  const points = (counts: Float64Array): [number, number][] => Array.from(counts, (count, k) => [(startMs + k * stepMs) / 1000, count])
+  const points = (counts: Float64Array): [number, number][] =>
+    Array.from(counts, (count, k) => [(startMs + k * stepMs) / 1000, count])
   return JSON.stringify({
     time: alertTimeText(nowMs).replace(/\.?0+Z$/, 'Z'),
     level: 'INFO',

@@ -1,4 +1,5 @@
-// Divides an expression into the parts from which it is calculated, so that people can see which part is empty or large.
+// Divides an expression into the parts from which it is calculated, so that people can see which part is empty or
+// large.
 import type { QueryPart, QueryParts } from '../../protocols/http/query-parts.ts'
 import type { Expr } from '../promql/ast.ts'
 import { valueType } from '../promql/check.ts'
@@ -30,7 +31,10 @@ function partOf(expr: Expr, counted: (text: string) => string): QueryPart {
     case 'call':
       return part(expr.func, expr.args)
     case 'aggregate':
-      return part(withConstants(printAggregateHead(expr).trim(), expr.param), expr.param === null ? [expr.expr] : [expr.param, expr.expr])
+      return part(
+        withConstants(printAggregateHead(expr).trim(), expr.param),
+        expr.param === null ? [expr.expr] : [expr.param, expr.expr],
+      )
     case 'binary':
       return part(withConstants(printOperator(expr), expr.right), [expr.left, expr.right])
   }
@@ -40,7 +44,14 @@ function partOf(expr: Expr, counted: (text: string) => string): QueryPart {
 const withConstants = (name: string, beside: Expr | null): string =>
   beside?.kind === 'number' || beside?.kind === 'string' ? `${name} ${printExpr(beside)}` : name
 
-const mirrored: Readonly<Record<string, string>> = { '>': '<', '<': '>', '>=': '<=', '<=': '>=', '==': '==', '!=': '!=' }
+const mirrored: Readonly<Record<string, string>> = {
+  '>': '<',
+  '<': '>',
+  '>=': '<=',
+  '<=': '>=',
+  '==': '==',
+  '!=': '!=',
+}
 
 function comparisonOf(expr: Expr): QueryParts['comparison'] {
   if (expr.kind === 'paren') return comparisonOf(expr.expr)
@@ -48,7 +59,8 @@ function comparisonOf(expr: Expr): QueryParts['comparison'] {
   const left = numberOf(expr.left)
   const right = numberOf(expr.right)
   if (right !== null && left === null) return { text: printExpr(expr.left), operator: expr.op, threshold: right }
-  if (left !== null && right === null) return { text: printExpr(expr.right), operator: mirrored[expr.op]!, threshold: left }
+  if (left !== null && right === null)
+    return { text: printExpr(expr.right), operator: mirrored[expr.op]!, threshold: left }
   return null
 }
 

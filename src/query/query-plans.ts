@@ -1,5 +1,5 @@
-// Parses and plans the queries of a storage worker. Dashboards and rules repeat their queries, so syntax trees are cached, and for rules
-// also plans.
+// Parses and plans the queries of a storage worker. Dashboards and rules repeat their queries, so syntax trees are
+// cached, and for rules also plans.
 import { PromhiveError } from '../base/errors.ts'
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import type { Expr } from '../promql/ast.ts'
@@ -23,20 +23,28 @@ export function planOf(request: QueryRequest, poll: () => void, slices = 1): Pla
   if (known !== undefined && known.options === options) return movedPlan(known.plan, request.startMs)
   const key = `${Number(promql.experimentalFunctions)}${Number(promql.binopFillModifiers)}${query}`
   const expr = trees.get(key) ?? parsed(request)
-  const made = plan(external === undefined ? expr : withExternalLabels(expr, external.labels, new Set(external.hidden)), {
-    startMs: request.startMs,
-    endMs: request.endMs,
-    stepMs: request.stepMs,
-    lookbackMs,
-    defaultSubqueryStepMs: request.defaultSubqueryStepMs,
-    plainLeaves: plainLeaves === true,
-    features: promql,
-    scope,
-    slices,
-    poll,
-  })
+  const made = plan(
+    external === undefined ? expr : withExternalLabels(expr, external.labels, new Set(external.hidden)),
+    {
+      startMs: request.startMs,
+      endMs: request.endMs,
+      stepMs: request.stepMs,
+      lookbackMs,
+      defaultSubqueryStepMs: request.defaultSubqueryStepMs,
+      plainLeaves: plainLeaves === true,
+      features: promql,
+      scope,
+      slices,
+      poll,
+    },
+  )
   if (options !== null && known === undefined && made.isMovable)
-    threadCaches.compiled.keep(rulePlans, query, { options, plan: made }, query.length * bytesPerCharacter.plan + options.length)
+    threadCaches.compiled.keep(
+      rulePlans,
+      query,
+      { options, plan: made },
+      query.length * bytesPerCharacter.plan + options.length,
+    )
   else if (!trees.has(key)) threadCaches.compiled.keep(trees, key, expr, query.length * bytesPerCharacter.tree)
   return made
 }

@@ -1,6 +1,6 @@
-// Admits the queries of this node, a limited number at a time and each with a deadline, and runs them in the storage workers, next to the
-// data. With several workers, a hive, remote read or a bucket, a query runs in stages: its leaves (the parts that read samples) go to all
-// sources (queryable.ts), and one worker combines their results.
+// Admits the queries of this node, a limited number at a time and each with a deadline, and runs them in the storage
+// workers, next to the data. With several workers, a hive, remote read or a bucket, a query runs in stages: its leaves
+// (the parts that read samples) go to all sources (queryable.ts), and one worker combines their results.
 //
 //   query ─▶ memory (memory-queue.ts) ─▶ slot (query-slots.ts) ─▶ storage worker: parse, plan, leaves, evaluate, write JSON ─▶ bytes
 import type { QueryPlan } from '../../protocols/http/query-plan.ts'
@@ -77,7 +77,10 @@ export type QueryServiceOptions = Readonly<{
 
 export type QueryAnswer = Readonly<{
   data: readonly Uint8Array[]
-  /** Only with `isStreamed`: the bytes that follow `data`; then the memory of a large response, which the caller must release. */
+  /**
+   * Only with `isStreamed`: the bytes that follow `data`; then the memory of a large response, which the caller must
+   * release.
+   */
   rest?: AsyncIterable<Uint8Array>
   hold?: ResponseHold
   truncated: boolean
@@ -108,7 +111,10 @@ export type QueryInput = Readonly<{
   origin: Readonly<{ clientIp: string; method: string; path: string; span?: Span | null }>
 }>
 
-/** Records one part of a query's duration in the two metrics that show it. The series of the histogram appears with the first query. */
+/**
+ * Records one part of a query's duration in the two metrics that show it. The series of the histogram appears with the
+ * first query.
+ */
 class Slice {
   readonly #duration: ReturnType<SummaryMetric['labels']>
   readonly #histograms: HistogramMetric
@@ -151,9 +157,19 @@ export class QueryService {
     this.#slots = new QuerySlots(options.active, options.clock)
     this.#tenantSlots = { rules: new TenantSlots(options.clock), clients: new TenantSlots(options.clock) }
     const { metrics } = options
-    this.#active = metrics.gauge('prometheus_engine_queries', 'The current number of queries being executed or waiting.')
-    metrics.gauge('prometheus_engine_queries_concurrent_max', 'The max number of concurrent queries.').set(options.concurrencyMax)
-    const durations = metrics.summary('prometheus_engine_query_duration_seconds', 'Query timings', [0.5, 0.9, 0.99], ['slice'])
+    this.#active = metrics.gauge(
+      'prometheus_engine_queries',
+      'The current number of queries being executed or waiting.',
+    )
+    metrics
+      .gauge('prometheus_engine_queries_concurrent_max', 'The max number of concurrent queries.')
+      .set(options.concurrencyMax)
+    const durations = metrics.summary(
+      'prometheus_engine_query_duration_seconds',
+      'Query timings',
+      [0.5, 0.9, 0.99],
+      ['slice'],
+    )
     const histograms = metrics.histogram(
       'prometheus_engine_query_duration_histogram_seconds',
       'The duration of various parts of PromQL query execution.',
@@ -184,7 +200,11 @@ export class QueryService {
 
   async instant(query: QueryInput & Readonly<{ timeMs: number }>, signal: Cancellation): Promise<QueryAnswer> {
     const range = { startMs: query.timeMs, endMs: query.timeMs, stepMs: 0 }
-    return this.#forClient<QueryResponse>(await this.#withEstimate(this.#request(query, range, 'json'), query, signal), query, signal)
+    return this.#forClient<QueryResponse>(
+      await this.#withEstimate(this.#request(query, range, 'json'), query, signal),
+      query,
+      signal,
+    )
   }
 
   async range(
@@ -195,7 +215,10 @@ export class QueryService {
     return this.#forClient<QueryResponse>(await this.#withEstimate(request, query, signal), query, signal)
   }
 
-  /** Estimates what a query would read, from a few series of each selector. @param range stepMs is 0 for an instant query. */
+  /**
+   * Estimates what a query would read, from a few series of each selector.
+   * @param range stepMs is 0 for an instant query.
+   */
   async cost(
     query: QueryInput,
     range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
@@ -206,7 +229,10 @@ export class QueryService {
     return { estimate: cost, warnings }
   }
 
-  /** Evaluates a query, and returns where its operations have run instead of its result. @param range stepMs is 0 for an instant query. */
+  /**
+   * Evaluates a query, and returns where its operations have run instead of its result.
+   * @param range stepMs is 0 for an instant query.
+   */
   async explain(
     query: QueryInput,
     range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
@@ -234,7 +260,9 @@ export class QueryService {
     return vectorOf(await this.#run<VectorResponse>(this.#ruleRequest(expr, timeMs, origin, scope), origin, signal))
   }
 
-  /** See BatchFunction. The queries share one slot, one reservation of memory, and their requests to workers and nodes. */
+  /**
+   * See BatchFunction. The queries share one slot, one reservation of memory, and their requests to workers and nodes.
+   */
   async ruleBatch(
     batch: readonly string[],
     timeMs: number,
@@ -248,9 +276,21 @@ export class QueryService {
   }
 
   #ruleRequest(query: string, timeMs: number, origin: QueryOrigin | null, scope?: readonly Matcher[]): QueryRequest {
-    const input = { query, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
+    const input = {
+      query,
+      timeoutMs: null,
+      limit: 0,
+      lookbackMs: null,
+      stats: 'none',
+      useStartTimestamps: null,
+      cost: null,
+    } as const
     const range = { startMs: timeMs, endMs: timeMs, stepMs: 0 }
-    return this.#request({ ...input, ...(scope && { scope }), bucket: { isRule: !isOfClient(origin) } }, range, 'vector')
+    return this.#request(
+      { ...input, ...(scope && { scope }), bucket: { isRule: !isOfClient(origin) } },
+      range,
+      'vector',
+    )
   }
 
   /** For rules: the newest float of each matching series in the range, which may be a staleness marker. */
@@ -300,7 +340,10 @@ export class QueryService {
       estimate: null,
       defaultSubqueryStepMs: options.evaluationIntervalMs(),
       plainLeaves: options.hasOlderNodes?.() === true,
-      promql: input.useStartTimestamps === null ? options.promql : { ...options.promql, useStartTimestamps: input.useStartTimestamps },
+      promql:
+        input.useStartTimestamps === null
+          ? options.promql
+          : { ...options.promql, useStartTimestamps: input.useStartTimestamps },
       queuedMs: 0,
       ...(input.bucket !== undefined && { bucket: input.bucket }),
     }
@@ -331,7 +374,11 @@ export class QueryService {
   }
 
   /** Runs the query when there is memory and a concurrency slot for it, and records how it went. */
-  async #run<T extends FinalResponse>(request: QueryRequest, origin: QueryOrigin | null, signal: Cancellation): Promise<T> {
+  async #run<T extends FinalResponse>(
+    request: QueryRequest,
+    origin: QueryOrigin | null,
+    signal: Cancellation,
+  ): Promise<T> {
     const { clock, workers } = this.#options
     const receivedMs = clock.monotonicMs()
     const priority = priorityOf(request, origin)
@@ -344,13 +391,18 @@ export class QueryService {
     this.#active.inc()
     try {
       if (quotas.length > 0) {
-        leaveTenants = await this.#tenantSlots[priority === priorities.rule ? 'rules' : 'clients'].enter(quotas, request.timeoutMs, signal)
+        leaveTenants = await this.#tenantSlots[priority === priorities.rule ? 'rules' : 'clients'].enter(
+          quotas,
+          request.timeoutMs,
+          signal,
+        )
         demand.timeoutMs -= clock.monotonicMs() - receivedMs
       }
       const response = await workers.queryMemory.run(demand, async (reservation) => {
         const leftMs = (): number => request.timeoutMs - (clock.monotonicMs() - receivedMs)
         const leave =
-          this.#slots.tryEnter(request.query, priority) ?? (await this.#slots.wait(request.query, priority, leftMs(), reservation))
+          this.#slots.tryEnter(request.query, priority) ??
+          (await this.#slots.wait(request.query, priority, leftMs(), reservation))
         entered = clock.monotonicMs()
         const attempt = { ...request, queuedMs: queued(), timeoutMs: request.timeoutMs - queued() }
         return this.#respond<T>(attempt, leave, reservation, origin).catch((thrown: unknown) => {
@@ -384,7 +436,12 @@ export class QueryService {
         const evalMs = clock.monotonicMs() - entered
         this.#log(request, origin, messageOf(thrown), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 }, noSamples)
         if (origin?.span)
-          traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), { queuedMs, prepareMs: 0, evalMs, sortMs: 0 })
+          traceQuery(origin.span, request.query, receivedMs, clock.monotonicMs(), {
+            queuedMs,
+            prepareMs: 0,
+            evalMs,
+            sortMs: 0,
+          })
       }
       throw thrown
     } finally {
@@ -394,8 +451,8 @@ export class QueryService {
   }
 
   /**
-   * Settles with the response, or rejects on a disconnect or timeout. The work is then cancelled, and frees its slot and its memory once it
-   * has stopped.
+   * Settles with the response, or rejects on a disconnect or timeout. The work is then cancelled, and frees its slot
+   * and its memory once it has stopped.
    */
   #respond<T extends FinalResponse>(
     request: QueryRequest,
@@ -404,7 +461,8 @@ export class QueryService {
     origin: QueryOrigin | null,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
-      const canceled = (): void => reject(new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
+      const canceled = (): void =>
+        reject(new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation'))
       // After its deadline, the worker may be busy with other queries, and the caller must not wait for that
       const timer = this.#options.clock.after(request.timeoutMs, () => {
         reject(new PromhiveError('QUERY_TIMEOUT', 'query timed out in expression evaluation'))
@@ -422,7 +480,11 @@ export class QueryService {
       this.#evaluate<T>(request, reservation, origin).then(
         (response) => {
           if (!reservation.aborted)
-            resolve(request.isStreamed === true && isLarge(response) ? { ...response, hold: reservation.keepForResponse() } : response)
+            resolve(
+              request.isStreamed === true && isLarge(response)
+                ? { ...response, hold: reservation.keepForResponse() }
+                : response,
+            )
           else if ('data' in response) releasePages(response.data)
           end()
         },
@@ -446,14 +508,16 @@ export class QueryService {
   }
 
   /**
-   * A single worker runs the whole query. Of several workers, one coordinates, and all run the leaves, stage by stage. Workers take turns
-   * as coordinators.
+   * A single worker runs the whole query. Of several workers, one coordinates, and all run the leaves, stage by stage.
+   * Workers take turns as coordinators.
    */
   async #evaluate<T>({ scope, ...request }: QueryRequest, signal: Reservation, origin: QueryOrigin | null): Promise<T> {
     const queryable = withScope(withUnsynced(this.queryable, origin?.unsynced ?? []), scope)
     const direct = queryable.direct()
     const isolate = async (): Promise<Visibility> =>
-      this.#options.isolation?.(signal.rank.priority === priorities.rule ? request.startMs : undefined) ?? { isolation: [] }
+      this.#options.isolation?.(signal.rank.priority === priorities.rule ? request.startMs : undefined) ?? {
+        isolation: [],
+      }
     const read = new Read(signal, origin?.span ?? null)
     read.isOfRule = origin !== null && 'ruleGroup' in origin
     if (direct === null) return this.#inStages<T>(queryable, request, signal, read, isolate)
@@ -492,10 +556,17 @@ export class QueryService {
         const { isolation, index } = await isolating
         read.index = index
         const limits = { samplesMax, seriesMax, samplesReadMax, timeoutMs }
-        const leaves = { leaves: stage.leaves, starts: stage.starts, isolation, mayEncode: request.form === 'vector', request: limits }
+        const leaves = {
+          leaves: stage.leaves,
+          starts: stage.starts,
+          isolation,
+          mayEncode: request.form === 'vector',
+          request: limits,
+        }
         const { results, overlays, hidden } = await signal.handOver(() => queryable.leaves(leaves, request, read))
         read.check(request)
-        // Sources warn, and decide to read the bucket, for a whole stage. That must not affect the other queries of a batch.
+        // Sources warn, and decide to read the bucket, for a whole stage. That must not affect the other queries of a
+        // batch.
         canBatch &&= read.warnings.length + read.infos.length + overlays.length + hidden.length === 0
         if (!canBatch && request.batch !== undefined) return failedBatch as T
         if (signal.aborted) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
@@ -536,7 +607,10 @@ function isLarge(response: FinalResponse): boolean {
   return 'data' in response && (!response.isLast || response.data.length > 1 || response.data[0]!.length > 64 << 10)
 }
 
-/** Queries of console templates have the form `vector`, like those of rules, but get the priority of the client that requested them. */
+/**
+ * Queries of console templates have the form `vector`, like those of rules, but get the priority of the client that
+ * requested them.
+ */
 function priorityOf({ form }: QueryRequest, origin: QueryOrigin | null): Priority {
   return form === 'vector' && !isOfClient(origin) ? priorities.rule : priorities.client
 }

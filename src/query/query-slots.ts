@@ -1,5 +1,5 @@
-// Limits how many queries run at a time (--query.max-concurrency). Rules wait ahead of clients. They also have a few slots of their own,
-// because queries of clients can keep all others for minutes.
+// Limits how many queries run at a time (--query.max-concurrency). Rules wait ahead of clients. They also have a few
+// slots of their own, because queries of clients can keep all others for minutes.
 import type { Cancellation } from '../base/cancel.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { priorities, type Priority } from '../base/query-memory/pool.ts'
@@ -52,7 +52,9 @@ export class QuerySlots {
         resolve(leave)
       }
       const canceled = (): void => fail(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
-      const timer = this.#clock.after(timeoutMs, () => fail(new PromhiveError('QUERY_TIMEOUT', 'query timed out in query queue')))
+      const timer = this.#clock.after(timeoutMs, () =>
+        fail(new PromhiveError('QUERY_TIMEOUT', 'query timed out in query queue')),
+      )
       const waiter: Waiter = { query, priority, enter }
       this.#waiting.splice(this.#waiting.findLastIndex((other) => other.priority <= priority) + 1, 0, waiter)
       if (signal.aborted) canceled()

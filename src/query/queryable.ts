@@ -1,16 +1,30 @@
-// The interface through which all series are read. Each further source of samples wraps the previous ones, so that no reader has to know
-// which sources exist. src/server/prometheus/role-parts.ts composes them:
+// The interface through which all series are read. Each further source of samples wraps the previous ones, so that no
+// reader has to know which sources exist. src/server/prometheus/role-parts.ts composes them:
 //
 //   API, rules, backtests ─▶ tenant's scope ─▶ remote read ─▶ bucket ─▶ shards of this node, or of the hive
 //
-// Prometheus merges the series of equal sources (a fanout). That would move all samples to one thread, while leaves run next to the data
-// and return only results. So a wrapper either passes its samples down with the leaves, or replaces steps of the results.
+// Prometheus merges the series of equal sources (a fanout). That would move all samples to one thread, while leaves run
+// next to the data and return only results. So a wrapper either passes its samples down with the leaves, or replaces
+// steps of the results.
 import type { Cancellation } from '../base/cancel.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { Span } from '../base/span.ts'
 import type { Labels } from '../model/labels.ts'
-import type { ListRequest, ListResponse, Operations, RequestOf, ResponseOf, SelectRequest } from '../storage/shared/operations.ts'
-import type { BucketOptions, FinalResponse, LeavesRequest, ProvideRequest, QueryRequest } from '../storage/shared/query-protocol.ts'
+import type {
+  ListRequest,
+  ListResponse,
+  Operations,
+  RequestOf,
+  ResponseOf,
+  SelectRequest,
+} from '../storage/shared/operations.ts'
+import type {
+  BucketOptions,
+  FinalResponse,
+  LeavesRequest,
+  ProvideRequest,
+  QueryRequest,
+} from '../storage/shared/query-protocol.ts'
 import type { ReadIndex } from '../storage/shared/isolation.ts'
 import type { CardinalityRequest, CardinalityScope, HeadCardinality } from '../tsdb/head/cardinality.ts'
 
@@ -18,10 +32,16 @@ import type { CardinalityRequest, CardinalityScope, HeadCardinality } from '../t
 export type ListSelection = SelectRequest & Readonly<{ bucket?: BucketOptions; skipsBucket?: boolean }>
 export type LeafResults = Required<Omit<ProvideRequest, 'id'>>
 
-/** Sums over all heads, so a label pair counts once for each head that has it. The times are infinite if the heads are empty. */
+/**
+ * Sums over all heads, so a label pair counts once for each head that has it. The times are infinite if the heads are
+ * empty.
+ */
 type HeadTotals = Readonly<Record<'series' | 'labelPairs' | 'chunks' | 'minTimeMs' | 'maxTimeMs', number>>
 
-/** Reads that only the shards serve, like federation and remote read in Prometheus. Each series is in one of the responses. */
+/**
+ * Reads that only the shards serve, like federation and remote read in Prometheus. Each series is in one of the
+ * responses.
+ */
 type RawReads = {
   readonly [Name in 'latest' | 'lastFloats' | 'samples' | 'chunks' | 'exemplars']: (
     request: RequestOf<Operations[Name]>,
@@ -29,7 +49,10 @@ type RawReads = {
   ) => Promise<ResponseOf<Operations[Name]>[]>
 }
 
-/** Requests that one storage worker answers from start to end. They resolve with null if the response would need a warning. */
+/**
+ * Requests that one storage worker answers from start to end. They resolve with null if the response would need a
+ * warning.
+ */
 export interface DirectReads {
   query(query: QueryRequest, read: Read): Promise<FinalResponse | null>
   list(request: ListRequest, read: Read): Promise<ListResponse | null>
@@ -39,8 +62,8 @@ export interface Queryable extends RawReads {
   /** The fast path; null unless a single storage worker has everything. */
   direct(): DirectReads | null
   /**
-   * The time from which leaves may take over label functions and joins (a pushdown); Infinity if none may. A pushdown can run a leaf more
-   * than once, which is cheap only in the shards.
+   * The time from which leaves may take over label functions and joins (a pushdown); Infinity if none may. A pushdown
+   * can run a leaf more than once, which is cheap only in the shards.
    */
   pushdownFromMs(query: QueryRequest): Promise<number>
   /** Runs one stage of a query's leaves. */
@@ -50,8 +73,14 @@ export interface Queryable extends RawReads {
   /** Label names if `name` is null, or else the values of this label, in any order and possibly repeated. */
   labelTexts(name: string | null, selection: ListSelection, read: Read): Promise<readonly string[]>
   /** Counts series in each head. Throws UNAVAILABLE if a shard cannot be read. */
-  cardinality(request: CardinalityRequest & Readonly<{ scope: CardinalityScope }>, read: Read): Promise<HeadCardinality[]>
-  /** The time of the shards' oldest sample, and the totals of their heads. These are null if only some series may be read. */
+  cardinality(
+    request: CardinalityRequest & Readonly<{ scope: CardinalityScope }>,
+    read: Read,
+  ): Promise<HeadCardinality[]>
+  /**
+   * The time of the shards' oldest sample, and the totals of their heads. These are null if only some series may be
+   * read.
+   */
   statistics(): Promise<Readonly<{ oldestMs: number; totals: HeadTotals | null }>>
 }
 

@@ -1,5 +1,6 @@
-// Fetches a large response from a storage worker piece by piece, as fast as the client reads it. The worker keeps the result in columns and
-// writes the JSON of one piece at a time (response-writer.ts), so the whole text is never in memory.
+// Fetches a large response from a storage worker piece by piece, as fast as the client reads it. The worker keeps the
+// result in columns and writes the JSON of one piece at a time (response-writer.ts), so the whole text is never in
+// memory.
 import type { Reservation } from '../base/query-memory/reservation.ts'
 import { releasePages } from '../base/memory/shared-pages.ts'
 import type { StorageWorkers } from '../storage/main/workers.ts'
@@ -9,8 +10,9 @@ import { PromhiveError } from '../base/errors.ts'
 import { freeColumn } from '../base/short-lived-columns.ts'
 
 /**
- * Returns all bytes of a response whose first piece has arrived. Cancelling the reservation ends the stream and releases its pages.
- * The bytes are views of pages that the worker uses again, so the consumer must not lag behind by more than a megabyte.
+ * Returns all bytes of a response whose first piece has arrived. Cancelling the reservation ends the stream and
+ * releases its pages. The bytes are views of pages that the worker uses again, so the consumer must not lag behind by
+ * more than a megabyte.
  */
 export function responseStream(
   workers: StorageWorkers,
@@ -58,7 +60,10 @@ export function responseStream(
   })()
 }
 
-/** While all of its shared pages are in use, a worker writes to ordinary ones, which would wait for the garbage collector. */
+/**
+ * While all of its shared pages are in use, a worker writes to ordinary ones, which would wait for the garbage
+ * collector.
+ */
 function releasePiece(data: readonly Uint8Array[]): void {
   releasePages(data)
   for (const part of data) freeColumn(part)

@@ -1,4 +1,5 @@
-// Writes the JSON of a query's result in a storage worker, as a whole or in pieces that the main thread fetches (response-stream.ts).
+// Writes the JSON of a query's result in a storage worker, as a whole or in pieces that the main thread fetches
+// (response-stream.ts).
 import type { MemoryAccount } from '../base/query-memory/account.ts'
 import { sharedPageBytes, type SharedPages } from '../base/memory/shared-pages.ts'
 import type { JsonBytes } from '../model/json-bytes.ts'
@@ -21,12 +22,22 @@ export class ResponseWriter {
   #pieces = 0
   #pages = 0
 
-  /** @param write must pause when the budget asks for it. @param isStreamed false: the first piece is the whole response. */
-  constructor(pages: SharedPages, budget: Budget, memory: MemoryAccount, isStreamed: boolean, write: (out: JsonBytes) => Steps<void>) {
+  /**
+   * @param write must pause when the budget asks for it.
+   * @param isStreamed false: the first piece is the whole response.
+   */
+  constructor(
+    pages: SharedPages,
+    budget: Budget,
+    memory: MemoryAccount,
+    isStreamed: boolean,
+    write: (out: JsonBytes) => Steps<void>,
+  ) {
     this.#memory = memory
     this.#isStreamed = isStreamed
     this.#written = new WrittenResponse(pages, () => {
-      // Once the client has a part of the response, it is too late to wait for memory. The first page is the worker's own
+      // Once the client has a part of the response, it is too late to wait for memory. The first page is the worker's
+      // own
       if (this.#pieces === 0 && this.#pages > 0) memory.reserve(sharedPageBytes)
       if (++this.#pages > piecePages && isStreamed) budget.pauseSoon()
     })

@@ -1,8 +1,11 @@
-// Turns responses into the vectors of rules, with the costs by which rules are batched and their groups are spread over a hive.
+// Turns responses into the vectors of rules, with the costs by which rules are batched and their groups are spread over
+// a hive.
 import type { QueryVector } from '../rules/querying.ts'
 import type { SampleCounts, VectorResponse } from '../storage/shared/query-protocol.ts'
 
-/** In series: planning a query and sending its leaves take about as long as 500 of them, and 100 samples as long as one. */
+/**
+ * In series: planning a query and sending its leaves take about as long as 500 of them, and 100 samples as long as one.
+ */
 export function costOf({ series, total }: SampleCounts): number {
   return 500 + series + total / 100
 }
@@ -21,5 +24,13 @@ export function vectorOf({
   samples,
   canBatch = true,
 }: VectorResponse): QueryVector & Readonly<{ cost: number }> {
-  return { labels, values, warnings, canBatch, cost: costOf(samples), ...(histograms && { histograms }), ...(lacks && { lacks }) }
+  return {
+    labels,
+    values,
+    warnings,
+    canBatch,
+    cost: costOf(samples),
+    ...(histograms && { histograms }),
+    ...(lacks && { lacks }),
+  }
 }

@@ -37,7 +37,9 @@ export class RunningQueries {
     const others = this.#slowest.filter((one) => !isOld(one, nowMs))
     // A query that is repeated is listed once
     if (others.some((one) => one.query === known.query && one.tookMs >= tookMs)) return
-    this.#slowest = [...others.filter((one) => one.query !== known.query), known].sort((a, b) => b.tookMs - a.tookMs).slice(0, slowestMax)
+    this.#slowest = [...others.filter((one) => one.query !== known.query), known]
+      .sort((a, b) => b.tookMs - a.tookMs)
+      .slice(0, slowestMax)
   }
 
   list(nowMs: number): Readonly<{ running: readonly KnownQuery[]; slowest: readonly KnownQuery[] }> {

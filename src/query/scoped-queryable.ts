@@ -1,5 +1,6 @@
-// Restricts reads to the series of a tenant. It adds the scope to leaves and selectors: rewriting expressions would miss the series that
-// info() reads without naming them. Methods are listed one by one, so that a new one does not compile until it is restricted.
+// Restricts reads to the series of a tenant. It adds the scope to leaves and selectors: rewriting expressions would
+// miss the series that info() reads without naming them. Methods are listed one by one, so that a new one does not
+// compile until it is restricted.
 import type { Matcher } from '../model/matcher.ts'
 import { narrowedSelector, narrowedSelectors } from '../model/scope.ts'
 import type { RangeRequest, SelectRequest } from '../storage/shared/operations.ts'
@@ -8,7 +9,10 @@ import type { Queryable } from './queryable.ts'
 /** @param scope undefined: all series may be read. */
 export function withScope(inner: Queryable, scope: readonly Matcher[] | undefined): Queryable {
   if (scope === undefined) return inner
-  const one = <T extends RangeRequest>(request: T): T => ({ ...request, matchers: narrowedSelector(request.matchers, scope) })
+  const one = <T extends RangeRequest>(request: T): T => ({
+    ...request,
+    matchers: narrowedSelector(request.matchers, scope),
+  })
   const each = <T extends Pick<SelectRequest, 'matchers'>>(request: T): T => ({
     ...request,
     matchers: narrowedSelectors(request.matchers, scope),
@@ -30,7 +34,8 @@ export function withScope(inner: Queryable, scope: readonly Matcher[] | undefine
     labelTexts: (name, selection, read) => inner.labelTexts(name, each(selection), read),
     latest: (request, read) => inner.latest(each(request), read),
     // A query without selectors has no exemplars
-    exemplars: (request, read) => (request.matchers.length === 0 ? Promise.resolve([]) : inner.exemplars(each(request), read)),
+    exemplars: (request, read) =>
+      request.matchers.length === 0 ? Promise.resolve([]) : inner.exemplars(each(request), read),
     lastFloats: (request, read) => inner.lastFloats(one(request), read),
     samples: (request, read) => inner.samples(one(request), read),
     chunks: (request, read) => inner.chunks(one(request), read),

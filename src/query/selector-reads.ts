@@ -15,8 +15,8 @@ export function selectorReads(queryable: Queryable, signal: Cancellation): Serie
     labelTexts: (name, selection) => complete((read) => queryable.labelTexts(name, selection, read)),
     series: (selection) => complete((read) => queryable.series({ ...selection, isCheck: true }, read)),
     latest: async (selection) =>
-      (await complete((read) => queryable.latest({ ...selection, isCheck: true }, read))).flatMap(({ labels, times, values }) =>
-        labels.map((one, i) => ({ labels: one, timeMs: times[i]!, value: values[i]! })),
+      (await complete((read) => queryable.latest({ ...selection, isCheck: true }, read))).flatMap(
+        ({ labels, times, values }) => labels.map((one, i) => ({ labels: one, timeMs: times[i]!, value: values[i]! })),
       ),
   }
 }

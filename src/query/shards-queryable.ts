@@ -11,13 +11,20 @@ import type { Queryable, Read } from './queryable.ts'
 import type { StorageWorkers } from '../storage/main/workers.ts'
 import { loneReads, replicaReads } from './direct-reads.ts'
 
-export function shardsQueryable({ workers, holders }: Readonly<{ workers: StorageWorkers; holders: SeriesHolders }>): Queryable {
+export function shardsQueryable({
+  workers,
+  holders,
+}: Readonly<{ workers: StorageWorkers; holders: SeriesHolders }>): Queryable {
   const requestAll = async <Q, A>(operation: Operation<Q, A>, request: Q, gaps: Gaps, read: Read): Promise<A[]> => {
     const responses = await holders.requestAll(operation, request, read.signal, gaps, read.index)
     if (!gaps.isEmpty) read.note({ lacks: gaps.warnings() })
     return responses
   }
-  const stored = <Q extends Readonly<{ startMs: number }>, A>(operation: Operation<Q, A>, request: Q, read: Read): Promise<A[]> =>
+  const stored = <Q extends Readonly<{ startMs: number }>, A>(
+    operation: Operation<Q, A>,
+    request: Q,
+    read: Read,
+  ): Promise<A[]> =>
     requestAll(operation, request, new Gaps({ startMs: request.startMs, isOfRule: read.isOfRule }), read)
   const direct = holders === workers ? loneReads(workers) : replicaReads(workers, holders)
   return {
@@ -29,7 +36,11 @@ export function shardsQueryable({ workers, holders }: Readonly<{ workers: Storag
     direct: () => (workers.count === 1 && (holders === workers || holders.holdsAll?.() === true) ? direct : null),
     pushdownFromMs: async ({ plainLeaves }) => (plainLeaves === true ? Infinity : -Infinity),
     async leaves(stage, query, read) {
-      return { results: await requestAll(operations.runLeaves, stage, gapsOf(stage.leaves, query, read), read), overlays: [], hidden: [] }
+      return {
+        results: await requestAll(operations.runLeaves, stage, gapsOf(stage.leaves, query, read), read),
+        overlays: [],
+        hidden: [],
+      }
     },
     async series(selection, read) {
       const responses = await stored(operations.series, selection, read)
@@ -40,7 +51,9 @@ export function shardsQueryable({ workers, holders }: Readonly<{ workers: Storag
     },
     async labelTexts(name, selection, read) {
       const responses =
-        name === null ? stored(operations.labelNames, selection, read) : stored(operations.labelValues, { ...selection, name }, read)
+        name === null
+          ? stored(operations.labelNames, selection, read)
+          : stored(operations.labelValues, { ...selection, name }, read)
       return (await responses).flat()
     },
     cardinality({ scope, ...request }, { signal }) {
@@ -51,18 +64,27 @@ export function shardsQueryable({ workers, holders }: Readonly<{ workers: Storag
     },
     async statistics() {
       const statuses = await holders.requestAll(operations.status, null)
-      const total = (of: 'series' | 'labelPairs' | 'chunks'): number => statuses.reduce((sum, status) => sum + status[of], 0)
+      const total = (of: 'series' | 'labelPairs' | 'chunks'): number =>
+        statuses.reduce((sum, status) => sum + status[of], 0)
       const minTimeMs = smallest(statuses.map(({ minTime }) => minTime))
       const maxTimeMs = largest(statuses.map(({ maxTime }) => maxTime))
       return {
         oldestMs: smallest(statuses.flatMap(({ minTime, blocksFromMs }) => [minTime, blocksFromMs])),
-        totals: { series: total('series'), labelPairs: total('labelPairs'), chunks: total('chunks'), minTimeMs, maxTimeMs },
+        totals: {
+          series: total('series'),
+          labelPairs: total('labelPairs'),
+          chunks: total('chunks'),
+          minTimeMs,
+          maxTimeMs,
+        },
       }
     },
   }
 }
 
-/** Returns a collector for the data that the leaves cannot read. For a rule, a range is unreadable if any part of it is. */
+/**
+ * Returns a collector for the data that the leaves cannot read. For a rule, a range is unreadable if any part of it is.
+ */
 export function gapsOf(leaves: readonly Leaf[], { form }: QueryRequest, { isOfRule }: Read): Gaps {
   return new Gaps({
     isOfRule,

@@ -5,7 +5,10 @@ import type { QueryCost, QueryStats } from '../promql/engine.ts'
 
 type Timings = Readonly<{ queuedMs: number; prepareMs: number; evalMs: number; sortMs: number }>
 
-/** Appends `,"stats":{…}`. Includes single steps only if they were requested and the feature promql-per-step-stats is on. */
+/**
+ * Appends `,"stats":{…}`. Includes single steps only if they were requested and the feature promql-per-step-stats is
+ * on.
+ */
 export function writeStats(
   out: JsonBytes,
   stats: QueryStats,
@@ -36,7 +39,11 @@ export function writeStats(
 }
 
 /** Appends `,"cost":{…}`: the estimated and the actual cost of the query. */
-export function writeCost(out: JsonBytes, estimated: QueryCost, { seriesTouched, samplesRead, peakSamples }: QueryStats): void {
+export function writeCost(
+  out: JsonBytes,
+  estimated: QueryCost,
+  { seriesTouched, samplesRead, peakSamples }: QueryStats,
+): void {
   const actual = { seriesTouched, samplesRead, ...(peakSamples > 0 && { peakSamples }) }
   out.ascii(`,"cost":${JSON.stringify({ estimated, actual })}`)
 }

@@ -1,5 +1,5 @@
-// Limits how many queries of each tenant run at a time. A query waits here before it takes memory or one of the node's slots, so the
-// backlog of one tenant delays no other. A query for several tenants counts for each.
+// Limits how many queries of each tenant run at a time. A query waits here before it takes memory or one of the node's
+// slots, so the backlog of one tenant delays no other. A query for several tenants counts for each.
 import type { Cancellation } from '../base/cancel.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -31,7 +31,9 @@ export class TenantSlots {
       }
       const canceled = (): void => end(new PromhiveError('QUERY_CANCELED', 'query was canceled in query queue'))
       const why = `the tenant ${JSON.stringify(full.tenant)} is at its limit of ${full.queriesMax} concurrent queries`
-      const timer = this.#clock.after(timeoutMs, () => end(new PromhiveError('QUERY_TIMEOUT', `query timed out in query queue: ${why}`)))
+      const timer = this.#clock.after(timeoutMs, () =>
+        end(new PromhiveError('QUERY_TIMEOUT', `query timed out in query queue: ${why}`)),
+      )
       const waiter: Waiter = { quotas, enter: () => end(null) }
       this.#waiting.add(waiter)
       if (signal.aborted) canceled()

@@ -16,14 +16,19 @@ export function withUnsynced(inner: Queryable, unsynced: readonly TimedSamples[]
       const remote = stage.leaves.map(({ matchers, features, startMs, endMs }) => {
         const native = features.nativeAsClassic === true ? nativeMatchers(matchers) : null
         const selectors = [matchers, native].flatMap((selector) => (selector === null ? [] : new Scope(selector)))
-        return reversed.filter(({ timeMs }) => timeMs >= startMs && timeMs <= endMs).flatMap((samples) => selected(samples, selectors))
+        return reversed
+          .filter(({ timeMs }) => timeMs >= startMs && timeMs <= endMs)
+          .flatMap((samples) => selected(samples, selectors))
       })
       return inner.leaves({ ...stage, remote }, query, read)
     },
   }
 }
 
-function selected({ labels: all, values, histograms, timeMs }: TimedSamples, selectors: readonly Scope[]): RemoteColumns[] {
+function selected(
+  { labels: all, values, histograms, timeMs }: TimedSamples,
+  selectors: readonly Scope[],
+): RemoteColumns[] {
   const times = Float64Array.of(timeMs)
   return all.flatMap((labels, i) =>
     selectors.some((selector) => selector.includes(labels))

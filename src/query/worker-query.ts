@@ -1,5 +1,6 @@
-// Runs queries in a storage worker, from text to JSON. A single worker gets a query as one request. Otherwise one worker coordinates: it
-// plans the query, hands out its leaves (the parts that read samples) stage by stage, and evaluates the rest on their results.
+// Runs queries in a storage worker, from text to JSON. A single worker gets a query as one request. Otherwise one
+// worker coordinates: it plans the query, hands out its leaves (the parts that read samples) stage by stage, and
+// evaluates the rest on their results.
 //
 //   main ─queryStart─▶ coordinator ─leaves─▶ main ─runLeaves─▶ every worker ─results─▶ main ─queryProvide─▶ coordinator ─▶ … ─▶ response
 import type { WorkerState, WorkerResponse, Handlers, RequestContext } from '../storage/worker/state.ts'
@@ -70,7 +71,10 @@ const encodedBytesMax = 4 << 20
 const codec = msgpackCodec()
 
 type Timing = { startedMs: number; preparedMs: number; evaluatedMs: number }
-/** A query that this worker evaluates. It may span several requests: one for each stage, and one for each piece of the response. */
+/**
+ * A query that this worker evaluates. It may span several requests: one for each stage, and one for each piece of the
+ * response.
+ */
 type Coordinated = {
   /** The slot of its reservation, which only the queries of one batch share. */
   id: number
@@ -94,7 +98,10 @@ type Coordinated = {
   continues: boolean
   /** The number of its leaves in the current stage. */
   staged: number
-  /** The sparsity at which a leaf has stopped, while the next stage is the survey that decides on slices; otherwise null. */
+  /**
+   * The sparsity at which a leaf has stopped, while the next stage is the survey that decides on slices; otherwise
+   * null.
+   */
   stoppedSparsity: number | null
   /** In a batch: its result, which waits for those of the others. */
   vector?: VectorResponse
@@ -130,7 +137,11 @@ function* stageSteps(
       if (budget.takePause()) yield
     }
     const messages = packed.map(({ message }) => message)
-    if (mayEncode === true && context.memory.usedBytes < encodedBytesMax && leaves.every((leaf) => leaf.notesCoverage !== true)) {
+    if (
+      mayEncode === true &&
+      context.memory.usedBytes < encodedBytesMax &&
+      leaves.every((leaf) => leaf.notesCoverage !== true)
+    ) {
       const bytes = new Uint8Array(codec.pack(messages))
       budget.reserve(bytes.length)
       return { body: bytes, transfer: [bytes.buffer] }
@@ -223,7 +234,8 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
 
   function resume(id: number, context: RequestContext): readonly Coordinated[] {
     const queries = coordinated.get(id)
-    if (queries === undefined) throw new PromhiveError('UNAVAILABLE', 'cannot continue the query: its storage worker has been restarted')
+    if (queries === undefined)
+      throw new PromhiveError('UNAVAILABLE', 'cannot continue the query: its storage worker has been restarted')
     coordinated.delete(id)
     for (const query of queries) Object.assign(query, { context, continues: false })
     return queries
@@ -245,13 +257,18 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
   }
 
   /** Evaluates a query whose series are all in this worker. */
-  function* wholeSteps(query: Coordinated, view: ReadView, hints: readonly SeriesPart[]): Steps<WorkerResponse<FinalResponse>> {
+  function* wholeSteps(
+    query: Coordinated,
+    view: ReadView,
+    hints: readonly SeriesPart[],
+  ): Steps<WorkerResponse<FinalResponse>> {
     const { request, planned, budget, timing, context } = query
     const source = storedSeries(state, { view, shards: context.shards, hints })
     for (const { leaf } of planned.leaves) queried.queried(leaf.matchers)
     if (request.form === 'cost') {
       const { evaluation } = query
-      for (const [i, leaf] of sampledLeaves(planned).entries()) evaluation.count(i, [yield* leafSteps(leaf, source, budget)])
+      for (const [i, leaf] of sampledLeaves(planned).entries())
+        evaluation.count(i, [yield* leafSteps(leaf, source, budget)])
       return { body: costResponse(request, evaluation, timing, context) }
     }
     // A query with losses is repeated in stages, which add the warnings.
@@ -274,12 +291,23 @@ export function queryRequests(state: WorkerState): Handlers<QueryOperation> {
   }
 }
 
-function scheduleOf({ planned, evaluation, budget, request: { pushdownFromMs = Infinity } }: Coordinated): LeafSchedule {
+function scheduleOf({
+  planned,
+  evaluation,
+  budget,
+  request: { pushdownFromMs = Infinity },
+}: Coordinated): LeafSchedule {
   return new LeafSchedule(planned, evaluation, budget, { pushdownFromMs })
 }
 
-/** Each slice would count its series towards the limits of query-cost, and send its own requests to a bucket or a remote server. */
-function maySlice({ form, seriesMax, samplesReadMax, pushdownFromMs = -Infinity }: QueryRequest, { leaves }: Plan): boolean {
+/**
+ * Each slice would count its series towards the limits of query-cost, and send its own requests to a bucket or a remote
+ * server.
+ */
+function maySlice(
+  { form, seriesMax, samplesReadMax, pushdownFromMs = -Infinity }: QueryRequest,
+  { leaves }: Plan,
+): boolean {
   if (form === 'cost' || form === 'plan' || seriesMax > 0 || samplesReadMax > 0) return false
   return leaves.every(({ leaf }) => leaf.startMs >= pushdownFromMs)
 }
@@ -304,10 +332,17 @@ function* provideSteps(
   results: ProvideRequest['results'],
   overlays: LeafOverlay[],
 ): Steps<WorkerResponse<StageResponse>> {
-  // The lists are emptied, because the request would keep the results alive until it ends, although they have been merged
-  const lists = results.splice(0).map((one) => (one instanceof Uint8Array ? (codec.unpack(one) as PackedLeafResult[]) : [...one]))
+  // The lists are emptied, because the request would keep the results alive until it ends, although they have been
+  // merged
+  const lists = results
+    .splice(0)
+    .map((one) => (one instanceof Uint8Array ? (codec.unpack(one) as PackedLeafResult[]) : [...one]))
   for (const query of queries.filter(({ staged }) => staged > 0)) {
-    yield* mergeSteps(query, lists.map((list) => list.splice(0, query.staged)), overlays.splice(0, query.staged)) // prettier-ignore
+    yield* mergeSteps(
+      query,
+      lists.map((list) => list.splice(0, query.staged)),
+      overlays.splice(0, query.staged),
+    )
     query.evaluation.settleMemory()
   }
   return yield* nextSteps(queries, [])
@@ -321,7 +356,8 @@ function* mergeSteps(query: Coordinated, results: PackedLeafResult[][], overlays
   if (query.stoppedSparsity !== null) return
 
   const { schedule, explanation, evaluation, budget } = query
-  for (const packed of [...results.flat(), ...overlays.flatMap((overlay) => overlay.results)]) budget.reserve(unpackedBytes(packed))
+  for (const packed of [...results.flat(), ...overlays.flatMap((overlay) => overlay.results)])
+    budget.reserve(unpackedBytes(packed))
   explanation?.noteStage(results.length)
   for (const i of (schedule?.stage ?? query.planned.leaves).keys()) {
     budget.poll()
@@ -337,7 +373,10 @@ function* mergeSteps(query: Coordinated, results: PackedLeafResult[][], overlays
   results.length = overlays.length = 0
 }
 
-/** Returns the leaves of the next stage, or the response. @param sampled for an estimate, the leaves that have yet to run. */
+/**
+ * Returns the leaves of the next stage, or the response.
+ * @param sampled for an estimate, the leaves that have yet to run.
+ */
 function* nextSteps(queries: readonly Coordinated[], sampled: readonly Leaf[]): Steps<WorkerResponse<StageResponse>> {
   const leaves: Leaf[] = []
   const starts: number[] = []
@@ -348,7 +387,8 @@ function* nextSteps(queries: readonly Coordinated[], sampled: readonly Leaf[]): 
     starts.push(leaves.length)
     for (const leaf of own) leaves.push(leaf)
     if (own.length > 0) continue
-    const response = schedule === null ? { body: costResponse(request, evaluation, timing, context) } : yield* responseSteps(query)
+    const response =
+      schedule === null ? { body: costResponse(request, evaluation, timing, context) } : yield* responseSteps(query)
     if (request.batch === undefined) return { ...response, body: { kind: 'answer', answer: response.body } }
     query.vector = response.body as VectorResponse
   }
@@ -357,8 +397,15 @@ function* nextSteps(queries: readonly Coordinated[], sampled: readonly Leaf[]): 
   if (first.continues) return { body: { kind: 'leaves', id: first.id, leaves, starts } }
   // The queries of a batch have waited for each other, so its time is divided by their costs
   const vectors = queries.map(({ vector }) => vector!)
-  const msPerCost = (first.context.monotonicMs() - first.timing.preparedMs) / vectors.reduce((sum, { samples }) => sum + costOf(samples), 0)
-  return { body: { kind: 'answer', answer: { vectors: vectors.map((one) => ({ ...one, evalMs: costOf(one.samples) * msPerCost })) } } }
+  const msPerCost =
+    (first.context.monotonicMs() - first.timing.preparedMs) /
+    vectors.reduce((sum, { samples }) => sum + costOf(samples), 0)
+  return {
+    body: {
+      kind: 'answer',
+      answer: { vectors: vectors.map((one) => ({ ...one, evalMs: costOf(one.samples) * msPerCost })) },
+    },
+  }
 }
 
 function* stageOf({ planned, stoppedSparsity }: Coordinated, schedule: LeafSchedule): Steps<readonly Leaf[]> {
@@ -390,7 +437,12 @@ function budgetOf(
   })
 }
 
-function costResponse(request: QueryRequest, evaluation: Evaluation, timing: Timing, context: RequestContext): CostResponse {
+function costResponse(
+  request: QueryRequest,
+  evaluation: Evaluation,
+  timing: Timing,
+  context: RequestContext,
+): CostResponse {
   const { cost } = evaluation
   const samples = { total: 0, read: cost.samplesRead, peak: 0, series: cost.seriesTouched, perStep: null }
   const warnings = /\binfo\s*\(/.test(request.query)
@@ -413,7 +465,8 @@ function afterPlanning(request: QueryRequest, { startedMs, preparedMs }: Timing)
 
 function checkPlanning({ timeoutMs }: QueryRequest, context: RequestContext, { startedMs }: Timing): void {
   if (context.cancelled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in query preparation')
-  if (context.monotonicMs() - startedMs >= timeoutMs) throw new PromhiveError('QUERY_TIMEOUT', 'query timed out in query preparation')
+  if (context.monotonicMs() - startedMs >= timeoutMs)
+    throw new PromhiveError('QUERY_TIMEOUT', 'query timed out in query preparation')
 }
 
 /** Evaluates the rest of a query whose leaves have been provided, and returns its response or the first piece of it. */
@@ -458,7 +511,8 @@ function* responseSteps(query: Coordinated): Steps<WorkerResponse<FinalResponse>
   const sortMs = (): number => context.monotonicMs() - timing.evaluatedMs
   query.writer = new ResponseWriter(pages, budget, memory, isStreamed, function* (out) {
     yield* queryValueSteps(value, out, budget, request.form === 'columns')
-    // A large result has outlived the collections of young objects by now, and would stay until the next full collection
+    // A large result has outlived the collections of young objects by now, and would stay until the next full
+    // collection
     if (value.kind === 'matrix') freeVector(value.vector)
     if (request.stats === 'none' && request.estimate === null) return
     // Removes the closing brace, to append members to the object
@@ -487,13 +541,18 @@ function* pieceSteps(query: Coordinated): Steps<WorkerResponse<ResponsePiece>> {
   return piece
 }
 
-/** About how long the labels of a result are as text. Only they can make a response larger than --query.max-samples allows. */
+/**
+ * About how long the labels of a result are as text. Only they can make a response larger than --query.max-samples
+ * allows.
+ */
 function labelTextBytes(value: QueryValue): number {
   const lengthOf = (labels: Labels): number => labels.reduce((sum, text) => sum + text.length, 0)
   if (value.kind === 'samples') return listBytes(value.series, ({ labels }) => lengthOf(labels))
   if (value.kind !== 'vector' && value.kind !== 'matrix') return 0
   const { labels, length } = value.vector
-  return (listBytes(labels, lengthOf) * (value.kind === 'matrix' ? value.order.length : length)) / Math.max(1, labels.length)
+  return (
+    (listBytes(labels, lengthOf) * (value.kind === 'matrix' ? value.order.length : length)) / Math.max(1, labels.length)
+  )
 }
 
 function sampleCounts({ stats: requested, promql }: QueryRequest, { stats }: QueryResult): SampleCounts {

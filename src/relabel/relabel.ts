@@ -2,8 +2,8 @@
 //
 //   labels ──rule──▶ labels ──rule──▶ … ──▶ labels | null (dropped)
 //
-// Relabelling runs once for each new series that is scraped. So rules are compiled once, expressions without special characters are
-// compared instead of matched, and results for texts are remembered.
+// Relabelling runs once for each new series that is scraped. So rules are compiled once, expressions without special
+// characters are compared instead of matched, and results for texts are remembered.
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import { md5Modulo } from '../base/md5.ts'
 import { isLegacyLabelName, isUtf8Name, withoutLabels } from '../model/labels.ts'
@@ -29,7 +29,10 @@ export type RelabelStep = Readonly<{ rule: RelabelRule; labels: Labels; keep: bo
 /** Changes the working labels. Returns false to drop them. */
 type Step = (working: WorkingLabels) => boolean
 
-/** Throws PromhiveError BAD_REQUEST if a regular expression does not compile. Rules from the configuration have been checked before. */
+/**
+ * Throws PromhiveError BAD_REQUEST if a regular expression does not compile. Rules from the configuration have been
+ * checked before.
+ */
 export function compileRelabel(rules: readonly RelabelRule[]): Relabeling {
   const steps = rules.map((rule) => compileRule(rule))
   const working = new WorkingLabels()
@@ -54,14 +57,17 @@ export function compileRelabel(rules: readonly RelabelRule[]): Relabeling {
   }
 }
 
-export type MetadataRelabeling = (labels: Labels, metadata: Metadata) => Readonly<{ labels: Labels; metadata: Metadata }> | null
+export type MetadataRelabeling = (
+  labels: Labels,
+  metadata: Metadata,
+) => Readonly<{ labels: Labels; metadata: Metadata }> | null
 
 const helpLabel = '__help__'
 const describing: ReadonlySet<string> = new Set([metricTypeLabel, metricUnitLabel, helpLabel])
 
 /**
- * For --enable-feature=metadata-relabeling: rules see type, unit and help text of a metric as the labels `__type__`, `__unit__` and
- * `__help__`, and may change them there. Rules that affect many labels at once ignore these three.
+ * For --enable-feature=metadata-relabeling: rules see type, unit and help text of a metric as the labels `__type__`,
+ * `__unit__` and `__help__`, and may change them there. Rules that affect many labels at once ignore these three.
  * The three labels are not part of the result.
  */
 export function compileMetadataRelabel(rules: readonly RelabelRule[]): MetadataRelabeling {
@@ -143,7 +149,8 @@ function compileRule(rule: RelabelRule, apart = none): Step {
       const dropWhere = rule.action === 'labeldrop'
       return (working) => {
         const pairs = working.pairs()
-        for (let i = 0; i < pairs.length; i += 2) if (!apart.has(pairs[i]!) && test(pairs[i]!) === dropWhere) working.delete(pairs[i]!)
+        for (let i = 0; i < pairs.length; i += 2)
+          if (!apart.has(pairs[i]!) && test(pairs[i]!) === dropWhere) working.delete(pairs[i]!)
         return true
       }
     }

@@ -4,8 +4,8 @@ import { compareText, labelValue } from '../model/labels.ts'
 import type { Labels } from '../model/labels.ts'
 
 /**
- * One object is used for all series. `pairs` has the order of Prometheus' labels.Builder: what is left of the base, sorted by name, then
- * what was set, oldest first.
+ * One object is used for all series. `pairs` has the order of Prometheus' labels.Builder: what is left of the base,
+ * sorted by name, then what was set, oldest first.
  */
 export class WorkingLabels {
   #base: Labels = []
@@ -56,7 +56,10 @@ export class WorkingLabels {
   /** The present labels. Returns the base itself if nothing has changed. */
   result(): Labels {
     if (this.#names.length === 0 && this.#deleted.length === 0) return this.#base
-    const added = this.#names.length > 1 ? this.#names.map((_, i) => i).sort((a, b) => compareText(this.#names[a]!, this.#names[b]!)) : [0]
+    const added =
+      this.#names.length > 1
+        ? this.#names.map((_, i) => i).sort((a, b) => compareText(this.#names[a]!, this.#names[b]!))
+        : [0]
     const out: string[] = []
     let next = 0
     for (let i = 0; i < this.#base.length; i += 2) {

@@ -1,5 +1,6 @@
-// `convert_nhcb_to_classic`: sends native histograms with custom buckets as classic series (…_bucket, …_count, …_sum), which other systems
-// support. Source: prometheus storage/remote convertAndEnqueueNHCB, model/histogram ConvertNHCBToClassic.
+// `convert_nhcb_to_classic`: sends native histograms with custom buckets as classic series (…_bucket, …_count, …_sum),
+// which other systems support. Source: prometheus storage/remote convertAndEnqueueNHCB, model/histogram
+// ConvertNHCBToClassic.
 import type { WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
 import type { Histogram } from '../model/histogram.ts'
 import { cumulativeCounts } from '../model/histogram-classic.ts'
@@ -14,12 +15,22 @@ const floatValue = new Float64Array(1)
 const floatBits = new Uint32Array(floatValue.buffer)
 
 /** Returns a function that adds floats to a request. `former` encodes their labels each time. */
-export function floatSender(former: WriteRequestBuilder, request: WriteRequestBuilder, timeMs: number, startTimeMs = 0): SendFloat {
+export function floatSender(
+  former: WriteRequestBuilder,
+  request: WriteRequestBuilder,
+  timeMs: number,
+  startTimeMs = 0,
+): SendFloat {
   return (labels, value) => {
     const bytes = former.form(labels)
     floatValue[0] = value
     request.startTimeMs = startTimeMs
-    const form = { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length), start: 0, end: bytes.length }
+    const form = {
+      bytes,
+      view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length),
+      start: 0,
+      end: bytes.length,
+    }
     request.sample(form, timeMs, floatBits[0]!, floatBits[1]!)
   }
 }
@@ -61,7 +72,12 @@ export class ClassicSeries {
 }
 
 /** Sends a histogram as classic series, regardless of the histograms before it. */
-export function sendAsClassic(labels: Labels, histogram: Histogram, send: SendFloat, bounds = boundsOf(histogram)): void {
+export function sendAsClassic(
+  labels: Labels,
+  histogram: Histogram,
+  send: SendFloat,
+  bounds = boundsOf(histogram),
+): void {
   const name = labelValue(labels, '__name__')
   const counts = cumulativeCounts(histogram, bounds.length + 1)
   bounds.forEach((bound, i) => send(bucketLabels(labels, name, bound), counts[i]!))

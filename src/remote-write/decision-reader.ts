@@ -1,4 +1,5 @@
-// Fetches the storage's decisions (../storage/shared/decisions.ts) on the records of one log shard, many with each request.
+// Fetches the storage's decisions (../storage/shared/decisions.ts) on the records of one log shard, many with each
+// request.
 import { PromhiveError } from '../base/errors.ts'
 import { decodeDecisions, type DecisionRange } from '../storage/shared/decisions.ts'
 

@@ -33,6 +33,9 @@ export type EndpointDependencies = Readonly<{
   typeAndUnitLabels?: boolean
   /** In a hive, the endpoint keeps pace with those of the other shards. */
   otherShards?: OtherShards | undefined
-  /** Stores the progress before each request. May return a promise: true allows the request, false asks for another call. */
+  /**
+   * Stores the progress before each request. May return a promise: true allows the request, false asks for another
+   * call.
+   */
   onSend: () => void | Promise<boolean>
 }>

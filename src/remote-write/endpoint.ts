@@ -1,7 +1,7 @@
-// An endpoint serves one entry of `remote_write`. It reads all log shards from its own position, oldest record first, and passes the
-// samples to its write shards, which send in parallel. It reads only while they have room, so a receiver that is down costs disk space but
-// no memory. A position is a record's offset and the index of an entry (a sample) in that record, see entry-order.ts. No write shard gets
-// far ahead of the others, see pace.ts.
+// An endpoint serves one entry of `remote_write`. It reads all log shards from its own position, oldest record first,
+// and passes the samples to its write shards, which send in parallel. It reads only while they have room, so a receiver
+// that is down costs disk space but no memory. A position is a record's offset and the index of an entry (a sample) in
+// that record, see entry-order.ts. No write shard gets far ahead of the others, see pace.ts.
 //
 //   log shards ─▶ oldest record ─▶ series by ref ─▶ write shard by hash of the labels (sample-router.ts) ─▶ requests (write-shard.ts)
 import { messageOf } from '../base/errors.ts'
@@ -63,10 +63,17 @@ export class Endpoint {
     const { positions, shards, options, clock, logger, metrics, otherShards, onSend } = deps
     const { minShards, maxShards, capacity, maxSamplesPerSend, batchSendDeadlineMs } = options.queue
     this.#wake = new Wake(clock)
-    this.#stateless = options.mode === 'none' ? null : new StatelessSeries(options.mode === 'stateless-st', deps.metadata?.of)
+    this.#stateless =
+      options.mode === 'none' ? null : new StatelessSeries(options.mode === 'stateless-st', deps.metadata?.of)
     this.#former = this.#builder()
     this.#at = new Float64Array(shards * 2)
-    this.#router = new SampleRouter({ ...deps, at: this.#at, former: this.#former, rates: this.#rates, stateless: this.#stateless })
+    this.#router = new SampleRouter({
+      ...deps,
+      at: this.#at,
+      former: this.#former,
+      rates: this.#rates,
+      stateless: this.#stateless,
+    })
     const pending = (): (Mark | undefined)[] => this.#writeShards.map((writeShard) => writeShard.oldest)
     this.#pace = new Pace({ clock, logger, batchSendDeadlineMs, pending, otherShards, publish: onSend }, positions)
     this.#reading = begun(positions)
@@ -82,12 +89,18 @@ export class Endpoint {
     this.ended = this.#run()
   }
 
-  /** Sets this endpoint's part of a gauge of write shards. An endpoint without log shards sends no samples and is not counted. */
+  /**
+   * Sets this endpoint's part of a gauge of write shards. An endpoint without log shards sends no samples and is not
+   * counted.
+   */
   #share(metric: Numbers, value: number): void {
     if (this.#deps.shards > 0) this.#deps.metrics.share(metric, value)
   }
 
-  /** Starts reading after the bases. Records before the position of the slowest write shard only update the series, and are not sent. */
+  /**
+   * Starts reading after the bases. Records before the position of the slowest write shard only update the series, and
+   * are not sent.
+   */
   #open(done: readonly Positions[]): LogMerge {
     const { shards, bases, log } = this.#deps
     const at = this.#at
@@ -108,7 +121,8 @@ export class Endpoint {
     const own = { shard: log.shardShown ?? 0, modulus: log.modulus ?? 1 }
     this.#announced = Array.from({ length: shards }, () => new AnnouncedSeries(keeper, log.isShared, own))
     const from = bases.map(({ offset }) => offset + 1)
-    // As in the storage, refs survive the loss of one record. After a longer gap, a ref may have been reused for another series.
+    // As in the storage, refs survive the loss of one record. After a longer gap, a ref may have been reused for
+    // another series.
     return new LogMerge(this.#deps, from, (shard, records) => {
       this.#deps.metrics.all.droppedBacklog('lost')
       if (records > 1) this.#announced[shard]!.clear()
@@ -137,11 +151,16 @@ export class Endpoint {
     if (reading.state === 'repeating') return smallest(reading.positions.done.map((row) => row[shard * 2]!))
     return Math.min(
       this.#at[shard * 2]!,
-      smallest(this.#writeShards.map((writeShard) => (writeShard.pending === 0 ? Infinity : writeShard.positions[shard * 2]!))),
+      smallest(
+        this.#writeShards.map((writeShard) => (writeShard.pending === 0 ? Infinity : writeShard.positions[shard * 2]!)),
+      ),
     )
   }
 
-  /** Flushes the samples that were read, and stops. If a request fails or the deadline passes, the rest remains in the log. */
+  /**
+   * Flushes the samples that were read, and stops. If a request fails or the deadline passes, the rest remains in the
+   * log.
+   */
   async stop(deadlineMs: number): Promise<void> {
     this.#stopping = true
     this.#wake.now()
@@ -235,7 +254,8 @@ export class Endpoint {
     // A partly rebuilt request would differ from the original, so it is not sent.
     if (this.#stopping) return
     for (const writeShard of this.#writeShards) writeShard.release()
-    while (!this.#stopping && this.#writeShards.some((writeShard) => writeShard.pending > 0)) await this.#wake.wait(Infinity)
+    while (!this.#stopping && this.#writeShards.some((writeShard) => writeShard.pending > 0))
+      await this.#wake.wait(Infinity)
     if (this.#writeShards.some((writeShard) => writeShard.pending > 0)) return
     await this.#endWriteShards()
     this.#reading = repeated(this.#reading)
@@ -283,11 +303,17 @@ export class Endpoint {
           this.#countWriteShards(clock.monotonicMs() - ratesAtMs)
           ratesAtMs = clock.monotonicMs()
         }
-        if (this.#writeShards.length !== this.#wantedWriteShards && this.#writeShards.every((writeShard) => writeShard.pending === 0)) {
+        if (
+          this.#writeShards.length !== this.#wantedWriteShards &&
+          this.#writeShards.every((writeShard) => writeShard.pending === 0)
+        ) {
           await this.#endWriteShards()
           this.#setWriteShards([this.#at])
         }
-        if (this.#writeShards.some((writeShard) => writeShard.isFull) || this.#writeShards.length !== this.#wantedWriteShards) {
+        if (
+          this.#writeShards.some((writeShard) => writeShard.isFull) ||
+          this.#writeShards.length !== this.#wantedWriteShards
+        ) {
           metrics.of(metrics.all.enqueueRetries).inc()
           await this.#wake.wait(pollMs)
           continue
@@ -337,20 +363,27 @@ export class Endpoint {
         // Other readers may have used the columns meanwhile.
         batch = decodeWriteBatch(bytes, columns)
       }
-      const decisions = known === 'unknown' ? assumedDecisions(batch, wasSpooled(bytes), announced, this.#series.replicas) : known
-      if (isNew) this.#route({ shard, offset, batch, decisions, isUnchecked: known === 'unknown' || isRebuilt === true })
-      // A record rebuilt from the storage may hold unsent samples. Noting their times would make them late when the log has them.
+      const decisions =
+        known === 'unknown' ? assumedDecisions(batch, wasSpooled(bytes), announced, this.#series.replicas) : known
+      if (isNew)
+        this.#route({ shard, offset, batch, decisions, isUnchecked: known === 'unknown' || isRebuilt === true })
+      // A record rebuilt from the storage may hold unsent samples. Noting their times would make them late when the log
+      // has them.
       else if (isRebuilt !== true) announced.noteTimes(batch, decisions, this.#series.newest)
       announced.release(batch)
     }
     if (isNew) this.#passed(shard, offset)
   }
 
-  /** The type of a new series may be known only since its record was written, and after a restart only once its target is scraped. */
+  /**
+   * The type of a new series may be known only since its record was written, and after a restart only once its target
+   * is scraped.
+   */
   async #awaitMetadata(stateless: StatelessSeries, { refs }: AnnouncedSeries, bytes: Uint8Array): Promise<void> {
     const { metadata } = this.#deps
     await metadata?.since(this.#appendedMs)
-    const lacks = (): boolean => stateless.lacksMetadata(decodeWriteBatch(bytes, columns), refs, (one) => this.#series.isSent(one))
+    const lacks = (): boolean =>
+      stateless.lacksMetadata(decodeWriteBatch(bytes, columns), refs, (one) => this.#series.isSent(one))
     while (!this.#stopping && metadata?.mayLack(this.#appendedMs) === true && lacks()) await metadata.since(Infinity)
   }
 
@@ -372,17 +405,26 @@ export class Endpoint {
       this.#pace.read(batch, decisions)
       for (const writeShard of this.#writeShards) writeShard.limitSpan()
     }
-    const reader = { series: this.#series, announced: this.#announced[shard]!, reading: this.#reading, writeShards: this.#writeShards }
+    const reader = {
+      series: this.#series,
+      announced: this.#announced[shard]!,
+      reading: this.#reading,
+      writeShards: this.#writeShards,
+    }
     this.#router.route(record, reader)
     this.#samplesInSlice += batch.length
   }
 
   #countWriteShards(tookMs: number): void {
     const { metrics, options, clock } = this.#deps
-    const behindMs = metrics.highestSentMs === 0 ? 0 : (this.#merge.isBehind ? clock.nowMs() : this.#rates.newestMs) - metrics.highestSentMs
+    const behindMs =
+      metrics.highestSentMs === 0
+        ? 0
+        : (this.#merge.isBehind ? clock.nowMs() : this.#rates.newestMs) - metrics.highestSentMs
     const desired = this.#rates.desired(metrics, tookMs, this.#writeShards.length, behindMs)
     this.#share(metrics.all.shardsDesired, desired)
-    // More write shards would not help while requests fail. After a restart, the number must match the stored positions at first.
+    // More write shards would not help while requests fail. After a restart, the number must match the stored positions
+    // at first.
     if (this.#reading.state !== 'following' || this.#writeShards.some((writeShard) => writeShard.isFailing)) return
     this.#wantedWriteShards = desiredWriteShards(desired, this.#writeShards.length, behindMs, options.queue)
   }

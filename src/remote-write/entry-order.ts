@@ -1,13 +1,16 @@
-// The order in which an endpoint handles the entries of a record. Entries are numbered with the floats first and then the histograms, and
-// that is the usual order. With n entries in the record, the index in a position (positions.ts) is the entry's number in the usual order,
-// and 2n + its rank in mixed order. Earlier releases used the indexes below 2n for all records, so their positions skip nothing in mixed
-// order.
+// The order in which an endpoint handles the entries of a record. Entries are numbered with the floats first and then
+// the histograms, and that is the usual order. With n entries in the record, the index in a position (positions.ts) is
+// the entry's number in the usual order, and 2n + its rank in mixed order. Earlier releases used the indexes below 2n
+// for all records, so their positions skip nothing in mixed order.
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { HistogramOrder, orderKey } from '../../protocols/bus/histogram-order.ts'
 import type { AnnouncedSeries } from '../storage/shared/announced.ts'
 import type { SentSeries } from './sent-series.ts'
 
-/** If a histogram is older than a float of its series, returns all entries in the order in which the storage appends them; else null. */
+/**
+ * If a histogram is older than a float of its series, returns all entries in the order in which the storage appends
+ * them; else null.
+ */
 export function mixedOrder(
   { length, refs, times, histograms }: WriteBatch,
   announced: AnnouncedSeries,

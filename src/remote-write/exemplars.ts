@@ -25,7 +25,10 @@ export function exemplarsByRef(batch: WriteBatch, decisions: Uint8Array | null):
   return byRef
 }
 
-/** Removes the exemplars that go with a sample. Newer ones wait for a later one, so that all refs of a series stay in order. */
+/**
+ * Removes the exemplars that go with a sample. Newer ones wait for a later one, so that all refs of a series stay in
+ * order.
+ */
 export function takeExemplars(all: RecordExemplars | null, ref: number, timeMs: number): SentExemplar[] | undefined {
   const own = all?.get(ref)
   if (own === undefined) return undefined

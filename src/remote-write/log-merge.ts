@@ -1,19 +1,29 @@
-// Reads the records of all log shards in the order of the times at which they were written. An endpoint with a backlog of hours must not
-// send one shard after the other, because receivers reject samples that are much older than their newest one.
+// Reads the records of all log shards in the order of the times at which they were written. An endpoint with a backlog
+// of hours must not send one shard after the other, because receivers reject samples that are much older than their
+// newest one.
 import type { Logger } from '../base/logger.ts'
 import type { Log, LogRecord } from '../../cluster/ports.ts'
 import { readFailureOf } from '../../cluster/read-failure.ts'
 import { appendedMsOf } from '../../protocols/bus/write-batch.ts'
 import { DecisionReader, type Decisions, type ReadDecisions } from './decision-reader.ts'
 
-/** `isRebuilt`: the record stands in for those of a lost log. It has what the storage holds now, which may differ each time it is read. */
+/**
+ * `isRebuilt`: the record stands in for those of a lost log. It has what the storage holds now, which may differ each
+ * time it is read.
+ */
 export type SendableRecord = LogRecord & Readonly<{ isRebuilt?: boolean }>
 
 export type SendableLog = Pick<Log, 'end'> &
   Readonly<{
-    /** @param lacksRefs the reader began in a lost log. It may not know that log's refs, so all records of it must be rebuilt. */
+    /**
+     * @param lacksRefs the reader began in a lost log. It may not know that log's refs, so all records of it must be
+     * rebuilt.
+     */
     read: (shard: number, from: number, lacksRefs?: boolean) => AsyncIterable<SendableRecord>
-    /** Whether the record was lost with an earlier log and is rebuilt from the storage. Reading such a record requires no base. */
+    /**
+     * Whether the record was lost with an earlier log and is rebuilt from the storage. Reading such a record requires
+     * no base.
+     */
     isRebuilt?: (offset: number) => boolean
     /** Whether other nodes write to the log too: then the samples of a series may come from several nodes, and late. */
     isShared?: boolean
@@ -23,7 +33,10 @@ export type SendableLog = Pick<Log, 'end'> &
     modulus?: number
     /** The poll interval at the end of the log. */
     pollMs?: number
-    /** Up to this offset, the receiver may already have some of the samples. A request that it rejects is split and sent again. */
+    /**
+     * Up to this offset, the receiver may already have some of the samples. A request that it rejects is split and sent
+     * again.
+     */
     repeatedUntil?: number
   }>
 
@@ -54,7 +67,11 @@ export class LogMerge {
   until: readonly number[] | null = null
 
   /** @param onLost is called for damaged or missing records; reading continues after them. */
-  constructor({ log, decisions, logger }: LogMergeDependencies, from: readonly number[], onLost: (shard: number, records: number) => void) {
+  constructor(
+    { log, decisions, logger }: LogMergeDependencies,
+    from: readonly number[],
+    onLost: (shard: number, records: number) => void,
+  ) {
     this.#log = log
     this.#logger = logger
     this.#onLost = onLost
@@ -115,7 +132,8 @@ export class LogMerge {
       const { done, value } = await source.records.next()
       if (done === true) {
         source.records = null
-        // The iterator may predate the newest records, so a new one is opened. If that is empty too, they have not arrived yet.
+        // The iterator may predate the newest records, so a new one is opened. If that is empty too, they have not
+        // arrived yet.
         return isOpened ? undefined : await this.#fill(source)
       }
       source.head = value
@@ -125,7 +143,12 @@ export class LogMerge {
       source.records = null
       const failure = readFailureOf(thrown)
       if (failure === null) throw thrown
-      const next = failure.kind === 'truncated' ? failure.first : failure.kind === 'corrupt' ? failure.offset + 1 : failure.last + 1
+      const next =
+        failure.kind === 'truncated'
+          ? failure.first
+          : failure.kind === 'corrupt'
+            ? failure.offset + 1
+            : failure.last + 1
       this.#logger.error(
         { shard: this.#log.shardShown ?? shard, from: source.next, next, ...failure },
         'records of the log are lost and are not sent',

@@ -1,7 +1,7 @@
-// Runs an endpoint (endpoint.ts) for each entry of `remote_write`, stores their progress, and retains the part of the log that they still
-// need, up to limits of size and age. Records refer to series by number, so reading must start at a base: a checkpoint of these refs
-// (announced.ts). An endpoint starts at the last base before its position. New bases are added from time to time, and obsolete ones are
-// removed together with the log before them.
+// Runs an endpoint (endpoint.ts) for each entry of `remote_write`, stores their progress, and retains the part of the
+// log that they still need, up to limits of size and age. Records refer to series by number, so reading must start at a
+// base: a checkpoint of these refs (announced.ts). An endpoint starts at the last base before its position. New bases
+// are added from time to time, and obsolete ones are removed together with the log before them.
 //
 //   bases of a shard   ──●────────────●────────────●──▶ log
 //                        └ kept from here    position ┘
@@ -37,13 +37,19 @@ import { sendingClient } from './signed-client.ts'
 
 /** A log that keeps all records that its readers need. */
 export interface RetainedLog extends SendableLog {
-  /** The last offset of each shard at startup. Refs announced up to there are no longer valid. Infinity if the log is shared. */
+  /**
+   * The last offset of each shard at startup. Refs announced up to there are no longer valid. Infinity if the log is
+   * shared.
+   */
   readonly endsAtOpen: readonly number[]
   readonly bytes: number
   /** Whether the log accepts no further records, because it keeps too many. */
   readonly isFull?: boolean
   readonly segment: number
-  /** Where endpoints of the first configuration begin if they have no stored progress. All others begin at the next record. */
+  /**
+   * Where endpoints of the first configuration begin if they have no stored progress. All others begin at the next
+   * record.
+   */
   readonly beginNew?: number | undefined
   /** The first record that still exists. */
   first(shard: number): number
@@ -80,10 +86,15 @@ export type RemoteWriteDependencies = Readonly<{
 }>
 
 /**
- * Limits of the log that is retained for endpoints with a backlog. A new base is taken when the log has grown by `newBaseBytes`, or after
- * `newBaseAgeMs` if that is set. Without a backlog, the log is released up to the newest base.
+ * Limits of the log that is retained for endpoints with a backlog. A new base is taken when the log has grown by
+ * `newBaseBytes`, or after `newBaseAgeMs` if that is set. Without a backlog, the log is released up to the newest base.
  */
-export type KeepingBounds = Readonly<{ bytesMax: number; ageMsMax: number; newBaseBytes: number; newBaseAgeMs?: number }>
+export type KeepingBounds = Readonly<{
+  bytesMax: number
+  ageMsMax: number
+  newBaseBytes: number
+  newBaseAgeMs?: number
+}>
 export const defaultBounds: KeepingBounds = { bytesMax: 8 * 2 ** 30, ageMsMax: 48 * 3_600_000, newBaseBytes: 256 << 20 }
 
 const saveEveryMs = 5_000
@@ -92,7 +103,16 @@ const fullAgeMsMax = 60_000
 
 type Identity = readonly [RemoteWriteOptions, Labels]
 
-type Running = { readonly key: string; readonly section: Section; readonly identity: Identity; endpoint: Endpoint; readonly start: (positions: EndpointPositions) => Endpoint; readonly client: HttpClient; readonly metadata: MetadataSender | null; readonly metrics: EndpointMetrics } // prettier-ignore
+type Running = {
+  readonly key: string
+  readonly section: Section
+  readonly identity: Identity
+  endpoint: Endpoint
+  readonly start: (positions: EndpointPositions) => Endpoint
+  readonly client: HttpClient
+  readonly metadata: MetadataSender | null
+  readonly metrics: EndpointMetrics
+}
 /** `unwritten` is set if the base could not be written to disk. */
 type KnownBase = Readonly<{ offset: number; takenMs: number; unwritten?: Base }>
 
@@ -121,7 +141,9 @@ export class RemoteWrite {
     this.#bounds = { ...bounds, ageMsMax: deps.ageMsMax ?? bounds.ageMsMax }
     this.#shards = deps.log.endsAtOpen.length
     this.#metrics = deps.metrics instanceof RemoteWriteMetrics ? deps.metrics : new RemoteWriteMetrics(deps.metrics)
-    this.#file = deps.positions ?? new PositionsFile(deps.disk, deps.dataDirectory, deps.logger, () => this.#metrics.droppedBacklog('lost'))
+    this.#file =
+      deps.positions ??
+      new PositionsFile(deps.disk, deps.dataDirectory, deps.logger, () => this.#metrics.droppedBacklog('lost'))
   }
 
   /** Replaces the endpoints. Unchanged ones keep running; changed ones continue from the old one's positions. */
@@ -158,7 +180,9 @@ export class RemoteWrite {
     if (wanted.length === 0) return this.#forgetAll()
     if (this.#bases.length === 0) await this.#openBases()
     for (const { key, section, identity } of starting) {
-      const now = Float64Array.from({ length: this.#shards * 2 }, (_, i) => (i % 2 === 0 ? (beginNew ?? log.end(i / 2) + 1) : 0))
+      const now = Float64Array.from({ length: this.#shards * 2 }, (_, i) =>
+        i % 2 === 0 ? (beginNew ?? log.end(i / 2) + 1) : 0,
+      )
       const positions = matches.has(key) ? known.get(matches.get(key)!)! : { done: [now], sending: [now] }
       this.#running.push(this.#start(key, section, identity, positions, clients.get(key)!))
     }
@@ -193,7 +217,10 @@ export class RemoteWrite {
     for (let shard = 0; shard < this.#shards; shard++) await this.#deps.log.keepFrom(shard, Infinity)
   }
 
-  /** Loads the bases on disk, and adds an empty one where the log ended at startup, because a restart invalidates all refs. */
+  /**
+   * Loads the bases on disk, and adds an empty one where the log ended at startup, because a restart invalidates all
+   * refs.
+   */
   async #openBases(): Promise<void> {
     const { log, clock } = this.#deps
     for (let shard = 0; shard < this.#shards; shard++) {
@@ -201,11 +228,13 @@ export class RemoteWrite {
       // This prevents records from being deleted while the bases are loaded.
       await log.keepFrom(shard, log.first(shard))
       const found = this.#file.bases(shard)
-      for (const offset of found) if (offset + 1 < log.first(shard) || offset > end) this.#file.removeBase(shard, offset)
+      for (const offset of found)
+        if (offset + 1 < log.first(shard) || offset > end) this.#file.removeBase(shard, offset)
       const usable = found.filter((offset) => offset + 1 >= log.first(shard) && offset < end)
       const bases = usable.map((offset) => ({ offset, takenMs: this.#file.baseTakenMs(shard, offset) }))
       this.#bases.push(bases)
-      if (end < Infinity && log.first(shard) <= end + 1) await this.#addBase(shard, { offset: end, publishers: [] }, clock.nowMs())
+      if (end < Infinity && log.first(shard) <= end + 1)
+        await this.#addBase(shard, { offset: end, publishers: [] }, clock.nowMs())
       else if (end < Infinity || bases.length === 0) await this.#takeBase(shard)
     }
     this.#bytesAtBase = log.bytes
@@ -230,7 +259,10 @@ export class RemoteWrite {
       await this.#file.writeBase(shard, base, takenMs)
       this.#bases[shard]!.push(known)
     } catch (thrown) {
-      this.#deps.logger.error({ shard: this.#shown(shard), err: messageOf(thrown) }, 'cannot write down what remote write needs to go on after a crash') // prettier-ignore
+      this.#deps.logger.error(
+        { shard: this.#shown(shard), err: messageOf(thrown) },
+        'cannot write down what remote write needs to go on after a crash',
+      )
       this.#bases[shard]!.push({ ...known, unwritten: base })
     }
   }
@@ -258,32 +290,69 @@ export class RemoteWrite {
     const relabel = (labels: Labels): Labels | null => rules.apply(mergeLabels(externalLabels, labels))
     const child = logger.child({ remote_name: name, url })
     let running: Running | null = null
-    const onSend = (): void | Promise<boolean> => (running === null ? undefined : this.#file.note(key, progressOf(running)))
+    const onSend = (): void | Promise<boolean> =>
+      running === null ? undefined : this.#file.note(key, progressOf(running))
     const isMetadataInline = options.protobufMessage !== 'prometheus.WriteRequest'
     const everyMs = options.metadata.sendIntervalMs
     // The stateless modes cannot work without metadata, so they override `metadata_config.send`.
     const wantsMetadata = options.metadata.send || options.mode !== 'none'
-    const beside = isMetadataInline && wantsMetadata ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs }) : undefined
+    const beside =
+      isMetadataInline && wantsMetadata
+        ? new SeriesMetadata({ metadata: this.#deps.metadata, clock, everyMs })
+        : undefined
     const otherShards = this.#deps.otherShards?.bind(null, key, section)
     const start = (wanted: EndpointPositions): Endpoint => {
       const { bases, from } = this.#basesFor(wanted, child)
-      return new Endpoint({ options, relabel, log, decisions, shards: this.#shards, bases, positions: from, client, clock, logger: child, metrics, userAgent, metadata: beside, typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false, otherShards, onSend }) // prettier-ignore
+      return new Endpoint({
+        options,
+        relabel,
+        log,
+        decisions,
+        shards: this.#shards,
+        bases,
+        positions: from,
+        client,
+        clock,
+        logger: child,
+        metrics,
+        userAgent,
+        metadata: beside,
+        typeAndUnitLabels: this.#deps.typeAndUnitLabels ?? false,
+        otherShards,
+        onSend,
+      })
     }
     const metadata =
       options.metadata.send && !isMetadataInline
-        ? new MetadataSender({ options, client, clock, userAgent, logger: child, metrics, metadata: this.#deps.metadata })
+        ? new MetadataSender({
+            options,
+            client,
+            clock,
+            userAgent,
+            logger: child,
+            metrics,
+            metadata: this.#deps.metadata,
+          })
         : null
     running = { key, section, identity, start, client, metadata, metrics, endpoint: start(positions) }
     return running
   }
 
-  /** Finds the last base before the positions in each shard. If there is none, the endpoint skips ahead to the oldest readable base. */
+  /**
+   * Finds the last base before the positions in each shard. If there is none, the endpoint skips ahead to the oldest
+   * readable base.
+   */
   #basesFor(positions: EndpointPositions, logger: Logger): Readonly<{ bases: Base[]; from: EndpointPositions }> {
-    const from = { ...positions, done: positions.done.map((row) => row.slice()), sending: positions.sending.map((row) => row.slice()) }
+    const from = {
+      ...positions,
+      done: positions.done.map((row) => row.slice()),
+      sending: positions.sending.map((row) => row.slice()),
+    }
     const bases = this.#bases.map((known, shard) => {
       const first = smallest(positions.done.map((row) => row[shard * 2]!))
       if (this.#deps.log.isRebuilt?.(first) === true) {
-        // Rebuilt records may differ from those that were sent, so no request can be repeated unchanged, and no entry can be skipped.
+        // Rebuilt records may differ from those that were sent, so no request can be repeated unchanged, and no entry
+        // can be skipped.
         reset(from, shard, first)
         return { offset: first - 1, publishers: [] }
       }
@@ -295,7 +364,10 @@ export class RemoteWrite {
       for (const { offset, unwritten } of known) {
         const base = offset < first ? null : (unwritten ?? this.#file.readBase(shard, offset))
         if (base === null) continue
-        logger.error({ shard: this.#shown(shard), from: first, until: offset }, 'samples that were not sent are given up: the log is not kept any longer') // prettier-ignore
+        logger.error(
+          { shard: this.#shown(shard), from: first, until: offset },
+          'samples that were not sent are given up: the log is not kept any longer',
+        )
         this.#metrics.droppedBacklog('lost')
         raise(from, shard, offset + 1)
         return base
@@ -322,7 +394,10 @@ export class RemoteWrite {
       await this.#save(isEnding)
       if (!isEnding) await this.#keep()
     } catch (thrown) {
-      this.#deps.logger.error({ err: messageOf(thrown) }, 'cannot write down how far remote write has come: it is tried again')
+      this.#deps.logger.error(
+        { err: messageOf(thrown) },
+        'cannot write down how far remote write has come: it is tried again',
+      )
     }
   }
 
@@ -356,15 +431,21 @@ export class RemoteWrite {
         await running.endpoint.stop(0)
         const positions = running.endpoint.positions()
         raise(positions, shard, second.offset + 1)
-        logger.error({ shard: this.#shown(shard), until: second.offset, endpoint: running.key }, 'samples that could not be sent are given up: the log has grown too large or too old') // prettier-ignore
+        logger.error(
+          { shard: this.#shown(shard), until: second.offset, endpoint: running.key },
+          'samples that could not be sent are given up: the log has grown too large or too old',
+        )
         this.#metrics.droppedBacklog('limit')
         running.endpoint = running.start(positions)
       }
     }
     for (const [shard, bases] of this.#bases.entries()) {
-      const needed = smallest(Array.from(this.#saved.values(), ({ done }) => smallest(done.map((row) => row[shard * 2]!))))
+      const needed = smallest(
+        Array.from(this.#saved.values(), ({ done }) => smallest(done.map((row) => row[shard * 2]!))),
+      )
       await this.#writeAgain(shard, bases)
-      // A base replaces its predecessor only once it is on disk, where it survives a crash, unless the log is too large.
+      // A base replaces its predecessor only once it is on disk, where it survives a crash, unless the log is too
+      // large.
       const isUseful = (base: KnownBase): boolean => base.offset < needed && (base.unwritten === undefined || tooMuch)
       while (bases.length > 1 && isUseful(bases[1]!)) this.#file.removeBase(shard, bases.shift()!.offset)
       await log.keepFrom(shard, bases[0]!.offset + 1)
@@ -375,7 +456,9 @@ export class RemoteWrite {
   /** Whether all samples in the log have been sent. */
   get isCaughtUp(): boolean {
     const { log } = this.#deps
-    return this.#running.every(({ endpoint }) => this.#bases.every((_, shard) => endpoint.neededFrom(shard) > log.end(shard)))
+    return this.#running.every(({ endpoint }) =>
+      this.#bases.every((_, shard) => endpoint.neededFrom(shard) > log.end(shard)),
+    )
   }
 
   /** Removes the metrics. To be called after `stop` if the program continues and other nodes send instead. */
@@ -383,7 +466,10 @@ export class RemoteWrite {
     for (const { metrics } of this.#running) metrics.remove()
   }
 
-  /** Flushes the samples that were read, until a request fails or the deadline passes. The rest is sent after the next start. */
+  /**
+   * Flushes the samples that were read, until a request fails or the deadline passes. The rest is sent after the next
+   * start.
+   */
   stop(deadlineMs = this.#deps.flushDeadlineMs): Promise<void> {
     return this.#changes.run(async () => {
       this.#timer?.cancel()

@@ -1,5 +1,6 @@
-// Periodically sends the types and help texts of scraped metrics in separate requests, as remote write 1.0 does. Metadata is not in the
-// log; if a request fails, the next round makes up for it. Source: prometheus storage/remote/metadata_watcher.go.
+// Periodically sends the types and help texts of scraped metrics in separate requests, as remote write 1.0 does.
+// Metadata is not in the log; if a request fails, the next round makes up for it. Source: prometheus
+// storage/remote/metadata_watcher.go.
 import { Cancel } from '../base/cancel.ts'
 import type { Logger } from '../base/logger.ts'
 import { encodeSnappy } from '../../protocols/remote/snappy.ts'

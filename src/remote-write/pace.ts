@@ -1,16 +1,18 @@
-// Keeps all senders to one receiver within minutes of each other. A receiver such as Prometheus refuses samples that are an hour behind its
-// newest one, so after an outage the fastest sender would make it refuse the backlog of all others. The senders are the write shards of an
-// endpoint, and in a hive also those of the other shards, whose oldest unsent samples are part of their stored progress.
+// Keeps all senders to one receiver within minutes of each other. A receiver such as Prometheus refuses samples that
+// are an hour behind its newest one, so after an outage the fastest sender would make it refuse the backlog of all
+// others. The senders are the write shards of an endpoint, and in a hive also those of the other shards, whose oldest
+// unsent samples are part of their stored progress.
 //
 //   slowest sender   ──────────●━━━━━━━━━━━━━━━━━━━━━━━━━━━━━▶ unsent samples, by time
 //   another sender   ───────────────●━━━━━┳━━━━━━━━━━━━━━━━━━▶
 //                              └ leadMs ──┘ a request that begins after this waits
 //
-// The slowest sender never waits, so there is no deadlock. The times at which records were written would be simpler to compare, but a
-// client can write hours of samples in seconds.
+// The slowest sender never waits, so there is no deadlock. The times at which records were written would be simpler to
+// compare, but a client can write hours of samples in seconds.
 //
-// A shard that makes no progress is left behind only on evidence that the receiver takes samples. So after a while, a waiting request that
-// is not far ahead is sent as a trial. If the receiver is down, the trial fails, and the others keep waiting.
+// A shard that makes no progress is left behind only on evidence that the receiver takes samples. So after a while, a
+// waiting request that is not far ahead is sent as a trial. If the receiver is down, the trial fails, and the others
+// keep waiting.
 import { assert } from '../base/assert.ts'
 import { smallest } from '../base/extremes.ts'
 import type { Logger } from '../base/logger.ts'
@@ -24,12 +26,15 @@ export const spanMs = 300_000
 /** How far a request may begin ahead of the oldest unsent samples. */
 const leadMs = 2 * spanMs
 /**
- * How long another shard may make no progress before a trial. Without a backlog, the others notice its mark within `spanMs`, and so
- * never wait for it.
+ * How long another shard may make no progress before a trial. Without a backlog, the others notice its mark within
+ * `spanMs`, and so never wait for it.
  */
 const patienceMs = 240_000
 assert(spanMs + patienceMs < leadMs, 'new samples must not wait for a shard that has failed')
-/** How far a trial may begin ahead of a shard without progress. Only a sender that has left that shard behind gets `leftBehindMs` ahead. */
+/**
+ * How far a trial may begin ahead of a shard without progress. Only a sender that has left that shard behind gets
+ * `leftBehindMs` ahead.
+ */
 const trialLeadMs = 2 * leadMs + spanMs
 const leftBehindMs = 3 * leadMs
 assert(leftBehindMs + spanMs < receiverBoundMs, 'a trial must not make the receiver refuse the backlog of others')
@@ -41,8 +46,8 @@ const trialMsMax = 30_000
 const probeEveryMs = 15_000
 
 /**
- * `marks`: those of the oldest unsent samples of the hive's other shards, unless they have none. `sentMs`: the highest of all shards, as
- * in `EndpointPositions`.
+ * `marks`: those of the oldest unsent samples of the hive's other shards, unless they have none. `sentMs`: the highest
+ * of all shards, as in `EndpointPositions`.
  */
 export type HiveProgress = Readonly<{ marks: ReadonlyMap<number, Mark>; sentMs: number }>
 /** Never rejects. */
@@ -79,12 +84,17 @@ export class Pace {
   /** Whether the log may have unsent samples after that record. */
   #hasUnread: boolean
   #others: ReadonlyMap<number, OtherShard> = new Map()
-  /** A request that begins after this time needs newer marks of the other shards, because an idle one may have got a backlog. */
+  /**
+   * A request that begins after this time needs newer marks of the other shards, because an idle one may have got a
+   * backlog.
+   */
   #othersUntilMs = -Infinity
   #published: Mark | undefined
   /** See `EndpointPositions`. It includes what the other shards have sent. */
   sentMs: number
-  /** A clock that runs only while the receiver responds. During an outage, no shard can be expected to make progress. */
+  /**
+   * A clock that runs only while the receiver responds. During an outage, no shard can be expected to make progress.
+   */
   #upMs = 0
   #respondedMs: number
   #probedMs = -Infinity
@@ -117,8 +127,9 @@ export class Pace {
   }
 
   /**
-   * The mark that the other shards keep pace with. Without a backlog, it is dated to when the samples are due, so that a shard that gets
-   * only old timestamps delays nobody. Omitting it would not do, because the node may crash and return hours later.
+   * The mark that the other shards keep pace with. Without a backlog, it is dated to when the samples are due, so that
+   * a shard that gets only old timestamps delays nobody. Omitting it would not do, because the node may crash and
+   * return hours later.
    */
   get unsent(): Mark | undefined {
     const oldest = this.#oldest()
@@ -131,7 +142,10 @@ export class Pace {
   #oldest(): Mark | undefined {
     let oldest = this.#hasUnread ? this.reading : undefined
     for (const mark of this.#deps.pending())
-      if (mark !== undefined && (oldest === undefined || (mark.sampleMs - oldest.sampleMs || mark.writtenMs - oldest.writtenMs) < 0))
+      if (
+        mark !== undefined &&
+        (oldest === undefined || (mark.sampleMs - oldest.sampleMs || mark.writtenMs - oldest.writtenMs) < 0)
+      )
         oldest = mark
     return oldest
   }
@@ -168,7 +182,9 @@ export class Pace {
 
   #isAheadOfOthers({ sampleMs, writtenMs }: Mark): boolean {
     const now = this.#now()
-    const awaited = [...this.#others].filter(([, { mark, isLeftBehind }]) => !isLeftBehind && mark.sampleMs >= this.sentMs - leftBehindMs)
+    const awaited = [...this.#others].filter(
+      ([, { mark, isLeftBehind }]) => !isLeftBehind && mark.sampleMs >= this.sentMs - leftBehindMs,
+    )
     // The rest make no progress because they wait for these
     const oldestMs = smallest(awaited.map(([, { mark }]) => mark.sampleMs))
     const slowest = awaited.filter(([, { mark }]) => mark.sampleMs <= oldestMs + leadMs).map(([shard]) => shard)
@@ -182,7 +198,8 @@ export class Pace {
       const isNear = fromMs <= Math.max(other.mark.sampleMs + trialLeadMs, this.sentMs + leadMs)
       if (isNear && now.ms - other.since.ms >= patienceMs) other.triedMs ??= now.ms
       // Some receivers respond to a probe while they can store nothing. Then several shards would be without progress.
-      else if (!isNear && slowest.length === 1 && now.upMs - other.since.upMs >= patienceMs) this.#leaveBehind(shard, other)
+      else if (!isNear && slowest.length === 1 && now.upMs - other.since.upMs >= patienceMs)
+        this.#leaveBehind(shard, other)
       else isAhead = true
     }
     return isAhead
@@ -190,7 +207,10 @@ export class Pace {
 
   #leaveBehind(shard: number, other: OtherShard): void {
     other.isLeftBehind = true
-    this.#deps.logger.warn({ shard }, 'remote write no longer waits for a shard that sends nothing: the receiver may refuse its backlog')
+    this.#deps.logger.warn(
+      { shard },
+      'remote write no longer waits for a shard that sends nothing: the receiver may refuse its backlog',
+    )
   }
 
   /** Must be called when the receiver has accepted or refused a request. `mark` is undefined for a probe. */
@@ -210,8 +230,9 @@ export class Pace {
   }
 
   /**
-   * Whether a write shard that has to wait should now send a probe: a request without samples, which tells a shard that has failed from a
-   * receiver that is down. Its own samples would not do, because the receiver might return just in time to accept them.
+   * Whether a write shard that has to wait should now send a probe: a request without samples, which tells a shard that
+   * has failed from a receiver that is down. Its own samples would not do, because the receiver might return just in
+   * time to accept them.
    */
   claimProbe(mark: Mark): boolean {
     const nowMs = this.#deps.clock.monotonicMs()

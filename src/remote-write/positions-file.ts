@@ -1,14 +1,17 @@
-// Stores the files from which remote write resumes after a restart or a crash. They are in ‹data›/promhive/remote-write:
+// Stores the files from which remote write resumes after a restart or a crash. They are in
+// ‹data›/promhive/remote-write:
 //
 //   places.json             the progress of all endpoints, written every few seconds
-//   now-‹endpoint›.json,    notes with the progress of one endpoint, written before each request. They allow a request that was in flight
-//   now-‹endpoint›-2.json   to be resent unchanged: a receiver that already has some of a request's samples would reject the others too
-//   base-‹shard›-‹offset›   a base: the series refs of a shard that are valid after this record of its log (announced.ts).
-//                           A reader can start there
+//   now-‹endpoint›.json,    notes with the progress of one endpoint, written before each request. They allow a request
+//                           that was in flight
+//   now-‹endpoint›-2.json   to be resent unchanged: a receiver that already has some of a request's samples would
+//                           reject the others too
+//   base-‹shard›-‹offset›   a base: the series refs of a shard that are valid after this record of its log
+//                           (announced.ts). A reader can start there
 //   sent-‹shard›.json       in a hive, the progress of a shard when this node shut down
 //
-//   base   u32 magic "PRB1" · u32 CRC32C of the rest · f64 takenMs · f64 publisher · f64 sequence · (u32 length, bytes) for each record.
-//          Little-endian. Publisher −1 means that there is none.
+//   base   u32 magic "PRB1" · u32 CRC32C of the rest · f64 takenMs · f64 publisher · f64 sequence · (u32 length, bytes)
+//          for each record. Little-endian. Publisher −1 means that there is none.
 //          The records of each further publisher are preceded by u32 2^32−1 · f64 publisher · f64 sequence.
 import { ByteWriter, utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
@@ -35,7 +38,10 @@ export interface PositionStore {
   read(shards: number): Map<string, Progress>
   /** Stores the progress. Returns the progress that is durable. */
   write(endpoints: ReadonlyMap<string, Progress>, isEnding: boolean): Promise<ReadonlyMap<string, Progress>>
-  /** Stores the progress before each request. May return a promise: true allows the request, false asks for another call. */
+  /**
+   * Stores the progress before each request. May return a promise: true allows the request, false asks for another
+   * call.
+   */
   note(key: string, positions: Progress): void | Promise<boolean>
   forget(key: string): void
   /** The offsets of a shard's bases, in ascending order. */
@@ -75,7 +81,12 @@ export class PositionsFile implements PositionStore {
     const found = new Map<string, ReturnType<typeof entryShape>>()
     const take = (entry: ReturnType<typeof entryShape>): void => {
       const rows = [...entry.done, ...entry.sending]
-      if (entry.done.length === 0 || entry.done.length !== entry.sending.length || rows.some((row) => row.length !== shards * 2)) return
+      if (
+        entry.done.length === 0 ||
+        entry.done.length !== entry.sending.length ||
+        rows.some((row) => row.length !== shards * 2)
+      )
+        return
       this.#turn = Math.max(this.#turn, entry.turn)
       if (entry.turn >= (found.get(entry.key)?.turn ?? 0)) found.set(entry.key, entry)
     }
@@ -88,22 +99,36 @@ export class PositionsFile implements PositionStore {
         if (isShortage(thrown)) throw thrown
         // A note is incomplete if the machine crashed while it was written. Its request was not sent then.
         if (name !== 'places.json') continue
-        this.#logger.error({ path: `${this.#directory}/${name}`, err: messageOf(thrown) }, 'the progress of remote write is lost')
+        this.#logger.error(
+          { path: `${this.#directory}/${name}`, err: messageOf(thrown) },
+          'the progress of remote write is lost',
+        )
         this.#onLost()
       }
     }
     const columns = (rows: readonly (readonly number[])[]): Float64Array[] => rows.map((row) => Float64Array.from(row))
     return new Map(
-      Array.from(found, ([key, { done, sending, section }]) => [key, { done: columns(done), sending: columns(sending), section }]),
+      Array.from(found, ([key, { done, sending, section }]) => [
+        key,
+        { done: columns(done), sending: columns(sending), section },
+      ]),
     )
   }
 
   #entry(key: string, { done, sending, section }: Progress): ReturnType<typeof entryShape> {
-    return { key, turn: ++this.#turn, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]), section }
+    return {
+      key,
+      turn: ++this.#turn,
+      done: done.map((row) => [...row]),
+      sending: sending.map((row) => [...row]),
+      section,
+    }
   }
 
   async write(endpoints: ReadonlyMap<string, Progress>): Promise<ReadonlyMap<string, Progress>> {
-    const state = JSON.stringify(Array.from(endpoints, ([key, { done, sending, section }]) => [key, done, sending, section]))
+    const state = JSON.stringify(
+      Array.from(endpoints, ([key, { done, sending, section }]) => [key, done, sending, section]),
+    )
     if (state === this.#written) return endpoints
     const entries = Array.from(endpoints, ([key, positions]) => this.#entry(key, positions))
     await this.#replace('places.json', utf8Bytes(JSON.stringify({ version: 1, endpoints: entries }) + '\n'))
@@ -143,7 +168,10 @@ export class PositionsFile implements PositionStore {
     await disk.syncNames(this.#directory)
   }
 
-  /** The progress of a hive's shard when this node shut down. It is used if no other node knows the progress. Null if unknown. */
+  /**
+   * The progress of a hive's shard when this node shut down. It is used if no other node knows the progress. Null if
+   * unknown.
+   */
   readSent(shard: number): Uint8Array | null {
     const path = this.#sentOf(shard)
     return this.#disk.exists(path) ? this.#disk.read(path) : null
@@ -170,14 +198,22 @@ export class PositionsFile implements PositionStore {
     if (!this.#disk.exists(path)) return null
     const bytes = this.#disk.read(path)
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-    if (bytes.length < headBytes || view.getUint32(0, true) !== baseMagic || view.getUint32(4, true) !== crc32c(bytes, 8, bytes.length)) {
+    if (
+      bytes.length < headBytes ||
+      view.getUint32(0, true) !== baseMagic ||
+      view.getUint32(4, true) !== crc32c(bytes, 8, bytes.length)
+    ) {
       this.#logger.error({ path }, 'a file of remote write is damaged')
       return null
     }
     let records: Uint8Array[] = []
     const publishers: AnnouncedBefore[] = []
     const begin = (at: number): void =>
-      void publishers.push({ publisher: view.getFloat64(at, true), sequence: view.getFloat64(at + 8, true), records: (records = []) })
+      void publishers.push({
+        publisher: view.getFloat64(at, true),
+        sequence: view.getFloat64(at + 8, true),
+        records: (records = []),
+      })
     if (view.getFloat64(16, true) >= 0) begin(16)
     for (let at = headBytes; at < bytes.length;) {
       const length = view.getUint32(at, true)

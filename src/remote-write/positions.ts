@@ -1,18 +1,25 @@
-// Describes how far remote write has come in the log. `Positions` has two numbers for each log shard: the offset of a record, and the index
-// of the first entry (sample) in it that has not been handled.
+// Describes how far remote write has come in the log. `Positions` has two numbers for each log shard: the offset of a
+// record, and the index of the first entry (sample) in it that has not been handled.
 export type Positions = Float64Array
 /**
- * Places a record in time, by which senders keep pace (pace.ts). `writtenMs` is when it was written to the log. `sampleMs` is the time of
- * the newest sample up to that record, so old timestamps among new ones have no effect. Those in the future count as the time of writing.
+ * Places a record in time, by which senders keep pace (pace.ts). `writtenMs` is when it was written to the log.
+ * `sampleMs` is the time of the newest sample up to that record, so old timestamps among new ones have no effect. Those
+ * in the future count as the time of writing.
  */
 export type Mark = Readonly<{ sampleMs: number; writtenMs: number }>
 /** The progress of an endpoint: a row for each write shard, or a single row if nothing was pending. */
 export type EndpointPositions = Readonly<{
   /** All entries before these positions are done: the receiver accepted or rejected them, or they were dropped. */
   done: readonly Positions[]
-  /** The entries between `done` and these positions belong to the request that was being sent; equal to `done` if there was none. */
+  /**
+   * The entries between `done` and these positions belong to the request that was being sent; equal to `done` if there
+   * was none.
+   */
   sending: readonly Positions[]
-  /** The mark of the oldest unsent samples, if there are any. Only a hive stores it, and releases up to 0.4 neither write nor read it. */
+  /**
+   * The mark of the oldest unsent samples, if there are any. Only a hive stores it, and releases up to 0.4 neither
+   * write nor read it.
+   */
   unsent?: Mark | undefined
   /** The `sampleMs` of the newest request that the receiver has responded to; stored like `unsent`. */
   sentMs?: number | undefined

@@ -6,7 +6,12 @@ import type { RemoteWriteOptions } from '../config/remote-config.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { HttpClient } from '../ports/http.ts'
 
-export type PostDependencies = Readonly<{ options: RemoteWriteOptions; client: HttpClient; clock: Clock; userAgent: string }>
+export type PostDependencies = Readonly<{
+  options: RemoteWriteOptions
+  client: HttpClient
+  clock: Clock
+  userAgent: string
+}>
 
 /** `afterMs` is the wait that the receiver asks for; 0 for none. */
 export type Outcome =
@@ -54,7 +59,8 @@ export async function post(
       written += Number(response.headers[`x-prometheus-remote-write-${kind}-written`] ?? 0)
     text = new TextDecoder().decode(response.body.subarray(0, shownBytes)).split('\n')[0]!
   } catch (thrown) {
-    const answered = thrown instanceof PromhiveError && thrown.code === 'TOO_LARGE' ? thrown.detail['status'] : undefined
+    const answered =
+      thrown instanceof PromhiveError && thrown.code === 'TOO_LARGE' ? thrown.detail['status'] : undefined
     if (typeof answered !== 'number') return { kind: 'retry', why: messageOf(thrown), afterMs: 0 }
     status = answered
   }

@@ -1,5 +1,6 @@
-// Makes the progress of one endpoint durable before each of its requests (positions-file.ts). Two files are overwritten in turn, so that a
-// power failure during a write leaves the previous note. Replacing a file would take many times as long.
+// Makes the progress of one endpoint durable before each of its requests (positions-file.ts). Two files are overwritten
+// in turn, so that a power failure during a write leaves the previous note. Replacing a file would take many times as
+// long.
 import { utf8Bytes } from '../base/bytes.ts'
 import { directoryOf, makeDurableDirectory, type Disk, type DiskFile } from '../ports/disk.ts'
 

@@ -1,6 +1,7 @@
-// Determines which log entries an endpoint sends after a restart. Requests that were in flight may have reached the receiver. They are
-// repeated unchanged, because a receiver that has some of a request's samples rejects all of it. Then the endpoint skips the entries that
-// were acknowledged before the restart, and finally follows the log and sends everything.
+// Determines which log entries an endpoint sends after a restart. Requests that were in flight may have reached the
+// receiver. They are repeated unchanged, because a receiver that has some of a request's samples rejects all of it.
+// Then the endpoint skips the entries that were acknowledged before the restart, and finally follows the log and sends
+// everything.
 //
 //   repeating ──all requests completed──▶ skipping ──read past all acknowledged entries──▶ following
 import { isBefore, type EndpointPositions, type Positions } from './positions.ts'

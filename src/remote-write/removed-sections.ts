@@ -5,7 +5,11 @@ import { redactUrl } from '../model/net/url.ts'
 import type { RemoteWriteMetrics } from './metrics.ts'
 import type { Progress } from './sections.ts'
 
-/** Does nothing if all was sent. @param ends the last offset of each log shard. @param shard in a hive, the shard that was sent. */
+/**
+ * Does nothing if all was sent.
+ * @param ends the last offset of each log shard.
+ * @param shard in a hive, the shard that was sent.
+ */
 export function reportRemoved(
   key: string,
   { done, section }: Progress,
@@ -16,6 +20,10 @@ export function reportRemoved(
 ): void {
   if (ends.every((end, i) => smallest(done.map((row) => row[i * 2]!)) > end)) return
   metrics.droppedBacklog('removed')
-  const fields = { endpoint: redactUrl(key), ...(section && { url: section.url }), ...(shard !== undefined && { shard }) }
+  const fields = {
+    endpoint: redactUrl(key),
+    ...(section && { url: section.url }),
+    ...(shard !== undefined && { shard }),
+  }
   logger.warn(fields, 'samples that were not sent are given up: their section of remote_write is gone')
 }

@@ -24,10 +24,15 @@ export class SampleFilter {
   /** Why a sample is dropped; null if it is sent. */
   #drops(series: number, kind: 'float' | 'histogram' | 'end', timeMs: number, startTimeMs: number): DropReason | null {
     if (timeMs < this.oldestMs) return 'too_old'
-    return this.#series.isSent(series) ? (this.#stateless?.refuses(series, kind, startTimeMs) ?? null) : 'dropped_series'
+    return this.#series.isSent(series)
+      ? (this.#stateless?.refuses(series, kind, startTimeMs) ?? null)
+      : 'dropped_series'
   }
 
-  /** As `#drops`. A histogram that is `unwanted`, because the endpoint takes no native histograms, is not counted as dropped. */
+  /**
+   * As `#drops`. A histogram that is `unwanted`, because the endpoint takes no native histograms, is not counted as
+   * dropped.
+   */
   dropsHistogram(series: number, sample: BatchHistogram): DropReason | 'unwanted' | null {
     const { timeMs, startTimeMs, histogram } = sample
     const why = this.#drops(series, isStale(histogram.sum) ? 'end' : 'histogram', timeMs, startTimeMs)

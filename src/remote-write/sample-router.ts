@@ -1,5 +1,6 @@
-// Passes the stored samples of a decoded record to the write shards of an endpoint (endpoint.ts), by the hash of their labels. It drops
-// those that the endpoint's settings exclude, keeps late ones apart, and converts histograms to classic series if the receiver needs that.
+// Passes the stored samples of a decoded record to the write shards of an endpoint (endpoint.ts), by the hash of their
+// labels. It drops those that the endpoint's settings exclude, keeps late ones apart, and converts histograms to
+// classic series if the receiver needs that.
 import { isStaleAt } from '../model/staleness.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import type { WriteRequestBuilder } from '../../protocols/remote/write-request.ts'
@@ -20,7 +21,9 @@ import type { StatelessSeries } from './stateless.ts'
 
 type SampleRouterDependencies = Pick<EndpointDependencies, 'options' | 'log' | 'clock' | 'logger' | 'metrics'> &
   Readonly<{
-    /** The reader's position. The router advances it with each sample, and write shards note it when a request is full. */
+    /**
+     * The reader's position. The router advances it with each sample, and write shards note it when a request is full.
+     */
     at: Positions
     /** Encodes the labels of classic series. */
     former: WriteRequestBuilder
@@ -30,7 +33,12 @@ type SampleRouterDependencies = Pick<EndpointDependencies, 'options' | 'log' | '
   }>
 
 /** What the endpoint may replace between two records. `announced` is that of the record's log shard. */
-type ReaderState = Readonly<{ series: SentSeries; announced: AnnouncedSeries; reading: Reading; writeShards: readonly WriteShard[] }>
+type ReaderState = Readonly<{
+  series: SentSeries
+  announced: AnnouncedSeries
+  reading: Reading
+  writeShards: readonly WriteShard[]
+}>
 
 export type RoutedRecord = Readonly<{
   shard: number
@@ -38,12 +46,18 @@ export type RoutedRecord = Readonly<{
   batch: WriteBatch
   /** Null if all entries were stored in order. */
   decisions: Uint8Array | null
-  /** The record may have rejected or repeated samples, because its decisions are unknown, or it was rebuilt after a log was lost. */
+  /**
+   * The record may have rejected or repeated samples, because its decisions are unknown, or it was rebuilt after a log
+   * was lost.
+   */
   isUnchecked: boolean
 }>
 
-/** A record that is being sent. A receiver may refuse its samples from before `doubtfulMs`, although they are in order. */
-type Taking = RoutedRecord & Readonly<{ reader: ReaderState; filter: SampleFilter; doubtfulMs: number; exemplars: RecordExemplars | null }>
+/**
+ * A record that is being sent. A receiver may refuse its samples from before `doubtfulMs`, although they are in order.
+ */
+type Taking = RoutedRecord &
+  Readonly<{ reader: ReaderState; filter: SampleFilter; doubtfulMs: number; exemplars: RecordExemplars | null }>
 
 export class SampleRouter {
   readonly #deps: SampleRouterDependencies
@@ -99,10 +113,12 @@ export class SampleRouter {
         'samples are not sent whose series were announced in records that are lost',
       )
     // The remaining exemplars belong to samples that are not sent.
-    if (exemplars !== null) for (const { left } of exemplars.values()) this.#drop('exemplars', left.length, 'dropped_series')
+    if (exemplars !== null)
+      for (const { left } of exemplars.values()) this.#drop('exemplars', left.length, 'dropped_series')
     if (newestMs > this.#rates.newestMs) {
       this.#rates.newestMs = newestMs
-      if (newestMs / 1000 > metrics.of(metrics.all.highestRead).value) metrics.of(metrics.all.highestRead).set(newestMs / 1000)
+      if (newestMs / 1000 > metrics.of(metrics.all.highestRead).value)
+        metrics.of(metrics.all.highestRead).set(newestMs / 1000)
       if (newestMs / 1000 > metrics.all.highest.value) metrics.all.highest.set(newestMs / 1000)
     }
   }
@@ -155,7 +171,8 @@ export class SampleRouter {
       const builder = writeShard.select(timing, time, time < doubtfulMs)
       at[shard * 2] = offset
       at[shard * 2 + 1] = position + 1
-      // A float ends the classic series of a converted histogram: it is a staleness marker, or the series has changed its type.
+      // A float ends the classic series of a converted histogram: it is a staleness marker, or the series has changed
+      // its type.
       if (this.#classic !== null && this.#classic.has(one) && (!isLate || isStaleAt(bits, i))) {
         this.#classic.end(one, builder.labelsOf(series.form(one)), floatSender(this.#former, builder, time), isLate)
         if (isStaleAt(bits, i)) {
@@ -177,10 +194,15 @@ export class SampleRouter {
   }
 
   /**
-   * Null if a sample was not stored. One that is in order in the storage is still late for the receiver if newer ones were sent before:
-   * from a clock that was far ahead, or from the rebuilt records of a lost log.
+   * Null if a sample was not stored. One that is in order in the storage is still late for the receiver if newer ones
+   * were sent before: from a clock that was far ahead, or from the rebuilt records of a lost log.
    */
-  #timingOf({ decisions, isUnchecked, doubtfulMs, reader }: Taking, entry: number, series: number, timeMs: number): Timing | null {
+  #timingOf(
+    { decisions, isUnchecked, doubtfulMs, reader }: Taking,
+    entry: number,
+    series: number,
+    timeMs: number,
+  ): Timing | null {
     const decided = decisions === null ? decision.stored : decisions[entry]!
     if (decided === decision.dropped) return null
     const { newest } = reader.series

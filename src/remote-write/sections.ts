@@ -1,5 +1,6 @@
-// Finds the stored progress that belongs to each section of `remote_write`. Progress is stored under a key: the section's name, or else its
-// URL and position. Operators edit all three, so the progress also records the section that it was made with.
+// Finds the stored progress that belongs to each section of `remote_write`. Progress is stored under a key: the
+// section's name, or else its URL and position. Operators edit all three, so the progress also records the section that
+// it was made with.
 import { utf8Bytes } from '../base/bytes.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { sameValue } from '../base/secret.ts'
@@ -8,7 +9,10 @@ import type { RemoteWriteOptions } from '../config/remote-config.ts'
 import { redactUrl } from '../model/net/url.ts'
 import type { EndpointPositions } from './positions.ts'
 
-/** `url` is redacted. `settings` is a checksum, which tells sections with the same URL apart, such as those of two tenants. */
+/**
+ * `url` is redacted. `settings` is a checksum, which tells sections with the same URL apart, such as those of two
+ * tenants.
+ */
 export type Section = Readonly<{ url: string; settings: number }>
 /** Releases up to 0.4 neither record nor read the section. */
 export type Progress = EndpointPositions & Readonly<{ section?: Section | undefined }>
@@ -27,19 +31,25 @@ export function wantedSections(all: readonly RemoteWriteOptions[]): WantedSectio
     // Several unnamed entries may have the same URL, but each needs its own key.
     const section = sectionOf(options)
     const { url } = section
-    const key = options.name || (all.findIndex((other) => other.name === '' && redactUrl(other.url) === url) === i ? url : `${url} ${i}`)
+    const key =
+      options.name ||
+      (all.findIndex((other) => other.name === '' && redactUrl(other.url) === url) === i ? url : `${url} ${i}`)
     return { key, section, options }
   })
 }
 
-/** Without a recorded section, this is only a URL if the section had no name. Up to 0.3, such a key could have a password. */
+/**
+ * Without a recorded section, this is only a URL if the section had no name. Up to 0.3, such a key could have a
+ * password.
+ */
 export function urlOf(key: string, { section }: Progress): string {
   return section?.url ?? redactUrl(key.replace(/ \d+$/, ''))
 }
 
 /**
  * Returns, by the key of a section, the key of the progress from which it continues. New sections are missing.
- * @param stopped the options of the endpoints that a reload has just stopped, by key. Unlike checksums, they include secrets.
+ * @param stopped the options of the endpoints that a reload has just stopped, by key. Unlike checksums, they include
+ * secrets.
  */
 export function matchProgress(
   wanted: readonly WantedSection[],
@@ -47,7 +57,8 @@ export function matchProgress(
   stopped: ReadonlyMap<string, RemoteWriteOptions>,
 ): Map<string, string> {
   type Test = (one: WantedSection, key: string) => boolean
-  const hasOptions: Test = ({ options }, key) => stopped.has(key) && sameValue({ ...stopped.get(key), name: options.name }, options)
+  const hasOptions: Test = ({ options }, key) =>
+    stopped.has(key) && sameValue({ ...stopped.get(key), name: options.name }, options)
   const hasSection: Test = ({ section }, key) => sameValue(section, stored.get(key)!.section)
   const hasKey: Test = (one, key) => one.key === key || one.key === redactUrl(key)
   const hasUrl: Test = ({ section }, key) => section.url === urlOf(key, stored.get(key)!)
@@ -62,6 +73,7 @@ export function matchProgress(
       free.delete(found)
     }
   // A section that keeps its name always continues, even if a copy of its old settings does so too
-  for (const { key, options } of wanted) if (!matches.has(key) && options.name !== '' && stored.has(key)) matches.set(key, key)
+  for (const { key, options } of wanted)
+    if (!matches.has(key) && options.name !== '' && stored.has(key)) matches.set(key, key)
   return matches
 }

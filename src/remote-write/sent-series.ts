@@ -1,5 +1,6 @@
-// The series of one endpoint with their encoded labels, after external labels and relabeling. Labels are encoded once, when the log
-// announces a series; samples refer to series by number. They are stored in columns and pages, without an object per series.
+// The series of one endpoint with their encoded labels, after external labels and relabeling. Labels are encoded once,
+// when the log announces a series; samples refer to series by number. They are stored in columns and pages, without an
+// object per series.
 import { growTo } from '../base/grow-column.ts'
 import { PairRows } from '../pairs/series-state.ts'
 import type { SeriesForm } from '../../protocols/remote/write-request.ts'
@@ -23,7 +24,9 @@ export class SentSeries {
   #starts = new Uint32Array(1024)
   /** 0 if relabeling has dropped the series. */
   #lengths = new Uint32Array(1024)
-  /** Determines the write shard of a series, modulo the number of write shards. Depends only on the labels in the log. */
+  /**
+   * Determines the write shard of a series, modulo the number of write shards. Depends only on the labels in the log.
+   */
   hashes = new Uint32Array(1024)
   /** The time of each series' newest sample that was read. */
   newest = new Float64Array(1024)
@@ -35,8 +38,8 @@ export class SentSeries {
   readonly #isShared: boolean
 
   /**
-   * @param isShared several nodes may announce the same series, simultaneously or in turn. It is then stored once, so that one of them can
-   * continue or end what another has sent.
+   * @param isShared several nodes may announce the same series, simultaneously or in turn. It is then stored once, so
+   * that one of them can continue or end what another has sent.
    */
   constructor(isShared = false) {
     this.#isShared = isShared
@@ -124,7 +127,10 @@ export class SentSeries {
     return (this.#open = this.#pages.push(emptyPage(Math.max(length, pageBytes))) - 1)
   }
 
-  /** Moves the remaining labels of a page to its start. Otherwise one lasting series would hold a whole page. Returns `index`. */
+  /**
+   * Moves the remaining labels of a page to its start. Otherwise one lasting series would hold a whole page. Returns
+   * `index`.
+   */
   #compact(index: number): number {
     const { bytes, live } = this.#pages[index]!
     const page = (this.#pages[index] = { ...emptyPage(pageBytes), live })
@@ -152,13 +158,15 @@ export class SentSeries {
 const keptMs = 600_000
 
 /**
- * Counts the publishers (writing nodes) of each series. A series without any is kept for a while, so that its newest timestamp is still
- * known if another node continues it.
+ * Counts the publishers (writing nodes) of each series. A series without any is kept for a while, so that its newest
+ * timestamp is still known if another node continues it.
  */
 class SharedNumbers {
   readonly #byHash = new Map<number, number | number[]>()
   readonly #holders = new Map<number, number>()
-  /** Series that lost their last publisher, in the order of their release. Those before the index `#next` have expired. */
+  /**
+   * Series that lost their last publisher, in the order of their release. Those before the index `#next` have expired.
+   */
   readonly #left: { series: number; atMs: number }[] = []
   #next = 0
   readonly #leftMs = new Map<number, number>()
@@ -169,7 +177,8 @@ class SharedNumbers {
 
   find(hash: number, isSame: (series: number) => boolean): number | undefined {
     const found = this.#byHash.get(hash)
-    const series = typeof found === 'object' ? found.find(isSame) : found !== undefined && isSame(found) ? found : undefined
+    const series =
+      typeof found === 'object' ? found.find(isSame) : found !== undefined && isSame(found) ? found : undefined
     if (series !== undefined) this.#holders.set(series, this.#holders.get(series)! + 1)
     return series
   }

@@ -1,5 +1,6 @@
-// Caches the metadata that remote write 2.0 sends with each series: the type, help and unit of its metric, as reported by targets. An
-// unknown name triggers a refresh. Refreshes back off, because some series never have metadata, such as rule results and `up`.
+// Caches the metadata that remote write 2.0 sends with each series: the type, help and unit of its metric, as reported
+// by targets. An unknown name triggers a refresh. Refreshes back off, because some series never have metadata, such as
+// rule results and `up`.
 import type { MetricType } from '../model/metadata.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { SentMetadata } from '../../protocols/remote/write-encode.ts'
@@ -17,10 +18,14 @@ const suffixes: Readonly<Record<string, readonly MetricType[]>> = {
 }
 
 /**
- * How long metadata is kept after its last report. The staleness markers of a metric are sent after targets stop reporting it.
+ * How long metadata is kept after its last report. The staleness markers of a metric are sent after targets stop
+ * reporting it.
  */
 const keptMs = 10 * 60_000
-/** How long after the start targets may still lack their first scrape: the default scrape interval, plus discovery and a slow scrape. */
+/**
+ * How long after the start targets may still lack their first scrape: the default scrape interval, plus discovery and a
+ * slow scrape.
+ */
 const firstScrapeMs = 90_000
 
 export type SeriesMetadataDependencies = Readonly<{
@@ -64,12 +69,17 @@ export class SeriesMetadata {
     return family !== undefined && types!.includes(family.type) ? family : null
   }
 
-  /** Whether metadata for a record of this time may still arrive, because it predates the start and targets have yet to be scraped. */
+  /**
+   * Whether metadata for a record of this time may still arrive, because it predates the start and targets have yet to
+   * be scraped.
+   */
   mayLack(appendedMs: number): boolean {
     return appendedMs < this.#startedMs && this.#deps.clock.monotonicMs() < this.#scrapedMs
   }
 
-  /** Refreshes the cache unless it is newer than this wall-clock time. Waits so as to refresh at most once per second. */
+  /**
+   * Refreshes the cache unless it is newer than this wall-clock time. Waits so as to refresh at most once per second.
+   */
   async since(appendedMs: number): Promise<void> {
     const { clock } = this.#deps
     if (this.#knownMs > appendedMs) return

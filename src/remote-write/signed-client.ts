@@ -1,4 +1,5 @@
-// Creates the HTTP client of an endpoint. With `sigv4`, `azuread` or `google_iam`, it adds authorization headers to each request.
+// Creates the HTTP client of an endpoint. With `sigv4`, `azuread` or `google_iam`, it adds authorization headers to
+// each request.
 import { assert } from '../base/assert.ts'
 import { Cancel } from '../base/cancel.ts'
 import type { RemoteWriteOptions } from '../config/remote-config.ts'
@@ -23,38 +24,68 @@ const azureClouds: Readonly<Record<string, Readonly<{ scope: string; authority: 
 const loginTimeoutMs = 30_000
 
 /** Creates the client for an endpoint. Throws CONFIG_INVALID if the credentials can't be used. */
-export function sendingClient(options: RemoteWriteOptions, http: Http, ports: LoginPorts, userAgent: string): HttpClient {
+export function sendingClient(
+  options: RemoteWriteOptions,
+  http: Http,
+  ports: LoginPorts,
+  userAgent: string,
+): HttpClient {
   const own = options.roundRobinDns ? { ...options.http, roundRobinDns: true } : options.http
   const { sigv4, azureAd, googleIam } = options
   if (googleIam !== null) {
     const login = googleLogin(ports, googleScope, { file: googleIam.credentialsFile })
     const oauth2 = login.http.oauth2
-    return signed(http.client(oauth2 === undefined ? own : { ...own, oauth2 }, name), http, ports.clock, userAgent, login.authorize)
+    return signed(
+      http.client(oauth2 === undefined ? own : { ...own, oauth2 }, name),
+      http,
+      ports.clock,
+      userAgent,
+      login.authorize,
+    )
   }
   const client = http.client(own, name)
   if (azureAd !== null) {
     const { scope, authority } = azureClouds[azureAd.cloud]!
-    return signed(client, http, ports.clock, userAgent, azureTokens(identityOf(azureAd), azureAd.scope || scope, authority, ports))
+    return signed(
+      client,
+      http,
+      ports.clock,
+      userAgent,
+      azureTokens(identityOf(azureAd), azureAd.scope || scope, authority, ports),
+    )
   }
   return sigv4 === null ? client : awsClient(client, sigv4, http, ports, userAgent)
 }
 
 /** Wraps a client so that it signs its requests with AWS SigV4. */
-export function awsClient(client: HttpClient, sigv4: SigV4Options, http: Http, ports: LoginPorts, userAgent: string): HttpClient {
+export function awsClient(
+  client: HttpClient,
+  sigv4: SigV4Options,
+  http: Http,
+  ports: LoginPorts,
+  userAgent: string,
+): HttpClient {
   const account = AwsAccount.forSigning(sigv4, ports)
   return signed(
     client,
     http,
     ports.clock,
     userAgent,
-    (api, { method, url, headers = {}, body = new Uint8Array(0) }) => account.sign(api, sigv4.serviceName || 'aps', { method, url, headers, body }), // prettier-ignore
+    (api, { method, url, headers = {}, body = new Uint8Array(0) }) =>
+      account.sign(api, sigv4.serviceName || 'aps', { method, url, headers, body }),
     () => account.forget(),
   )
 }
 
 function identityOf(given: NonNullable<RemoteWriteOptions['azureAd']>): AzureIdentity {
   const { oauth, workload_identity: workload, managed_identity: machine, sdk, certificate } = given
-  if (oauth !== null) return { kind: 'secret', tenantId: oauth.tenant_id, clientId: oauth.client_id, secret: oauth.client_secret.reveal() }
+  if (oauth !== null)
+    return {
+      kind: 'secret',
+      tenantId: oauth.tenant_id,
+      clientId: oauth.client_id,
+      secret: oauth.client_secret.reveal(),
+    }
   if (workload !== null) {
     const tokenFile = workload.token_file_path || '/var/run/secrets/azure/tokens/azure-identity-token'
     return { kind: 'workload', tenantId: workload.tenant_id, clientId: workload.client_id, tokenFile }
@@ -86,7 +117,10 @@ function signed(
   const api = new Api(logins, clock, loginTimeoutMs, userAgent, closed)
   return {
     async request(request) {
-      const response = await client.request({ ...request, headers: { ...request.headers, ...(await sign(api, request)) } })
+      const response = await client.request({
+        ...request,
+        headers: { ...request.headers, ...(await sign(api, request)) },
+      })
       if (response.status === 401 || response.status === 403) refused()
       return response
     },

@@ -1,5 +1,6 @@
-// `mode: stateless` of remote write guarantees that the metadata of every series is complete, so receivers need not remember earlier
-// requests. Samples without this metadata are not sent. Source: prometheus storage/remote/queue_manager.go.
+// `mode: stateless` of remote write guarantees that the metadata of every series is complete, so receivers need not
+// remember earlier requests. Samples without this metadata are not sent. Source: prometheus
+// storage/remote/queue_manager.go.
 import { labelValue, metricName, type Labels } from '../model/labels.ts'
 import { isMetricType, metricTypeLabel, type Metadata } from '../model/metadata.ts'
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
@@ -37,7 +38,11 @@ export class StatelessSeries {
    * Whether a record has a sample to send whose metadata is missing, but may be reported yet.
    * @param seriesOf ref → series + 1.
    */
-  lacksMetadata({ length, refs, histograms }: WriteBatch, seriesOf: Uint32Array, isSent: (series: number) => boolean): boolean {
+  lacksMetadata(
+    { length, refs, histograms }: WriteBatch,
+    seriesOf: Uint32Array,
+    isSent: (series: number) => boolean,
+  ): boolean {
     const lacks = (ref: number): boolean => {
       const series = (seriesOf[ref] ?? 0) - 1
       if (series < 0 || !isSent(series) || !this.#known[series]!.startsWith('=')) return false

@@ -1,6 +1,7 @@
-// Releases up to 0.3 kept no decisions, so there are none for the backlog that they leave, nor for the records of a damaged file.
-// Such records are sent whole, and the receiver decides: a request that it refuses is sent again in parts (write-shard.ts). Only the
-// duplicates of HA pairs are left out, because a receiver would accept them and mix the samples of both servers.
+// Releases up to 0.3 kept no decisions, so there are none for the backlog that they leave, nor for the records of a
+// damaged file. Such records are sent whole, and the receiver decides: a request that it refuses is sent again in parts
+// (write-shard.ts). Only the duplicates of HA pairs are left out, because a receiver would accept them and mix the
+// samples of both servers.
 import type { WriteBatch } from '../../protocols/bus/batch-parts.ts'
 import { origin } from '../model/senders/sample-origin.ts'
 import { verdict, type PairRows } from '../pairs/series-state.ts'
@@ -8,7 +9,12 @@ import { decision } from '../storage/shared/decisions.ts'
 import { judgeRecord, type PublisherRefs } from '../pairs/record-verdicts.ts'
 
 /** Must be called once for each such record, in the order of the log. */
-export function assumedDecisions(batch: WriteBatch, isSpooled: boolean, publisher: PublisherRefs, replicas: PairRows): Uint8Array | null {
+export function assumedDecisions(
+  batch: WriteBatch,
+  isSpooled: boolean,
+  publisher: PublisherRefs,
+  replicas: PairRows,
+): Uint8Array | null {
   const assume = (judged: number, entry: number): number => {
     if (judged === verdict.store) return decision.stored
     // While NATS is down, nodes elect on their own, so a spooled record may have a second elected server.

@@ -1,4 +1,5 @@
-// Determines how many write shards (parallel senders) an endpoint needs, from moving averages of its throughput and from its backlog.
+// Determines how many write shards (parallel senders) an endpoint needs, from moving averages of its throughput and
+// from its backlog.
 // Source: prometheus storage/remote/queue_manager.go (calculateDesiredShards), ewma.go.
 import type { RemoteWriteOptions } from '../config/remote-config.ts'
 import type { EndpointMetrics } from './metrics.ts'
@@ -43,7 +44,12 @@ export class WriteShardRates {
   }
 }
 
-export function desiredWriteShards(desired: number, writeShards: number, behindMs: number, queue: RemoteWriteOptions['queue']): number {
+export function desiredWriteShards(
+  desired: number,
+  writeShards: number,
+  behindMs: number,
+  queue: RemoteWriteOptions['queue'],
+): number {
   // The current number may be outside the limits too, because an endpoint keeps it across a reload or restart.
   const limited = (count: number): number => Math.min(Math.max(count, queue.minShards, 1), Math.max(queue.maxShards, 1))
   if (desired > writeShards * (1 - tolerance) && desired < writeShards * (1 + tolerance)) return limited(writeShards)

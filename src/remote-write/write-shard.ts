@@ -1,14 +1,15 @@
-// A remote-write shard (Prometheus' term, unrelated to storage shards) is one of the parallel senders of an endpoint. It batches samples
-// into requests, and sends these one at a time from a bounded queue. All samples of a series go through the same write shard, so they
-// arrive in order. After each request, it advances its positions in the log, from which a restart resumes.
+// A remote-write shard (Prometheus' term, unrelated to storage shards) is one of the parallel senders of an endpoint.
+// It batches samples into requests, and sends these one at a time from a bounded queue. All samples of a series go
+// through the same write shard, so they arrive in order. After each request, it advances its positions in the log, from
+// which a restart resumes.
 //
 //   sample ─▶ request being built ──full, or old enough──▶ queue ──not ahead of others (pace.ts)──▶ POST ──2xx──▶ positions
 //                                                                      ┌────────────────────────────┘ ▲
 //                                5xx, no response, 429 if configured ──┴──────────────────────────────┘
 //                                the same request after a wait, which doubles each time
 //
-// A receiver may refuse a whole request for one sample. So the old and the late samples of a batch go in requests of their own, and a
-// refused request with such samples, or doubtful ones, is sent again in halves.
+// A receiver may refuse a whole request for one sample. So the old and the late samples of a batch go in requests of
+// their own, and a refused request with such samples, or doubtful ones, is sent again in halves.
 import { base64 } from '../base/bytes.ts'
 import { Cancel } from '../base/cancel.ts'
 import type { Logger } from '../base/logger.ts'
@@ -25,8 +26,8 @@ import { post } from './post.ts'
 import { Wake } from './wake.ts'
 
 /**
- * The requests of a batch, in the order in which they are sent. `old` samples are far behind other series, but in order within their own,
- * which they must stay. `late` ones are older than a sample of their series.
+ * The requests of a batch, in the order in which they are sent. `old` samples are far behind other series, but in order
+ * within their own, which they must stay. `late` ones are older than a sample of their series.
  */
 const timings = ['old', 'inOrder', 'late'] as const
 export type Timing = (typeof timings)[number]
@@ -50,12 +51,17 @@ type Batch = Readonly<{ requests: readonly Request[]; mark: Mark; after: Positio
 type Refused = { count: number; exemplarCount: number; err: string }
 
 /** A request that is being built. */
-type Draft = { readonly builder: WriteRequestBuilder; counts: Record<SampleKind, number>; newestMs: number; isDoubtful: boolean }
+type Draft = {
+  readonly builder: WriteRequestBuilder
+  counts: Record<SampleKind, number>
+  newestMs: number
+  isDoubtful: boolean
+}
 
 /**
- * A receiver may refuse a whole backlog, which must not take a request for each sample. So each timing has an allowance of splits, which
- * grows by each sample that is accepted, up to `splitsMax`. That for samples in order also grows by `splitsPerBatch`. The others start
- * small, because many receivers accept no old or late sample at all.
+ * A receiver may refuse a whole backlog, which must not take a request for each sample. So each timing has an allowance
+ * of splits, which grows by each sample that is accepted, up to `splitsMax`. That for samples in order also grows by
+ * `splitsPerBatch`. The others start small, because many receivers accept no old or late sample at all.
  */
 const splitsMax = 8_192
 const splitsPerBatch = 8
@@ -86,8 +92,9 @@ export type WriteShardDependencies = Readonly<{
 
 export class WriteShard {
   /**
-   * All entries before these positions have been handled. Not updated while nothing is pending, because then the reader's positions apply.
-   * They never move back, although after a restart the reader begins at the positions of the slowest write shard.
+   * All entries before these positions have been handled. Not updated while nothing is pending, because then the
+   * reader's positions apply. They never move back, although after a restart the reader begins at the positions of the
+   * slowest write shard.
    */
   positions: Positions
   readonly #deps: WriteShardDependencies
@@ -120,7 +127,10 @@ export class WriteShard {
   isFailing = false
   readonly ended: Promise<void>
 
-  /** @param isHeld rebuilds a request that was in flight when the program stopped: all entries added until `release` form one request. */
+  /**
+   * @param isHeld rebuilds a request that was in flight when the program stopped: all entries added until `release`
+   * form one request.
+   */
   constructor(deps: WriteShardDependencies, positions: Positions, isHeld = false) {
     this.#isHeld = isHeld
     this.#deps = deps
@@ -143,9 +153,13 @@ export class WriteShard {
     this.#paceWake.now()
   }
 
-  /** Must be called before the entries of each record. A write shard with few series would otherwise put hours into one request. */
+  /**
+   * Must be called before the entries of each record. A write shard with few series would otherwise put hours into one
+   * request.
+   */
   limitSpan(): void {
-    if (this.#builtFrom !== undefined && this.#deps.pace.reading.sampleMs - this.#builtFrom.sampleMs > spanMs) this.release()
+    if (this.#builtFrom !== undefined && this.#deps.pace.reading.sampleMs - this.#builtFrom.sampleMs > spanMs)
+      this.release()
   }
 
   get isFull(): boolean {
@@ -164,7 +178,10 @@ export class WriteShard {
     return this.#selected.builder
   }
 
-  /** Must be called after adding an entry of a log shard to the builder, when the reader's positions are after this entry. */
+  /**
+   * Must be called after adding an entry of a log shard to the builder, when the reader's positions are after this
+   * entry.
+   */
   added(kind: SampleKind, timeMs: number, shard: number, exemplars = 0): void {
     if (this.pending === 0) {
       const before = this.#deps.at.slice()
@@ -261,7 +278,9 @@ export class WriteShard {
         const empty = newBuilder()
         if ((await post(this.#deps, empty, empty.finish().body, 0, this.#cancel)).kind !== 'retry') pace.responded()
       }
-      await this.#paceWake.wait(Math.min(Math.max(paceCheckMsMin, (clock.monotonicMs() - startedMs) / 10), paceCheckMsMax))
+      await this.#paceWake.wait(
+        Math.min(Math.max(paceCheckMsMin, (clock.monotonicMs() - startedMs) / 10), paceCheckMsMax),
+      )
     }
     return true
   }
@@ -282,7 +301,8 @@ export class WriteShard {
   }
 
   /**
-   * Retries the request until it is accepted, rejected permanently or too old. Returns false if the write shard stops first.
+   * Retries the request until it is accepted, rejected permanently or too old. Returns false if the write shard stops
+   * first.
    * @param mayRepeat the receiver may have any of the samples, because a log was lost.
    */
   async #send(request: Request, mayRepeat: boolean, refused: Refused): Promise<boolean> {
@@ -325,7 +345,8 @@ export class WriteShard {
       }
       metrics.retry(counts)
       const waitMs = outcome.afterMs > 0 ? outcome.afterMs : backOffMs
-      if (attempt === 0 || attempt % 100 === 0) logger.warn({ err: outcome.why, backoff: `${waitMs}ms` }, 'Failed to send batch, retrying')
+      if (attempt === 0 || attempt % 100 === 0)
+        logger.warn({ err: outcome.why, backoff: `${waitMs}ms` }, 'Failed to send batch, retrying')
       if (this.#stopping) return false
       await this.#hurry.wait(waitMs)
       if (this.#stopping) return false
@@ -337,7 +358,11 @@ export class WriteShard {
   #log(refused: Refused): void {
     const { logger } = this.#deps
     if (!this.#isHeld) logger.error(refused, 'non-recoverable error')
-    else logger.info({ count: refused.count, answer: refused.err }, 'a request that was repeated after a restart had already arrived')
+    else
+      logger.info(
+        { count: refused.count, answer: refused.err },
+        'a request that was repeated after a restart had already arrived',
+      )
   }
 
   #allowSplits(timing: Timing, count: number): void {
@@ -354,7 +379,13 @@ export class WriteShard {
     if (!isUnlimited) this.#splitsLeft[timing]--
     // The metadata has already been counted.
     const described = new Uint32Array(request.described.length)
-    return bodies.map((body, i) => ({ ...request, body, bytes: request.bytes >> 1, described, counts: halfOf(request.counts, i) }))
+    return bodies.map((body, i) => ({
+      ...request,
+      body,
+      bytes: request.bytes >> 1,
+      described,
+      counts: halfOf(request.counts, i),
+    }))
   }
 
   /** Sends the remaining requests, and ends. If one fails, the rest remains in the log. */

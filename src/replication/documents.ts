@@ -1,14 +1,16 @@
-// Keeps saved documents on the disks of all nodes of a hive. NATS carries the messages but stores nothing, so losing the data of NATS loses
-// no document.
+// Keeps saved documents on the disks of all nodes of a hive. NATS carries the messages but stores nothing, so losing
+// the data of NATS loses no document.
 //
 //   a save:  lock on each live node, in the order of their numbers ─▶ pull their versions ─▶ compare and write ─▶ let them pull ─▶ unlock
 //   a poll:  compare digests with each live node ─▶ pull the versions that this node lacks
 //
-// Two saves wait for each other if they lock a common node; the second one then sees the first. If they share no node, because the hive is
-// partitioned, both succeed. Their histories are merged later: both versions are kept, and the page reports the conflict.
+// Two saves wait for each other if they lock a common node; the second one then sees the first. If they share no node,
+// because the hive is partitioned, both succeed. Their histories are merged later: both versions are kept, and the page
+// reports the conflict.
 //
-// Only members save. A drained node still follows the others, and cannot bring a deleted document back when it rejoins, because a hive
-// keeps each deletion for ever. Versions are ordered by their parents; their times only decide between conflicting versions.
+// Only members save. A drained node still follows the others, and cannot bring a deleted document back when it rejoins,
+// because a hive keeps each deletion for ever. Versions are ordered by their parents; their times only decide between
+// conflicting versions.
 import { currentNodes } from '../../protocols/http/node-states.ts'
 import type { Bus } from '../../cluster/ports.ts'
 import { documentSubjects } from '../../protocols/bus/subjects.ts'
@@ -100,7 +102,9 @@ export class DocumentReplication implements Sharing {
       await Promise.all(others.map((node) => this.#pull(uid, node)))
       const result = await change()
       const acks = await Promise.allSettled(
-        others.map((node) => this.#request(this.#subjectsOf(node).pull, { uid, from: membership.number }, pullDeadlineMs)),
+        others.map((node) =>
+          this.#request(this.#subjectsOf(node).pull, { uid, from: membership.number }, pullDeadlineMs),
+        ),
       )
       if (others.length > 0 && acks.every(({ status }) => status === 'rejected'))
         throw new PromhiveError(
@@ -110,7 +114,8 @@ export class DocumentReplication implements Sharing {
       return result
     } finally {
       this.#release(lock)
-      for (const node of nodes) if (node !== membership.number) this.#request(this.#subjectsOf(node).unlock, lock).catch(() => {})
+      for (const node of nodes)
+        if (node !== membership.number) this.#request(this.#subjectsOf(node).unlock, lock).catch(() => {})
     }
   }
 
@@ -128,7 +133,10 @@ export class DocumentReplication implements Sharing {
       if (isGranted !== false) return isGranted === true
       await clock.sleep(lockRetryMs)
     }
-    throw new PromhiveError('UNAVAILABLE', `cannot change the ${this.folder.kind.noun}: another node is changing it. Try again`)
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `cannot change the ${this.folder.kind.noun}: another node is changing it. Try again`,
+    )
   }
 
   #grant(lock: DocumentLock): boolean {
@@ -189,7 +197,8 @@ export class DocumentReplication implements Sharing {
       try {
         for (const [uid, digest] of theirs) if (known.get(uid) !== digest) await this.#pull(uid, node)
       } catch (thrown) {
-        if (!this.#isStopped) logger.warn({ node, err: messageOf(thrown) }, 'Cannot fetch saved documents from another node')
+        if (!this.#isStopped)
+          logger.warn({ node, err: messageOf(thrown) }, 'Cannot fetch saved documents from another node')
       }
     }
   }
@@ -223,7 +232,11 @@ export class DocumentReplication implements Sharing {
     return documentSubjects(this.folder.kind.subject, node)
   }
 
-  #request<Q, Bytes extends Uint8Array>(subject: StreamSubject<Q, Bytes>, request: NoInfer<Q>, timeoutMs = deadlineMs): Promise<Bytes> {
+  #request<Q, Bytes extends Uint8Array>(
+    subject: StreamSubject<Q, Bytes>,
+    request: NoInfer<Q>,
+    timeoutMs = deadlineMs,
+  ): Promise<Bytes> {
     return requestBytes(this.#deps.bus, subject, request, timeoutMs)
   }
 }

@@ -1,6 +1,6 @@
-// Copies of whole windows need the samples of all shards. But a shard cuts a window only when newer samples arrive, so a shard whose series
-// have all ended keeps its last samples in the head. Such heads are written to blocks of their own, which only the copies read:
-// ‹data›/promhive/ended/‹ULID›/.
+// Copies of whole windows need the samples of all shards. But a shard cuts a window only when newer samples arrive, so
+// a shard whose series have all ended keeps its last samples in the head. Such heads are written to blocks of their
+// own, which only the copies read: ‹data›/promhive/ended/‹ULID›/.
 import { largest, smallest } from '../base/extremes.ts'
 import type { Clock } from '../ports/clock.ts'
 import type { Disk } from '../ports/disk.ts'
@@ -32,7 +32,9 @@ const behindPart = 7 / 12
 
 export class EndedHeads {
   readonly #deps: EndedHeadsDependencies
-  /** Time of the newest sample of each shard at the last call: a shard that still receives old samples has not ended. */
+  /**
+   * Time of the newest sample of each shard at the last call: a shard that still receives old samples has not ended.
+   */
   #before: ReadonlyMap<number, number> = new Map()
 
   constructor(deps: EndedHeadsDependencies) {
@@ -54,7 +56,8 @@ export class EndedHeads {
     )
     const directory = `${options.dataDirectory}/${target}`
     const shards = ended.map(({ shard }) => shard)
-    const names = shards.length === 0 ? [] : (await workers.requestAll(operations.writeHeads, { directory, shards })).flat()
+    const names =
+      shards.length === 0 ? [] : (await workers.requestAll(operations.writeHeads, { directory, shards })).flat()
     if (disk.exists(directory)) {
       sweepUnfinished(disk, directory)
       for (const ulid of blockNames(disk, directory)) if (!names.includes(ulid)) deleteBlock(disk, directory, ulid)

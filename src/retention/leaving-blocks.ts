@@ -1,5 +1,6 @@
-// Retention of a storage whose blocks are uploaded: it removes only blocks that are in the bucket, and announces them some time before.
-// From then on queries read the time of these blocks from the bucket, so that no query finds it in neither place.
+// Retention of a storage whose blocks are uploaded: it removes only blocks that are in the bucket, and announces them
+// some time before. From then on queries read the time of these blocks from the bucket, so that no query finds it in
+// neither place.
 import type { Clock } from '../ports/clock.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
 
@@ -33,7 +34,9 @@ export class LeavingBlocks {
     const leaving = uploaded.filter(({ ulid }) => wanted.has(ulid))
     this.#untilMs = leaving.reduce((end, { maxTime }) => Math.max(end, maxTime), this.#untilMs)
     // Each block waits for itself, because other nodes must also learn of the upload of an old one that came late
-    this.#announced = new Map(leaving.flatMap(sourcesOf).map((source) => [source, this.#announced.get(source) ?? nowMs + noticeMs]))
+    this.#announced = new Map(
+      leaving.flatMap(sourcesOf).map((source) => [source, this.#announced.get(source) ?? nowMs + noticeMs]),
+    )
     const due = leaving.filter((meta) => sourcesOf(meta).every((source) => this.#announced.get(source)! <= nowMs))
     const names = new Set(due.map(({ ulid }) => ulid))
     const only = (some: readonly string[]): string[] => some.filter((name) => names.has(name))

@@ -1,5 +1,5 @@
-// Regular work of a storage, about once a minute: removes blocks according to the retention, writes copies of whole windows,
-// and writes stale series to blocks.
+// Regular work of a storage, about once a minute: removes blocks according to the retention, writes copies of whole
+// windows, and writes stale series to blocks.
 import type { Logger } from '../base/logger.ts'
 import { largest } from '../base/extremes.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -25,7 +25,9 @@ import type { LocalBlock } from '../history/coverage.ts'
 
 /** Uploads of blocks to a bucket, which retention must wait for. */
 export interface Shipping {
-  /** Gets the time up to which all shards have completed their windows. Null in a hive, where no node sees all shards. */
+  /**
+   * Gets the time up to which all shards have completed their windows. Null in a hive, where no node sees all shards.
+   */
   readonly onCut: ((untilMs: number) => void) | null
   isDown(): boolean
   /** Lists the bucket. */
@@ -34,17 +36,28 @@ export interface Shipping {
   freeBytes(): number
   /** Those of the storage's blocks whose samples are all in the bucket, according to its last list. */
   uploaded<Block extends LocalBlock & Pick<BlockMeta, 'shard'>>(blocks: readonly Block[]): Block[]
-  /** The bucket's blocks of an uploaded block's time, if they have passed a recent check. Otherwise null, and the check begins. */
+  /**
+   * The bucket's blocks of an uploaded block's time, if they have passed a recent check. Otherwise null, and the check
+   * begins.
+   */
   copiesOf(block: BlockMeta): readonly BucketCopy[] | null
-  /** The end of the uploaded samples; Infinity if this node can't determine what the hive's other nodes have uploaded. */
+  /**
+   * The end of the uploaded samples; Infinity if this node can't determine what the hive's other nodes have uploaded.
+   */
   inBucketUntilMs(): number
-  /** How long before their removal blocks are announced. After this time, every node knows that the bucket contains them. */
+  /**
+   * How long before their removal blocks are announced. After this time, every node knows that the bucket contains
+   * them.
+   */
   readonly noticeMs: number
 }
 
 /** What retention needs to know on a node of a hive. */
 export interface RetentionInHive {
-  /** Whether this node's clock disagrees with the hive, so that nothing may be deleted or count as complete by this clock. */
+  /**
+   * Whether this node's clock disagrees with the hive, so that nothing may be deleted or count as complete by this
+   * clock.
+   */
   readonly isClockDoubted: boolean
   /** Whether foreign blocks are divided into shards, and then removed. */
   readonly importsBlocks: boolean
@@ -117,7 +130,11 @@ export class Maintenance {
     if (shipping === null || !(this.#waitsForUploads || shipping.isDown())) return null
     const { disk, options, appender } = this.#deps
     const diskBytes = disk.space(options.dataDirectory).totalBytes
-    const roomBytes = uploadRoomBytes(this.#blocks, { shards: appender.shards, rangeMs: options.chunkRangeMs, diskBytes })
+    const roomBytes = uploadRoomBytes(this.#blocks, {
+      shards: appender.shards,
+      rangeMs: options.chunkRangeMs,
+      diskBytes,
+    })
     return shipping.freeBytes() < roomBytes
       ? `blocks wait for the bucket, and their upload needs the last ${roomBytes} bytes of the disk`
       : null
@@ -129,7 +146,9 @@ export class Maintenance {
 
   #bytesMax({ blocks: { retentionBytes: bytes, retentionPercentage } }: Settings): number {
     const { disk, options } = this.#deps
-    return retentionPercentage > 0 ? retentionBytes(bytes, retentionPercentage, disk.space(options.dataDirectory).totalBytes) : bytes
+    return retentionPercentage > 0
+      ? retentionBytes(bytes, retentionPercentage, disk.space(options.dataDirectory).totalBytes)
+      : bytes
   }
 
   async run(settings: Settings): Promise<void> {
@@ -144,16 +163,24 @@ export class Maintenance {
   }
 
   /** Finds the complete windows, for the bucket, and begins to write their missing copies for other programs. */
-  async #copy({ owner = '' }: Settings, responses: readonly MaintainResponse[], removed: ReadonlySet<string>): Promise<void> {
+  async #copy(
+    { owner = '' }: Settings,
+    responses: readonly MaintainResponse[],
+    removed: ReadonlySet<string>,
+  ): Promise<void> {
     const { workers, disk, options } = this.#deps
     const heads = responses.flatMap((response) => response.heads)
     const written = await this.#ended.write(heads)
-    // A shard may have cut samples into a block before its head was written. Blocks that are listed afterwards include this one
+    // A shard may have cut samples into a block before its head was written. Blocks that are listed afterwards include
+    // this one
     const listed = written.ended === 0 ? responses : await workers.requestAll(operations.maintain, null)
     const blocks = [...written.blocks, ...listed.flatMap((response) => response.blocks.map(({ meta }) => meta))]
     // A window takes samples until half a window after its end.
     // The heads do not show that after a restore or a takeover, when they begin empty.
-    const newestMs = Math.max(largest(blocks.map(({ maxTime }) => maxTime)), largest(heads.map((head) => head.newestMs)))
+    const newestMs = Math.max(
+      largest(blocks.map(({ maxTime }) => maxTime)),
+      largest(heads.map((head) => head.newestMs)),
+    )
     const headFromMs = Math.min(written.headFromMs, newestMs - options.chunkRangeMs / 2)
     const windows = { rangeMs: options.chunkRangeMs, headFromMs, owner }
     this.shipping?.onCut?.(headFromMs)
@@ -164,7 +191,9 @@ export class Maintenance {
       const plan = planWholeBlocks(left, { ...windows, present })
       // A copy is written only once, so it waits for a damaged block
       const ofBlocks = workers.losses.all.filter(({ block }) => block !== undefined)
-      const missing = plan.missing.filter(({ startMs, endMs }) => affecting(ofBlocks, [{ startMs, endMs: endMs - 1 }]).length === 0)
+      const missing = plan.missing.filter(
+        ({ startMs, endMs }) => affecting(ofBlocks, [{ startMs, endMs: endMs - 1 }]).length === 0,
+      )
       await this.#copyWindows(wholeBlocksDirectory, { ...plan, missing })
     }
   }
@@ -199,7 +228,8 @@ export class Maintenance {
     })
     const { shipping } = this
     this.#blocks = blocks
-    const uploaded = shipping === null ? [] : await this.#checked(shipping, new Set([...wanted.beyondTime, ...wanted.beyondSize]))
+    const uploaded =
+      shipping === null ? [] : await this.#checked(shipping, new Set([...wanted.beyondTime, ...wanted.beyondSize]))
     // The checks run during the notice
     const copies = new Map(uploaded.map((meta) => [meta.ulid, shipping!.copiesOf(meta)]))
     const plan = shipping === null ? wanted : this.#leaving.allowed(wanted, uploaded, shipping.noticeMs)
@@ -215,23 +245,36 @@ export class Maintenance {
       .filter((block) => shipping === null || block.copies !== null)
     const removed = new Set(expiring.map(({ ulid }) => ulid))
     const ends = blocks.map(({ meta }) => meta.maxTime)
-    const byTimeMs = retentionMs > 0 && !hasJumped && !this.#isClockDoubted ? Math.min(nowMs, largest(ends)) - retentionMs : -Infinity
-    const expiredMs = Math.max(byTimeMs, plan.roomFromMs, largest(ends.filter((_, i) => removed.has(blocks[i]!.meta.ulid))))
+    const byTimeMs =
+      retentionMs > 0 && !hasJumped && !this.#isClockDoubted ? Math.min(nowMs, largest(ends)) - retentionMs : -Infinity
+    const expiredMs = Math.max(
+      byTimeMs,
+      plan.roomFromMs,
+      largest(ends.filter((_, i) => removed.has(blocks[i]!.meta.ulid))),
+    )
     // With a bucket, samples beyond the retention are still needed
-    const ended = shipping === null ? workers.losses.all.filter(({ endMs }) => endMs < expiredMs) : this.#inBucket(uploaded, removed)
+    const ended =
+      shipping === null
+        ? workers.losses.all.filter(({ endMs }) => endMs < expiredMs)
+        : this.#inBucket(uploaded, removed)
     await removeBlocks({ logger, removals: this.removals, drop: (some) => this.#drop(some) }, expiring)
     if (ended.length > 0) await workers.requestAll(repairOperations.endLosses, ended)
     return removed
   }
 
   #drop(blocks: readonly LocalRemoval[]): Promise<unknown> {
-    const beyond = (limit: LocalRemoval['limit']): string[] => blocks.filter((block) => block.limit === limit).map(({ ulid }) => ulid)
-    return this.#deps.workers.requestAll(operations.dropBlocks, { beyondTime: beyond('time'), beyondSize: beyond('size') })
+    const beyond = (limit: LocalRemoval['limit']): string[] =>
+      blocks.filter((block) => block.limit === limit).map(({ ulid }) => ulid)
+    return this.#deps.workers.requestAll(operations.dropBlocks, {
+      beyondTime: beyond('time'),
+      beyondSize: beyond('size'),
+    })
   }
 
   /** Those of the expired blocks that a new list of the bucket shows to be there. */
   async #checked(shipping: Shipping, expired: ReadonlySet<string>): Promise<BlockMeta[]> {
-    const uploaded = (): BlockMeta[] => shipping.uploaded(this.#blocks.map(({ meta }) => meta)).filter(({ ulid }) => expired.has(ulid))
+    const uploaded = (): BlockMeta[] =>
+      shipping.uploaded(this.#blocks.map(({ meta }) => meta)).filter(({ ulid }) => expired.has(ulid))
     const { length } = uploaded()
     this.#waitsForUploads = length < expired.size
     return length === 0 || shipping.isDown() ? [] : shipping.list().then(uploaded, () => [])
@@ -240,7 +283,9 @@ export class Maintenance {
   /** The losses and pending imports of the uploaded blocks that retention removes. */
   #inBucket(uploaded: readonly BlockMeta[], removed: ReadonlySet<string>): Loss[] {
     const keys = new Set(uploaded.filter((meta) => isForeign(meta) && removed.has(meta.ulid)).map(importKey))
-    return this.#deps.workers.losses.all.filter(({ id, block }) => keys.has(id) || (block !== undefined && removed.has(block)))
+    return this.#deps.workers.losses.all.filter(
+      ({ id, block }) => keys.has(id) || (block !== undefined && removed.has(block)),
+    )
   }
 
   async #copyWindows(directory: string, plan: WholeBlockPlan): Promise<void> {
@@ -248,12 +293,16 @@ export class Maintenance {
       await this.#deps.workers.request(0, operations.writeWholeBlocks, { directory, plan })
   }
 
-  async #cutStaleSeries({ staleSeriesCompactionThreshold: threshold }: Settings, responses: readonly MaintainResponse[]): Promise<void> {
+  async #cutStaleSeries(
+    { staleSeriesCompactionThreshold: threshold }: Settings,
+    responses: readonly MaintainResponse[],
+  ): Promise<void> {
     const { appender, hive } = this.#deps
     const stale = responses.reduce((sum, response) => sum + response.staleSeries, 0)
     const series = responses.reduce((sum, response) => sum + response.series, 0)
     // if a window is about to be written to blocks, its stale series are included
-    if (threshold === 0 || stale === 0 || stale < threshold * series || responses.some(({ cutIsNear }) => cutIsNear)) return
+    if (threshold === 0 || stale === 0 || stale < threshold * series || responses.some(({ cutIsNear }) => cutIsNear))
+      return
     this.staleSeriesCompactions++
     await appender.cutStaleSeries((shard) => hive?.isLeader(shard) ?? true)
   }

@@ -1,5 +1,6 @@
-// Retention waits for uploads, and uploads need disk space. A disk that filled up during an outage of the bucket would therefore stay
-// full, so appends are refused a little earlier. A reserved file would not do: senders with a backlog take its space once it is released.
+// Retention waits for uploads, and uploads need disk space. A disk that filled up during an outage of the bucket would
+// therefore stay full, so appends are refused a little earlier. A reserved file would not do: senders with a backlog
+// take its space once it is released.
 import { largest } from '../base/extremes.ts'
 import type { BlockMeta } from '../tsdb/block/meta.ts'
 
@@ -14,7 +15,10 @@ export function uploadRoomBytes(
   { shards, rangeMs, diskBytes }: Readonly<{ shards: number; rangeMs: number; diskBytes: number }>,
 ): number {
   const windowBytes = blocks.map(
-    ({ meta, sizeBytes }) => sizeBytes * Math.min(1, rangeMs / (meta.maxTime - meta.minTime)) * (meta.shard === null ? 1 : shards),
+    ({ meta, sizeBytes }) =>
+      sizeBytes * Math.min(1, rangeMs / (meta.maxTime - meta.minTime)) * (meta.shard === null ? 1 : shards),
   )
-  return Math.ceil(Math.max(Math.min(roomBytesMin, diskBytes / 4), Math.min(windows * largest(windowBytes), diskBytes / 2)))
+  return Math.ceil(
+    Math.max(Math.min(roomBytesMin, diskBytes / 4), Math.min(windows * largest(windowBytes), diskBytes / 2)),
+  )
 }

@@ -1,5 +1,6 @@
-// Finds what a user has changed in a saved rule. Forms start from the rule in /api/v1/rules, where the expression is reformatted and has
-// no comments, and the labels include those of the group. Saving all of that would rewrite what the user has not touched.
+// Finds what a user has changed in a saved rule. Forms start from the rule in /api/v1/rules, where the expression is
+// reformatted and has no comments, and the labels include those of the group. Saving all of that would rewrite what the
+// user has not touched.
 import { mergePairs } from '../model/label-changes.ts'
 import { labelPairs } from '../model/labels.ts'
 import type { PromqlFeatures } from '../promql/ast.ts'
@@ -31,5 +32,7 @@ export function changedFields(
 function changedPairs(key: string, before: RulePairs, after: RulePairs): KeyPath[] {
   const old = new Map(labelPairs(before))
   const now = new Map(labelPairs(after))
-  return [...new Set([...old.keys(), ...now.keys()])].filter((name) => old.get(name) !== now.get(name)).map((name) => [key, name])
+  return [...new Set([...old.keys(), ...now.keys()])]
+    .filter((name) => old.get(name) !== now.get(name))
+    .map((name) => [key, name])
 }

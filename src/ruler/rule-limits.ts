@@ -1,24 +1,38 @@
-// Applies the limits of tenants to their rules. Saved groups are checked before they are stored, but PrometheusRules exist before the
-// server sees them, so those that exceed a limit are left out.
+// Applies the limits of tenants to their rules. Saved groups are checked before they are stored, but PrometheusRules
+// exist before the server sees them, so those that exceed a limit are left out.
 import { limitOfTenant, type TenantLimit, type TenantLimits } from '../config/tenant-limits.ts'
 import { printDuration } from '../model/duration.ts'
 import { compareText, labelValue, quote } from '../model/labels.ts'
 import type { RuleGroup } from '../rules/options.ts'
 
-export const countRules = (groups: readonly RuleGroup[]): number => groups.reduce((sum, { rules }) => sum + rules.length, 0)
+export const countRules = (groups: readonly RuleGroup[]): number =>
+  groups.reduce((sum, { rules }) => sum + rules.length, 0)
 
 /** '' for a group of no tenant. */
 export const tenantOf = ({ owner = [] }: RuleGroup, scopeLabel: string): string => labelValue(owner, scopeLabel)
 
-/** Why a tenant cannot have these groups; null if it can. @param count the number of all its rules, with those of these groups. */
-export function limitProblem(tenant: string, limit: TenantLimit, groups: readonly RuleGroup[], count: number): string | null {
+/**
+ * Why a tenant cannot have these groups; null if it can.
+ * @param count the number of all its rules, with those of these groups.
+ */
+export function limitProblem(
+  tenant: string,
+  limit: TenantLimit,
+  groups: readonly RuleGroup[],
+  count: number,
+): string | null {
   const { rulesMax, ruleIntervalMsMin } = limit
   if (groups.some(({ intervalMs }) => intervalMs !== null && intervalMs < ruleIntervalMsMin))
     return `the interval of the tenant ${quote(tenant)} must be at least ${printDuration(ruleIntervalMsMin)}`
-  return rulesMax > 0 && count > rulesMax ? `the tenant ${quote(tenant)} would have ${count} rules, and its limit is ${rulesMax}` : null
+  return rulesMax > 0 && count > rulesMax
+    ? `the tenant ${quote(tenant)} would have ${count} rules, and its limit is ${rulesMax}`
+    : null
 }
 
-/** The problems of PrometheusRules by their file. Saved rules and older resources come first, so a new resource displaces nothing. */
+/**
+ * The problems of PrometheusRules by their file. Saved rules and older resources come first, so a new resource
+ * displaces nothing.
+ */
 export function resourcesOverLimits(
   groups: readonly RuleGroup[],
   scopeLabel: string,

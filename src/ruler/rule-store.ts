@@ -1,5 +1,6 @@
-// Keeps the records of rules and the uptime in a file, and on every node of a hive. Nodes exchange them in the same way as the state of
-// their embedded Alertmanagers, so a rule can continue without NATS, and without any replica of its series.
+// Keeps the records of rules and the uptime in a file, and on every node of a hive. Nodes exchange them in the same way
+// as the state of their embedded Alertmanagers, so a rule can continue without NATS, and without any replica of its
+// series.
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
 import { splitDelimited } from '../../protocols/alertmanager/delimited.ts'
 import { nodeOf } from '../../protocols/bus/cluster-table.ts'
@@ -101,20 +102,30 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     if (hive !== null) {
       const { membership, gossip } = hive
       const request: GossipHive['request'] = async (node, ...rest) =>
-        (nodeOf(membership.table, node)?.reads ?? 1) < recordFormats.ruleRecords ? absent : gossip.request(node, ...rest)
+        (nodeOf(membership.table, node)?.reads ?? 1) < recordFormats.ruleRecords
+          ? absent
+          : gossip.request(node, ...rest)
       this.#peer = new HivePeer(this.key, { ...gossip, request }, [this], clock)
     }
     this.#poll()
   }
 
-  /** Such a node stores no samples. If it recorded its times as work, they would seem to come again once its clock is corrected. */
+  /**
+   * Such a node stores no samples. If it recorded its times as work, they would seem to come again once its clock is
+   * corrected.
+   */
   get #hasWrongClock(): boolean {
     return (this.#deps.hive?.membership.clocks.problem ?? null) !== null
   }
 
   get #isWorking(): boolean {
     const isStoring = this.#deps.clock.monotonicMs() - this.#refusedMs > refusedMsMax && !this.#hasWrongClock
-    return this.#state === 'working' && isStoring && this.#deps.hive?.membership.isIsolated !== true && this.#peer?.isMember !== false
+    return (
+      this.#state === 'working' &&
+      isStoring &&
+      this.#deps.hive?.membership.isIsolated !== true &&
+      this.#peer?.isMember !== false
+    )
   }
 
   whenCurrent(): Promise<void> | undefined {
@@ -207,7 +218,10 @@ export class DurableRuleStore implements RuleStore, GossipedState {
   }
 
   #entries(sinceMs: number): Uint8Array[] {
-    return [this.uptime.entry(this.#isWorking), ...this.records.published().filter(({ version }) => version >= sinceMs)].map(encodeEntry)
+    return [
+      this.uptime.entry(this.#isWorking),
+      ...this.records.published().filter(({ version }) => version >= sinceMs),
+    ].map(encodeEntry)
   }
 
   #open(): StateFile {
@@ -246,7 +260,9 @@ export class DurableRuleStore implements RuleStore, GossipedState {
 
   #hasStalled(): boolean {
     const { clock } = this.#deps
-    return Math.max(Math.abs(clock.nowMs() - this.#polled.wallMs), clock.monotonicMs() - this.#polled.monotonicMs) > stallMs
+    return (
+      Math.max(Math.abs(clock.nowMs() - this.#polled.wallMs), clock.monotonicMs() - this.#polled.monotonicMs) > stallMs
+    )
   }
 
   #poll(): void {
@@ -255,7 +271,8 @@ export class DurableRuleStore implements RuleStore, GossipedState {
     const { wallMs, monotonicMs } = (this.#polled = { wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() })
     this.#timer?.cancel()
     this.#timer = clock.after(untilSecond(clock, pollEveryMs), () => this.#poll())
-    if (this.#state === 'discovering' && (hasTargets() || monotonicMs - this.#startedMs >= discoveryMsMax)) this.#state = 'working'
+    if (this.#state === 'discovering' && (hasTargets() || monotonicMs - this.#startedMs >= discoveryMsMax))
+      this.#state = 'working'
     if (this.#isWorking) this.uptime.extend()
     else this.#shareUptime()
     if (hasStalled) this.resumedMs = wallMs

@@ -28,7 +28,10 @@ export type RulerDependencies = Readonly<{
 const nameCharsMax = 255
 const problemsShown = 10
 
-const keyOf = ({ tenant, namespace, name }: GroupAddress): DocumentKey => ({ owner: tenant, name: joinName(namespace, name) })
+const keyOf = ({ tenant, namespace, name }: GroupAddress): DocumentKey => ({
+  owner: tenant,
+  name: joinName(namespace, name),
+})
 const refusal = (why: string): PromhiveError => new PromhiveError('BAD_REQUEST', `cannot save the rule group: ${why}`)
 
 /** A tenant's saved groups, also those that are not applied yet, and the running groups of its PrometheusRules. */
@@ -38,24 +41,37 @@ export async function groupsOf(
 ): Promise<RuleGroup[]> {
   const all = await deps.savedGroups.list(tenant)
   const label = deps.scopeLabel()
-  const ofResources = deps.loaded().groups.filter((group) => group.saved === undefined && tenantOf(group, label) === tenant)
+  const ofResources = deps
+    .loaded()
+    .groups.filter((group) => group.saved === undefined && tenantOf(group, label) === tenant)
   return [...all.flatMap(({ group }) => group ?? []), ...ofResources]
 }
 
 export function rulerBackend(deps: RulerDependencies): RulerBackend {
   const { savedGroups: groups } = deps
   const { store } = groups
-  const apply = async (change: GroupChange, name: string, edit: Parameters<SavedGroups['change']>[1]): Promise<string> => {
-    const version = await groups.change({ ...keyOf({ ...change, name }), author: change.author, expected: change.expected }, edit)
+  const apply = async (
+    change: GroupChange,
+    name: string,
+    edit: Parameters<SavedGroups['change']>[1],
+  ): Promise<string> => {
+    const version = await groups.change(
+      { ...keyOf({ ...change, name }), author: change.author, expected: change.expected },
+      edit,
+    )
     await deps.refreshRules()
     return version
   }
   return {
     list: async (tenant) => (await groups.list(tenant)).map(({ data }) => data),
     async printed(tenant, namespace) {
-      const chosen = (await groups.list(tenant)).filter(({ data }) => namespace === undefined || data.namespace === namespace)
+      const chosen = (await groups.list(tenant)).filter(
+        ({ data }) => namespace === undefined || data.namespace === namespace,
+      )
       const byNamespace = Map.groupBy(chosen, ({ data }) => data.namespace)
-      return groups.inSlices(printYamlSteps(new DumpMap(Array.from(byNamespace, ([name, its]) => [name, its.map(dumpOf)]))))
+      return groups.inSlices(
+        printYamlSteps(new DumpMap(Array.from(byNamespace, ([name, its]) => [name, its.map(dumpOf)]))),
+      )
     },
     source: (address) => store.get(keyOf(address)),
     versions: (address) => store.versions(keyOf(address)),
@@ -70,13 +86,16 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
       if (rules.length > 1) throw refusal('expected a single rule')
       let index = 0
       const edit = async (current: string | null): Promise<CheckedGroup> => {
-        const { rules: present, labels } = current === null ? { rules: [], labels: [] } : (await parse(deps, change, current)).group
+        const { rules: present, labels } =
+          current === null ? { rules: [], labels: [] } : (await parse(deps, change, current)).group
         if (replaced === null && present.some((rule) => rule.name === rules[0]!.name))
           throw refusal(`it already has a rule ${quote(rules[0]!.name)}. Choose another name, or edit that rule`)
         index = Math.min(replaced ?? Infinity, present.length)
         const changed = changedFields(present[index], rules[0]!, labels, deps.settings.promql)
-        const next = current === null ? text : await groups.inSlices(withListItem(current, 'rules', index, text, changed))
-        if (next === null) throw refusal('this rule cannot be changed alone, because of YAML anchors. Edit the whole group')
+        const next =
+          current === null ? text : await groups.inSlices(withListItem(current, 'rules', index, text, changed))
+        if (next === null)
+          throw refusal('this rule cannot be changed alone, because of YAML anchors. Edit the whole group')
         return withinLimits(deps, change, await parse(deps, change, next))
       }
       const version = await apply(change, name, edit)
@@ -87,7 +106,8 @@ export function rulerBackend(deps: RulerDependencies): RulerBackend {
 }
 
 /** A group that cannot be read is listed without rules, so that tools can replace or delete it. */
-const dumpOf = ({ printed, data }: SavedGroup): Dump => printed ?? new DumpMap(Object.entries({ name: data.name, rules: [] }))
+const dumpOf = ({ printed, data }: SavedGroup): Dump =>
+  printed ?? new DumpMap(Object.entries({ name: data.name, rules: [] }))
 
 type ValidGroup = CheckedGroup & Readonly<{ group: RuleGroup }>
 
@@ -98,7 +118,8 @@ async function parse(
 ): Promise<ValidGroup> {
   const checked = await savedGroups.check(text, tenant === '' ? [] : [scopeLabel(), tenant])
   const { group, problems } = checked
-  if (group === null || problems.length > 0) throw refusal(problems.slice(0, problemsShown).map(printProblem).join('\n'))
+  if (group === null || problems.length > 0)
+    throw refusal(problems.slice(0, problemsShown).map(printProblem).join('\n'))
   // Both become segments of a URL
   for (const name of [namespace, group.name])
     if (/^\.{0,2}$/.test(name) || !name.isWellFormed() || name.length > nameCharsMax)
@@ -106,12 +127,19 @@ async function parse(
   return { ...checked, group }
 }
 
-async function withinLimits(deps: RulerDependencies, { tenant, namespace }: GroupChange, checked: ValidGroup): Promise<ValidGroup> {
+async function withinLimits(
+  deps: RulerDependencies,
+  { tenant, namespace }: GroupChange,
+  checked: ValidGroup,
+): Promise<ValidGroup> {
   if (tenant === '') return checked
   const { group } = checked
   const limit = limitOfTenant(deps.loaded().tenantLimits, tenant)
   const present = await groupsOf(deps, tenant)
-  const count = countRules([group, ...present.filter(({ saved, name }) => saved?.namespace !== namespace || name !== group.name)])
+  const count = countRules([
+    group,
+    ...present.filter(({ saved, name }) => saved?.namespace !== namespace || name !== group.name),
+  ])
   // After a limit was lowered, the tenant can still correct and remove rules
   const problem = limitProblem(tenant, count > countRules(present) ? limit : { ...limit, rulesMax: 0 }, [group], count)
   if (problem !== null) throw refusal(problem)

@@ -1,5 +1,5 @@
-// The rule groups that were saved by API, each a document named `‹namespace›/‹group›`. A group was valid when it was saved, but flags and
-// files may have changed since. It is then left out and reported, and affects no other.
+// The rule groups that were saved by API, each a document named `‹namespace›/‹group›`. A group was valid when it was
+// saved, but flags and files may have changed since. It is then left out and reported, and affects no other.
 import type { SavedGroupData } from '../../protocols/http/saved-rules.ts'
 import type { Logger } from '../base/logger.ts'
 import { SliceQueue, type SliceClock } from '../base/slices.ts'
@@ -58,7 +58,10 @@ export class SavedGroups {
   }
 
   /** Like `store.change`. @param edit returns a group without problems, or null to delete it. */
-  async change(change: Omit<DocumentChange, 'edit'>, edit: (current: string | null) => Promise<CheckedGroup | null>): Promise<string> {
+  async change(
+    change: Omit<DocumentChange, 'edit'>,
+    edit: (current: string | null) => Promise<CheckedGroup | null>,
+  ): Promise<string> {
     let text: string | null = null
     const remembering = async (current: string | null): Promise<string | null> => {
       const checked = await edit(current)
@@ -92,7 +95,8 @@ export class SavedGroups {
     const checks = this.#checks
     const scopeLabel = this.#scopeLabel
     const checked = this.#saving.get(text)
-    const { group, printed, problems } = checked?.checks === checks ? checked : await this.inSlices(parseRuleGroup(text, name, checks))
+    const { group, printed, problems } =
+      checked?.checks === checks ? checked : await this.inSlices(parseRuleGroup(text, name, checks))
     const lacksLabel = tenant !== '' && scopeLabel === ''
     const problem = lacksLabel
       ? 'it belongs to a tenant, but --web.access.file has no scope_label'

@@ -1,4 +1,5 @@
-// Completes a configuration with what teams have written: it restricts their PrometheusRules to their tenants, and adds the saved groups.
+// Completes a configuration with what teams have written: it restricts their PrometheusRules to their tenants, and adds
+// the saved groups.
 import type { MonitorsStatus, MonitorStatus } from '../../protocols/http/monitor-responses.ts'
 import type { Notifications } from '../api/prometheus/notifications.ts'
 import type { Logger } from '../base/logger.ts'
@@ -71,9 +72,14 @@ export class TeamRules {
     if (status === null || this.#overLimits.size === 0) return status
     const resources = status.resources.map((one): MonitorStatus => {
       const reason = this.#overLimits.get(`${resourceFilePrefix}${one.namespace}/${one.name}`)
-      return one.kind === 'PrometheusRule' && reason !== undefined ? { ...one, state: 'rejected', reason, ruleGroups: 0 } : one
+      return one.kind === 'PrometheusRule' && reason !== undefined
+        ? { ...one, state: 'rejected', reason, ruleGroups: 0 }
+        : one
     })
-    return { ...status, resources: resources.sort((a, b) => Number(b.state === 'rejected') - Number(a.state === 'rejected')) }
+    return {
+      ...status,
+      resources: resources.sort((a, b) => Number(b.state === 'rejected') - Number(a.state === 'rejected')),
+    }
   }
 
   metrics(): MetricFamily[] {
@@ -108,6 +114,9 @@ export class TeamRules {
     if (this.#warnedNamespaces.has(namespace)) return
     this.#warnedNamespaces.add(namespace)
     this.#deps.logger.warn({ namespace }, unrestrictedWarning)
-    this.#deps.notices.add(unrestrictedNotice, [unrestrictedWarning, 'In the chart, this is monitors.unrestrictedRuleNamespaces'])
+    this.#deps.notices.add(unrestrictedNotice, [
+      unrestrictedWarning,
+      'In the chart, this is monitors.unrestrictedRuleNamespaces',
+    ])
   }
 }

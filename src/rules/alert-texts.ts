@@ -1,8 +1,21 @@
 // Expands the labels and annotations of one rule's alerts, for one evaluation.
 import { PromhiveError } from '../base/errors.ts'
 import { alertLimits } from '../base/limits.ts'
-import { alertTemplateData, isPlain, parseAlertTemplate, templateSamples, templateValue } from '../template/alert-template.ts'
-import { defaultExpandLimits, expand, expandNow, type ExpandLimits, type Expansion, type ParsedTemplate } from '../template/expand.ts'
+import {
+  alertTemplateData,
+  isPlain,
+  parseAlertTemplate,
+  templateSamples,
+  templateValue,
+} from '../template/alert-template.ts'
+import {
+  defaultExpandLimits,
+  expand,
+  expandNow,
+  type ExpandLimits,
+  type Expansion,
+  type ParsedTemplate,
+} from '../template/expand.ts'
 import type { TemplateEnv } from '../template/functions.ts'
 import type { ListValue, MapValue } from '../template/value.ts'
 import type { RulePairs } from './options.ts'
@@ -72,18 +85,33 @@ export class AlertTexts {
     for (const [name, text] of texts) {
       let result: Expansion
       if (typeof text === 'string') result = { kind: 'ok', text }
-      else if (text.kind === 'failed') result = { kind: 'failed', message: `error parsing template ${this.#templateName}: ${text.message}` }
+      else if (text.kind === 'failed')
+        result = { kind: 'failed', message: `error parsing template ${this.#templateName}: ${text.message}` }
       else {
-        data ??= alertTemplateData(labels[index]!, externalLabels, externalUrl, templateValue(values[index]!, histograms?.[index] ?? null))
+        data ??= alertTemplateData(
+          labels[index]!,
+          externalLabels,
+          externalUrl,
+          templateValue(values[index]!, histograms?.[index] ?? null),
+        )
         const limits = { ...this.#limits, outputWanted: charactersMax }
         const options = { env: { nowMs, externalUrl, pathPrefix }, data, monotonicMs, limits }
-        result = expandNow(text.template, options) ?? (await expand(text.template, { ...options, answer: this.#answers() }))
+        result =
+          expandNow(text.template, options) ?? (await expand(text.template, { ...options, answer: this.#answers() }))
         // The end of a group is no fault of the template, and its error text would be stored and sent as the alert's
-        if (result.kind === 'failed' && this.#evaluation.signal.aborted) throw new PromhiveError('QUERY_CANCELED', result.message)
-        if (result.kind === 'failed') result = { ...result, message: `error executing template ${this.#templateName}: ${result.message}` }
+        if (result.kind === 'failed' && this.#evaluation.signal.aborted)
+          throw new PromhiveError('QUERY_CANCELED', result.message)
+        if (result.kind === 'failed')
+          result = { ...result, message: `error executing template ${this.#templateName}: ${result.message}` }
       }
       expanded(result.kind === 'ok' ? null : result.message)
-      pairs.push(name, this.shorten(result.kind === 'ok' ? result.text : `<error expanding template: ${result.message}>`, charactersMax))
+      pairs.push(
+        name,
+        this.shorten(
+          result.kind === 'ok' ? result.text : `<error expanding template: ${result.message}>`,
+          charactersMax,
+        ),
+      )
     }
     return pairs
   }
@@ -125,6 +153,9 @@ export class AlertTexts {
 
   #checkRows(rows: number): void {
     if (rows > this.#rowsMax)
-      throw new PromhiveError('QUERY_LIMIT', `the template reads ${rows} series, and the memory limit allows ${this.#rowsMax}`)
+      throw new PromhiveError(
+        'QUERY_LIMIT',
+        `the template reads ${rows} series, and the memory limit allows ${this.#rowsMax}`,
+      )
   }
 }

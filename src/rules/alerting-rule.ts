@@ -22,10 +22,11 @@ import { mergePairs, overrideLabels } from '../model/label-changes.ts'
  *                 not in the result: forgotten   not in the result ▼
  *                                                           inactive: kept and sent as resolved for 15 minutes
  *
- * A result can also leave an alert unknown: when samples cannot be read, or a result during a warm-up lacks it. An unknown alert keeps its
- * state. It neither resolves nor comes closer to firing, and does not count against the limit.
+ * A result can also leave an alert unknown: when samples cannot be read, or a result during a warm-up lacks it. An
+ * unknown alert keeps its state. It neither resolves nor comes closer to firing, and does not count against the limit.
  *
- * If the rule lacks memory, it forgets resolved alerts that were sent, then shortens annotations, and only then drops new alerts.
+ * If the rule lacks memory, it forgets resolved alerts that were sent, then shortens annotations, and only then drops
+ * new alerts.
  *
  * Source: prometheus rules/alerting.go.
  */
@@ -33,10 +34,16 @@ import { mergePairs, overrideLabels } from '../model/label-changes.ts'
 export type { Alert }
 export type AlertState = Alert['state']
 
-/** `hasExpired`: the alert is unknown, and expires in separate Alertmanagers. Sending it there after that would page again. */
+/**
+ * `hasExpired`: the alert is unknown, and expires in separate Alertmanagers. Sending it there after that would page
+ * again.
+ */
 export type SentAlert = Readonly<Alert & { hasExpired?: boolean }>
 
-/** How long a resolved alert is kept and sent again, so that Alertmanagers hear of the resolution even if one message is lost. */
+/**
+ * How long a resolved alert is kept and sent again, so that Alertmanagers hear of the resolution even if one message is
+ * lost.
+ */
 export const resolvedRetentionMs = 15 * 60_000
 
 /** The surroundings of a rule that its evaluation needs. */
@@ -47,7 +54,10 @@ export type AlertEvaluation = TextEvaluation &
     isSureWhereSeen: boolean
     /** During a warm-up: alerts that began before this time cannot end. */
     keepsBeforeMs?: number | undefined
-    /** Whether the result may still show the samples from before a downtime. It then confirms no alert that was firing at that time. */
+    /**
+     * Whether the result may still show the samples from before a downtime. It then confirms no alert that was firing
+     * at that time.
+     */
     mayBeOutdated?: boolean
     /** The time that this evaluation stands for. Default: all since the last one. */
     intervalMs?: number
@@ -77,25 +87,36 @@ export class AlertingRule {
   readonly #labelTexts: Texts
   readonly #annotationTexts: Texts
 
-  constructor(options: AlertingRuleOptions, groupLabels: RulePairs, owner: Labels = [], memory = new AlertMemory().open()) {
+  constructor(
+    options: AlertingRuleOptions,
+    groupLabels: RulePairs,
+    owner: Labels = [],
+    memory = new AlertMemory().open(),
+  ) {
     this.options = options
     this.labels = mergePairs(groupLabels, options.labels, owner)
     this.memory = memory
     this.labelWarning = valueLabelWarning(labelPairs(this.labels))
     // The name of a tenant is never a template
-    this.#labelTexts = compileTexts(options.name, this.labels).map(([name, text]) => [name, labelValue(owner, name) || text])
+    this.#labelTexts = compileTexts(options.name, this.labels).map(([name, text]) => [
+      name,
+      labelValue(owner, name) || text,
+    ])
     this.#annotationTexts = compileTexts(options.name, options.annotations)
   }
 
   /**
-   * Updates every alert from the result. If the result lacks samples, new alerts begin only if more samples could not change that.
-   * Throws PromhiveError PROMQL_EXECUTION where two elements end up with the same labels (nothing changes then),
-   * or over `limit` (all alerts are dropped).
+   * Updates every alert from the result. If the result lacks samples, new alerts begin only if more samples could not
+   * change that. Throws PromhiveError PROMQL_EXECUTION where two elements end up with the same labels (nothing changes
+   * then), or over `limit` (all alerts are dropped).
    */
   async evaluate(vector: QueryVector, evaluation: AlertEvaluation): Promise<void> {
     const { timeMs, limit, isSureWhereSeen, intervalMs = Infinity } = evaluation
     const isPartial = vector.lacks !== undefined
-    const { found, omissions } = await this.#alertsOf(isPartial && !isSureWhereSeen ? { ...vector, labels: [] } : vector, evaluation)
+    const { found, omissions } = await this.#alertsOf(
+      isPartial && !isSureWhereSeen ? { ...vector, labels: [] } : vector,
+      evaluation,
+    )
     this.omissions = omissions
     const elapsedMs = Math.max(0, Math.min(intervalMs, timeMs - this.slotMs))
     this.slotMs = timeMs
@@ -104,9 +125,15 @@ export class AlertingRule {
       const known = this.active.get(key)
       if (known !== undefined && known.state !== 'inactive') {
         // An Alertmanager may have let the alert expire, or be waiting for its confirmation
-        if ((known.validUntilMs ?? Infinity) <= timeMs || known.seenAtMs < (known.lastSentAtMs ?? -Infinity)) known.lastSentAtMs = null
-        const isUnconfirmed = evaluation.mayBeOutdated === true && known.state === 'firing' && isWarmingUp(known, evaluation)
-        Object.assign(known, { seenAtMs: isUnconfirmed ? known.seenAtMs : timeMs, value: alert.value, annotations: alert.annotations })
+        if ((known.validUntilMs ?? Infinity) <= timeMs || known.seenAtMs < (known.lastSentAtMs ?? -Infinity))
+          known.lastSentAtMs = null
+        const isUnconfirmed =
+          evaluation.mayBeOutdated === true && known.state === 'firing' && isWarmingUp(known, evaluation)
+        Object.assign(known, {
+          seenAtMs: isUnconfirmed ? known.seenAtMs : timeMs,
+          value: alert.value,
+          annotations: alert.annotations,
+        })
       } else {
         this.active.set(key, known === undefined ? alert : { ...alert, replaced: known })
         this.changes++
@@ -129,21 +156,26 @@ export class AlertingRule {
     }
     if (limit > 0 && count > limit) {
       this.active.clear()
-      throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${count} alerts`, { alert: this.options.name })
+      throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${count} alerts`, {
+        alert: this.options.name,
+      })
     }
   }
 
   /**
-   * Takes over the alerts of a record. The rule may have alerts already, if two nodes have evaluated it at the same time.
+   * Takes over the alerts of a record. The rule may have alerts already, if two nodes have evaluated it at the same
+   * time.
    * @param slotMs the slot that they are from.
    */
   load(alerts: readonly Alert[], slotMs: number): void {
     const loaded = new Map(alerts.map((alert) => [labelsKey(alert.labels), alert]))
     // A pending alert leaves no trace when it ends, so only the later slot can tell
-    for (const [key, { state }] of this.active) if (state === 'pending' && slotMs > this.slotMs && !loaded.has(key)) this.active.delete(key)
+    for (const [key, { state }] of this.active)
+      if (state === 'pending' && slotMs > this.slotMs && !loaded.has(key)) this.active.delete(key)
     for (const [key, alert] of loaded) {
       const known = this.active.get(key)
-      const isNewer = known === undefined ? alert.state !== 'pending' || slotMs >= this.slotMs : supersedes(alert, known)
+      const isNewer =
+        known === undefined ? alert.state !== 'pending' || slotMs >= this.slotMs : supersedes(alert, known)
       // A record is written before its alerts are sent, so they may never have been
       if (isNewer) this.active.set(key, { ...alert, lastSentAtMs: null })
       // The other node may have sent its outdated state to the Alertmanagers
@@ -162,11 +194,17 @@ export class AlertingRule {
   skipDowntime(
     downMs: number,
     timeMs: number,
-    { intervalMs, toleranceMs, graceMs, isKept }: Readonly<{ intervalMs: number; toleranceMs: number; graceMs: number; isKept: boolean }>,
+    {
+      intervalMs,
+      toleranceMs,
+      graceMs,
+      isKept,
+    }: Readonly<{ intervalMs: number; toleranceMs: number; graceMs: number; isKept: boolean }>,
   ): void {
     const { forMs } = this.options
     for (const [key, alert] of this.active) {
-      const isLost = alert.state === 'pending' || (alert.state === 'firing' && !isKept && (alert.validUntilMs ?? 0) <= timeMs)
+      const isLost =
+        alert.state === 'pending' || (alert.state === 'firing' && !isKept && (alert.validUntilMs ?? 0) <= timeMs)
       if (isLost && downMs > toleranceMs) this.active.delete(key)
       // Only whole slots are left out, so a restart between two of them delays nothing
       this.#postpone(alert, downMs - (downMs % intervalMs), timeMs)
@@ -202,7 +240,8 @@ export class AlertingRule {
   }
 
   /**
-   * Sets pending or firing by how long the alert has been active. A firing alert can become pending again when a reload makes `for` longer.
+   * Sets pending or firing by how long the alert has been active. A firing alert can become pending again when a reload
+   * makes `for` longer.
    */
   #age(alert: Alert, timeMs: number): void {
     const isDue = timeMs - alert.activeAtMs >= this.options.forMs
@@ -231,13 +270,18 @@ export class AlertingRule {
     return true
   }
 
-  async #alertsOf(vector: QueryVector, evaluation: AlertEvaluation): Promise<{ found: Map<string, Alert>; omissions: Omissions }> {
+  async #alertsOf(
+    vector: QueryVector,
+    evaluation: AlertEvaluation,
+  ): Promise<{ found: Map<string, Alert>; omissions: Omissions }> {
     const { memory } = this
     const texts = new AlertTexts(this.options.name, vector, evaluation, memory.totalBytes)
     const elements = await this.#elementsOf(vector, texts)
     const staysUnseen = ({ state }: Alert): boolean =>
       vector.lacks !== undefined || (state === 'firing' && this.options.keepFiringForMs > 0)
-    const known = [...this.active].filter(([key, alert]) => this.#isLive(key) && (elements.has(key) || staysUnseen(alert)))
+    const known = [...this.active].filter(
+      ([key, alert]) => this.#isLive(key) && (elements.has(key) || staysUnseen(alert)),
+    )
     const admission = new AlertAdmission(memory)
     for (const [key, { labels }] of known) admission.add(labels, this.#leastBytes(key))
     for (const [key, { labels }] of elements) {
@@ -259,8 +303,14 @@ export class AlertingRule {
     }
     const charactersMax = this.#charactersMax(count, leastBytes)
     for (const [key, alert] of known)
-      if (!found.has(key)) alert.annotations = alert.annotations.map((text, i) => (i % 2 === 0 ? text : texts.shorten(text, charactersMax)))
-    return { found, omissions: { dropped: vector.labels.length - found.size, shortenedTo: texts.hasShortened ? charactersMax : 0 } }
+      if (!found.has(key))
+        alert.annotations = alert.annotations.map((text, i) =>
+          i % 2 === 0 ? text : texts.shorten(text, charactersMax),
+        )
+    return {
+      found,
+      omissions: { dropped: vector.labels.length - found.size, shortenedTo: texts.hasShortened ? charactersMax : 0 },
+    }
   }
 
   /** The labels of the alerts in a result and their positions in it, by key. Leaves out new alerts that cannot fit. */
@@ -275,9 +325,13 @@ export class AlertingRule {
       const labels = overrideLabels(seriesLabels, mergePairs(changes))
       const key = labelsKey(labels)
       if (elements.has(key)) {
-        throw new PromhiveError('PROMQL_EXECUTION', 'vector contains metrics with the same labelset after applying alert labels', {
-          alert: this.options.name,
-        })
+        throw new PromhiveError(
+          'PROMQL_EXECUTION',
+          'vector contains metrics with the same labelset after applying alert labels',
+          {
+            alert: this.options.name,
+          },
+        )
       }
       if (!admission.fits(labels, this.#leastBytes(key)) && !this.#isLive(key)) continue
       admission.add(labels, this.#leastBytes(key))
@@ -295,13 +349,21 @@ export class AlertingRule {
     return labelBytesOf(key) + this.#annotationTexts.length * alertLimits.annotationCharactersMin * bytesPerCharacter
   }
 
-  /** The length that fits for each annotation. A power of two, so that texts do not change with every alert of another rule. */
+  /**
+   * The length that fits for each annotation. A power of two, so that texts do not change with every alert of another
+   * rule.
+   */
   #charactersMax(alerts: number, leastBytes: number): number {
-    const spare = Math.max(0, this.memory.roomBytes() - leastBytes) / bytesPerCharacter / Math.max(1, alerts * this.#annotationTexts.length)
+    const spare =
+      Math.max(0, this.memory.roomBytes() - leastBytes) /
+      bytesPerCharacter /
+      Math.max(1, alerts * this.#annotationTexts.length)
     return 2 ** Math.floor(Math.log2(alertLimits.annotationCharactersMin + spare))
   }
 
-  /** Counts the memory of the alerts. If it is short, forgets resolved alerts whose end has been sent, the oldest first. */
+  /**
+   * Counts the memory of the alerts. If it is short, forgets resolved alerts whose end has been sent, the oldest first.
+   */
   settleMemory(): void {
     const bytesOf = (key: string, alert: Alert | undefined): number =>
       alert === undefined ? 0 : labelBytesOf(key) + annotationBytesOf(alert.annotations) + bytesOf(key, alert.replaced)
@@ -324,12 +386,19 @@ export class AlertingRule {
   }
 
   /**
-   * Returns the alerts to send now, marks them as sent, and sets the time until which each is valid unless it is sent again.
+   * Returns the alerts to send now, marks them as sent, and sets the time until which each is valid unless it is sent
+   * again.
    * @param nowMs later than `timeMs` when a missed slot is evaluated late.
    *   The alert is valid from this time on, or Alertmanagers would take it for resolved.
    * @param extendsUnknown false lets unknown alerts expire in separate Alertmanagers.
    */
-  takeUnsent(timeMs: number, resendDelayMs: number, intervalMs: number, nowMs = timeMs, extendsUnknown = true): SentAlert[] {
+  takeUnsent(
+    timeMs: number,
+    resendDelayMs: number,
+    intervalMs: number,
+    nowMs = timeMs,
+    extendsUnknown = true,
+  ): SentAlert[] {
     const out: SentAlert[] = []
     for (const alert of this.active.values()) {
       if (!needsSending(alert, timeMs, resendDelayMs)) continue
@@ -337,7 +406,9 @@ export class AlertingRule {
       // this leaves room for two evaluations or transmissions that fail
       const validUntilMs = Math.max(timeMs, nowMs) + 4 * Math.max(resendDelayMs, intervalMs)
       const hasExpired =
-        alert.state === 'firing' && alert.seenAtMs < timeMs && (!extendsUnknown || (alert.validUntilMs ?? Infinity) <= nowMs)
+        alert.state === 'firing' &&
+        alert.seenAtMs < timeMs &&
+        (!extendsUnknown || (alert.validUntilMs ?? Infinity) <= nowMs)
       if (!hasExpired) alert.validUntilMs = validUntilMs
       out.push({ ...alert, validUntilMs, ...(hasExpired && { hasExpired }) })
     }
@@ -358,7 +429,10 @@ export class AlertingRule {
     return out
   }
 
-  /** Moves all times along when the wall clock was set, so that durations stay the same. Alertmanagers get the new times at once. */
+  /**
+   * Moves all times along when the wall clock was set, so that durations stay the same. Alertmanagers get the new times
+   * at once.
+   */
   clockWasSet(byMs: number): void {
     this.slotMs += byMs
     for (const alert of this.active.values()) Object.assign(alert, shifted(alert, byMs), { lastSentAtMs: null })
@@ -409,7 +483,15 @@ export function seriesOf({ labels, state }: Alert): Labels[] {
 /** A copy of an alert with all its times moved. */
 export function shifted(alert: Alert, byMs: number): Alert {
   const copy = { ...alert, replaced: alert.replaced && shifted(alert.replaced, byMs) }
-  for (const time of ['activeAtMs', 'seenAtMs', 'firedAtMs', 'resolvedAtMs', 'lastSentAtMs', 'validUntilMs', 'keepFiringSinceMs'] as const)
+  for (const time of [
+    'activeAtMs',
+    'seenAtMs',
+    'firedAtMs',
+    'resolvedAtMs',
+    'lastSentAtMs',
+    'validUntilMs',
+    'keepFiringSinceMs',
+  ] as const)
     if (copy[time] !== null) copy[time] += byMs
   return copy
 }

@@ -1,4 +1,5 @@
-// Finds the rules of a group that may read what an earlier rule of the group writes. In doubt, a rule counts as dependent.
+// Finds the rules of a group that may read what an earlier rule of the group writes. In doubt, a rule counts as
+// dependent.
 import { metricNameLabel } from '../model/labels.ts'
 import { equals, type Matcher } from '../model/matcher.ts'
 import { compileMatchers } from '../model/matching.ts'
@@ -11,21 +12,29 @@ export type DependentRule = Readonly<{ kind: 'record' | 'alert'; name: string; e
 
 const alertMetrics = new Map(['ALERTS', 'ALERTS_FOR_STATE'].map((name, i) => [name, i]))
 
-/** Returns a function to call for each rule in order. It gives the index of the last earlier rule whose series that may read, or −1. */
+/**
+ * Returns a function to call for each rule in order. It gives the index of the last earlier rule whose series that may
+ * read, or −1.
+ */
 export function dependencyFinder(): (rule: DependentRule, index: number) => number {
   /** By name, the index of the last rule so far. */
   const earlier = { record: new Map<string, number>(), alert: new Map<string, number>() }
   const lastWriter = (selector: readonly Matcher[]): number => {
-    const alert = lastMatch(alertMetrics, selector, metricNameLabel) < 0 ? -1 : lastMatch(earlier.alert, selector, 'alertname')
+    const alert =
+      lastMatch(alertMetrics, selector, metricNameLabel) < 0 ? -1 : lastMatch(earlier.alert, selector, 'alertname')
     return Math.max(alert, lastMatch(earlier.record, selector, metricNameLabel))
   }
   return (rule, i) => {
     // info() reads series that no selector names
     let last = nodesOf(rule.expr).some((node) => node.kind === 'call' && node.func === 'info') ? i - 1 : -1
     for (const { name, matchers } of selectorsOf(rule.expr)) {
-      const own = name === '' ? matchers : [equals(metricNameLabel, name), ...matchers.filter((one) => one.name !== metricNameLabel)]
+      const own =
+        name === ''
+          ? matchers
+          : [equals(metricNameLabel, name), ...matchers.filter((one) => one.name !== metricNameLabel)]
       // A selector of classic histograms may also find native ones, which have another name
-      for (const selector of [own, nativeMatchers(own)]) if (selector !== null) last = Math.max(last, lastWriter(selector))
+      for (const selector of [own, nativeMatchers(own)])
+        if (selector !== null) last = Math.max(last, lastWriter(selector))
     }
     earlier[rule.kind].set(rule.name, i)
     return last
@@ -40,6 +49,7 @@ function lastMatch(indexes: ReadonlyMap<string, number>, selector: readonly Matc
   if (exact !== undefined) return indexes.get(exact.value) ?? -1
   const matchers = compileMatchers(own)
   let last = -1
-  for (const [name, index] of indexes) if (index > last && matchers.every((matcher) => matcher.matches(name))) last = index
+  for (const [name, index] of indexes)
+    if (index > last && matchers.every((matcher) => matcher.matches(name))) last = index
   return last
 }

@@ -18,7 +18,10 @@ import type { RuleMetrics } from './rule-metrics.ts'
 import type { Uptime } from './uptime.ts'
 import type { WarmUp } from './warm-up.ts'
 
-/** Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression, and `rule` names it (AlertOrigin). */
+/**
+ * Takes the alerts of one rule that are to be sent now. `expr` is the rule's expression, and `rule` names it
+ * (AlertOrigin).
+ */
 export type NotifyFunction = (expr: string, alerts: readonly SentAlert[], rule: string) => void
 
 /** An alerting rule after an evaluation. */
@@ -50,7 +53,9 @@ export interface RuleStore {
   clockProblem(slotMs: number): string | null
   /** Runs tasks in order, each when all records so far are durable. A slow or failing disk delays them only briefly. */
   whenDurable(task: () => void): void
-  /** The last downtime, in which no rule can have written samples if all records were stored; null if there was none. */
+  /**
+   * The last downtime, in which no rule can have written samples if all records were stored; null if there was none.
+   */
   unrecorded(): Period | null
   /** Notes that a program without records has evaluated rules until this time. */
   noteEarlierWork(untilMs: number): void

@@ -1,12 +1,16 @@
-// Runs the queries of one evaluation of a group. Rules take their results in order, but a query may run early, as soon as all rules that it
-// depends on have written their samples. Its result is then the same.
+// Runs the queries of one evaluation of a group. Rules take their results in order, but a query may run early, as soon
+// as all rules that it depends on have written their samples. Its result is then the same.
 //
-// Early queries run as a batch, because most of them cost less than their messages to other threads and nodes. A batch succeeds only if
-// nothing is wrong with any query. Otherwise each runs alone, and so gets its own error or warning, and stays alone while that lasts.
+// Early queries run as a batch, because most of them cost less than their messages to other threads and nodes. A batch
+// succeeds only if nothing is wrong with any query. Otherwise each runs alone, and so gets its own error or warning,
+// and stays alone while that lasts.
 import type { BatchedVector, QueryVector } from './querying.ts'
 import type { Rule } from './rule-state.ts'
 
-/** Limits how many rules of all groups run at the same time as another rule of their group: --rules.max-concurrent-evals. */
+/**
+ * Limits how many rules of all groups run at the same time as another rule of their group:
+ * --rules.max-concurrent-evals.
+ */
 export class EvaluationPlaces {
   #free: number
   constructor(places: number) {
@@ -78,7 +82,9 @@ export class GroupQueries {
 
   /** Must be called at the end, because a stopped group leaves results untaken. */
   async close(): Promise<void> {
-    await Promise.allSettled(Array.from(this.#concurrent.values(), (result) => result.finally(() => this.#deps.places!.giveBack())))
+    await Promise.allSettled(
+      Array.from(this.#concurrent.values(), (result) => result.finally(() => this.#deps.places!.giveBack())),
+    )
   }
 
   #hasBegun(rule: Rule): boolean {

@@ -24,8 +24,15 @@ type Saved = Readonly<{ entry: RecordEntry; changes: number; slotMs: number }>
 /** A number that changes with everything that must be recorded at once. */
 const changesOf = ({ alerting, written }: Rule): number => (alerting?.changes ?? 0) + written.changes
 
-/** Whether servers have run for long since this slot without recording these alerts: the rule was removed, or their node was frozen. */
-export function isOutdated({ slotMs, refreshMs }: Pick<RuleRecord, 'slotMs' | 'refreshMs'>, { uptime }: RuleStore, nowMs: number): boolean {
+/**
+ * Whether servers have run for long since this slot without recording these alerts: the rule was removed, or their node
+ * was frozen.
+ */
+export function isOutdated(
+  { slotMs, refreshMs }: Pick<RuleRecord, 'slotMs' | 'refreshMs'>,
+  { uptime }: RuleStore,
+  nowMs: number,
+): boolean {
   return nowMs - slotMs - uptime.downMs(slotMs, nowMs) > Math.max(4 * refreshMs, outdatedMsMin)
 }
 
@@ -57,7 +64,10 @@ export class GroupRecords {
     if (store === undefined) return
     const name = nameOf?.(this.#group) ?? this.#group.name
     if (name !== this.#addresses?.name) {
-      this.#addresses = { name, ofRules: new Map(addressesOf(this.#group, name).map((address, i) => [this.#rules[i]!, address])) }
+      this.#addresses = {
+        name,
+        ofRules: new Map(addressesOf(this.#group, name).map((address, i) => [this.#rules[i]!, address])),
+      }
       // The added group may have been given some of the records
       this.#saved.clear()
     }
@@ -75,7 +85,11 @@ export class GroupRecords {
     this.apply(rule, record.alerts.length > 0 && this.#isOutdated(record) ? { ...record, alerts: [] } : record)
     rule.incompleteUntilMs = entry.incompleteUntilMs ?? 0
     // If the rule had a state of its own, the record lacks that
-    const isSame = changesOf(rule) === 0 && saved === undefined && entry.place === address.place && entry.exprHash === address.exprHash
+    const isSame =
+      changesOf(rule) === 0 &&
+      saved === undefined &&
+      entry.place === address.place &&
+      entry.exprHash === address.exprHash
     this.#saved.set(rule, { entry, changes: isSame ? changesOf(rule) : -1, slotMs: record.slotMs })
   }
 
@@ -84,7 +98,10 @@ export class GroupRecords {
     const aheadMs = slotMs - this.#environment.nowMs()
     const byMs = aheadMs > clockSetMs ? -aheadMs : 0
     // Such alerts were seen before the step, so the next result that has them confirms them
-    const moved = (alert: Alert): Alert => ({ ...shifted(alert, byMs), seenAtMs: alert.seenAtMs + byMs - this.#refreshMs })
+    const moved = (alert: Alert): Alert => ({
+      ...shifted(alert, byMs),
+      seenAtMs: alert.seenAtMs + byMs - this.#refreshMs,
+    })
     rule.alerting?.load(byMs === 0 ? alerts : alerts.map(moved), slotMs + byMs)
     rule.lackedMs = Math.max(rule.lackedMs, lackedMs + byMs)
     rule.loadedMs = this.#environment.nowMs()
@@ -98,7 +115,8 @@ export class GroupRecords {
   /** Writes the rule's record if the rule has changed. */
   save(rule: Rule, slotMs: number): void {
     const saved = this.#saved.get(rule)
-    const isDue = saved !== undefined && (rule.alerting?.active.size ?? 0) > 0 && Math.abs(slotMs - saved.slotMs) >= this.#refreshMs
+    const isDue =
+      saved !== undefined && (rule.alerting?.active.size ?? 0) > 0 && Math.abs(slotMs - saved.slotMs) >= this.#refreshMs
     const bytes = saved?.entry.body.length ?? 0
     const pauseMs = bytes < largeBytes ? 0 : Math.min(this.#refreshMs, bytes / bytesPerMsMax)
     const mayWrite = Math.abs(slotMs - (saved?.slotMs ?? -Infinity)) >= pauseMs
@@ -162,7 +180,9 @@ export class GroupRecords {
   pairs(other: GroupRecords): (readonly [Rule, Rule])[] {
     const keyOf = ({ entry }: Saved): string => `${entry.id};${entry.identity}`
     const before = new Map(Array.from(other.#saved, ([rule, saved]) => [keyOf(saved), rule]))
-    return [...this.#saved].flatMap(([rule, saved]) => (before.has(keyOf(saved)) ? [[rule, before.get(keyOf(saved))!] as const] : []))
+    return [...this.#saved].flatMap(([rule, saved]) =>
+      before.has(keyOf(saved)) ? [[rule, before.get(keyOf(saved))!] as const] : [],
+    )
   }
 
   #idOf(rule: Rule): number | null {

@@ -39,8 +39,9 @@ export class GroupWarmUp {
   }
 
   /**
-   * The embedded Alertmanager pages a stored alert that was muted only when its rule has confirmed it. After a short downtime, the first
-   * results still show the samples from before it, and so confirm nothing. A page may be waiting, so that lasts at most two evaluations.
+   * The embedded Alertmanager pages a stored alert that was muted only when its rule has confirmed it. After a short
+   * downtime, the first results still show the samples from before it, and so confirm nothing. A page may be waiting,
+   * so that lasts at most two evaluations.
    */
   #mayBeOutdated({ downtime: { startMs, endMs }, untilMs }: WarmUp, timeMs: number): boolean {
     const { lookbackMs = 0, ownAlertmanager } = this.#environment
@@ -61,8 +62,9 @@ export class GroupWarmUp {
   }
 
   /**
-   * Whether the group must run now, because a downtime has left its last slot without samples, and alerts that read them would end before
-   * its next one. That is decided once, late in the warm-up, when there are new scrapes to read. Never rejects.
+   * Whether the group must run now, because a downtime has left its last slot without samples, and alerts that read
+   * them would end before its next one. That is decided once, late in the warm-up, when there are new scrapes to read.
+   * Never rejects.
    */
   async hasMissed(lastSlotMs: number, signal: AbortSignal): Promise<boolean> {
     const { selectLast, nowMs } = this.#environment

@@ -1,7 +1,9 @@
-// Collects the writes of a group's rules until its next query. They then start together and in order, and so share records and a sync.
+// Collects the writes of a group's rules until its next query. They then start together and in order, and so share
+// records and a sync.
 //
-// If a lone node's disk is so slow that waiting for syncs would skip evaluations, the group goes on without them, and its queries take the
-// unsynced samples along (src/query/unsynced-queryable.ts). A hive needs none of this, because it spools records and repeats missed slots.
+// If a lone node's disk is so slow that waiting for syncs would skip evaluations, the group goes on without them, and
+// its queries take the unsynced samples along (src/query/unsynced-queryable.ts). A hive needs none of this, because it
+// spools records and repeats missed slots.
 import type { Rule } from './rule-state.ts'
 
 export type After = (delayMs: number, task: () => void) => Readonly<{ cancel(): void }>
@@ -27,7 +29,8 @@ export class GroupWrites {
   }
 
   async add(write: Write): Promise<void> {
-    // If two rules write one series, the first must win. A record does not keep the order between its floats and its histograms.
+    // If two rules write one series, the first must win. A record does not keep the order between its floats and its
+    // histograms.
     const mayOvertake = (other: Write): boolean =>
       (other.hasHistograms || write.hasHistograms) && other.rule.options.name === write.rule.options.name
     if (this.#queued.some(mayOvertake)) await this.settle()
@@ -43,7 +46,9 @@ export class GroupWrites {
     if (this.#running.size === 0) return
     const all = Promise.all(this.#running.keys())
     // Samples that were refused last time are probably refused again, so no query may take them along
-    const mustWait = this.#running.values().some(({ written }) => written.wasRefused || written.unsynced.size > unsyncedMax)
+    const mustWait = this.#running
+      .values()
+      .some(({ written }) => written.wasRefused || written.unsynced.size > unsyncedMax)
     if (this.#after === undefined || mustWait) return void (await all)
     const startMs = this.#monotonicMs()
     const timeout = Promise.withResolvers<void>()

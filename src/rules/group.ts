@@ -28,11 +28,18 @@ export function groupKey(group: Readonly<{ file: string; name: string }>): strin
   return `${group.file};${group.name}`
 }
 
-/** How late samples of an older slot may be written after those of newer slots, when one node takes over from another. */
+/**
+ * How late samples of an older slot may be written after those of newer slots, when one node takes over from another.
+ */
 const lateMsMax = 600_000
 
 /** One evaluation of a group. `samples` counts those of its rules. */
-type Evaluation = Readonly<{ slotMs: number; sampleMs: number; queries: GroupQueries; spans: Map<Rule, Span | null> }> & { samples: number }
+type Evaluation = Readonly<{
+  slotMs: number
+  sampleMs: number
+  queries: GroupQueries
+  spans: Map<Rule, Span | null>
+}> & { samples: number }
 type RuleResult = Readonly<{ samples: RuleSamples; lacks: QueryVector['lacks']; input: IncompleteInput | null }>
 
 /** A result that leaves all alerts unknown. */
@@ -60,7 +67,10 @@ export class GroupState {
   #lastEvaluationMs = 0
   /** By how much the wall clock was ahead of the monotonic one at the last evaluation; null before the first. */
   #clockLeadMs: number | null = null
-  /** Whether an earlier program may have evaluated the group, so that its rules may have alerts although they have no records. */
+  /**
+   * Whether an earlier program may have evaluated the group, so that its rules may have alerts although they have no
+   * records.
+   */
   #mayHaveRun: boolean
   /** The time of the first search for such alerts. Later samples are this group's own. */
   #searchedMs: number | null = null
@@ -115,10 +125,14 @@ export class GroupState {
     metrics.observeGroup(seconds)
     metrics.groupLastDuration.labels(this.key).set(seconds)
     metrics.groupLastEvaluation.labels(this.key).set(startMs / 1000)
-    metrics.groupLastRuleDurationSum.labels(this.key).set(this.#rules.reduce((sum, rule) => sum + rule.evaluationMs, 0) / 1000)
+    metrics.groupLastRuleDurationSum
+      .labels(this.key)
+      .set(this.#rules.reduce((sum, rule) => sum + rule.evaluationMs, 0) / 1000)
   }
 
-  /** Gives the rules their alerts. Every evaluation does so too, because another node may have written a record since. */
+  /**
+   * Gives the rules their alerts. Every evaluation does so too, because another node may have written a record since.
+   */
   load(): void {
     this.#clockLeadMs ??= this.#environment.nowMs() - this.#environment.monotonicMs()
     this.#records.load()
@@ -132,7 +146,8 @@ export class GroupState {
     const { store, ownAlertmanager, metrics, nowMs, monotonicMs } = this.#environment
     const started = monotonicMs()
     if (this.#searchedMs === null)
-      for (const rule of this.#rules) if (rule.alerting === null || !(await this.#lacksRecord(rule))) this.#searched.add(rule)
+      for (const rule of this.#rules)
+        if (rule.alerting === null || !(await this.#lacksRecord(rule))) this.#searched.add(rule)
     this.#searchedMs ??= nowMs()
     for (const rule of this.#rules) {
       if (this.#searched.has(rule) || this.#stopped) continue
@@ -153,15 +168,20 @@ export class GroupState {
   }
 
   /**
-   * A record is outdated if the rule has written samples in what the store takes for a downtime: an older release has run meanwhile, or
-   * the file could not be written. The rule then forgets its alerts.
+   * A record is outdated if the rule has written samples in what the store takes for a downtime: an older release has
+   * run meanwhile, or the file could not be written. The rule then forgets its alerts.
    */
   async #lacksRecord(rule: Rule): Promise<boolean> {
     if (!this.#records.has(rule)) return true
     const { store, selectLast, nowMs } = this.#environment
     const [startMs, endMs] = store!.unrecorded() ?? [Infinity, 0]
     if (startMs >= Math.min(endMs, nowMs()) || rule.alerting!.slotMs >= startMs) return false
-    const selection = selectLast(writtenMatchers(rule, 'ALERTS_FOR_STATE'), startMs, Math.min(endMs, nowMs()), this.#abort.signal)
+    const selection = selectLast(
+      writtenMatchers(rule, 'ALERTS_FOR_STATE'),
+      startMs,
+      Math.min(endMs, nowMs()),
+      this.#abort.signal,
+    )
     const hasRun = await selection.then(({ labels }) => labels.length > 0).catch(() => false)
     if (hasRun) rule.alerting!.forget()
     return hasRun
@@ -173,9 +193,13 @@ export class GroupState {
       if (rule.alerting === null || this.#stopped) continue
       try {
         const samples = await this.#updateAlerts(rule, noResult, slotMs)
-        if (samples !== null) await rule.written.write(samples, slotMs - this.#queryOffsetMs(), this.#environment.appender, 0)
+        if (samples !== null)
+          await rule.written.write(samples, slotMs - this.#queryOffsetMs(), this.#environment.appender, 0)
       } catch (thrown) {
-        this.#logger.warn({ name: rule.options.name, err: messageOf(thrown) }, 'The state of alerts of a paused group cannot be written')
+        this.#logger.warn(
+          { name: rule.options.name, err: messageOf(thrown) },
+          'The state of alerts of a paused group cannot be written',
+        )
       }
       this.#save(rule, slotMs)
     }
@@ -207,7 +231,8 @@ export class GroupState {
 
   /** An empty record would keep the next owner from searching for the alerts of an earlier program. */
   #save(rule: Rule, slotMs: number): void {
-    if (!this.#mayHaveRun || this.#searched.has(rule) || rule.alerting?.active.size !== 0) this.#records.save(rule, slotMs)
+    if (!this.#mayHaveRun || this.#searched.has(rule) || rule.alerting?.active.size !== 0)
+      this.#records.save(rule, slotMs)
   }
 
   #followClock(leadMs: number): void {
@@ -234,7 +259,13 @@ export class GroupState {
     const sampleMs = slotMs - this.#queryOffsetMs()
     const queries = new GroupQueries(this.#rules, {
       alone: (rule) => this.#query(rule, sampleMs, this.#beginSpan(rule, evaluation)),
-      together: (rules) => batch!(rules.map(({ query }) => query), sampleMs, this.#abort.signal, this.#origin()), // prettier-ignore
+      together: (rules) =>
+        batch!(
+          rules.map(({ query }) => query),
+          sampleMs,
+          this.#abort.signal,
+          this.#origin(),
+        ),
       // A trace shows each query within the span of its rule
       costMax: tracer?.isOn === true ? 0 : batchCostMax,
       settleWrites: () => this.#writes.settle(),
@@ -283,19 +314,23 @@ export class GroupState {
   }
 
   #noteUnwritten(rule: Rule, { sampleMs }: Evaluation): void {
-    if (rule.alerting === null) rule.incompleteUntilMs = afterMissingSample(rule, sampleMs, this.#environment.lookbackMs ?? 0)
+    if (rule.alerting === null)
+      rule.incompleteUntilMs = afterMissingSample(rule, sampleMs, this.#environment.lookbackMs ?? 0)
   }
 
   #beginSpan(rule: Rule, { spans }: Evaluation): Span | null {
     const { tracer } = this.#environment
     const { name: group, file } = this.options
-    if (tracer?.isOn === true) spans.set(rule, tracer.begin('rule', 'internal', { name: rule.options.name, group, file }))
+    if (tracer?.isOn === true)
+      spans.set(rule, tracer.begin('rule', 'internal', { name: rule.options.name, group, file }))
     return spans.get(rule) ?? null
   }
 
   #origin(span: Span | null = null): QueryOrigin {
     const { file, name } = this.options
-    const unsynced = this.#rules.filter(({ written }) => written.unsynced.size > 0).flatMap(({ written }) => [...written.unsynced].flat())
+    const unsynced = this.#rules
+      .filter(({ written }) => written.unsynced.size > 0)
+      .flatMap(({ written }) => [...written.unsynced].flat())
     return { ruleGroup: { file, name }, ...(span !== null && { span }), ...(unsynced.length > 0 && { unsynced }) }
   }
 
@@ -324,7 +359,8 @@ export class GroupState {
       externalUrl: flags.externalUrl,
       pathPrefix: pathOf(flags.externalUrl),
       // A template may read the result of any earlier rule
-      query: (expr, timeMs, signal) => this.#writes.settle().then(() => this.#environment.query(expr, timeMs, signal, this.#origin())),
+      query: (expr, timeMs, signal) =>
+        this.#writes.settle().then(() => this.#environment.query(expr, timeMs, signal, this.#origin())),
       signal: this.#abort.signal,
       monotonicMs,
       pause: this.#environment.slices?.(),
@@ -337,7 +373,10 @@ export class GroupState {
     }
   }
 
-  /** Turns the result of the rule's query into samples, and sends its alerts. Undefined if the rule has nothing to write in this slot. */
+  /**
+   * Turns the result of the rule's query into samples, and sends its alerts. Undefined if the rule has nothing to write
+   * in this slot.
+   */
   async #resultOf(rule: Rule, { slotMs, sampleMs, queries }: Evaluation): Promise<RuleResult | undefined> {
     const { store, features } = this.#environment
     const { alerting } = rule
@@ -347,12 +386,15 @@ export class GroupState {
     const vector = doubt === null ? result : { ...noResult, lacks: [doubt] }
     if (alerting === null) {
       // A partial sum would look complete
-      if (vector.lacks !== undefined) throw new PromhiveError('UNAVAILABLE', `nothing is written: ${vector.lacks.join('; ')}`)
+      if (vector.lacks !== undefined)
+        throw new PromhiveError('UNAVAILABLE', `nothing is written: ${vector.lacks.join('; ')}`)
       const samples = recordSamples(rule.options.name, rule.labels, vector, this.options.limit, rule.about)
       rule.metadata = samples.metadata ?? rule.metadata
       return { samples, lacks: undefined, input }
     }
-    const lacks = vector.lacks ?? (input === null ? undefined : [`the rule that records ${input.metric} cannot read or store samples`])
+    const lacks =
+      vector.lacks ??
+      (input === null ? undefined : [`the rule that records ${input.metric} cannot read or store samples`])
     if (lacks !== undefined) rule.lackedMs = Math.max(rule.lackedMs, slotMs)
     const samples = await this.#updateAlerts(rule, vector, slotMs)
     return samples === null ? undefined : { samples, lacks, input }
@@ -372,18 +414,26 @@ export class GroupState {
     return this.#probe.canRead ? null : 'some samples of the hive cannot be read'
   }
 
-  /** Applies a result to the rule's alerts, records them, and sends them. Returns their samples; null if the slot does not concern them. */
+  /**
+   * Applies a result to the rule's alerts, records them, and sends them. Returns their samples; null if the slot does
+   * not concern them.
+   */
   async #updateAlerts(rule: Rule, vector: QueryVector, slotMs: number): Promise<RuleSamples | null> {
     const { flags, store, isMoving, ownAlertmanager, nowMs } = this.#environment
     const { intervalMs } = this
     const alerting = rule.alerting!
-    // A hive evaluates missed slots for the sake of recording rules. Alerts are already past some, and nothing was scraped in others
+    // A hive evaluates missed slots for the sake of recording rules. Alerts are already past some, and nothing was
+    // scraped in others
     const wasDown = store !== undefined && slotMs < store.resumedMs && store.uptime.downMs(slotMs - 1, slotMs) > 0
     const doneMs = store === undefined || alerting.slotMs > nowMs() + clockSetMs ? -Infinity : alerting.slotMs
     if (wasDown || slotMs < doneMs) return null
     if (slotMs > doneMs) {
       const downMs = alerting.active.size === 0 ? 0 : (store?.uptime.downMs(alerting.slotMs, slotMs) ?? 0)
-      const settings = { toleranceMs: flags.outageToleranceMs, graceMs: flags.forGracePeriodMs, isKept: ownAlertmanager !== undefined }
+      const settings = {
+        toleranceMs: flags.outageToleranceMs,
+        graceMs: flags.forGracePeriodMs,
+        isKept: ownAlertmanager !== undefined,
+      }
       if (downMs > 0) alerting.skipDowntime(downMs, slotMs, { ...settings, intervalMs })
       await alerting.evaluate(vector, this.#alertEvaluation(rule, slotMs))
     }
@@ -401,7 +451,8 @@ export class GroupState {
 
   async #write(rule: Rule, { samples, lacks, input }: RuleResult, { slotMs, sampleMs }: Evaluation): Promise<void> {
     const { appender, isMoving, nowMs } = this.#environment
-    // another node may already have written samples of newer slots, so the samples of a slot that is evaluated late may be older than those
+    // another node may already have written samples of newer slots, so the samples of a slot that is evaluated late may
+    // be older than those
     const isLate = isMoving !== undefined && nowMs() - slotMs >= this.intervalMs
     const { refused } = await rule.written.write(samples, sampleMs, appender, isLate ? lateMsMax : 0)
     if (rule.alerting === null) rule.incompleteUntilMs = input?.untilMs ?? 0
@@ -419,12 +470,20 @@ export class GroupState {
   async #endLeftSeries(rule: Rule, slotMs: number, sampleMs: number): Promise<void> {
     const { selectLast: select, appender } = this.#environment
     const left = rule.left.difference(new Set(rule.written.hashes()))
-    // A repeated slot may have another result, and the previous owner's sample then takes the place of this node's marker
+    // A repeated slot may have another result, and the previous owner's sample then takes the place of this node's
+    // marker
     if (slotMs > rule.loadedMs) rule.left = left
     if (left.size === 0 || this.#stopped) return
-    // An alerting rule goes on writing the series of unknown alerts, but a recording rule may lack some during a warm-up
+    // An alerting rule goes on writing the series of unknown alerts, but a recording rule may lack some during a
+    // warm-up
     if (rule.alerting === null && this.#warmUp.at(slotMs) !== null) return
-    const later = await endLeftSeries(rule, left, { sampleMs, intervalMs: this.intervalMs, select, appender, signal: this.#abort.signal })
+    const later = await endLeftSeries(rule, left, {
+      sampleMs,
+      intervalMs: this.intervalMs,
+      select,
+      appender,
+      signal: this.#abort.signal,
+    })
     rule.left = rule.left.difference(left).union(later)
   }
 
@@ -432,7 +491,12 @@ export class GroupState {
   async #query(rule: Rule, sampleMs: number, span: Span | null): Promise<QueryVector> {
     const { query, wholeQuery = query } = this.#environment
     try {
-      return await (rule.alerting === null ? wholeQuery : query)(rule.query, sampleMs, this.#abort.signal, this.#origin(span))
+      return await (rule.alerting === null ? wholeQuery : query)(
+        rule.query,
+        sampleMs,
+        this.#abort.signal,
+        this.#origin(span),
+      )
     } catch (thrown) {
       if (rule.alerting === null || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
       return { labels: [], values: new Float64Array(0), warnings: [], lacks: [thrown.message] }
@@ -440,8 +504,8 @@ export class GroupState {
   }
 
   /**
-   * The load on the group's node; 0 until all rules have been evaluated. It grows more slowly than the cost of a query, because other nodes
-   * read a part of the series.
+   * The load on the group's node; 0 until all rules have been evaluated. It grows more slowly than the cost of a query,
+   * because other nodes read a part of the series.
    */
   get cost(): number {
     if (this.#rules.some(({ cost, isBroken }) => cost === 0 && !isBroken)) return 0
@@ -457,7 +521,10 @@ export class GroupState {
     return this.options.queryOffsetMs ?? this.#environment.settings.queryOffsetMs
   }
 
-  /** The last slot that another node has evaluated completely, judged by the series it wrote; null if unknown. Rejects as queries do. */
+  /**
+   * The last slot that another node has evaluated completely, judged by the series it wrote; null if unknown. Rejects
+   * as queries do.
+   */
   async lastSlot(sinceMs: number): Promise<number | null> {
     const { selectLast, nowMs } = this.#environment
     const offsetMs = this.#queryOffsetMs()
@@ -520,7 +587,10 @@ export class GroupState {
     await this.#writeStale(stoppedMs)
   }
 
-  /** The series of the rules that were removed. A rule that has only moved to another group continues or ends its series there. */
+  /**
+   * The series of the rules that were removed. A rule that has only moved to another group continues or ends its series
+   * there.
+   */
   #takeEndedSeries(): WrittenSeries[] {
     return this.#rules.flatMap((rule) => {
       const series = rule.written.takeAll()

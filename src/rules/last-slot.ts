@@ -1,4 +1,5 @@
-// Finds the slot up to which a group's recording rules have written their samples, so that a new owner evaluates only the later ones.
+// Finds the slot up to which a group's recording rules have written their samples, so that a new owner evaluates only
+// the later ones.
 import { PromhiveError } from '../base/errors.ts'
 import { isStaleAt } from '../model/staleness.ts'
 import { writtenMatchers } from './left-series.ts'
@@ -6,8 +7,8 @@ import type { SelectLastFunction } from './querying.ts'
 import type { Rule } from './rule-state.ts'
 
 /**
- * The time up to which recording rules have written all their series, on any node; null if there are none since `sinceMs`.
- * Rejects as the selection does, and with UNAVAILABLE if nothing is found but series may be missing.
+ * The time up to which recording rules have written all their series, on any node; null if there are none since
+ * `sinceMs`. Rejects as the selection does, and with UNAVAILABLE if nothing is found but series may be missing.
  */
 export async function lastWrittenMs(
   rules: readonly Rule[],
@@ -17,7 +18,12 @@ export async function lastWrittenMs(
 ): Promise<number | null> {
   let last = Infinity
   for (const rule of rules.filter(({ alerting }) => alerting === null)) {
-    const { times, values, lacks } = await select(writtenMatchers(rule, rule.options.name), range.sinceMs, range.untilMs, signal)
+    const { times, values, lacks } = await select(
+      writtenMatchers(rule, rule.options.name),
+      range.sinceMs,
+      range.untilMs,
+      signal,
+    )
     if (times.length === 0 && lacks !== undefined) throw new PromhiveError('UNAVAILABLE', lacks.join('; '))
     const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
     times.forEach((timeMs, i) => {

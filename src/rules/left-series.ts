@@ -1,5 +1,5 @@
-// Ends the series that a rule's record lists and its result lacks. They vanished while the rule was moving or its server was down, and
-// queries would otherwise show them for five more minutes.
+// Ends the series that a rule's record lists and its result lacks. They vanished while the rule was moving or its
+// server was down, and queries would otherwise show them for five more minutes.
 import type { Appender } from '../model/appender.ts'
 import { metricNameLabel } from '../model/labels.ts'
 import { equals, type Matcher } from '../model/matcher.ts'
@@ -20,24 +20,33 @@ export type CompleteEvaluation = Readonly<{
   signal: AbortSignal
 }>
 
-/** Selects all series of a metric that a rule may have written. Labels with templates are left out, because they differ between alerts. */
+/**
+ * Selects all series of a metric that a rule may have written. Labels with templates are left out, because they differ
+ * between alerts.
+ */
 export function writtenMatchers({ options, labels }: Pick<Rule, 'options' | 'labels'>, metric: string): Matcher[] {
   const isAlert = options.kind === 'alert'
   const matchers = [equals(metricNameLabel, metric), ...(isAlert ? [equals('alertname', options.name)] : [])]
   for (let i = 0; i < labels.length; i += 2) {
     const name = labels[i]!
     const value = labels[i + 1]!
-    if (!metadataLabels.has(name) && !(isAlert && (name === 'alertname' || value.includes('{{')))) matchers.push(equals(name, value))
+    if (!metadataLabels.has(name) && !(isAlert && (name === 'alertname' || value.includes('{{'))))
+      matchers.push(equals(name, value))
   }
   return matchers
 }
 
 /**
- * Each marker gets the slot after the last sample, as without an interruption. Rejects as the selection and the appender do.
+ * Each marker gets the slot after the last sample, as without an interruption. Rejects as the selection and the
+ * appender do.
  * @param left hashes of series.
  * @returns those that must be tried again, because they could not be read, or have samples of later slots.
  */
-export async function endLeftSeries(rule: Rule, left: ReadonlySet<number>, evaluation: CompleteEvaluation): Promise<Set<number>> {
+export async function endLeftSeries(
+  rule: Rule,
+  left: ReadonlySet<number>,
+  evaluation: CompleteEvaluation,
+): Promise<Set<number>> {
   const { sampleMs, intervalMs, select, appender, signal } = evaluation
   const later = new Set<number>()
   for (const metric of rule.alerting === null ? [rule.options.name] : ['ALERTS', 'ALERTS_FOR_STATE']) {
@@ -54,10 +63,12 @@ export async function endLeftSeries(rule: Rule, left: ReadonlySet<number>, evalu
         continue
       }
       const series = indexes.map((i): WrittenSeries => ({ labels: labels[i]!, handle: appender.open(labels[i]!) }))
-      await writeStale(series, Math.min(lastMs + intervalMs, sampleMs), appender, resolvedRetentionMs).catch((thrown: unknown) => {
-        for (const { handle } of series) appender.release(handle)
-        throw thrown
-      })
+      await writeStale(series, Math.min(lastMs + intervalMs, sampleMs), appender, resolvedRetentionMs).catch(
+        (thrown: unknown) => {
+          for (const { handle } of series) appender.release(handle)
+          throw thrown
+        },
+      )
     }
   }
   return later

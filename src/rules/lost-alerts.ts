@@ -1,5 +1,6 @@
-// During a partition, both sides may evaluate a rule, and only one of their records remains afterwards. An alert that has fired only on the
-// other side would then have no rule to resolve it, and would stay open at the pager until it expires.
+// During a partition, both sides may evaluate a rule, and only one of their records remains afterwards. An alert that
+// has fired only on the other side would then have no rule to resolve it, and would stay open at the pager until it
+// expires.
 import type { RuleRecord } from '../../protocols/bus/rule-records.ts'
 import { labelsKey } from '../model/labels.ts'
 import { supersedes } from './alerting-rule.ts'

@@ -1,5 +1,6 @@
-// Builds the first record of an alerting rule from what Prometheus or a release up to 0.4 has left: the series ALERTS_FOR_STATE, and the
-// alerts that the embedded Alertmanager of 0.4 has stored. Source of the series' meaning: prometheus rules/group.go RestoreForState.
+// Builds the first record of an alerting rule from what Prometheus or a release up to 0.4 has left: the series
+// ALERTS_FOR_STATE, and the alerts that the embedded Alertmanager of 0.4 has stored. Source of the series' meaning:
+// prometheus rules/group.go RestoreForState.
 import type { Alert, RuleRecord } from '../../protocols/bus/rule-records.ts'
 import type { StoredAlert } from '../model/alerts/origin.ts'
 import { labelsKey, withoutLabels } from '../model/labels.ts'
@@ -12,7 +13,10 @@ import type { LastSamples } from './querying.ts'
 import { hashOf } from './records.ts'
 import type { Rule } from './rule-state.ts'
 
-/** The default of Alertmanager's --data.retention. For so long, its notification log may list an alert as firing, and suppress its page. */
+/**
+ * The default of Alertmanager's --data.retention. For so long, its notification log may list an alert as firing, and
+ * suppress its page.
+ */
 const notifiedMsMax = 120 * 3_600_000
 
 /**
@@ -38,7 +42,10 @@ export async function olderRecord(
   }
   const alerts = new Map<string, Alert>()
   for (const { labels, annotations, activeAtMs, beganAtMs = activeAtMs, seenAtMs, firedAtMs } of stored)
-    alerts.set(labelsKey(labels), fired({ ...pendingAlert(labels, annotations, NaN, activeAtMs), beganAtMs, seenAtMs }, firedAtMs))
+    alerts.set(
+      labelsKey(labels),
+      fired({ ...pendingAlert(labels, annotations, NaN, activeAtMs), beganAtMs, seenAtMs }, firedAtMs),
+    )
   const results = new Map<number, ReadonlyMap<string, Alert>>()
   const alertsAt = async (slotMs: number): Promise<ReadonlyMap<string, Alert>> => {
     if (!results.has(slotMs)) {
@@ -52,8 +59,8 @@ export async function olderRecord(
     const seenAtMs = lastMs + queryOffsetMs
     const isFiring = seenAtMs - activeAtMs >= forMs
     if (alerts.has(key) || (!isFiring && timeMs - seenAtMs > flags.outageToleranceMs)) continue
-    // Other rules and other servers write series with the same name, so only those count that this rule's expression has returned.
-    // A scrape that completed after the last slot may already show the end of the alert
+    // Other rules and other servers write series with the same name, so only those count that this rule's expression
+    // has returned. A scrape that completed after the last slot may already show the end of the alert
     const firstMs = seenAtMs - Math.floor((seenAtMs - activeAtMs) / intervalMs) * intervalMs
     for (const slotMs of [seenAtMs, seenAtMs - intervalMs, ...(keepFiringForMs > 0 ? [firstMs] : [])]) {
       const found = (await alertsAt(slotMs)).get(key)
@@ -66,16 +73,28 @@ export async function olderRecord(
   const all = [...alerts.values()]
   const writtenMs = series.times.reduce((last, lastMs) => Math.max(last, lastMs + queryOffsetMs), -Infinity)
   const slotMs = all.reduce((last, { seenAtMs }) => Math.max(last, seenAtMs), writtenMs)
-  return { slotMs, lackedMs: -Infinity, alerts: all, series: Float64Array.from(all.flatMap(seriesOf), hashOf), isComplete }
+  return {
+    slotMs,
+    lackedMs: -Infinity,
+    alerts: all,
+    series: Float64Array.from(all.flatMap(seriesOf), hashOf),
+    isComplete,
+  }
 }
 
 /** The series of ALERTS_FOR_STATE that have not ended. `key` is that of the alert's labels. */
-function openSeries({ labels, times, values }: LastSamples): Readonly<{ key: string; activeAtMs: number; lastMs: number }>[] {
+function openSeries({
+  labels,
+  times,
+  values,
+}: LastSamples): Readonly<{ key: string; activeAtMs: number; lastMs: number }>[] {
   const bits = new Uint32Array(values.buffer, values.byteOffset, values.length * 2)
   // Older versions wrote `__type__` and `__unit__` too, so an alert may have two series
   const byAlert = Map.groupBy(labels.keys(), (i) => labelsKey(withoutLabels(labels[i]!, metadataLabels)))
   return [...byAlert].flatMap(([key, indexes]) => {
-    const i = indexes.sort((a, b) => times[b]! - times[a]! || Number(isStaleAt(bits, a)) - Number(isStaleAt(bits, b)))[0]!
+    const i = indexes.sort(
+      (a, b) => times[b]! - times[a]! || Number(isStaleAt(bits, a)) - Number(isStaleAt(bits, b)),
+    )[0]!
     return isStaleAt(bits, i) ? [] : [{ key, activeAtMs: Math.trunc(values[i]!) * 1000, lastMs: times[i]! }]
   })
 }

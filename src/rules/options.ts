@@ -8,8 +8,8 @@ import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
  */
 
 /**
- * Labels or annotations of a rule as written: `[name, value, name, value, …]` sorted by name, names unique. Unlike `Labels` a value may be
- * empty: an empty label value removes the label of that name from the result.
+ * Labels or annotations of a rule as written: `[name, value, name, value, …]` sorted by name, names unique. Unlike
+ * `Labels` a value may be empty: an empty label value removes the label of that name from the result.
  */
 export type RulePairs = readonly string[]
 
@@ -58,7 +58,10 @@ export type RuleGroup = Readonly<{
   /** Labels of every rule; a rule's own label of the same name wins. */
   labels: RulePairs
   rules: readonly RuleOptions[]
-  /** The group reads only series with these labels, and all its series and alerts get them (owner.ts). Absent: it is unrestricted. */
+  /**
+   * The group reads only series with these labels, and all its series and alerts get them (owner.ts). Absent: it is
+   * unrestricted.
+   */
   owner?: Labels
   /** Series limits apply to the results of its rules, which a tenant could otherwise use to exceed them. */
   isLimited?: boolean
@@ -94,7 +97,10 @@ export type RuleFlags = Readonly<{
   maxConcurrentEvals: number
   /** --enable-feature=concurrent-rule-eval */
   concurrentEvals: boolean
-  /** Restore `for` state of groups a reload adds, not only after a start. Off in Prometheus' server, which has no flag for it. */
+  /**
+   * Restore `for` state of groups a reload adds, not only after a start. Off in Prometheus' server, which has no flag
+   * for it.
+   */
   restoreNewRuleGroups: boolean
   /** --enable-feature=type-and-unit-labels: recorded series say their type and unit in labels. */
   typeAndUnitLabels: boolean

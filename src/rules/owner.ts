@@ -3,7 +3,12 @@ import { labelPairs, type Labels } from '../model/labels.ts'
 import { equals } from '../model/matcher.ts'
 import type { BatchFunction, QueryFunction, SelectLastFunction } from './querying.ts'
 
-type Reads = Readonly<{ query: QueryFunction; wholeQuery?: QueryFunction; batch?: BatchFunction; selectLast: SelectLastFunction }>
+type Reads = Readonly<{
+  query: QueryFunction
+  wholeQuery?: QueryFunction
+  batch?: BatchFunction
+  selectLast: SelectLastFunction
+}>
 
 export function restrictedTo<T extends Reads>(owner: Labels | undefined, reads: T): T {
   if (owner === undefined) return reads

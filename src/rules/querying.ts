@@ -14,7 +14,8 @@ export type QueryVector = Readonly<{
   /** Warnings and infos of the query. */
   warnings: readonly string[]
   /**
-   * Which samples could not be read, in sentences, so that existing series may be missing from the result. Absent: the result is complete.
+   * Which samples could not be read, in sentences, so that existing series may be missing from the result. Absent: the
+   * result is complete.
    */
   lacks?: readonly string[]
   /** An estimate of the query's work, in series. Unlike its duration, it does not depend on the load or the network. */
@@ -30,12 +31,13 @@ export type QueryOrigin = (
   | Readonly<{ httpRequest: Readonly<{ clientIP: string; method: string; path: string }> }>
   | Readonly<{ ruleGroup: Readonly<{ file: string; name: string }> }>
 ) &
-  // Not shown: the span that the query belongs to, if it is traced, and results of its group that the storage does not have yet
+  // Not shown: the span that the query belongs to, if it is traced, and results of its group that the storage does not
+  // have yet
   Readonly<{ span?: Span | null; unsynced?: readonly TimedSamples[] }>
 
 /**
- * Runs an instant query over local and remote storage. A scalar result comes back as one sample without labels; a string or matrix result
- * is refused with "rule result is not a vector or scalar".
+ * Runs an instant query over local and remote storage. A scalar result comes back as one sample without labels; a
+ * string or matrix result is refused with "rule result is not a vector or scalar".
  * Throws PromhiveError as the engine does (QUERY_CANCELED when `signal` is aborted).
  * @param scope restricts all series that the query reads.
  */
@@ -47,7 +49,10 @@ export type QueryFunction = (
   scope?: readonly Matcher[],
 ) => Promise<QueryVector>
 
-/** Runs several queries as one. Resolves with no vectors if any of them fails, reads a bucket, or gets a warning from a source. */
+/**
+ * Runs several queries as one. Resolves with no vectors if any of them fails, reads a bucket, or gets a warning from a
+ * source.
+ */
 export type BatchFunction = (
   exprs: readonly string[],
   timeMs: number,

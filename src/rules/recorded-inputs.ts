@@ -1,6 +1,7 @@
-// A recording rule writes nothing while its samples cannot be read. A query of its series then looks complete, but is not. So the rule's
-// record says until when its series are incomplete, and the rules that read them look that up, on whichever node they run.
-// Their alerts then cannot end. New ones begin as always, because another part of the expression may show a real outage.
+// A recording rule writes nothing while its samples cannot be read. A query of its series then looks complete, but is
+// not. So the rule's record says until when its series are incomplete, and the rules that read them look that up, on
+// whichever node they run. Their alerts then cannot end. New ones begin as always, because another part of the
+// expression may show a real outage.
 import type { RecordEntry } from '../../protocols/bus/rule-records.ts'
 import { labelsEqual, labelValue, metricNameLabel, type Labels } from '../model/labels.ts'
 import { compileMatchers, type CompiledMatcher } from '../model/matching.ts'
@@ -15,7 +16,10 @@ export type IncompleteInput = Readonly<{ metric: string; untilMs: number }>
 /** A rule that keeps failing extends the time in steps of this length, because each step rewrites its record. */
 const stepMs = 60_000
 
-/** The new `incompleteUntilMs` of a rule that has written nothing at `sampleMs`. Queries would have seen that sample for one lookback. */
+/**
+ * The new `incompleteUntilMs` of a rule that has written nothing at `sampleMs`. Queries would have seen that sample for
+ * one lookback.
+ */
 export function afterMissingSample({ incompleteUntilMs }: Rule, sampleMs: number, lookbackMs: number): number {
   const neededMs = sampleMs + lookbackMs + stepMs
   return incompleteUntilMs >= neededMs ? incompleteUntilMs : neededMs + stepMs
@@ -24,7 +28,10 @@ export function afterMissingSample({ incompleteUntilMs }: Rule, sampleMs: number
 /** Only rules that were evaluated during a failure are parsed again. */
 const knownSelectors = new WeakMap<Rule, readonly (readonly CompiledMatcher[])[]>()
 
-/** Of the recording rules with these records, the one that `rule` reads and that stays incomplete longest; null if it reads none. */
+/**
+ * Of the recording rules with these records, the one that `rule` reads and that stays incomplete longest; null if it
+ * reads none.
+ */
 export function incompleteInput(
   rule: Rule,
   group: RuleGroup,
@@ -41,7 +48,8 @@ export function incompleteInput(
     // A tenant's rule must not hold anybody else's alerts
     if (entry.identity === own || (owner.length > 0 && !labelsEqual(owner, group.owner ?? []))) continue
     const untilMs = entry.incompleteUntilMs!
-    if (untilMs > (found?.untilMs ?? 0) && selectors.some((one) => maySelect(one, name, labels))) found = { metric: name, untilMs }
+    if (untilMs > (found?.untilMs ?? 0) && selectors.some((one) => maySelect(one, name, labels)))
+      found = { metric: name, untilMs }
   }
   return found
 }

@@ -1,5 +1,6 @@
-// Metadata of the series that a recording rule writes: the rule's `metadata`, and with --enable-feature=auto-recording-metadata also what
-// follows from its expression and samples. Source: prometheus rules/recording.go.
+// Metadata of the series that a recording rule writes: the rule's `metadata`, and with
+// --enable-feature=auto-recording-metadata also what follows from its expression and samples. Source: prometheus
+// rules/recording.go.
 import { counterReset, type Histogram } from '../model/histogram.ts'
 import { labelValue, metricName, type Labels } from '../model/labels.ts'
 import { isMetricType, metricTypeLabel, metricUnitLabel, type Metadata, type MetricType } from '../model/metadata.ts'
@@ -14,7 +15,10 @@ export type MetadataRule = Readonly<{
   given: Metadata | null
   /** Whether the expression returns stored series unchanged. Null: no metadata is derived from the expression. */
   keepsSeries: boolean | null
-  /** --enable-feature=type-and-unit-labels: series have labels for their type and unit, and recorded series get them, too. */
+  /**
+   * --enable-feature=type-and-unit-labels: series have labels for their type and unit, and recorded series get them,
+   * too.
+   */
   isLabelled: boolean
 }>
 export const plainMetadata: MetadataRule = { given: null, keepsSeries: null, isLabelled: false }
@@ -23,7 +27,10 @@ export const plainMetadata: MetadataRule = { given: null, keepsSeries: null, isL
 export function recordedMetadata(rule: MetadataRule, labels: Labels, histogram: Histogram | null): Metadata {
   const given = rule.given ?? noMetadata
   if (rule.keepsSeries === null) return given
-  const stored = rule.keepsSeries && metricName(labels) !== '' ? storedMetadata(labels, histogram !== null, rule.isLabelled) : noMetadata
+  const stored =
+    rule.keepsSeries && metricName(labels) !== ''
+      ? storedMetadata(labels, histogram !== null, rule.isLabelled)
+      : noMetadata
   const type = [given.type, stored.type].find((one) => fits(one, histogram !== null)) ?? typeOfSample(histogram)
   return { type, unit: given.unit || stored.unit, help: given.help }
 }
@@ -33,7 +40,9 @@ function typeOfSample(histogram: Histogram | null): MetricType {
   return histogram.counterReset === counterReset.gauge ? 'gaugehistogram' : 'histogram'
 }
 
-/** Whether the type fits the sample. Floats fit every known type, because a classic histogram consists of float series. */
+/**
+ * Whether the type fits the sample. Floats fit every known type, because a classic histogram consists of float series.
+ */
 function fits(type: MetricType, isHistogram: boolean): boolean {
   return isHistogram ? type === 'histogram' || type === 'gaugehistogram' : type !== 'unknown'
 }
@@ -45,7 +54,10 @@ function storedMetadata(labels: Labels, isHistogram: boolean, isLabelled: boolea
   return { type: type === 'unknown' && !isHistogram ? typeByName(metricName(labels)) : type, unit, help: '' }
 }
 
-/** The type that a suffix of the name implies. `_sum` and `_count` imply none, because both histograms and summaries have them. */
+/**
+ * The type that a suffix of the name implies. `_sum` and `_count` imply none, because both histograms and summaries
+ * have them.
+ */
 function typeByName(name: string): MetricType {
   if (name.endsWith('_total')) return 'counter'
   if (name.endsWith('_bucket')) return 'histogram'
@@ -77,7 +89,11 @@ export function keepsSeries(expr: Expr): boolean {
       const [first, target] = expr.args
       if (sorting.has(expr.func)) return keepsSeries(first!)
       if (expr.func !== 'label_replace' && expr.func !== 'label_join') return false
-      return target?.kind === 'string' && !['__name__', metricTypeLabel, metricUnitLabel].includes(target.value) && keepsSeries(first!)
+      return (
+        target?.kind === 'string' &&
+        !['__name__', metricTypeLabel, metricUnitLabel].includes(target.value) &&
+        keepsSeries(first!)
+      )
     }
     default:
       return false

@@ -39,7 +39,11 @@ export function recordSamples(
     out.push(overrideLabels(vector.labels[i]!, changes))
   }
   if (out.length > 1 && new Set(out.map(labelsKey)).size < out.length) {
-    throw new PromhiveError('PROMQL_EXECUTION', 'vector contains metrics with the same labelset after applying rule labels', { rule: name })
+    throw new PromhiveError(
+      'PROMQL_EXECUTION',
+      'vector contains metrics with the same labelset after applying rule labels',
+      { rule: name },
+    )
   }
   if (limit > 0 && out.length > limit) {
     throw new PromhiveError('PROMQL_EXECUTION', `exceeded limit of ${limit} with ${out.length} series`, { rule: name })

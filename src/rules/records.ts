@@ -1,10 +1,17 @@
-// The records of all rules, also of those that other nodes of a hive evaluate. A record is the only way in which a rule gets its alerts
-// back, after a restart, a reload, a move or a restore.
+// The records of all rules, also of those that other nodes of a hive evaluate. A record is the only way in which a rule
+// gets its alerts back, after a restart, a reload, a move or a restore.
 //
-// A record belongs to the rule with its tenant, name and labels. Expression, file and group only break ties, so a rule keeps its alerts
-// when it is edited or moved. The node that evaluates a rule writes its record. If two nodes do, the higher version wins here, and the
-// rule merges that one into its own alerts. The writer of the losing version adds its firing alerts to the winner (lost-alerts.ts).
-import { packRecord, unpackRecord, type RecordEntry, type RuleAddress, type RuleRecord } from '../../protocols/bus/rule-records.ts'
+// A record belongs to the rule with its tenant, name and labels. Expression, file and group only break ties, so a rule
+// keeps its alerts when it is edited or moved. The node that evaluates a rule writes its record. If two nodes do, the
+// higher version wins here, and the rule merges that one into its own alerts. The writer of the losing version adds its
+// firing alerts to the winner (lost-alerts.ts).
+import {
+  packRecord,
+  unpackRecord,
+  type RecordEntry,
+  type RuleAddress,
+  type RuleRecord,
+} from '../../protocols/bus/rule-records.ts'
 import { labelsHash } from '../base/xxhash64.ts'
 import { finishSteps, type Steps } from '../base/steps.ts'
 import { mergePairs } from '../model/label-changes.ts'
@@ -17,7 +24,10 @@ export type RecordsDependencies = Readonly<{
   publish: (entry: RecordEntry) => void
   /** Whether other nodes evaluate rules too, possibly with another configuration. */
   isShared: boolean
-  /** Whether a node of an older release may evaluate rules. It writes no records, so only those of running rules are up to date. */
+  /**
+   * Whether a node of an older release may evaluate rules. It writes no records, so only those of running rules are up
+   * to date.
+   */
   hasOlderNodes: () => boolean
 }>
 
@@ -84,7 +94,9 @@ export function* addressSteps(group: RuleGroup, name: string): Steps<readonly Ru
 export class RuleRecords {
   readonly #deps: RecordsDependencies
   readonly #byIdentity = new Map<string, Namesakes>()
-  /** Entries that this node has written beside older nodes. They are published when the last of those has been upgraded. */
+  /**
+   * Entries that this node has written beside older nodes. They are published when the last of those has been upgraded.
+   */
   readonly #unpublished = new Set<RecordEntry>()
   /** Entries with firing alerts that this process has written. */
   readonly #ownFiring = new WeakSet<RecordEntry>()
@@ -101,11 +113,16 @@ export class RuleRecords {
   configure(rules: readonly RuleAddress[]): void {
     const before = this.#used()
     for (const namesakes of this.#byIdentity.values())
-      Object.assign(namesakes, { formerPlaces: new Set(namesakes.rules.map(({ place }) => place)), rules: [], ids: null })
+      Object.assign(namesakes, {
+        formerPlaces: new Set(namesakes.rules.map(({ place }) => place)),
+        rules: [],
+        ids: null,
+      })
     for (const rule of rules) this.#namesakes(rule).rules.push(rule)
     const used = this.#used()
     // A group writes its records once more when it stops, so each is looked up again
-    const stored = ({ identity, id }: RecordEntry): RecordEntry[] => [this.#byIdentity.get(identity)?.entries.get(id) ?? []].flat()
+    const stored = ({ identity, id }: RecordEntry): RecordEntry[] =>
+      [this.#byIdentity.get(identity)?.entries.get(id) ?? []].flat()
     const removed = new Set([...before, ...this.#removed].flatMap(stored)).difference(used)
     let bytes = 0
     for (const entry of removed) if ((bytes += entry.body.length) > removedBytesMax) this.#delete(entry)
@@ -116,7 +133,8 @@ export class RuleRecords {
   #used(): Set<RecordEntry> {
     const used = new Set<RecordEntry>()
     for (const namesakes of this.#byIdentity.values())
-      for (const id of this.#ids(namesakes).values()) if (namesakes.entries.has(id)) used.add(namesakes.entries.get(id)!)
+      for (const id of this.#ids(namesakes).values())
+        if (namesakes.entries.has(id)) used.add(namesakes.entries.get(id)!)
     return used
   }
 
@@ -155,9 +173,19 @@ export class RuleRecords {
     id ??= this.#newId(namesakes, rule)
     let body = packRecord(record)
     if (body.length > annotatedBytesMax)
-      body = packRecord({ ...record, alerts: record.alerts.map((alert) => ({ ...alert, annotations: [], replaced: undefined })) })
+      body = packRecord({
+        ...record,
+        alerts: record.alerts.map((alert) => ({ ...alert, annotations: [], replaced: undefined })),
+      })
     const version = Math.max(record.slotMs, (namesakes.entries.get(id)?.version ?? 0) + 1)
-    const entry: RecordEntry = { kind: 'record', ...rule, id, version, body, ...(incompleteUntilMs > 0 && { incompleteUntilMs }) }
+    const entry: RecordEntry = {
+      kind: 'record',
+      ...rule,
+      id,
+      version,
+      body,
+      ...(incompleteUntilMs > 0 && { incompleteUntilMs }),
+    }
     this.#put(namesakes, entry)
     if (record.alerts.some(({ state }) => state === 'firing')) this.#ownFiring.add(entry)
     if (this.#deps.hasOlderNodes()) this.#unpublished.add(entry)
@@ -175,7 +203,8 @@ export class RuleRecords {
   merge(entry: RecordEntry): boolean {
     const namesakes = this.#namesakes(entry)
     const known = namesakes.entries.get(entry.id)
-    if (known !== undefined && (entry.version - known.version || Buffer.compare(entry.body, known.body)) <= 0) return false
+    if (known !== undefined && (entry.version - known.version || Buffer.compare(entry.body, known.body)) <= 0)
+      return false
     if (known?.place !== entry.place || known.exprHash !== entry.exprHash) namesakes.ids = null
     this.#put(namesakes, entry)
     if (known !== undefined && this.#ownFiring.has(known)) this.#keepAlerts(known, entry)
@@ -201,12 +230,16 @@ export class RuleRecords {
     this.#unpublished.clear()
   }
 
-  /** Forgets the records of removed rules that were last written before this time. Each node does so itself, without deletion markers. */
+  /**
+   * Forgets the records of removed rules that were last written before this time. Each node does so itself, without
+   * deletion markers.
+   */
   sweep(beforeMs: number): void {
     const used = this.#used()
     this.#removed = this.#removed.filter(({ version }) => version >= beforeMs)
     for (const [identity, namesakes] of this.#byIdentity) {
-      for (const entry of namesakes.entries.values()) if (!used.has(entry) && entry.version < beforeMs) this.#delete(entry)
+      for (const entry of namesakes.entries.values())
+        if (!used.has(entry) && entry.version < beforeMs) this.#delete(entry)
       if (namesakes.entries.size + namesakes.rules.length === 0) this.#byIdentity.delete(identity)
     }
   }
@@ -214,7 +247,10 @@ export class RuleRecords {
   #namesakes({ identity }: RuleAddress): Namesakes {
     let namesakes = this.#byIdentity.get(identity)
     if (namesakes === undefined)
-      this.#byIdentity.set(identity, (namesakes = { rules: [], formerPlaces: new Set(), entries: new Map(), ids: null }))
+      this.#byIdentity.set(
+        identity,
+        (namesakes = { rules: [], formerPlaces: new Set(), entries: new Map(), ids: null }),
+      )
     return namesakes
   }
 
@@ -234,7 +270,10 @@ export class RuleRecords {
     return id
   }
 
-  /** Pairs rules and records, the most similar ones first. No record goes to two rules, because one would resolve the other's alerts. */
+  /**
+   * Pairs rules and records, the most similar ones first. No record goes to two rules, because one would resolve the
+   * other's alerts.
+   */
   #ids(namesakes: Namesakes): Map<string, number> {
     if (namesakes.ids !== null) return namesakes.ids
     const ids = (namesakes.ids = new Map<string, number>())

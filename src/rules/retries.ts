@@ -1,5 +1,6 @@
-// Repeats the query of a rule whose problem usually ends within seconds. The rule is then evaluated late, but at its original timestamp.
-// A problem that lasts delays its group only once, so that the later alerts of the group keep working.
+// Repeats the query of a rule whose problem usually ends within seconds. The rule is then evaluated late, but at its
+// original timestamp. A problem that lasts delays its group only once, so that the later alerts of the group keep
+// working.
 import { messageOf, PromhiveError } from '../base/errors.ts'
 import type { QueryFunction } from './querying.ts'
 
@@ -12,11 +13,13 @@ type RetryPolicy = Readonly<{
 }>
 
 /**
- * For a server that receives remote write. A sender divides a scrape among requests, so a series with a changed label may arrive seconds
- * before the staleness marker of its predecessor. `rule_query_offset` avoids this too, but delays all alerts all the time.
+ * For a server that receives remote write. A sender divides a scrape among requests, so a series with a changed label
+ * may arrive seconds before the staleness marker of its predecessor. `rule_query_offset` avoids this too, but delays
+ * all alerts all the time.
  */
 export const onDuplicates: RetryPolicy = {
-  isTransient: (thrown) => /found duplicate series|multiple matches for labels|metrics with the same labelset/.test(messageOf(thrown)),
+  isTransient: (thrown) =>
+    /found duplicate series|multiple matches for labels|metrics with the same labelset/.test(messageOf(thrown)),
   retriesPartial: false,
   // Together a little longer than senders hold samples back by default (`batch_send_deadline`)
   pauseMs: (attempt) => [250, 750, 1_000, 2_000, 2_500][attempt],
@@ -46,7 +49,10 @@ export function withRetries(query: QueryFunction, policy: RetryPolicy, clock: Cl
     let failedMs: number | undefined
     for (let attempt = 0; ; attempt++) {
       const result = query(...request)
-      const hasProblem = await result.then(({ lacks }) => policy.retriesPartial && lacks !== undefined, policy.isTransient)
+      const hasProblem = await result.then(
+        ({ lacks }) => policy.retriesPartial && lacks !== undefined,
+        policy.isTransient,
+      )
       if (!hasProblem) failing.delete(key)
       if (!hasProblem || failing.has(key) || signal.aborted) return result
       failedMs ??= clock.monotonicMs()

@@ -26,27 +26,85 @@ export class RuleMetrics {
   constructor(registry: MetricsRegistry) {
     const byGroup = ['rule_group']
     const buckets = [0.01, 0.1, 1, 10]
-    this.evaluations = registry.counter('prometheus_rule_evaluations_total', 'The total number of rule evaluations.', byGroup)
+    this.evaluations = registry.counter(
+      'prometheus_rule_evaluations_total',
+      'The total number of rule evaluations.',
+      byGroup,
+    )
     this.evaluationFailures = registry.counter(
       'prometheus_rule_evaluation_failures_total',
       'The total number of rule evaluation failures.',
       byGroup,
     )
-    this.iterations = registry.counter('prometheus_rule_group_iterations_total', 'The total number of scheduled rule group evaluations, whether executed or missed.', byGroup) // prettier-ignore
-    this.iterationsMissed = registry.counter('prometheus_rule_group_iterations_missed_total', 'The total number of rule group evaluations missed due to slow rule group evaluation.', byGroup) // prettier-ignore
-    this.groupInterval = registry.gauge('prometheus_rule_group_interval_seconds', 'The interval of a rule group.', byGroup)
+    this.iterations = registry.counter(
+      'prometheus_rule_group_iterations_total',
+      'The total number of scheduled rule group evaluations, whether executed or missed.',
+      byGroup,
+    )
+    this.iterationsMissed = registry.counter(
+      'prometheus_rule_group_iterations_missed_total',
+      'The total number of rule group evaluations missed due to slow rule group evaluation.',
+      byGroup,
+    )
+    this.groupInterval = registry.gauge(
+      'prometheus_rule_group_interval_seconds',
+      'The interval of a rule group.',
+      byGroup,
+    )
     this.groupRules = registry.gauge('prometheus_rule_group_rules', 'The number of rules.', byGroup)
-    this.groupSamples = registry.gauge('prometheus_rule_group_last_evaluation_samples', 'The number of samples returned during the last rule group evaluation.', byGroup) // prettier-ignore
-    this.groupLastEvaluation = registry.gauge('prometheus_rule_group_last_evaluation_timestamp_seconds', 'The timestamp of the last rule group evaluation in seconds.', byGroup) // prettier-ignore
-    this.groupLastDuration = registry.gauge('prometheus_rule_group_last_duration_seconds', 'The duration of the last rule group evaluation.', byGroup) // prettier-ignore
-    this.groupLastRuleDurationSum = registry.gauge('prometheus_rule_group_last_rule_duration_sum_seconds', 'The sum of time in seconds it took to evaluate each rule in the group, however many ran at once.', byGroup) // prettier-ignore
-    this.groupLastRestoreDuration = registry.gauge('prometheus_rule_group_last_restore_duration_seconds', 'The duration of the last restoration of alerts from the `ALERTS_FOR_STATE` series.', byGroup) // prettier-ignore
-    this.#evaluationSummary = registry.summary('prometheus_rule_evaluation_duration_seconds', 'The duration for a rule to execute.', [0.5, 0.9, 0.99]) // prettier-ignore
-    this.#evaluationHistogram = registry.histogram('prometheus_rule_evaluation_duration_histogram_seconds', 'The duration for a rule to execute.', buckets) // prettier-ignore
-    this.#groupSummary = registry.summary('prometheus_rule_group_duration_seconds', 'The duration of rule group evaluations.', [0.01, 0.05, 0.5, 0.9, 0.99]) // prettier-ignore
-    this.#groupHistogram = registry.histogram('prometheus_rule_group_duration_histogram_seconds', 'The duration of rule group evaluations.', buckets) // prettier-ignore
-    this.templateExpansions = registry.counter('prometheus_template_text_expansions_total', 'The total number of template text expansions.')
-    this.templateExpansionFailures = registry.counter('prometheus_template_text_expansion_failures_total', 'The total number of template text expansion failures.') // prettier-ignore
+    this.groupSamples = registry.gauge(
+      'prometheus_rule_group_last_evaluation_samples',
+      'The number of samples returned during the last rule group evaluation.',
+      byGroup,
+    )
+    this.groupLastEvaluation = registry.gauge(
+      'prometheus_rule_group_last_evaluation_timestamp_seconds',
+      'The timestamp of the last rule group evaluation in seconds.',
+      byGroup,
+    )
+    this.groupLastDuration = registry.gauge(
+      'prometheus_rule_group_last_duration_seconds',
+      'The duration of the last rule group evaluation.',
+      byGroup,
+    )
+    this.groupLastRuleDurationSum = registry.gauge(
+      'prometheus_rule_group_last_rule_duration_sum_seconds',
+      'The sum of time in seconds it took to evaluate each rule in the group, however many ran at once.',
+      byGroup,
+    )
+    this.groupLastRestoreDuration = registry.gauge(
+      'prometheus_rule_group_last_restore_duration_seconds',
+      'The duration of the last restoration of alerts from the `ALERTS_FOR_STATE` series.',
+      byGroup,
+    )
+    this.#evaluationSummary = registry.summary(
+      'prometheus_rule_evaluation_duration_seconds',
+      'The duration for a rule to execute.',
+      [0.5, 0.9, 0.99],
+    )
+    this.#evaluationHistogram = registry.histogram(
+      'prometheus_rule_evaluation_duration_histogram_seconds',
+      'The duration for a rule to execute.',
+      buckets,
+    )
+    this.#groupSummary = registry.summary(
+      'prometheus_rule_group_duration_seconds',
+      'The duration of rule group evaluations.',
+      [0.01, 0.05, 0.5, 0.9, 0.99],
+    )
+    this.#groupHistogram = registry.histogram(
+      'prometheus_rule_group_duration_histogram_seconds',
+      'The duration of rule group evaluations.',
+      buckets,
+    )
+    this.templateExpansions = registry.counter(
+      'prometheus_template_text_expansions_total',
+      'The total number of template text expansions.',
+    )
+    this.templateExpansionFailures = registry.counter(
+      'prometheus_template_text_expansion_failures_total',
+      'The total number of template text expansion failures.',
+    )
   }
 
   observeEvaluation(seconds: number): void {

@@ -67,7 +67,8 @@ export function* openRules(
   const rules: Rule[] = []
   for (const [i, rule] of options.rules.entries()) {
     const { expr, text } = readExpression(rule.expr, features)
-    const alerting = rule.kind === 'alert' ? new AlertingRule(rule, options.labels, options.owner, alertMemory?.open(tenant)) : null
+    const alerting =
+      rule.kind === 'alert' ? new AlertingRule(rule, options.labels, options.owner, alertMemory?.open(tenant)) : null
     const labels = alerting?.labels ?? mergePairs(options.labels, rule.labels, options.owner ?? [])
     const identity = ruleIdentity({ options: rule, labels })
     const namesakes = counts.get(identity) ?? 0
@@ -106,17 +107,24 @@ export function* openRules(
   return rules
 }
 
-/** Of the memory for all alerts, what a rule with a label that changes with the value needs for each new series in an hour. */
+/**
+ * Of the memory for all alerts, what a rule with a label that changes with the value needs for each new series in an
+ * hour.
+ */
 const bytesPerHourlySeries = 2_048
 
 function seriesSetOf({ isLimited = false }: RuleGroup, alerting: AlertingRule | null): WrittenSeriesSet {
   if (alerting === null) return new WrittenSeriesSet(isLimited ? 0 : Infinity)
-  // Without a limit for its tenant, such a rule would fill the head. Other rules reopen known series, as often as their alerts flap
+  // Without a limit for its tenant, such a rule would fill the head. Other rules reopen known series, as often as their
+  // alerts flap
   const openedMax = alerting.labelWarning === '' ? Infinity : alerting.memory.totalBytes / bytesPerHourlySeries
   return new WrittenSeriesSet(alertLimits.exemptSeries[isLimited ? 'ofTenant' : 'other'], openedMax)
 }
 
-/** Describes what the last evaluation has left out. Shortened texts alone are no failure. @param refused why samples were refused. */
+/**
+ * Describes what the last evaluation has left out. Shortened texts alone are no failure.
+ * @param refused why samples were refused.
+ */
 export function limitProblems({ alerting }: Rule, refused: string): Readonly<{ message: string; isFailure: boolean }> {
   const { dropped = 0, shortenedTo = 0 } = alerting?.omissions ?? {}
   const isFailure = dropped > 0 || refused !== ''

@@ -1,7 +1,10 @@
 import type { Histogram } from '../model/histogram.ts'
 import type { Labels } from '../model/labels.ts'
 
-/** The samples that a rule writes for one time, in columns. Sample i is `histograms[i]` where that is not null, else `values[i]`. */
+/**
+ * The samples that a rule writes for one time, in columns. Sample i is `histograms[i]` where that is not null, else
+ * `values[i]`.
+ */
 export type RuleSamples = Readonly<{
   labels: readonly Labels[]
   values: Float64Array

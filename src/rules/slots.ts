@@ -1,8 +1,9 @@
 import { labelsHash } from '../base/xxhash64.ts'
 
 /**
- * When a group is evaluated: at `phase + k * interval` since the epoch, the phase being a hash of file and name, so that groups are spread
- * over the interval, and all nodes, and Prometheus, agree on the slots. Source: prometheus rules/group.go EvalTimestamp.
+ * When a group is evaluated: at `phase + k * interval` since the epoch, the phase being a hash of file and name, so
+ * that groups are spread over the interval, and all nodes, and Prometheus, agree on the slots. Source: prometheus
+ * rules/group.go EvalTimestamp.
  */
 
 /** The phase of a group in ms, 0 ≤ phase < intervalMs. */

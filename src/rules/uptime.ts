@@ -1,7 +1,8 @@
-// Records when the server, or any node of its hive, was scraping. The times in between are downtimes: they do not count towards `for`, and
-// a warm-up follows them (warm-up.ts). A freeze and a step of the clock count as downtimes too.
+// Records when the server, or any node of its hive, was scraping. The times in between are downtimes: they do not count
+// towards `for`, and a warm-up follows them (warm-up.ts). A freeze and a step of the clock count as downtimes too.
 //
-// After the clock was set back, a time may come again. Its slots have their samples already, so new scrapes are refused as duplicates.
+// After the clock was set back, a time may come again. Its slots have their samples already, so new scrapes are refused
+// as duplicates.
 //
 // Nodes merge their periods by union, so a downtime of one node is none if another one has worked meanwhile.
 import type { Period, UptimeEntry } from '../../protocols/bus/rule-records.ts'
@@ -54,14 +55,20 @@ export class Uptime {
     this.merge(entry)
   }
 
-  /** Takes an entry of another node. Its repeated times are left out, because one node's clock must not hold the rules of the others. */
+  /**
+   * Takes an entry of another node. Its repeated times are left out, because one node's clock must not hold the rules
+   * of the others.
+   */
   merge({ periods, receivedMs }: UptimeEntry): void {
     const nowMs = this.#clock.nowMs()
     this.#add(before(periods, nowMs))
     this.receivedMs = Math.min(nowMs, Math.max(this.receivedMs, receivedMs))
   }
 
-  /** Notes that a program that kept no periods has worked until this time. Returns the downtime that this has shortened, if any. */
+  /**
+   * Notes that a program that kept no periods has worked until this time. Returns the downtime that this has shortened,
+   * if any.
+   */
   noteEarlierWork(untilMs: number): Downtime | undefined {
     const downtime = this.downtimes().find(({ startMs, endMs }) => startMs < untilMs && untilMs < endMs)
     if (downtime !== undefined) this.#add(before([[Math.max(0, downtime.startMs), untilMs]], this.#clock.nowMs()))
@@ -79,16 +86,23 @@ export class Uptime {
 
   /** How much of a time was downtime. */
   downMs(fromMs: number, toMs: number): number {
-    return this.downtimes().reduce((sum, { startMs, endMs }) => sum + Math.max(0, Math.min(endMs, toMs) - Math.max(startMs, fromMs)), 0)
+    return this.downtimes().reduce(
+      (sum, { startMs, endMs }) => sum + Math.max(0, Math.min(endMs, toMs) - Math.max(startMs, fromMs)),
+      0,
+    )
   }
 
   #noteRepeated(periods: readonly Period[]): void {
     const nowMs = this.#clock.nowMs()
     const ahead = periods.filter(([, endMs]) => endMs > nowMs + pauseMsMax)
     if (ahead.length === 0) return
-    // Also if the present is in none of them, the latest samples are older than the state of the alerts until the next scrape
+    // Also if the present is in none of them, the latest samples are older than the state of the alerts until the next
+    // scrape
     const times = ahead.map(([startMs, endMs]): Period => [Math.max(startMs, nowMs), endMs])
-    this.repeated = union(this.repeated, [[nowMs, nowMs], ...times.filter(([startMs]) => startMs < nowMs + aheadMsMax)]).slice(-periodsMax)
+    this.repeated = union(this.repeated, [
+      [nowMs, nowMs],
+      ...times.filter(([startMs]) => startMs < nowMs + aheadMsMax),
+    ]).slice(-periodsMax)
   }
 
   #add(more: readonly Period[]): void {

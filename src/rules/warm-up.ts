@@ -1,11 +1,11 @@
-// After a downtime, a result may lack a series only because its target has not been scraped again. So the alerts from before the downtime
-// cannot end during a warm-up. New alerts begin as always.
+// After a downtime, a result may lack a series only because its target has not been scraped again. So the alerts from
+// before the downtime cannot end during a warm-up. New alerts begin as always.
 //
 //   samples  ● ● ● ● ●            ●    ●    ●    ●
 //                    └─downtime─┘└─warm-up─┘
 //
-// The warm-up depends on no expression. The syntax tells neither which jobs a rule reads nor whether an outage is real, and a cautious
-// guess would hide real outages for as long as the rule's range.
+// The warm-up depends on no expression. The syntax tells neither which jobs a rule reads nor whether an outage is real,
+// and a cautious guess would hide real outages for as long as the rule's range.
 import { largest, smallest } from '../base/extremes.ts'
 import type { Downtime, Uptime } from './uptime.ts'
 
@@ -16,7 +16,10 @@ export type ScrapeIntervals = Readonly<{ globalMs: number; ofJobsMs: readonly nu
 const intervalMsMax = 60_000
 /** The default timeout of a scrape. */
 export const warmUpMarginMs = 10_000
-/** The end of the margin is for recording groups to catch up, at a poll every 5 s. The time before lets the second scrape finish. */
+/**
+ * The end of the margin is for recording groups to catch up, at a poll every 5 s. The time before lets the second
+ * scrape finish.
+ */
 export const catchUpMs = 7_000
 export const warmUpMsMax = 2 * intervalMsMax + warmUpMarginMs
 /** If samples came this shortly before a downtime, their senders are expected back. */
@@ -32,14 +35,19 @@ export function warmUpAt(
   for (const downtime of [...uptime.downtimes(), ...uptime.repeated.map(([startMs, endMs]) => ({ startMs, endMs }))]) {
     const { startMs, endMs } = downtime
     if (startMs === -Infinity || timeMs <= startMs || timeMs >= endMs + warmUpMsMax) continue
-    const lengthMs = uptime.receivedMs > startMs - sendersExpectedMs ? warmUpMsMax : 2 * usualIntervalMs(intervals()) + warmUpMarginMs
+    const lengthMs =
+      uptime.receivedMs > startMs - sendersExpectedMs ? warmUpMsMax : 2 * usualIntervalMs(intervals()) + warmUpMarginMs
     if (endMs + lengthMs > (found?.untilMs ?? timeMs)) found = { downtime, lengthMs, untilMs: endMs + lengthMs }
   }
   return found
 }
 
-/** The global interval, unless all jobs are faster or all are slower. Jobs that no warm-up could wait for do not count. */
+/**
+ * The global interval, unless all jobs are faster or all are slower. Jobs that no warm-up could wait for do not count.
+ */
 function usualIntervalMs({ globalMs, ofJobsMs }: ScrapeIntervals): number {
   const fast = ofJobsMs.filter((ms) => ms <= intervalMsMax)
-  return fast.length === 0 ? Math.min(globalMs, intervalMsMax) : Math.min(Math.max(globalMs, smallest(fast)), largest(fast))
+  return fast.length === 0
+    ? Math.min(globalMs, intervalMsMax)
+    : Math.min(Math.max(globalMs, smallest(fast)), largest(fast))
 }

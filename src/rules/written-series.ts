@@ -1,4 +1,10 @@
-import { Transaction, type AppendResult, type Appender, type HistogramSample, type SeriesHandle } from '../model/appender.ts'
+import {
+  Transaction,
+  type AppendResult,
+  type Appender,
+  type HistogramSample,
+  type SeriesHandle,
+} from '../model/appender.ts'
 import { checkHistogram } from '../model/histogram-check.ts'
 import type { Labels } from '../model/labels.ts'
 import { labelsKey } from '../model/labels.ts'
@@ -7,8 +13,8 @@ import { hashOf } from './records.ts'
 import type { RuleSamples, TimedSamples } from './samples.ts'
 
 /**
- * The series that one rule wrote at its last evaluation, with their open handles. Series that are not written again get a staleness marker.
- * Handles are opened once per series and released when it ends.
+ * The series that one rule wrote at its last evaluation, with their open handles. Series that are not written again get
+ * a staleness marker. Handles are opened once per series and released when it ends.
  */
 
 /** `hash` is set when it is first needed. */
@@ -64,8 +70,9 @@ export class WrittenSeriesSet {
   }
 
   /**
-   * Writes the samples at `timeMs`, and staleness markers for series of the last time that are gone. Rejects as the appender does;
-   * then it is unknown whether the samples were written, and the next write repeats the markers. Writes may overlap.
+   * Writes the samples at `timeMs`, and staleness markers for series of the last time that are gone. Rejects as the
+   * appender does; then it is unknown whether the samples were written, and the next write repeats the markers. Writes
+   * may overlap.
    * @param lateMs how much older than the newest samples these may be.
    */
   async write(samples: RuleSamples, timeMs: number, appender: Appender, lateMs = 0): Promise<WriteOutcome> {
@@ -113,14 +120,29 @@ export class WrittenSeriesSet {
     if (next.size + gone.size === 0) return { refused }
     this.#series = next
     this.changes += opened.length + gone.size
-    const markers = { labels: Array.from(gone.values(), ({ labels }) => labels), values: new Float64Array(gone.size).fill(staleNaN) }
-    const unsynced = [{ ...samples, timeMs }, { ...markers, histograms: null, timeMs }] // prettier-ignore
+    const markers = {
+      labels: Array.from(gone.values(), ({ labels }) => labels),
+      values: new Float64Array(gone.size).fill(staleNaN),
+    }
+    const unsynced = [
+      { ...samples, timeMs },
+      { ...markers, histograms: null, timeMs },
+    ]
     this.unsynced.add(unsynced)
     // Other rules must not see a new series before the marker of the one that it replaces
     const transaction = new Transaction()
-    const floats = { length, handles: handles.subarray(0, length), values: values.subarray(0, length), times: null, timeMs, lateMs }
+    const floats = {
+      length,
+      handles: handles.subarray(0, length),
+      values: values.subarray(0, length),
+      times: null,
+      timeMs,
+      lateMs,
+    }
     const [appended, ended] = await Promise.allSettled([
-      next.size === 0 ? null : appender.append({ ...floats, transaction, ...(histograms.length > 0 && { histograms }) }),
+      next.size === 0
+        ? null
+        : appender.append({ ...floats, transaction, ...(histograms.length > 0 && { histograms }) }),
       writeStale([...gone.values()], timeMs, appender, lateMs, transaction),
     ])
     transaction.leave()
@@ -149,10 +171,15 @@ function refusal(result: AppendResult, wanted: number): string {
   if (result.pending || result.appended >= wanted) return ''
   // The text of the cause may quote series of other tenants
   if (result.overLimit > 0) return `a series limit has refused ${result.overLimit} of ${wanted} series`
-  return result.firstError === '' ? `${wanted - result.appended} of ${wanted} samples were not appended` : result.firstError
+  return result.firstError === ''
+    ? `${wanted - result.appended} of ${wanted} samples were not appended`
+    : result.firstError
 }
 
-/** Writes staleness markers and releases the handles. Refused markers are ignored, because another rule may write the series now. */
+/**
+ * Writes staleness markers and releases the handles. Refused markers are ignored, because another rule may write the
+ * series now.
+ */
 export async function writeStale(
   series: readonly WrittenSeries[],
   timeMs: number,

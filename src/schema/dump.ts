@@ -1,4 +1,5 @@
-// Prints a configuration as YAML in exactly the layout of go-yaml v2, because users and tools compare the output of /api/v1/status/config.
+// Prints a configuration as YAML in exactly the layout of go-yaml v2, because users and tools compare the output of
+// /api/v1/status/config.
 import { finishSteps, type Steps } from '../base/steps.ts'
 import { resolvePlain } from '../yaml/scalar.ts'
 
@@ -165,7 +166,8 @@ class Writer {
     const hint = /^[ \n]/.test(text) ? '2' : ''
     const chomp = !text.endsWith('\n') ? '-' : text === '\n' || text.endsWith('\n\n') ? '+' : ''
     this.#write(`|${hint}${chomp}\n`)
-    for (const [line] of text.matchAll(/[^\n]*\n|[^\n]+$/g)) this.#write(line === '\n' ? line : ' '.repeat(indent) + line)
+    for (const [line] of text.matchAll(/[^\n]*\n|[^\n]+$/g))
+      this.#write(line === '\n' ? line : ' '.repeat(indent) + line)
   }
 }
 
@@ -197,10 +199,17 @@ function escaped(char: string): string {
   if (isPrintable(char) && char !== '\ufeff') return char
   const code = char.codePointAt(0)!
   const hex = code.toString(16).toUpperCase()
-  return code <= 0xff ? `\\x${hex.padStart(2, '0')}` : code <= 0xffff ? `\\u${hex.padStart(4, '0')}` : `\\U${hex.padStart(8, '0')}`
+  return code <= 0xff
+    ? `\\x${hex.padStart(2, '0')}`
+    : code <= 0xffff
+      ? `\\u${hex.padStart(4, '0')}`
+      : `\\U${hex.padStart(8, '0')}`
 }
 
-/** Whether libyaml considers the character printable. It reads U+2028 and U+2029 as line breaks, so these are escaped too. */
+/**
+ * Whether libyaml considers the character printable. It reads U+2028 and U+2029 as line breaks, so these are escaped
+ * too.
+ */
 function isPrintable(char: string): boolean {
   const code = char.codePointAt(0)!
   return (

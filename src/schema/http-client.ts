@@ -1,7 +1,22 @@
 // The HTTP client settings, which all sections with a client share.
 // Source: prometheus/common config.HTTPClientConfig.
 import type { HttpClientOptions, OAuth2Options, TlsOptions, TlsVersion } from '../model/http-options.ts'
-import { address, always, anything, bool, field, filePath, list, map, oneOf, optional, secret, struct, text, url } from './schema.ts'
+import {
+  address,
+  always,
+  anything,
+  bool,
+  field,
+  filePath,
+  list,
+  map,
+  oneOf,
+  optional,
+  secret,
+  struct,
+  text,
+  url,
+} from './schema.ts'
 import type { FieldsValue, Report, ValueOf } from './schema.ts'
 
 const tlsVersions = ['TLS13', 'TLS12', 'TLS11', 'TLS10'] as const
@@ -31,9 +46,12 @@ export const tlsConfig = struct(
   },
   {
     check(tls, report) {
-      if (given(tls.ca, tls.ca_file, tls.ca_ref) > 1) report(null, 'at most one of ca, ca_file & ca_ref must be configured')
-      if (given(tls.cert, tls.cert_file, tls.cert_ref) > 1) report(null, 'at most one of cert, cert_file & cert_ref must be configured')
-      if (given(tls.key.reveal(), tls.key_file, tls.key_ref) > 1) report(null, 'at most one of key and key_file must be configured')
+      if (given(tls.ca, tls.ca_file, tls.ca_ref) > 1)
+        report(null, 'at most one of ca, ca_file & ca_ref must be configured')
+      if (given(tls.cert, tls.cert_file, tls.cert_ref) > 1)
+        report(null, 'at most one of cert, cert_file & cert_ref must be configured')
+      if (given(tls.key.reveal(), tls.key_file, tls.key_ref) > 1)
+        report(null, 'at most one of key and key_file must be configured')
       const hasCert = given(tls.cert, tls.cert_file, tls.cert_ref) > 0
       const hasKey = given(tls.key.reveal(), tls.key_file, tls.key_ref) > 0
       if (hasCert && !hasKey) {
@@ -56,7 +74,10 @@ const proxyFields = {
 
 function checkProxy(value: FieldsValue<typeof proxyFields>, report: Report): void {
   if (Object.keys(value.proxy_connect_header).length > 0 && !value.proxy_from_environment && value.proxy_url === '') {
-    report('proxy_connect_header', 'if proxy_connect_header is configured, proxy_url or proxy_from_environment must also be configured')
+    report(
+      'proxy_connect_header',
+      'if proxy_connect_header is configured, proxy_url or proxy_from_environment must also be configured',
+    )
   }
   if (value.proxy_from_environment && value.proxy_url !== '') {
     report('proxy_url', 'if proxy_from_environment is configured, proxy_url must not be configured')
@@ -93,14 +114,20 @@ const basicAuth = struct(
 
 const authorization = struct(
   'config.Authorization',
-  { type: field(text()), credentials: field(secret()), credentials_file: field(filePath()), credentials_ref: field(text()) },
+  {
+    type: field(text()),
+    credentials: field(secret()),
+    credentials_file: field(filePath()),
+    credentials_ref: field(text()),
+  },
   {
     check(auth, report) {
       if (given(auth.credentials.reveal(), auth.credentials_file, auth.credentials_ref) > 1) {
         report(null, 'at most one of authorization credentials & credentials_file must be configured')
       }
       const type = auth.type.trim()
-      if (type.toLowerCase() === 'basic') report('type', 'authorization type cannot be set to "basic", use "basic_auth" instead')
+      if (type.toLowerCase() === 'basic')
+        report('type', 'authorization type cannot be set to "basic", use "basic_auth" instead')
       refuseReferences(auth, ['credentials_ref'], report)
       return { ...auth, type: type === '' ? 'Bearer' : type }
     },
@@ -136,7 +163,13 @@ const oauth2 = struct(
       if (oauth.client_id === '') report('client_id', 'oauth2 client_id must be configured')
       if (oauth.token_url === '') report('token_url', 'oauth2 token_url must be configured')
       if (oauth.grant_type === jwtBearer) {
-        if (given(oauth.client_certificate_key.reveal(), oauth.client_certificate_key_file, oauth.client_certificate_key_ref) > 1) {
+        if (
+          given(
+            oauth.client_certificate_key.reveal(),
+            oauth.client_certificate_key_file,
+            oauth.client_certificate_key_ref,
+          ) > 1
+        ) {
           report(
             null,
             `at most one of oauth2 client_certificate_key, client_certificate_key_file & client_certificate_key_ref must be configured using grant-type=${jwtBearer}`,
@@ -208,7 +241,10 @@ export function httpClientFields(
     http_headers: field(
       optional(
         map(header, 'config.Headers', {
-          key: (name) => (reservedHeaders.has(canonicalHeader(name)) ? `setting header "${canonicalHeader(name)}" is not allowed` : null),
+          key: (name) =>
+            reservedHeaders.has(canonicalHeader(name))
+              ? `setting header "${canonicalHeader(name)}" is not allowed`
+              : null,
         }),
       ),
     ),
@@ -247,12 +283,18 @@ export function checkHttpClient<V extends HttpClientValue>(value: V, report: Rep
   return { ...value, authorization, bearer_token: field(secret()).initial(), bearer_token_file: '' }
 }
 
-/** Rejects names of secrets in a secret manager: Prometheus has these keys but no secret manager, and fails when it uses them. */
+/**
+ * Rejects names of secrets in a secret manager: Prometheus has these keys but no secret manager, and fails when it uses
+ * them.
+ */
 function refuseReferences(value: Readonly<Record<string, unknown>>, keys: readonly string[], report: Report): void {
   for (const key of keys) if (value[key] !== '') report(key, `${key} needs a secret manager, and there is none`)
 }
 
-/** Whether all settings are defaults. @see discovery/kubernetes, which forbids settings together with kubeconfig_file */
+/**
+ * Whether all settings are defaults.
+ * @see discovery/kubernetes, which forbids settings together with kubeconfig_file
+ */
 export function isDefaultHttpClient(value: HttpClientValue): boolean {
   const fields = httpClientFields()
   return (
@@ -260,7 +302,9 @@ export function isDefaultHttpClient(value: HttpClientValue): boolean {
     value.enable_http2 &&
     Object.entries(fields).every(
       ([key, { schema }]) =>
-        key === 'follow_redirects' || key === 'enable_http2' || schema.isZero(value[key as keyof HttpClientValue] as never),
+        key === 'follow_redirects' ||
+        key === 'enable_http2' ||
+        schema.isZero(value[key as keyof HttpClientValue] as never),
     )
   )
 }
@@ -289,7 +333,9 @@ function toProxyOptions(
     ...(value.no_proxy !== '' && { noProxy: value.no_proxy }),
     ...(value.proxy_from_environment && { proxyFromEnvironment: true }),
     ...(headers.length > 0 && {
-      proxyConnectHeader: Object.freeze(Object.fromEntries(headers.map(([name, values]) => [name, values.map((value) => value.reveal())]))),
+      proxyConnectHeader: Object.freeze(
+        Object.fromEntries(headers.map(([name, values]) => [name, values.map((value) => value.reveal())])),
+      ),
     }),
   }
 }
@@ -328,7 +374,11 @@ export function toHttpClientOptions(value: HttpClientValue): HttpClientOptions {
       }),
     }),
     ...(auth !== null && {
-      authorization: Object.freeze({ type: auth.type, credentials: auth.credentials.reveal(), credentialsFile: auth.credentials_file }),
+      authorization: Object.freeze({
+        type: auth.type,
+        credentials: auth.credentials.reveal(),
+        credentialsFile: auth.credentials_file,
+      }),
     }),
     ...(oauth !== null && { oauth2: toOAuth2Options(oauth) }),
     ...(!tlsConfig.isZero(value.tls_config) && { tls: toTlsOptions(value.tls_config) }),
@@ -349,4 +399,6 @@ export function toHttpClientOptions(value: HttpClientValue): HttpClientOptions {
 }
 
 /** A file with only HTTP client settings, as for promtool's --http.config.file. */
-export const httpClientConfig = struct('config.plain', httpClientFields(), { check: (value, report) => checkHttpClient(value, report) })
+export const httpClientConfig = struct('config.plain', httpClientFields(), {
+  check: (value, report) => checkHttpClient(value, report),
+})

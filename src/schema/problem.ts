@@ -1,4 +1,5 @@
-// Problems with their position in a file. Every parser in this folder returns a list of problems and never throws because of invalid text.
+// Problems with their position in a file. Every parser in this folder returns a list of problems and never throws
+// because of invalid text.
 
 import { showHidden } from '../base/hidden-characters.ts'
 
@@ -11,7 +12,9 @@ export type ConfigProblem = Readonly<{ file: string; line: number; column: numbe
 /** `prometheus.yml:12:5: scrape_configs[0].scrape_interval: not a valid duration string: "abc"`. */
 export function printProblem(problem: ConfigProblem): string {
   const place = problem.line > 0 ? `${problem.file}:${problem.line}:${problem.column}` : problem.file
-  return showHidden(problem.path === '' ? `${place}: ${problem.message}` : `${place}: ${problem.path}: ${problem.message}`)
+  return showHidden(
+    problem.path === '' ? `${place}: ${problem.message}` : `${place}: ${problem.path}: ${problem.message}`,
+  )
 }
 
 /** The known name that is most similar to a misspelt one, or null if none is similar. */
@@ -39,7 +42,8 @@ function editDistance(a: string, b: string): number {
     for (let j = 1; j <= b.length; j++) {
       const same = a[i - 1] === b[j - 1]
       let cost = Math.min(last[j]! + 1, row[j - 1]! + 1, last[j - 1]! + (same ? 0 : 1))
-      if (i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]) cost = Math.min(cost, beforeLast[j - 2]! + 1)
+      if (i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1])
+        cost = Math.min(cost, beforeLast[j - 2]! + 1)
       row.push(cost)
     }
     beforeLast = last

@@ -1,4 +1,5 @@
-// Parses and prints sizes (`10MB`) of flags and the configuration. src/model/go-duration.ts does the same for durations.
+// Parses and prints sizes (`10MB`) of flags and the configuration. src/model/go-duration.ts does the same for
+// durations.
 
 const prefixes = ['', 'K', 'M', 'G', 'T', 'P', 'E']
 
@@ -19,7 +20,8 @@ export function readSize(text: string): number | { problem: string } {
     const found = part.exec(rest)
     if (found === null) return { problem: `units: invalid ${text}` }
     const unit = /^([KMGTPE]?)(i?)B$/.exec(found[2]!)
-    if (unit === null || (unit[1] === '' && unit[2] === 'i')) return { problem: `units: unknown unit ${found[2]} in ${text}` }
+    if (unit === null || (unit[1] === '' && unit[2] === 'i'))
+      return { problem: `units: unknown unit ${found[2]} in ${text}` }
     bytes += Number(found[1]) * 1024 ** prefixes.indexOf(unit[1]!)
     at = part.lastIndex
   }

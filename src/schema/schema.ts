@@ -1,6 +1,6 @@
-// Tables that describe the sections of a YAML file: how a value is read (with a position for every problem), its default,
-// and how it is printed.
-// Values keep the names of the file (`scrape_interval`); the sections convert them to the options that the rest of the program uses.
+// Tables that describe the sections of a YAML file: how a value is read (with a position for every problem), its
+// default, and how it is printed. Values keep the names of the file (`scrape_interval`); the sections convert them to
+// the options that the rest of the program uses.
 //
 //   const retention = struct('config.plain', { time: field(duration()), percentage: field(float()) }, { check })
 //
@@ -20,11 +20,16 @@ import { printSize, readSize } from './quantity.ts'
 import { parseGoUrl, redactUrl } from '../model/net/url.ts'
 
 type ReadSteps<T> = (node: YamlNode, reader: Reader, path: string) => Steps<T | undefined>
-/** Structs and lists can also be read in steps. These belong to the function, so a schema that replaces `read` does not inherit them. */
+/**
+ * Structs and lists can also be read in steps. These belong to the function, so a schema that replaces `read` does not
+ * inherit them.
+ */
 type Read<T> = ((node: YamlNode, reader: Reader, path: string) => T | undefined) & Readonly<{ steps?: ReadSteps<T> }>
 
 function stepwise<T>(steps: ReadSteps<T>): Read<T> {
-  return Object.assign((node: YamlNode, reader: Reader, path: string) => finishSteps(steps(node, reader, path)), { steps })
+  return Object.assign((node: YamlNode, reader: Reader, path: string) => finishSteps(steps(node, reader, path)), {
+    steps,
+  })
 }
 
 /** Like `schema.read`, in steps between the items of lists. */
@@ -55,11 +60,17 @@ export type Fields = Readonly<Record<string, Field<unknown>>>
 export type FieldsValue<F extends Fields> = { readonly [K in keyof F]: F[K] extends Field<infer T> ? T : never }
 export type ValueOf<S> = S extends Schema<infer T> ? T : never
 
-/** The part of a struct that a problem concerns: the struct itself (null), one of its keys, or a path: `['queue_config', 'max_shards']`. */
+/**
+ * The part of a struct that a problem concerns: the struct itself (null), one of its keys, or a path:
+ * `['queue_config', 'max_shards']`.
+ */
 export type Where = string | null | readonly (string | number)[]
 export type Report = (where: Where, message: string) => void
 
-/** The state of reading one file: its name, its directory for relative paths, its problems, and the position of every struct. */
+/**
+ * The state of reading one file: its name, its directory for relative paths, its problems, and the position of every
+ * struct.
+ */
 export class Reader {
   readonly file: string
   /** With '', relative paths are unchanged. */
@@ -74,7 +85,10 @@ export class Reader {
   #values = 0
   readonly #places = new Map<object, { node: YamlNode; path: string; broken: boolean }>()
 
-  constructor(tree: YamlTree, options: { file: string; directory?: string; ignoreUnknown?: boolean; yamlVersion?: 2 | 3 }) {
+  constructor(
+    tree: YamlTree,
+    options: { file: string; directory?: string; ignoreUnknown?: boolean; yamlVersion?: 2 | 3 },
+  ) {
     this.tree = tree
     this.file = options.file
     this.directory = options.directory ?? ''
@@ -87,11 +101,13 @@ export class Reader {
   }
   /** The message about a duplicate key, in the words of the go-yaml version that Prometheus uses for such files. */
   alreadySet(name: string, typeName: string, firstAt: number): string {
-    if (this.yamlVersion === 3) return `mapping key ${quote(name)} already defined at line ${this.tree.place(firstAt).line}`
+    if (this.yamlVersion === 3)
+      return `mapping key ${quote(name)} already defined at line ${this.tree.place(firstAt).line}`
     return typeName === '' ? `key ${quote(name)} already set in map` : `field ${name} already set in type ${typeName}`
   }
   problem(at: number, path: string, message: string): undefined {
-    if (this.problems.length < problemsMax) this.problems.push({ file: this.file, ...this.tree.place(at), path, message })
+    if (this.problems.length < problemsMax)
+      this.problems.push({ file: this.file, ...this.tree.place(at), path, message })
     return undefined
   }
   remember(value: object, node: YamlNode, path: string, broken: boolean): void {
@@ -103,10 +119,14 @@ export class Reader {
     if (place !== undefined) this.#places.set(to, place)
     return to
   }
-  /** Reports a problem with a struct that was read before, at the position of `where`, or as close to it as the file permits. */
+  /**
+   * Reports a problem with a struct that was read before, at the position of `where`, or as close to it as the file
+   * permits.
+   */
   problemIn(value: object, where: Where, message: string): void {
     const place = this.#places.get(value)
-    const steps = where === null ? [] : Array.isArray(where) ? (where as readonly (string | number)[]) : [where as string]
+    const steps =
+      where === null ? [] : Array.isArray(where) ? (where as readonly (string | number)[]) : [where as string]
     let node: YamlNode | undefined = place?.node
     let at = node?.at ?? 0
     let path = place?.path ?? ''
@@ -116,7 +136,8 @@ export class Reader {
         node = node?.kind === 'list' ? node.items[step] : undefined
         at = node?.at ?? at
       } else {
-        const pair: YamlPair | undefined = node?.kind === 'map' ? node.pairs.find((p) => p.key.text === step) : undefined
+        const pair: YamlPair | undefined =
+          node?.kind === 'map' ? node.pairs.find((p) => p.key.text === step) : undefined
         node = pair?.value
         at = pair?.key.at ?? at
       }
@@ -148,10 +169,19 @@ function joinPath(path: string, key: string): string {
 /** Reports "cannot unmarshal !!str `abc` into int", the message of go-yaml. */
 function mismatch(node: YamlNode, reader: Reader, path: string, into: string): undefined {
   // The value may be a secret in the wrong place
-  if (node.tag === expandedTag) return reader.problem(node.at, path, `cannot unmarshal the text from the environment into ${into}`)
+  if (node.tag === expandedTag)
+    return reader.problem(node.at, path, `cannot unmarshal the text from the environment into ${into}`)
 
-  const tag = node.tag !== '' ? node.tag : node.kind === 'map' ? '!!map' : node.kind === 'list' ? '!!seq' : resolveScalar(node).tag
-  const text = node.kind !== 'scalar' ? '' : node.text.length > 10 ? ` \`${node.text.slice(0, 7)}...\`` : ` \`${node.text}\``
+  const tag =
+    node.tag !== ''
+      ? node.tag
+      : node.kind === 'map'
+        ? '!!map'
+        : node.kind === 'list'
+          ? '!!seq'
+          : resolveScalar(node).tag
+  const text =
+    node.kind !== 'scalar' ? '' : node.text.length > 10 ? ` \`${node.text.slice(0, 7)}...\`` : ` \`${node.text}\``
   return reader.problem(node.at, path, `cannot unmarshal ${tag}${text} into ${into}`)
 }
 
@@ -287,7 +317,9 @@ export function uint64(): Schema<number | bigint> {
       if (isNull(node)) return 0
       const resolved = node.kind === 'scalar' ? resolveTyped(node) : null
       const isFinite = resolved?.tag === '!!int' || (resolved?.tag === '!!float' && Number.isFinite(resolved.value))
-      const value = isFinite ? BigInt(typeof resolved.value === 'number' ? Math.trunc(resolved.value) : resolved.value) : -1n
+      const value = isFinite
+        ? BigInt(typeof resolved.value === 'number' ? Math.trunc(resolved.value) : resolved.value)
+        : -1n
       if (value < 0n || value >= 1n << 64n) return mismatch(node, reader, path, 'uint64')
       return value <= Number.MAX_SAFE_INTEGER ? Number(value) : value
     },
@@ -324,7 +356,10 @@ export function goDuration(): Schema<number> {
 export function size(): Schema<number> {
   return measure(readSize, printSize)
 }
-function measure(parse: (text: string) => number | { problem: string }, print: (value: number) => string): Schema<number> {
+function measure(
+  parse: (text: string) => number | { problem: string },
+  print: (value: number) => string,
+): Schema<number> {
   return {
     read(node, reader, path) {
       if (isNull(node)) return 0
@@ -353,7 +388,11 @@ export function optional<T>(schema: Schema<T>): Schema<T | null> {
  * A list. `nullItem` is the message about an item that is null; without it, such an item is the zero value.
  * The list itself is null if it is missing or null in the file, for callers that distinguish this from an empty list.
  */
-export function nullableList<T>(item: Schema<T>, into: string, nullItem: string | null = null): Schema<readonly T[] | null> {
+export function nullableList<T>(
+  item: Schema<T>,
+  into: string,
+  nullItem: string | null = null,
+): Schema<readonly T[] | null> {
   return {
     item,
     read: readList(item, into, nullItem, null),
@@ -376,7 +415,12 @@ export function list<T>(item: Schema<T>, into = '[]string', nullItem: string | n
 
 const noItems: readonly never[] = Object.freeze([])
 
-function readList<T, Null>(item: Schema<T>, into: string, nullItem: string | null, ifNull: Null): Read<readonly T[] | Null> {
+function readList<T, Null>(
+  item: Schema<T>,
+  into: string,
+  nullItem: string | null,
+  ifNull: Null,
+): Read<readonly T[] | Null> {
   return stepwise<readonly T[] | Null>(function* (node, reader, path) {
     if (isNull(node)) return ifNull
     if (node.kind !== 'list') return mismatch(node, reader, path, into)
@@ -384,7 +428,9 @@ function readList<T, Null>(item: Schema<T>, into: string, nullItem: string | nul
     for (const [i, child] of node.items.entries()) {
       const itemPath = `${path}[${i}]`
       const isRefused = nullItem !== null && isNull(child)
-      const value = isRefused ? reader.problem(child.at, itemPath, nullItem) : yield* readSteps(item, child, reader, itemPath)
+      const value = isRefused
+        ? reader.problem(child.at, itemPath, nullItem)
+        : yield* readSteps(item, child, reader, itemPath)
       if (value !== undefined) out.push(value)
       if (reader.endsStep()) yield
     }
@@ -463,11 +509,15 @@ function byYamlKey(a: string, b: string): number {
   return x.length - y.length
 }
 
-/** Values of any type, which are passed on unchanged. @param exact represents integers as bigints if a number is not precise enough. */
+/**
+ * Values of any type, which are passed on unchanged.
+ * @param exact represents integers as bigints if a number is not precise enough.
+ */
 export function anything(exact = false): Schema<unknown> {
   const read = (node: YamlNode): unknown => {
     if (node.kind === 'list') return Object.freeze(node.items.map(read))
-    if (node.kind === 'map') return Object.freeze(Object.fromEntries(node.pairs.map(({ key, value }) => [key.text, read(value)])))
+    if (node.kind === 'map')
+      return Object.freeze(Object.fromEntries(node.pairs.map(({ key, value }) => [key.text, read(value)])))
     const resolved = resolveScalar(node)
     if (resolved.tag === '!!null') return null
     if (resolved.tag !== '!!int') return resolved.value
@@ -475,7 +525,8 @@ export function anything(exact = false): Schema<unknown> {
   }
   const print = (value: unknown): Dump => {
     if (Array.isArray(value)) return value.map(print)
-    if (typeof value === 'object' && value !== null) return new DumpMap(Object.entries(value).map(([key, inner]) => [key, print(inner)]))
+    if (typeof value === 'object' && value !== null)
+      return new DumpMap(Object.entries(value).map(([key, inner]) => [key, print(inner)]))
     return typeof value === 'bigint' ? Number(value) : (value as string | number | boolean | null)
   }
   return { read, zero: () => null, isZero: (value) => value === null, print }
@@ -489,15 +540,21 @@ export type StructSchema<F extends Fields> = Schema<FieldsValue<F>> & {
 export type Check<V> = (value: V, report: Report) => V | void
 
 /**
- * A map with known keys. `typeName` is the Go type in Prometheus' messages. `check` is called if all of the struct's own values could be
- * read. It reports problems with a key or, with null, with the struct, and may return a changed value.
+ * A map with known keys. `typeName` is the Go type in Prometheus' messages. `check` is called if all of the struct's
+ * own values could be read. It reports problems with a key or, with null, with the struct, and may return a changed
+ * value.
  */
-export function struct<F extends Fields>(typeName: string, fields: F, options: { check?: Check<FieldsValue<F>> } = {}): StructSchema<F> {
+export function struct<F extends Fields>(
+  typeName: string,
+  fields: F,
+  options: { check?: Check<FieldsValue<F>> } = {},
+): StructSchema<F> {
   const names = Object.keys(fields)
   const known = new Map(Object.entries(fields))
   type Value = FieldsValue<F>
   const at = (value: Value, name: string): unknown => (value as Record<string, unknown>)[name]
-  const zero = (): Value => Object.freeze(Object.fromEntries(names.map((name) => [name, fields[name]!.schema.zero()]))) as Value
+  const zero = (): Value =>
+    Object.freeze(Object.fromEntries(names.map((name) => [name, fields[name]!.schema.zero()]))) as Value
   return {
     fields,
     defaults: () => Object.freeze(Object.fromEntries(names.map((name) => [name, fields[name]!.initial()]))) as Value,

@@ -24,13 +24,20 @@ export const sigv4Config = struct(
   {
     check(value, report) {
       if ((value.access_key === '') !== value.secret_key.isEmpty) {
-        report(null, 'must provide a AWS SigV4 Access key and Secret Key if credentials are specified in the SigV4 config')
+        report(
+          null,
+          'must provide a AWS SigV4 Access key and Secret Key if credentials are specified in the SigV4 config',
+        )
       }
-      if (value.external_id !== '' && value.role_arn === '') report('external_id', 'external_id can only be used with role_arn')
+      if (value.external_id !== '' && value.role_arn === '')
+        report('external_id', 'external_id can only be used with role_arn')
       const { session_name: session, tags } = value
       if (session !== '' && value.role_arn === '') report('session_name', 'session_name can only be used with role_arn')
       else if (session !== '' && !sessionNames.test(session))
-        report('session_name', `session_name must match ${sessionNames.source} (2-64 alphanumeric and +=,.@- characters)`)
+        report(
+          'session_name',
+          `session_name must match ${sessionNames.source} (2-64 alphanumeric and +=,.@- characters)`,
+        )
       if (Object.keys(tags).length > 0 && value.role_arn === '') report('tags', 'tags can only be used with role_arn')
       for (const [key, text] of Object.entries(tags)) {
         if (key === '') report('tags', 'tag key must not be empty')

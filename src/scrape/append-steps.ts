@@ -1,4 +1,5 @@
-// Appends large batches in parts, because dividing a batch between the shards and packing it takes time on the main thread.
+// Appends large batches in parts, because dividing a batch between the shards and packing it takes time on the main
+// thread.
 import type { Steps } from '../base/steps.ts'
 import { Transaction, type AppendResult, type Appender, type SampleBatch } from '../model/appender.ts'
 
@@ -6,8 +7,8 @@ import { Transaction, type AppendResult, type Appender, type SampleBatch } from 
 const partLength = 1 << 15
 
 /**
- * Appends the batch, and adds a promise for each part to `appends`. A batch with native histograms is not divided, because their order
- * among the floats matters.
+ * Appends the batch, and adds a promise for each part to `appends`. A batch with native histograms is not divided,
+ * because their order among the floats matters.
  */
 export function* appendSteps(appender: Appender, whole: SampleBatch, appends: Promise<AppendResult>[]): Steps {
   if (whole.length <= partLength || whole.histograms !== undefined) {

@@ -1,5 +1,5 @@
-// The memory that a scrape needs from reading the response to the append: columns for the samples, and room to compare lines.
-// A scrape usually returns it before another one needs it, so all targets share one set.
+// The memory that a scrape needs from reading the response to the append: columns for the samples, and room to compare
+// lines. A scrape usually returns it before another one needs it, so all targets share one set.
 // A scrape that lets others run in between, because it has very many new series, keeps its set until it ends.
 import { assert } from '../base/assert.ts'
 import { threadCaches } from '../base/memory/thread-caches.ts'
@@ -14,7 +14,10 @@ import { FlatLayout, PrefixIndex } from './layout.ts'
 const keptMax = 2
 /** Larger buffers are not kept, because most targets do not need them. */
 const keptBytesMax = 16 << 20
-/** Once in this number of scrapes, a lower limit applies. Most large targets change so rarely that their buffers would lie unused. */
+/**
+ * Once in this number of scrapes, a lower limit applies. Most large targets change so rarely that their buffers would
+ * lie unused.
+ */
 const roundScrapes = 256
 const lastingBytesMax = 1 << 20
 
@@ -28,14 +31,18 @@ export class LayoutScratch {
   fresh = new PrefixIndex()
   seen = new Uint8Array(1024)
   readonly number = new Float64Array(1)
-  readonly readers: Readonly<Record<Dialect, LineReader>> = { text: lineReaderFor('text'), openmetrics: lineReaderFor('openmetrics') }
+  readonly readers: Readonly<Record<Dialect, LineReader>> = {
+    text: lineReaderFor('text'),
+    openmetrics: lineReaderFor('openmetrics'),
+  }
   constructor(hashSeed = 0) {
     this.hashSeed = hashSeed
   }
 
   trim(bytesMax: number): void {
     if (this.before.bytes.length + this.after.bytes.length <= Math.min(bytesMax, threadCaches.spareBytesMax)) return
-    for (const { bytes, starts, handles } of [this.before, this.after]) for (const column of [bytes, starts, handles]) freeColumn(column)
+    for (const { bytes, starts, handles } of [this.before, this.after])
+      for (const column of [bytes, starts, handles]) freeColumn(column)
     this.before = new FlatLayout()
     this.after = new FlatLayout()
     this.known = new PrefixIndex()

@@ -13,8 +13,8 @@ import type { JobDependencies, ScrapeDependencies } from './dependencies.ts'
 export type CacheKind = 'layout' | 'keyed' | 'protobuf' | 'openmetrics2'
 
 /**
- * The quick cache (LayoutScrape) if it can read this format under these options. Protobuf and OpenMetrics 2.0 have caches of their own,
- * because they name series differently than text.
+ * The quick cache (LayoutScrape) if it can read this format under these options. Protobuf and OpenMetrics 2.0 have
+ * caches of their own, because they name series differently than text.
  */
 export function cacheKindFor(format: ExpositionFormat, target: Target, features: ScrapeFeatures): CacheKind {
   if (format === 'protobuf' || format === 'openmetrics2') return format
@@ -92,7 +92,12 @@ export function newCache(
     synthesizesStarts: features.synthesizesStarts,
   }
   if (!features.metadataRelabeling) return new KeyedScrape(labels, appender, keyed)
-  return new KeyedScrape(labels, appender, keyed, new DescribedSeries(labels, job.metadataRelabeling(), features.typeAndUnitLabels))
+  return new KeyedScrape(
+    labels,
+    appender,
+    keyed,
+    new DescribedSeries(labels, job.metadataRelabeling(), features.typeAndUnitLabels),
+  )
 }
 
 function readsStarts({ createdTimestampZeroIngestion, startTimes }: ScrapeFeatures): boolean {

@@ -1,5 +1,6 @@
-// --enable-feature=metadata-relabeling: metric_relabel_configs can read and change type, unit and help text of a metric.
-// So the labels of a series depend on the metadata before it in the response, and metadata is reported as the rules have changed it.
+// --enable-feature=metadata-relabeling: metric_relabel_configs can read and change type, unit and help text of a
+// metric. So the labels of a series depend on the metadata before it in the response, and metadata is reported as the
+// rules have changed it.
 import { metricName, type Labels } from '../model/labels.ts'
 import { metricTypeLabel, metricUnitLabel, type Metadata } from '../model/metadata.ts'
 import type { MetadataRelabeling } from '../relabel/relabel.ts'
@@ -35,7 +36,9 @@ export class DescribedSeries {
     return isOfFamily(name, this.#family) ? this.#metadata : unknown
   }
 
-  /** Adds the metadata to the fingerprint of a series, because the same labels with other metadata are another series. */
+  /**
+   * Adds the metadata to the fingerprint of a series, because the same labels with other metadata are another series.
+   */
   extend(fingerprint: Fingerprint, exposed: Labels): void {
     const { type, unit, help } = this.#metadataOf(metricName(exposed))
     for (const text of [type, unit, help]) fingerprint.addText(text)
@@ -47,10 +50,15 @@ export class DescribedSeries {
     const made = this.#relabel(this.#labels.merged(exposed), this.#metadataOf(name))
     if (made === null || made.labels.length === 0) return null
     const { type, unit } = made.metadata
-    const said = this.#isLabelled ? mergePairs([metricTypeLabel, type === 'unknown' ? '' : type, metricUnitLabel, unit]) : []
+    const said = this.#isLabelled
+      ? mergePairs([metricTypeLabel, type === 'unknown' ? '' : type, metricUnitLabel, unit])
+      : []
     const labels = this.#labels.checked(said.length === 0 ? made.labels : overrideLabels(made.labels, said))
     if (labels === null) return null
     const suffix = this.#family !== '' && isOfFamily(name, this.#family) ? name.slice(this.#family.length) : ''
-    return { labels, metadata: { family: familyOf(metricName(labels), suffix === '' ? name : this.#family, suffix), ...made.metadata } }
+    return {
+      labels,
+      metadata: { family: familyOf(metricName(labels), suffix === '' ? name : this.#family, suffix), ...made.metadata },
+    }
   }
 }

@@ -1,4 +1,5 @@
-// Limits the resolution of native histograms for a job: `native_histogram_min_bucket_factor` and `native_histogram_bucket_limit`.
+// Limits the resolution of native histograms for a job: `native_histogram_min_bucket_factor` and
+// `native_histogram_bucket_limit`.
 import { customBucketsSchema, type Histogram } from '../model/histogram.ts'
 import { copyToSchema } from '../model/histogram-arithmetic.ts'
 import { exponentialSchemaMax, exponentialSchemaMin } from '../model/histogram-bounds.ts'

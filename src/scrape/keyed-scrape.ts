@@ -1,6 +1,6 @@
-// Reads responses series by series, and finds each by the fingerprint of its bytes. Only a new series has its labels decoded.
-// This is for protobuf, for conversion of classic histograms, and for feature flags that need more than one line at a time (start times,
-// type and unit labels). LayoutScrape reads plain formats faster.
+// Reads responses series by series, and finds each by the fingerprint of its bytes. Only a new series has its labels
+// decoded. This is for protobuf, for conversion of classic histograms, and for feature flags that need more than one
+// line at a time (start times, type and unit labels). LayoutScrape reads plain formats faster.
 import { PromhiveError } from '../base/errors.ts'
 import type { Steps } from '../base/steps.ts'
 import { exemplarFits, type Appender, type SeriesHandle } from '../model/appender.ts'
@@ -112,7 +112,9 @@ export class KeyedScrape implements SeriesCache {
   #seriesMax = Infinity
   /** Taken histograms with too many buckets. As in Prometheus, they do not count for the sample limit. */
   #overBucketLimit = 0
-  /** Sorted hashes of series that failed scrapes have counted as new, so that the next scrape does not count them again. */
+  /**
+   * Sorted hashes of series that failed scrapes have counted as new, so that the next scrape does not count them again.
+   */
   #counted = noHashes
 
   /** @param described with metadata-relabeling: makes the labels from a series and its metadata. */
@@ -156,7 +158,8 @@ export class KeyedScrape implements SeriesCache {
     const { sampleLimit, bucketLimit } = this.#rules
     if (sampleLimit > 0 && this.#taken - this.#overBucketLimit > sampleLimit)
       throw new PromhiveError('SCRAPE', 'sample limit exceeded', { limit: sampleLimit, samples: this.#taken })
-    if (this.#overBucketLimit > 0) throw new PromhiveError('SCRAPE', 'histogram bucket limit exceeded', { limit: bucketLimit })
+    if (this.#overBucketLimit > 0)
+      throw new PromhiveError('SCRAPE', 'histogram bucket limit exceeded', { limit: bucketLimit })
   }
 
   /** Ends the series that the response lacks. @param known the number of rows before this scrape. */
@@ -269,7 +272,8 @@ export class KeyedScrape implements SeriesCache {
         counts.kept++
         const { histogram } = cursor
         const isSound = histogram !== null && checkHistogram(histogram) === null
-        if (isSound && limitHistogram(histogram, this.#rules.schemaMax, this.#rules.bucketLimit) === null) this.#overBucketLimit++
+        if (isSound && limitHistogram(histogram, this.#rules.schemaMax, this.#rules.bucketLimit) === null)
+          this.#overBucketLimit++
         if (++this.#taken > this.#rules.sampleLimit + countedBeyondLimit) return false
       }
     }
@@ -279,15 +283,21 @@ export class KeyedScrape implements SeriesCache {
   /** @returns the row of a new series; −1 if it is beyond the sample limit. */
   #open(cursor: ExpositionCursor, counts: ScrapeCounts): number {
     if (counts.scraped > this.#seriesMax)
-      throw new PromhiveError('SCRAPE', `the response is too large for the memory limit: stopped after ${counts.scraped} series`)
+      throw new PromhiveError(
+        'SCRAPE',
+        `the response is too large for the memory limit: stopped after ${counts.scraped} series`,
+      )
     const series = this.#series
     const { sampleLimit } = this.#rules
     const described = this.#described?.of(cursor.labels())
     const labels = described === undefined ? this.#labels.of(cursor.labels()) : (described?.labels ?? null)
     if (labels !== null && sampleLimit > 0 && this.#taken >= sampleLimit) return -1
     const row =
-      labels === null ? series.add(cursor.fingerprint, 0, flag.dropped) : series.add(cursor.fingerprint, this.#appender.open(labels), 0)
-    if (this.#hasExtras) series.extras.push({ startTimeMs: 0, startTimeMsNow: 0, synthesis: null, metadata: described?.metadata })
+      labels === null
+        ? series.add(cursor.fingerprint, 0, flag.dropped)
+        : series.add(cursor.fingerprint, this.#appender.open(labels), 0)
+    if (this.#hasExtras)
+      series.extras.push({ startTimeMs: 0, startTimeMsNow: 0, synthesis: null, metadata: described?.metadata })
     if (labels !== null && !hasHash(this.#counted, series.hashOf(row))) counts.added++
     return row
   }
@@ -302,7 +312,8 @@ export class KeyedScrape implements SeriesCache {
     const own = rules.honorTimestamps && cursor.timeMs !== null
     if ((before & flag.seen) !== 0 && !own) return void counts.duplicates++
     const synthesis = rules.synthesizesStarts ? this.#synthesisOf(cursor, extras[row]!) : null
-    // The first sample of a synthesis is only the base for later ones. It is not stored, so it needs no marker and counts for no limit
+    // The first sample of a synthesis is only the base for later ones. It is not stored, so it needs no marker and
+    // counts for no limit
     const isBase = synthesis?.startTimeMs === 0
     if (!isBase) this.#taken++
     const timeMs = own ? cursor.timeMs : batch.timeMs
@@ -320,11 +331,18 @@ export class KeyedScrape implements SeriesCache {
     } else this.#pushHistogram(batch, row, cursor, synthesis, timeMs)
     if (isBase) return
     const histogram = cursor.histogram && (batch.histograms.at(-1)?.histogram ?? null)
-    if (this.#starts !== null) pushStart(this.#starts, handle, extras[row]!, (synthesis ?? cursor).startTimeMs, timeMs, histogram)
+    if (this.#starts !== null)
+      pushStart(this.#starts, handle, extras[row]!, (synthesis ?? cursor).startTimeMs, timeMs, histogram)
     if (rules.exemplars) pushExemplars(batch, handle, cursor, timeMs)
   }
 
-  #pushHistogram(batch: BatchBuilder, row: number, cursor: ExpositionCursor, synthesis: StartSynthesis | null, timeMs: number): void {
+  #pushHistogram(
+    batch: BatchBuilder,
+    row: number,
+    cursor: ExpositionCursor,
+    synthesis: StartSynthesis | null,
+    timeMs: number,
+  ): void {
     const problem = checkHistogram(cursor.histogram!)
     if (problem !== null) throw new PromhiveError('SCRAPE', problem)
     const { flags, handles } = this.#series
@@ -363,7 +381,10 @@ export class KeyedScrape implements SeriesCache {
   }
 }
 
-/** Adds a sample of value 0 at the start time of a counter, once for each start time. @param stored null for a float. */
+/**
+ * Adds a sample of value 0 at the start time of a counter, once for each start time.
+ * @param stored null for a float.
+ */
 function pushStart(
   starts: BatchBuilder,
   handle: SeriesHandle,

@@ -1,5 +1,5 @@
-// The series of one target in columns, found by their fingerprints. Targets expose their series in the same order each time, so the
-// row after the last one found is tried before the hash table.
+// The series of one target in columns, found by their fingerprints. Targets expose their series in the same order each
+// time, so the row after the last one found is tried before the hash table.
 import { firstCapacity, growTo } from '../base/grow-column.ts'
 import type { SeriesHandle } from '../model/appender.ts'
 import type { Fingerprint } from '../../protocols/exposition/fingerprint.ts'
@@ -24,7 +24,8 @@ export class KeyedSeries<Extra> {
   /** The row of a series; −1 if it has none. */
   find({ high, low }: Fingerprint): number {
     let row = this.#next
-    if (row >= this.length || this.#lows[row] !== low || this.#highs[row] !== high) row = this.#table[this.#slotOf(high, low)]! - 1
+    if (row >= this.length || this.#lows[row] !== low || this.#highs[row] !== high)
+      row = this.#table[this.#slotOf(high, low)]! - 1
     if (row >= 0) this.#next = row + 1
     return row
   }

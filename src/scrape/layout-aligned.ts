@@ -11,7 +11,10 @@ export const aligned = { whole: 0, more: 1, changed: 2 } as const
 const alignedLines = 1 << 15
 const plainSample = flag.sample | flag.tracked
 
-/** Reads lines that are where they were in the last body, from `scan.at` on, up to the first one that differs or for one step. */
+/**
+ * Reads lines that are where they were in the last body, from `scan.at` on, up to the first one that differs or for one
+ * step.
+ */
 export function readAligned(scan: LayoutScan, layout: Layout, batch: BatchBuilder): number {
   const { count, shared, ends, suffixes, handles: known, flags } = layout
   const { bytes, view, end, at } = scan
@@ -36,7 +39,12 @@ export function readAligned(scan: LayoutScan, layout: Layout, batch: BatchBuilde
     const take = shared[k]!
     const prefixEnd = position + take + (to - from)
     const f = flags[k]!
-    if (prefixEnd > end || !same(view, before, view, position, take) || !same(suffixView, from, view, position + take, to - from)) break
+    if (
+      prefixEnd > end ||
+      !same(view, before, view, position, take) ||
+      !same(suffixView, from, view, position + take, to - from)
+    )
+      break
     if (f === plainSample) {
       const numberEnd = bytes[prefixEnd] === SPACE ? readSimpleNumber(bytes, prefixEnd + 1, values, n) : -1
       if (numberEnd >= 0 && bytes[numberEnd] === 10 && quick) {
@@ -98,7 +106,9 @@ export function readAligned(scan: LayoutScan, layout: Layout, batch: BatchBuilde
   at.lineBefore = before
   at.suffix = from
   if (k === stop && stop < count && !ended) return aligned.more
-  return k === count && (ended || (scan.dialect === 'text' && position >= end && count > 0)) ? aligned.whole : aligned.changed
+  return k === count && (ended || (scan.dialect === 'text' && position >= end && count > 0))
+    ? aligned.whole
+    : aligned.changed
 }
 
 /** Whether x[a, a + length) equals y[b, b + length). Compares eight bytes at a time, then four. */

@@ -1,5 +1,5 @@
-// Reads a response from its first changed line on. A line is looked for a few entries ahead in the old layout, then in an index of all.
-// Unknown series get their labels and a handle, and series that are not found get staleness markers.
+// Reads a response from its first changed line on. A line is looked for a few entries ahead in the old layout, then in
+// an index of all. Unknown series get their labels and a handle, and series that are not found get staleness markers.
 import type { Steps } from '../base/steps.ts'
 import type { Appender, SeriesHandle } from '../model/appender.ts'
 import { hashRange } from '../model/label-bytes.ts'
@@ -180,8 +180,8 @@ export function* readChanged(scan: LayoutScan, known: KnownSeries, batch: BatchB
 }
 
 /**
- * Handles lines behind a change that are again the same as before. They are only counted, and copied together at the end of the run.
- * Continues at `scan.at`.
+ * Handles lines behind a change that are again the same as before. They are only counted, and copied together at the
+ * end of the run. Continues at `scan.at`.
  * @returns true if the step ends before the run does.
  */
 function readUnchanged(scan: LayoutScan, known: KnownSeries, batch: BatchBuilder): boolean {
@@ -240,12 +240,21 @@ function takeRepeated(
 }
 
 /** Looks for an entry with this prefix among the next ones that have not been found in this body yet. */
-function findAhead(scan: LayoutScan, before: FlatLayout, k: number, view: DataView, from: number, to: number, wanted: number): number {
+function findAhead(
+  scan: LayoutScan,
+  before: FlatLayout,
+  k: number,
+  view: DataView,
+  from: number,
+  to: number,
+  wanted: number,
+): number {
   const { seen } = scan.scratch
   const end = Math.min(before.count, k + lookAhead)
   for (let m = k; m < end; m++) {
     const f = before.flags[m]!
-    if ((f & wanted) !== 0 && (f & flag.duplicate) === 0 && seen[m] === 0 && prefixEquals(before, m, view, from, to)) return m
+    if ((f & wanted) !== 0 && (f & flag.duplicate) === 0 && seen[m] === 0 && prefixEquals(before, m, view, from, to))
+      return m
   }
   return -1
 }

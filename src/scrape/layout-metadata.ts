@@ -1,4 +1,5 @@
-// Reads metadata from the layout of a target's response, which keeps # HELP, # TYPE and # UNIT lines as they were written.
+// Reads metadata from the layout of a target's response, which keeps # HELP, # TYPE and # UNIT lines as they were
+// written.
 import type { Steps } from '../base/steps.ts'
 import type { MetricType } from '../model/metadata.ts'
 import { readFamily } from '../../protocols/exposition/entries.ts'

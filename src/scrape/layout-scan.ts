@@ -1,4 +1,5 @@
-// One response while it is compared with a layout: the position in both, the counts, and how samples get into the batch.
+// One response while it is compared with a layout: the position in both, the counts, and how samples get into the
+// batch.
 import { PromhiveError } from '../base/errors.ts'
 import { exemplarFits, type SeriesHandle } from '../model/appender.ts'
 import { readExemplar } from '../../protocols/exposition/entries.ts'
@@ -80,7 +81,10 @@ export class LayoutScan {
   }
 }
 
-/** Whether a whole series ends here, and not only the beginning of a longer name: a space follows, or the last character is a brace. */
+/**
+ * Whether a whole series ends here, and not only the beginning of a longer name: a space follows, or the last character
+ * is a brace.
+ */
 export function endsPrefix(bytes: Uint8Array, at: number): boolean {
   return bytes[at] === SPACE || bytes[at] === 9 || bytes[at - 1] === 125
 }

@@ -17,14 +17,23 @@ import { readChanged } from './layout-changes.ts'
 import { LayoutScan, type LayoutRules } from './layout-scan.ts'
 import { measureMetadata, metadataLines, readMetadata, type MetadataLines } from './layout-metadata.ts'
 import type { SampleLabels } from './sample-labels.ts'
-import { noMetadata, type FamilyMetadata, type MetadataSize, type ScrapeCounts, type SeriesCache } from './series-cache.ts'
+import {
+  noMetadata,
+  type FamilyMetadata,
+  type MetadataSize,
+  type ScrapeCounts,
+  type SeriesCache,
+} from './series-cache.ts'
 import { mergeHashes } from './sorted-hashes.ts'
 
 const noBytes = new Uint8Array(0)
 const noHashes: Uint32Array = new Uint32Array(0)
 
 export class LayoutScrape implements SeriesCache {
-  /** The format that the layout was made from. A target may change it, because prefixes of lines are the same in all text formats. */
+  /**
+   * The format that the layout was made from. A target may change it, because prefixes of lines are the same in all
+   * text formats.
+   */
   #layoutDialect: Dialect = 'text'
   readonly #labels: SampleLabels
   readonly #appender: Appender
@@ -33,9 +42,15 @@ export class LayoutScrape implements SeriesCache {
   /** False after a failed scrape, when all series have their staleness marker already. */
   #live = false
   #metadataSize: MetadataSize = noMetadata
-  /** Metadata from failed scrapes. Like Prometheus, reports the metadata that was read before the error, although no sample is stored. */
+  /**
+   * Metadata from failed scrapes. Like Prometheus, reports the metadata that was read before the error, although no
+   * sample is stored.
+   */
   #failedMetadata: MetadataLines | null = null
-  /** Sorted hashes of series that failed scrapes have counted as added, so that the next scrape does not count them again. */
+  /**
+   * Sorted hashes of series that failed scrapes have counted as added, so that the next scrape does not count them
+   * again.
+   */
   #counted = noHashes
   #vanished: SeriesHandle[] = []
 
@@ -46,7 +61,13 @@ export class LayoutScrape implements SeriesCache {
   }
 
   /** `format` must not be protobuf. */
-  *ingest(body: Uint8Array, format: ExpositionFormat, { batch, scratch }: ScrapeBuffers, nowMs: number, counts: ScrapeCounts): Steps {
+  *ingest(
+    body: Uint8Array,
+    format: ExpositionFormat,
+    { batch, scratch }: ScrapeBuffers,
+    nowMs: number,
+    counts: ScrapeCounts,
+  ): Steps {
     const dialect = format === 'openmetrics' ? 'openmetrics' : 'text'
     const scan = new LayoutScan(body, dialect, this.#rules, scratch, nowMs)
     scratch.readers[dialect].open(scan.bytes, body.length)

@@ -1,12 +1,12 @@
-// The layout of a target's last response, in as little memory as possible: for each entry (line) the name and labels as bytes, without what
-// the previous entry also has, and its series.
+// The layout of a target's last response, in as little memory as possible: for each entry (line) the name and labels as
+// bytes, without what the previous entry also has, and its series.
 //
 //   entry k   │ shared[k] │ bytes taken over from the start of entry k − 1's prefix
 //             │ suffixes[ends[k − 1], ends[k]) │ the other bytes of its prefix
 //             │ handles[k], flags[k]
 //
-// A scrape compares line k with entry k. The first `shared[k]` bytes are compared with the previous line of the same response, which
-// equals entry k − 1; then the suffix is compared. Values, times and exemplars are not stored.
+// A scrape compares line k with entry k. The first `shared[k]` bytes are compared with the previous line of the same
+// response, which equals entry k − 1; then the suffix is compared. Values, times and exemplars are not stored.
 // An entry takes 11 bytes and its suffix; there is no JavaScript object for a series.
 import { commonPrefix, copyRange, viewOf } from '../base/byte-ranges.ts'
 import { ByteWriter } from '../base/bytes.ts'
@@ -44,7 +44,10 @@ export class Layout {
   /** Length of the longest prefix. */
   readonly prefixBytesMax: number
 
-  constructor(count: number, columns: Pick<Layout, 'shared' | 'ends' | 'suffixes' | 'handles' | 'flags' | 'prefixBytesMax'>) {
+  constructor(
+    count: number,
+    columns: Pick<Layout, 'shared' | 'ends' | 'suffixes' | 'handles' | 'flags' | 'prefixBytesMax'>,
+  ) {
     this.count = count
     this.shared = columns.shared
     this.ends = columns.ends
@@ -62,7 +65,9 @@ export class Layout {
     }
   }
 
-  /** Calls `each` for every line of metadata or comment, with its line feed. The bytes are valid only during the call. */
+  /**
+   * Calls `each` for every line of metadata or comment, with its line feed. The bytes are valid only during the call.
+   */
   forEachText(each: (line: Uint8Array) => void): void {
     const prefix = new Uint8Array(this.prefixBytesMax)
     let from = 0
@@ -121,7 +126,10 @@ export const emptyLayout = new Layout(0, {
   prefixBytesMax: 0,
 })
 
-/** A layout with complete prefixes that can grow, for building and searching. One object is used for all scrapes and targets. */
+/**
+ * A layout with complete prefixes that can grow, for building and searching. One object is used for all scrapes and
+ * targets.
+ */
 export class FlatLayout {
   count = 0
   bytes = new Uint8Array(firstCapacity)

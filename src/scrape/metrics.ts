@@ -10,9 +10,12 @@ export type ScrapeMetrics = ReturnType<typeof scrapeMetrics>
 
 /** Registers the metrics. To be called once in a process, for all jobs. */
 export function scrapeMetrics(registry: MetricsRegistry) {
-  const intervalLength = registry.summary('prometheus_target_interval_length_seconds', 'Actual intervals between scrapes.', quantiles, [
-    'interval',
-  ])
+  const intervalLength = registry.summary(
+    'prometheus_target_interval_length_seconds',
+    'Actual intervals between scrapes.',
+    quantiles,
+    ['interval'],
+  )
   const intervalLengthHistogram = registry.histogram(
     'prometheus_target_interval_length_histogram_seconds',
     'Actual intervals between scrapes.',
@@ -21,12 +24,18 @@ export function scrapeMetrics(registry: MetricsRegistry) {
   )
   const intervals = new Map<number, Readonly<{ lengths: Observer; lengthHistogram: Observer }>>()
   return {
-    scrapePools: registry.counter('prometheus_target_scrape_pools_total', 'Total number of scrape pool creation attempts.'),
+    scrapePools: registry.counter(
+      'prometheus_target_scrape_pools_total',
+      'Total number of scrape pool creation attempts.',
+    ),
     scrapePoolsFailed: registry.counter(
       'prometheus_target_scrape_pools_failed_total',
       'Total number of scrape pool creations that failed.',
     ),
-    poolReloads: registry.counter('prometheus_target_scrape_pool_reloads_total', 'Total number of scrape pool reloads.'),
+    poolReloads: registry.counter(
+      'prometheus_target_scrape_pool_reloads_total',
+      'Total number of scrape pool reloads.',
+    ),
     poolReloadsFailed: registry.counter(
       'prometheus_target_scrape_pool_reloads_failed_total',
       'Total number of failed scrape pool reloads.',
@@ -48,19 +57,30 @@ export function scrapeMetrics(registry: MetricsRegistry) {
       'Maximum number of targets allowed in this scrape pool.',
       ['scrape_job'],
     ),
-    poolTargets: registry.gauge('prometheus_target_scrape_pool_targets', 'Current number of targets in this scrape pool.', ['scrape_job']),
+    poolTargets: registry.gauge(
+      'prometheus_target_scrape_pool_targets',
+      'Current number of targets in this scrape pool.',
+      ['scrape_job'],
+    ),
     poolSymbols: registry.gauge(
       'prometheus_target_scrape_pool_symboltable_items',
       'Current number of symbols in table for this scrape pool.',
       ['scrape_job'],
     ),
-    poolSyncs: registry.counter('prometheus_target_scrape_pool_sync_total', 'Total number of syncs that were executed on a scrape pool.', [
+    poolSyncs: registry.counter(
+      'prometheus_target_scrape_pool_sync_total',
+      'Total number of syncs that were executed on a scrape pool.',
+      ['scrape_job'],
+    ),
+    syncFailed: registry.counter('prometheus_target_sync_failed_total', 'Total number of target sync failures.', [
       'scrape_job',
     ]),
-    syncFailed: registry.counter('prometheus_target_sync_failed_total', 'Total number of target sync failures.', ['scrape_job']),
-    syncLength: registry.summary('prometheus_target_sync_length_seconds', 'Actual interval to sync the scrape pool.', quantiles, [
-      'scrape_job',
-    ]),
+    syncLength: registry.summary(
+      'prometheus_target_sync_length_seconds',
+      'Actual interval to sync the scrape pool.',
+      quantiles,
+      ['scrape_job'],
+    ),
     syncLengthHistogram: registry.histogram(
       'prometheus_target_sync_length_histogram_seconds',
       'Actual interval to sync the scrape pool.',

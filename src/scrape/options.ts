@@ -26,7 +26,10 @@ export type ScrapeOptions = Readonly<{
   scheme: 'http' | 'https'
   params: Readonly<Record<string, readonly string[]>>
   enableCompression: boolean
-  /** Sorted by preference; never empty, without duplicates. Defaults: defaultScrapeProtocols / protoFirstScrapeProtocols. */
+  /**
+   * Sorted by preference; never empty, without duplicates. Defaults: defaultScrapeProtocols /
+   * protoFirstScrapeProtocols.
+   */
   scrapeProtocols: readonly ScrapeProtocol[]
   /** The protocol for responses without a usable Content-Type. '' = none: such responses fail. */
   fallbackScrapeProtocol: ScrapeProtocol | ''
@@ -62,11 +65,16 @@ export const defaultScrapeProtocols: readonly ScrapeProtocol[] = Object.freeze([
   'PrometheusText1.0.0',
   'PrometheusText0.0.4',
 ] as const)
-export const protoFirstScrapeProtocols: readonly ScrapeProtocol[] = Object.freeze(['PrometheusProto', ...defaultScrapeProtocols] as const)
+export const protoFirstScrapeProtocols: readonly ScrapeProtocol[] = Object.freeze([
+  'PrometheusProto',
+  ...defaultScrapeProtocols,
+] as const)
 
 /** Feature flags and hidden flags that affect all jobs. */
 export type ScrapeFeatures = Readonly<{
-  /** `created-timestamp-zero-ingestion`: adds a sample of value 0 at the start time of a counter, histogram or summary. */
+  /**
+   * `created-timestamp-zero-ingestion`: adds a sample of value 0 at the start time of a counter, histogram or summary.
+   */
   createdTimestampZeroIngestion: boolean
   /** `st-storage`: stores start times with the samples. */
   startTimes: boolean
@@ -83,8 +91,8 @@ export type ScrapeFeatures = Readonly<{
   /** `exemplar-storage`: without it exemplars are not looked at. */
   exemplarStorage: boolean
   /**
-   * How far the time of a scrape may be from its slot, so that samples get the time of the slot; also limited to a hundredth of the
-   * interval. Infinity: samples always get the time of the slot.
+   * How far the time of a scrape may be from its slot, so that samples get the time of the slot; also limited to a
+   * hundredth of the interval. Infinity: samples always get the time of the slot.
    */
   timestampToleranceMs: number
 }>

@@ -12,7 +12,12 @@ export const probeTimeoutMsMax = 10_000
 export const probeHeader = 'x-promhive-probe'
 
 /** Never rejects. */
-export async function probeTarget(target: Target, job: JobDependencies, deps: ScrapeDependencies, signal: Cancellation): Promise<boolean> {
+export async function probeTarget(
+  target: Target,
+  job: JobDependencies,
+  deps: ScrapeDependencies,
+  signal: Cancellation,
+): Promise<boolean> {
   try {
     const { status } = await job.client.request({
       method: 'GET',

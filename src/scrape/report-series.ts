@@ -6,7 +6,13 @@ import { reportLabels } from './sample-labels.ts'
 import type { ScrapeCounts } from './series-cache.ts'
 import type { Target } from './target.ts'
 
-const names = ['up', 'scrape_duration_seconds', 'scrape_samples_scraped', 'scrape_samples_post_metric_relabeling', 'scrape_series_added']
+const names = [
+  'up',
+  'scrape_duration_seconds',
+  'scrape_samples_scraped',
+  'scrape_samples_post_metric_relabeling',
+  'scrape_series_added',
+]
 const extraNames = ['scrape_timeout_seconds', 'scrape_sample_limit', 'scrape_body_size_bytes']
 
 export class ReportSeries {

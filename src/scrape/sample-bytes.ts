@@ -1,5 +1,6 @@
-// Makes the canonical label bytes of a new series directly from its line, without strings. This works for ordinary lines of ordinary jobs.
-// SampleLabels handles all others, and their errors: quoted names, escapes, repeated labels, and labels that the target has too.
+// Makes the canonical label bytes of a new series directly from its line, without strings. This works for ordinary
+// lines of ordinary jobs. SampleLabels handles all others, and their errors: quoted names, escapes, repeated labels,
+// and labels that the target has too.
 //
 //   http_requests_total{code="200",method="get"} + instance="a:1", job="x"  ─▶  __name__ code instance job method, lengths before them
 import { limits } from '../base/limits.ts'
@@ -20,7 +21,10 @@ const metricNameView = viewOf(metricName)
 const boundsMax = 1000
 const boundBytesMax = 127
 
-/** Memory that all calls use. `order`: positions of the exposed labels in the reader's list, sorted by name; −1 is the metric name. */
+/**
+ * Memory that all calls use. `order`: positions of the exposed labels in the reader's list, sorted by name; −1 is the
+ * metric name.
+ */
 const scratch = { order: new Int32Array(64), bounds: new Map<string, DataView>() }
 const out = new ByteWriter(1024)
 
@@ -38,12 +42,14 @@ export class SampleBytes {
   }
 
   /**
-   * The label bytes of the series that the reader has read, which are valid until the next call. Null if SampleLabels has to make them.
+   * The label bytes of the series that the reader has read, which are valid until the next call. Null if SampleLabels
+   * has to make them.
    * @param view of the reader's bytes.
    */
   of(reader: LineReader, view: DataView, type: MetricType): Uint8Array | null {
     const { bytes, labels, labelCount } = reader
-    if (bytes[reader.nameStart - 1] === QUOTE || labelCount + this.#names.length >= limits.labelsPerSeriesMax) return null
+    if (bytes[reader.nameStart - 1] === QUOTE || labelCount + this.#names.length >= limits.labelsPerSeriesMax)
+      return null
     if (!sortNames(reader)) return null
     const names = this.#names
     const pairs = this.#pairs
@@ -66,7 +72,12 @@ export class SampleBytes {
       const valueTo = own ? reader.nameEnd : labels[i + 3]!
       if (valueFrom === valueTo) continue // an empty label counts as missing
       if (!putPart(own ? metricNameView : view, from, to)) return null
-      const bound = !own && type === 'histogram' ? isLe(bytes, from, to) : !own && type === 'summary' ? isQuantile(bytes, from, to) : false
+      const bound =
+        !own && type === 'histogram'
+          ? isLe(bytes, from, to)
+          : !own && type === 'summary'
+            ? isQuantile(bytes, from, to)
+            : false
       if (bound ? !putBound(bytes, valueFrom, valueTo, type) : !putPart(view, valueFrom, valueTo)) return null
     }
     for (; t < names.length; t++) out.raw(pairs[t]!)

@@ -1,5 +1,5 @@
-// Makes the labels of a stored series from those that a target exposes: merges the target's labels, relabels, validates, and checks limits.
-// Runs once for each new series.
+// Makes the labels of a stored series from those that a target exposes: merges the target's labels, relabels,
+// validates, and checks limits. Runs once for each new series.
 import { utf8Length } from '../base/bytes.ts'
 import { PromhiveError } from '../base/errors.ts'
 import { limits } from '../base/limits.ts'
@@ -41,7 +41,13 @@ export class SampleLabels {
    * @param limitHit called if a label limit fails the scrape.
    * @param refused called if a series is too large for the storage. The other series are stored.
    */
-  constructor(target: Labels, rules: LabelRules, relabeling: Relabeling, limitHit: () => void, refused: (why: string) => void = () => {}) {
+  constructor(
+    target: Labels,
+    rules: LabelRules,
+    relabeling: Relabeling,
+    limitHit: () => void,
+    refused: (why: string) => void = () => {},
+  ) {
     this.#target = target
     this.#rules = rules
     this.#relabeling = relabeling
@@ -61,8 +67,10 @@ export class SampleLabels {
   }
 
   /**
-   * @param exposed sorted labels. Empty values count as missing labels, but with honor_labels they also remove the target's label.
-   * @returns null if relabelling drops the series, or if it is too large. Throws PromhiveError SCRAPE if the whole scrape must fail.
+   * @param exposed sorted labels. Empty values count as missing labels, but with honor_labels they also remove the
+   * target's label.
+   * @returns null if relabelling drops the series, or if it is too large. Throws PromhiveError SCRAPE if the whole
+   * scrape must fail.
    */
   of(exposed: Labels): Labels | null {
     // Readers keep one label more than a series may have, which is enough to notice this
@@ -81,7 +89,10 @@ export class SampleLabels {
     return this.#rules.honorLabels ? mergeHonoring(exposed, this.#target) : mergeOverriding(exposed, this.#target)
   }
 
-  /** Checks labels, and returns them; null if they are too large. Throws PromhiveError SCRAPE if the whole scrape must fail. */
+  /**
+   * Checks labels, and returns them; null if they are too large. Throws PromhiveError SCRAPE if the whole scrape must
+   * fail.
+   */
   checked(labels: Labels): Labels | null {
     this.#check(labels)
     return labels.length / 2 > limits.labelsPerSeriesMax || storedBytes(labels) > limits.labelBytesPerSeriesMax
@@ -92,7 +103,9 @@ export class SampleLabels {
   #tooLarge(labels: Labels): null {
     const name = metricName(labels)
     const { labelsPerSeriesMax, labelBytesPerSeriesMax } = limits
-    this.#refused(`metric ${cut(name)}: more than ${labelsPerSeriesMax} labels or ${labelBytesPerSeriesMax} bytes of them`)
+    this.#refused(
+      `metric ${cut(name)}: more than ${labelsPerSeriesMax} labels or ${labelBytesPerSeriesMax} bytes of them`,
+    )
     return null
   }
 
@@ -177,7 +190,10 @@ function mergeHonoring(exposed: Labels, target: Labels): Labels {
   return out
 }
 
-/** Labels of the target win. An exposed label with the same name is renamed to `exported_<name>`, repeatedly until the name is free. */
+/**
+ * Labels of the target win. An exposed label with the same name is renamed to `exported_<name>`, repeatedly until the
+ * name is free.
+ */
 function mergeOverriding(exposed: Labels, target: Labels): Labels {
   const out: string[] = []
   let conflicts: string[] | null = null

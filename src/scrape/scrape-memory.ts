@@ -1,6 +1,7 @@
-// Keeps scrapes within their share of the memory budget. A response is watched while it arrives, and is given up as soon as it is clear
-// that it exceeds the job's `sample_limit`, or that reading it would take more memory than there is. Small responses are not watched, nor
-// those of a size that the target has delivered before, so a flood from other targets does not affect them.
+// Keeps scrapes within their share of the memory budget. A response is watched while it arrives, and is given up as
+// soon as it is clear that it exceeds the job's `sample_limit`, or that reading it would take more memory than there
+// is. Small responses are not watched, nor those of a size that the target has delivered before, so a flood from other
+// targets does not affect them.
 import { readLabels } from '../../protocols/exposition/entries.ts'
 import { lineReaderFor } from '../../protocols/exposition/dialects.ts'
 import { entry } from '../../protocols/exposition/line-reader.ts'
@@ -40,9 +41,9 @@ export class ScrapeMemory {
   }
 
   /**
-   * The memory for large responses. They may borrow half of what the head does not use; their series may need the other half.
-   * After a restart, a target's usual size is not known, and its own series may fill the head. So while the process has memory to spare,
-   * a response may take as much as with an empty head.
+   * The memory for large responses. They may borrow half of what the head does not use; their series may need the other
+   * half. After a restart, a target's usual size is not known, and its own series may fill the head. So while the
+   * process has memory to spare, a response may take as much as with an empty head.
    */
   get bytesMax(): number {
     const { scrapeBytes, headBytes, queryBytes } = this.#budget
@@ -97,7 +98,10 @@ export class BodyWatch {
     return this.isWatched ? (this.#memory.bytesMax - this.#heldBytes) / cost.keyedSeries : Infinity
   }
 
-  /** Whether to read on. @param bytes the size so far, which is that of the compressed body until decompression begins. */
+  /**
+   * Whether to read on.
+   * @param bytes the size so far, which is that of the compressed body until decompression begins.
+   */
   readonly accepts = (bytes: number): boolean => {
     const { provenBytes, sampleLimit } = this.#options
     if (bytes <= Math.max(unwatchedBytes, provenBytes * 1.25)) return true
@@ -108,7 +112,8 @@ export class BodyWatch {
     // Twice the limit, because repeated series and start times have lines, but are no samples
     if (sampleLimit > 0 && this.lines > sampleLimit * 2) this.error = sampleLimitError
     // Large responses are parsed one after the other, so the others only take their own size
-    else if (bytes * cost.byte + this.lines * cost.line + memory.watchedBytes - bytes > memory.bytesMax) this.error = this.#memoryError()
+    else if (bytes * cost.byte + this.lines * cost.line + memory.watchedBytes - bytes > memory.bytesMax)
+      this.error = this.#memoryError()
     return this.error === ''
   }
 

@@ -1,5 +1,5 @@
-// What Promhive remembers about the series of a target between scrapes. LayoutScrape does this for plain text and OpenMetrics, and is
-// faster; KeyedScrape for everything else.
+// What Promhive remembers about the series of a target between scrapes. LayoutScrape does this for plain text and
+// OpenMetrics, and is faster; KeyedScrape for everything else.
 import type { Steps } from '../base/steps.ts'
 import type { Metadata } from '../model/metadata.ts'
 import type { ExpositionFormat } from '../../protocols/exposition/formats.ts'
@@ -8,11 +8,19 @@ import type { ScrapeBuffers } from './buffers.ts'
 
 export interface SeriesCache {
   /**
-   * Fills the batch with the samples of a response, and with staleness markers of ended series. Throws PromhiveError SCRAPE if the scrape
-   * must fail. Then, and also if the steps are not continued, the batch is empty and the cache unchanged. `counts` is filled in any case.
+   * Fills the batch with the samples of a response, and with staleness markers of ended series. Throws PromhiveError
+   * SCRAPE if the scrape must fail. Then, and also if the steps are not continued, the batch is empty and the cache
+   * unchanged. `counts` is filled in any case.
    * @param seriesMax the number of series for which KeyedScrape has memory.
    */
-  ingest(body: Uint8Array, format: ExpositionFormat, buffers: ScrapeBuffers, nowMs: number, counts: ScrapeCounts, seriesMax?: number): Steps
+  ingest(
+    body: Uint8Array,
+    format: ExpositionFormat,
+    buffers: ScrapeBuffers,
+    nowMs: number,
+    counts: ScrapeCounts,
+    seriesMax?: number,
+  ): Steps
   /** Changes `sample_limit` between two scrapes. The cache stays, so synthesized counters do not start again. */
   limitSamples(sampleLimit: number): void
   /** Adds staleness markers for all series, once: after a failed or empty scrape, and at the end. */
@@ -46,7 +54,10 @@ export type ScrapeCounts = {
   outOfBounds: number
 }
 
-/** A scrape that exceeds its `sample_limit` counts this many more samples, to report a true number in most cases, and then stops. */
+/**
+ * A scrape that exceeds its `sample_limit` counts this many more samples, to report a true number in most cases, and
+ * then stops.
+ */
 export const countedBeyondLimit = 100_000
 
 /** How far in the future a sample may be. */

@@ -1,8 +1,9 @@
 // Knows which handles belong to the same series, so that only series that have really ended get a staleness marker.
 //
-// A handle can end while its series continues under another: after a reload, if the target changes its format or the order of its labels,
-// or if relabelling merges several lines. A marker would then conflict with the sample of the same scrape. If that sample has an older
-// timestamp of its own, the marker would even hide it, and the next samples would be out of order.
+// A handle can end while its series continues under another: after a reload, if the target changes its format or the
+// order of its labels, or if relabelling merges several lines. A marker would then conflict with the sample of the same
+// scrape. If that sample has an older timestamp of its own, the marker would even hide it, and the next samples would
+// be out of order.
 import { ByteWriter } from '../base/bytes.ts'
 import { growTo } from '../base/grow-column.ts'
 import type { Steps } from '../base/steps.ts'
@@ -62,7 +63,8 @@ export class SeriesIdentities {
     if (!batch.hasEnded) return
     const { length, handles, bits, times, histograms } = batch
     const entries = length + histograms.length
-    const isMarker = (i: number): boolean => (i < length ? isStaleAt(bits, i) : isStale(histograms[i - length]!.histogram.sum))
+    const isMarker = (i: number): boolean =>
+      i < length ? isStaleAt(bits, i) : isStale(histograms[i - length]!.histogram.sum)
     let markers = 0
     for (let i = 0; i < entries; i++) if (isMarker(i)) markers++
     if (markers === entries) return
@@ -76,7 +78,8 @@ export class SeriesIdentities {
         const handle = sample?.handle ?? handles[i]!
         const slot = this.#slotOf(ended, handle)
         if (wantsMarkers) ended[slot] = handle + 1
-        else if (tracksTimestamps || (sample?.timeMs ?? times?.[i] ?? batch.timeMs) === batch.timeMs) isContinued[slot] = 1
+        else if (tracksTimestamps || (sample?.timeMs ?? times?.[i] ?? batch.timeMs) === batch.timeMs)
+          isContinued[slot] = 1
       }
     }
     batch.drop((isStaleMarker, handle) => isStaleMarker && isContinued[this.#slotOf(ended, handle)] === 1)
@@ -88,7 +91,8 @@ export class SeriesIdentities {
     const mask = table.length - 1
     for (let slot = hashes[handle * 2]! & mask; ; slot = (slot + 1) & mask) {
       const other = table[slot]! - 1
-      if (other < 0 || (hashes[other * 2] === hashes[handle * 2] && hashes[other * 2 + 1] === hashes[handle * 2 + 1])) return slot
+      if (other < 0 || (hashes[other * 2] === hashes[handle * 2] && hashes[other * 2 + 1] === hashes[handle * 2 + 1]))
+        return slot
     }
   }
 }

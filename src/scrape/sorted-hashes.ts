@@ -1,6 +1,9 @@
 // A set of series hashes as a sorted array.
 
-/** The sorted union of both. Its size is limited, so that the series of a target that always fails are forgotten in time. */
+/**
+ * The sorted union of both. Its size is limited, so that the series of a target that always fails are forgotten in
+ * time.
+ */
 export function mergeHashes(known: Uint32Array, fresh: Uint32Array): Uint32Array {
   if (known.length > fresh.length * 2 + 1000) return fresh.sort()
   const out = new Uint32Array(known.length + fresh.length)

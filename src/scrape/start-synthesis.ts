@@ -1,5 +1,6 @@
-// Gives start times to counters and histograms whose targets do not state them (`--enable-feature=st-synthesis`). The first sample is the
-// base for counting: it is not stored, but subtracted from later samples. Source: prometheus scrape/st_synthesis.go.
+// Gives start times to counters and histograms whose targets do not state them (`--enable-feature=st-synthesis`). The
+// first sample is the base for counting: it is not stored, but subtracted from later samples. Source: prometheus
+// scrape/st_synthesis.go.
 import { assert } from '../base/assert.ts'
 import { compact, subtract } from '../model/histogram-arithmetic.ts'
 import { detectReset } from '../model/histogram-reset.ts'

@@ -49,7 +49,10 @@ const statuses: Readonly<Record<number, string>> = {
   511: 'Network Authentication Required',
 }
 
-/** Number and text of a status. The server's own text is not available: HTTP/2 has none, and the HTTP port does not return it. */
+/**
+ * Number and text of a status. The server's own text is not available: HTTP/2 has none, and the HTTP port does not
+ * return it.
+ */
 export function statusText(status: number): string {
   const text = statuses[status]
   return text === undefined ? String(status) : `${status} ${text}`

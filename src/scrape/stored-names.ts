@@ -3,7 +3,10 @@ import type { FamilyMetadata } from './series-cache.ts'
 
 /** What the names of series may have in addition to the name of their family. */
 const suffixes = ['', '_total', '_bucket', '_sum', '_count', '_created', '_gsum', '_gcount', '_info']
-/** If a target exposes more names than this, or if names are changed into more than this, its metadata keeps the exposed names. */
+/**
+ * If a target exposes more names than this, or if names are changed into more than this, its metadata keeps the exposed
+ * names.
+ */
 const namesMax = 10_000
 const storedMax = 100
 
@@ -34,7 +37,8 @@ export class StoredNames {
         const names = this.#stored.get(family + suffix)
         if (names === undefined) continue
         isSeen = true
-        for (const name of typeof names === 'string' ? [names] : (names ?? [])) found.add(familyOf(name, family, suffix))
+        for (const name of typeof names === 'string' ? [names] : (names ?? []))
+          found.add(familyOf(name, family, suffix))
       }
       return isSeen ? Array.from(found, (name) => ({ ...one, family: name })) : [one]
     })

@@ -1,10 +1,14 @@
-// What a target remembers about limits between its scrapes: the size of response that has worked, and which limit refuses its new series.
+// What a target remembers about limits between its scrapes: the size of response that has worked, and which limit
+// refuses its new series.
 import { refusedRetryMs, type AppendResult } from '../model/appender.ts'
 import { causeText } from '../model/series-limits.ts'
 import type { BodyBuffer } from '../ports/body-buffer.ts'
 import { BodyWatch, type ScrapeMemory } from './scrape-memory.ts'
 
-/** In a rollout, room appears a few scrapes after the first refusal, when the old targets have ended. So the wait begins short. */
+/**
+ * In a rollout, room appears a few scrapes after the first refusal, when the old targets have ended. So the wait begins
+ * short.
+ */
 const firstRetryMs = 1_000
 /** A scrape replaces its series if more than half of them, and more than this many, are new. */
 const replacedSeriesMin = 1_000
@@ -39,7 +43,10 @@ export class TargetLimits {
     return this.#replacingScrapes >= 2
   }
 
-  /** Takes the result of a scrape's append. @param watchedBytes the size of a watched response that was read successfully, or 0. */
+  /**
+   * Takes the result of a scrape's append.
+   * @param watchedBytes the size of a watched response that was read successfully, or 0.
+   */
   appended({ overLimit, firstOverLimit, pending }: AppendResult, watchedBytes: number, nowMs: number): void {
     if (firstOverLimit) {
       this.refusal = causeText(firstOverLimit.cause)

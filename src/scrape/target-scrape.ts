@@ -1,5 +1,5 @@
-// Scrapes one target: fetches, reads the response, adds report series and appends. It also keeps what the API shows of the target.
-// The target's actor decides when.
+// Scrapes one target: fetches, reads the response, adds report series and appends. It also keeps what the API shows of
+// the target. The target's actor decides when.
 //
 //   fetch ──▶ ingest into the shared batch ──▶ staleness markers, report series ──▶ append
 //     └─ failed ──▶ staleness markers for everything, `up` 0
@@ -70,7 +70,10 @@ export class TargetScrape {
    * Samples that the other node has stored earlier are then refused here, which is not logged.
    */
   isMoving: () => boolean = () => false
-  /** Whether another node stores the samples now. A scrape then writes only the staleness markers of series that have vanished. */
+  /**
+   * Whether another node stores the samples now. A scrape then writes only the staleness markers of series that have
+   * vanished.
+   */
   isHandedOver = false
   health: TargetHealth = 'unknown'
   lastError = ''
@@ -102,7 +105,10 @@ export class TargetScrape {
     this.#forcedError = error
   }
 
-  /** Takes another configuration of the job, or newly discovered labels of the same target. Known series go on without a gap. */
+  /**
+   * Takes another configuration of the job, or newly discovered labels of the same target. Known series go on without a
+   * gap.
+   */
   reconfigure(job: JobDependencies, target: Target): void {
     this.#job = job
     this.#target = target
@@ -112,7 +118,8 @@ export class TargetScrape {
   }
 
   #followRules(): void {
-    if (cacheRulesText(this.#cacheKind, this.#target, this.#job.options) !== this.#cacheRules) this.#replaceCache(this.#cacheKind)
+    if (cacheRulesText(this.#cacheKind, this.#target, this.#job.options) !== this.#cacheRules)
+      this.#replaceCache(this.#cacheKind)
     else this.#cache.limitSamples(this.#job.options.sampleLimit)
   }
 
@@ -125,7 +132,8 @@ export class TargetScrape {
   }
 
   /**
-   * One scrape. Samples get the slot's time, so a target scraped twice for a slot makes the same samples. Never rejects.
+   * One scrape. Samples get the slot's time, so a target scraped twice for a slot makes the same samples. Never
+   * rejects.
    * @param signal ends the request early: then nothing is written at all.
    */
   async scrape(slotMs: number, signal?: Cancellation): Promise<ScrapeOutcome> {
@@ -136,7 +144,10 @@ export class TargetScrape {
     this.#forgetRefused()
     const into = bodies.buffer()
     const { sampleLimit, metricRelabelRules } = this.#job.options
-    const watch = this.#limits.watch(into, metricRelabelRules.length > 0 || this.#target.convertClassicHistogramsToNhcb ? 0 : sampleLimit)
+    const watch = this.#limits.watch(
+      into,
+      metricRelabelRules.length > 0 || this.#target.convertClassicHistogramsToNhcb ? 0 : sampleLimit,
+    )
     let response: HttpResponse | null = null
     let error = this.#forcedError
     let bodyBytes = 0
@@ -197,7 +208,9 @@ export class TargetScrape {
     const { clock, features } = this.#deps
     if (features.timestampToleranceMs === Infinity) return slotMs
     const nowMs = clock.nowMs()
-    return Math.abs(nowMs - slotMs) <= Math.min(features.timestampToleranceMs, this.#target.intervalMs / 100) ? slotMs : nowMs
+    return Math.abs(nowMs - slotMs) <= Math.min(features.timestampToleranceMs, this.#target.intervalMs / 100)
+      ? slotMs
+      : nowMs
   }
 
   async #storeSlowly(steps: Steps<string>): Promise<Readonly<{ value: string }> | null> {
@@ -215,7 +228,9 @@ export class TargetScrape {
     }
   }
 
-  /** Ends all series at this time, because the target is gone or paused. Nothing is written if they have ended already. */
+  /**
+   * Ends all series at this time, because the target is gone or paused. Nothing is written if they have ended already.
+   */
   async end(timeMs: number): Promise<void> {
     if (this.#released) return
     const { buffers, appender } = this.#deps
@@ -272,7 +287,9 @@ export class TargetScrape {
       unixSocket: this.#target.unixSocket === '' ? undefined : this.#target.unixSocket,
     })
     if (response.status !== 200)
-      throw new PromhiveError('SCRAPE', `server returned HTTP status ${statusText(response.status)}`, { status: response.status })
+      throw new PromhiveError('SCRAPE', `server returned HTTP status ${statusText(response.status)}`, {
+        status: response.status,
+      })
     // A reload may have lowered the limit meanwhile, and the response is read under the new options
     const { length } = response.body
     if (length > (this.#job.options.bodySizeLimit || Infinity) || !into.accepts(length))
@@ -292,7 +309,11 @@ export class TargetScrape {
   #formatOf(contentType: string): ExpositionFormat {
     const fallback = this.#job.options.fallbackScrapeProtocol
     if (contentType !== this.#format?.contentType || fallback !== this.#format.fallback)
-      this.#format = { contentType, fallback, format: formatOf(contentType, fallback, this.#deps.features.openMetrics2) }
+      this.#format = {
+        contentType,
+        fallback,
+        format: formatOf(contentType, fallback, this.#deps.features.openMetrics2),
+      }
     return this.#format.format
   }
 
@@ -417,11 +438,17 @@ export class TargetScrape {
     }
     if (duplicates > 0) {
       metrics.duplicates.inc(duplicates)
-      logger.warn({ target, num_dropped: duplicates }, 'Error on ingesting samples with different value but same timestamp')
+      logger.warn(
+        { target, num_dropped: duplicates },
+        'Error on ingesting samples with different value but same timestamp',
+      )
     }
     if (outOfBounds > 0) {
       metrics.outOfBounds.inc(outOfBounds)
-      logger.warn({ target, num_dropped: outOfBounds }, 'Error on ingesting samples that are too old or are too far into the future')
+      logger.warn(
+        { target, num_dropped: outOfBounds },
+        'Error on ingesting samples that are too old or are too far into the future',
+      )
     }
     if (exemplars > 0) {
       metrics.exemplarsOutOfOrder.inc(exemplars)

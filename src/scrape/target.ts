@@ -1,4 +1,5 @@
-// Makes targets from discovered labels: adds defaults, relabels and checks them, and finds the URL and the time within the interval.
+// Makes targets from discovered labels: adds defaults, relabels and checks them, and finds the URL and the time within
+// the interval.
 // Source: prometheus scrape/target.go (PopulateLabels, Target.URL, Target.offset).
 import { fnv1a } from '../model/label-bytes.ts'
 import { escapeQuery } from '../base/escapes.ts'
@@ -75,7 +76,9 @@ export function populateTarget(options: ScrapeOptions, relabeling: Relabeling, o
   if (typeof timeout === 'string') return { problem: timeout }
   if (timeout > interval) {
     const texts = [labelValue(relabeled, '__scrape_timeout__'), labelValue(relabeled, '__scrape_interval__')]
-    return { problem: `scrape timeout cannot be greater than scrape interval (${quote(texts[0]!)} > ${quote(texts[1]!)})` }
+    return {
+      problem: `scrape timeout cannot be greater than scrape interval (${quote(texts[0]!)} > ${quote(texts[1]!)})`,
+    }
   }
   const switches: Record<string, boolean> = {}
   for (const [name, what, otherwise] of [
@@ -85,7 +88,8 @@ export function populateTarget(options: ScrapeOptions, relabeling: Relabeling, o
   ] as const) {
     const text = labelValue(relabeled, name)
     const value = text === '' ? otherwise : parseBool(text)
-    if (value === null) return { problem: `error parsing ${what}: strconv.ParseBool: parsing ${quote(text)}: invalid syntax` }
+    if (value === null)
+      return { problem: `error parsing ${what}: strconv.ParseBool: parsing ${quote(text)}: invalid syntax` }
     switches[name] = value
   }
 
@@ -95,7 +99,8 @@ export function populateTarget(options: ScrapeOptions, relabeling: Relabeling, o
     const name = relabeled[i]!
     if (name.startsWith('__meta_')) continue
     if (name === 'instance') hasInstance = true
-    if (!relabeled[i + 1]!.isWellFormed()) return { problem: `invalid label value for ${quote(name)}: ${quote(relabeled[i + 1]!)}` }
+    if (!relabeled[i + 1]!.isWellFormed())
+      return { problem: `invalid label value for ${quote(name)}: ${quote(relabeled[i + 1]!)}` }
     all.push(name, relabeled[i + 1]!)
   }
   if (!hasInstance) insert(all, 'instance', address)
@@ -122,7 +127,9 @@ export function populateTarget(options: ScrapeOptions, relabeling: Relabeling, o
 export function populateGroup(options: ScrapeOptions, relabeling: Relabeling, group: TargetGroup): Populated[] {
   return group.targets.map((own, i) => {
     const populated = populateTarget(options, relabeling, own, group.labels)
-    return 'problem' in populated ? { problem: `instance ${i} in group ${group.source}: ${populated.problem}` } : populated
+    return 'problem' in populated
+      ? { problem: `instance ${i} in group ${group.source}: ${populated.problem}` }
+      : populated
   })
 }
 
@@ -189,7 +196,10 @@ export function fnv1a64(...parts: string[]): bigint {
   return BigInt(`0x${fnv1a(utf8Bytes(parts.join('')))}`)
 }
 
-/** The seed that gives servers with the same targets different scrape times. Made from the host's name and the external labels as text. */
+/**
+ * The seed that gives servers with the same targets different scrape times. Made from the host's name and the external
+ * labels as text.
+ */
 export function offsetSeed(hostName: string, externalLabels: string): bigint {
   return fnv1a64(hostName, externalLabels)
 }

@@ -1,5 +1,5 @@
-// Serves files as they are: those of the web application, and of --web.user-assets. The HTTP edge removes dot segments from paths.
-// Here, symbolic links are resolved as well, and files outside of the directory are refused.
+// Serves files as they are: those of the web application, and of --web.user-assets. The HTTP edge removes dot segments
+// from paths. Here, symbolic links are resolved as well, and files outside of the directory are refused.
 import { readFileSync, realpathSync, statSync } from 'node:fs'
 import { extname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -22,7 +22,10 @@ const contentTypes: Readonly<Record<string, string>> = {
   '.txt': 'text/plain; charset=utf-8',
 }
 
-/** The content of a file below a directory; null if there is none. Throws TOO_LARGE, or UNAVAILABLE if it is inaccessible. */
+/**
+ * The content of a file below a directory; null if there is none. Throws TOO_LARGE, or UNAVAILABLE if it is
+ * inaccessible.
+ */
 export function readBelow(directory: string, path: string): Uint8Array | null {
   try {
     const root = realpathSync(directory)
@@ -55,7 +58,9 @@ export function userAssets(directory: string): AssetsBackend | null {
   return {
     find: async (path) => {
       const bytes = readBelow(directory, path)
-      return bytes === null ? null : { bytes, contentType: contentTypes[extname(path).toLowerCase()] ?? 'application/octet-stream' }
+      return bytes === null
+        ? null
+        : { bytes, contentType: contentTypes[extname(path).toLowerCase()] ?? 'application/octet-stream' }
     },
   }
 }

@@ -8,7 +8,10 @@ const reasons = ['resolution', 'refused', 'timeout', 'unknown'] as const
 /** @returns a function that gives the counters for clients with a name, and creates all their series. */
 export function dialMetrics(registry: MetricsRegistry): (name: string) => DialCounts {
   const counter = (what: string, help: string, ...labels: string[]) =>
-    registry.counter(`net_conntrack_dialer_conn_${what}_total`, `Total number of connections ${help}`, ['dialer_name', ...labels])
+    registry.counter(`net_conntrack_dialer_conn_${what}_total`, `Total number of connections ${help}`, [
+      'dialer_name',
+      ...labels,
+    ])
   const attempted = counter('attempted', 'attempted by the given dialer a given name.')
   const established = counter('established', 'successfully established by the given dialer a given name.')
   const closed = counter('closed', 'closed which originated from the dialer of a given name.')
@@ -33,7 +36,9 @@ export function dialMetrics(registry: MetricsRegistry): (name: string) => DialCo
 
 export function listenerMetrics(registry: MetricsRegistry): ListenerCounts {
   const counter = (what: string, help: string) =>
-    registry.counter(`net_conntrack_listener_conn_${what}_total`, `Total number of connections ${help}`, ['listener_name']).labels('http')
+    registry
+      .counter(`net_conntrack_listener_conn_${what}_total`, `Total number of connections ${help}`, ['listener_name'])
+      .labels('http')
   const accepted = counter('accepted', 'opened to the listener of a given name.')
   const closed = counter('closed', 'closed that were made to the listener of a given name.')
   return { accepted: () => accepted.inc(), closed: () => closed.inc() }

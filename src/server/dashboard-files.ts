@@ -1,5 +1,5 @@
-// Lists the files below --web.dashboards, and the saved ones. Mounted ConfigMaps consist of links, so links are followed,
-// but only to files below this directory.
+// Lists the files below --web.dashboards, and the saved ones. Mounted ConfigMaps consist of links, so links are
+// followed, but only to files below this directory.
 import { isUtf8 } from 'node:buffer'
 import { accessSync, constants, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -32,7 +32,8 @@ export function dashboardFiles(directory: string): DashboardFiles | null {
   }
 }
 
-export const savedDirectory = (dataDirectory: string): string => `${dataDirectory}/${documentKinds.sharedDashboards.directory}`
+export const savedDirectory = (dataDirectory: string): string =>
+  `${dataDirectory}/${documentKinds.sharedDashboards.directory}`
 
 /** The directory is created by the first save. */
 export function savedFiles(directory: string): DashboardFiles {
@@ -68,7 +69,9 @@ function filesBelow(directory: string, folder: string, depth: number): ReturnTyp
     const found = ifUsable(() => {
       const stat = statSync(join(directory, path))
       if (stat.isDirectory()) return depth < depthMax ? filesBelow(directory, path, depth + 1) : []
-      return /\.(json|ya?ml)$/i.test(name) ? [{ path, sizeBytes: stat.size, version: `${stat.ino} ${stat.mtimeMs} ${stat.ctimeMs}` }] : []
+      return /\.(json|ya?ml)$/i.test(name)
+        ? [{ path, sizeBytes: stat.size, version: `${stat.ino} ${stat.mtimeMs} ${stat.ctimeMs}` }]
+        : []
     })
     return found ?? []
   })

@@ -12,7 +12,8 @@ import { parseHttpUrl } from '../ports/http-url.ts'
  */
 export function absoluteExternalUrl(given: string, own: Readonly<{ scheme: 'http' | 'https'; port: string }>): string {
   const url = parseHttpUrl(completed(given, own.scheme, own.port))
-  if (url === null) throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${redactUrl(given)}: it is not a URL`)
+  if (url === null)
+    throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${redactUrl(given)}: it is not a URL`)
   return url.href.replace(/\/+$/, '')
 }
 

@@ -1,7 +1,7 @@
-// --config.fallback-path: a start with invalid files uses the configuration that was last applied, as a failed reload does.
-// Otherwise a mistake would do no harm until the next reboot, and then stop the only program that could report it.
-// The copy is JSON with the result of each read and glob, so that all paths stay the same. Files that control access are never
-// read through it, because a removed user must not return.
+// --config.fallback-path: a start with invalid files uses the configuration that was last applied, as a failed reload
+// does. Otherwise a mistake would do no harm until the next reboot, and then stop the only program that could report
+// it. The copy is JSON with the result of each read and glob, so that all paths stay the same. Files that control
+// access are never read through it, because a removed user must not return.
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
@@ -10,7 +10,10 @@ import { nodeConfigFiles } from './prometheus/config-files.ts'
 
 export type FallbackFiles = ConfigFiles &
   Readonly<{
-    /** Runs `load`, which reads these files. If it throws, runs it again on the copy. If that fails too, throws the first error. */
+    /**
+     * Runs `load`, which reads these files. If it throws, runs it again on the copy. If that fails too, throws the
+     * first error.
+     */
     loadFirst<T>(load: () => T): T
     /** True from a `loadFirst` that needed the copy, until `applied`. */
     usesCopy(): boolean
@@ -21,7 +24,12 @@ export type FallbackFiles = ConfigFiles &
 /** Contents are in base64. */
 type Copy = Readonly<{ contents: Record<string, string>; globs: Record<string, readonly string[]> }>
 
-export const withoutFallback: FallbackFiles = { ...nodeConfigFiles, loadFirst: (load) => load(), usesCopy: () => false, applied() {} }
+export const withoutFallback: FallbackFiles = {
+  ...nodeConfigFiles,
+  loadFirst: (load) => load(),
+  usesCopy: () => false,
+  applied() {},
+}
 
 /** @param directory '' for no fallback. */
 export function fallbackFiles(directory: string, name: string, logger: Logger): FallbackFiles {
@@ -35,7 +43,8 @@ export function fallbackFiles(directory: string, name: string, logger: Logger): 
       if (copy.contents[path] === undefined) throw new Error(`it is not in ${file}`)
       return Buffer.from(copy.contents[path], 'base64')
     },
-    glob: (pattern, warn) => (usesCopy ? (copy.globs[pattern] ?? []) : (copy.globs[pattern] = nodeConfigFiles.glob(pattern, warn))),
+    glob: (pattern, warn) =>
+      usesCopy ? (copy.globs[pattern] ?? []) : (copy.globs[pattern] = nodeConfigFiles.glob(pattern, warn)),
     loadFirst(load) {
       try {
         return load()
@@ -44,7 +53,10 @@ export function fallbackFiles(directory: string, name: string, logger: Logger): 
           copy = JSON.parse(readFileSync(file, 'utf8')) as Copy
           usesCopy = true
           const loaded = load()
-          logger.error({ copy: file, err: messageOf(thrown) }, 'The configuration is invalid. Starting with the last valid one')
+          logger.error(
+            { copy: file, err: messageOf(thrown) },
+            'The configuration is invalid. Starting with the last valid one',
+          )
           return loaded
         } catch {
           throw thrown

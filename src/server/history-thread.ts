@@ -11,5 +11,10 @@ import { startHistory } from '../history/service/worker.ts'
 export function worker(port: WorkerPort, setup: unknown): void {
   const history = setup as HistorySetup
   const http = nodeHttp({ environment: process.env, userAgent: history.userAgent })
-  startHistory(port, history, { clock: nodeClock(), disk: nodeDisk(), http, keys: nodeKeys(), environment: process.env }, collectGarbage)
+  startHistory(
+    port,
+    history,
+    { clock: nodeClock(), disk: nodeDisk(), http, keys: nodeKeys(), environment: process.env },
+    collectGarbage,
+  )
 }

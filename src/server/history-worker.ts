@@ -1,6 +1,9 @@
 import type { WorkerEntry } from '../ports/compute.ts'
 
-/** The program of the thread that reads the bucket. It is imported here only if it runs inline; a thread loads it by itself. */
+/**
+ * The program of the thread that reads the bucket. It is imported here only if it runs inline; a thread loads it by
+ * itself.
+ */
 export const historyWorker: WorkerEntry = {
   // Built programs are in the same places as the sources, as CommonJS
   module: new URL(import.meta.url.endsWith('.ts') ? './history-thread.ts' : '../history-thread.cjs', import.meta.url),

@@ -72,7 +72,10 @@ export type HistoryPorts = Readonly<{
 
 /** What the history needs of a hive: one of its nodes uploads and compacts for all. */
 export type HistoryOfHive = Readonly<{
-  hive: Readonly<{ bus: Bus; membership: Pick<Membership, 'number' | 'table' | 'work' | 'clocks' | 'diskOf' | 'isAlive'> }>
+  hive: Readonly<{
+    bus: Bus
+    membership: Pick<Membership, 'number' | 'table' | 'work' | 'clocks' | 'diskOf' | 'isAlive'>
+  }>
   storage: HiveWindows
   /** The deletions that match samples with which this node has just joined. */
   missedDeletions?: readonly Deletion[]
@@ -81,7 +84,9 @@ export type HistoryOfHive = Readonly<{
 export type ServerHistory = Readonly<{
   queries: HistoryQueries
   deleting: Deleting
-  /** Repairs damaged blocks from the bucket now, as far as that is possible. Returns what the bucket itself has lost. */
+  /**
+   * Repairs damaged blocks from the bucket now, as far as that is possible. Returns what the bucket itself has lost.
+   */
   repair: () => Promise<readonly string[]>
   /** The data for the history page. @param works the work of all nodes, if this server is in a hive. */
   overview(works: readonly HistoryWork[]): Promise<HistoryOverview>
@@ -143,7 +148,11 @@ function retentionOf({ flags }: Settings): HistoryRetention {
   }
 }
 
-function setupOf(settings: Settings, storage: Storage, options: Omit<HistoryOptions, 'cacheBytes'>): Omit<HistorySetup, 'claim'> {
+function setupOf(
+  settings: Settings,
+  storage: Storage,
+  options: Omit<HistoryOptions, 'cacheBytes'>,
+): Omit<HistorySetup, 'claim'> {
   const { flags } = settings
   return {
     options: {
@@ -187,18 +196,28 @@ export async function openHistory(
   const claim = { ...writer, renewEveryMs, origin }
   const isAlone = membership === null || membership.table.nodes.length === 1
   const hasSamples =
-    hasHead(disk, dataDirectory) || (isAlone ? (await newestSampleMs(storage)) > -Infinity : await hasForeignBlocks(storage))
+    hasHead(disk, dataDirectory) ||
+    (isAlone ? (await newestSampleMs(storage)) > -Infinity : await hasForeignBlocks(storage))
   const unknownOrigin = unknownOriginOf({ disk, dataDirectory }, { hasSamples, isInHive: member !== null, isAlone })
   const ledger = await readLedgers(storage.workers)
   // The first check of the claim must know which deletions are the storage's own
-  const deletions = requestsOf(ledger).map((one) => ({ ...one, owner: one.owner ?? externalLabels, isInherited: one.isInherited === true }))
-  const client = new HistoryClient({ entry: historyWorker, ...ports, setup: { ...setupOf(settings, storage, options), claim, deletions } })
+  const deletions = requestsOf(ledger).map((one) => ({
+    ...one,
+    owner: one.owner ?? externalLabels,
+    isInherited: one.isInherited === true,
+  }))
+  const client = new HistoryClient({
+    entry: historyWorker,
+    ...ports,
+    setup: { ...setupOf(settings, storage, options), claim, deletions },
+  })
   try {
     await firstList(client, directory, ports)
     const opened = { client, directory, listEveryMs, renewEveryMs, downtime, ledger, origin, unknownOrigin }
     return await startParts(settings, storage, ports, member, opened)
   } catch (thrown) {
-    // This gives up the claim. Otherwise the next start would wait for minutes, to rule out that this server is still running
+    // This gives up the claim. Otherwise the next start would wait for minutes, to rule out that this server is still
+    // running
     await client.close()
     throw thrown
   }
@@ -239,7 +258,8 @@ async function startParts(
     },
   })
   const shared = { ...ports, state, status, list: () => client.call('list', null) }
-  const freeBytes = (): number => (membership === null ? disk.space(dataDirectory).freeBytes : collectingBytes(membership))
+  const freeBytes = (): number =>
+    membership === null ? disk.space(dataDirectory).freeBytes : collectingBytes(membership)
   const checks = new BlockChecks({ ...shared, check: (request) => client.call('check', request) })
   const shipping = new Shipping({
     ...shared,
@@ -252,7 +272,12 @@ async function startParts(
   })
   const hive = member && {
     membership: member.hive.membership,
-    turns: new HiveShipping({ ...shareOf(member.hive.membership), clock, shipping, uploadedUntilMs: () => status().uploadedUntilMs }),
+    turns: new HiveShipping({
+      ...shareOf(member.hive.membership),
+      clock,
+      shipping,
+      uploadedUntilMs: () => status().uploadedUntilMs,
+    }),
     exchange: new StateExchange({ bus: member.hive.bus, membership: member.hive.membership, state }),
   }
   const restored = member === null ? restoredKeys(disk, `${dataDirectory}/promhive`, logger) : []
@@ -298,7 +323,10 @@ async function startParts(
       await repair.run(true)
       await shared.list().catch(() => {})
       // One node downloads the blocks for the whole hive
-      return [...(membership === null || shareOf(membership).isOwn() ? await checks.verify() : []), ...bucketLosses(status(), state)]
+      return [
+        ...(membership === null || shareOf(membership).isOwn() ? await checks.verify() : []),
+        ...bucketLosses(status(), state),
+      ]
     },
     queries: new HistoryQueries({
       client,
@@ -314,7 +342,9 @@ async function startParts(
     }),
     async overview(works) {
       const found = await client.call('overview', null)
-      return works.length > 0 ? withWorks(found, works) : { ...found, waiting: shipping.waiting(), problems: withTrouble(found.problems) }
+      return works.length > 0
+        ? withWorks(found, works)
+        : { ...found, waiting: shipping.waiting(), problems: withTrouble(found.problems) }
     },
     async work() {
       if (membership === null) return []
@@ -369,7 +399,9 @@ function localDeletions(
   return {
     ledger: () => readLedgers(storage.holders),
     deleteInRestored:
-      keys.length === 0 ? null : (deletions) => storage.workers.requestAll(repairOperations.deleteInBlocks, { keys, deletions }),
+      keys.length === 0
+        ? null
+        : (deletions) => storage.workers.requestAll(repairOperations.deleteInBlocks, { keys, deletions }),
     matchingSamples: (deletions) => matchingSamples(storage.holders, deletions),
     async append(deletion) {
       if ((await storage.appender.appendDeletion(deletion)).pending) await awaitDeletions(storage.appender, clock)
@@ -382,12 +414,18 @@ function withWorks(found: Omit<HistoryOverview, 'waiting'>, works: readonly Hist
   // the node that has listed the bucket last knows of most uploads
   const waiting = works.map((work) => work.waiting).reduce((least, one) => (one.length < least.length ? one : least))
   const known = new Set(found.problems)
-  const problems = works.flatMap(({ node, problems: all }) => all.flatMap((one) => (known.has(one) ? [] : [`${node}: ${one}`])))
+  const problems = works.flatMap(({ node, problems: all }) =>
+    all.flatMap((one) => (known.has(one) ? [] : [`${node}: ${one}`])),
+  )
   return { ...found, waiting, problems: [...problems, ...found.problems] }
 }
 
 /** Gives the client a status. Throws if the bucket has never been used from this directory, and refuses the list. */
-async function firstList(client: HistoryClient, directory: string, { disk, clock, logger }: HistoryPorts): Promise<void> {
+async function firstList(
+  client: HistoryClient,
+  directory: string,
+  { disk, clock, logger }: HistoryPorts,
+): Promise<void> {
   client.status = await client.call('status', null)
   const used = `${directory}/used`
   const isFirstUse = !disk.exists(used) && !disk.exists(`${directory}/servers.json`)

@@ -13,7 +13,10 @@ export function listenAddresses(
   if (!flags['web.systemd-socket']) return flags['web.listen-address']
   const sockets = environment['LISTEN_PID'] === String(pid) ? Number(environment['LISTEN_FDS']) : 0
   if (!(sockets > 0)) {
-    throw new PromhiveError('CONFIG_INVALID', 'cannot use --web.systemd-socket: no socket activation file descriptors found')
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      'cannot use --web.systemd-socket: no socket activation file descriptors found',
+    )
   }
   return Array.from({ length: sockets }, (_, i) => `fd:${firstFile + i}`)
 }

@@ -4,8 +4,8 @@ const linesMax = 20
 const lineLengthMax = 500
 
 /**
- * The lines of a failed reload's error, for the web application. Messages quote the text at a mistake, which may be a password
- * without its key or its quotes, so such texts and URLs are left out. The log has the whole message.
+ * The lines of a failed reload's error, for the web application. Messages quote the text at a mistake, which may be a
+ * password without its key or its quotes, so such texts and URLs are left out. The log has the whole message.
  */
 export function reloadProblems(thrown: unknown): string[] {
   const all = messageOf(thrown).split('\n')
@@ -14,7 +14,10 @@ export function reloadProblems(thrown: unknown): string[] {
   const shown = lines.slice(0, linesMax).map((line) =>
     line
       .slice(0, lineLengthMax)
-      .replace(/(cannot unmarshal) (?:(!!\w+)|\S+)(?: `.*`)? into/, (_, verb: string, tag = 'a value') => `${verb} ${tag} into`)
+      .replace(
+        /(cannot unmarshal) (?:(!!\w+)|\S+)(?: `.*`)? into/,
+        (_, verb: string, tag = 'a value') => `${verb} ${tag} into`,
+      )
       .replace(/anchor '.*'/, 'anchor')
       .replace(/\b[\w+.-]+:\/\/[^"]*/g, '<URL>'),
   )

@@ -7,13 +7,25 @@ import type { Http } from '../ports/http.ts'
 import type { Random } from '../ports/random.ts'
 import { Tracing } from '../tracing/tracing.ts'
 
-export type ProgramDependencies = Readonly<{ clock: Clock; random: Random; http: Http; metrics: MetricsRegistry; logger: Logger }>
+export type ProgramDependencies = Readonly<{
+  clock: Clock
+  random: Random
+  http: Http
+  metrics: MetricsRegistry
+  logger: Logger
+}>
 
 /** @param name value of `service.name` in its spans. */
-export function openTracing(name: string, version: string, { metrics, logger, ...ports }: ProgramDependencies): Tracing {
-  const spans = metrics.counter('promhive_tracing_spans_total', 'Spans that a collector accepted, and those that were dropped.', [
-    'outcome',
-  ])
+export function openTracing(
+  name: string,
+  version: string,
+  { metrics, logger, ...ports }: ProgramDependencies,
+): Tracing {
+  const spans = metrics.counter(
+    'promhive_tracing_spans_total',
+    'Spans that a collector accepted, and those that were dropped.',
+    ['outcome'],
+  )
   return new Tracing({
     ...ports,
     logger: logger.child({ component: 'tracing' }),

@@ -26,7 +26,10 @@ export function worker(port: WorkerPort, setup: unknown): void {
   })
 }
 
-/** These caches belong to the thread. A quarter of their share each is for label sets, their texts, open chunks and full chunks. */
+/**
+ * These caches belong to the thread. A quarter of their share each is for label sets, their texts, open chunks and full
+ * chunks.
+ */
 function limitQueryCaches({ memory = memoryBudget(Infinity), workers = 1 }: WorkerSetup): void {
   const bytes = cacheBytes(memory, 'queries', Infinity) / workers / 4
   labelTexts.bytesMax = Math.min(labelTexts.bytesMax, Math.floor(bytes))

@@ -1,5 +1,6 @@
-// A client that writes thousands of series and native histograms to a simulated hive, and checks selections and sums of them.
-// Storage structures change their form with their size, and the few series of the other clients never reach those forms.
+// A client that writes thousands of series and native histograms to a simulated hive, and checks selections and sums of
+// them. Storage structures change their form with their size, and the few series of the other clients never reach those
+// forms.
 //
 //   bulk{all, group, id}                 written in every round
 //   churn{all, generation, id}           replaced by new series every second round
@@ -51,7 +52,10 @@ export class BulkClient {
     this.#isOver = true
   }
 
-  /** Checks that the samples of the hive until `endMs` include all acknowledged rounds, and no value that was not written. */
+  /**
+   * Checks that the samples of the hive until `endMs` include all acknowledged rounds, and no value that was not
+   * written.
+   */
   checkStored(series: readonly SeriesColumns[], endMs: number): void {
     const stored = new Map(series.map((one) => [one.labels.join(), one]))
     for (const round of this.#rounds.filter(({ timeMs }) => timeMs <= endMs)) {
@@ -61,7 +65,9 @@ export class BulkClient {
         return at < 0 ? round.isAcked : printValue(found!.histograms?.[at] ?? found!.values[at]!) !== printValue(value)
       })
       if (wrong.length > 0)
-        this.#report(`${wrong.length} samples of round ${round.number} are lost or changed, such as ${wrong[0]!.labels.join()}`)
+        this.#report(
+          `${wrong.length} samples of round ${round.number} are lost or changed, such as ${wrong[0]!.labels.join()}`,
+        )
     }
   }
 
@@ -80,7 +86,9 @@ export class BulkClient {
     for (const name of world.names) {
       const node = world.node(name)
       if (node === null) this.#report(`${name} does not serve after a restart`)
-      else for (const round of [acked[this.#rng.below(acked.length)]!, acked.at(-1)!]) await world.run(this.#query(node, round, true))
+      else
+        for (const round of [acked[this.#rng.below(acked.length)]!, acked.at(-1)!])
+          await world.run(this.#query(node, round, true))
     }
   }
 
@@ -90,14 +98,35 @@ export class BulkClient {
 
   #samplesOf({ number }: Round): Sample[] {
     const { series, histograms, buckets } = this.#sizes
-    const labelsOf = (name: string, id: number): Labels => ['__name__', name, 'all', 'yes', 'group', `${id % groups}`, 'id', `${id}`]
-    const churnOf = (id: number): Labels => ['__name__', 'churn', 'all', 'yes', 'generation', `${number >> 1}`, 'id', `${id}`]
+    const labelsOf = (name: string, id: number): Labels => [
+      '__name__',
+      name,
+      'all',
+      'yes',
+      'group',
+      `${id % groups}`,
+      'id',
+      `${id}`,
+    ]
+    const churnOf = (id: number): Labels => [
+      '__name__',
+      'churn',
+      'all',
+      'yes',
+      'generation',
+      `${number >> 1}`,
+      'id',
+      `${id}`,
+    ]
     return [
       ...Array.from({ length: series }, (_, id) => ({
         labels: id % 10 === 0 ? churnOf(id) : labelsOf('bulk', id),
         value: id + number * (id % 3),
       })),
-      ...Array.from({ length: histograms }, (_, id) => ({ labels: labelsOf('latency', id), value: histogramOf(id, number, buckets) })),
+      ...Array.from({ length: histograms }, (_, id) => ({
+        labels: labelsOf('latency', id),
+        value: histogramOf(id, number, buckets),
+      })),
     ]
   }
 
@@ -111,7 +140,9 @@ export class BulkClient {
       for (let isAnswered = false; !isAnswered && !this.#isOver;) {
         const { nodes } = this.#world
         const node = nodes[this.#rng.below(nodes.length)]
-        isAnswered = node !== undefined && (await Promise.race([this.#send(node, round), clock.sleep(timeoutMs).then(() => false)]))
+        isAnswered =
+          node !== undefined &&
+          (await Promise.race([this.#send(node, round), clock.sleep(timeoutMs).then(() => false)]))
         await clock.sleep(isAnswered ? roundEveryMs : retryMs)
       }
     }
@@ -122,7 +153,9 @@ export class BulkClient {
     const { appender } = node.storage
     const samples = this.#samplesOf(round)
     const before = this.#handles.get(node) ?? new Map<string, number>()
-    const handles = new Map(samples.map(({ labels }) => [labels.join(), before.get(labels.join()) ?? appender.open(labels)]))
+    const handles = new Map(
+      samples.map(({ labels }) => [labels.join(), before.get(labels.join()) ?? appender.open(labels)]),
+    )
     this.#handles.set(node, handles)
     for (const [key, handle] of before) if (!handles.has(key)) appender.release(handle)
     const result = await appender.append(batchOf(samples, handles, round.timeMs)).catch(() => null)
@@ -143,7 +176,8 @@ export class BulkClient {
       const { nodes } = this.#world
       const node = nodes[this.#rng.below(nodes.length)]
       const round = this.#rounds.findLast(({ isReadable }) => isReadable)
-      if (node !== undefined && round !== undefined) await Promise.race([this.#query(node, round, false), clock.sleep(timeoutMs)])
+      if (node !== undefined && round !== undefined)
+        await Promise.race([this.#query(node, round, false), clock.sleep(timeoutMs)])
     }
   }
 
@@ -168,15 +202,21 @@ export class BulkClient {
       const query = `sum({${pairs.map(([name, value]) => `${name}="${value}"`).join()}})`
       const result = await node.roles.queries.ruleQuery(query, round.timeMs, new Cancel()).catch(messageOf)
       if (typeof result === 'string' || result.lacks !== undefined) {
-        if (isHealthy) this.#report(`${node.name} cannot evaluate ${query}: ${typeof result === 'string' ? result : 'samples are missing'}`)
+        if (isHealthy)
+          this.#report(
+            `${node.name} cannot evaluate ${query}: ${typeof result === 'string' ? result : 'samples are missing'}`,
+          )
         continue
       }
       this.checked++
       const wanted = printSum(
-        samples.filter(({ labels }) => pairs.every(([name, value]) => labelValue(labels, name) === value)).map(({ value }) => value),
+        samples
+          .filter(({ labels }) => pairs.every(([name, value]) => labelValue(labels, name) === value))
+          .map(({ value }) => value),
       )
       const got = printSum(result.labels.map((_, i) => result.histograms?.[i] ?? result.values[i]!))
-      if (got !== wanted) this.#report(`${node.name} returns ${got} for ${query} in round ${round.number}, instead of ${wanted}`)
+      if (got !== wanted)
+        this.#report(`${node.name} returns ${got} for ${query} in round ${round.number}, instead of ${wanted}`)
     }
   }
 }
@@ -198,7 +238,10 @@ function batchOf(samples: readonly Sample[], handles: ReadonlyMap<string, number
 
 /** A counter that gets another bucket in every third round. Series begin at different buckets. */
 function histogramOf(id: number, round: number, buckets: number): Histogram {
-  const positiveBuckets = Float64Array.from({ length: buckets + Math.floor(round / 3) }, (_, i) => 1 + ((id + i) % 5) * round)
+  const positiveBuckets = Float64Array.from(
+    { length: buckets + Math.floor(round / 3) },
+    (_, i) => 1 + ((id + i) % 5) * round,
+  )
   const count = positiveBuckets.reduce((sum, bucket) => sum + bucket, 0)
   return {
     isFloat: id % 4 === 0,
@@ -218,7 +261,10 @@ function histogramOf(id: number, round: number, buckets: number): Histogram {
 
 const printValue = (value: number | Histogram): string => printSum([value])
 
-/** Adds floats or histograms without the code of the server. The text does not depend on how buckets are divided into spans. */
+/**
+ * Adds floats or histograms without the code of the server. The text does not depend on how buckets are divided into
+ * spans.
+ */
 function printSum(values: readonly (number | Histogram)[]): string {
   let sum = 0
   let count = 0

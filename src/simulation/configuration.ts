@@ -21,7 +21,10 @@ export const alertmanagers = ['10.0.1.1', '10.0.1.2'] as const
 export const versionSeries = 'configuration:version'
 export const ruleSeries = ['hosts:up:sum', 'hosts:marks:max'] as const
 
-/** Each version changes a recorded value, an annotation, and the timeout of one job, which gives its targets other slots. */
+/**
+ * Each version changes a recorded value, an annotation, and the timeout of one job, which gives its targets other
+ * slots.
+ */
 const filesOf = (version: number, receivers: readonly string[]): Record<string, string> => ({
   '/prometheus.yml': `
 global: {scrape_interval: 5s, scrape_timeout: ${timeoutMs / 1000}s, evaluation_interval: 10s}
@@ -61,12 +64,20 @@ const memoryFiles = (files: Readonly<Record<string, string>>): ConfigFiles => ({
   glob: (pattern) => (pattern in files ? [pattern] : []),
 })
 
-/** What a hive does: clients only write and read; nodes also scrape and evaluate rules; Alertmanagers also run and notify. */
+/**
+ * What a hive does: clients only write and read; nodes also scrape and evaluate rules; Alertmanagers also run and
+ * notify.
+ */
 export type Work = 'writes' | 'rules' | 'alerts'
 export type NodeConfiguration = Readonly<{ settings: Settings; loaded: Loaded }>
 
 const known = new Map<string, NodeConfiguration>()
-export function nodeConfiguration(isSending: boolean, work: Work = 'alerts', version = 0, isEmbedded = false): NodeConfiguration {
+export function nodeConfiguration(
+  isSending: boolean,
+  work: Work = 'alerts',
+  version = 0,
+  isEmbedded = false,
+): NodeConfiguration {
   const files = filesOf(version, isEmbedded ? [] : alertmanagers)
   const main = (work === 'writes' ? '' : files['/prometheus.yml']!) + (isSending ? sending : '')
   const configuration = known.get(main) ?? configurationOf({ ...files, '/prometheus.yml': main })
@@ -74,14 +85,26 @@ export function nodeConfiguration(isSending: boolean, work: Work = 'alerts', ver
   return configuration
 }
 
-const hiveFlags = ['--cluster.nats=nats://simulated', '--rules.alert.resend-delay=10s', '--rules.alert.for-grace-period=5s']
+const hiveFlags = [
+  '--cluster.nats=nats://simulated',
+  '--rules.alert.resend-delay=10s',
+  '--rules.alert.for-grace-period=5s',
+]
 
 /**
  * @param files texts by path. The main file is /prometheus.yml.
  * @param flags default: those of a hive whose alerts have short timers.
  */
-export function configurationOf(files: Readonly<Record<string, string>>, flags: readonly string[] = hiveFlags): NodeConfiguration {
-  const argv = ['--config.file=/prometheus.yml', '--storage.tsdb.path=/data', '--web.external-url=http://hive', ...flags]
+export function configurationOf(
+  files: Readonly<Record<string, string>>,
+  flags: readonly string[] = hiveFlags,
+): NodeConfiguration {
+  const argv = [
+    '--config.file=/prometheus.yml',
+    '--storage.tsdb.path=/data',
+    '--web.external-url=http://hive',
+    ...flags,
+  ]
   const parsed = parseServeFlags(argv, { program: 'promhive', version: 'simulated' })
   if (parsed.kind !== 'flags') throw new Error(`BUG: flags of the simulation: ${JSON.stringify(parsed)}`)
   const settings = settingsOf(parsed)
@@ -93,7 +116,10 @@ route: {receiver: pager, group_by: [alertname, instance], group_wait: 2s, group_
 receivers: [{name: pager, webhook_configs: [{url: 'http://pager/', timeout: 2s}]}, {name: nobody}]
 `
 
-/** With embedded Alertmanagers, each host is a tenant. The first one is paged only by the routes that its team has saved. */
+/**
+ * With embedded Alertmanagers, each host is a tenant. The first one is paged only by the routes that its team has
+ * saved.
+ */
 export const team = { label: 'instance', name: `${hosts[0]}:80`, destination: 'http://pager' } as const
 
 export function teamConfiguration(): AlertmanagerConfig {
@@ -103,20 +129,26 @@ export function teamConfiguration(): AlertmanagerConfig {
 export type AlertmanagerConfiguration = Readonly<{ settings: AlertmanagerSettings; config: AlertmanagerConfig }>
 
 export function alertmanagerConfiguration(host: string, isEmbedded: boolean): AlertmanagerConfiguration {
-  return alertmanagerConfigurationOf(alertmanagerText(isEmbedded ? `{match: {${team.label}: '${team.name}'}, receiver: nobody}` : ''), [
-    `--web.external-url=http://${host}`,
-    `--cluster.listen-address=${isEmbedded ? '' : `${host}:9094`}`,
-    ...alertmanagers.map((peer) => `--cluster.peer=${peer}:9094`),
-    '--cluster.peer-timeout=5s',
-    '--cluster.probe-interval=5s',
-    '--cluster.pushpull-interval=20s',
-    '--cluster.settle-timeout=5s',
-    '--cluster.reconnect-interval=5s',
-  ])
+  return alertmanagerConfigurationOf(
+    alertmanagerText(isEmbedded ? `{match: {${team.label}: '${team.name}'}, receiver: nobody}` : ''),
+    [
+      `--web.external-url=http://${host}`,
+      `--cluster.listen-address=${isEmbedded ? '' : `${host}:9094`}`,
+      ...alertmanagers.map((peer) => `--cluster.peer=${peer}:9094`),
+      '--cluster.peer-timeout=5s',
+      '--cluster.probe-interval=5s',
+      '--cluster.pushpull-interval=20s',
+      '--cluster.settle-timeout=5s',
+      '--cluster.reconnect-interval=5s',
+    ],
+  )
 }
 
 export function alertmanagerConfigurationOf(text: string, flags: readonly string[]): AlertmanagerConfiguration {
-  const parsed = parseAlertmanagerFlags(['--storage.path=/alertmanager', ...flags], { name: 'alertmanager', version: 'simulated' })
+  const parsed = parseAlertmanagerFlags(['--storage.path=/alertmanager', ...flags], {
+    name: 'alertmanager',
+    version: 'simulated',
+  })
   if (parsed.kind !== 'flags') throw new Error(`BUG: flags of the simulation: ${JSON.stringify(parsed)}`)
   return {
     settings: alertmanagerSettings(parsed.flags, parsed.features),
@@ -124,7 +156,10 @@ export function alertmanagerConfigurationOf(text: string, flags: readonly string
   }
 }
 
-function checked({ config, problems }: Readonly<{ config: AlertmanagerConfig | null; problems: readonly unknown[] }>): AlertmanagerConfig {
+function checked({
+  config,
+  problems,
+}: Readonly<{ config: AlertmanagerConfig | null; problems: readonly unknown[] }>): AlertmanagerConfig {
   if (config === null) throw new Error(`BUG: configuration of the simulation: ${JSON.stringify(problems)}`)
   return config
 }

@@ -1,4 +1,5 @@
-// The statements of a script that check something at one moment. They see only what users see: responses, acks, pages and the status.
+// The statements of a script that check something at one moment. They see only what users see: responses, acks, pages
+// and the status.
 import { currentNodes, hasLeft } from '../../protocols/http/node-states.ts'
 import { messageOf } from '../base/errors.ts'
 import { Cancel } from '../base/cancel.ts'
@@ -26,7 +27,8 @@ function responds(name: string, allowed: readonly string[]): Check {
 
 const acksWrites: Check = async ({ clock }, { written }) => {
   const waiting = [...written].filter(
-    ([, samples]) => !samples.some(({ ackedMs }) => ackedMs < Infinity && ackedMs > clock.monotonicMs() - writtenWithinMs),
+    ([, samples]) =>
+      !samples.some(({ ackedMs }) => ackedMs < Infinity && ackedMs > clock.monotonicMs() - writtenWithinMs),
   )
   return waiting.length === 0 ? null : `no recent ack for client ${waiting.map(([client]) => client).join(' and ')}`
 }
@@ -47,7 +49,8 @@ const recordsRules: Check = async ({ clock, nodes }) => {
 }
 
 function paged(host: string, statuses: string): Check {
-  return async (_, { calls }) => differs(calls.flatMap(({ instance, status }) => (instance === host ? [status] : [])).join(' '), statuses)
+  return async (_, { calls }) =>
+    differs(calls.flatMap(({ instance, status }) => (instance === host ? [status] : [])).join(' '), statuses)
 }
 
 function lastPaged(host: string, status: string): Check {
@@ -69,7 +72,8 @@ function haveLeft(least: string): Check {
 }
 
 function hasShards(count: string): Check {
-  return async ({ nodes }) => differs([...new Set(nodes.map(({ membership }) => membership.table.rows.length))].join(' and '), count)
+  return async ({ nodes }) =>
+    differs([...new Set(nodes.map(({ membership }) => membership.table.rows.length))].join(' and '), count)
 }
 
 const statements: readonly (readonly [RegExp, (...parts: string[]) => Check])[] = [
@@ -94,7 +98,9 @@ export function expectationOf(statement: string, atMs: number): Expectation | nu
   return null
 }
 
-/** Schedules the checks. Returns the problems, which grow as time passes; a check counts as one until it has finished. */
+/**
+ * Schedules the checks. Returns the problems, which grow as time passes; a check counts as one until it has finished.
+ */
 export function scheduleExpectations(
   world: HiveWorld,
   workload: Workload,

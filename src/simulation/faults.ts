@@ -1,4 +1,5 @@
-// The faults in a simulated hive. The list is drawn from a seed before the run, so that the run can be repeated without some of them.
+// The faults in a simulated hive. The list is drawn from a seed before the run, so that the run can be repeated without
+// some of them.
 import type { Rng } from '../base/rng.ts'
 import { alertmanagers } from './configuration.ts'
 import type { HiveWorld } from './hive-world.ts'
@@ -26,7 +27,8 @@ type Begin = (world: HiveWorld, fault: Fault) => () => void
 
 const restart: Begin = (world, { who }) => {
   world.crash(who)
-  return () => ((alertmanagers as readonly string[]).includes(who) ? world.startAlertmanager(who) : world.startNode(who))
+  return () =>
+    (alertmanagers as readonly string[]).includes(who) ? world.startAlertmanager(who) : world.startNode(who)
 }
 
 function cutFromNodes(world: HiveWorld, who: string, isCut: boolean): void {
@@ -46,7 +48,8 @@ async function moveNodes(world: HiveWorld, pauseMs: number): Promise<void> {
     const name = world.names.find((one) => !nats.hasMoved(one))
     if (name === undefined) return
     if (world.node(name) !== null) await world.restartNode(name, () => nats.move(name))
-    for (const endMs = clock.monotonicMs() + pauseMs; world.node(name) === null || clock.monotonicMs() < endMs;) await clock.sleep(1_000)
+    for (const endMs = clock.monotonicMs() + pauseMs; world.node(name) === null || clock.monotonicMs() < endMs;)
+      await clock.sleep(1_000)
   }
 }
 
@@ -102,9 +105,11 @@ const kinds = {
     world.nats.cutServer(who, true)
     cutFromNodes(world, who, true)
     return () => {
-      // The server that returns makes streams choose their leaders again. One has its leader at once, and each further one takes longer
+      // The server that returns makes streams choose their leaders again. One has its leader at once, and each further
+      // one takes longer
       const { shards } = world
-      for (let n = 1; n < shards; n++) world.nats.loseLeader((shard + 1 + n) % shards, (degree * electionMsMax * n) / (shards - 1))
+      for (let n = 1; n < shards; n++)
+        world.nats.loseLeader((shard + 1 + n) % shards, (degree * electionMsMax * n) / (shards - 1))
       world.nats.cutServer(who, false)
       cutFromNodes(world, who, false)
     }
@@ -139,7 +144,12 @@ const kinds = {
     return () => Object.assign(nats.faults, calmNats)
   },
   'messages are lost, late and doubled': ({ nats }, { degree }) => {
-    Object.assign(nats.busFaults, { lost: degree * 0.3, duplicated: 0.2, lostReply: degree * 0.2, delayMs: [1, 10 + degree * 800] })
+    Object.assign(nats.busFaults, {
+      lost: degree * 0.3,
+      duplicated: 0.2,
+      lostReply: degree * 0.2,
+      delayMs: [1, 10 + degree * 800],
+    })
     return () => Object.assign(nats.busFaults, calmBus)
   },
   'requests fail and are slow': ({ network }, { degree }) => {
@@ -169,7 +179,8 @@ const kinds = {
   },
   'a node joins': (world) => {
     // If the nodes are moving to other servers, a new node uses these, and an existing one moves too
-    if (world.machine(joiner) === null && world.nodes.some(({ name }) => world.nats.hasMoved(name))) world.nats.move(joiner)
+    if (world.machine(joiner) === null && world.nodes.some(({ name }) => world.nats.hasMoved(name)))
+      world.nats.move(joiner)
     world.startNode(joiner)
     return () => {}
   },
@@ -195,8 +206,13 @@ const kinds = {
     const order = async (): Promise<void> => {
       // An operator repeats an order that cannot be carried out now
       const shards = world.shards * (degree < 0.8 ? 2 : 4)
-      const give = (): Promise<boolean> => world.nodes[0]?.membership.reshard(shards).then(() => true, () => false) ?? Promise.resolve(false) // prettier-ignore
-      for (let tries = 0; tries < 10 && !(await Promise.race([give(), world.clock.sleep(2_000)])); tries++) await world.clock.sleep(1_000)
+      const give = (): Promise<boolean> =>
+        world.nodes[0]?.membership.reshard(shards).then(
+          () => true,
+          () => false,
+        ) ?? Promise.resolve(false)
+      for (let tries = 0; tries < 10 && !(await Promise.race([give(), world.clock.sleep(2_000)])); tries++)
+        await world.clock.sleep(1_000)
     }
     void order()
     return () => {}
@@ -261,7 +277,11 @@ export const laterKinds: readonly FaultKind[] = [
   'node is cut off together with its NATS server',
 ]
 /** Kinds that must not disturb users at all. They are drawn separately. */
-export const maintenanceKinds: readonly FaultKind[] = ['a configuration is rolled out', 'nodes are replaced', 'shards split']
+export const maintenanceKinds: readonly FaultKind[] = [
+  'a configuration is rolled out',
+  'nodes are replaced',
+  'shards split',
+]
 /** Kinds after which the others replace the replicas of a node, if they last for a minute. */
 export const absenceKinds: readonly FaultKind[] = [
   'node crashes',
@@ -272,16 +292,28 @@ export const absenceKinds: readonly FaultKind[] = [
 ]
 /** Kinds that make a process exit because it is fenced. They are drawn separately, too. */
 export const fencingKinds: readonly FaultKind[] = ['a node is cloned', 'a second hive is founded']
-/** Kinds in which a part is alive, but so slow that the hive should stop relying on it. They are drawn separately, too. */
-export const slowKinds: readonly FaultKind[] = ['node is far away', 'syncs of a node take seconds', 'a NATS server is slow']
+/**
+ * Kinds in which a part is alive, but so slow that the hive should stop relying on it. They are drawn separately, too.
+ */
+export const slowKinds: readonly FaultKind[] = [
+  'node is far away',
+  'syncs of a node take seconds',
+  'a NATS server is slow',
+]
 /** Kinds that hit a node together with its NATS server and Alertmanager. They have seeds of their own. */
 export const machineKinds: readonly FaultKind[] = ['a machine dies', 'a machine is cut off']
 const kindNames = (Object.keys(kinds) as FaultKind[]).filter(
   (kind) => ![...laterKinds, ...fencingKinds, ...maintenanceKinds, ...slowKinds, ...machineKinds].includes(kind),
 )
-export const aboutAlertmanagers: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmanagers do not hear each other']
+export const aboutAlertmanagers: readonly FaultKind[] = [
+  'an Alertmanager crashes',
+  'Alertmanagers do not hear each other',
+]
 
-/** Draws faults between two moments. All faults are over at the end. Some last up to `longMs`; most do if kinds are given. */
+/**
+ * Draws faults between two moments. All faults are over at the end. Some last up to `longMs`; most do if kinds are
+ * given.
+ */
 export function drawFaults(
   rng: Rng,
   count: number,
@@ -310,7 +342,9 @@ export function drawFaults(
   return faults.sort((a, b) => a.atMs - b.atMs)
 }
 
-/** Schedules faults. Two faults of the same kind at the same place are merged, because the first to end would end both. */
+/**
+ * Schedules faults. Two faults of the same kind at the same place are merged, because the first to end would end both.
+ */
 export function scheduleFaults(world: HiveWorld, faults: readonly Fault[]): void {
   const open = new Map<string, { count: number; end: () => void }>()
   for (const fault of faults) {

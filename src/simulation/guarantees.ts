@@ -1,5 +1,5 @@
-// Checks the promises from outside, once all faults have ended: by requests to the nodes, by the records of hosts, clients and the pager,
-// and by the files on the disks.
+// Checks the promises from outside, once all faults have ended: by requests to the nodes, by the records of hosts,
+// clients and the pager, and by the files on the disks.
 import { operations, type SeriesColumns } from '../storage/shared/operations.ts'
 import { messageOf } from '../base/errors.ts'
 import { printHistogram } from '../model/histogram-text.ts'
@@ -28,7 +28,12 @@ const notifiedMs = 45_000
 /** An Alertmanager keeps an alert this long without news: four times the resend delay. */
 const validMs = 40_000
 
-const downKinds: readonly FaultKind[] = ['node crashes', 'node stands still', 'more nodes crash than there are copies', 'a node is cloned']
+const downKinds: readonly FaultKind[] = [
+  'node crashes',
+  'node stands still',
+  'more nodes crash than there are copies',
+  'a node is cloned',
+]
 const apartKinds: readonly FaultKind[] = [
   'node does not reach another',
   'node is cut off from NATS',
@@ -46,18 +51,31 @@ const partitionKinds: readonly FaultKind[] = [
   // a server without the others stores nothing
   'node is cut off together with its NATS server',
 ]
-const aloneKinds: readonly FaultKind[] = ['node is cut off from everyone', 'node is cut off together with its NATS server']
+const aloneKinds: readonly FaultKind[] = [
+  'node is cut off from everyone',
+  'node is cut off together with its NATS server',
+]
 
 /** Faults that concern two nodes in the same way. */
-const pairKinds: readonly FaultKind[] = ['more nodes crash than there are copies', 'two nodes are cut off from NATS and the others']
+const pairKinds: readonly FaultKind[] = [
+  'more nodes crash than there are copies',
+  'two nodes are cut off from NATS and the others',
+]
 
-/** How long a recording rule may wait for samples: if its node ends meanwhile, and no other one is there, nothing tells of the slot. */
+/**
+ * How long a recording rule may wait for samples: if its node ends meanwhile, and no other one is there, nothing tells
+ * of the slot.
+ */
 const waitingMs = 20_000
 
 /** Time until the result of a scrape is durable. */
 const underWayMs = 4_000
 /** Faults that do not affect scrapes. */
-const pagingKinds: readonly FaultKind[] = ['an Alertmanager crashes', 'Alertmanagers do not hear each other', 'the pager fails']
+const pagingKinds: readonly FaultKind[] = [
+  'an Alertmanager crashes',
+  'Alertmanagers do not hear each other',
+  'the pager fails',
+]
 
 const everything = { matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }], samplesMax: 1e9 }
 type Report = (promise: string, atMs?: number) => void
@@ -73,7 +91,8 @@ export async function judge(
   const report: Report = (promise, atMs) => void problems.push({ promise, atMs: atMs ?? null })
   for (const line of world.log)
     if (/BUG|Actor failed/.test(line)) report(`a node reports a bug: ${line.trim()}`, Number.parseFloat(line) * 1000)
-  for (const name of world.names) if (!world.nodes.some((node) => node.name === name)) report(`node ${name} does not serve`)
+  for (const name of world.names)
+    if (!world.nodes.some((node) => node.name === name)) report(`node ${name} does not serve`)
   const { nodes } = world
   if (nodes.length === 0) return problems
   judgeTable(nodes, report)
@@ -84,7 +103,9 @@ export async function judge(
   let series: readonly SeriesColumns[] = []
   for (const node of nodes) {
     try {
-      series = (await world.run(node.storage.holders.requestAll(operations.samples, { ...everything, startMs: 0, endMs }))).flat()
+      series = (
+        await world.run(node.storage.holders.requestAll(operations.samples, { ...everything, startMs: 0, endMs }))
+      ).flat()
       responses.push(printed(series))
     } catch (thrown) {
       report(`${node.name} does not answer: ${messageOf(thrown)}`)
@@ -122,7 +143,9 @@ function judgeTable(nodes: readonly HiveNode[], report: Report): void {
   const members = known.filter(({ state }) => state === 'member').length
   for (const [shard, { ready, learning }] of rows.entries()) {
     if (ready.length !== Math.min(replicas, members) || learning.length > 0)
-      report(`shard ${shard} has copies on ${ready.join() || 'no node'}, and is being copied to ${learning.join() || 'none'}`)
+      report(
+        `shard ${shard} has copies on ${ready.join() || 'no node'}, and is being copied to ${learning.join() || 'none'}`,
+      )
   }
 }
 
@@ -148,7 +171,8 @@ function judgeClients(series: readonly SeriesColumns[], workload: Workload, endM
     if (lost.length > 0)
       report(`${lost.length} of ${samples.length} samples of client ${client} were acknowledged and are lost; the first is ${lost[0]!.value}, taken at ${(lost[0]!.ackedMs / 1000).toFixed(3)}`, lost[0]!.ackedMs) // prettier-ignore
     for (const { timeMs, value } of samples) {
-      if (stored.has(timeMs) && stored.get(timeMs) !== value) report(`sample ${value} of client ${client} reads as ${stored.get(timeMs)}`)
+      if (stored.has(timeMs) && stored.get(timeMs) !== value)
+        report(`sample ${value} of client ${client} reads as ${stored.get(timeMs)}`)
       stored.delete(timeMs)
     }
     if (stored.size > 0) report(`client ${client} never wrote ${[...stored.values()].join()}`)
@@ -157,7 +181,13 @@ function judgeClients(series: readonly SeriesColumns[], workload: Workload, endM
 
 type Span = Readonly<{ wallMs: number; endMs: number }>
 
-function judgeScrapes(series: readonly SeriesColumns[], workload: Workload, plan: HivePlan, { wallMs, endMs }: Span, report: Report): void {
+function judgeScrapes(
+  series: readonly SeriesColumns[],
+  workload: Workload,
+  plan: HivePlan,
+  { wallMs, endMs }: Span,
+  report: Report,
+): void {
   const clockStepMs = plan.faults.some(({ kind }) => kind === 'clock of a node is set') ? 3_000 : 0
   // A move waits for nodes that are down, so that it may end after the other faults
   const movingMs = plan.faults.find(({ kind }) => kind === 'nodes move to other NATS servers')?.forMs ?? 0
@@ -182,17 +212,24 @@ function judgeScrapes(series: readonly SeriesColumns[], workload: Workload, plan
     const marks = ofHost('mark')
     marks?.values.forEach((value, i) => {
       const atMs = marks.times[i]!
-      const isDown = workload.isDown(host, atMs - wallMs - intervalMs) || workload.isDown(host, atMs - wallMs + intervalMs)
+      const isDown =
+        workload.isDown(host, atMs - wallMs - intervalMs) || workload.isDown(host, atMs - wallMs + intervalMs)
       if (isStale(value)) {
-        if (!isDown && plan.faults.length === 0) report(`${host} ends at ${(atMs - wallMs) / 1000}, and is there`, atMs - wallMs)
+        if (!isDown && plan.faults.length === 0)
+          report(`${host} ends at ${(atMs - wallMs) / 1000}, and is there`, atMs - wallMs)
       } else if (Math.abs(value - atMs) > intervalMs + timeoutMs + clockStepMs)
         report(`${host} gave ${value}, and it was stored for ${atMs}`, atMs - wallMs)
     })
-    // In the end, one node scrapes a host. When a host moves to another node, both nodes may scrape it once for the same slot
+    // In the end, one node scrapes a host. When a host moves to another node, both nodes may scrape it once for the
+    // same slot
     const late = workload.scrapes.get(host)!.filter(({ atMs }) => atMs > plan.healedMs + movingMs + 2 * takeoverMs)
-    const twice = late.filter(({ atMs, by }, i) => i > 0 && by !== late[i - 1]!.by && atMs - late[i - 1]!.atMs < intervalMs / 2)
+    const twice = late.filter(
+      ({ atMs, by }, i) => i > 0 && by !== late[i - 1]!.by && atMs - late[i - 1]!.atMs < intervalMs / 2,
+    )
     if (late.length === 0 || twice.length > 1)
-      report(`${host} is scraped by ${[...new Set(late.map(({ by }) => by))].join(' and ') || 'nobody'} after everything has healed`)
+      report(
+        `${host} is scraped by ${[...new Set(late.map(({ by }) => by))].join(' and ') || 'nobody'} after everything has healed`,
+      )
   }
 }
 
@@ -208,11 +245,13 @@ function scrapedUntilMs(plan: HivePlan, fromMs: number): number {
     untilMs = nextMs
     nextMs = fromMs + intervalMs + 1 + takeoverMs * disturbances({ faults }, fromMs, untilMs + underWayMs)
     for (const { kind, atMs, forMs } of faults) {
-      // One node reloads halfway through a rollout. As in Prometheus, a changed target then starts again at another offset
+      // One node reloads halfway through a rollout. As in Prometheus, a changed target then starts again at another
+      // offset
       const halfwayMs = atMs + forMs / 2
       if (kind === 'a configuration is rolled out' && halfwayMs > fromMs && halfwayMs <= untilMs) nextMs += intervalMs
       const isUnseen = apartKinds.includes(kind) || !isSomebodyThere(plan, Math.max(atMs, fromMs))
-      if (isUnseen && atMs < untilMs && atMs + forMs + takeoverMs > fromMs) nextMs = Math.max(nextMs, atMs + forMs + takeoverMs)
+      if (isUnseen && atMs < untilMs && atMs + forMs + takeoverMs > fromMs)
+        nextMs = Math.max(nextMs, atMs + forMs + takeoverMs)
     }
   }
   return untilMs
@@ -222,7 +261,9 @@ function disturbances({ faults }: Pick<HivePlan, 'faults'>, fromMs: number, toMs
   // A node that restarts may drop its work once more
   return faults.reduce(
     (sum, { atMs, forMs }) =>
-      sum + Number(atMs < toMs && atMs + takeoverMs > fromMs) + Number(atMs + forMs < toMs && atMs + forMs + takeoverMs > fromMs),
+      sum +
+      Number(atMs < toMs && atMs + takeoverMs > fromMs) +
+      Number(atMs + forMs < toMs && atMs + forMs + takeoverMs > fromMs),
     0,
   )
 }
@@ -245,15 +286,25 @@ function isSomebodyThere({ faults, nodes = nodeNames }: HivePlan, atMs: number):
  * Separate Alertmanagers end an alert that nobody sends again.
  * No hive prevents this while each of its nodes is down, or is alone and cannot know that the others are.
  */
-export function isExcused({ faults, nodes = nodeNames, isEmbedded = false }: HivePlan, { isFalseEnd, atMs: endMs }: Broken): boolean {
+export function isExcused(
+  { faults, nodes = nodeNames, isEmbedded = false }: HivePlan,
+  { isFalseEnd, atMs: endMs }: Broken,
+): boolean {
   const isUnattended = (atMs: number): boolean => {
-    const now = faults.filter(({ kind, atMs: fromMs, forMs }) => fromMs <= atMs && (fromMs + forMs > atMs || kind === 'a node is drained'))
+    const now = faults.filter(
+      ({ kind, atMs: fromMs, forMs }) => fromMs <= atMs && (fromMs + forMs > atMs || kind === 'a node is drained'),
+    )
     const has = (name: string, kinds: readonly FaultKind[]): boolean =>
-      now.some(({ kind, who, other }) => kinds.includes(kind) && (who === name || (pairKinds.includes(kind) && other === name)))
+      now.some(
+        ({ kind, who, other }) =>
+          kinds.includes(kind) && (who === name || (pairKinds.includes(kind) && other === name)),
+      )
     const running = nodes.filter((name) => !has(name, downKinds))
     const working = running.filter((name) => !has(name, ['a node is drained']))
-    const hasNoServer = (name: string): boolean => now.some(({ kind }) => serverlessKinds.includes(kind)) || has(name, partitionKinds)
-    const isAlone = (name: string): boolean => has(name, aloneKinds) || running.every((one) => one === name || has(one, aloneKinds))
+    const hasNoServer = (name: string): boolean =>
+      now.some(({ kind }) => serverlessKinds.includes(kind)) || has(name, partitionKinds)
+    const isAlone = (name: string): boolean =>
+      has(name, aloneKinds) || running.every((one) => one === name || has(one, aloneKinds))
     return running.length < nodes.length && working.every((name) => hasNoServer(name) && isAlone(name))
   }
   const seconds = Array.from({ length: (validMs + evaluationMs) / 1000 }, (_, i) => endMs! - i * 1000)
@@ -261,8 +312,8 @@ export function isExcused({ faults, nodes = nodeNames, isEmbedded = false }: Hiv
 }
 
 /**
- * Whether several nodes are down or cannot hear or reach each other. Then nobody may notice a missing node, or its substitute may lack a
- * shard and evaluate too late.
+ * Whether several nodes are down or cannot hear or reach each other. Then nobody may notice a missing node, or its
+ * substitute may lack a shard and evaluate too late.
  */
 function isTornApart({ faults }: HivePlan, atMs: number): boolean {
   const now = faults.filter(({ atMs: fromMs, forMs }) => fromMs < atMs + takeoverMs && fromMs + forMs > atMs)
@@ -273,8 +324,9 @@ function isTornApart({ faults }: HivePlan, atMs: number): boolean {
 }
 
 /**
- * Checks that each rule was evaluated for every slot, except for slots at which no node was there or some rule failed, and slots near a
- * logged failure of the same rule: if a group moves while it waits for samples, the next node may not learn of the waiting slots.
+ * Checks that each rule was evaluated for every slot, except for slots at which no node was there or some rule failed,
+ * and slots near a logged failure of the same rule: if a group moves while it waits for samples, the next node may not
+ * learn of the waiting slots.
  */
 function judgeRules(
   series: readonly SeriesColumns[],
@@ -291,9 +343,12 @@ function judgeRules(
     const found = series.find((one) => nameOf(one) === name)
     const times = [...(found?.times ?? [])].filter((timeMs) => timeMs > wallMs + startMs)
     const last = times.at(-1) ?? 0
-    if (last < endMs - evaluationMs) report(`rule ${name} was evaluated last at ${(last - wallMs) / 1000}`, last - wallMs)
+    if (last < endMs - evaluationMs)
+      report(`rule ${name} was evaluated last at ${(last - wallMs) / 1000}`, last - wallMs)
     const isFailedNear = (slotMs: number): boolean =>
-      failures.some(({ rule, timeMs }) => Math.abs(timeMs - wallMs - slotMs) < (rule === name ? waitingMs : 0) + evaluationMs / 2)
+      failures.some(
+        ({ rule, timeMs }) => Math.abs(timeMs - wallMs - slotMs) < (rule === name ? waitingMs : 0) + evaluationMs / 2,
+      )
     const missing: number[] = []
     for (let i = 1; i < times.length; i++)
       for (let slotMs = times[i - 1]! + evaluationMs - wallMs; slotMs < times[i]! - wallMs; slotMs += evaluationMs) {
@@ -309,7 +364,10 @@ function judgeRules(
   }
 }
 
-/** Checks that a rule does not go back to an earlier version. It may if a fault moves it to a node that has not reloaded yet. */
+/**
+ * Checks that a rule does not go back to an earlier version. It may if a fault moves it to a node that has not reloaded
+ * yet.
+ */
 function judgeVersions(series: readonly SeriesColumns[], { faults }: HivePlan, wallMs: number, report: Report): void {
   if (faults.some(({ kind }) => kind !== 'a configuration is rolled out' && !pagingKinds.includes(kind))) return
   const { times, values } = series.find((one) => nameOf(one) === versionSeries) ?? { times: [], values: [] }
@@ -319,16 +377,27 @@ function judgeVersions(series: readonly SeriesColumns[], { faults }: HivePlan, w
   if (rollouts === 1 && values.at(-1) !== 1) report(`version ${values.at(-1)} of a rule runs after the rollout`)
 }
 
-/** Checks that, whatever has delayed it, the end of an alert is reported at the latest when the Alertmanagers time out the alert. */
-async function judgeLateEnds(world: HiveWorld, { calls }: Workload, { outages, endMs }: HivePlan, report: Report): Promise<void> {
+/**
+ * Checks that, whatever has delayed it, the end of an alert is reported at the latest when the Alertmanagers time out
+ * the alert.
+ */
+async function judgeLateEnds(
+  world: HiveWorld,
+  { calls }: Workload,
+  { outages, endMs }: HivePlan,
+  report: Report,
+): Promise<void> {
   const untold = (): Outage[] =>
     outages.filter(
-      ({ host, toMs }) => toMs <= endMs && calls.findLast(({ instance, isSure }) => isSure && instance === host)?.status === 'firing',
+      ({ host, toMs }) =>
+        toMs <= endMs && calls.findLast(({ instance, isSure }) => isSure && instance === host)?.status === 'firing',
     )
   if (untold().length === 0) return
   await world.clock.advance(validMs + 2 * evaluationMs)
   for (const { host, toMs } of untold())
-    report(`${host} is back since ${toMs / 1000}, and the pager was not notified of it until ${world.clock.monotonicMs() / 1000}`)
+    report(
+      `${host} is back since ${toMs / 1000}, and the pager was not notified of it until ${world.clock.monotonicMs() / 1000}`,
+    )
 }
 
 /** Checks that people are notified of lasting alerts and of their end; soon, and once, if no fault prevents this. */
@@ -337,7 +406,8 @@ function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
   for (const { host, fromMs, toMs } of outages) {
     const own = calls.filter(({ instance }) => instance === host)
     const last = own.filter(({ isSure }) => isSure).at(-1)?.status ?? 'nothing'
-    if (toMs > endMs && last !== 'firing') report(`${host} is down since ${fromMs / 1000}, and the last notification was: ${last}`, fromMs)
+    if (toMs > endMs && last !== 'firing')
+      report(`${host} is down since ${fromMs / 1000}, and the last notification was: ${last}`, fromMs)
     // If another node takes over the rule at this moment, Alertmanagers wait until the last report has expired
     const isLate =
       (toMs + validMs + takeoverMs > endMs && disturbances(plan, toMs - takeoverMs, toMs + takeoverMs) > 0) ||
@@ -353,7 +423,8 @@ function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
       report(`${host} is back since ${toMs / 1000}, and the last notification was: ${last}`)
     // While NATS is down, alerts work, so this is not in the way
     const inTheWay = faults.filter(
-      ({ kind, atMs, forMs }) => kind !== 'NATS is away' && atMs < fromMs + notifiedMs && atMs + forMs + takeoverMs > fromMs,
+      ({ kind, atMs, forMs }) =>
+        kind !== 'NATS is away' && atMs < fromMs + notifiedMs && atMs + forMs + takeoverMs > fromMs,
     )
     const firstMs = own.find(({ status }) => status === 'firing')?.atMs ?? Infinity
     if (inTheWay.length === 0 && toMs > fromMs + notifiedMs && firstMs > fromMs + notifiedMs)
@@ -364,13 +435,14 @@ function judgePages({ calls }: Workload, plan: HivePlan, report: Report): void {
     if (!faults.every(({ kind }) => maintenanceKinds.includes(kind))) continue
     const statuses = own.map(({ status }) => status).join()
     const wanted = toMs > endMs ? 'firing' : 'firing,resolved'
-    if (statuses !== wanted) report(`the pager was notified of ${host}: ${statuses || 'nothing'}; it should have been ${wanted}`)
+    if (statuses !== wanted)
+      report(`the pager was notified of ${host}: ${statuses || 'nothing'}; it should have been ${wanted}`)
   }
 }
 
 /**
- * Checks that all stored samples were sent once. While two hives send the same series, the receiver rejects those that come second, so only
- * samples after `fromMs` count.
+ * Checks that all stored samples were sent once. While two hives send the same series, the receiver rejects those that
+ * come second, so only samples after `fromMs` count.
  */
 function judgeReceiver(
   series: readonly SeriesColumns[],
@@ -386,28 +458,42 @@ function judgeReceiver(
     const missing = [...times].filter((timeMs) => timeMs > fromMs && known?.has(timeMs) !== true)
     if (missing.length === 0) continue
     isLacking = true
-    report(`the receiver lacks ${missing.length} of ${times.length} samples of ${labels.join()}, the first of ${(missing[0]! - wallMs) / 1000}`, missing[0]! - wallMs) // prettier-ignore
+    report(
+      `the receiver lacks ${missing.length} of ${times.length} samples of ${labels.join()}, the first of ${(missing[0]! - wallMs) / 1000}`,
+      missing[0]! - wallMs,
+    )
   }
   // If a request was refused, its parts may have been sent later
   if (isLacking) for (const request of mixed) report(`the receiver refused: ${request}`)
 }
 
 /** Checks that all replicas of a shard are the same, including those that do not answer queries. */
-async function judgeReplicas(world: HiveWorld, nodes: readonly HiveNode[], endMs: number, report: Report): Promise<void> {
+async function judgeReplicas(
+  world: HiveWorld,
+  nodes: readonly HiveNode[],
+  endMs: number,
+  report: Report,
+): Promise<void> {
   for (const [shard, { ready }] of nodes[0]!.membership.table.rows.entries()) {
     const held: string[] = []
     for (const { name, membership, storage } of nodes) {
       if (!ready.includes(membership.number)) continue
-      const responses = await world.run(storage.workers.requestAbout([shard], operations.samples, { ...everything, startMs: 0, endMs }))
+      const responses = await world.run(
+        storage.workers.requestAbout([shard], operations.samples, { ...everything, startMs: 0, endMs }),
+      )
       held.push(printed(responses.flat()))
-      if (held.at(-1) !== held[0]) report(`the copy of shard ${shard} on ${name} differs: ${firstDifference(held[0]!, held.at(-1)!)}`)
+      if (held.at(-1) !== held[0])
+        report(`the copy of shard ${shard} on ${name} differs: ${firstDifference(held[0]!, held.at(-1)!)}`)
     }
   }
 }
 
 function printed(series: readonly SeriesColumns[]): string {
   return series
-    .map((one) => `${one.labels.join()} ${Array.from(one.times, (timeMs, i) => `${timeMs}=${printedValue(one, i)}`).join()}`)
+    .map(
+      (one) =>
+        `${one.labels.join()} ${Array.from(one.times, (timeMs, i) => `${timeMs}=${printedValue(one, i)}`).join()}`,
+    )
     .sort()
     .join('\n')
 }

@@ -48,7 +48,8 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
   const rng = seededRng(plan.seed + 0x5eed)
   const world = new HiveWorld(rng.fork(), { ...plan, ...(mistake !== undefined && { mistake }) })
   calm(world)
-  for (const fault of plan.faults) world.log.push(`${(fault.atMs / 1000).toFixed(3).padStart(9)} planned: ${printFault(fault)}`)
+  for (const fault of plan.faults)
+    world.log.push(`${(fault.atMs / 1000).toFixed(3).padStart(9)} planned: ${printFault(fault)}`)
   const { nodes = nodeNames, work = 'alerts', expectations } = plan
   const readsAll = plan.snapshotEveryMs !== undefined || expectations !== undefined
   const workload = new Workload(
@@ -73,7 +74,8 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
       alertmanagers.forEach((host, i) => world.clock.after(i * 100, () => world.startAlertmanager(host)))
     scheduleFaults(world, plan.faults)
     for (const { kind, who, atMs, forMs } of plan.faults)
-      if (kind.includes('cut off') || (expectations !== undefined && absenceKinds.includes(kind))) workload.watch(who, atMs, atMs + forMs)
+      if (kind.includes('cut off') || (expectations !== undefined && absenceKinds.includes(kind)))
+        workload.watch(who, atMs, atMs + forMs)
     const unmet = scheduleExpectations(world, workload, expectations ?? [])
     const shared = work === 'writes' ? [] : watchOwners(world, plan)
     const ofSurvivors = watchSurvivors(world, workload, given)
@@ -84,8 +86,12 @@ export async function liveHive(given: HivePlan, mistake?: Mistake): Promise<Hive
     bulk?.stop()
     appendAll(broken, shared)
     appendAll(broken, ofSurvivors)
-    for (const [{ statement, atMs }, problem] of unmet) broken.push({ promise: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })
-    appendAll(broken, [...workload.broken.filter((one) => !isExcused(plan, one)), ...(await judge(world, workload, plan, receiver, bulk))])
+    for (const [{ statement, atMs }, problem] of unmet)
+      broken.push({ promise: `${statement}, at ${atMs / 1000}: ${problem}`, atMs })
+    appendAll(broken, [
+      ...workload.broken.filter((one) => !isExcused(plan, one)),
+      ...(await judge(world, workload, plan, receiver, bulk)),
+    ])
     await bulk?.checkAfterRestarts()
   } catch (thrown) {
     broken.push({

@@ -1,5 +1,5 @@
-// A hive in one process and in virtual time: whole nodes and Alertmanagers with simulated NATS servers, networks and disks, all from one
-// seed. It runs the code of the server, and only the ports are simulated.
+// A hive in one process and in virtual time: whole nodes and Alertmanagers with simulated NATS servers, networks and
+// disks, all from one seed. It runs the code of the server, and only the ports are simulated.
 //
 //   exporters ──scrape──▶ nodes a, b, c, … ◀──▶ NATS          nodes ──alerts──▶ Alertmanagers ◀─gossip─▶          Alertmanagers ──▶ pager
 import type { HistoryQueries } from '../history/service/querying.ts'
@@ -91,7 +91,10 @@ export type HiveWorldOptions = Readonly<{
   countersNear?: number
   /** Replaces settings of the small storage. */
   storage?: Partial<
-    Pick<WorldOptions, 'samplesPerChunk' | 'startTimes' | 'workers' | 'exemplarsMax' | 'blocks' | 'outOfOrderTimeWindowMs'> &
+    Pick<
+      WorldOptions,
+      'samplesPerChunk' | 'startTimes' | 'workers' | 'exemplarsMax' | 'blocks' | 'outOfOrderTimeWindowMs'
+    > &
       Pick<StorageOptions, 'memory' | 'headResidentBytes' | 'headSegmentBytes'>
   >
   /** Opens the history of a node, where the hive has a bucket. */
@@ -119,7 +122,9 @@ type MachinePorts = Pick<RolePorts, 'disk' | 'clock' | 'random' | 'logger' | 'ht
 
 function keepMaintained(storage: Storage, { clock, logger }: MachinePorts): void {
   const maintain = (): void => {
-    void storage.maintain().catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'a periodic task failed'))
+    void storage
+      .maintain()
+      .catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'a periodic task failed'))
     clock.after(maintainEveryMs, maintain)
   }
   clock.after(maintainEveryMs, maintain)
@@ -150,7 +155,10 @@ export class HiveWorld {
   /** Samples that are older than others by more than this are refused. */
   readonly oldestMs: number
   readonly #mistake: Mistake
-  /** Nodes whose clone is running. They are not crashed or restarted meanwhile, because the disk of one of the two is discarded. */
+  /**
+   * Nodes whose clone is running. They are not crashed or restarted meanwhile, because the disk of one of the two is
+   * discarded.
+   */
   readonly #cloned = new Set<string>()
   /** The identity of the hive that the first node has founded. */
   #hive: string | undefined
@@ -225,7 +233,9 @@ export class HiveWorld {
   /** Starts a node on this machine, and keeps it running. */
   startNode(name: string): void {
     if (this.#cloned.has(name)) return
-    this.#start(this.#nodes, name, (place) => (this.#options.isLone === true ? this.#openLoneServer(place) : this.#openNode(place)))
+    this.#start(this.#nodes, name, (place) =>
+      this.#options.isLone === true ? this.#openLoneServer(place) : this.#openNode(place),
+    )
   }
   startAlertmanager(host: string): void {
     this.#start(this.#alertmanagers, host, (place) => this.#serveAlertmanager(place))
@@ -256,7 +266,10 @@ export class HiveWorld {
       .then(() => running.alertmanager?.close())
       .then(() => running.incidents.close())
       .then(() => running.storage.close())
-    const isOver = await Promise.race([ending.then(() => true).catch(() => false), this.clock.sleep(endMsMax).then(() => false)])
+    const isOver = await Promise.race([
+      ending.then(() => true).catch(() => false),
+      this.clock.sleep(endMsMax).then(() => false),
+    ])
     // It may have crashed and restarted meanwhile
     if (place!.machine !== machine || machine.isDead) return false
     running.membership?.stop()
@@ -278,7 +291,10 @@ export class HiveWorld {
     if (node === null) return
     this.say(`---- ${name} loads version ${version}`)
     this.machine(name)!.pass(
-      () => void node.roles.apply(this.#configuration(version).loaded).then(() => node.membership?.configure(`version ${version}`)),
+      () =>
+        void node.roles
+          .apply(this.#configuration(version).loaded)
+          .then(() => node.membership?.configure(`version ${version}`)),
     )
   }
 
@@ -299,8 +315,8 @@ export class HiveWorld {
   }
 
   /**
-   * Suspends a node, and starts a clone on a copy of its disk. The returned function resumes the original. When that has exited, the clone
-   * moves to its machine.
+   * Suspends a node, and starts a clone on a copy of its disk. The returned function resumes the original. When that
+   * has exited, the clone moves to its machine.
    */
   cloneNode(name: string): () => void {
     const original = this.#nodes.get(name)
@@ -326,7 +342,14 @@ export class HiveWorld {
   #copyDisk(from: Place<unknown>, name: string): void {
     const whole = from.whole.copy(this.#rng.fork())
     whole.setFree(2 ** 40)
-    this.#nodes.set(name, { name, whole, machine: new Machine(this.clock, whole), running: null, end: () => {}, isWanted: false })
+    this.#nodes.set(name, {
+      name,
+      whole,
+      machine: new Machine(this.clock, whole),
+      running: null,
+      end: () => {},
+      isWanted: false,
+    })
   }
 
   /** Ends all programs. */
@@ -349,7 +372,8 @@ export class HiveWorld {
     const whole = place?.whole ?? simulatedDisk(this.#rng.fork())
     const { skewMs, syncMs, distanceMs } = place?.machine ?? { skewMs: 0, syncMs: 0, distanceMs: 0 }
     const machine = Object.assign(new Machine(this.clock, whole), { skewMs, syncMs, distanceMs })
-    if (place === undefined) places.set(name, (place = { name, whole, machine, running: null, end: () => {}, isWanted: true }))
+    if (place === undefined)
+      places.set(name, (place = { name, whole, machine, running: null, end: () => {}, isWanted: true }))
     else Object.assign(place, { machine, isWanted: true })
     const begun = place
     open(begun).then(
@@ -374,7 +398,13 @@ export class HiveWorld {
       (level: string) =>
       (fields: Readonly<Record<string, unknown>>, message: string): void =>
         void (machine.isDead || this.say(`${name} ${level} ${message} ${JSON.stringify(fields)}`))
-    const logger: Logger = { debug: () => {}, info: say('info'), warn: say('warn'), error: say('error'), child: () => logger }
+    const logger: Logger = {
+      debug: () => {},
+      info: say('info'),
+      warn: say('warn'),
+      error: say('error'),
+      child: () => logger,
+    }
     return logger
   }
 
@@ -410,14 +440,26 @@ export class HiveWorld {
     this.#hive ??= membership.table.hive
     const wired = { ...wire(connection.streamsOf(scopeOf(membership.table))), bus: membership.bus }
     const deps = { ...wired, ...ports }
-    const member = new MemberStorage({ ...deps, ...oldOffsets(this.#options.countersNear), membership, dataDirectory: '/data' })
+    const member = new MemberStorage({
+      ...deps,
+      ...oldOffsets(this.#options.countersNear),
+      membership,
+      dataDirectory: '/data',
+    })
     unserve = this.network.serve(name, ({ headers, body }) => {
       const closed = new Cancel()
-      const respond = () => member.respond(headers[peerSecretHeader] ?? '', body!, closed).finally(() => closed.cancel())
+      const respond = () =>
+        member.respond(headers[peerSecretHeader] ?? '', body!, closed).finally(() => closed.cancel())
       return machine.exchange(() => new Promise((resolve) => machine.pass(() => resolve(respond()))))
     })
-    const incidents = new Incidents(this.#configuration(this.newestVersion).settings, { ...ports, hive: member.incidentGossip })
-    const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, { hive: member.gossip, incidents: incidents.recorder })
+    const incidents = new Incidents(this.#configuration(this.newestVersion).settings, {
+      ...ports,
+      hive: member.incidentGossip,
+    })
+    const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, {
+      hive: member.gossip,
+      incidents: incidents.recorder,
+    })
     const storage = await this.#openStorage(ports, member)
     incidents.open()
     const history = await openHistory?.({ machine, logger, storage, member, membership, bus: wired.bus })
@@ -451,7 +493,10 @@ export class HiveWorld {
   async #openLoneServer({ name, machine }: Place<unknown>): Promise<LoneServer> {
     const ports = this.#machinePorts(name, machine)
     const incidents = new Incidents(this.#configuration(this.newestVersion).settings, { ...ports, hive: null })
-    const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, { hive: null, incidents: incidents.recorder })
+    const alertmanager = await this.#openEmbeddedAlertmanager(name, machine, {
+      hive: null,
+      incidents: incidents.recorder,
+    })
     const storage = await this.#openStorage(ports, null)
     incidents.open()
     const version = this.#versions.get(name) ?? this.newestVersion
@@ -481,7 +526,10 @@ export class HiveWorld {
     }
   }
 
-  #otherPorts(name: string, alertmanager: OpenAlertmanager | null): Omit<RolePorts, keyof MachinePorts | 'hive' | 'hostname'> {
+  #otherPorts(
+    name: string,
+    alertmanager: OpenAlertmanager | null,
+  ): Omit<RolePorts, keyof MachinePorts | 'hive' | 'hostname'> {
     return {
       metrics: new MetricsRegistry(),
       resolver: { resolve: async () => [] },
@@ -517,7 +565,8 @@ export class HiveWorld {
         compute: simulatedCompute(1, quickCopy),
         logger,
         ...(member !== null && { hive: member }),
-        workerProgram: (port, setup) => startWorker(port, setup as Parameters<typeof startWorker>[1], { disk, clock, random }),
+        workerProgram: (port, setup) =>
+          startWorker(port, setup as Parameters<typeof startWorker>[1], { disk, clock, random }),
       },
     )
     return this.#mistake.storage(storage, clock)
@@ -534,9 +583,16 @@ export class HiveWorld {
     return opened
   }
 
-  #openAlertmanager(name: string, machine: Machine, embedded?: AlertmanagerPorts['embedded']): Promise<OpenAlertmanager> {
+  #openAlertmanager(
+    name: string,
+    machine: Machine,
+    embedded?: AlertmanagerPorts['embedded'],
+  ): Promise<OpenAlertmanager> {
     const { clock, disk } = machine
-    const { settings, config } = (this.#options.alertmanagerConfiguration ?? alertmanagerConfiguration)(name, embedded !== undefined)
+    const { settings, config } = (this.#options.alertmanagerConfiguration ?? alertmanagerConfiguration)(
+      name,
+      embedded !== undefined,
+    )
     return openAlertmanager(settings, config, {
       clock,
       disk,
@@ -546,7 +602,9 @@ export class HiveWorld {
       metrics: new MetricsRegistry(),
       embedded,
       ...(embedded?.hive &&
-        this.#options.alertmanagerConfiguration === undefined && { tenancy: () => ({ label: team.label, separatesGroups: true }) }),
+        this.#options.alertmanagerConfiguration === undefined && {
+          tenancy: () => ({ label: team.label, separatesGroups: true }),
+        }),
       receivers: {
         destinations: new Destinations([team.destination]),
         http: machine.http(this.network.http(name)),
@@ -566,7 +624,9 @@ export class HiveWorld {
     const opened = await this.#openAlertmanager(name, machine)
     place.end = this.network.serve(`${name}:9093`, async ({ body }) => {
       await machine.arrive(Promise.resolve())
-      const problems = await opened.alertmanager.postInSlices(await readAlerts(JSON.parse(utf8Text(body!)), machine.clock))
+      const problems = await opened.alertmanager.postInSlices(
+        await readAlerts(JSON.parse(utf8Text(body!)), machine.clock),
+      )
       return { status: problems.length > 0 ? 400 : 200 }
     })
     this.say(`${name} serves`)

@@ -1,4 +1,5 @@
-// Faults of whole machines, as the faults of the programs on them. Those who have two or three machines install a hive like this:
+// Faults of whole machines, as the faults of the programs on them. Those who have two or three machines install a hive
+// like this:
 //
 //   two machines     a: node, Alertmanager, NATS     b: node, Alertmanager
 //   three machines   a: node, Alertmanager, NATS     b: node, Alertmanager, NATS     c: node, NATS
@@ -35,7 +36,9 @@ function ofNats({ nodes = nodeNames, shards }: HivePlan, fault: Fault, earlier: 
   if (servers.length === 1) return fault.kind === 'a machine dies' ? [{ ...fault, kind: 'NATS is away' }] : []
 
   const forMs = electionMs(fault.degree)
-  const ledShards = Array.from({ length: shards }, (_, shard) => shard).filter((shard) => shard % servers.length === server)
+  const ledShards = Array.from({ length: shards }, (_, shard) => shard).filter(
+    (shard) => shard % servers.length === server,
+  )
   const faults = ledShards.map((shard): Fault => ({ ...fault, kind: 'a stream has no leader', shard, forMs }))
   if (server === 0) faults.push({ ...fault, kind: 'the table has no leader', forMs })
 
@@ -50,11 +53,17 @@ function ofNats({ nodes = nodeNames, shards }: HivePlan, fault: Fault, earlier: 
 function ofAlertmanagers({ nodes = nodeNames, work = 'alerts', isEmbedded = false }: HivePlan, fault: Fault): Fault[] {
   if (work !== 'alerts' || isEmbedded) return []
   const own = alertmanagers[nodes.indexOf(fault.who)]
-  if (fault.kind === 'a machine dies') return own === undefined ? [] : [{ ...fault, kind: 'an Alertmanager crashes', who: own }]
+  if (fault.kind === 'a machine dies')
+    return own === undefined ? [] : [{ ...fault, kind: 'an Alertmanager crashes', who: own }]
 
   const faults = nodes.flatMap((who) => {
     const acrossTheCut = alertmanagers.filter((host) => (host === own) !== (who === fault.who))
-    return acrossTheCut.map((host): Fault => ({ ...fault, kind: 'node does not reach another', who, other: `${host}:9093` }))
+    return acrossTheCut.map((host): Fault => ({
+      ...fault,
+      kind: 'node does not reach another',
+      who,
+      other: `${host}:9093`,
+    }))
   })
   const [who, other] = alertmanagers
   if (own !== undefined) faults.push({ ...fault, kind: 'Alertmanagers do not hear each other', who, other, degree: 0 })

@@ -1,4 +1,5 @@
-// A machine of a simulated hive, with its clock, disk and network. It can stand still, be slow, have a wrong clock, and crash.
+// A machine of a simulated hive, with its clock, disk and network. It can stand still, be slow, have a wrong clock, and
+// crash.
 import type { BusReply } from '../../cluster/ports.ts'
 import type { SimulatedConnection } from '../../cluster/simulated/nats.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -123,7 +124,11 @@ export class Machine {
         publish: (subject, message) =>
           this.distanceMs === 0 ? bus.publish(subject, message) : this.#travel(() => bus.publish(subject, message)),
         subscribe: (subject, handler, queue) =>
-          bus.subscribe(subject, (message, reply) => this.#travel(() => handler(message, this.#replyFromHere(reply))), queue),
+          bus.subscribe(
+            subject,
+            (message, reply) => this.#travel(() => handler(message, this.#replyFromHere(reply))),
+            queue,
+          ),
         request: (subject, message, deadlineMs) => this.exchange(() => bus.request(subject, message, deadlineMs)),
         stream: (subject, message, deadlineMs) => bus.stream(subject, message, deadlineMs),
       },

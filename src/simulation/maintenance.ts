@@ -1,21 +1,33 @@
 // What operators do to a healthy hive, one node after the other: they roll out a configuration, and replace machines.
 import type { HiveWorld } from './hive-world.ts'
 
-/** `who` loads the next version of the configuration now, and `other` halfway. The returned function makes the rest load it. */
-export function rollOut(world: HiveWorld, { who, other, forMs }: Readonly<{ who: string; other: string; forMs: number }>): () => void {
+/**
+ * `who` loads the next version of the configuration now, and `other` halfway. The returned function makes the rest load
+ * it.
+ */
+export function rollOut(
+  world: HiveWorld,
+  { who, other, forMs }: Readonly<{ who: string; other: string; forMs: number }>,
+): () => void {
   const version = ++world.newestVersion
   world.reload(who, version)
   world.clock.after(forMs / 2, () => world.reload(other, version))
   return () => world.names.forEach((name) => world.reload(name, version))
 }
 
-/** Drains each node in turn, and starts it again with an empty disk. The returned function lets the current replacement be the last. */
+/**
+ * Drains each node in turn, and starts it again with an empty disk. The returned function lets the current replacement
+ * be the last.
+ */
 export function replaceNodes(world: HiveWorld): () => void {
   let isOver = false
   const replace = async (name: string): Promise<void> => {
     const node = world.node(name)
     // The last member cannot leave
-    if (node === null || !node.membership.table.nodes.some(({ number, state }) => state === 'member' && number !== node.membership.number))
+    if (
+      node === null ||
+      !node.membership.table.nodes.some(({ number, state }) => state === 'member' && number !== node.membership.number)
+    )
       return
     await node.membership.leave()
     await world.restartNode(name, () => {}, true)

@@ -33,7 +33,10 @@ export const honest: Mistake = {
 const oneOf = 60
 
 function overLog(change: (log: Connection['log'], node: string) => Partial<Connection['log']>): Mistake {
-  return { ...honest, connection: (connection, node) => ({ ...connection, log: { ...connection.log, ...change(connection.log, node) } }) }
+  return {
+    ...honest,
+    connection: (connection, node) => ({ ...connection, log: { ...connection.log, ...change(connection.log, node) } }),
+  }
 }
 
 function unsynced(file: DiskFile): DiskFile {
@@ -66,7 +69,8 @@ export const mistakes = {
           shard,
           from,
           // A repeated sequence number makes the shard drop the record
-          (record) => handler(node === 'b' && ++records % oneOf === 0 ? { ...record, sequence: record.sequence - 1 } : record),
+          (record) =>
+            handler(node === 'b' && ++records % oneOf === 0 ? { ...record, sequence: record.sequence - 1 } : record),
           failed,
         ),
     }
@@ -139,7 +143,19 @@ export const mistakes = {
     storage: (storage, clock) => {
       const { appender } = storage
       const append = appender.append.bind(appender)
-      const nothing = { appended: 0, outOfOrder: 0, duplicate: 0, outOfBounds: 0, tooOld: 0, overLimit: 0, firstOverLimit: null, histogramsRefused: 0, exemplarsOutOfOrder: 0, pending: true, firstError: '' } // prettier-ignore
+      const nothing = {
+        appended: 0,
+        outOfOrder: 0,
+        duplicate: 0,
+        outOfBounds: 0,
+        tooOld: 0,
+        overLimit: 0,
+        firstOverLimit: null,
+        histogramsRefused: 0,
+        exemplarsOutOfOrder: 0,
+        pending: true,
+        firstError: '',
+      }
       appender.append = (batch) =>
         batch.timeMs < clock.nowMs() - 9_000 ? Promise.resolve({ ...nothing, appended: batch.length }) : append(batch)
       return storage

@@ -14,8 +14,13 @@ export function oldSequences(near: number | undefined): Readonly<{ sequenceFrom?
   return near === undefined ? {} : { sequenceFrom: near - recordsBefore }
 }
 
-/** For the offsets in logs that follow a loss or a split. Chance picks the range, so that two nodes still begin different logs. */
+/**
+ * For the offsets in logs that follow a loss or a split. Chance picks the range, so that two nodes still begin
+ * different logs.
+ */
 export function oldOffsets(near: number | undefined): Readonly<{ nextLog?: typeof nextLog }> {
   if (near === undefined) return {}
-  return { nextLog: (offset, chance) => nextLog(offset, 0) + Math.floor(chance * 4096) * offsetsPerLog + near - recordsBefore }
+  return {
+    nextLog: (offset, chance) => nextLog(offset, 0) + Math.floor(chance * 4096) * offsetsPerLog + near - recordsBefore,
+  }
 }

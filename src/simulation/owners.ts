@@ -1,4 +1,5 @@
-// Checks every second that no two nodes list the same rule group on their page Rules, as long as all running nodes hear each other.
+// Checks every second that no two nodes list the same rule group on their page Rules, as long as all running nodes hear
+// each other.
 import { channels } from '../../protocols/bus/control.ts'
 import type { FaultKind } from './faults.ts'
 import type { HiveWorld } from './hive-world.ts'
@@ -29,7 +30,8 @@ export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): read
       (await roles.control.request(channels.ruleGroups, null)).map((group) => ({ group: group.name, node: name })),
     )
     for (const [group, owners] of Map.groupBy((await Promise.all(lists)).flat(), (one) => one.group))
-      if (owners.length > 1) broken.push({ promise: `group ${group} runs on ${owners.map(({ node }) => node).join(' and ')}`, atMs })
+      if (owners.length > 1)
+        broken.push({ promise: `group ${group} runs on ${owners.map(({ node }) => node).join(' and ')}`, atMs })
   }
   // A move to other servers lasts until the last node has restarted
   const isDisturbed = (atMs: number): boolean =>
@@ -40,6 +42,7 @@ export function watchOwners(world: HiveWorld, { faults, endMs }: HivePlan): read
         (kind === 'nodes move to other NATS servers' || atMs < fromMs + forMs + agreedMs),
     )
   // Off the full second, at which heartbeats are sent
-  for (let atMs = firstFaultMs + 500; atMs < endMs; atMs += 1_000) if (!isDisturbed(atMs)) world.clock.after(atMs, () => void check(atMs))
+  for (let atMs = firstFaultMs + 500; atMs < endMs; atMs += 1_000)
+    if (!isDisturbed(atMs)) world.clock.after(atMs, () => void check(atMs))
   return broken
 }

@@ -3,7 +3,16 @@ import { seededRng } from '../base/rng.ts'
 import type { Sizes } from './bulk-client.ts'
 import { hosts, type Work } from './configuration.ts'
 import type { Expectation } from './expectations.ts'
-import { aboutAlertmanagers, absenceKinds, drawFaults, fencingKinds, laterKinds, nodeNames, slowKinds, type Fault } from './faults.ts'
+import {
+  aboutAlertmanagers,
+  absenceKinds,
+  drawFaults,
+  fencingKinds,
+  laterKinds,
+  nodeNames,
+  slowKinds,
+  type Fault,
+} from './faults.ts'
 import { countersOf } from './old-counters.ts'
 import type { Outage } from './workload.ts'
 
@@ -38,7 +47,9 @@ export type HivePlan = Readonly<{
 export const firstFaultMs = 15_000
 const faultsForMs = 50_000
 const quietMs = 40_000
-/** How long the run continues without faults, so that the Alertmanagers can time out alerts whose end was not reported. */
+/**
+ * How long the run continues without faults, so that the Alertmanagers can time out alerts whose end was not reported.
+ */
 const longQuietMs = 100_000
 const laterSeed = 0x1a7e * 2 ** 32
 const fencingSeed = 0xfe9c * 2 ** 32
@@ -95,7 +106,10 @@ export function withSlowPart(plan: HivePlan): HivePlan {
   return { ...plan, faults: [...faults, { ...drawn, forMs: healedMs - drawn.atMs }].sort((a, b) => a.atMs - b.atMs) }
 }
 
-/** Adds a split. It usually begins just before another fault, because it takes only seconds and waits while a node is down. */
+/**
+ * Adds a split. It usually begins just before another fault, because it takes only seconds and waits while a node is
+ * down.
+ */
 export function withSplit(plan: HivePlan): HivePlan {
   const { seed, shards, faults, healedMs, endMs } = plan
   const rng = seededRng(seed + splitSeed).fork()
@@ -109,7 +123,10 @@ export function withSplit(plan: HivePlan): HivePlan {
   }
 }
 
-/** Adds a rollout amid the faults to some plans. To a few, it adds more replacements than a hive may have nodes, after their end. */
+/**
+ * Adds a rollout amid the faults to some plans. To a few, it adds more replacements than a hive may have nodes, after
+ * their end.
+ */
 function withMaintenance(plan: HivePlan): HivePlan {
   const { seed, shards, healedMs, endMs } = plan
   const rng = seededRng(seed + maintenanceSeed)
@@ -155,7 +172,8 @@ export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
   ]
   const fencing = seededRng(seed + fencingSeed)
   // A clone or a second hive on other servers would never meet the original.
-  const isFencing = fencing.chance(fencingShare) && !faults.some(({ kind }) => kind === 'nodes move to other NATS servers')
+  const isFencing =
+    fencing.chance(fencingShare) && !faults.some(({ kind }) => kind === 'nodes move to other NATS servers')
   if (isFencing) faults.push(drawFaults(fencing, 1, firstFaultMs, healedMs, shards, fencingKinds)[0]!)
   return {
     seed,
@@ -171,7 +189,9 @@ export function planOfLength(seed: number, forMs = faultsForMs): HivePlan {
   }
 }
 
-/** Whole machines fail in a hive of two or three. Meanwhile one outage ends, another begins and ends, and a third lasts. */
+/**
+ * Whole machines fail in a hive of two or three. Meanwhile one outage ends, another begins and ends, and a third lasts.
+ */
 export function machinesPlan(seed: number): HivePlan {
   const rng = seededRng(seed + machinesSeed)
   const nodes = nodeNames.slice(0, 2 + rng.below(2))
@@ -190,7 +210,8 @@ export function machinesPlan(seed: number): HivePlan {
   })
   const first = rng.below(nodes.length)
   const faults = [lose(first, lostMs)]
-  if (replicas === 3 && rng.chance(0.5)) faults.push({ ...lose(first + 1, lostMs + rng.below(15_000)), kind: 'a machine dies' })
+  if (replicas === 3 && rng.chance(0.5))
+    faults.push({ ...lose(first + 1, lostMs + rng.below(15_000)), kind: 'a machine dies' })
 
   const outageMs = lostMs + rng.below(15_000)
   return {

@@ -1,6 +1,6 @@
-// The receiver of a simulated hive's remote write. It refuses a whole request if the request has samples that it knows, or late ones,
-// together with others. Prometheus does the same, and would lose those others. Like Prometheus, it also refuses a request with a sample
-// that is an hour behind the newest one of any series.
+// The receiver of a simulated hive's remote write. It refuses a whole request if the request has samples that it knows,
+// or late ones, together with others. Prometheus does the same, and would lose those others. Like Prometheus, it also
+// refuses a request with a sample that is an hour behind the newest one of any series.
 import { WriteReceiver } from '../write-receiver/remote-write.ts'
 import { silentLogger } from '../base/logger.ts'
 import { MetricsRegistry } from '../base/metrics.ts'
@@ -12,7 +12,10 @@ export class Receiver {
   /** By labels, the times of accepted samples. */
   readonly times = new Map<string, Set<number>>()
   readonly #newest = new Map<string, number>()
-  /** Refused requests that had known or late samples together with new ones. Without another attempt, the new samples are lost. */
+  /**
+   * Refused requests that had known or late samples together with new ones. Without another attempt, the new samples
+   * are lost.
+   */
   readonly mixed: string[] = []
   /** Number of requests that had only known samples. */
   repeated = 0
@@ -50,7 +53,9 @@ export class Receiver {
     if (behindMs > receiverBoundMs) return 400
     const old = samples.filter(([series, timeMs]) => timeMs <= (this.#newest.get(series) ?? 0))
     if (old.length > 0 && old.length < samples.length) {
-      this.mixed.push(`${from} sends ${samples.length} samples, ${old.length} of them late or again: ${old[0]!.join(' @')}`)
+      this.mixed.push(
+        `${from} sends ${samples.length} samples, ${old.length} of them late or again: ${old[0]!.join(' @')}`,
+      )
       return 400
     }
     if (old.length > 0 && old.every(([series, timeMs]) => this.times.get(series)!.has(timeMs))) {

@@ -1,11 +1,13 @@
-// Scripts for the simulator: a situation in words, which keeps its meaning when the code draws its random numbers differently.
+// Scripts for the simulator: a situation in words, which keeps its meaning when the code draws its random numbers
+// differently.
 //
 //   start a b c
 //   crash b; advance 70s
 //   expect a answers in full
 //   start b; advance 20s
 //
-// Only `start` at the beginning and `advance` take time. A script becomes a plan, so its run is checked for all promises, as a seed's is.
+// Only `start` at the beginning and `advance` take time. A script becomes a plan, so its run is checked for all
+// promises, as a seed's is.
 import { parseDuration } from '../model/duration.ts'
 import { alertmanagers, hosts } from './configuration.ts'
 import { expectationOf, type Expectation } from './expectations.ts'
@@ -13,7 +15,10 @@ import { joiner, nodeNames, type Fault, type FaultKind } from './faults.ts'
 import { firstFaultMs, type HivePlan } from './plan.ts'
 import type { Outage } from './workload.ts'
 
-/** The statement that begins each kind of fault, and the one that ends it. Faults without an end take the option `for=DURATION`. */
+/**
+ * The statement that begins each kind of fault, and the one that ends it. Faults without an end take the option
+ * `for=DURATION`.
+ */
 const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]>> = {
   'a machine dies': ['crash machine WHO', 'start machine WHO'],
   'a machine is cut off': ['isolate machine WHO', 'reconnect machine WHO'],
@@ -37,7 +42,10 @@ const phrases: Readonly<Record<FaultKind, readonly [begin: string, end?: string]
   'node does not reach another': ['cut WHO from OTHER', 'reconnect WHO to OTHER'],
   'node is cut off from everyone': ['isolate WHO', 'reconnect WHO'],
   'two nodes are cut off from NATS and the others': ['isolate WHO OTHER', 'reconnect WHO OTHER'],
-  'node is cut off together with its NATS server': ['isolate WHO with its NATS server', 'reconnect WHO with its NATS server'],
+  'node is cut off together with its NATS server': [
+    'isolate WHO with its NATS server',
+    'reconnect WHO with its NATS server',
+  ],
   'requests fail and are slow': ['disturb HTTP', 'repair HTTP'],
   'NATS is away': ['stop NATS', 'start NATS'],
   'NATS loses its storage': ['stop and wipe NATS', 'start the empty NATS'],
@@ -119,7 +127,8 @@ class Script {
     if (names === undefined) throw new Error('a script begins like "start a b c"')
     const wanted = parts?.split(' and ') ?? []
     const unknown = wanted.find((part) => !['rules', 'alerts', 'embedded alerts', 'remote write'].includes(part))
-    if (unknown !== undefined) throw new Error(`a hive starts with rules, alerts, embedded alerts or remote write, not with "${unknown}"`)
+    if (unknown !== undefined)
+      throw new Error(`a hive starts with rules, alerts, embedded alerts or remote write, not with "${unknown}"`)
     const isEmbedded = wanted.includes('embedded alerts')
     this.#start = {
       nodes: names.split(' '),
@@ -137,7 +146,8 @@ class Script {
     }
     const { shards, chunkRangeMs, snapshotEveryMs, replicas = 2 } = this.#start
     if (![1, 2, 3].includes(replicas)) throw new Error('replicas must be 1, 2 or 3')
-    if (shards < 1 || shards > 256 || !Number.isInteger(Math.log2(shards))) throw new Error('shards must be a power of two up to 256')
+    if (shards < 1 || shards > 256 || !Number.isInteger(Math.log2(shards)))
+      throw new Error('shards must be a power of two up to 256')
     if (chunkRangeMs === 0 || snapshotEveryMs === 0) throw new Error('durations must be above 0')
   }
 
@@ -154,7 +164,8 @@ class Script {
   }
 
   plan(): HivePlan {
-    for (const fault of this.#open) throw new Error(`the script lacks "${fill(phrases[fault.kind][1]!, fault)}": all faults must end`)
+    for (const fault of this.#open)
+      throw new Error(`the script lacks "${fill(phrases[fault.kind][1]!, fault)}": all faults must end`)
     return {
       seed: 1,
       ...this.#start,
@@ -192,7 +203,8 @@ class Script {
     })
     const fault: Fault = { kind, atMs: this.#nowMs, ...defaults, ...match(begin, words), ...given }
     const machines = ['', ...this.#start.nodes, joiner, ...alertmanagers]
-    for (const name of [fault.who, fault.other]) if (!machines.includes(name)) throw new Error(`there is no node ${name}`)
+    for (const name of [fault.who, fault.other])
+      if (!machines.includes(name)) throw new Error(`there is no node ${name}`)
     if (fault.shard >= this.#start.shards) throw new Error(`there is no shard ${fault.shard}`)
     this.#faults.push(fault)
     if (end !== undefined) this.#open.add(fault)
@@ -213,7 +225,9 @@ export function parseScript(text: string, firstLine = 1): HivePlan {
         if (script === null) script = new Script(statement)
         else script.add(statement)
       } catch (thrown) {
-        throw new Error(`line ${firstLine + i}: cannot read "${statement}": ${(thrown as Error).message}`, { cause: thrown })
+        throw new Error(`line ${firstLine + i}: cannot read "${statement}": ${(thrown as Error).message}`, {
+          cause: thrown,
+        })
       }
     }
   }
@@ -227,7 +241,8 @@ export function parseScripts(text: string): Readonly<{ title: string; plan: Hive
   const titles = [...lines.keys()].filter((at) => lines[at]!.startsWith('==='))
   if (titles.length === 0) return [{ title: 'script', plan: parseScript(text) }]
   const untitled = lines.slice(0, titles[0]).findIndex((line) => !/^\s*(#|$)/.test(line))
-  if (untitled >= 0) throw new Error(`line ${untitled + 1}: a script must follow a line "=== title" if the file has several`)
+  if (untitled >= 0)
+    throw new Error(`line ${untitled + 1}: a script must follow a line "=== title" if the file has several`)
   return titles.map((at, i) => ({
     title: lines[at]!.slice(3).trim(),
     plan: parseScript(lines.slice(at + 1, titles[i + 1]).join('\n'), at + 2),
@@ -251,7 +266,16 @@ export function printScript(plan: HivePlan): string {
     events.push({ atMs, text: fill(begin, fault) + options.join('') })
     if (end !== undefined) events.push({ atMs: atMs + forMs, text: fill(end, fault) })
   }
-  const { nodes = nodeNames, work = 'alerts', isSending = false, replicas = 2, shards, chunkRangeMs, snapshotEveryMs, endMs } = plan
+  const {
+    nodes = nodeNames,
+    work = 'alerts',
+    isSending = false,
+    replicas = 2,
+    shards,
+    chunkRangeMs,
+    snapshotEveryMs,
+    endMs,
+  } = plan
   const parts = [
     ...(work === 'writes' ? [] : [plan.isEmbedded === true ? 'embedded alerts' : work]),
     ...(isSending ? ['remote write'] : []),
@@ -261,7 +285,10 @@ export function printScript(plan: HivePlan): string {
   text += ` shards=${shards} blocks=${chunkRangeMs / 1000}s${snapshots}`
   if (replicas !== 2) text += ` replicas=${replicas}`
   let nowMs = firstFaultMs
-  for (const event of [...events.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs), { atMs: endMs, text: '' }]) {
+  for (const event of [
+    ...events.filter(({ atMs }) => atMs <= endMs).sort((a, b) => a.atMs - b.atMs),
+    { atMs: endMs, text: '' },
+  ]) {
     text += `${event.atMs > nowMs ? `; advance ${(event.atMs - nowMs) / 1000}s` : ''}\n${event.text}`
     nowMs = event.atMs
   }

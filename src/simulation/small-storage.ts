@@ -1,4 +1,5 @@
-// Settings with small chunks, segments and blocks, so that a storage does in minutes of virtual time what normally takes days.
+// Settings with small chunks, segments and blocks, so that a storage does in minutes of virtual time what normally
+// takes days.
 import type { BlockOptions } from '../storage/shared/worker-protocol.ts'
 import type { Compute } from '../ports/compute.ts'
 

@@ -1,5 +1,6 @@
 // Checks that the machines that survive others scrape, record, page and resolve, as the survivor of an HA pair does.
-// The general checks excuse much while nodes and NATS fail together. These excuse nothing, so they apply where only machines fail.
+// The general checks excuse much while nodes and NATS fail together. These excuse nothing, so they apply where only
+// machines fail.
 import { appendAll } from '../base/append-all.ts'
 import { Cancel } from '../base/cancel.ts'
 import { alertmanagers, evaluationMs, hosts, intervalMs, ruleSeries } from './configuration.ts'
@@ -40,7 +41,8 @@ export function watchSurvivors(world: HiveWorld, workload: Workload, plan: HiveP
 
   for (const survival of survivalsOf(plan)) {
     const firstMs = survival.fromMs + takeoverMs + evaluationMs
-    for (let atMs = firstMs; atMs < survival.toMs; atMs += intervalMs) world.clock.after(atMs, () => void check(survival, atMs))
+    for (let atMs = firstMs; atMs < survival.toMs; atMs += intervalMs)
+      world.clock.after(atMs, () => void check(survival, atMs))
   }
   return broken
 }
@@ -90,6 +92,8 @@ function checkPages({ calls }: Workload, plan: HivePlan, { fromMs, survivors }: 
     const changedMs = status === 'firing' ? outage.fromMs : outage.toMs
     const isDue = atMs > Math.max(changedMs, fromMs) + notifiedMs[status]
     const shown = calls.findLast(({ instance }) => instance === host)?.status ?? 'resolved'
-    return isDue && shown !== status ? [`the pager does not show ${host} as ${status}, which it is since ${changedMs / 1000}`] : []
+    return isDue && shown !== status
+      ? [`the pager does not show ${host} as ${status}, which it is since ${changedMs / 1000}`]
+      : []
   })
 }

@@ -1,4 +1,5 @@
-// The surroundings of a simulated hive: hosts that are scraped, clients that write and read, and a pager. They record what they see.
+// The surroundings of a simulated hive: hosts that are scraped, clients that write and read, and a pager. They record
+// what they see.
 import { utf8Bytes, utf8Text } from '../base/bytes.ts'
 import { probeHeader } from '../scrape/probe.ts'
 import { Cancel } from '../base/cancel.ts'
@@ -12,7 +13,13 @@ export type Broken = Readonly<{ promise: string; atMs: number | null; isFalseEnd
 /** A time in which a host does not answer. */
 export type Outage = Readonly<{ host: string; fromMs: number; toMs: number }>
 export type Scrape = Readonly<{ atMs: number; by: string }>
-export type Call = Readonly<{ atMs: number; instance: string; status: 'firing' | 'resolved'; from: string; isSure: boolean }>
+export type Call = Readonly<{
+  atMs: number
+  instance: string
+  status: 'firing' | 'resolved'
+  from: string
+  isSure: boolean
+}>
 /** A sample of a client. Its value is its number. */
 export type Written = {
   readonly timeMs: number
@@ -58,13 +65,20 @@ export class Workload {
   #isOver = false
 
   /** @param readWindowMs the range in which readers count samples. */
-  constructor(world: HiveWorld, rng: Rng, outages: readonly Outage[], readWindowMs = 20_000, writers: readonly string[] = clients) {
+  constructor(
+    world: HiveWorld,
+    rng: Rng,
+    outages: readonly Outage[],
+    readWindowMs = 20_000,
+    writers: readonly string[] = clients,
+  ) {
     this.written = new Map(writers.map((client) => [client, []]))
     this.#readWindowMs = readWindowMs
     this.#world = world
     this.#rng = rng
     this.#outages = outages
-    for (const host of hosts) world.network.serve(host, ({ from, headers }) => this.#scraped(host, from, probeHeader in headers))
+    for (const host of hosts)
+      world.network.serve(host, ({ from, headers }) => this.#scraped(host, from, probeHeader in headers))
     const found = utf8Bytes(JSON.stringify([{ targets: registered.map((host) => `${host}:80`) }]))
     world.network.serve(registry, async ({ from }) => {
       while (world.unregistered.has(from)) await world.clock.sleep(1_000)
@@ -97,16 +111,26 @@ export class Workload {
     this.broken.push({ promise, atMs: this.#world.clock.monotonicMs() })
   }
 
-  #scraped(host: string, by: string, isProbe: boolean): { status: number; headers?: Record<string, string>; body?: Uint8Array } {
+  #scraped(
+    host: string,
+    by: string,
+    isProbe: boolean,
+  ): { status: number; headers?: Record<string, string>; body?: Uint8Array } {
     const atMs = this.#world.clock.monotonicMs()
     if (!isProbe) this.scrapes.get(host)!.push({ atMs, by })
     if (this.isDown(host, atMs)) return { status: 503 }
     // The value of the sample is the time of the scrape
-    return { status: 200, headers: { 'content-type': 'text/plain' }, body: utf8Bytes(`mark ${Math.round(this.#world.clock.nowMs())}\n`) }
+    return {
+      status: 200,
+      headers: { 'content-type': 'text/plain' },
+      body: utf8Bytes(`mark ${Math.round(this.#world.clock.nowMs())}\n`),
+    }
   }
 
   #called(body: string, from: string): { status: number } {
-    const { alerts } = JSON.parse(body) as { alerts: { status: Call['status']; labels: Record<string, string>; endsAt: string }[] }
+    const { alerts } = JSON.parse(body) as {
+      alerts: { status: Call['status']; labels: Record<string, string>; endsAt: string }[]
+    }
     const isRefused = this.#rng.chance(this.#world.pagerFails)
     // Sometimes a call arrives although the caller gets an error
     const isHeard = !isRefused || this.#rng.chance(0.3)
@@ -121,7 +145,11 @@ export class Workload {
       const firedMs = this.calls.findLast((one) => one.instance === instance && one.status === 'firing')?.atMs ?? atMs
       const beforeMs = seenMs + (this.isDown(instance, firedMs) ? 0 : 2 * evaluationMs)
       if (status === 'resolved' && this.isDown(instance, atMs) && this.isDown(instance, endedMs - beforeMs))
-        this.broken.push({ promise: `${from} tells the pager that ${instance} is back, and it is down`, atMs, isFalseEnd: true })
+        this.broken.push({
+          promise: `${from} tells the pager that ${instance} is back, and it is down`,
+          atMs,
+          isFalseEnd: true,
+        })
       this.#world.say(`pager: ${instance} is ${status}, says ${from}${isRefused ? ', and hears no answer' : ''}`)
     }
     return { status: isRefused ? 500 : 200 }
@@ -172,7 +200,8 @@ export class Workload {
           this.#report(`${node.name} refuses sample ${sample.value} of client ${client}: ${firstError}`)
         // Its refusal does not make the sample readable: the other node may still keep it on its disk
         // Nor does the ack of a second hive, whose samples appear when it has joined the first
-        if (appended === 1 && !pending && this.#world.isMember(node)) sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
+        if (appended === 1 && !pending && this.#world.isMember(node))
+          sample.readableMs = Math.min(sample.readableMs, clock.monotonicMs())
         sample.ackedMs = Math.min(sample.ackedMs, clock.monotonicMs())
         return true
       },
@@ -193,7 +222,10 @@ export class Workload {
     }
   }
 
-  /** Checks that the response of a node is that of a single server: it has all samples that could be read before, and no others. */
+  /**
+   * Checks that the response of a node is that of a single server: it has all samples that could be read before, and no
+   * others.
+   */
   async request(node: HiveNode): Promise<'complete' | 'partial' | 'failed'> {
     if (!this.#world.isMember(node)) return 'failed'
     const { clock } = this.#world
@@ -220,11 +252,15 @@ export class Workload {
         values[labels.findIndex((one) => labelValue(one, 'client') === client)] ?? -1
       const count = Math.max(0, valueIn(counts))
       if (count < within(readable) || count > within(samples))
-        this.#report(`${node.name} counts ${count} samples of client ${client} where ${within(readable)} can be read and ${within(samples)} were written`) // prettier-ignore
+        this.#report(
+          `${node.name} counts ${count} samples of client ${client} where ${within(readable)} can be read and ${within(samples)} were written`,
+        )
       const last = valueIn(lasts)
       const least = owedBy(lasts).at(-1)?.value ?? -1
       if (last < least || last >= samples.length)
-        this.#report(`${node.name} says that sample ${last} of client ${client} is the last, and ${least} could be read before`) // prettier-ignore
+        this.#report(
+          `${node.name} says that sample ${last} of client ${client} is the last, and ${least} could be read before`,
+        )
     }
     return isPartial ? 'partial' : 'complete'
   }

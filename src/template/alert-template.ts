@@ -12,8 +12,12 @@ import { MapValue, PrintedValue, StructValue, type ListValue } from './value.ts'
  * They have `.Labels`, `.ExternalLabels`, `.ExternalURL`, `.Value`, and variables with the same values.
  */
 
-/** Is put before each alert template. As in Prometheus, it is part of the text, so the columns in error messages include it. */
-const definitions = '{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}{{$externalURL := .ExternalURL}}{{$value := .Value}}'
+/**
+ * Is put before each alert template. As in Prometheus, it is part of the text, so the columns in error messages include
+ * it.
+ */
+const definitions =
+  '{{$labels := .Labels}}{{$externalLabels := .ExternalLabels}}{{$externalURL := .ExternalURL}}{{$value := .Value}}'
 
 /** Parses a label or an annotation of the alert `alertName`. Texts without actions need no template: see isPlain. */
 export function parseAlertTemplate(alertName: string, text: string): ParsedTemplate<TemplateEnv> {
@@ -25,11 +29,17 @@ export function isPlain(text: string): boolean {
   return !text.includes('{{')
 }
 
-const dataType = 'struct { Labels map[string]string; ExternalLabels map[string]string; ExternalURL string; Value interface {} }'
+const dataType =
+  'struct { Labels map[string]string; ExternalLabels map[string]string; ExternalURL string; Value interface {} }'
 const interfaceFields = new Set(['Value'])
 
 /** The data of an alert template. `labels` are flat pairs; `value` comes from templateValue. */
-export function alertTemplateData(labels: readonly string[], externalLabels: MapValue, externalUrl: string, value: unknown): StructValue {
+export function alertTemplateData(
+  labels: readonly string[],
+  externalLabels: MapValue,
+  externalUrl: string,
+  value: unknown,
+): StructValue {
   const fields = new Map<string, unknown>([
     ['Labels', labelsMap(labels)],
     ['ExternalLabels', externalLabels],

@@ -1,7 +1,10 @@
 import { utf8Length } from '../base/bytes.ts'
 import { quote } from '../model/labels.ts'
 
-/** The syntax tree of a Go text/template. `from` is the UTF-16 offset of a node in the source; Go's messages count from there. */
+/**
+ * The syntax tree of a Go text/template. `from` is the UTF-16 offset of a node in the source; Go's messages count from
+ * there.
+ */
 
 /** A parsed text. Error messages begin with its name. */
 export type TemplateSource = Readonly<{ name: string; text: string }>
@@ -75,7 +78,10 @@ export function printNode(node: Node): string {
     case 'continue':
       return `{{${node.kind}}}`
     case 'pipe': {
-      const declared = node.declared.length === 0 ? '' : `${node.declared.map(printNode).join(', ')} ${node.isAssignment ? '=' : ':='} `
+      const declared =
+        node.declared.length === 0
+          ? ''
+          : `${node.declared.map(printNode).join(', ')} ${node.isAssignment ? '=' : ':='} `
       return declared + node.commands.map(printNode).join(' | ')
     }
     case 'command':

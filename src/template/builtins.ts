@@ -20,12 +20,19 @@ import {
   withoutInterface,
 } from './value.ts'
 
-/** The functions that all Go templates have. `and`, `or` and `call` are evaluated in execute.ts; here are only their parameters. */
+/**
+ * The functions that all Go templates have. `and`, `or` and `call` are evaluated in execute.ts; here are only their
+ * parameters.
+ */
 
 const any = 'reflect.Value'
 const empty = 'interface {}'
 
-function builtin(params: readonly string[], variadic: boolean, call: (args: readonly unknown[]) => unknown): TemplateFunction<unknown> {
+function builtin(
+  params: readonly string[],
+  variadic: boolean,
+  call: (args: readonly unknown[]) => unknown,
+): TemplateFunction<unknown> {
   return { params, variadic, call }
 }
 
@@ -99,7 +106,8 @@ function slice(item: unknown, indexes: readonly unknown[]): unknown {
   if (indexes.length > 3) throw new FunctionError(`too many slice indexes: ${indexes.length}`)
   const text = stringOf(item)
   if (text !== null && indexes.length === 3) throw new FunctionError('cannot 3-index slice a string')
-  if (text === null && !(item instanceof ListValue)) throw new FunctionError(`can't slice item of type ${typeName(item)}`)
+  if (text === null && !(item instanceof ListValue))
+    throw new FunctionError(`can't slice item of type ${typeName(item)}`)
   const bytes = text === null ? null : new TextEncoder().encode(text)
   const size = bytes === null ? (item as ListValue).items.length : bytes.length
   const [from = 0, to = size, cap = size] = indexes.map((at) => position(at, size))
@@ -140,7 +148,13 @@ function equalsAny(first: unknown, others: readonly unknown[]): boolean {
         throw new FunctionError(`incompatible types for comparison: ${typeName(a)} and ${typeName(b)}`)
       continue
     }
-    if (kind === 'string' ? stringOf(a) === stringOf(b) : kind === 'int' ? integerOf(a) === integerOf(b) : kind !== null && a === b)
+    if (
+      kind === 'string'
+        ? stringOf(a) === stringOf(b)
+        : kind === 'int'
+          ? integerOf(a) === integerOf(b)
+          : kind !== null && a === b
+    )
       return true
     if (kind === null && sameOther(a, b)) return true
   }
@@ -153,7 +167,8 @@ function sameOther(a: unknown, b: unknown): boolean {
   if (a.constructor !== b.constructor)
     throw new FunctionError(`non-comparable types ${printValue(a)}: ${typeName(a)}, ${typeName(b)}: ${printValue(b)}`)
   if (a instanceof TimeValue && b instanceof TimeValue && !a.pointer && !b.pointer) return a.nanos === b.nanos
-  if (a instanceof LocationValue && b instanceof LocationValue) return a.text === b.text && a.zone(0).seconds === b.zone(0).seconds
+  if (a instanceof LocationValue && b instanceof LocationValue)
+    return a.text === b.text && a.zone(0).seconds === b.zone(0).seconds
   if (b instanceof StructValue && b.pointer) return a === b
   if (b instanceof MapValue || b instanceof ListValue || b instanceof StructValue) {
     throw new FunctionError(`non-comparable type ${printValue(b)}: ${typeName(b)}`)
@@ -183,5 +198,7 @@ function less(first: unknown, second: unknown): boolean {
 /** The error of `call`. Data of templates never includes functions. */
 export function callOf(name: string, fn: unknown): never {
   if (fn === null || fn === undefined) throw new FunctionError('call of nil')
-  throw new FunctionError(`non-function ${name.startsWith('"') ? name : quote(name).slice(1, -1)} of type ${typeName(fn)}`)
+  throw new FunctionError(
+    `non-function ${name.startsWith('"') ? name : quote(name).slice(1, -1)} of type ${typeName(fn)}`,
+  )
 }

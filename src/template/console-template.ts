@@ -8,9 +8,13 @@ import { sortedKeys } from './print.ts'
 import type { Methods } from './value.ts'
 import { ListValue, MapValue, StructValue } from './value.ts'
 
-/** Templates of console pages: HTML with libraries of shared definitions. Source: prometheus web/web.go, template.go ExpandHTML. */
+/**
+ * Templates of console pages: HTML with libraries of shared definitions. Source: prometheus web/web.go, template.go
+ * ExpandHTML.
+ */
 
-const definitions = '{{$rawParams := .RawParams }}{{$params := .Params}}{{$path := .Path}}{{$externalLabels := .ExternalLabels}}'
+const definitions =
+  '{{$rawParams := .RawParams }}{{$params := .Params}}{{$path := .Path}}{{$externalLabels := .ExternalLabels}}'
 
 /** A library file, whose definitions can be called by name. */
 export type ConsoleLibrary = Readonly<{ name: string; text: string }>
@@ -20,12 +24,20 @@ export type ConsoleLibrary = Readonly<{ name: string; text: string }>
  * @returns the template, or the first problem with Go's message: `template: …` if it cannot be parsed,
  *   `html/template:…` if it is not safe HTML.
  */
-export function parseConsole(name: string, text: string, libraries: readonly ConsoleLibrary[]): ParsedTemplate<TemplateEnv> {
+export function parseConsole(
+  name: string,
+  text: string,
+  libraries: readonly ConsoleLibrary[],
+): ParsedTemplate<TemplateEnv> {
   return parseHtml(name, definitions + text, libraries)
 }
 
 /** Like parseConsole, without the variables of a console. */
-export function parseHtml(name: string, text: string, libraries: readonly ConsoleLibrary[]): ParsedTemplate<TemplateEnv> {
+export function parseHtml(
+  name: string,
+  text: string,
+  libraries: readonly ConsoleLibrary[],
+): ParsedTemplate<TemplateEnv> {
   const page = parseTemplate<TemplateEnv>(name, text, consoleFunctions)
   if (page.kind === 'failed') return page
   let template: Template<TemplateEnv> = page.template
@@ -36,19 +48,28 @@ export function parseHtml(name: string, text: string, libraries: readonly Consol
   }
   const escaped = escapeTemplate(template)
   if (escaped.kind === 'ok') return escaped
-  return { kind: 'failed', problems: [{ message: escaped.message, offset: 0, line: 1, column: 1 }], message: escaped.message }
+  return {
+    kind: 'failed',
+    problems: [{ message: escaped.message, offset: 0, line: 1, column: 1 }],
+    message: escaped.message,
+  }
 }
 
 /** Go's url.Values. */
 const valuesMethods: Methods<MapValue> = {
-  Get: { params: ['string'], call: (values, [name]) => (values.entries.get(name as string) as ListValue | undefined)?.items[0] ?? '' },
+  Get: {
+    params: ['string'],
+    call: (values, [name]) => (values.entries.get(name as string) as ListValue | undefined)?.items[0] ?? '',
+  },
   Has: { params: ['string'], call: (values, [name]) => values.entries.has(name as string) },
   Encode: {
     params: [],
     call: (values) =>
       sortedKeys(values)
         .flatMap((name) =>
-          (values.entries.get(name) as ListValue).items.map((value) => `${escapeQuery(name)}=${escapeQuery(value as string)}`),
+          (values.entries.get(name) as ListValue).items.map(
+            (value) => `${escapeQuery(name)}=${escapeQuery(value as string)}`,
+          ),
         )
         .join('&'),
   },
@@ -58,7 +79,11 @@ const valuesMethods: Methods<MapValue> = {
  * The data of a console template. `.RawParams` has all values of the URL parameters, `.Params` the first value of each;
  * `path` has no slash at the start.
  */
-export function consoleData(rawParams: ReadonlyMap<string, readonly string[]>, path: string, externalLabels: MapValue): StructValue {
+export function consoleData(
+  rawParams: ReadonlyMap<string, readonly string[]>,
+  path: string,
+  externalLabels: MapValue,
+): StructValue {
   const first = new Map(Array.from(rawParams, ([name, values]) => [name, values[0] ?? '']))
   const all = new Map(Array.from(rawParams, ([name, values]) => [name, new ListValue(values, '[]string')]))
   return new StructValue(

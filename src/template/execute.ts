@@ -1,5 +1,16 @@
 import { quote } from '../model/labels.ts'
-import type { Command, List, Node, NumberConstant, Operand, Pipe, RangeStatement, Statement, TemplateBody, Variable } from './ast.ts'
+import type {
+  Command,
+  List,
+  Node,
+  NumberConstant,
+  Operand,
+  Pipe,
+  RangeStatement,
+  Statement,
+  TemplateBody,
+  Variable,
+} from './ast.ts'
 import { locate, printNode } from './ast.ts'
 import { builtins, callOf } from './builtins.ts'
 import { printValue, sortedKeys } from './print.ts'
@@ -28,10 +39,14 @@ import {
 /**
  * Executes the bodies of a template with some data.
  * Execution is synchronous and bounded; expand.ts answers functions that need data from outside.
- * Source of the rules and messages: Go's text/template/exec.go. `#node` is the current node in Go's terms, because messages name it.
+ * Source of the rules and messages: Go's text/template/exec.go. `#node` is the current node in Go's terms, because
+ * messages name it.
  */
 
-/** The reason why an expansion failed, with the complete message: `template: name:line:column: executing "name" at <node>: …`. */
+/**
+ * The reason why an expansion failed, with the complete message:
+ * `template: name:line:column: executing "name" at <node>: …`.
+ */
 export class ExecutionError extends Error {
   override readonly name = 'ExecutionError'
 }
@@ -128,7 +143,14 @@ export class Execution<E> {
   #executeNamed(name: string, data: unknown): string {
     const body = this.#bodies.get(name)
     if (body === undefined) throw new FunctionError(`html/template: ${quote(name)} is undefined`)
-    const saved = { body: this.#body, node: this.#node, names: this.#names, values: this.#values, depth: this.#depth, out: this.#out }
+    const saved = {
+      body: this.#body,
+      node: this.#node,
+      names: this.#names,
+      values: this.#values,
+      depth: this.#depth,
+      out: this.#out,
+    }
     this.#body = body
     this.#out = { parts: [], length: 0 }
     try {
@@ -170,7 +192,8 @@ export class Execution<E> {
   }
 
   #write(text: string): void {
-    if (this.#out.length + text.length > this.#limits.outputMax) this.#fail(`output exceeds ${this.#limits.outputMax} characters`)
+    if (this.#out.length + text.length > this.#limits.outputMax)
+      this.#fail(`output exceeds ${this.#limits.outputMax} characters`)
     this.#out.parts.push(text)
     this.#out.length += text.length
     if (this.#out.length > (this.#limits.outputWanted ?? Infinity)) throw new EnoughOutput()
@@ -402,7 +425,8 @@ export class Execution<E> {
     this.#node = node
     const value = this.#lookUp(node.name)
     if (node.fields.length > 0) return this.#fields(dot, value, node, node.fields, args, final)
-    if (args.length > 1 || final !== missing) this.#fail(`can't give argument to non-function ${printNode(args[0] ?? node)}`)
+    if (args.length > 1 || final !== missing)
+      this.#fail(`can't give argument to non-function ${printNode(args[0] ?? node)}`)
     return value
   }
 
@@ -413,7 +437,14 @@ export class Execution<E> {
     return this.#fields(dot, value === null ? undefined : value, node, node.fields, args, final)
   }
 
-  #fields(dot: unknown, receiver: unknown, node: Node, fields: readonly string[], args: readonly Operand[], final: unknown): unknown {
+  #fields(
+    dot: unknown,
+    receiver: unknown,
+    node: Node,
+    fields: readonly string[],
+    args: readonly Operand[],
+    final: unknown,
+  ): unknown {
     let value = receiver
     let type: GoType = typeName(value)
     for (let i = 0; i < fields.length; i++) {
@@ -425,7 +456,15 @@ export class Execution<E> {
     return value
   }
 
-  #field(dot: unknown, name: string, node: Node, args: readonly Operand[], final: unknown, receiver: unknown, type: GoType): unknown {
+  #field(
+    dot: unknown,
+    name: string,
+    node: Node,
+    args: readonly Operand[],
+    final: unknown,
+    receiver: unknown,
+    type: GoType,
+  ): unknown {
     if (receiver === undefined) return undefined
     if (receiver === null) return this.#fail(`nil pointer evaluating ${type}.${name}`)
     const method = methodOf(receiver, name)
@@ -451,7 +490,13 @@ export class Execution<E> {
 
   // Calls
 
-  #function(dot: unknown, node: Operand & { kind: 'identifier' }, at: Node, args: readonly Operand[], final: unknown): unknown {
+  #function(
+    dot: unknown,
+    node: Operand & { kind: 'identifier' },
+    at: Node,
+    args: readonly Operand[],
+    final: unknown,
+  ): unknown {
     this.#node = node
     const own = this.#functions.get(node.name)
     const found = own ?? builtins.get(node.name)
@@ -473,8 +518,10 @@ export class Execution<E> {
     const { params } = fn
     const count = args.length + (final === missing ? 0 : 1)
     const fixed = fn.variadic === true ? params.length - 1 : params.length
-    if (fn.variadic === true && count < fixed) this.#fail(`wrong number of args for ${name}: want at least ${fixed} got ${args.length}`)
-    if (fn.variadic !== true && count !== fixed) this.#fail(`wrong number of args for ${name}: want ${fixed} got ${count}`)
+    if (fn.variadic === true && count < fixed)
+      this.#fail(`wrong number of args for ${name}: want at least ${fixed} got ${args.length}`)
+    if (fn.variadic !== true && count !== fixed)
+      this.#fail(`wrong number of args for ${name}: want ${fixed} got ${count}`)
     const rest = params.at(-1) ?? 'interface {}'
     if (isBuiltin && (name === 'and' || name === 'or')) {
       let value: unknown
@@ -536,7 +583,9 @@ export class Execution<E> {
         return type === 'int' ? whole : new DurationValue(whole)
       }
       case 'float64':
-        return node.kind === 'number' && node.float !== undefined ? node.float : this.#fail(`expected float; found ${printNode(node)}`)
+        return node.kind === 'number' && node.float !== undefined
+          ? node.float
+          : this.#fail(`expected float; found ${printNode(node)}`)
       case 'interface {}':
       case 'reflect.Value':
         return node.kind === 'number' ? this.#constant(node) : node.value
@@ -570,7 +619,8 @@ function methodOf(value: unknown, name: string): Method<unknown> | null {
   if (value instanceof TimeValue) methods = timeMethods
   else if (value instanceof DurationValue) methods = durationMethods
   else if (value instanceof PrintedValue) methods = { String: { params: [], call: () => value.text } }
-  else if (value instanceof MapValue || value instanceof ListValue || value instanceof StructValue) methods = value.methods
+  else if (value instanceof MapValue || value instanceof ListValue || value instanceof StructValue)
+    methods = value.methods
   else return null
   return Object.hasOwn(methods, name) ? (methods[name] as Method<unknown>) : null
 }

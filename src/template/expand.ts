@@ -10,8 +10,8 @@ import type { FunctionTable } from './value.ts'
 /**
  * Parses and expands templates.
  *
- * Templates are executed synchronously. If a function such as `query` needs data from outside, the execution ends with a question.
- * When the question has been answered, the template is executed again with all answers so far.
+ * Templates are executed synchronously. If a function such as `query` needs data from outside, the execution ends with
+ * a question. When the question has been answered, the template is executed again with all answers so far.
  * It gets the same answers as before, so it asks the same questions up to the new one.
  * Nearly all templates ask no questions, and never wait.
  */
@@ -25,7 +25,8 @@ export type Template<E> = Readonly<{
 }>
 
 export type ParsedTemplate<E> = Readonly<
-  { kind: 'ok'; template: Template<E> } | { kind: 'failed'; problems: readonly [TemplateProblem, ...TemplateProblem[]]; message: string }
+  | { kind: 'ok'; template: Template<E> }
+  | { kind: 'failed'; problems: readonly [TemplateProblem, ...TemplateProblem[]]; message: string }
 >
 
 /**
@@ -43,7 +44,11 @@ export function parseTemplate<E>(
   const { bodies, problems } = parseBodies({ name, text }, (word) => functions.has(word) || builtins.has(word))
   const [first, ...others] = problems
   if (first !== undefined) {
-    return { kind: 'failed', problems: [first, ...others], message: `template: ${name}:${first.line}: ${first.message}` }
+    return {
+      kind: 'failed',
+      problems: [first, ...others],
+      message: `template: ${name}:${first.line}: ${first.message}`,
+    }
   }
   const all = new Map(onto?.bodies)
   for (const body of bodies) {
@@ -75,7 +80,10 @@ export type ExpandOptions<E> = Readonly<{
   limits?: ExpandLimits
 }>
 
-/** The text, or the reason why there is none. `message` starts with `template: …` if the error has a position in the template. */
+/**
+ * The text, or the reason why there is none. `message` starts with `template: …` if the error has a position in the
+ * template.
+ */
 export type Expansion = Readonly<{ kind: 'ok'; text: string } | { kind: 'failed'; message: string }>
 
 /** Expands without waiting. Returns null if the template asks a question; then `expand` must be used. */
@@ -94,7 +102,10 @@ export async function expand<E>(template: Template<E>, options: ExpandOptions<E>
     const result = run(template, options, answers, limits, budget)
     if (result.kind !== 'unanswered') return result
     if (answers.size >= limits.questionsMax) {
-      return { kind: 'failed', message: `template: ${template.name}: more than ${limits.questionsMax} different queries` }
+      return {
+        kind: 'failed',
+        message: `template: ${template.name}: more than ${limits.questionsMax} different queries`,
+      }
     }
     try {
       answers.set(result.question, { kind: 'ok', value: await options.answer(result.question) })
@@ -118,15 +129,28 @@ function run<E>(
 ): Expansion | Readonly<{ kind: 'unanswered'; question: string }> {
   const main = template.bodies.get(template.name)
   if (main === undefined)
-    return { kind: 'failed', message: `template: ${template.name}: "${template.name}" is an incomplete or empty template` }
-  const execution = new Execution(template.bodies, main, template.functions, options.env, answers, limits, budget, template.filters)
+    return {
+      kind: 'failed',
+      message: `template: ${template.name}: "${template.name}" is an incomplete or empty template`,
+    }
+  const execution = new Execution(
+    template.bodies,
+    main,
+    template.functions,
+    options.env,
+    answers,
+    limits,
+    budget,
+    template.filters,
+  )
   try {
     return { kind: 'ok', text: execution.run(options.data) }
   } catch (thrown) {
     if (thrown instanceof Unanswered) return { kind: 'unanswered', question: thrown.question }
     if (thrown instanceof ExecutionError) return { kind: 'failed', message: thrown.message }
     // The stack of the process ended before the depth limit was reached
-    if (thrown instanceof RangeError) return { kind: 'failed', message: `template: ${template.name}: exceeded maximum template depth` }
+    if (thrown instanceof RangeError)
+      return { kind: 'failed', message: `template: ${template.name}: exceeded maximum template depth` }
     throw thrown
   }
 }

@@ -6,7 +6,8 @@ const digitsMax = 1_100
 
 /**
  * @param format 'e' 1.5e+00, 'f' 1.500000, 'g' the shorter of the two.
- * @param precision digits after the point ('g': significant digits); -1: as few digits as distinguish the value from all others.
+ * @param precision digits after the point ('g': significant digits); -1: as few digits as distinguish the value from
+ * all others.
  * @param keepZeros only for 'g': keeps zeros at the end (the `#` flag).
  */
 export function formatFloat(value: number, format: 'e' | 'f' | 'g', precision: number, keepZeros = false): string {
@@ -22,7 +23,10 @@ export function formatFloat(value: number, format: 'e' | 'f' | 'g', precision: n
   const exponentFrom = wanted < 0 ? 6 : wanted
   const { exponent } = digits
   const text = keepZeros || wanted < 0 ? digits.text : digits.text.replace(/(.)0+$/, '$1')
-  return sign + (exponent < -4 || exponent >= exponentFrom ? printExponent({ text, exponent }) : printFixed({ text, exponent }))
+  return (
+    sign +
+    (exponent < -4 || exponent >= exponentFrom ? printExponent({ text, exponent }) : printFixed({ text, exponent }))
+  )
 }
 
 /** `text` has no point and no zeros at the start; `exponent` is that of its first digit. */

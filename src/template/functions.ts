@@ -4,7 +4,15 @@ import { escapeQuery } from '../base/escapes.ts'
 import { parseSignedDuration } from '../model/duration.ts'
 import { compareText } from '../model/labels.ts'
 import { compileRegex } from '../model/regex.ts'
-import { humanize, humanize1024, humanizeDuration, humanizePercentage, humanizeTimestamp, timeOf, toFloat } from './humanize.ts'
+import {
+  humanize,
+  humanize1024,
+  humanizeDuration,
+  humanizePercentage,
+  humanizeTimestamp,
+  timeOf,
+  toFloat,
+} from './humanize.ts'
 import type { FunctionContext, FunctionTable, GoType, TemplateFunction } from './value.ts'
 import { DurationValue, FunctionError, ListValue, MapValue, SafeText, StructValue, textMax } from './value.ts'
 
@@ -26,7 +34,8 @@ type TemplateSample = Readonly<{ labels: ReadonlyMap<string, string>; value: unk
 
 type Call = (args: readonly unknown[], context: FunctionContext<TemplateEnv>) => unknown
 const row = (params: readonly GoType[], call: Call): TemplateFunction<TemplateEnv> => ({ params, call })
-const onText = (change: (text: string) => unknown): TemplateFunction<TemplateEnv> => row(['string'], ([text]) => change(text as string))
+const onText = (change: (text: string) => unknown): TemplateFunction<TemplateEnv> =>
+  row(['string'], ([text]) => change(text as string))
 const onNumber = (change: (value: number) => unknown): TemplateFunction<TemplateEnv> =>
   row(['interface {}'], ([value]) => change(toFloat(value)))
 
@@ -39,7 +48,10 @@ export const prometheusFunctions: FunctionTable<TemplateEnv> = new Map<string, T
   ['strvalue', row([sampleType], ([sample]) => labelsOf(sample).get('__value__') ?? '')],
   ['sortByLabel', row(['string', resultType], ([name, result]) => sortByLabel(name as string, result))],
   ['args', { params: ['interface {}'], variadic: true, call: (args) => argsMap(args) }],
-  ['reReplaceAll', row(['string', 'string', 'string'], (args) => replaceAll(args[0] as string, args[1] as string, args[2] as string))],
+  [
+    'reReplaceAll',
+    row(['string', 'string', 'string'], (args) => replaceAll(args[0] as string, args[1] as string, args[2] as string)),
+  ],
   ['match', row(['string', 'string'], ([pattern, text]) => matches(pattern as string, text as string))],
   ['safeHtml', onText((text) => new SafeText('HTML', text))],
   ['title', onText(titleWords)],
@@ -66,7 +78,10 @@ export const prometheusFunctions: FunctionTable<TemplateEnv> = new Map<string, T
 /** The same functions, and `tmpl`, which only consoles have. */
 export const consoleFunctions: FunctionTable<TemplateEnv> = new Map<string, TemplateFunction<TemplateEnv>>([
   ...prometheusFunctions,
-  ['tmpl', row(['string', 'interface {}'], ([name, data], { execute }) => new SafeText('HTML', execute(name as string, data)))],
+  [
+    'tmpl',
+    row(['string', 'interface {}'], ([name, data], { execute }) => new SafeText('HTML', execute(name as string, data))),
+  ],
 ])
 
 const sampleInterfaces = new Set(['Value'])
@@ -118,7 +133,9 @@ function replaceAll(pattern: string, replacement: string, text: string): string 
     const regex = compileRegex(pattern)
     const largest = (text.length + 1) * (replacement.length + 1)
     if (largest > textMax * 4)
-      throw new FunctionError(`text of ${text.length} and replacement of ${replacement.length} characters are too large`)
+      throw new FunctionError(
+        `text of ${text.length} and replacement of ${replacement.length} characters are too large`,
+      )
     return regex.replaceAll(text, replacement)
   } catch (thrown) {
     if (thrown instanceof FunctionError) throw thrown
@@ -153,11 +170,23 @@ export function mapCase(text: string, change: (char: string) => string): string 
 }
 
 /** Letters whose title case differs from their upper case. */
-const digraphTitles: Readonly<Record<string, string>> = { ǆ: 'ǅ', Ǆ: 'ǅ', ǉ: 'ǈ', Ǉ: 'ǈ', ǌ: 'ǋ', Ǌ: 'ǋ', ǳ: 'ǲ', Ǳ: 'ǲ' }
+const digraphTitles: Readonly<Record<string, string>> = {
+  ǆ: 'ǅ',
+  Ǆ: 'ǅ',
+  ǉ: 'ǈ',
+  Ǉ: 'ǈ',
+  ǌ: 'ǋ',
+  Ǌ: 'ǋ',
+  ǳ: 'ǲ',
+  Ǳ: 'ǲ',
+}
 const word = /[\p{L}\p{M}\p{N}\p{Pc}]+(?:[.'’:·․﹒'．](?=[\p{L}\p{M}\p{N}\p{Pc}])[\p{L}\p{M}\p{N}\p{Pc}]+)*/gu
 const casedLetter = /[\p{Lu}\p{Ll}\p{Lt}]/u
 
-/** Writes the first letter of each word in title case, and leaves the others. Source: golang.org/x/text/cases Title with NoLower. */
+/**
+ * Writes the first letter of each word in title case, and leaves the others. Source: golang.org/x/text/cases Title with
+ * NoLower.
+ */
 export function titleWords(text: string): string {
   return text.replace(word, (found) => found.replace(casedLetter, titleLetter))
 }
@@ -200,7 +229,8 @@ function isIp(text: string): boolean {
   const v4 = /(?:^|:)(\d+\.\d+\.\d+\.\d+)$/.exec(text)
   if (v4 !== null && !isIp(v4[1]!)) return false
   const groups = halves.flatMap((half) => (half === '' ? [] : half.split(':')))
-  if (groups.some((group, i) => !/^[0-9a-fA-F]{1,4}$/.test(group) && !(v4 !== null && i === groups.length - 1))) return false
+  if (groups.some((group, i) => !/^[0-9a-fA-F]{1,4}$/.test(group) && !(v4 !== null && i === groups.length - 1)))
+    return false
   const count = groups.length + (v4 === null ? 0 : 1)
   return halves.length === 2 ? count < 8 : count === 8
 }

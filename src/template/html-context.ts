@@ -49,7 +49,15 @@ export function describeContext(c: HtmlContext): string {
 }
 
 export function isComment(state: HtmlState): boolean {
-  return state === 'htmlComment' || state === 'jsBlockComment' || state === 'jsLineComment' || state === 'jsHtmlOpenComment' || state === 'jsHtmlCloseComment' || state === 'cssBlockComment' || state === 'cssLineComment' // prettier-ignore
+  return (
+    state === 'htmlComment' ||
+    state === 'jsBlockComment' ||
+    state === 'jsLineComment' ||
+    state === 'jsHtmlOpenComment' ||
+    state === 'jsHtmlCloseComment' ||
+    state === 'cssBlockComment' ||
+    state === 'cssLineComment'
+  )
 }
 
 export function isScriptLiteral(state: HtmlState): boolean {
@@ -77,7 +85,9 @@ const valueStates: Readonly<Record<AttrKind, HtmlState>> = {
 type Step = Readonly<{ context: HtmlContext; read: number }>
 const failed = (error: string, text: string): Step => ({ context: errorContext(error), read: text.length })
 
-/** The context after a part of the text. `read` is the length of this part; it may be 0 only if the state has changed. */
+/**
+ * The context after a part of the text. `read` is the length of this part; it may be 0 only if the state has changed.
+ */
 export function contextAfter(c: HtmlContext, text: string): Step {
   if (c.delim === '') {
     const end = elementEnd(c, text)
@@ -89,7 +99,8 @@ export function contextAfter(c: HtmlContext, text: string): Step {
   const end = found === -1 ? text.length : found
   if (c.delim === ' ') {
     const bad = /["'<=`]/.exec(text.slice(0, end))
-    if (bad !== null) return failed(`${JSON.stringify(bad[0])} in unquoted attr: ${JSON.stringify(text.slice(0, end))}`, text)
+    if (bad !== null)
+      return failed(`${JSON.stringify(bad[0])} in unquoted attr: ${JSON.stringify(text.slice(0, end))}`, text)
   }
   if (found === -1) {
     // Still inside of the attribute value. The browser decodes its entities before it interprets the value
@@ -101,7 +112,8 @@ export function contextAfter(c: HtmlContext, text: string): Step {
     }
     return { context, read: text.length }
   }
-  const notScript = c.state === 'attr' && c.element === 'script' && c.attr === 'scriptType' && !isJsType(text.slice(0, end))
+  const notScript =
+    c.state === 'attr' && c.element === 'script' && c.attr === 'scriptType' && !isJsType(text.slice(0, end))
   const context: HtmlContext = { ...textContext, state: 'tag', element: notScript ? 'none' : c.element }
   return { context, read: c.delim === ' ' ? end : end + 1 }
 }
@@ -130,7 +142,9 @@ function transition(c: HtmlContext, text: string): Step {
     case 'afterName': {
       const at = skipSpace(text, 0)
       if (at === text.length) return all
-      return text[at] === '=' ? { context: { ...c, state: 'beforeValue' }, read: at + 1 } : { context: { ...c, state: 'tag' }, read: at }
+      return text[at] === '='
+        ? { context: { ...c, state: 'beforeValue' }, read: at + 1 }
+        : { context: { ...c, state: 'tag' }, read: at }
     }
     case 'beforeValue': {
       const at = skipSpace(text, 0)
@@ -222,15 +236,31 @@ function afterTag(c: HtmlContext, text: string): Step {
   const at = skipSpace(text, 0)
   if (at === text.length) return { context: c, read: text.length }
   if (text[at] === '>') {
-    const state: HtmlState = c.element === 'script' ? 'js' : c.element === 'style' ? 'css' : c.element === 'textarea' || c.element === 'title' ? 'rcdata' : 'text' // prettier-ignore
+    const state: HtmlState =
+      c.element === 'script'
+        ? 'js'
+        : c.element === 'style'
+          ? 'css'
+          : c.element === 'textarea' || c.element === 'title'
+            ? 'rcdata'
+            : 'text'
     return { context: { ...textContext, state, element: c.element === 'meta' ? 'none' : c.element }, read: at + 1 }
   }
   const length = attrNameEnd(text.slice(at))
   if (length < 0) return badAttrName(text, at)
-  if (length === 0) return failed(`expected space, attr name, or end of tag, but got ${JSON.stringify(text.slice(at))}`, text)
+  if (length === 0)
+    return failed(`expected space, attr name, or end of tag, but got ${JSON.stringify(text.slice(at))}`, text)
   const name = text.slice(at, at + length).toLowerCase()
   const end = at + length
-  return { context: { ...textContext, state: end === text.length ? 'attrName' : 'afterName', element: c.element, attr: attrOf(c.element, name) }, read: end } // prettier-ignore
+  return {
+    context: {
+      ...textContext,
+      state: end === text.length ? 'attrName' : 'afterName',
+      element: c.element,
+      attr: attrOf(c.element, name),
+    },
+    read: end,
+  }
 }
 
 function attrOf(element: ElementKind, name: string): AttrKind {
@@ -254,8 +284,49 @@ function badAttrName(text: string, from: number): Step {
 
 export type AttrContent = 'plain' | 'unsafe' | 'url' | 'style' | 'script' | 'srcset' | 'html'
 const attrContents: ReadonlyMap<string, AttrContent> = new Map<string, AttrContent>([
-  ...['action', 'archive', 'background', 'cite', 'classid', 'codebase', 'data', 'formaction', 'href', 'icon', 'longdesc', 'manifest', 'poster', 'profile', 'src', 'usemap', 'xmlns'].map((name) => [name, 'url'] as const), // prettier-ignore
-  ...['accept-charset', 'async', 'challenge', 'charset', 'content', 'crossorigin', 'defer', 'enctype', 'form', 'formenctype', 'formmethod', 'formnovalidate', 'http-equiv', 'keytype', 'language', 'method', 'novalidate', 'pattern', 'rel', 'sandbox', 'type', 'value'].map((name) => [name, 'unsafe'] as const), // prettier-ignore
+  ...[
+    'action',
+    'archive',
+    'background',
+    'cite',
+    'classid',
+    'codebase',
+    'data',
+    'formaction',
+    'href',
+    'icon',
+    'longdesc',
+    'manifest',
+    'poster',
+    'profile',
+    'src',
+    'usemap',
+    'xmlns',
+  ].map((name) => [name, 'url'] as const),
+  ...[
+    'accept-charset',
+    'async',
+    'challenge',
+    'charset',
+    'content',
+    'crossorigin',
+    'defer',
+    'enctype',
+    'form',
+    'formenctype',
+    'formmethod',
+    'formnovalidate',
+    'http-equiv',
+    'keytype',
+    'language',
+    'method',
+    'novalidate',
+    'pattern',
+    'rel',
+    'sandbox',
+    'type',
+    'value',
+  ].map((name) => [name, 'unsafe'] as const),
   ...['srclang'].map((name) => [name, 'plain'] as const),
   ['srcset', 'srcset'],
   ['srcdoc', 'html'],
@@ -322,7 +393,9 @@ function afterJs(c: HtmlContext, text: string): Step {
   return { context: now, read: at + 1 }
 }
 
-const regexpKeywords = new Set('break case continue delete do else finally in instanceof return throw try typeof void'.split(' '))
+const regexpKeywords = new Set(
+  'break case continue delete do else finally in instanceof return throw try typeof void'.split(' '),
+)
 
 /**
  * Whether a `/` after this JavaScript starts a regular expression.
@@ -348,7 +421,8 @@ function afterJsTemplate(c: HtmlContext, text: string): Step {
     const char = text[i]
     if (char === '\\') {
       if (++i === text.length) return failed(`unfinished escape sequence in JS string: ${JSON.stringify(text)}`, text)
-    } else if (char === '$' && text[i + 1] === '{') return { context: { ...c, state: 'js', jsBraces: [...c.jsBraces, 0] }, read: i + 2 }
+    } else if (char === '$' && text[i + 1] === '{')
+      return { context: { ...c, state: 'js', jsBraces: [...c.jsBraces, 0] }, read: i + 2 }
     else if (char === '`') return { context: { ...c, state: 'js' }, read: i + 1 }
   }
   return { context: c, read: text.length }
@@ -394,21 +468,68 @@ function afterCssString(c: HtmlContext, text: string): Step {
   for (let i = 0; i < text.length; i++) {
     if (text[i] === '\\') {
       if (++i === text.length) return failed(`unfinished escape sequence in CSS string: ${JSON.stringify(text)}`, text)
-    } else if (end.test(text[i]!)) return { context: { ...afterUrl(c, decodeCss(text.slice(0, i + 1))), state: 'css' }, read: i + 1 }
+    } else if (end.test(text[i]!))
+      return { context: { ...afterUrl(c, decodeCss(text.slice(0, i + 1))), state: 'css' }, read: i + 1 }
   }
   return { context: afterUrl(c, decodeCss(text)), read: text.length }
 }
 
 /** Decodes CSS escapes: `\26`, `\000026`, `\&`. */
 export function decodeCss(text: string): string {
-  return text.replace(/\\(?:([0-9a-fA-F]{1,6})(?:\r\n|[\t\n\f\r ])?|([^]))?/gu, (_, hex: string | undefined, char: string | undefined) => {
-    if (hex === undefined) return char ?? ''
-    const code = parseInt(hex, 16)
-    return code > 0x10ffff || (code >= 0xd800 && code < 0xe000) ? '\ufffd' : String.fromCodePoint(code)
-  })
+  return text.replace(
+    /\\(?:([0-9a-fA-F]{1,6})(?:\r\n|[\t\n\f\r ])?|([^]))?/gu,
+    (_, hex: string | undefined, char: string | undefined) => {
+      if (hex === undefined) return char ?? ''
+      const code = parseInt(hex, 16)
+      return code > 0x10ffff || (code >= 0xd800 && code < 0xe000) ? '\ufffd' : String.fromCodePoint(code)
+    },
+  )
 }
 
-const entities: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'", nbsp: '\u00a0', sol: '/', quest: '?', num: '#', colon: ':', equals: '=', lpar: '(', rpar: ')', lbrace: '{', rbrace: '}', lcub: '{', rcub: '}', semi: ';', comma: ',', Tab: '\t', NewLine: '\n', grave: '`', DiacriticalGrave: '`', bsol: '\\', lsqb: '[', lbrack: '[', rsqb: ']', rbrack: ']', dollar: '$', plus: '+', excl: '!', percnt: '%', ast: '*', midast: '*', commat: '@', lowbar: '_', UnderBar: '_', verbar: '|', vert: '|', VerticalLine: '|', period: '.', Hat: '^' } // prettier-ignore
+const entities: Readonly<Record<string, string>> = {
+  amp: '&',
+  lt: '<',
+  gt: '>',
+  quot: '"',
+  apos: "'",
+  nbsp: '\u00a0',
+  sol: '/',
+  quest: '?',
+  num: '#',
+  colon: ':',
+  equals: '=',
+  lpar: '(',
+  rpar: ')',
+  lbrace: '{',
+  rbrace: '}',
+  lcub: '{',
+  rcub: '}',
+  semi: ';',
+  comma: ',',
+  Tab: '\t',
+  NewLine: '\n',
+  grave: '`',
+  DiacriticalGrave: '`',
+  bsol: '\\',
+  lsqb: '[',
+  lbrack: '[',
+  rsqb: ']',
+  rbrack: ']',
+  dollar: '$',
+  plus: '+',
+  excl: '!',
+  percnt: '%',
+  ast: '*',
+  midast: '*',
+  commat: '@',
+  lowbar: '_',
+  UnderBar: '_',
+  verbar: '|',
+  vert: '|',
+  VerticalLine: '|',
+  period: '.',
+  Hat: '^',
+}
 
 /** Decodes the entities that can change the context: all ASCII characters by name, and all characters by number. */
 function decodeEntities(text: string): string {
@@ -424,7 +545,11 @@ function decodeEntities(text: string): string {
   )
 }
 
-const jsTypes = new Set('application/ecmascript application/javascript application/json application/ld+json application/x-ecmascript application/x-javascript module text/ecmascript text/javascript text/javascript1.0 text/javascript1.1 text/javascript1.2 text/javascript1.3 text/javascript1.4 text/javascript1.5 text/jscript text/livescript text/x-ecmascript text/x-javascript'.split(' ')) // prettier-ignore
+const jsTypes = new Set(
+  'application/ecmascript application/javascript application/json application/ld+json application/x-ecmascript application/x-javascript module text/ecmascript text/javascript text/javascript1.0 text/javascript1.1 text/javascript1.2 text/javascript1.3 text/javascript1.4 text/javascript1.5 text/jscript text/livescript text/x-ecmascript text/x-javascript'.split(
+    ' ',
+  ),
+)
 
 function isJsType(mimeType: string): boolean {
   const plain = mimeType.split(';')[0]!.toLowerCase().trim()

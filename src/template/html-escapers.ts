@@ -8,7 +8,8 @@ import type { SafeKind } from './value.ts'
 import { SafeText, TimeValue } from './value.ts'
 
 /**
- * Escapes values for the different positions in an HTML document. Source: Go's html/template (html.go, js.go, css.go, url.go).
+ * Escapes values for the different positions in an HTML document. Source: Go's html/template (html.go, js.go, css.go,
+ * url.go).
  */
 
 /** Replaces a value that is not allowed at its position. */
@@ -31,7 +32,10 @@ export const escapers: Readonly<Record<EscaperName, (value: unknown) => string>>
   nospaceEscaper(value) {
     const text = textOf(value)
     if (text === '') return filtered
-    return replace(kindOf(value) === 'HTML' ? stripTags(text) : text, kindOf(value) === 'HTML' ? nospaceFormsNoAmp : nospaceForms)
+    return replace(
+      kindOf(value) === 'HTML' ? stripTags(text) : text,
+      kindOf(value) === 'HTML' ? nospaceFormsNoAmp : nospaceForms,
+    )
   },
   htmlNameFilter(value) {
     const text = textOf(value)
@@ -108,20 +112,70 @@ function replace(text: string, { chars, form }: Forms): string {
 const htmlTable = { '\0': '\ufffd', '"': '&#34;', "'": '&#39;', '+': '&#43;', '<': '&lt;', '>': '&gt;' }
 const htmlForms = forms({ ...htmlTable, '&': '&amp;' })
 const htmlFormsNoAmp = forms(htmlTable)
-const nospaceTable = { ...htmlTable, '\0': '&#xfffd;', '\t': '&#9;', '\n': '&#10;', '\v': '&#11;', '\f': '&#12;', '\r': '&#13;', ' ': '&#32;', '=': '&#61;', '`': '&#96;' } // prettier-ignore
+const nospaceTable = {
+  ...htmlTable,
+  '\0': '&#xfffd;',
+  '\t': '&#9;',
+  '\n': '&#10;',
+  '\v': '&#11;',
+  '\f': '&#12;',
+  '\r': '&#13;',
+  ' ': '&#32;',
+  '=': '&#61;',
+  '`': '&#96;',
+}
 const nonCharacter = /[\ufdd0-\ufdef\ufff0-\uffff]/
 const asEntity = (char: string): string => `&#x${char.codePointAt(0)!.toString(16)};`
 const nospaceForms = forms({ ...nospaceTable, '&': '&amp;' }, nonCharacter, asEntity)
 const nospaceFormsNoAmp = forms(nospaceTable, nonCharacter, asEntity)
 
 const controls = /[\x00-\x1f\u2028\u2029]/
-const jsNoBackslashTable = { '\t': '\\t', '\n': '\\n', '\f': '\\f', '\r': '\\r', '"': '\\u0022', '`': '\\u0060', '&': '\\u0026', "'": '\\u0027', '+': '\\u002b', '/': '\\/', '<': '\\u003c', '>': '\\u003e' } // prettier-ignore
+const jsNoBackslashTable = {
+  '\t': '\\t',
+  '\n': '\\n',
+  '\f': '\\f',
+  '\r': '\\r',
+  '"': '\\u0022',
+  '`': '\\u0060',
+  '&': '\\u0026',
+  "'": '\\u0027',
+  '+': '\\u002b',
+  '/': '\\/',
+  '<': '\\u003c',
+  '>': '\\u003e',
+}
 const jsTable = { ...jsNoBackslashTable, '\\': '\\\\' }
 const jsForms = forms(jsTable, controls, unicodeEscape)
 const jsFormsNoBackslash = forms(jsNoBackslashTable, controls, unicodeEscape)
 const jsTemplateForms = forms({ ...jsTable, $: '\\u0024', '{': '\\u007b', '}': '\\u007d' }, controls, unicodeEscape)
 const jsRegexpForms = forms(
-  { '\t': '\\t', '\n': '\\n', '\f': '\\f', '\r': '\\r', '"': '\\u0022', $: '\\$', '&': '\\u0026', "'": '\\u0027', '(': '\\(', ')': '\\)', '*': '\\*', '+': '\\u002b', '-': '\\-', '.': '\\.', '/': '\\/', '<': '\\u003c', '>': '\\u003e', '?': '\\?', '[': '\\[', '\\': '\\\\', ']': '\\]', '^': '\\^', '{': '\\{', '|': '\\|', '}': '\\}' }, // prettier-ignore
+  {
+    '\t': '\\t',
+    '\n': '\\n',
+    '\f': '\\f',
+    '\r': '\\r',
+    '"': '\\u0022',
+    $: '\\$',
+    '&': '\\u0026',
+    "'": '\\u0027',
+    '(': '\\(',
+    ')': '\\)',
+    '*': '\\*',
+    '+': '\\u002b',
+    '-': '\\-',
+    '.': '\\.',
+    '/': '\\/',
+    '<': '\\u003c',
+    '>': '\\u003e',
+    '?': '\\?',
+    '[': '\\[',
+    '\\': '\\\\',
+    ']': '\\]',
+    '^': '\\^',
+    '{': '\\{',
+    '|': '\\|',
+    '}': '\\}',
+  },
   controls,
   unicodeEscape,
 )
@@ -152,7 +206,10 @@ function isSafeUrl(text: string): boolean {
   return colon === -1 || scheme.includes('/') || /^(?:http|https|mailto)$/i.test(scheme)
 }
 
-/** Percent-encodes characters that a URL cannot have. `keepReserved` keeps punctuation, and characters that are encoded already. */
+/**
+ * Percent-encodes characters that a URL cannot have. `keepReserved` keeps punctuation, and characters that are encoded
+ * already.
+ */
 function processUrl(text: string, keepReserved: boolean): string {
   const kept = keepReserved ? /[!#$&*+,/:;=?@[\]\-._~a-zA-Z0-9]/ : /[-._~a-zA-Z0-9]/
   if (!/[^-._~a-zA-Z0-9]/.test(text)) return text
@@ -180,7 +237,9 @@ function srcsetElement(text: string): string {
 function jsValue(value: unknown): string {
   if (value instanceof SafeText && value.kind === 'JS') return value.text
   if (value instanceof SafeText && value.kind === 'JSStr') return `"${value.text}"`
-  const json = goJson(typeof value === 'object' && value !== null && !(value instanceof TimeValue) ? (stringForm(value) ?? value) : value)
+  const json = goJson(
+    typeof value === 'object' && value !== null && !(value instanceof TimeValue) ? (stringForm(value) ?? value) : value,
+  )
   if (typeof json !== 'string') return ` /* ${json.error} */null `
   const text = json.replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029')
   return /^[$\w]|[$\w]$/.test(text) ? ` ${text} ` : text

@@ -21,12 +21,15 @@ import { FunctionError } from './value.ts'
 /**
  * Makes a template safe for HTML. Each action gets the escapers for its position in the document,
  * and comments and single `<` are removed from the text.
- * A body that is called at different kinds of positions is copied for each of them. Source of the rules: Go's html/template/escape.go.
+ * A body that is called at different kinds of positions is copied for each of them. Source of the rules: Go's
+ * html/template/escape.go.
  */
 
 /**
- * @param byName whether functions call bodies by name, so that all bodies must be escaped, and not only those that the main body calls.
- * @returns the template to expand, or the reason why its main body cannot be escaped: `html/template:name:line:column: …`.
+ * @param byName whether functions call bodies by name, so that all bodies must be escaped, and not only those that the
+ * main body calls.
+ * @returns the template to expand, or the reason why its main body cannot be escaped:
+ * `html/template:name:line:column: …`.
  */
 export function escapeTemplate<E>(
   template: Template<E>,
@@ -57,7 +60,13 @@ type BranchStatement = Extract<Statement, { kind: 'if' | 'with' | 'range' }>
 const dead: HtmlContext = { ...textContext, state: 'dead' }
 const predefined: ReadonlySet<string> = new Set(['html', 'urlquery'])
 /** Predefined escapers with the same effect. */
-const alike: Partial<Record<EscaperName, EscaperName>> = { attrEscaper: 'html', htmlEscaper: 'html', rcdataEscaper: 'html', urlEscaper: 'urlquery', urlNormalizer: 'urlquery' } // prettier-ignore
+const alike: Partial<Record<EscaperName, EscaperName>> = {
+  attrEscaper: 'html',
+  htmlEscaper: 'html',
+  rcdataEscaper: 'html',
+  urlEscaper: 'urlquery',
+  urlNormalizer: 'urlquery',
+}
 /** After the first of these escapers, the others have no effect. */
 const redundant: Partial<Record<EscaperName, readonly EscaperName[]>> = {
   commentEscaper: ['attrEscaper', 'htmlEscaper'],
@@ -123,9 +132,19 @@ class TemplateEscaper {
   /** Replaces a body by one that fails with this reason when it is called. */
   refuse(name: string, why: string): void {
     const original = this.#originals.get(name)!
-    const pipe: Pipe = { kind: 'pipe', from: 0, declared: [], isAssignment: false, commands: [{ kind: 'command', from: 0, args: [{ kind: 'bool', from: 0, value: true }] }] } // prettier-ignore
+    const pipe: Pipe = {
+      kind: 'pipe',
+      from: 0,
+      declared: [],
+      isAssignment: false,
+      commands: [{ kind: 'command', from: 0, args: [{ kind: 'bool', from: 0, value: true }] }],
+    }
     const statement: Statement = { kind: 'action', from: 0, pipe }
-    this.filters.set(statement, [() => { throw new FunctionError(why) }]) // prettier-ignore
+    this.filters.set(statement, [
+      () => {
+        throw new FunctionError(why)
+      },
+    ])
     this.#scope.bodies.set(name, { ...original, root: { kind: 'list', from: 0, nodes: [statement] } })
   }
 
@@ -137,7 +156,9 @@ class TemplateEscaper {
   /** Adds the line of the statement to an error without a position. */
   #placed(context: HtmlContext, node: Statement): HtmlContext {
     if (context.state !== 'error' || context.error.startsWith('html/template')) return context
-    return errorContext(`html/template:${this.#body.source.name}:${lineOf(this.#body.source.text, node.from)}: ${context.error}`)
+    return errorContext(
+      `html/template:${this.#body.source.name}:${lineOf(this.#body.source.text, node.from)}: ${context.error}`,
+    )
   }
 
   #list(start: HtmlContext, list: List): Escaped<List> {
@@ -193,7 +214,8 @@ class TemplateEscaper {
       }
       this.#range = outer
     }
-    if (statement.otherwise === null) return { context: this.#join(context, start, statement), node: { ...statement, list: body.node } }
+    if (statement.otherwise === null)
+      return { context: this.#join(context, start, statement), node: { ...statement, list: body.node } }
     const otherwise = this.#list(start, statement.otherwise)
     return {
       context: this.#join(context, otherwise.context, statement),
@@ -202,7 +224,10 @@ class TemplateEscaper {
   }
 
   #joinLeaving(context: HtmlContext, statement: Statement): HtmlContext {
-    return (this.#range?.leaving ?? []).reduce((joined, each) => this.#join(joined, each, statement, 'at range loop break: '), context)
+    return (this.#range?.leaving ?? []).reduce(
+      (joined, each) => this.#join(joined, each, statement, 'at range loop break: '),
+      context,
+    )
   }
 
   #join(a: HtmlContext, b: HtmlContext, statement: Statement, prefix = ''): HtmlContext {
@@ -234,7 +259,10 @@ class TemplateEscaper {
     const original = this.#originals.get(name)
     if (original === undefined) {
       const message = `no such template ${quote(name)}`
-      return { context: at === null ? errorContext(`html/template: ${message}`) : this.#error(at, message), name: derived }
+      return {
+        context: at === null ? errorContext(`html/template: ${message}`) : this.#error(at, message),
+        name: derived,
+      }
     }
     const caller = this.#body
     const outerRange = this.#range
@@ -254,7 +282,12 @@ class TemplateEscaper {
     return { context: context.context, name: derived }
   }
 
-  #tryBody(start: HtmlContext, assumed: HtmlContext, original: TemplateBody, derived: string): { ok: boolean; context: HtmlContext } {
+  #tryBody(
+    start: HtmlContext,
+    assumed: HtmlContext,
+    original: TemplateBody,
+    derived: string,
+  ): { ok: boolean; context: HtmlContext } {
     const saved = this.#scope
     const scope = copyScope(saved)
     scope.called.clear()
@@ -280,13 +313,20 @@ class TemplateEscaper {
     const c = nudge(start)
     for (const [i, { args }] of pipe.commands.entries()) {
       const name = args[0].kind === 'identifier' ? args[0].name : ''
-      if (predefined.has(name) && (i < pipe.commands.length - 1 || (c.state === 'attr' && c.delim === ' ' && name === 'html'))) {
-        return { context: this.#error(statement, `predefined escaper ${quote(name)} disallowed in template`), node: statement }
+      if (
+        predefined.has(name) &&
+        (i < pipe.commands.length - 1 || (c.state === 'attr' && c.delim === ' ' && name === 'html'))
+      ) {
+        return {
+          context: this.#error(statement, `predefined escaper ${quote(name)} disallowed in template`),
+          node: statement,
+        }
       }
     }
     const wanted = this.#escapersFor(c, statement)
     if (!Array.isArray(wanted)) return { context: wanted, node: statement }
-    const context: HtmlContext = c.state === 'js' ? { ...c, jsSlash: 'divide' } : c.state === 'tag' ? { ...c, state: 'attrName' } : c
+    const context: HtmlContext =
+      c.state === 'js' ? { ...c, jsSlash: 'divide' } : c.state === 'tag' ? { ...c, state: 'attrName' } : c
     return { context, node: this.#withEscapers(statement, wanted) }
   }
 
@@ -294,7 +334,8 @@ class TemplateEscaper {
     const own = escaperOf[c.state] ?? (isComment(c.state) ? 'commentEscaper' : null)
     const out: EscaperName[] = own === null ? [] : [own]
     if (urlStates.has(c.state)) {
-      if (c.urlPart === 'unknown') return this.#error(statement, `${printNode(statement)} appears in an ambiguous context within a URL`)
+      if (c.urlPart === 'unknown')
+        return this.#error(statement, `${printNode(statement)} appears in an ambiguous context within a URL`)
       if (c.urlPart === 'none') out.push('urlFilter')
       const isCss = c.state === 'cssDoubleQuoted' || c.state === 'cssSingleQuoted'
       out.push(c.urlPart === 'queryOrFragment' ? 'urlEscaper' : isCss ? 'cssEscaper' : 'urlNormalizer')
@@ -304,11 +345,17 @@ class TemplateEscaper {
     return out
   }
 
-  /** Adds escapers to the pipeline of a statement. If the pipeline ends with `html` or `urlquery`, this replaces an equivalent escaper. */
+  /**
+   * Adds escapers to the pipeline of a statement. If the pipeline ends with `html` or `urlquery`, this replaces an
+   * equivalent escaper.
+   */
   #withEscapers(statement: Statement & { kind: 'action' }, wanted: readonly EscaperName[]): Statement {
     const { pipe } = statement
     const last = pipe.commands.at(-1)!
-    const own = last.args[0].kind === 'identifier' && predefined.has(last.args[0].name) ? (last.args[0].name as EscaperName) : null
+    const own =
+      last.args[0].kind === 'identifier' && predefined.has(last.args[0].name)
+        ? (last.args[0].name as EscaperName)
+        : null
     const names: EscaperName[] = []
     let moves = false
     for (const name of wanted) {
@@ -356,7 +403,12 @@ class TemplateEscaper {
       }
       if (next.state !== c.state && isComment(next.state) && next.delim === '') {
         // Also removes the characters that began the comment
-        const mark = next.state === 'htmlComment' || next.state === 'jsHtmlOpenComment' ? 4 : next.state === 'jsHtmlCloseComment' ? 3 : 2
+        const mark =
+          next.state === 'htmlComment' || next.state === 'jsHtmlOpenComment'
+            ? 4
+            : next.state === 'jsHtmlCloseComment'
+              ? 3
+              : 2
         out += text.slice(written, end - mark)
         written = end
       }

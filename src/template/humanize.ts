@@ -3,7 +3,10 @@ import { formatFloat } from './float-text.ts'
 import { printTime } from './time.ts'
 import { DurationValue, FunctionError, TimeValue, typeName } from './value.ts'
 
-/** Formats numbers for people, like the templates of Prometheus and Alertmanager. Source: prometheus/common helpers/templates. */
+/**
+ * Formats numbers for people, like the templates of Prometheus and Alertmanager. Source: prometheus/common
+ * helpers/templates.
+ */
 
 /** Converts a number or a text with a number. */
 export function toFloat(value: unknown): number {
@@ -84,7 +87,9 @@ export function timeOf(value: number): TimeValue {
   if (!Number.isFinite(value)) throw new FunctionError('value is NaN or Inf')
   const nanos = value * 1e9
   if (nanos > 2 ** 63 || nanos < -(2 ** 63)) {
-    throw new FunctionError(`${formatFloat(value, 'g', -1)} cannot be represented as a nanoseconds timestamp since it overflows int64`)
+    throw new FunctionError(
+      `${formatFloat(value, 'g', -1)} cannot be represented as a nanoseconds timestamp since it overflows int64`,
+    )
   }
   const whole = nanos >= 2 ** 63 ? (1n << 63n) - 1n : BigInt(Math.trunc(nanos))
   return new TimeValue((whole / 1_000_000n) * 1_000_000n, true)

@@ -35,7 +35,8 @@ export function goJson(value: unknown, depth = 0): string | Unsupported {
   if (value instanceof DurationValue) return String(value.nanos)
   if (value instanceof NamedInteger) return String(value.value)
   if (value instanceof LocationValue) return '{}'
-  if (value instanceof BytesValue) return `"${btoa(value.items.map((byte) => String.fromCharCode(Number(byte))).join(''))}"`
+  if (value instanceof BytesValue)
+    return `"${btoa(value.items.map((byte) => String.fromCharCode(Number(byte))).join(''))}"`
   if (value instanceof PrintedValue) return quoteJson(value.text)
   if (value instanceof ListValue) {
     const parts = value.items.filter((item) => !(item instanceof OmittedValue)).map((item) => goJson(item, depth + 1))
@@ -49,7 +50,9 @@ export function goJson(value: unknown, depth = 0): string | Unsupported {
         : []
   const parts = fields.map(([name, field]) => ({ name, text: goJson(field, depth + 1) }))
   const bad = parts.find(({ text }) => typeof text !== 'string')
-  return bad === undefined ? `{${parts.map(({ name, text }) => `${quoteJson(name)}:${text as string}`).join(',')}}` : bad.text
+  return bad === undefined
+    ? `{${parts.map(({ name, text }) => `${quoteJson(name)}:${text as string}`).join(',')}}`
+    : bad.text
 }
 
 /** Quotes a text like Go, so that it is also safe in HTML. */

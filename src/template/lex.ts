@@ -1,16 +1,29 @@
 /**
- * Divides a Go text/template into tokens: text outside of `{{ }}`, and operators, names and literals inside. The first error ends the
- * tokens, as the last one. Messages are those of Go's text/template/parse, because users see them in promtool and in alerts.
+ * Divides a Go text/template into tokens: text outside of `{{ }}`, and operators, names and literals inside. The first
+ * error ends the tokens, as the last one. Messages are those of Go's text/template/parse, because users see them in
+ * promtool and in alerts.
  */
 
 export type TokenKind =
-  | 'error' | 'bool' | 'char' | 'charConstant' | 'complex' | '=' | ':=' | 'eof' | 'field' | 'identifier' | '{{' | '(' | 'number' | '|' // prettier-ignore
+  | 'error' | 'bool' | 'char' | 'charConstant' | 'complex' | '=' | ':=' | 'eof' | 'field' | 'identifier' | '{{' | '(' | 'number' | '|'
   | 'rawString' | '}}' | ')' | 'space' | 'string' | 'text' | 'variable' | 'dot' | 'keyword' // prettier-ignore
 
 /** `from`: UTF-16 offset; `line`: 1-based, of the first character; `text`: as written, or the message of an error. */
 export type Token = Readonly<{ kind: TokenKind; from: number; text: string; line: number }>
 
-const keywords = new Set(['block', 'break', 'continue', 'define', 'else', 'end', 'if', 'nil', 'range', 'template', 'with'])
+const keywords = new Set([
+  'block',
+  'break',
+  'continue',
+  'define',
+  'else',
+  'end',
+  'if',
+  'nil',
+  'range',
+  'template',
+  'with',
+])
 const alphaNumeric = /[\p{L}\p{Nd}_]/u
 const spaces = new Set([' ', '\t', '\r', '\n'])
 const isSpace = (char: string | undefined): boolean => char !== undefined && spaces.has(char)
@@ -50,7 +63,12 @@ class Lexer {
 
   /** Makes a token from the text up to the current position. */
   #emit(kind: TokenKind): void {
-    this.#tokens.push({ kind, from: this.#start, text: this.#input.slice(this.#start, this.#position), line: this.#line })
+    this.#tokens.push({
+      kind,
+      from: this.#start,
+      text: this.#input.slice(this.#start, this.#position),
+      line: this.#line,
+    })
     this.#skip()
   }
 
@@ -226,7 +244,8 @@ class Lexer {
 
   /** Reads `$name`, `.name` or a plain word. The first character has been read. */
   #name(kind: 'variable' | 'field' | 'identifier'): boolean {
-    for (let char = this.#peek(); char !== undefined && alphaNumeric.test(char); char = this.#peek()) this.#position += char.length
+    for (let char = this.#peek(); char !== undefined && alphaNumeric.test(char); char = this.#peek())
+      this.#position += char.length
     if (!this.#atTerminator()) return this.#fail(`bad character ${describe(this.#peek()!)}`)
     const word = this.#input.slice(this.#start, this.#position)
     if (kind !== 'identifier') this.#emit(kind)
@@ -241,7 +260,8 @@ class Lexer {
   }
 
   #number(): boolean {
-    const bad = (): false => this.#fail(`bad number syntax: ${quoteForMessage(this.#input.slice(this.#start, this.#position))}`)
+    const bad = (): false =>
+      this.#fail(`bad number syntax: ${quoteForMessage(this.#input.slice(this.#start, this.#position))}`)
     if (!this.#scanNumber()) return bad()
     const sign = this.#peek()
     if (sign !== '+' && sign !== '-') {
@@ -254,7 +274,8 @@ class Lexer {
   }
 
   #scanNumber(): boolean {
-    const shape = /[+-]?(?:0[xX][0-9a-fA-F_]*(?:\.[0-9a-fA-F_]*)?(?:[pP][+-]?[0-9_]*)?|0[oO][0-7_]*(?:\.[0-7_]*)?|0[bB][01_]*(?:\.[01_]*)?|[0-9_]*(?:\.[0-9_]*)?(?:[eE][+-]?[0-9_]*)?)i?/y // prettier-ignore
+    const shape =
+      /[+-]?(?:0[xX][0-9a-fA-F_]*(?:\.[0-9a-fA-F_]*)?(?:[pP][+-]?[0-9_]*)?|0[oO][0-7_]*(?:\.[0-7_]*)?|0[bB][01_]*(?:\.[01_]*)?|[0-9_]*(?:\.[0-9_]*)?(?:[eE][+-]?[0-9_]*)?)i?/y
     shape.lastIndex = this.#position
     shape.exec(this.#input)
     this.#position = shape.lastIndex

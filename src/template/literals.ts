@@ -3,11 +3,24 @@ import type { NumberConstant } from './ast.ts'
 
 /** Decodes literals of Go: strings, characters and numbers. */
 
-const simple: Readonly<Record<string, number>> = { a: 7, b: 8, f: 12, n: 10, r: 13, t: 9, v: 11, '\\': 92, "'": 39, '"': 34 }
+const simple: Readonly<Record<string, number>> = {
+  a: 7,
+  b: 8,
+  f: 12,
+  n: 10,
+  r: 13,
+  t: 9,
+  v: 11,
+  '\\': 92,
+  "'": 39,
+  '"': 34,
+}
 const decoder = new TextDecoder()
 const encoder = new TextEncoder()
 
-/** The value of a string or character with its quotes; null if it is malformed. Bytes that are not UTF-8 become U+FFFD. */
+/**
+ * The value of a string or character with its quotes; null if it is malformed. Bytes that are not UTF-8 become U+FFFD.
+ */
 export function unquote(text: string): string | null {
   const mark = text[0]!
   const body = text.slice(1, -1)
@@ -55,7 +68,11 @@ const int64Max = (1n << 63n) - 1n
 const uint64Max = (1n << 64n) - 1n
 
 /** Reads a number or a character. Returns an error message if it is malformed. */
-export function readNumber(text: string, from: number, kind: 'charConstant' | 'complex' | 'number'): NumberConstant | string {
+export function readNumber(
+  text: string,
+  from: number,
+  kind: 'charConstant' | 'complex' | 'number',
+): NumberConstant | string {
   if (kind === 'charConstant') {
     const value = unquote(text)
     if (value === null || value === '') return 'invalid syntax'
@@ -66,7 +83,8 @@ export function readNumber(text: string, from: number, kind: 'charConstant' | 'c
   if (kind === 'complex') return { kind: 'number', from, text, isComplex: true }
   if (text.endsWith('i')) {
     const imaginary = parseGoFloat(text.slice(0, -1))
-    if (imaginary !== null) return { kind: 'number', from, text, isComplex: true, ...(imaginary === 0 ? { int: 0n, float: 0 } : {}) }
+    if (imaginary !== null)
+      return { kind: 'number', from, text, isComplex: true, ...(imaginary === 0 ? { int: 0n, float: 0 } : {}) }
   }
   const whole = parseGoInt(text)
   if (whole !== null) {
@@ -83,9 +101,15 @@ export function readNumber(text: string, from: number, kind: 'charConstant' | 'c
   return { kind: 'number', from, text, ...asInt, float, isComplex: false }
 }
 
-/** Go's strconv.ParseInt(text, 0, …) without limits: prefixes 0x 0o 0b 0, underscores between digits. Null if the text is malformed. */
+/**
+ * Go's strconv.ParseInt(text, 0, …) without limits: prefixes 0x 0o 0b 0, underscores between digits. Null if the text
+ * is malformed.
+ */
 function parseGoInt(text: string): bigint | null {
-  const match = /^([+-]?)(?:0[xX](_?[0-9a-fA-F](?:_?[0-9a-fA-F])*)|0[oO](_?[0-7](?:_?[0-7])*)|0[bB](_?[01](?:_?[01])*)|0((?:_?[0-7])+)|([1-9](?:_?[0-9])*|0))$/.exec(text) // prettier-ignore
+  const match =
+    /^([+-]?)(?:0[xX](_?[0-9a-fA-F](?:_?[0-9a-fA-F])*)|0[oO](_?[0-7](?:_?[0-7])*)|0[bB](_?[01](?:_?[01])*)|0((?:_?[0-7])+)|([1-9](?:_?[0-9])*|0))$/.exec(
+      text,
+    )
   if (match === null) return null
   const digits = (part: string): string => part.replaceAll('_', '')
   let value: bigint

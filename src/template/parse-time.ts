@@ -40,7 +40,10 @@ const monthReader = (names: readonly string[]): Reader => [
   names.join('|'),
   (parts, found) => (parts.month = names.findIndex((name) => name.toLowerCase() === found[0]!.toLowerCase()) + 1),
 ]
-const halfReader = (pattern: string): Reader => [pattern, (parts, found) => (parts.afternoon = found[0]!.toLowerCase() === 'pm')]
+const halfReader = (pattern: string): Reader => [
+  pattern,
+  (parts, found) => (parts.afternoon = found[0]!.toLowerCase() === 'pm'),
+]
 const short = (names: readonly string[]): string[] => names.map((name) => name.slice(0, 3))
 const upTo12 = (hour: number): number => (hour > 12 ? NaN : hour)
 
@@ -107,7 +110,8 @@ export function parseTime(layout: string, text: string): TimeValue {
   }
   let at = 0
   const literal = (expected: string): void => {
-    const cannot = (): never => fail(` as ${quote(layout)}: cannot parse ${quote(text.slice(at))} as ${quote(expected)}`)
+    const cannot = (): never =>
+      fail(` as ${quote(layout)}: cannot parse ${quote(text.slice(at))} as ${quote(expected)}`)
     // A space in the layout matches any number of spaces, and at the end also none
     for (const part of expected.split(/( +)/)) {
       if (!part.startsWith(' ')) {
@@ -132,7 +136,8 @@ export function parseTime(layout: string, text: string): TimeValue {
     done = match.index + match[0].length
     const [pattern, take] = readerOf(match[0])
     const values = read(`(?:${pattern})`)
-    if (values === null) return fail(` as ${quote(layout)}: cannot parse ${quote(text.slice(at))} as ${quote(match[0])}`)
+    if (values === null)
+      return fail(` as ${quote(layout)}: cannot parse ${quote(text.slice(at))} as ${quote(match[0])}`)
     take(parts, values)
     // A fraction after the seconds is read even if the layout has none
     const fraction = /^0?5$/.test(match[0]) && !/^[.,][09]/.test(layout.slice(done)) ? read('[.,](\\d+)') : null
@@ -151,7 +156,11 @@ function nanosOf(parts: Parts, outOfRange: (what: string) => never): bigint {
   if (day < 1 || day > daysInMonth(year, month)) outOfRange('day')
   if (parts.yearDay > 366) outOfRange('day-of-year')
   const hour =
-    parts.afternoon === true && parts.hour < 12 ? parts.hour + 12 : parts.afternoon === false && parts.hour === 12 ? 0 : parts.hour
+    parts.afternoon === true && parts.hour < 12
+      ? parts.hour + 12
+      : parts.afternoon === false && parts.hour === 12
+        ? 0
+        : parts.hour
   if (!(hour <= 23)) outOfRange('hour')
   if (minute > 59) outOfRange('minute')
   if (second > 59) outOfRange('second')

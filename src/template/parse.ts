@@ -1,14 +1,24 @@
 import { utf8Length } from '../base/bytes.ts'
 import { quote } from '../model/labels.ts'
-import type { Command, List, NumberConstant, Operand, Pipe, Statement, TemplateBody, TemplateSource, Variable } from './ast.ts'
+import type {
+  Command,
+  List,
+  NumberConstant,
+  Operand,
+  Pipe,
+  Statement,
+  TemplateBody,
+  TemplateSource,
+  Variable,
+} from './ast.ts'
 import { isEmptyBody } from './ast.ts'
 import type { Token } from './lex.ts'
 import { lex } from './lex.ts'
 import { readNumber, unquote } from './literals.ts'
 
 /**
- * Parses the text of a template. Never throws. An invalid text gives one problem, because Go also stops at the first one.
- * Source of the language: Go's text/template/parse.
+ * Parses the text of a template. Never throws. An invalid text gives one problem, because Go also stops at the first
+ * one. Source of the language: Go's text/template/parse.
  */
 
 export type TemplateProblem = Readonly<{
@@ -29,7 +39,10 @@ const templateLimits = {
   nestingMax: 500,
 } as const
 
-/** @returns the bodies that the text defines, beginning with the text itself under `source.name`; or a problem and no bodies. */
+/**
+ * @returns the bodies that the text defines, beginning with the text itself under `source.name`; or a problem and no
+ * bodies.
+ */
 export function parseBodies(
   source: TemplateSource,
   functions: (name: string) => boolean,
@@ -244,7 +257,8 @@ class Parser {
       default: {
         const word = this.#takeWord()
         const name = this.#nameIn(word, 'template clause')
-        if (this.#peekWord().kind !== '}}') return { kind: 'template', from: word.from, name, pipe: this.#pipe('template clause', '}}') }
+        if (this.#peekWord().kind !== '}}')
+          return { kind: 'template', from: word.from, name, pipe: this.#pipe('template clause', '}}') }
         this.#take()
         return { kind: 'template', from: word.from, name, pipe: null }
       }

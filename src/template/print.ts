@@ -51,7 +51,15 @@ type Flags = Readonly<{
   width: number | null
   precision: number | null
 }>
-const plain: Flags = { plus: false, minus: false, sharp: false, space: false, zero: false, width: null, precision: null }
+const plain: Flags = {
+  plus: false,
+  minus: false,
+  sharp: false,
+  space: false,
+  zero: false,
+  width: null,
+  precision: null,
+}
 
 /** fmt.Sprintf. Errors are part of the text, as in Go: `%!d(string=x)`, `%!d(MISSING)`, `%!(EXTRA …)`. */
 export function sprintf(format: string, args: readonly unknown[]): string {
@@ -148,12 +156,19 @@ export function sprintf(format: string, args: readonly unknown[]): string {
     else if (badIndex) out += `%!${verb}(BADINDEX)`
     else if (next >= args.length) out += `%!${verb}(MISSING)`
     else {
-      const [plus, sharp, space, zero] = ['+', '#', ' ', '0'].map((sign) => signs.includes(sign)) as [boolean, boolean, boolean, boolean]
+      const [plus, sharp, space, zero] = ['+', '#', ' ', '0'].map((sign) => signs.includes(sign)) as [
+        boolean,
+        boolean,
+        boolean,
+        boolean,
+      ]
       out += printVerb(args[next++], { plus, minus, sharp, space, zero: zero && !minus, width, precision }, verb, 0)
     }
   }
   if (!reordered && next < args.length) {
-    const extra = args.slice(next).map((arg) => (arg === null || arg === undefined ? '<nil>' : `${typeName(arg)}=${printValue(arg)}`))
+    const extra = args
+      .slice(next)
+      .map((arg) => (arg === null || arg === undefined ? '<nil>' : `${typeName(arg)}=${printValue(arg)}`))
     out += `%!(EXTRA ${extra.join(', ')})`
   }
   return out
@@ -166,7 +181,8 @@ const printedMax = 200_000
 function printVerb(value: unknown, flags: Flags, verb: string, depth: number): string {
   if (depth === 0) printed = 0
   if (++printed > printedMax) throw new FunctionError(`value of more than ${printedMax} parts is too large to print`)
-  if (value === null || value === undefined) return verb === 'v' || verb === 'T' ? pad('<nil>', flags) : bad(value, verb)
+  if (value === null || value === undefined)
+    return verb === 'v' || verb === 'T' ? pad('<nil>', flags) : bad(value, verb)
   if (verb === 'T') return pad(typeName(value), flags)
   if (depth > 50) return '...'
   switch (typeof value) {
@@ -192,13 +208,17 @@ function printVerb(value: unknown, flags: Flags, verb: string, depth: number): s
   if (value instanceof MapValue) {
     const open = flags.sharp && verb === 'v' ? `${value.goType}{` : 'map['
     const separator = flags.sharp && verb === 'v' ? ', ' : ' '
-    return `${open}${sortedKeys(value).map((key) => `${inner(key)}:${inner(value.entries.get(key))}`).join(separator)}${open.endsWith('{') ? '}' : ']'}` // prettier-ignore
+    return `${open}${sortedKeys(value)
+      .map((key) => `${inner(key)}:${inner(value.entries.get(key))}`)
+      .join(separator)}${open.endsWith('{') ? '}' : ']'}`
   }
   if (value instanceof StructValue) {
     // Go prints the address of an inner pointer. There are no addresses here, so all pointers get the same
     if (value.pointer && depth > 0) return verb === 'v' ? addressOfEverything : bad(value, verb)
     const named = flags.plus || flags.sharp
-    const fields = [...value.fields].map(([name, field]) => (named && verb === 'v' ? `${name}:${inner(field)}` : inner(field)))
+    const fields = [...value.fields].map(([name, field]) =>
+      named && verb === 'v' ? `${name}:${inner(field)}` : inner(field),
+    )
     return `${value.pointer ? '&' : ''}${flags.sharp && verb === 'v' ? value.goType : ''}{${fields.join(flags.sharp ? ', ' : ' ')}}`
   }
   return bad(value, verb)
@@ -210,7 +230,9 @@ export function stringForm(value: object): string | null {
   if (value instanceof DurationValue) return printDuration(value.nanos)
   if (value instanceof PrintedValue) return value.text
   if (value instanceof MapValue || value instanceof ListValue || value instanceof StructValue) {
-    const method = Object.hasOwn(value.methods, 'String') ? (value.methods as Methods<typeof value>)['String'] : undefined
+    const method = Object.hasOwn(value.methods, 'String')
+      ? (value.methods as Methods<typeof value>)['String']
+      : undefined
     return method === undefined ? null : (method.call(value, []) as string)
   }
   return null
@@ -254,13 +276,16 @@ function printInteger(value: bigint, flags: Flags, verb: string): string {
   const prefix = flags.sharp || verb === 'O' ? marked : ''
   let digits = verb === 'X' ? size.toString(base).toUpperCase() : size.toString(base)
   const sign = value < 0n ? '-' : flags.plus && verb !== 'v' ? '+' : flags.space ? ' ' : ''
-  if (flags.precision !== null) digits = flags.precision === 0 && value === 0n ? '' : digits.padStart(flags.precision, '0')
+  if (flags.precision !== null)
+    digits = flags.precision === 0 && value === 0n ? '' : digits.padStart(flags.precision, '0')
   else if (flags.zero && flags.width !== null) digits = digits.padStart(flags.width - sign.length - prefix.length, '0')
   return pad(sign + prefix + digits, flags)
 }
 
 function characterOf(value: bigint): string {
-  return value < 0n || value > 0x10ffffn || (value >= 0xd800n && value < 0xe000n) ? '\ufffd' : String.fromCodePoint(Number(value))
+  return value < 0n || value > 0x10ffffn || (value >= 0xd800n && value < 0xe000n)
+    ? '\ufffd'
+    : String.fromCodePoint(Number(value))
 }
 
 function quoteCharacter(char: string): string {
@@ -276,18 +301,22 @@ function printFloat(value: number, flags: Flags, verb: string): string {
   const keepsZeros = flags.sharp && format === 'g' && verb !== 'v'
   const shortest = formatFloat(value, 'g', -1)
   const isLong = keepsZeros && flags.precision === null && shortest.replace(/[^0-9]/g, '').length > 6
-  let text = isLong ? shortest : formatFloat(value, format, flags.precision ?? (format === 'g' && !keepsZeros ? -1 : 6), keepsZeros)
+  let text = isLong
+    ? shortest
+    : formatFloat(value, format, flags.precision ?? (format === 'g' && !keepsZeros ? -1 : 6), keepsZeros)
   if (verb === 'E' || verb === 'G') text = text.replace('e', 'E')
   const negative = text.startsWith('-')
   let digits = text.replace(/^[+-]/, '')
   const sign = negative ? '-' : flags.plus ? '+' : flags.space ? ' ' : digits === 'Inf' ? '+' : ''
-  if (flags.zero && flags.width !== null && Number.isFinite(value)) digits = digits.padStart(flags.width - sign.length, '0')
+  if (flags.zero && flags.width !== null && Number.isFinite(value))
+    digits = digits.padStart(flags.width - sign.length, '0')
   return pad(sign + digits, flags)
 }
 
 function printText(value: string, flags: Flags, verb: string): string {
   let text = value
-  if (flags.precision !== null && verb !== 'x' && verb !== 'X') text = Array.from(text).slice(0, flags.precision).join('')
+  if (flags.precision !== null && verb !== 'x' && verb !== 'X')
+    text = Array.from(text).slice(0, flags.precision).join('')
   switch (verb) {
     case 'v':
       return pad(flags.sharp ? quote(text) : text, flags, flags.zero)
@@ -303,7 +332,9 @@ function printText(value: string, flags: Flags, verb: string): string {
       let bytes = new TextEncoder().encode(text)
       if (flags.precision !== null) bytes = bytes.subarray(0, flags.precision)
       const prefix = flags.sharp && bytes.length > 0 ? '0x' : ''
-      const hex = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(flags.space ? (flags.sharp ? ' 0x' : ' ') : '')
+      const hex = Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(
+        flags.space ? (flags.sharp ? ' 0x' : ' ') : '',
+      )
       return pad(verb === 'X' ? (prefix + hex).toUpperCase() : prefix + hex, flags, flags.zero)
     }
     default:

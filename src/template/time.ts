@@ -71,7 +71,8 @@ export function printTime(nanos: bigint, zone: TimeZone = utc): string {
 }
 
 /** The time as JSON has it, without quotation marks. */
-export const printRfc3339 = ({ nanos, zone }: TimeValue): string => formatTime(nanos, '2006-01-02T15:04:05.999999999Z07:00', zone)
+export const printRfc3339 = ({ nanos, zone }: TimeValue): string =>
+  formatTime(nanos, '2006-01-02T15:04:05.999999999Z07:00', zone)
 
 /** Time.GoString, which `%#v` prints. */
 export function printGoTime({ nanos, zone }: TimeValue): string {
@@ -105,7 +106,8 @@ function printOffset(seconds: number, word: string): string {
   return `${seconds < 0 ? '-' : '+'}${parts.join(colon)}`
 }
 
-export const layoutWord = /2006|January|Jan|Monday|Mon|MST|__2|002|01|02|03|04|05|06|15|_2(?!006)|Z070000|Z07:00:00|Z0700|Z07:00|Z07|-070000|-07:00:00|-0700|-07:00|-07|PM|pm|[.,]0+(?![0-9])|[.,]9+(?![0-9])|1|2|3|4|5/g // prettier-ignore
+export const layoutWord =
+  /2006|January|Jan|Monday|Mon|MST|__2|002|01|02|03|04|05|06|15|_2(?!006)|Z070000|Z07:00:00|Z0700|Z07:00|Z07|-070000|-07:00:00|-0700|-07:00|-07|PM|pm|[.,]0+(?![0-9])|[.,]9+(?![0-9])|1|2|3|4|5/g
 
 const two = (value: number): string => String(value).padStart(2, '0')
 /** The parts of a time, by how the reference time shows them. */
@@ -186,7 +188,8 @@ const int = (pick: (time: CalendarTime) => number): ((time: TimeValue) => bigint
   return (time) => BigInt(pick(calendarOf(localNanos(time.nanos, time.zone))))
 }
 const monthOf = ({ month }: CalendarTime): NamedInteger => new NamedInteger('time.Month', months[month - 1]!, month)
-const weekdayOf = ({ weekday }: CalendarTime): NamedInteger => new NamedInteger('time.Weekday', weekdays[weekday]!, weekday)
+const weekdayOf = ({ weekday }: CalendarTime): NamedInteger =>
+  new NamedInteger('time.Weekday', weekdays[weekday]!, weekday)
 const noParams: readonly string[] = []
 
 export const timeMethods: Methods<TimeValue> = {
@@ -214,7 +217,10 @@ export const timeMethods: Methods<TimeValue> = {
   MarshalJSON: { params: noParams, call: (t) => new BytesValue(`"${printRfc3339(t)}"`) },
   IsZero: { params: noParams, call: (t) => t.nanos === zeroTimeNanos },
   Format: { params: ['string'], call: (t, [layout]) => formatTime(t.nanos, layout as string, t.zone) },
-  Add: { params: ['time.Duration'], call: (t, [by]) => new TimeValue(t.nanos + (by as DurationValue).nanos, false, t.zone) },
+  Add: {
+    params: ['time.Duration'],
+    call: (t, [by]) => new TimeValue(t.nanos + (by as DurationValue).nanos, false, t.zone),
+  },
   AddDate: {
     params: ['int', 'int', 'int'],
     call: (t, [years, monthsMore, days]) => addDate(t, Number(years), Number(monthsMore), Number(days)),
@@ -223,7 +229,10 @@ export const timeMethods: Methods<TimeValue> = {
   Before: { params: ['time.Time'], call: (t, [other]) => t.nanos < timeIn(other) },
   After: { params: ['time.Time'], call: (t, [other]) => t.nanos > timeIn(other) },
   Equal: { params: ['time.Time'], call: (t, [other]) => t.nanos === timeIn(other) },
-  Compare: { params: ['time.Time'], call: (t, [other]) => (t.nanos < timeIn(other) ? -1n : t.nanos > timeIn(other) ? 1n : 0n) },
+  Compare: {
+    params: ['time.Time'],
+    call: (t, [other]) => (t.nanos < timeIn(other) ? -1n : t.nanos > timeIn(other) ? 1n : 0n),
+  },
   Round: {
     params: ['time.Duration'],
     call: (t, [by]) => {
@@ -271,7 +280,10 @@ export const durationMethods: Methods<DurationValue> = {
   Nanoseconds: { params: noParams, call: (d) => d.nanos },
   Abs: { params: noParams, call: (d) => new DurationValue(d.nanos < 0n ? -d.nanos : d.nanos) },
   String: { params: noParams, call: (d) => printDuration(d.nanos) },
-  Truncate: { params: ['time.Duration'], call: (d, [by]) => new DurationValue(d.nanos - truncated(d.nanos, (by as DurationValue).nanos)) },
+  Truncate: {
+    params: ['time.Duration'],
+    call: (d, [by]) => new DurationValue(d.nanos - truncated(d.nanos, (by as DurationValue).nanos)),
+  },
   Round: {
     params: ['time.Duration'],
     call: (d, [by]) => {

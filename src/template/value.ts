@@ -7,9 +7,11 @@ import type { TimeZone } from '../base/time-zone.ts'
  *
  *   undefined   no value (prints `<no value>`)      string, boolean   the same in Go
  *   null        nil in an interface                 bigint            any integer type, printed as int
- *   number      float64                             the classes below: maps, slices, structs, times, durations, text that is marked as safe, others
+ *   number      float64                             the classes below: maps, slices, structs, times, durations, text
+ *                                                   that is marked as safe, others
  *
- * Each class can have methods. `pointer` means that Go has a pointer to the value, which is visible in the names of types.
+ * Each class can have methods. `pointer` means that Go has a pointer to the value, which is visible in the names of
+ * types.
  */
 
 /** Methods by name. The first argument is the receiver. */
@@ -107,7 +109,10 @@ export class PrintedValue {
   }
 }
 
-/** An integer that is printed as a name, such as time.Month. Unlike in Go, the name is also accepted where a string is needed. */
+/**
+ * An integer that is printed as a name, such as time.Month. Unlike in Go, the name is also accepted where a string is
+ * needed.
+ */
 export class NamedInteger extends PrintedValue {
   readonly value: bigint
 
@@ -169,7 +174,10 @@ export class DurationValue {
   }
 }
 
-/** A function for templates. `E` is the environment that the caller passes for each expansion: the time, the external URL and so on. */
+/**
+ * A function for templates. `E` is the environment that the caller passes for each expansion: the time, the external
+ * URL and so on.
+ */
 export type TemplateFunction<E> = Readonly<{
   /** With `variadic`, the last parameter may be repeated or missing. */
   params: readonly GoType[]
@@ -232,7 +240,12 @@ export function isAssignable(from: GoType, to: GoType): boolean {
 
 /** Whether nil can have this type. */
 export function canBeNil(type: GoType): boolean {
-  return type === 'interface {}' || type === 'reflect.Value' || /^(?:\*|\[\]|map\[|func)/.test(type) || nilableNames.has(type)
+  return (
+    type === 'interface {}' ||
+    type === 'reflect.Value' ||
+    /^(?:\*|\[\]|map\[|func)/.test(type) ||
+    nilableNames.has(type)
+  )
 }
 const nilableNames = new Set(['template.queryResult', 'template.KV', 'template.Alerts', 'template.Pairs'])
 
@@ -258,7 +271,11 @@ export function isTrue(value: unknown): boolean {
 
 /** The text of a value whose kind in Go is string, otherwise null. */
 export function stringOf(value: unknown): string | null {
-  return typeof value === 'string' ? value : value instanceof SafeText || value instanceof NamedInteger ? value.text : null
+  return typeof value === 'string'
+    ? value
+    : value instanceof SafeText || value instanceof NamedInteger
+      ? value.text
+      : null
 }
 
 /** The number of a value whose kind in Go is an integer, otherwise null. */

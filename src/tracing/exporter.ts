@@ -40,7 +40,10 @@ const scope = 'promhive'
 
 /** HTTP statuses after which a request is repeated. */
 const busyStatuses: ReadonlySet<number> = new Set([429, 502, 503, 504])
-/** gRPC codes after which a request is repeated: cancelled, deadline exceeded, aborted, out of range, unavailable, data loss. */
+/**
+ * gRPC codes after which a request is repeated: cancelled, deadline exceeded, aborted, out of range, unavailable, data
+ * loss.
+ */
 const busyCodes: ReadonlySet<string> = new Set(['1', '4', '10', '11', '14', '15'])
 
 type Failure = Readonly<{ why: string; mayRetry: boolean }>
@@ -92,7 +95,8 @@ export class SpanExporter {
 
   #schedule(): void {
     if (this.#queue.length >= batchMax) this.#send()
-    else if (this.#queue.length > 0 && !this.#isClosing) this.#timer ??= this.#deps.clock.after(batchEveryMs, () => this.#send())
+    else if (this.#queue.length > 0 && !this.#isClosing)
+      this.#timer ??= this.#deps.clock.after(batchEveryMs, () => this.#send())
   }
 
   #send(): void {
@@ -113,7 +117,10 @@ export class SpanExporter {
     const body = encodeSpans(resource, scope, batch)
     const startedMs = clock.monotonicMs()
     for (let waitMs = firstWaitMs; ; waitMs = Math.min(waitMs * 2, waitMsMax)) {
-      const failure = await this.#post(body).catch((thrown: unknown): Failure => ({ why: messageOf(thrown), mayRetry: true }))
+      const failure = await this.#post(body).catch((thrown: unknown): Failure => ({
+        why: messageOf(thrown),
+        mayRetry: true,
+      }))
       if (failure === null) {
         if (this.#isFailing) logger.info({ endpoint: redactUrl(this.#options.endpoint) }, 'traces are sent again')
         this.#isFailing = false
@@ -155,11 +162,18 @@ export class SpanExporter {
       signal: this.#over,
     })
     const { status } = response
-    if (status < 200 || status > 299) return { why: `the collector answers with status ${status}`, mayRetry: busyStatuses.has(status) }
+    if (status < 200 || status > 299)
+      return { why: `the collector answers with status ${status}`, mayRetry: busyStatuses.has(status) }
     const code = isGrpc ? response.headers['grpc-status'] : '0'
     if (code === '0') return null
     const said = response.headers['grpc-message'] ?? ''
-    return { why: code === undefined ? 'the collector does not speak gRPC' : `the collector answers with gRPC code ${code}: ${said}`, mayRetry: busyCodes.has(code ?? '') } // prettier-ignore
+    return {
+      why:
+        code === undefined
+          ? 'the collector does not speak gRPC'
+          : `the collector answers with gRPC code ${code}: ${said}`,
+      mayRetry: busyCodes.has(code ?? ''),
+    }
   }
 }
 

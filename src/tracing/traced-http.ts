@@ -35,12 +35,19 @@ function attributesOf(method: string, url: string): Readonly<Record<string, stri
 
 async function tracedRequest(client: HttpClient, request: HttpRequest, span: Span): ReturnType<HttpClient['request']> {
   try {
-    const response = await client.request({ ...request, headers: { ...request.headers, traceparent: span.traceparent } })
+    const response = await client.request({
+      ...request,
+      headers: { ...request.headers, traceparent: span.traceparent },
+    })
     span.set({ 'http.response.status_code': response.status })
     span.end(response.status >= 400 ? `status ${response.status}` : null)
     return response
   } catch (thrown) {
-    span.end(messageOf(thrown).replaceAll(request.url, '<redacted>').replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"')) // prettier-ignore
+    span.end(
+      messageOf(thrown)
+        .replaceAll(request.url, '<redacted>')
+        .replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"'),
+    )
     throw thrown
   }
 }

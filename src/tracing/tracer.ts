@@ -1,4 +1,5 @@
-// Makes the spans of a program. A trace from a caller is recorded if the caller says so. Of the other traces, a fraction is recorded.
+// Makes the spans of a program. A trace from a caller is recorded if the caller says so. Of the other traces, a
+// fraction is recorded.
 import type { Span, SpanAttributes, SpanKind, Tracer } from '../base/span.ts'
 import type { EndedSpan } from '../../protocols/otlp/spans.ts'
 import type { Clock } from '../ports/clock.ts'
@@ -27,7 +28,9 @@ export class RecordingTracer implements Tracer {
     const { random, fraction } = this.#deps
     const [, traceId = '', parentId = '', flags = ''] = traceparentPattern.exec(traceparent) ?? []
     if (/[^0]/.test(traceId) && /[^0]/.test(parentId)) {
-      return (Number.parseInt(flags, 16) & 1) === 0 ? null : new Recorded(this.#trace(traceId), parentId, name, kind, attributes)
+      return (Number.parseInt(flags, 16) & 1) === 0
+        ? null
+        : new Recorded(this.#trace(traceId), parentId, name, kind, attributes)
     }
     return random.chance(fraction) ? new Recorded(this.#trace(hexId(random, 16)), '', name, kind, attributes) : null
   }
@@ -66,7 +69,14 @@ class Recorded implements Span {
   readonly #attributes: Record<string, SpanAttributes[string]>
   #hasEnded = false
 
-  constructor(trace: Trace, parentId: string, name: string, kind: SpanKind, attributes: SpanAttributes, startMs?: number) {
+  constructor(
+    trace: Trace,
+    parentId: string,
+    name: string,
+    kind: SpanKind,
+    attributes: SpanAttributes,
+    startMs?: number,
+  ) {
     this.#trace = trace
     this.id = hexId(trace.deps.random, 8)
     this.#parentId = parentId
@@ -115,7 +125,10 @@ class Recorded implements Span {
       startNs: nanoseconds(epochMs + this.#startMs),
       endNs: nanoseconds(epochMs + endMs),
       attributes: Object.fromEntries(
-        Object.entries(this.#attributes).map(([name, value]) => [name, typeof value === 'string' ? shortened(value) : value]),
+        Object.entries(this.#attributes).map(([name, value]) => [
+          name,
+          typeof value === 'string' ? shortened(value) : value,
+        ]),
       ),
       error: error === null ? null : shortened(error),
     })

@@ -45,7 +45,12 @@ export class Tracing implements Tracer {
     const { clock, random, logger } = this.#deps
     const exporter = new SpanExporter(options, this.#deps)
     this.#exporter = exporter
-    this.#tracer = new RecordingTracer({ clock, random, fraction: options.samplingFraction, ended: (span) => exporter.add(span) })
+    this.#tracer = new RecordingTracer({
+      clock,
+      random,
+      fraction: options.samplingFraction,
+      ended: (span) => exporter.add(span),
+    })
     logger.info({ endpoint: redactUrl(options.endpoint), fraction: options.samplingFraction }, 'Traces are sent')
   }
 

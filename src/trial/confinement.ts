@@ -1,6 +1,6 @@
-// Keeps a trial from changing anything. Its server gets ports that reach nothing and write only below one directory, so no part has to know
-// of the trial. Only discovery and scrapes get ports that connect. Parts with adapters of their own, such as bucket and hive, are started
-// by flags, which flags.ts does not pass on.
+// Keeps a trial from changing anything. Its server gets ports that reach nothing and write only below one directory, so
+// no part has to know of the trial. Only discovery and scrapes get ports that connect. Parts with adapters of their
+// own, such as bucket and hive, are started by flags, which flags.ts does not pass on.
 import type { Remark } from '../../protocols/http/trial.ts'
 import { PromhiveError } from '../base/errors.ts'
 import type { Loaded } from '../config/loaded.ts'
@@ -23,7 +23,11 @@ export function confinedServer(real: ServerOutside, directory: string): Required
       // Cloud providers take logins and requests for lists by POST, and AWS hands out a token by PUT
       discoveryHttp: withMethods(real.http, ['GET', 'POST', 'PUT']),
       // For ZooKeeper, and for the credential plugins of a kubeconfig
-      sockets: { ...closed.sockets, connect: (options) => real.sockets.connect(options), lookUp: (host) => real.sockets.lookUp(host) },
+      sockets: {
+        ...closed.sockets,
+        connect: (options) => real.sockets.connect(options),
+        lookUp: (host) => real.sockets.lookUp(host),
+      },
       programs: real.programs,
     },
   }
@@ -58,7 +62,8 @@ function withMethods(http: Http, methods: readonly HttpRequest['method'][]): Htt
     client(options, name) {
       const client = http.client(options, name)
       return {
-        request: (request) => (methods.includes(request.method) ? client.request(request) : Promise.reject(refusal('send a request'))),
+        request: (request) =>
+          methods.includes(request.method) ? client.request(request) : Promise.reject(refusal('send a request')),
         close: () => client.close(),
       }
     },
@@ -85,14 +90,18 @@ function writingBelow(disk: Disk, directory: string): Disk {
 }
 
 /**
- * Removes the outputs, which would otherwise queue and retry against the closed ports. Pages then also have no links that create silences
- * in production. Retention is off, because it would open a gap between the samples of Prometheus and those of the trial.
+ * Removes the outputs, which would otherwise queue and retry against the closed ports. Pages then also have no links
+ * that create silences in production. Retention is off, because it would open a gap between the samples of Prometheus
+ * and those of the trial.
  */
 export function withoutOutputs(loaded: Loaded): Loaded {
   const { config } = loaded
   const storage = { ...config.storage, retentionTimeMs: 0, retentionSizeBytes: 0, retentionPercentage: 0 }
   const alerting = { ...config.alerting, alertmanagers: [] }
-  return { ...loaded, config: { ...config, storage, alerting, alertmanagers: [], remoteWrite: [], remoteRead: [], tracing: null } }
+  return {
+    ...loaded,
+    config: { ...config, storage, alerting, alertmanagers: [], remoteWrite: [], remoteRead: [], tracing: null },
+  }
 }
 
 export function withoutJobs(loaded: Loaded, names: readonly string[]): Loaded {
@@ -110,5 +119,7 @@ export function outputsOf({ config }: Loaded): Remark[] {
     query_log_file: config.global.queryLogFile !== '',
     scrape_failure_log_file: config.scrapeJobs.some(({ options }) => options.scrapeFailureLogFile !== ''),
   }
-  return Object.entries(isUsed).flatMap(([name, used]) => (used ? [{ name, detail: 'The setting is valid, but was not tried.' }] : []))
+  return Object.entries(isUsed).flatMap(([name, used]) =>
+    used ? [{ name, detail: 'The setting is valid, but was not tried.' }] : [],
+  )
 }

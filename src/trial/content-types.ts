@@ -10,15 +10,20 @@ export class ContentTypes {
   readonly #urlsWithout = new Set<string>()
 
   watching(ports: Required<ServerOutside>): ServerOutside {
-    const scrapeHttp: Http = { client: (options, name) => this.#watched(ports.targets.scrapeHttp.client(options, name)) }
+    const scrapeHttp: Http = {
+      client: (options, name) => this.#watched(ports.targets.scrapeHttp.client(options, name)),
+    }
     return { ...ports, targets: { ...ports.targets, scrapeHttp } }
   }
 
   marked(targets: readonly ActiveTarget[], jobs: readonly ScrapeJob[]): ScrapedTarget[] {
-    const strictJobs = new Set(jobs.flatMap(({ options }) => (options.fallbackScrapeProtocol === '' ? [options.jobName] : [])))
+    const strictJobs = new Set(
+      jobs.flatMap(({ options }) => (options.fallbackScrapeProtocol === '' ? [options.jobName] : [])),
+    )
     return targets.map((target) => ({
       ...target,
-      lacksContentType: target.health === 'down' && strictJobs.has(target.scrapePool) && this.#urlsWithout.has(target.scrapeUrl),
+      lacksContentType:
+        target.health === 'down' && strictJobs.has(target.scrapePool) && this.#urlsWithout.has(target.scrapeUrl),
     }))
   }
 

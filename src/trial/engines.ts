@@ -8,7 +8,14 @@ import type { Prometheus } from './source/prometheus.ts'
 
 /** @param isComparison whether it reads only the samples of Prometheus. */
 export function ourEngine(queries: QueryService, isComparison: boolean, signal: Cancellation): Evaluator {
-  const defaults = { timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
+  const defaults = {
+    timeoutMs: null,
+    limit: 0,
+    lookbackMs: null,
+    stats: 'none',
+    useStartTimestamps: null,
+    cost: null,
+  } as const
   const origin = { clientIp: '', method: 'GET', path: trialPath }
   return async (query, range) => {
     const input = { ...defaults, query, origin, partialResponse: false, bucket: { isComparison } }
@@ -26,7 +33,11 @@ export function theirEngine(prometheus: Prometheus, signal: Cancellation): Evalu
   return (query, { startMs, endMs, stepMs }) =>
     stepMs === 0
       ? prometheus.get('query', { query, time: seconds(endMs) }, signal)
-      : prometheus.get('query_range', { query, start: seconds(startMs), end: seconds(endMs), step: seconds(stepMs) }, signal)
+      : prometheus.get(
+          'query_range',
+          { query, start: seconds(startMs), end: seconds(endMs), step: seconds(stepMs) },
+          signal,
+        )
 }
 
 export const atInstant = (timeMs: number): QueryRange => ({ startMs: timeMs, endMs: timeMs, stepMs: 0 })

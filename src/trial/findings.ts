@@ -31,25 +31,44 @@ export async function rulesThatCannotFire(
   for (const group of groups)
     for (const rule of group.rules) {
       const { expr } = parseExpr(rule.query, features)
-      if (expr === null || rule.kind !== 'alerting' || rule.alerts.length > 0 || labelValue(rule.annotations, checkAnnotation) === 'false')
+      if (
+        expr === null ||
+        rule.kind !== 'alerting' ||
+        rule.alerts.length > 0 ||
+        labelValue(rule.annotations, checkAnnotation) === 'false'
+      )
         continue
       const need = needOf(expr)
       for (const { matchers } of selectorNeeds(need))
         if (!diagnoses.has(matchersKey(matchers)))
-          diagnoses.set(matchersKey(matchers), (await stored.isCurrent(matchers)) ? null : await diagnose(stored, matchers))
+          diagnoses.set(
+            matchersKey(matchers),
+            (await stored.isCurrent(matchers)) ? null : await diagnose(stored, matchers),
+          )
       const emptySelectors = unmet(need, ({ matchers, reachMs }) => {
         const diagnosis = diagnoses.get(matchersKey(matchers))
         if (!diagnosis || (diagnosis.lastSampleMs ?? 0) >= stored.nowMs - reachMs - stored.lookbackMs) return null
         return { selector: selectorText(matchers), reason: diagnosis.reason, message: diagnosis.message }
       })
-      if (emptySelectors.length > 0) found.push({ name: `${group.name} › ${rule.name}`, query: rule.query, emptySelectors })
+      if (emptySelectors.length > 0)
+        found.push({ name: `${group.name} › ${rule.name}`, query: rule.query, emptySelectors })
     }
   return found
 }
 
 export async function noisiestRules(incidents: IncidentsBackend, nowMs: number): Promise<Remark[]> {
-  const filter = { startMs: nowMs - weekMs, endMs: nowMs, selectors: [], receiver: '', states: ['firing', 'resolved'] as const }
-  const { data, warnings } = await incidents.summary({ scope: null, cancellation: new Cancel(), port: 'server' }, filter, utc)
+  const filter = {
+    startMs: nowMs - weekMs,
+    endMs: nowMs,
+    selectors: [],
+    receiver: '',
+    states: ['firing', 'resolved'] as const,
+  }
+  const { data, warnings } = await incidents.summary(
+    { scope: null, cancellation: new Cancel(), port: 'server' },
+    filter,
+    utc,
+  )
   if (warnings.length > 0) throw new PromhiveError('UNAVAILABLE', warnings.join('; '))
   return data.rules
     .filter((rule) => rule.incidents > 1)
@@ -61,7 +80,10 @@ export async function noisiestRules(incidents: IncidentsBackend, nowMs: number):
     }))
 }
 
-/** Takes the place of all receivers. It reports success, so that grouping and repetition go on as they would in production. */
+/**
+ * Takes the place of all receivers. It reports success, so that grouping and repetition go on as they would in
+ * production.
+ */
 export class UnsentNotifications {
   readonly #byReceiver = new Map<string, { count: number; readonly alertNames: Set<string> }>()
 
@@ -79,7 +101,8 @@ export class UnsentNotifications {
 
   list(): Remark[] {
     return Array.from(this.#byReceiver, ([name, { count, alertNames }]) => {
-      const names = [...alertNames].slice(0, alertNamesMax).join(', ') + (alertNames.size > alertNamesMax ? ' and others' : '')
+      const names =
+        [...alertNames].slice(0, alertNamesMax).join(', ') + (alertNames.size > alertNamesMax ? ' and others' : '')
       return { name, detail: `${count === 1 ? 'Once' : `${count} times`}, of ${names}.` }
     })
   }

@@ -4,9 +4,15 @@ import { flagTable, int, text, texts } from '../config/flag-table.ts'
 import { serveFlagTable, type ServeFlagName } from '../config/serve-flags.ts'
 
 export const trialFlagTable = flagTable({
-  'http.config.file': text('', 'File with HTTP client settings for Prometheus (basic_auth, authorization, tls_config, …).'),
+  'http.config.file': text(
+    '',
+    'File with HTTP client settings for Prometheus (basic_auth, authorization, tls_config, …).',
+  ),
   grafana: text({ placeholder: '<URL>' }, 'Grafana whose dashboards are shown and compared.'),
-  'grafana.token-file': text('', 'File with the token of a service account of Grafana. Default: the variable GRAFANA_TOKEN.'),
+  'grafana.token-file': text(
+    '',
+    'File with the token of a service account of Grafana. Default: the variable GRAFANA_TOKEN.',
+  ),
   'grafana.http.config.file': text('', 'File with HTTP client settings for Grafana.'),
   'max-samples': int(
     { placeholder: '<number>' },
@@ -18,7 +24,10 @@ export const trialFlagTable = flagTable({
   ),
 })
 
-/** Flags that neither write outside of the data directory nor send. A new flag is off in a trial until it is listed here. */
+/**
+ * Flags that neither write outside of the data directory nor send. A new flag is off in a trial until it is listed
+ * here.
+ */
 const harmless: ReadonlySet<string> = new Set<ServeFlagName>([
   'config.file', 'config.expand-env', 'config.auto-reload', 'config.auto-reload-interval', 'enable-feature', 'log.level', 'log.format',
   'auto-gomemlimit', 'auto-gomemlimit.ratio', 'storage.limits.file', 'storage.shards', 'storage.workers',
@@ -35,7 +44,9 @@ const harmless: ReadonlySet<string> = new Set<ServeFlagName>([
 
 /** `word` has the flag together with its value. */
 export type GivenFlag = Readonly<{ name: string; word: string }>
-export type TrialArguments = Readonly<Record<'own' | 'applied' | 'switchedOff' | 'unknown', GivenFlag[]> & { urls: string[] }>
+export type TrialArguments = Readonly<
+  Record<'own' | 'applied' | 'switchedOff' | 'unknown', GivenFlag[]> & { urls: string[] }
+>
 
 export function divideArguments(argv: readonly string[]): TrialArguments {
   const divided: TrialArguments = { own: [], applied: [], switchedOff: [], unknown: [], urls: [] }
@@ -57,5 +68,7 @@ export function divideArguments(argv: readonly string[]): TrialArguments {
 }
 
 export function specOf(table: readonly FlagSpec[], written: string): FlagSpec | undefined {
-  return table.find(({ name, alias, kind }) => name === written || alias === written || (kind === 'bool' && `no-${name}` === written))
+  return table.find(
+    ({ name, alias, kind }) => name === written || alias === written || (kind === 'bool' && `no-${name}` === written),
+  )
 }

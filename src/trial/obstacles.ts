@@ -9,7 +9,9 @@ import { printProblem } from '../schema/problem.ts'
 import { specOf } from './flags.ts'
 import type { PrometheusFacts } from './source/prometheus.ts'
 
-/** The API shows all flags, set or not. These are the defaults of those that Promhive lacks, where they are not empty. */
+/**
+ * The API shows all flags, set or not. These are the defaults of those that Promhive lacks, where they are not empty.
+ */
 const formerDefaults: Readonly<Record<string, string>> = {
   'storage.tsdb.allow-overlapping-blocks': 'true',
   'web.local-assets': '/usr/share/prometheus/web/',
@@ -17,7 +19,8 @@ const formerDefaults: Readonly<Record<string, string>> = {
 
 /** @param unknown names on the trial's command line that `serve` would refuse. */
 export function flagObstacles({ flags }: PrometheusFacts, unknown: readonly string[]): Remark[] {
-  const isSet = (name: string): boolean => !/^(|0|0s|0B|false)$/.test(flags[name]!) && flags[name] !== formerDefaults[name]
+  const isSet = (name: string): boolean =>
+    !/^(|0|0s|0B|false)$/.test(flags[name]!) && flags[name] !== formerDefaults[name]
   const lacking = Object.keys(flags).filter((name) => specOf(serveFlagTable, name) === undefined && isSet(name))
   const features = featuresOf(flags).filter((name) => readFeatures([name]).features.size === 0)
   return [
@@ -30,7 +33,8 @@ export function flagObstacles({ flags }: PrometheusFacts, unknown: readonly stri
   ]
 }
 
-const flagRemedy = (name: string): string => (name === 'storage.tsdb.retention' ? 'Use --storage.tsdb.retention.time.' : 'Leave it out.')
+const flagRemedy = (name: string): string =>
+  name === 'storage.tsdb.retention' ? 'Use --storage.tsdb.retention.time.' : 'Leave it out.'
 
 export const featuresOf = (flags: PrometheusFacts['flags']): string[] => flags['enable-feature']?.match(/[\w-]+/g) ?? []
 
@@ -54,8 +58,14 @@ export function dashboardObstacles({ title, missing, panels }: DashboardData): R
   return [{ name: title, detail: missing }, ...ofPanels].filter(({ detail }) => detail !== '')
 }
 
-/** The changes since this version of Prometheus that its files show. What depends on the targets is left to the comparisons. */
-export function changeObstacles({ version, flags, configYaml }: PrometheusFacts, queries: readonly NamedExpression[]): Remark[] {
+/**
+ * The changes since this version of Prometheus that its files show. What depends on the targets is left to the
+ * comparisons.
+ */
+export function changeObstacles(
+  { version, flags, configYaml }: PrometheusFacts,
+  queries: readonly NamedExpression[],
+): Remark[] {
   return applicableChanges({ version, features: featuresOf(flags), configYaml, queries })
     .filter(({ id }) => id !== 'utf8Names' && id !== 'contentType')
     .map(({ name, detail, remedy }) => ({ name, detail, remedy }))

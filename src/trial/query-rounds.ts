@@ -1,4 +1,5 @@
-// Compares the results of all rules and panels, one at a time. A difference stays in the report, even if a later round finds none.
+// Compares the results of all rules and panels, one at a time. A difference stays in the report, even if a later round
+// finds none.
 import type { RuleGroupStatus } from '../../protocols/bus/status.ts'
 import { isDifference, type Comparison, type Outcome, type Remark, type Verdict } from '../../protocols/http/trial.ts'
 import type { DashboardsBackend } from '../api/prometheus/dashboards/read-routes.ts'
@@ -36,7 +37,11 @@ export class QueryRounds {
 
   /** @param amend may replace the verdict on the engines, with what else is known of the query. */
   list(amend: (query: string, outcome: Outcome) => Outcome): Comparison[] {
-    return this.queries.map(({ key, subject, name, query }) => ({ subject, name, ...amend(query, this.#outcomes.get(key)!) }))
+    return this.queries.map(({ key, subject, name, query }) => ({
+      subject,
+      name,
+      ...amend(query, this.#outcomes.get(key)!),
+    }))
   }
 
   async run(groups: readonly RuleGroupStatus[], deps: RoundDependencies): Promise<void> {
@@ -65,7 +70,10 @@ export class QueryRounds {
 export const ruleQueries = (groups: readonly RuleGroupStatus[]): Pick<NamedQuery, 'name' | 'query'>[] =>
   groups.flatMap((group) => group.rules.map(({ name, query }) => ({ name: `${group.name} › ${name}`, query })))
 
-async function compareQuery({ query, range, problem }: NamedQuery, { engines, reloads }: RoundDependencies): Promise<Outcome> {
+async function compareQuery(
+  { query, range, problem }: NamedQuery,
+  { engines, reloads }: RoundDependencies,
+): Promise<Outcome> {
   if (problem !== undefined) return notCompared(problem)
 
   const { configYaml } = reloads.facts
@@ -92,7 +100,10 @@ async function readPanels(timeMs: number, stepMs: number, { dashboards, promethe
   for (const { uid } of listed.dashboards.filter(({ isOwn }) => !isOwn)) {
     const dashboard = await dashboards.open(uid)
     appendAll(obstacles, dashboardObstacles(dashboard))
-    appendAll(queries, await panelQueries(dashboard, { startMs: endMs - panelSteps * stepMs, endMs, stepMs }, prometheus))
+    appendAll(
+      queries,
+      await panelQueries(dashboard, { startMs: endMs - panelSteps * stepMs, endMs, stepMs }, prometheus),
+    )
   }
   return { queries, obstacles }
 }

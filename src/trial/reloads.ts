@@ -1,4 +1,5 @@
-// Reloads the trial when Prometheus has reloaded or restarted. Watching the files instead would put the trial ahead of Prometheus.
+// Reloads the trial when Prometheus has reloaded or restarted. Watching the files instead would put the trial ahead of
+// Prometheus.
 import { messageOf } from '../base/errors.ts'
 import { Serial } from '../base/serial.ts'
 import type { Clock } from '../ports/clock.ts'

@@ -1,7 +1,8 @@
 // What to do about a difference whose cause the trial does not know.
 import type { Comparison, Subject } from '../../protocols/http/trial.ts'
 
-const ofResults = 'Open both results. If no late samples or remote_read of Prometheus explain them, report this as a bug of Promhive.'
+const ofResults =
+  'Open both results. If no late samples or remote_read of Prometheus explain them, report this as a bug of Promhive.'
 
 export const remedies: Readonly<Record<Subject, string>> = {
   rule: ofResults,
@@ -9,10 +10,14 @@ export const remedies: Readonly<Record<Subject, string>> = {
   definition: 'Give both servers the same rule files, and reload Prometheus.',
   target: 'Give the trial the same configuration, files, credentials and network as Prometheus.',
   series: 'The entry of this target under "Stored series" shows which series differ.',
-  stored: 'Check that both scrape the target, with the same protocols and relabeling. If it resets at each scrape, use --skip-job.',
-  alert: 'Solve the differences of its rule and its targets first. If there are none, check whether its value is near the threshold.',
+  stored:
+    'Check that both scrape the target, with the same protocols and relabeling. If it resets at each scrape, use --skip-job.',
+  alert:
+    'Solve the differences of its rule and its targets first. If there are none, check whether its value is near the threshold.',
 }
 
 export function withRemedy(comparison: Comparison): Comparison {
-  return comparison.verdict === 'different' ? { ...comparison, remedy: comparison.remedy ?? remedies[comparison.subject] } : comparison
+  return comparison.verdict === 'different'
+    ? { ...comparison, remedy: comparison.remedy ?? remedies[comparison.subject] }
+    : comparison
 }

@@ -63,7 +63,9 @@ export class ScrapingRounds {
 
   problems(): string[] {
     const [failed, ...others] = rulesWithoutPast(this.state)
-    return failed === undefined ? [] : [`Cannot evaluate ${failed.name}${others.length > 0 ? ' and other rules' : ''}: ${failed.lastError}`]
+    return failed === undefined
+      ? []
+      : [`Cannot evaluate ${failed.name}${others.length > 0 ? ' and other rules' : ''}: ${failed.lastError}`]
   }
 
   async compareTargets(): Promise<void> {
@@ -81,10 +83,22 @@ export class ScrapingRounds {
 
     const atMs = Math.floor(clock.nowMs())
     const ofTargets = this.#targets.check(ours, theirs, facts.version, clock.monotonicMs())
-    this.#comparisons = [...compareDefinitions(groups, theirGroups, features), ...ofTargets].map((one) => ({ ...one, atMs }))
+    this.#comparisons = [...compareDefinitions(groups, theirGroups, features), ...ofTargets].map((one) => ({
+      ...one,
+      atMs,
+    }))
 
-    const recording = [...groups, ...theirGroups].flatMap(({ rules }) => rules.filter(({ kind }) => kind === 'recording'))
-    this.state = { ...this.state, facts, targets: this.#targets.pairs, skipped, groups, recordedNames: recording.map(({ name }) => name) }
+    const recording = [...groups, ...theirGroups].flatMap(({ rules }) =>
+      rules.filter(({ kind }) => kind === 'recording'),
+    )
+    this.state = {
+      ...this.state,
+      facts,
+      targets: this.#targets.pairs,
+      skipped,
+      groups,
+      recordedNames: recording.map(({ name }) => name),
+    }
     await this.#noteCost()
   }
 
@@ -98,7 +112,12 @@ export class ScrapingRounds {
     const ours = groups.flatMap(({ rules }) => rules.flatMap((rule) => (rule.kind === 'alerting' ? rule.alerts : [])))
 
     const context = alertContext({ ...this.state, groups })
-    this.#alerts.check(withoutServerAddress(ours, groups), withoutServerAddress(theirs, groups), context, Math.floor(clock.nowMs()))
+    this.#alerts.check(
+      withoutServerAddress(ours, groups),
+      withoutServerAddress(theirs, groups),
+      context,
+      Math.floor(clock.nowMs()),
+    )
   }
 
   async #noteCost(): Promise<void> {
@@ -111,7 +130,9 @@ export class ScrapingRounds {
       equalTargets > 0.98 * (this.state.targets.length + this.state.skipped.length)
 
     this.cost.note(
-      isSameWork ? { theirs: await prometheus.usage(), ours: usage(), atMs: clock.monotonicMs(), samplesRead: samples.count } : null,
+      isSameWork
+        ? { theirs: await prometheus.usage(), ours: usage(), atMs: clock.monotonicMs(), samplesRead: samples.count }
+        : null,
     )
   }
 
@@ -120,7 +141,12 @@ export class ScrapingRounds {
     const { queries, clock } = this.#deps
     const nowMs = Math.round(clock.nowMs())
     const startMs = nowMs - this.#reloads.facts.lookbackMs
-    const { labels, values } = await queries().selectLast([equals(metricNameLabel, seriesCountMetric)], startMs, nowMs, this.#signal)
+    const { labels, values } = await queries().selectLast(
+      [equals(metricNameLabel, seriesCountMetric)],
+      startMs,
+      nowMs,
+      this.#signal,
+    )
     return new Map(labels.map((one, i) => [printSeries(one), new Map([[nowMs, values[i]]])]))
   }
 }

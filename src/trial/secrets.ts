@@ -7,7 +7,9 @@ const bareCredentials = /(?<=^|[\s"])[\w.-]+:(?!\/\/)[^\s"]+@(?!sha\d+:)(?=[\w[]
 
 /** Removes the credentials and parameters of all URLs in a text. */
 export function withoutSecrets(text: string): string {
-  return text.replace(/(?<=:)\/\/[^\s"]+/g, (url) => withoutCredentials(url).replace(/\?.*/, '?…')).replace(bareCredentials, '')
+  return text
+    .replace(/(?<=:)\/\/[^\s"]+/g, (url) => withoutCredentials(url).replace(/\?.*/, '?…'))
+    .replace(bareCredentials, '')
 }
 
 /** A link whose query quotes such a URL leads to the empty query page instead. */

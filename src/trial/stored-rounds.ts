@@ -1,5 +1,6 @@
-// Judges what the trial itself has stored: the series of each instance, and those that each selector of a rule or panel finds. Engines
-// that agree on the samples of Prometheus say nothing about that, because a target may send each server other names.
+// Judges what the trial itself has stored: the series of each instance, and those that each selector of a rule or panel
+// finds. Engines that agree on the samples of Prometheus say nothing about that, because a target may send each server
+// other names.
 import { isDifference, type Comparison, type Outcome } from '../../protocols/http/trial.ts'
 import { messageOf } from '../base/errors.ts'
 import { largest } from '../base/extremes.ts'
@@ -12,7 +13,13 @@ import { StoredSeries, type Selector } from '../rules/selectors/stored-series.ts
 import { graphLinks, notCompared } from './comparing/expressions.ts'
 import { combinedOutcome, selectorsByQuery } from './comparing/query-selectors.ts'
 import type { ScrapingState } from './comparing/scraping-state.ts'
-import { changesByMetric, withFloatBounds, withoutDefaultPort, type CurrentSeries, type MetricChanges } from './comparing/series-changes.ts'
+import {
+  changesByMetric,
+  withFloatBounds,
+  withoutDefaultPort,
+  type CurrentSeries,
+  type MetricChanges,
+} from './comparing/series-changes.ts'
 import { matchSeries, SeriesCheck, waiting, type SeriesContext, type SeriesMatch } from './comparing/series-check.ts'
 import { instanceKey, intervalMsOf, seriesContext } from './comparing/series-context.ts'
 import { readCurrentSeries, type SeriesSources } from './source/current-series.ts'
@@ -59,7 +66,9 @@ export class StoredRounds {
   }
 
   amended(query: string, ofEngines: Outcome): Outcome {
-    const ofSelectors = this.#byQuery.get(query)?.map((matchers) => outcomeOf(this.#selectors.get(matchersKey(matchers))!))
+    const ofSelectors = this.#byQuery
+      .get(query)
+      ?.map((matchers) => outcomeOf(this.#selectors.get(matchersKey(matchers))!))
     return combinedOutcome(ofEngines, ofSelectors ?? [waiting])
   }
 
@@ -102,10 +111,12 @@ export class StoredRounds {
   async #matchSelector(matchers: Selector, state: ScrapingState): Promise<SeriesMatch> {
     let found = await this.#read(matchers, state)
 
-    // A selector such as errors{code="500"} is empty until the outage, but other series of its metric show what it will find
+    // A selector such as errors{code="500"} is empty until the outage, but other series of its metric show what it will
+    // find
     const ofMetric = matchers.filter(({ name }) => lastingLabels.includes(name))
     const isEmpty = found.ours.length + found.theirs.length === 0
-    if (isEmpty && exactName(matchers) !== '' && ofMetric.length < matchers.length) found = await this.#read(ofMetric, state)
+    if (isEmpty && exactName(matchers) !== '' && ofMetric.length < matchers.length)
+      found = await this.#read(ofMetric, state)
 
     // The spelling of a bound matters only to a selector that then finds other series
     return matchSeries(found, withFloatBounds)
@@ -152,11 +163,18 @@ function outcomeOf({ matchers, check: { outcome } }: Entry): Outcome {
 }
 
 function entriesOf(selections: ReadonlyMap<string, Selection>, before: ReadonlyMap<string, Entry>): Map<string, Entry> {
-  const create = (selection: Selection): Entry => ({ ...selection, check: new SeriesCheck(), dueMs: -Infinity, attempts: 0 })
+  const create = (selection: Selection): Entry => ({
+    ...selection,
+    check: new SeriesCheck(),
+    dueMs: -Infinity,
+    attempts: 0,
+  })
   return new Map(selections.entries().map(([key, selection]) => [key, before.get(key) ?? create(selection)]))
 }
 
-/** The targets that both servers scrape, and the other instances in the trial's series, as `honor_labels` gives them. */
+/**
+ * The targets that both servers scrape, and the other instances in the trial's series, as `honor_labels` gives them.
+ */
 async function instancesOf(
   { targets, facts }: ScrapingState,
   { ownSeries, clock, signal }: SeriesSources,
@@ -176,7 +194,8 @@ async function instancesOf(
     for (const instance of instances) {
       const labels = labelsFromObject({ job, instance })
       const name = `${job} › ${instance || 'no instance'}`
-      if (!ofTargets.has(instanceKey(labels))) found.set(instanceKey(labels), { name, matchers: instanceMatchers(labels) })
+      if (!ofTargets.has(instanceKey(labels)))
+        found.set(instanceKey(labels), { name, matchers: instanceMatchers(labels) })
     }
   }
   return found
@@ -185,5 +204,8 @@ async function instancesOf(
 function instanceMatchers(labels: Labels): Selector {
   const instance = labelValue(withoutDefaultPort(labels), 'instance')
   const withAnyDefaultPort = { name: 'instance', kind: '=~', value: `${literalPattern(instance)}(:80|:443)?` } as const
-  return [equals('job', labelValue(labels, 'job')), /:\d+$/.test(instance) ? equals('instance', instance) : withAnyDefaultPort]
+  return [
+    equals('job', labelValue(labels, 'job')),
+    /:\d+$/.test(instance) ? equals('instance', instance) : withAnyDefaultPort,
+  ]
 }

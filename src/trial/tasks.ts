@@ -39,6 +39,7 @@ export class Tasks {
     const hasFailed = this.#problems.has(what)
     const restMs = Math.min(restMsMax, restFactor * (clock.monotonicMs() - startMs))
     const waitMs = Math.max(restMs, hasFailed ? Math.min(everyMs, backOffMs(retries, failures, random)) : everyMs)
-    if (waitMs < Infinity) clock.after(waitMs, () => void this.repeat(what, everyMs, task, hasFailed ? failures + 1 : 0))
+    if (waitMs < Infinity)
+      clock.after(waitMs, () => void this.repeat(what, everyMs, task, hasFailed ? failures + 1 : 0))
   }
 }

@@ -76,7 +76,9 @@ export class Trial {
 
     await tasks.repeat('follow a reload', Math.min(10_000, 2 * evaluationIntervalMs), () => this.#reloads.follow())
     if (scrapes) {
-      await tasks.repeat('compare targets', Math.min(30_000, 2 * scrapeIntervalMs), () => this.#scraping.compareTargets())
+      await tasks.repeat('compare targets', Math.min(30_000, 2 * scrapeIntervalMs), () =>
+        this.#scraping.compareTargets(),
+      )
       await tasks.repeat('compare alerts', Math.min(5_000, evaluationIntervalMs), () => this.#scraping.compareAlerts())
     }
 
@@ -85,7 +87,11 @@ export class Trial {
 
     this.#onProgress('Looking for rules that cannot fire, and for noisy ones')
     await tasks.repeat('check selectors', findingsEveryMs, () => this.#checkSelectors())
-    await tasks.repeat('count incidents', Infinity, async () => (this.#noisiest = await noisiestRules(backend.incidents, clock.nowMs())))
+    await tasks.repeat(
+      'count incidents',
+      Infinity,
+      async () => (this.#noisiest = await noisiestRules(backend.incidents, clock.nowMs())),
+    )
 
     if (scrapes) await this.#startStoredRounds()
     this.#progress = ''
@@ -113,10 +119,14 @@ export class Trial {
       problems: this.#problems().map(withoutSecrets),
       samplesRead: samples.count,
       samplesMax: samples.max === Infinity ? null : samples.max,
-      comparisons: cleaned([...ofQueries, ...this.#scraping.list(), ...this.#stored.list()].map(withRemedy).map(withoutSecretLinks)),
+      comparisons: cleaned(
+        [...ofQueries, ...this.#scraping.list(), ...this.#stored.list()].map(withRemedy).map(withoutSecretLinks),
+      ),
       obstacles: cleaned([...this.#ofSettings, ...this.#ofGrafana, ...this.#queries.obstacles]),
       cost: this.#scraping.cost.result(),
-      cannotFire: cleaned(this.#cannotFire.map(({ name, emptySelectors }) => ({ name, detail: emptySelectors[0]!.message }))),
+      cannotFire: cleaned(
+        this.#cannotFire.map(({ name, emptySelectors }) => ({ name, detail: emptySelectors[0]!.message })),
+      ),
       noisiest: this.#noisiest,
       notified: notifications.list(),
       switchedOff: switchedOff(),
@@ -126,7 +136,10 @@ export class Trial {
   /** Marks the rules that cannot fire, for the page of rules. */
   marked(groups: readonly RuleGroupStatus[]): RuleGroupStatus[] {
     const marks = new Map(this.#cannotFire.map(({ query, emptySelectors }) => [query, { emptySelectors }]))
-    return groups.map((group) => ({ ...group, rules: group.rules.map((rule) => ({ ...rule, ...marks.get(rule.query) })) }))
+    return groups.map((group) => ({
+      ...group,
+      rules: group.rules.map((rule) => ({ ...rule, ...marks.get(rule.query) })),
+    }))
   }
 
   async #reloadFiles(): Promise<void> {
@@ -139,10 +152,14 @@ export class Trial {
     const { failure } = this.#reloads
     const problems = [...this.#tasks.problems(), ...this.#scraping.problems()]
 
-    if (failure !== null) problems.push(`Cannot reload, so the trial runs its previous configuration: ${failure.message}`)
+    if (failure !== null)
+      problems.push(`Cannot reload, so the trial runs its previous configuration: ${failure.message}`)
     if (this.#pace.isExhausted)
-      problems.push('Rules, panels and stored series are no longer compared, because half of --max-samples is used. Raise or remove it.')
-    if (samples.count >= samples.max) problems.push('The trial reads no more samples from Prometheus: raise --max-samples.')
+      problems.push(
+        'Rules, panels and stored series are no longer compared, because half of --max-samples is used. Raise or remove it.',
+      )
+    if (samples.count >= samples.max)
+      problems.push('The trial reads no more samples from Prometheus: raise --max-samples.')
     return problems
   }
 
@@ -177,7 +194,9 @@ export class Trial {
     const { scrapes, ownConfigYaml, unknownFlags } = this.#deps
     const { facts } = this.#reloads
     const changes = changeObstacles(scrapes ? { ...facts, configYaml: ownConfigYaml() } : facts, this.#queries.queries)
-    const otherFlags = flagObstacles(facts, unknownFlags).filter(({ name }) => !changes.some((change) => change.name === name))
+    const otherFlags = flagObstacles(facts, unknownFlags).filter(
+      ({ name }) => !changes.some((change) => change.name === name),
+    )
     return [...changes, ...otherFlags, ...settingObstacles(facts)]
   }
 
@@ -187,15 +206,28 @@ export class Trial {
     const deadlineMs = clock.monotonicMs() + firstScrapesMsMax
 
     this.#onProgress('Comparing the series of the first scrapes')
-    await this.#tasks.repeat('compare stored series', everyMs, () => this.#stored.run(this.#queries.queries, this.#scraping.state))
-    while (this.#stored.isWaiting && !this.#pace.isExhausted && !this.#signal.aborted && clock.monotonicMs() < deadlineMs)
+    await this.#tasks.repeat('compare stored series', everyMs, () =>
+      this.#stored.run(this.#queries.queries, this.#scraping.state),
+    )
+    while (
+      this.#stored.isWaiting &&
+      !this.#pace.isExhausted &&
+      !this.#signal.aborted &&
+      clock.monotonicMs() < deadlineMs
+    )
       await pause(clock, 1_000, this.#signal)
   }
 
   async #checkSelectors(): Promise<void> {
     const { prometheus, theirSeries, features } = this.#deps
     const { lookbackMs } = this.#reloads.facts
-    const options = { nowMs: await prometheus.nowMs(), lookbackMs, owner: [], nativeAsClassic: false, storageName: 'Prometheus' }
+    const options = {
+      nowMs: await prometheus.nowMs(),
+      lookbackMs,
+      owner: [],
+      nativeAsClassic: false,
+      storageName: 'Prometheus',
+    }
     const stored = new StoredSeries(selectorReads((this.#theirSeries ??= theirSeries()), this.#signal), options)
     this.#cannotFire = await rulesThatCannotFire(await readGroups(prometheus), stored, features)
   }

@@ -5,7 +5,15 @@ import type { Page } from '../../protocols/http/pages.ts'
 import { followOldLink, go, isTrial, serves, useAddress } from './navigation/address.ts'
 import { caller, isTenant, may } from './server/caller.ts'
 import { useClockOffset } from './server/clock.ts'
-import { editsRoutes, hasAlertmanager, hasHistory, isHive, showsAlertmanager, type Flags, FlagsContext } from './server/flags.ts'
+import {
+  editsRoutes,
+  hasAlertmanager,
+  hasHistory,
+  isHive,
+  showsAlertmanager,
+  type Flags,
+  FlagsContext,
+} from './server/flags.ts'
 import { useKeyboard } from './navigation/keyboard.ts'
 import { loadPage, pages } from './pages.ts'
 import { Navigation } from './shell/navigation.tsx'
@@ -51,7 +59,8 @@ function App() {
   const flags = loadedFlags.answer?.data ?? null
   const account = useLoadState(caller && 'account', () => import('./shell/account.tsx'))
   const Account = account.answer?.Account ?? null
-  const openHelp = (): void => void import('./shell/preferences.tsx').then(({ Preferences: Body }) => setDialog({ Body }), fail)
+  const openHelp = (): void =>
+    void import('./shell/preferences.tsx').then(({ Preferences: Body }) => setDialog({ Body }), fail)
   const openPalette = (): void =>
     void import('./shell/palette.tsx').then(({ Palette }) => {
       const commands = allowedPages
@@ -129,7 +138,8 @@ function WrongClock() {
   const offset = useClockOffset()
   return offset === 0 ? null : (
     <Notice>
-      The clock of this computer is {durationText(Math.round(Math.abs(offset) / minuteMs) * minuteMs || Math.abs(offset))}{' '}
+      The clock of this computer is{' '}
+      {durationText(Math.round(Math.abs(offset) / minuteMs) * minuteMs || Math.abs(offset))}{' '}
       {offset > 0 ? 'behind' : 'ahead of'} the server's. Times are shown as the server has them.
     </Notice>
   )

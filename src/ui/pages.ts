@@ -3,7 +3,8 @@ import type { ComponentType } from 'preact'
 import { pagesOfAlertmanager, pagesOfPrometheus, pagesOfTrial } from '../../protocols/http/pages.ts'
 import { isTrial, serves } from './navigation/address.ts'
 
-export const pages = serves === 'alertmanager' ? pagesOfAlertmanager : { ...(isTrial && pagesOfTrial), ...pagesOfPrometheus }
+export const pages =
+  serves === 'alertmanager' ? pagesOfAlertmanager : { ...(isTrial && pagesOfTrial), ...pagesOfPrometheus }
 
 export async function loadPage(name: string): Promise<ComponentType> {
   const file = pages[name]!.file ?? name

@@ -6,7 +6,11 @@ import { remember, remembered } from './browser/remembered.ts'
 export type LabelSet = Readonly<Record<string, string>>
 
 /** @param first names of labels that are printed before the others. */
-export function seriesText(labels: LabelSet, without: ReadonlySet<string> = new Set(), first: readonly string[] = []): string {
+export function seriesText(
+  labels: LabelSet,
+  without: ReadonlySet<string> = new Set(),
+  first: readonly string[] = [],
+): string {
   const name = labels['__name__'] ?? ''
   const pairs = Object.entries(labels).filter(([label]) => label !== '__name__' && !without.has(label))
   if (first.length > 0) pairs.sort(([a], [b]) => first.indexOf(a) - first.indexOf(b))
@@ -14,7 +18,10 @@ export function seriesText(labels: LabelSet, without: ReadonlySet<string> = new 
   return `${name}{${pairs.map(([label, value]) => `${label}=${quoted(value)}`).join(', ')}}`
 }
 
-/** Quotes a value. Characters that change the direction of writing are escaped, because they would also affect the following labels. */
+/**
+ * Quotes a value. Characters that change the direction of writing are escaped, because they would also affect the
+ * following labels.
+ */
 export const quoted = (value: string): string =>
   JSON.stringify(value).replace(
     /[\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/g,
@@ -24,7 +31,8 @@ export const quoted = (value: string): string =>
 /** The number of values of each label, those with the most values first. */
 export function valueCounts(all: readonly LabelSet[]): readonly (readonly [name: string, count: number])[] {
   const values = new Map<string, Set<string>>()
-  for (const labels of all) for (const [name, value] of Object.entries(labels)) values.set(name, (values.get(name) ?? new Set()).add(value))
+  for (const labels of all)
+    for (const [name, value] of Object.entries(labels)) values.set(name, (values.get(name) ?? new Set()).add(value))
   return Array.from(values, ([name, some]) => [name, some.size] as const).sort((a, b) => b[1] - a[1])
 }
 
@@ -35,7 +43,9 @@ export const tellingLabels = (all: readonly LabelSet[]): readonly string[] => va
 export function commonLabels(all: readonly LabelSet[]): Record<string, string> {
   const [first, ...rest] = all
   if (first === undefined || rest.length === 0) return {}
-  return Object.fromEntries(Object.entries(first).filter(([label, value]) => rest.every((labels) => labels[label] === value)))
+  return Object.fromEntries(
+    Object.entries(first).filter(([label, value]) => rest.every((labels) => labels[label] === value)),
+  )
 }
 
 const steps: readonly (readonly [ms: number, unit: string])[] = [
@@ -117,7 +127,10 @@ export function readDuration(text: string): number | null {
   return ms > 0 ? ms : null
 }
 
-/** The time zone in the URL, or else that of the open dashboard, or the one that the user has chosen; null: that of the browser. */
+/**
+ * The time zone in the URL, or else that of the open dashboard, or the one that the user has chosen; null: that of the
+ * browser.
+ */
 export function chosenZone(): string | null {
   const { zone } = pageCalendar()
   return zone === 'browser' ? null : zone || remembered('zone')
@@ -158,7 +171,10 @@ export function zoneNamed(name: string): string | null {
   }
 }
 
-/** Created only if a time zone was chosen, because the first use of `Intl` takes a browser as long as loading a small page. */
+/**
+ * Created only if a time zone was chosen, because the first use of `Intl` takes a browser as long as loading a small
+ * page.
+ */
 let format: Readonly<{ timeZone: string; of: Intl.DateTimeFormat }> | null = null
 
 /** `UTC+1` for the browser's time zone, otherwise a name such as `Berlin`. */
@@ -219,7 +235,8 @@ export const alertLink = (labels: LabelSet): string => `alert?${new URLSearchPar
  * The page of an alert, from an Alertmanager, which knows only the address of the alert's query.
  * If that server is not a Promhive, it shows the query.
  */
-export const storyLink = (source: string, labels: LabelSet): string => (source.includes('#') ? source : `${source}#/${alertLink(labels)}`)
+export const storyLink = (source: string, labels: LabelSet): string =>
+  source.includes('#') ? source : `${source}#/${alertLink(labels)}`
 
 export function bytesText(bytes: number): string {
   const units = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']

@@ -90,7 +90,9 @@ export class OtlpReceiver {
       appending = this.#append(decoder)
     } catch (thrown) {
       appending = Promise.resolve(
-        thrown instanceof PromhiveError && thrown.code !== 'UNAVAILABLE' ? refused(thrown.message) : this.#failed(thrown),
+        thrown instanceof PromhiveError && thrown.code !== 'UNAVAILABLE'
+          ? refused(thrown.message)
+          : this.#failed(thrown),
       )
     } finally {
       this.#lock = null
@@ -112,7 +114,10 @@ export class OtlpReceiver {
     this.#decoder = null
   }
 
-  /** The decoder for the current configuration. Another configuration converts the same data to other series, so it needs a new decoder. */
+  /**
+   * The decoder for the current configuration. Another configuration converts the same data to other series, so it
+   * needs a new decoder.
+   */
   #current(): OtlpDecoder {
     const options = this.#deps.options()
     if (this.#decoder === null || options !== this.#options) {
@@ -132,19 +137,25 @@ export class OtlpReceiver {
     const more = decoder.problemCount - problems.length
     try {
       const { appender } = this.#deps
-      // Batches of one resource may arrive in any order, so the storage often has a newer sample of target_info and rejects this one.
+      // Batches of one resource may arrive in any order, so the storage often has a newer sample of target_info and
+      // rejects this one.
       const infos = decoder.infos.isEmpty ? null : appender.append(decoder.infos.batch())
       const appending = decoder.zeros.append(appender, decoder.columns)
       decoder.releaseLoose()
       const [result, ofInfos] = await Promise.all([appending, infos])
-      const limited = [result, ofInfos].map((one) => (one === null ? '' : decoder.limited(one))).find((text) => text !== '')
+      const limited = [result, ofInfos]
+        .map((one) => (one === null ? '' : decoder.limited(one)))
+        .find((text) => text !== '')
       if (limited !== undefined) problems.push(limited)
       if (result !== null && (result.firstError !== '' || result.overLimit > 0)) {
         if (result.firstError !== '') problems.push(result.firstError)
         // the counts are of rejected samples, of which a histogram may have many
         const { outOfOrder, duplicate, outOfBounds, tooOld, overLimit } = result
         const rejectedMax = result.appended > 0 ? points - 1 : points
-        rejected = Math.min(rejectedMax, rejected + Math.max(1, outOfOrder + duplicate + outOfBounds + tooOld + overLimit))
+        rejected = Math.min(
+          rejectedMax,
+          rejected + Math.max(1, outOfOrder + duplicate + outOfBounds + tooOld + overLimit),
+        )
       }
       this.#exemplarsOutOfOrder.inc(result?.exemplarsOutOfOrder ?? 0)
     } catch (thrown) {
@@ -168,7 +179,9 @@ export class OtlpReceiver {
     }
     if (infiniteBounds > 0) {
       this.#warnings.labels('histogram_plus_inf_bound').inc(infiniteBounds)
-      warnings.push(`${infiniteBounds} histogram data points have an explicit +Inf bound, le="+Inf" is taken from count`)
+      warnings.push(
+        `${infiniteBounds} histogram data points have an explicit +Inf bound, le="+Inf" is taken from count`,
+      )
     }
     if (warnings.length > 0) this.#deps.logger.warn({ warnings }, 'Warnings translating OTLP metrics')
   }

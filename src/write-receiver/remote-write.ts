@@ -1,9 +1,10 @@
-// Receives remote write, 1.x and 2.0: takes a compressed body and returns a status and headers. It knows HTTP only by the names of headers.
+// Receives remote write, 1.x and 2.0: takes a compressed body and returns a status and headers. It knows HTTP only by
+// the names of headers.
 //
 //   body ──snappy──▶ message ──decoder──▶ columns ──Appender──▶ log
 //
-// All work before the append is synchronous and uses shared memory, so requests never mix. A long message of version 1 is handled in parts,
-// and other work of the thread runs between them.
+// All work before the append is synchronous and uses shared memory, so requests never mix. A long message of version 1
+// is handled in parts, and other work of the thread runs between them.
 import { threadCaches } from '../base/memory/thread-caches.ts'
 import { limits } from '../base/limits.ts'
 import { messageOf, PromhiveError } from '../base/errors.ts'
@@ -53,7 +54,10 @@ export type WriteReceiverOptions = Readonly<{
   headBytes?: number
 }>
 
-/** `message` is plain text for the body, without a newline; '' on success. `written` is null if the answer must not contain it. */
+/**
+ * `message` is plain text for the body, without a newline; '' on success. `written` is null if the answer must not
+ * contain it.
+ */
 export type WriteOutcome = Readonly<{
   status: number
   message: string
@@ -93,7 +97,9 @@ export class WriteReceiver {
       seed: options.seed,
     }
     const targetsMax = electedTargetsMax(options.headBytes ?? Infinity)
-    this.#replicas = options.replicas ? new PairAppender(options.appender, options.replicas, 2 * cache.entriesMax, targetsMax) : null
+    this.#replicas = options.replicas
+      ? new PairAppender(options.appender, options.replicas, 2 * cache.entriesMax, targetsMax)
+      : null
     const appender = (this.#appender = this.#replicas ?? options.appender)
     this.#v1 = new WriteV1Decoder(appender, cache)
     this.#v2 = new WriteV2Decoder(appender, cache, {
@@ -122,22 +128,37 @@ export class WriteReceiver {
       samples: caches.map(({ version, cache }) => ({ suffix: '', labels: ['version', version], value: value(cache) })),
     })
     metrics.collect(() => [
-      gauge('promhive_remote_write_cached_series', 'Series whose labels remote write need not read again.', (cache) => cache.size),
-      gauge('promhive_remote_write_cached_series_bytes', 'Memory that the labels of cached series take.', (cache) => cache.bytes),
+      gauge(
+        'promhive_remote_write_cached_series',
+        'Series whose labels remote write need not read again.',
+        (cache) => cache.size,
+      ),
+      gauge(
+        'promhive_remote_write_cached_series_bytes',
+        'Memory that the labels of cached series take.',
+        (cache) => cache.bytes,
+      ),
     ])
   }
 
   /**
-   * Returns the message version that the headers announce, or the answer if it is not accepted. Missing headers mean version 1 and snappy.
+   * Returns the message version that the headers announce, or the answer if it is not accepted. Missing headers mean
+   * version 1 and snappy.
    */
   accept(contentType: string, contentEncoding: string): WriteMessage | WriteOutcome {
     const named = messageOfType(contentType === '' ? 'application/x-protobuf' : contentType)
     if (typeof named !== 'string') return refused(415, named.problem)
     if (!this.#options.accepted.includes(named)) {
-      return refused(415, `${named} protobuf message is not accepted by this server; only accepts ${this.#options.accepted.join(', ')}`)
+      return refused(
+        415,
+        `${named} protobuf message is not accepted by this server; only accepts ${this.#options.accepted.join(', ')}`,
+      )
     }
     if (contentEncoding !== '' && contentEncoding !== 'snappy') {
-      return refused(415, `${contentEncoding} encoding (compression) is not accepted by this server; only snappy is acceptable`)
+      return refused(
+        415,
+        `${contentEncoding} encoding (compression) is not accepted by this server; only snappy is acceptable`,
+      )
     }
     return named
   }
@@ -157,8 +178,14 @@ export class WriteReceiver {
       this.#restrict(decoder, scope)
       decoder.decode(this.#memory, this.#view, length, this.#options.nowMs())
     } catch (thrown) {
-      if (!(thrown instanceof PromhiveError) || thrown.code === 'UNAVAILABLE') return Promise.resolve(this.#failed(thrown, second))
-      return Promise.resolve({ status: 400, message: thrown.message, retryAfterSeconds: 0, written: second ? nothing : null })
+      if (!(thrown instanceof PromhiveError) || thrown.code === 'UNAVAILABLE')
+        return Promise.resolve(this.#failed(thrown, second))
+      return Promise.resolve({
+        status: 400,
+        message: thrown.message,
+        retryAfterSeconds: 0,
+        written: second ? nothing : null,
+      })
     }
     this.#countInvalid(decoder)
     return second ? this.#appendV2() : this.#appendV1()
@@ -210,7 +237,8 @@ export class WriteReceiver {
       this.#view = view
     }
     // errors after which the sender should retry take precedence over errors of the sender
-    const worst = outcomes.find(({ status }) => status >= 500) ?? broken ?? outcomes.find(({ status }) => status !== 204)
+    const worst =
+      outcomes.find(({ status }) => status >= 500) ?? broken ?? outcomes.find(({ status }) => status !== 204)
     return worst ?? outcomes[0]!
   }
 
@@ -289,7 +317,12 @@ export class WriteReceiver {
   #failed(thrown: unknown, second: boolean): WriteOutcome {
     const known = thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || thrown.code === 'STORAGE_FULL')
     this.#options.logger.error({ err: messageOf(thrown) }, 'Error while storing a remote write request')
-    return { status: known ? 503 : 500, message: messageOf(thrown), retryAfterSeconds: known ? 5 : 0, written: second ? nothing : null }
+    return {
+      status: known ? 503 : 500,
+      message: messageOf(thrown),
+      retryAfterSeconds: known ? 5 : 0,
+      written: second ? nothing : null,
+    }
   }
 
   #reserve(length: number): void {
@@ -341,7 +374,9 @@ function messageOfType(contentType: string): WriteMessage | { problem: string } 
     const key = pair[0]!.trim().toLowerCase()
     const name = pair[1]!.trim().replace(/^"(.*)"$/, '$1')
     if (key === 'mode' && !writeModes.includes(name)) {
-      return { problem: `got ${contentType} content type; unknown remote write mode "${name}", supported: ${writeModes.join(', ')}` }
+      return {
+        problem: `got ${contentType} content type; unknown remote write mode "${name}", supported: ${writeModes.join(', ')}`,
+      }
     }
     if (key !== 'proto') continue
     const known = writeMessages.find((one) => one === name)

@@ -1,12 +1,14 @@
-// Runs the parser of the `yaml` package in steps. Its lexer and parser are incremental, but its composer takes a whole document at once.
-// So the finished items of open lists are taken from the parser, and composed as small documents. An alias stands in for them:
+// Runs the parser of the `yaml` package in steps. Its lexer and parser are incremental, but its composer takes a whole
+// document at once. So the finished items of open lists are taken from the parser, and composed as small documents. An
+// alias stands in for them:
 //
 //   - a              - *‹a, b›
 //   - b      ──▶     - c
 //   - c              - d…
 //   - d…
 //
-// The tokens of those items, which are many times larger than the text, then also die before the garbage collector has to move them.
+// The tokens of those items, which are many times larger than the text, then also die before the garbage collector has
+// to move them.
 import { Composer, isAlias, isSeq, Lexer, Parser } from 'yaml'
 import type { CST, Document, Node, YAMLError, YAMLSeq } from 'yaml'
 import { appendAll } from '../base/append-all.ts'
@@ -23,7 +25,13 @@ export type FirstDocument = Readonly<{
 
 type ListToken = CST.BlockSequence | CST.FlowCollection
 
-const options = { schema: 'failsafe', resolveKnownTags: false, uniqueKeys: false, prettyErrors: false, logLevel: 'silent' } as const
+const options = {
+  schema: 'failsafe',
+  resolveKnownTags: false,
+  uniqueKeys: false,
+  prettyErrors: false,
+  logLevel: 'silent',
+} as const
 /** The parser may still move comments between the last items of a list. */
 const openItems = 2
 /** Deeper lists are refused later, and looking at all of them in each step would take quadratic time. */
@@ -97,8 +105,12 @@ class ComposedLists {
     // Some errors are reported where the previous item ends
     const end = (items.at(-1) as Node | undefined)?.range?.[2] ?? list.offset
     const { indent } = list
-    const dash: CST.SourceToken[] = list.type === 'block-seq' ? [{ type: 'seq-item-ind', offset: end, indent, source: '-' }] : []
-    list.items.unshift({ start: dash, value: { type: 'alias', offset: end - name.length - 1, indent, source: `*${name}` } })
+    const dash: CST.SourceToken[] =
+      list.type === 'block-seq' ? [{ type: 'seq-item-ind', offset: end, indent, source: '-' }] : []
+    list.items.unshift({
+      start: dash,
+      value: { type: 'alias', offset: end - name.length - 1, indent, source: `*${name}` },
+    })
     return errors
   }
 }

@@ -15,11 +15,15 @@ type ExpandOptions = Readonly<{
 
 /** Finds the escape `$${env:`, a complete reference, or the beginning of an invalid one. */
 const references = /\$\$\{env:|\$\{env:(?:([A-Za-z_]\w*)(?::-([^{}]*))?\})?/g
-const syntaxAdvice = 'invalid reference to the environment: write ${env:NAME}, or ${env:NAME:-default} without braces in the default'
+const syntaxAdvice =
+  'invalid reference to the environment: write ${env:NAME}, or ${env:NAME:-default} without braces in the default'
 const problemsMax = 100
 
 /** Keys stay as they are, and inserted text is not searched again. No problem contains the value of a variable. */
-export function* expandEnvironment(tree: YamlTree, { file, env, escape = (text) => text }: ExpandOptions): Steps<YamlTree> {
+export function* expandEnvironment(
+  tree: YamlTree,
+  { file, env, escape = (text) => text }: ExpandOptions,
+): Steps<YamlTree> {
   const problems: YamlProblem[] = [...tree.problems]
 
   function expandScalar(node: YamlScalar, path: string): YamlScalar {
@@ -65,7 +69,10 @@ export function variableNamesIn(text: string): string[] {
   return [...found].flatMap(([, name]) => name ?? [])
 }
 
-/** For a file that is loaded without the flag. A reference is a valid password, so the mistake would show only when a request fails. */
+/**
+ * For a file that is loaded without the flag. A reference is a valid password, so the mistake would show only when a
+ * request fails.
+ */
 export function unexpandedWarnings(text: string, file: string): string[] {
   const [name] = variableNamesIn(text)
   return name === undefined ? [] : [`${file}: \${env:${name}} is not replaced without --config.expand-env`]

@@ -6,7 +6,8 @@ import type { YamlNode } from './tree.ts'
 
 export function printFlow(node: YamlNode): string {
   if (node.kind === 'list') return `[${node.items.map(printFlow).join(', ')}]`
-  if (node.kind === 'map') return `{${node.pairs.map(({ key, value }) => `${printFlow(key)}: ${printFlow(value)}`).join(', ')}}`
+  if (node.kind === 'map')
+    return `{${node.pairs.map(({ key, value }) => `${printFlow(key)}: ${printFlow(value)}`).join(', ')}}`
   if (node.tag === expandedTag) return `${expandedTag} ${printJson(node.text)}`
   const { tag } = resolveScalar(node)
   if (tag === '!!null') return 'null'

@@ -1,8 +1,8 @@
-// Converts the YAML that go-yaml accepts, which reads Prometheus' files, to text that a YAML 1.2 parser accepts. go-yaml is less strict
-// about values of several lines: items in brackets and the lines of a quoted text need no indentation, and tabs may be between them.
-// Comments need no space before them, and there are more line ends than LF. So a scanner with go-yaml's rules finds the tokens, and writes
-// each text and each bracketed collection of several lines on a single line. Everything else is unchanged, and every offset can be
-// converted to one in the original.
+// Converts the YAML that go-yaml accepts, which reads Prometheus' files, to text that a YAML 1.2 parser accepts.
+// go-yaml is less strict about values of several lines: items in brackets and the lines of a quoted text need no
+// indentation, and tabs may be between them. Comments need no space before them, and there are more line ends than LF.
+// So a scanner with go-yaml's rules finds the tokens, and writes each text and each bracketed collection of several
+// lines on a single line. Everything else is unchanged, and every offset can be converted to one in the original.
 //
 //   targets: [              targets: [ 'a:1', 'b:1' ]
 //   'a:1', # first    ──▶
@@ -16,7 +16,10 @@ export type StrictYaml = Readonly<{
   text: string
   /** Converts an offset in `text` to one in the original. */
   originalAt(at: number): number
-  /** Explanations for errors that the parser may report in less clear words. They are used only if the parser reports an error. */
+  /**
+   * Explanations for errors that the parser may report in less clear words. They are used only if the parser reports an
+   * error.
+   */
   doubts: readonly Doubt[]
   /** Whether the text is one document without anchors, aliases and tags, and was converted to its end. */
   isSimple: boolean
@@ -28,7 +31,8 @@ export type Doubt = Readonly<{ at: number; message: string; certain: boolean }>
 const tokensPerStep = 2_000
 
 export function* strictYaml(original: string): Steps<StrictYaml> {
-  // The line ends CR of old Macs and NEL of mainframes are replaced by LF, which has the same length, so offsets do not change
+  // The line ends CR of old Macs and NEL of mainframes are replaced by LF, which has the same length, so offsets do not
+  // change
   const source = /[\r\u0085]/.test(original) ? original.replace(/\r(?!\n)|\u0085/g, '\n') : original
   const rewriting = new Rewriting(source)
   const scanner = new Scanner(source, rewriting)
@@ -147,7 +151,10 @@ const endsPlainInFlow = new Set([',', '?', '[', ']', '{', '}'])
 
 type SimpleKey = Readonly<{ line: number; at: number; column: number }>
 
-/** Finds the tokens like go-yaml. If it finds an error, it leaves the rest of the text to the parser, which then reports the error. */
+/**
+ * Finds the tokens like go-yaml. If it finds an error, it leaves the rest of the text to the parser, which then reports
+ * the error.
+ */
 class Scanner {
   readonly doubts: Doubt[] = []
   isSimple = true
@@ -196,7 +203,9 @@ class Scanner {
   #isDocumentMark(): boolean {
     const text = this.#text
     const at = this.#at
-    return at === this.#lineStart && (text.startsWith('---', at) || text.startsWith('...', at)) && isBlankOrEnd(text[at + 3])
+    return (
+      at === this.#lineStart && (text.startsWith('---', at) || text.startsWith('...', at)) && isBlankOrEnd(text[at + 3])
+    )
   }
 
   /** Skips spaces, comments and line ends. Returns false at the end of the text. */
@@ -357,7 +366,13 @@ class Scanner {
         this.#at += 2
       } else if (char !== '\\' || quote === "'") {
         const from = this.#at++
-        while (this.#at < text.length && !isBlankOrEnd(text[this.#at]) && text[this.#at] !== quote && text[this.#at] !== '\\') this.#at++
+        while (
+          this.#at < text.length &&
+          !isBlankOrEnd(text[this.#at]) &&
+          text[this.#at] !== quote &&
+          text[this.#at] !== '\\'
+        )
+          this.#at++
         value.add(text.slice(from, this.#at))
       } else if (isLineEnd(text[this.#at + 1])) {
         value.escapedLineEnd()
@@ -373,7 +388,11 @@ class Scanner {
     }
     if (this.#line !== firstLine && this.#isKey()) return false
     if (respell || this.#line !== firstLine) {
-      this.#out.replace(start, this.#at, quote === "'" ? JSON.stringify(value.text) : `"${value.text.replaceAll('\n', '\\n')}"`)
+      this.#out.replace(
+        start,
+        this.#at,
+        quote === "'" ? JSON.stringify(value.text) : `"${value.text.replaceAll('\n', '\\n')}"`,
+      )
     }
     return true
   }
@@ -421,7 +440,9 @@ class Scanner {
     return true
   }
 
-  /** Whether a colon follows. A key of several lines is invalid, and must not become valid by being written on one line. */
+  /**
+   * Whether a colon follows. A key of several lines is invalid, and must not become valid by being written on one line.
+   */
   #isKey(): boolean {
     let at = this.#at
     while (isBlank(this.#text[at])) at++
@@ -433,7 +454,9 @@ class Scanner {
     const text = this.#text
     const start = this.#at
     const atIndent = this.#column === this.#indent // the text is not indented more than its key, which only go-yaml accepts
-    const header = /^[|>](?:([+-])([1-9])?|([1-9])([+-])?)?[ \t]*(?:#[^\r\n\u0085\u2028\u2029]*)?/.exec(text.slice(start, start + 4096))!
+    const header = /^[|>](?:([+-])([1-9])?|([1-9])([+-])?)?[ \t]*(?:#[^\r\n\u0085\u2028\u2029]*)?/.exec(
+      text.slice(start, start + 4096),
+    )!
     const chomp = header[1] ?? header[4] ?? ''
     const increment = Number(header[2] ?? header[3] ?? 0)
     this.#at += header[0].length
@@ -445,7 +468,8 @@ class Scanner {
     let indent = increment === 0 ? 0 : Math.max(this.#indent, 0) + increment
 
     /**
-     * Lines without text. If no indentation was given, it is that of the first line with text. False if there are tabs in the indentation.
+     * Lines without text. If no indentation was given, it is that of the first line with text. False if there are tabs
+     * in the indentation.
      */
     let emptyLines = ''
     const skipEmpty = (): boolean => {

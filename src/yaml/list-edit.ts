@@ -8,9 +8,10 @@ import { listItems } from './list-items.ts'
 export type KeyPath = readonly string[]
 
 /**
- * Copies the first item of the list `key` in `source` to a position of that list in `text`. The position after the last item appends it.
- * Null if that is not possible, for example because the replaced item has an anchor that others use.
- * @param changed the only values in which the item differs from the one that it replaces. The others keep their spelling and comments.
+ * Copies the first item of the list `key` in `source` to a position of that list in `text`. The position after the last
+ * item appends it. Null if that is not possible, for example because the replaced item has an anchor that others use.
+ * @param changed the only values in which the item differs from the one that it replaces. The others keep their
+ * spelling and comments.
  */
 export function* withListItem(
   text: string,
@@ -43,14 +44,21 @@ function withoutEmptyEnd(lines: string): string {
   return /[|>]\d?\+/.test(lines) ? lines : lines.slice(0, lines.indexOf('\n', lines.trimEnd().length) + 1 || undefined)
 }
 
-function editedDocument(text: string, key: string, index: number, source: string, changed: readonly KeyPath[] | null): string | null {
+function editedDocument(
+  text: string,
+  key: string,
+  index: number,
+  source: string,
+  changed: readonly KeyPath[] | null,
+): string | null {
   // In this schema all scalars are texts, so they are printed as they were written
   const document = parseDocument(text, { schema: 'failsafe' })
   const list = document.get(key)
   const item = parseDocument(source, { schema: 'failsafe' }).getIn([key, 0])
   if (!isSeq(list) || !isNode(item) || index > list.items.length) return null
   const replaced = list.items[index]
-  if (changed !== null && isSelfContained(replaced) && isSelfContained(item)) for (const path of changed) copyValue(item, replaced, path)
+  if (changed !== null && isSelfContained(replaced) && isSelfContained(item))
+    for (const path of changed) copyValue(item, replaced, path)
   else {
     if (isNode(replaced)) item.commentBefore = replaced.commentBefore ?? null
     list.items[index] = item
@@ -83,7 +91,9 @@ function copyValue(from: YAMLMap, to: YAMLMap, path: KeyPath): void {
   if (isNode(value) && isNode(before)) value.comment ??= before.comment ?? null
   // A new key is copied as a node, so that it keeps its quotes
   const siblings = parent.length === 0 ? from : from.getIn(parent)
-  const pair = isMap(siblings) ? siblings.items.find(({ key }) => isScalar(key) && key.value === path.at(-1)) : undefined
+  const pair = isMap(siblings)
+    ? siblings.items.find(({ key }) => isScalar(key) && key.value === path.at(-1))
+    : undefined
   if (pair !== undefined) to.setIn([...parent, pair.key], value)
   else if (before !== undefined) to.deleteIn(path)
 }

@@ -1,5 +1,6 @@
-// Finds the items of a list at the top level without parsing them, so that only the changed ones of a long list need to be parsed.
-// In a strict text, each scalar and each collection in brackets is on one line. So the indentation alone shows where an item ends.
+// Finds the items of a list at the top level without parsing them, so that only the changed ones of a long list need to
+// be parsed. In a strict text, each scalar and each collection in brackets is on one line. So the indentation alone
+// shows where an item ends.
 import { hexOf, sha256 } from '../base/digests.ts'
 import type { Steps } from '../base/steps.ts'
 import type { StrictYaml } from './go-dialect.ts'
@@ -25,7 +26,8 @@ export function* listItems({ text, isSimple }: StrictYaml, key: string): Steps<r
     const column = at - start
     const last = items.at(-1)
     if (last !== undefined && column > last.column) last.end = end
-    else if (column === (last?.column ?? column) && /^-[ \r\n]/.test(text.slice(at, at + 2))) items.push({ start, end, column })
+    else if (column === (last?.column ?? column) && /^-[ \r\n]/.test(text.slice(at, at + 2)))
+      items.push({ start, end, column })
     // Anything but the next key is left to the parser
     else return /[a-z]/.test(text[start]!) ? items : []
   }
@@ -36,7 +38,10 @@ export function* listItems({ text, isSimple }: StrictYaml, key: string): Steps<r
 export type KnownItems = Readonly<{ key: string; has: (digest: string) => boolean }>
 
 /** `digests` are those of all items that `listItems` finds, in their order. */
-export function* withoutKnownItems(strict: StrictYaml, known: KnownItems): Steps<Readonly<{ text: string; digests: readonly string[] }>> {
+export function* withoutKnownItems(
+  strict: StrictYaml,
+  known: KnownItems,
+): Steps<Readonly<{ text: string; digests: readonly string[] }>> {
   const digests: string[] = []
   const parts: string[] = []
   let copied = 0

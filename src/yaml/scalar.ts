@@ -62,12 +62,21 @@ export function resolvePlain(text: string): Resolved {
 
 const timestamp = /^\d{4}-\d{1,2}-\d{1,2}([Tt ]\d{1,2}:\d{1,2}:\d{1,2}(\.\d+)?(Z|[-+]\d{2}:\d{2})?)?$/
 
-/** Parses an integer like Go's strconv with base 0: 0x, 0o, 0b, and octal with a 0 at the start. Null if it does not fit into 64 bits. */
+/**
+ * Parses an integer like Go's strconv with base 0: 0x, 0o, 0b, and octal with a 0 at the start. Null if it does not fit
+ * into 64 bits.
+ */
 function parseInteger(text: string): bigint | null {
   const match = /^([-+]?)(?:0[xX]([0-9a-fA-F]+)|0[bB]([01]+)|0[oO]?([0-7]+)|(0|[1-9][0-9]*))$/.exec(text)
   if (match === null) return null
   const [, sign, hex, binary, octal, decimal] = match
-  const size = hex ? BigInt(`0x${hex}`) : binary ? BigInt(`0b${binary}`) : octal ? BigInt(`0o${octal}`) : BigInt(decimal!)
+  const size = hex
+    ? BigInt(`0x${hex}`)
+    : binary
+      ? BigInt(`0b${binary}`)
+      : octal
+        ? BigInt(`0o${octal}`)
+        : BigInt(decimal!)
   if (size > 0xffffffffffffffffn || (sign === '-' && size > 0x8000000000000000n)) return null
   return sign === '-' ? -size : size
 }

@@ -58,7 +58,13 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
   const empty = (documents: number): YamlTree => ({ root: nullAt(0), documents, problems, place, itemDigests: [] })
 
   if (text.length > limits.configBytesMax) {
-    problems.push({ file, line: 0, column: 0, path: '', message: `file has ${text.length} characters, limit ${limits.configBytesMax}` })
+    problems.push({
+      file,
+      line: 0,
+      column: 0,
+      path: '',
+      message: `file has ${text.length} characters, limit ${limits.configBytesMax}`,
+    })
     return empty(0)
   }
   const control = notAllowed.exec(text)
@@ -107,7 +113,10 @@ export function* parseYamlSteps(text: string, file: string, version: 2 | 3 = 2, 
 
 /** A likely cause of a syntax error in this line, to append to the message. */
 function hintFor(line: string): string {
-  return hiddenCharacter(line) || (line.includes('${env:') ? ' (within [ ] and { }, a value with ${env:…} needs quotes)' : '')
+  return (
+    hiddenCharacter(line) ||
+    (line.includes('${env:') ? ' (within [ ] and { }, a value with ${env:…} needs quotes)' : '')
+  )
 }
 
 type Report = (at: number, message: string) => void
@@ -160,14 +169,18 @@ function* convertDocument(
     if (node.anchor !== undefined) anchors.set(node.anchor, anchor)
     written++
     const tag = shortTag(node.tag)
-    const children = (isMap(node) ? node.items.flatMap(({ key, value }) => [key, value]) : itemsOf(node)) as readonly (Node | null)[]
+    const children = (
+      isMap(node) ? node.items.flatMap(({ key, value }) => [key, value]) : itemsOf(node)
+    ) as readonly (Node | null)[]
     const items: YamlNode[] = []
     const pairs: YamlPair[] = []
     let key: YamlNode | null = null
     let size = 1
     for (const child of children) {
       const near: number = key?.at ?? offset
-      const converted: Converted = isCollection(child) ? yield* collection(child, near, depth + 1) : leaf(child, near, depth + 1)
+      const converted: Converted = isCollection(child)
+        ? yield* collection(child, near, depth + 1)
+        : leaf(child, near, depth + 1)
       size += converted.size
       if (!isMap(node)) items.push(converted.node)
       else if (key === null) key = converted.node
@@ -189,7 +202,8 @@ function* convertDocument(
     const repeated = size - written
     // The ratio of aliases that go-yaml allows: small documents may consist almost only of aliases, large ones may not
     const allowed = size <= 400_000 ? 0.99 : size >= 4_000_000 ? 0.1 : 0.99 - (0.89 * (size - 400_000)) / 3_600_000
-    if (repeated > 100 && size > 1000 && repeated / size > allowed) report(0, 'yaml: document contains excessive aliasing')
+    if (repeated > 100 && size > 1000 && repeated / size > allowed)
+      report(0, 'yaml: document contains excessive aliasing')
     return node
   } catch (thrown) {
     if (thrown !== stop) report(0, `yaml: ${thrown instanceof RangeError ? 'exceeded max depth' : messageOf(thrown)}`)

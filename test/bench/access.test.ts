@@ -1,5 +1,6 @@
 // BENCH=1: the CPU time of remote write and small queries with an access file, relative to a server without one.
-// BASELINE=path/src/cli/promhive.ts adds another checkout without a file. The servers take turns, so that they share the machine's load.
+// BASELINE=path/src/cli/promhive.ts adds another checkout without a file. The servers take turns, so that they share
+// the machine's load.
 import { once } from 'node:events'
 import { Agent, request } from 'node:http'
 import { expect, it, onTestFinished } from 'vitest'
@@ -36,7 +37,11 @@ it.runIf(process.env.BENCH)('costs of access control', { timeout: 1_200_000 }, a
     const server = await home.start(...(token === undefined ? [] : [`--web.access.file=${home.path}/access.yml`]))
     onTestFinished(() => server.stop('SIGKILL').then(() => home.remove()))
     const send = async (path, body) => {
-      const options = { agent, method: body === undefined ? 'GET' : 'POST', headers: token === undefined ? {} : bearer(token) }
+      const options = {
+        agent,
+        method: body === undefined ? 'GET' : 'POST',
+        headers: token === undefined ? {} : bearer(token),
+      }
       const [response] = await once(request(server.url + path, options).end(body), 'response')
       await response.toArray()
       expect(response.statusCode).toBeLessThan(300)
@@ -49,10 +54,13 @@ it.runIf(process.env.BENCH)('costs of access control', { timeout: 1_200_000 }, a
     ['instance', `host-${i}`],
     ['job', 'app'],
   ])
-  const bodyOf = (step) => compressed(encodeV1(labels.map((one) => ({ labels: one, samples: [[step, startMs + step * 10]] }))))
+  const bodyOf = (step) =>
+    compressed(encodeV1(labels.map((one) => ({ labels: one, samples: [[step, startMs + step * 10]] }))))
   const works = {
-    'remote write, 500 samples a request': (round) => Array.from({ length: 100 }, (_, i) => ['/api/v1/write', bodyOf(round * 100 + i)]),
-    'instant queries of 5 series': () => Array.from({ length: 200 }, (_, i) => [`/api/v1/query?query=sum(metric_${i % 100})`]),
+    'remote write, 500 samples a request': (round) =>
+      Array.from({ length: 100 }, (_, i) => ['/api/v1/write', bodyOf(round * 100 + i)]),
+    'instant queries of 5 series': () =>
+      Array.from({ length: 200 }, (_, i) => [`/api/v1/query?query=sum(metric_${i % 100})`]),
   }
   for (const [work, requestsOf] of Object.entries(works)) {
     let before

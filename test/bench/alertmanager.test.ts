@@ -2,7 +2,8 @@
 // pages and scrapes beside it.
 // Small in every run; BENCH=1: 10,000 alerts in 1,000 groups, 500 silences, 100 inhibition rules for 75 seconds.
 // BENCH_GROUPS=10000 makes it 100,000 alerts.
-// BENCH_PEERS=/usr/bin/prometheus-alertmanager,… puts other programs with Alertmanager's flags through the same, one after the other.
+// BENCH_PEERS=/usr/bin/prometheus-alertmanager,… puts other programs with Alertmanager's flags through the same, one
+// after the other.
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -15,7 +16,9 @@ import { node, program } from '../support/server.ts'
 
 const large = process.env['BENCH'] === '1'
 const groupsWanted = Number(process.env['BENCH_GROUPS'] ?? 1_000)
-const [groups, perGroup, silences, rules, rounds, roundMs] = large ? [groupsWanted, 10, 500, 100, 5, 15_000] : [10, 5, 5, 5, 2, 500]
+const [groups, perGroup, silences, rules, rounds, roundMs] = large
+  ? [groupsWanted, 10, 500, 100, 5, 15_000]
+  : [10, 5, 5, 5, 2, 500]
 const peers = (process.env['BENCH_PEERS'] ?? '').split(',').filter((path) => path !== '')
 
 const { path: root, remove } = temporaryDirectory()
@@ -74,7 +77,11 @@ const alerts = (): object[] =>
   })
 
 async function post(url: string, path: string, body: unknown): Promise<void> {
-  const response = await fetch(url + path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })
+  const response = await fetch(url + path, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  })
   if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`)
   await response.arrayBuffer()
 }
@@ -94,7 +101,12 @@ it.each([['promhive', [node, program, 'alertmanager']], ...peers.map((path): [st
     const port = await freePort()
     const url = `http://127.0.0.1:${port}`
     writeFileSync(`${directory}.yml`, configuration())
-    const flags = [`--config.file=${directory}.yml`, `--storage.path=${directory}`, `--web.listen-address=127.0.0.1:${port}`, '--cluster.listen-address='] // prettier-ignore
+    const flags = [
+      `--config.file=${directory}.yml`,
+      `--storage.path=${directory}`,
+      `--web.listen-address=127.0.0.1:${port}`,
+      '--cluster.listen-address=',
+    ]
     const server = new Process(command[0]!, [...command.slice(1), ...flags])
     try {
       await until('it is ready', async () => (await fetch(`${url}/-/ready`)).ok).catch((thrown) => {
@@ -103,7 +115,10 @@ it.each([['promhive', [node, program, 'alertmanager']], ...peers.map((path): [st
       const idle = costOf(server.pid)
       const endsAt = new Date(Date.now() + 3_600_000).toISOString()
       for (let i = 0; i < silences; i++) {
-        const matchers = [{ name: 'instance', value: `10.0.200.${i & 255}:9100`, isRegex: false }, { name: 'cluster', value: `eu-.*${i}`, isRegex: true }] // prettier-ignore
+        const matchers = [
+          { name: 'instance', value: `10.0.200.${i & 255}:9100`, isRegex: false },
+          { name: 'cluster', value: `eu-.*${i}`, isRegex: true },
+        ]
         await post(url, '/api/v2/silences', {
           matchers,
           startsAt: new Date().toISOString(),
@@ -116,14 +131,18 @@ it.each([['promhive', [node, program, 'alertmanager']], ...peers.map((path): [st
       for (let round = 0; round < rounds; round++) {
         const startMs = performance.now()
         for (let at = 0; at < all.length; at += 64) await post(url, '/api/v2/alerts', all.slice(at, at + 64))
-        for (const path of ['/metrics', '/api/v2/alerts/groups', '/metrics']) await (await fetch(url + path)).arrayBuffer()
+        for (const path of ['/metrics', '/api/v2/alerts/groups', '/metrics'])
+          await (await fetch(url + path)).arrayBuffer()
         await sleep(Math.max(0, roundMs - (performance.now() - startMs)))
       }
       await until('all groups are told of', () => told.size === groups, 60_000)
       const { cpuSeconds, peakMib } = costOf(server.pid)
       if (large) await sleep(10_000)
       const { nowMib } = costOf(server.pid)
-      if (large) console.log(`${name}: ${cpuSeconds.toFixed(1)} s CPU (${idle.cpuSeconds.toFixed(1)} s of them its start), ${peakMib} MiB at the peak, ${nowMib} MiB ten seconds after it (${idle.nowMib} MiB idle)`) // prettier-ignore
+      if (large)
+        console.log(
+          `${name}: ${cpuSeconds.toFixed(1)} s CPU (${idle.cpuSeconds.toFixed(1)} s of them its start), ${peakMib} MiB at the peak, ${nowMib} MiB ten seconds after it (${idle.nowMib} MiB idle)`,
+        )
       expect(told.size).toBe(groups)
     } finally {
       await server.stop()

@@ -1,5 +1,6 @@
-// CPU time for merging and downsampling a bucket, and for `thanos compact` on the same blocks if it is installed (THANOS=… names it).
-// With BENCH=1 30 days of 10,000 series at 60 s, otherwise of three series. BENCH_SERIES sets another number.
+// CPU time for merging and downsampling a bucket, and for `thanos compact` on the same blocks if it is installed
+// (THANOS=… names it). With BENCH=1 30 days of 10,000 series at 60 s, otherwise of three series. BENCH_SERIES sets
+// another number.
 import { execFile } from 'node:child_process'
 import { cpSync } from 'node:fs'
 import { promisify } from 'node:util'
@@ -23,7 +24,8 @@ const disk = nodeDisk()
 const clock = nodeClock()
 
 async function ownSeconds(bucket: string, directory: string): Promise<number> {
-  // As the blocks of a retired server, all are downsampled. Its own newest ones a server would leave for later, unlike Thanos
+  // As the blocks of a retired server, all are downsampled. Its own newest ones a server would leave for later, unlike
+  // Thanos
   const identity = { externalLabels: ['cluster', 'compactor'], replicaLabels: [] }
   const options = { directory, cacheBytes: 1e9, listEveryMs: 1e9, identity, maintenance: { compacts: 'on' as const } }
   const before = process.cpuUsage()
@@ -84,5 +86,7 @@ it('a month is merged and downsampled', { timeout: 3_600_000 }, async () => {
   if (isLarge) console.log(`Promhive: ${own.toFixed(1)} s CPU, ${await checkedDays(`${path}/own`)} days at 1 h`)
   if (!compares) return
   const theirs = await thanosSeconds(`${path}/thanos`, `${path}/thanos-data`)
-  console.log(`Thanos: ${theirs.toFixed(1)} s CPU, ${await checkedDays(`${path}/thanos`)} days at 1 h; ratio ${(own / theirs).toFixed(2)}`)
+  console.log(
+    `Thanos: ${theirs.toFixed(1)} s CPU, ${await checkedDays(`${path}/thanos`)} days at 1 h; ratio ${(own / theirs).toFixed(2)}`,
+  )
 })

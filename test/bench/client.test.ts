@@ -1,4 +1,5 @@
-// What metrics cost a program, beside prom-client: calls with labels, an exposition, memory. BENCH=1 makes it 100,000 series.
+// What metrics cost a program, beside prom-client: calls with labels, an exposition, memory. BENCH=1 makes it 100,000
+// series.
 import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { expect, it } from 'vitest'
@@ -20,7 +21,9 @@ it('the client costs less than prom-client', () => {
   const other = costsOf('prom-client')
   const ratio = (key: keyof ClientCosts): number => other[key] / own[key]
   for (const key of Object.keys(own) as (keyof ClientCosts)[]) {
-    console.log(`${key}: ${own[key].toPrecision(3)}, prom-client ${other[key].toPrecision(3)} (${ratio(key).toFixed(1)} times)`)
+    console.log(
+      `${key}: ${own[key].toPrecision(3)}, prom-client ${other[key].toPrecision(3)} (${ratio(key).toFixed(1)} times)`,
+    )
   }
   expect(own.bodyBytes / other.bodyBytes).toBeCloseTo(1, 2)
   if (!large) return

@@ -1,5 +1,6 @@
-// Twenty clients open dashboards while 100,000 series are scraped: how long a dashboard and a query take, beside the programs in
-// BENCH_PEERS. Each client opens a dashboard at fixed times, so every server gets the same requests however slow it is. Only with BENCH=1.
+// Twenty clients open dashboards while 100,000 series are scraped: how long a dashboard and a query take, beside the
+// programs in BENCH_PEERS. Each client opens a dashboard at fixed times, so every server gets the same requests however
+// slow it is. Only with BENCH=1.
 //
 //   SERIES  number of series (100,000)        BENCH_SECONDS  length of the measurement (30)
 import { join } from 'node:path'
@@ -24,7 +25,8 @@ const scrapeSeconds = 10
 const graphSeconds = 1_800
 const stepSeconds = 15
 const pastIntervalSeconds = 30
-const names = 'k8s-resources-cluster k8s-resources-namespace k8s-resources-pod cluster-total namespace-by-pod pod-total nodes kubelet'
+const names =
+  'k8s-resources-cluster k8s-resources-namespace k8s-resources-pod cluster-total namespace-by-pod pod-total nodes kubelet'
 
 /** Panels that need recording rules are left out, because VictoriaMetrics evaluates none. */
 const dashboards = names
@@ -33,13 +35,19 @@ const dashboards = names
   .map((queries) => queries.filter(({ query }) => !/:[a-z]\w*:\w/.test(query)))
 
 const valueAt = ({ value, growth }, timeMs: number): number => value + growth * (Math.floor(timeMs / 1_000) % 1e8)
-const quantile = (numbers: number[], q: number): number => Math.round(numbers.toSorted((a, b) => a - b)[Math.ceil(q * numbers.length) - 1])
+const quantile = (numbers: number[], q: number): number =>
+  Math.round(numbers.toSorted((a, b) => a - b)[Math.ceil(q * numbers.length) - 1])
 
 async function writePast(server, series): Promise<void> {
   const endMs = Date.now()
-  const times = Array.from({ length: graphSeconds / pastIntervalSeconds }, (_, i) => endMs - (graphSeconds - i * pastIntervalSeconds) * 1e3)
+  const times = Array.from(
+    { length: graphSeconds / pastIntervalSeconds },
+    (_, i) => endMs - (graphSeconds - i * pastIntervalSeconds) * 1e3,
+  )
   for (let from = 0; from < series.length; from += 500) {
-    const part = series.slice(from, from + 500).map((one) => ({ labels: one.labels, samples: times.map((ms) => [valueAt(one, ms), ms]) }))
+    const part = series
+      .slice(from, from + 500)
+      .map((one) => ({ labels: one.labels, samples: times.map((ms) => [valueAt(one, ms), ms]) }))
     await server.write(compressed(encodeV1(part)))
   }
   await server.flush()
@@ -54,7 +62,9 @@ async function openDashboard(server, queries) {
   const responses = []
   const connection = async (): Promise<void> => {
     for (const { query, instant } of left) {
-      const path = instant ? `query?${new URLSearchParams({ query })}` : `query_range?${new URLSearchParams({ query, ...range })}`
+      const path = instant
+        ? `query?${new URLSearchParams({ query })}`
+        : `query_range?${new URLSearchParams({ query, ...range })}`
       const startMs = performance.now()
       const response = await server.send(`/api/v1/${path}`)
       responses.push({ ...response, ms: performance.now() - startMs })
@@ -96,13 +106,16 @@ it.skipIf(process.env['BENCH'] !== '1')(
   async () => {
     const targets = clusterTargets(Number(process.env['SERIES'] ?? 100_000))
     const series = scrapedSeries(targets)
-    /** The targets that have been scraped; null while the past is written, which newer samples would make out of order. */
+    /**
+     * The targets that have been scraped; null while the past is written, which newer samples would make out of order.
+     */
     let scraped: Set<number> | null = null
     const exporter = await Exporter.start(({ url }, response) => {
       const number = Number(url.split('=')[1])
       const nowMs = Date.now()
       scraped?.add(number)
-      const lines = scraped === null ? [] : targets[number].lines.map((line) => `${line.series}${valueAt(line, nowMs)}\n`)
+      const lines =
+        scraped === null ? [] : targets[number].lines.map((line) => `${line.series}${valueAt(line, nowMs)}\n`)
       response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(lines.join(''))
     })
     onTestFinished(() => exporter.stop())
@@ -111,7 +124,13 @@ it.skipIf(process.env['BENCH'] !== '1')(
       labels: { job, ...labels, __param_target: `${i}` },
     }))
     const interval = `${scrapeSeconds}s`
-    const job = { job_name: 'cluster', honor_labels: true, scrape_interval: interval, scrape_timeout: interval, static_configs: groups }
+    const job = {
+      job_name: 'cluster',
+      honor_labels: true,
+      scrape_interval: interval,
+      scrape_timeout: interval,
+      static_configs: groups,
+    }
 
     const table = {}
     for (const compared of comparedServers) {
@@ -122,7 +141,8 @@ it.skipIf(process.env['BENCH'] !== '1')(
       scraped = new Set()
       let shown = 0
       for (const queries of dashboards)
-        for (const { body } of await openDashboard(server, queries)) shown += JSON.parse(String(body)).data?.result.length ?? 0
+        for (const { body } of await openDashboard(server, queries))
+          shown += JSON.parse(String(body)).data?.result.length ?? 0
       await until('all targets have been scraped', () => scraped.size === targets.length, 120_000)
       table[compared.name] = { ...(await measure(server)), 'series shown': shown }
       expect(await server.value('sum(scrape_samples_scraped)')).toBe(series.length)

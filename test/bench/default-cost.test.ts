@@ -1,8 +1,10 @@
-// What typical installations cost with default flags, beside the programs in BENCH_PEERS, of which the first must be a Prometheus 3. All
-// servers run at the same time. VictoriaMetrics takes part where there are no rules. Only with BENCH=1.
+// What typical installations cost with default flags, beside the programs in BENCH_PEERS, of which the first must be a
+// Prometheus 3. All servers run at the same time. VictoriaMetrics takes part where there are no rules. Only with
+// BENCH=1.
 //
 //   ROWS    comma-separated: itself, 5 machines, 80 machines, 400 machines, hive (all)
-//   CORES   the numbers of cores that Promhive is made to see (2,8,64). A hive has the second, and is compared with that lone node
+//   CORES   the numbers of cores that Promhive is made to see (2,8,64). A hive has the second, and is compared with
+//           that lone node
 //   HIVES   their sizes as NODES/REPLICAS/SHARDS, comma-separated (3/3/1/joined,3/2/16). They have one external NATS
 //           server, unless /joined follows. /NAME runs the hive with that program of OTHERS
 //   OTHERS  more programs that take Promhive's flags, such as an earlier release: NAME=LAUNCHER, comma-separated
@@ -45,7 +47,9 @@ async function startServer({ name, command: [file, ...args], isVictoria, isOwn, 
   const alertmanager = await localAddress()
   const config = configOf({ directory, address, alertmanager })
   if (isVictoria && config.rule_files !== undefined) return null
-  const [configFile, alertmanagerFile, data] = ['prometheus.yml', 'alertmanager.yml', 'data'].map((one) => join(directory, one))
+  const [configFile, alertmanagerFile, data] = ['prometheus.yml', 'alertmanager.yml', 'data'].map((one) =>
+    join(directory, one),
+  )
   const flags = isVictoria
     ? [`-promscrape.config=${configFile}`, `-storageDataPath=${data}`, `-httpListenAddr=${address}`]
     : [`--config.file=${configFile}`, `--storage.tsdb.path=${data}`, `--web.listen-address=${address}`, ...more]
@@ -57,14 +61,23 @@ async function startServer({ name, command: [file, ...args], isVictoria, isOwn, 
       `--alertmanager.web.listen-address=${alertmanager}`,
     )
   } else if (existsSync(alertmanagerFile)) {
-    const own = [`--config.file=${alertmanagerFile}`, `--storage.path=${directory}/alerts`, `--web.listen-address=${alertmanager}`]
+    const own = [
+      `--config.file=${alertmanagerFile}`,
+      `--storage.path=${directory}/alerts`,
+      `--web.listen-address=${alertmanager}`,
+    ]
     processes.push(new Process(ALERTMANAGER, [...own, '--cluster.listen-address=']))
     config.alerting = { alertmanagers: [{ static_configs: [{ targets: [alertmanager] }] }] }
   }
   writeFileSync(configFile, JSON.stringify(config))
   processes.push(new Process(file, [...args, ...flags], env))
   await Promise.all(processes.map(stoppedAtEnd))
-  await until(`${name} is ready`, async () => (await fetch(`http://${address}${isVictoria ? '/health' : '/-/ready'}`)).ok, 120_000, 200)
+  await until(
+    `${name} is ready`,
+    async () => (await fetch(`http://${address}${isVictoria ? '/health' : '/-/ready'}`)).ok,
+    120_000,
+    200,
+  )
   return { url: `http://${address}`, data, pids: processes.map(({ pid }) => pid) }
 }
 
@@ -104,7 +117,12 @@ async function startHive(configOf, size) {
     servers.push(await startServer(program, configOf, [...flags, ...(await nats.nextFlags())]))
   }
   const isSettled = async ({ url }) => (await (await fetch(`${url}/api/v1/cluster`)).json()).data.settled
-  await until('the hive has settled', async () => !(await Promise.all(servers.map(isSettled))).includes(false), 240_000, 500)
+  await until(
+    'the hive has settled',
+    async () => !(await Promise.all(servers.map(isSettled))).includes(false),
+    240_000,
+    500,
+  )
 
   const pids = [...servers.flatMap((server) => server.pids), ...nats.pids(servers)]
   return { row: 'hive', name: size.join('/'), programName: program.name, servers, pids, isOwn: true }
@@ -131,7 +149,9 @@ const valueOf = async ({ url }, query) =>
 
 async function metricOf({ servers }, name) {
   const pages = await Promise.all(servers.map(async ({ url }) => (await fetch(`${url}/metrics`)).text()))
-  return sum(Array.from(pages.join('\n').matchAll(new RegExp(`^${name}\\b.* (\\S+)$`, 'gm')), ([, value]) => Number(value)))
+  return sum(
+    Array.from(pages.join('\n').matchAll(new RegExp(`^${name}\\b.* (\\S+)$`, 'gm')), ([, value]) => Number(value)),
+  )
 }
 
 /** Adds to each system the CPU seconds of its processes, and their mean anonymous memory. */
@@ -147,32 +167,44 @@ async function measure(systems) {
   }))
 }
 
-it.skipIf(BENCH !== '1')('the cost of default flags (skipped unless BENCH=1: it takes minutes)', { timeout: 3_600_000 }, async () => {
-  expect(peers.length, 'BENCH_PEERS must name a Prometheus').toBeGreaterThan(0)
-  expect(isBuilt(root), 'run `npm run build` first: from its sources, a server takes more memory').toBe(true)
-  const started = await startSystems()
-  await sleep(WARM_UP * 1_000)
-  const systems = await measure(started)
-  const lines = []
-  for (const system of systems) {
-    const { row, name, servers, seconds, mebibytes, isOwn } = system
-    const isBase = (other) => (row === 'hive' ? other.row === '80 machines' && other.name === system.programName : other.row === row)
-    const base = systems.find(isBase)
-    const cell = (value, of, digits) => `${value.toFixed(digits)} (${(value / of).toFixed(2)})`
-    lines.push({
-      row,
-      name,
-      series: await valueOf(servers[0], 'sum(scrape_samples_scraped)'),
-      'CPU, s': cell(sum(seconds), sum(base.seconds), 2),
-      'anonymous MiB': cell(mebibytes, base.mebibytes, 0),
-      workers: await metricOf(system, 'promhive_storage_workers'),
-      ...(row === 'hive' && { processes: seconds.map((one) => (one / sum(base.seconds)).toFixed(2)).join(' ') }),
-    })
-    if (!isOwn) continue
-    expect.soft(await valueOf(servers[0], `min(min_over_time(up[${MEASURED}s]))`), `${row}, ${name}: all scrapes succeed`).toBe(1)
-    expect.soft(await valueOf(servers[0], 'count(up)'), `${row}, ${name}: targets`).toBe(await valueOf(base.servers[0], 'count(up)'))
-    for (const metric of ['prometheus_rule_group_iterations_missed_total', 'prometheus_rule_evaluation_failures_total'])
-      expect.soft(await metricOf(system, metric), `${row}, ${name}: ${metric}`).toBe(0)
-  }
-  console.table(lines)
-})
+it.skipIf(BENCH !== '1')(
+  'the cost of default flags (skipped unless BENCH=1: it takes minutes)',
+  { timeout: 3_600_000 },
+  async () => {
+    expect(peers.length, 'BENCH_PEERS must name a Prometheus').toBeGreaterThan(0)
+    expect(isBuilt(root), 'run `npm run build` first: from its sources, a server takes more memory').toBe(true)
+    const started = await startSystems()
+    await sleep(WARM_UP * 1_000)
+    const systems = await measure(started)
+    const lines = []
+    for (const system of systems) {
+      const { row, name, servers, seconds, mebibytes, isOwn } = system
+      const isBase = (other) =>
+        row === 'hive' ? other.row === '80 machines' && other.name === system.programName : other.row === row
+      const base = systems.find(isBase)
+      const cell = (value, of, digits) => `${value.toFixed(digits)} (${(value / of).toFixed(2)})`
+      lines.push({
+        row,
+        name,
+        series: await valueOf(servers[0], 'sum(scrape_samples_scraped)'),
+        'CPU, s': cell(sum(seconds), sum(base.seconds), 2),
+        'anonymous MiB': cell(mebibytes, base.mebibytes, 0),
+        workers: await metricOf(system, 'promhive_storage_workers'),
+        ...(row === 'hive' && { processes: seconds.map((one) => (one / sum(base.seconds)).toFixed(2)).join(' ') }),
+      })
+      if (!isOwn) continue
+      expect
+        .soft(await valueOf(servers[0], `min(min_over_time(up[${MEASURED}s]))`), `${row}, ${name}: all scrapes succeed`)
+        .toBe(1)
+      expect
+        .soft(await valueOf(servers[0], 'count(up)'), `${row}, ${name}: targets`)
+        .toBe(await valueOf(base.servers[0], 'count(up)'))
+      for (const metric of [
+        'prometheus_rule_group_iterations_missed_total',
+        'prometheus_rule_evaluation_failures_total',
+      ])
+        expect.soft(await metricOf(system, metric), `${row}, ${name}: ${metric}`).toBe(0)
+    }
+    console.table(lines)
+  },
+)

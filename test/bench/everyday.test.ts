@@ -1,11 +1,13 @@
-// What a server that is four days old is asked all day: a dashboard of one machine, and rules with long windows. It runs beside the
-// programs in BENCH_PEERS, of which the first must be a Prometheus 3, whose answers it must equal. VictoriaMetrics has no result cache.
-// Needs prometheus-node-exporter. Only with BENCH=1.
+// What a server that is four days old is asked all day: a dashboard of one machine, and rules with long windows. It
+// runs beside the programs in BENCH_PEERS, of which the first must be a Prometheus 3, whose answers it must equal.
+// VictoriaMetrics has no result cache. Needs prometheus-node-exporter. Only with BENCH=1.
 //
 //   SCALE         multiplies the 8 machines and 3 API servers, which have about 5,000 series (1)
 //   MEMORY        a memory limit for all servers, such as 256MiB
-//   QUERIES       a JSON file with a list of queries, or a Grafana dashboard. They may use $node, $job and $__rate_interval
-//   OTHERS        other builds of Promhive, such as an earlier release: NAME=CHECKOUT/src/cli/promhive.js, comma-separated
+//   QUERIES       a JSON file with a list of queries, or a Grafana dashboard. They may use $node, $job and
+//                 $__rate_interval
+//   OTHERS        other builds of Promhive, such as an earlier release: NAME=CHECKOUT/src/cli/promhive.js,
+//                 comma-separated
 //   DATA          a directory that keeps the data for later runs. Each run works on a copy
 //   WORKLOADS     a pattern for the names of those that run, such as dashboard|burn
 //   ROUNDS        how often each workload runs (8)
@@ -71,7 +73,10 @@ async function describeData(directory) {
   const file = join(directory, 'description.json')
   mkdirSync(directory, { recursive: true })
   if (!existsSync(file))
-    writeFileSync(file, JSON.stringify({ scale: Number(SCALE), endMs: newestEndMs(), exporterText: await nodeExporterText() }))
+    writeFileSync(
+      file,
+      JSON.stringify({ scale: Number(SCALE), endMs: newestEndMs(), exporterText: await nodeExporterText() }),
+    )
   return JSON.parse(readFileSync(file, 'utf8'))
 }
 
@@ -107,7 +112,8 @@ function workloadsOf({ exporterText, endMs }) {
     connections: 1,
     pathsOf: (round) => queries.map((query) => pathOf('query', { query, time: end - 300 + 30 * round })),
   })
-  const overDays = (...functions) => rules(functions.map((name) => `sum by (verb) (${name}(apiserver_request_total[3d]))`))
+  const overDays = (...functions) =>
+    rules(functions.map((name) => `sum by (verb) (${name}(apiserver_request_total[3d]))`))
   const { groups } = parse(readFileSync(join(root, 'charts/promhive/rules/kubernetes.yaml'), 'utf8'))
   return {
     'dashboard, 1 h': dashboard(3_600, 30),
@@ -131,8 +137,13 @@ async function measure(server, paths, connections) {
   await Promise.all(Array.from({ length: connections }, connection))
   const wallMs = performance.now() - startMs
   const cpuMs = stopCpu()
-  const texts = responses.map(({ body, headers }) => String(headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body))
-  expect(texts.filter((_, i) => responses[i].status !== 200), server.name).toEqual([]) // prettier-ignore
+  const texts = responses.map(({ body, headers }) =>
+    String(headers['content-encoding'] === 'gzip' ? gunzipSync(body) : body),
+  )
+  expect(
+    texts.filter((_, i) => responses[i].status !== 200),
+    server.name,
+  ).toEqual([])
   expect(texts.filter((text) => text.includes('"value')).length, server.name).toBeGreaterThan(paths.length / 2)
   return { cpuMs, wallMs, texts }
 }
@@ -151,13 +162,16 @@ it.skipIf(BENCH !== '1' || peers.length === 0)(
     const sources = []
     const servers = []
     for (const program of programs) sources.push(await load(program, directory, description))
-    for (const [i, program] of programs.entries()) servers.push(await start(program, { from: sources[i], memory: MEMORY }))
+    for (const [i, program] of programs.entries())
+      servers.push(await start(program, { from: sources[i], memory: MEMORY }))
     await sleep(10_000)
 
     const lines = [['what', ...servers.map(({ name }) => name)].join(' | ')]
     const report = (what, figureOf) => {
       const figures = servers.map(figureOf)
-      const cells = figures.map((figure, i) => figure.toFixed(0) + (i === 0 ? '' : ` (${(figure / figures[0]).toPrecision(2)})`))
+      const cells = figures.map(
+        (figure, i) => figure.toFixed(0) + (i === 0 ? '' : ` (${(figure / figures[0]).toPrecision(2)})`),
+      )
       lines.push([what, ...cells].join(' | '))
     }
     const reportMemory = (when) => report(`memory ${when}, MiB`, ({ pid }) => mebibytesOf(pid, 'RssAnon'))
@@ -175,7 +189,8 @@ it.skipIf(BENCH !== '1' || peers.length === 0)(
           wall[i].push(wallMs)
           wanted ??= texts
           for (const [k, text] of server.isPromhive ? texts.entries() : [])
-            if (text !== wanted[k]) expect(difference(JSON.parse(wanted[k]), JSON.parse(text)), `${server.name}: ${paths[k]}`).toBeNull()
+            if (text !== wanted[k])
+              expect(difference(JSON.parse(wanted[k]), JSON.parse(text)), `${server.name}: ${paths[k]}`).toBeNull()
         }
       }
       report(`${name}: first CPU, ms`, (_, i) => cpu[i][0])

@@ -22,17 +22,27 @@ function bucketOf(count: number): Bucket {
   const names = Array.from({ length: count }, (_, i) => ulidFrom(i * 2 * hour, 'block'))
   const places = new Map(names.map((ulid, i) => [ulid, i]))
   const sizes = { index: 12_345_678, 'chunks/000001': 536_870_912, 'chunks/000002': 99_999_999, 'meta.json': 4_321 }
-  const files = Object.entries(sizes).map(([path, bytes]) => ({ rel_path: path, ...(path !== 'meta.json' && { size_bytes: bytes }) }))
+  const files = Object.entries(sizes).map(([path, bytes]) => ({
+    rel_path: path,
+    ...(path !== 'meta.json' && { size_bytes: bytes }),
+  }))
   return {
     name: 'made up',
     async *list() {
-      for (const ulid of names) yield Object.entries(sizes).map(([path, sizeBytes]) => ({ key: `${ulid}/${path}`, sizeBytes }))
+      for (const ulid of names)
+        yield Object.entries(sizes).map(([path, sizeBytes]) => ({ key: `${ulid}/${path}`, sizeBytes }))
     },
     async get(key) {
       const at = places.get(key.slice(0, 26))!
       // each tenth block is merged from as many as two weeks have
-      const sources = at % 10 === 0 ? Array.from({ length: 168 }, (_, i) => ulidFrom(at * 2 * hour + i, 'source')) : [names[at]!]
-      const thanos = { labels: { cluster: 'eu', replica: `replica-${at % 20}` }, downsample: { resolution: 0 }, source: 'sidecar', files }
+      const sources =
+        at % 10 === 0 ? Array.from({ length: 168 }, (_, i) => ulidFrom(at * 2 * hour + i, 'source')) : [names[at]!]
+      const thanos = {
+        labels: { cluster: 'eu', replica: `replica-${at % 20}` },
+        downsample: { resolution: 0 },
+        source: 'sidecar',
+        files,
+      }
       const minTime = at * 2 * hour
       const maxTime = (at + 1) * 2 * hour
       const stats = { numSamples: 1e9, numSeries: 1e6, numChunks: 1e7 }
@@ -82,7 +92,12 @@ it('a cold year takes few requests', async () => {
   }
   const identity = { externalLabels: labelsFromObject({ cluster: 'eu' }), replicaLabels: [] }
   const options = { directory: '/history', cacheBytes: 1e10, listEveryMs: 1e9, identity }
-  const history = new History(options, { bucket: world.bucket, disk: world.disk, clock: nodeClock(), logger: silentLogger })
+  const history = new History(options, {
+    bucket: world.bucket,
+    disk: world.disk,
+    clock: nodeClock(),
+    logger: silentLogger,
+  })
   const endMs = blocks * blockMs
   const before = process.cpuUsage()
   const startMs = performance.now()
@@ -94,7 +109,10 @@ it('a cold year takes few requests', async () => {
   expect(answer.missing).toEqual([])
   expect(Object.values(answer.series).map(({ length }) => length)).toEqual(new Array(series).fill(endMs / everyMs))
   expect(requests.list + requests.get).toBeLessThanOrEqual(1 + blocks * 4)
-  if (isLarge) console.log(`${requests.list + requests.get} requests, ${tookMs.toFixed()} ms, ${Math.round((user + system) / 1000)} ms CPU`)
+  if (isLarge)
+    console.log(
+      `${requests.list + requests.get} requests, ${tookMs.toFixed()} ms, ${Math.round((user + system) / 1000)} ms CPU`,
+    )
   expect(tookMs).toBeLessThan(isLarge ? 2_000 : 10_000)
   await history.close()
 })

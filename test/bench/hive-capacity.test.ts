@@ -1,6 +1,7 @@
-// Whether more nodes buy capacity. A small machine cannot show this by the clock, so this compares the CPU seconds and the memory of a
-// hive's busiest node with those of a lone node, both above idle. They scrape the same made-up Kubernetes cluster, and then also evaluate
-// the rules of kube-prometheus and serve its dashboards. Only with BENCH=1 and RULES.
+// Whether more nodes buy capacity. A small machine cannot show this by the clock, so this compares the CPU seconds and
+// the memory of a hive's busiest node with those of a lone node, both above idle. They scrape the same made-up
+// Kubernetes cluster, and then also evaluate the rules of kube-prometheus and serve its dashboards. Only with BENCH=1
+// and RULES.
 //
 //   RULES       a folder with the rule files of kube-prometheus        SERIES    number of scraped series (1,000,000)
 //   DASHBOARDS  a folder with its dashboards (those of the chart)      NODES     numbers of nodes (1,3,8)
@@ -37,7 +38,11 @@ function configOf(jobs: readonly string[], directory: string): object {
 /** Works through the items, three at a time. */
 async function inTurn<T>(items: readonly T[], work: (item: T, i: number) => Promise<unknown>): Promise<void> {
   const left = items.entries()
-  await Promise.all([1, 2, 3].map(async () => { for (const [i, item] of left) await work(item, i) })) // prettier-ignore
+  await Promise.all(
+    [1, 2, 3].map(async () => {
+      for (const [i, item] of left) await work(item, i)
+    }),
+  )
 }
 
 /** Sends the queries to the nodes in turn, as a load balancer does. Returns the number of series in all results. */
@@ -47,7 +52,9 @@ async function openDashboards({ nodes }: MeasuredNodes, queries): Promise<number
   const range = { start: String(end - graphSeconds), end: String(end), step: String(graphSeconds / stepsOfGraph) }
   await inTurn(queries, async ({ query, instant }, i) => {
     const node = nodes[i % nodes.length]
-    const { result } = await (instant ? node.api('query', { query, time: range.end }) : node.api('query_range', { query, ...range }))
+    const { result } = await (instant
+      ? node.api('query', { query, time: range.end })
+      : node.api('query_range', { query, ...range }))
     series += result.length
   })
   return series
@@ -56,7 +63,9 @@ async function openDashboards({ nodes }: MeasuredNodes, queries): Promise<number
 /** Each group runs on the node that owns it. */
 function evaluateRules({ nodes }: MeasuredNodes, groups: readonly string[]): Promise<void> {
   return inTurn(groups, async (group, i) => {
-    const response = await fetch(`${nodes[i % nodes.length].url}/api/promhive/rules/evaluate?group=${group}`, { method: 'POST' })
+    const response = await fetch(`${nodes[i % nodes.length].url}/api/promhive/rules/evaluate?group=${group}`, {
+      method: 'POST',
+    })
     expect(response.status, await response.text()).toBe(200)
   })
 }
@@ -69,7 +78,9 @@ it.skipIf(env['BENCH'] !== '1' || env['RULES'] === undefined || natsMissing)(
     const targets = clusterTargets(Number(env['SERIES'] ?? 1_000_000))
     const series = targets.reduce((sum, { lines }) => sum + lines.length, 0)
     const folder = env['DASHBOARDS'] ?? join(root, 'charts/promhive/dashboards')
-    const queries = readdirSync(folder).flatMap((name) => (name.endsWith('.json') ? panelQueries(join(folder, name)) : []))
+    const queries = readdirSync(folder).flatMap((name) =>
+      name.endsWith('.json') ? panelQueries(join(folder, name)) : [],
+    )
     const turns = targets.map(() => 0)
     let samples = 0
     const exporter = await Exporter.start(({ url }, response) => {
@@ -95,7 +106,8 @@ it.skipIf(env['BENCH'] !== '1' || env['RULES'] === undefined || natsMissing)(
       const say = (text: string): void => console.log(`${count} nodes, ${text}`)
       await system.configure(configOf(jobs, system.discovered))
       turns.fill(0)
-      // Gradually, because all nodes share this machine. If their acks were late, they would spool records, which takes much memory
+      // Gradually, because all nodes share this machine. If their acks were late, they would spool records, which takes
+      // much memory
       for (let part = 1; part <= parts; part++) {
         system.discover(jobs.map((job) => JSON.stringify(groupsOf(job).filter((_, i) => i % parts < part))))
         if (part < parts) await sleep(intervalSeconds * 500)
@@ -107,7 +119,9 @@ it.skipIf(env['BENCH'] !== '1' || env['RULES'] === undefined || natsMissing)(
       const ingest = await system.measure(() => sleep(2 * intervalSeconds * 1_000))
       const perSample = ingest.cpu.map((seconds) => seconds / samples)
       const megabytes = system.megabytes()
-      const [ofNodes, ofNats] = [perSample, [ingest.nats / samples]].map((list) => shown(list.map((seconds) => seconds * 1e6)))
+      const [ofNodes, ofNats] = [perSample, [ingest.nats / samples]].map((list) =>
+        shown(list.map((seconds) => seconds * 1e6)),
+      )
       say(`ingest of ${samples} samples: ${ofNodes} µs for each; NATS ${ofNats}; seconds by thread: ${ingest.threads}`)
       say(`memory: ${shown(megabytes, 0)} MB`)
       expect(await system.nodes[0].value('sum(scrape_samples_scraped)')).toBe(series)
@@ -124,15 +138,23 @@ it.skipIf(env['BENCH'] !== '1' || env['RULES'] === undefined || natsMissing)(
       }
       await costOf('warming up', () => evaluateRules(system, groups).then(() => openDashboards(system, queries)))
       const rules = await costOf('rules', () => evaluateRules(system, groups))
-      const dashboards = await costOf('dashboards', async () => say(`dashboards show ${await openDashboards(system, queries)} series`))
+      const dashboards = await costOf('dashboards', async () =>
+        say(`dashboards show ${await openDashboards(system, queries)} series`),
+      )
       const both = rules.map((seconds, i) => seconds + dashboards[i])
-      busiest.push({ count, ingest: Math.max(...perSample), memory: Math.max(...megabytes), queries: Math.max(...both) })
+      busiest.push({
+        count,
+        ingest: Math.max(...perSample),
+        memory: Math.max(...megabytes),
+        queries: Math.max(...both),
+      })
       const failed = (await groupsNow()).flatMap((group) => group.rules).filter(({ health }) => health !== 'ok')
       expect.soft(failed.map(({ name, lastError }) => `${name}: ${lastError}`)).toEqual([])
       await system.stop()
     }
     const [first] = busiest
-    const ratiosOf = (row) => ['ingest', 'memory', 'queries'].map((what) => [what, Number((row[what] / first[what]).toFixed(2))])
+    const ratiosOf = (row) =>
+      ['ingest', 'memory', 'queries'].map((what) => [what, Number((row[what] / first[what]).toFixed(2))])
     console.table(Object.fromEntries(busiest.map((row) => [`${row.count} nodes`, Object.fromEntries(ratiosOf(row))])))
   },
   3_600_000,

@@ -1,8 +1,8 @@
-// How much faster three nodes answer heavy queries than one. A machine of two cores cannot show it by the clock: what counts is the CPU
-// time of the busiest node, which is what answers take where each node has a core to itself.
+// How much faster three nodes answer heavy queries than one. A machine of two cores cannot show it by the clock: what
+// counts is the CPU time of the busiest node, which is what answers take where each node has a core to itself.
 // All run on one core in turn, as two that work at the same time slow each other down.
-// The nodes are asked in turn, as by a load balancer; and then one of them alone, which has the most to do: that is how much sooner a
-// single answer comes. Only with BENCH=1.
+// The nodes are asked in turn, as by a load balancer; and then one of them alone, which has the most to do: that is how
+// much sooner a single answer comes. Only with BENCH=1.
 import { expect, it, onTestFinished } from 'vitest'
 import { cpuOf } from '../support/usage.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
@@ -31,8 +31,16 @@ it.skipIf(process.env['BENCH'] !== '1' || natsMissing)(
     const write = async ({ url }: Server): Promise<void> => {
       for (let from = 0; from < series; from += 500) {
         const written = Array.from({ length: 500 }, (_, i) => ({
-          labels: [['__name__', 'heavy'], ['job', `j${i % 10}`], ['n', String(from + i)], ['path', `/p${i % 100}`]] as const, // prettier-ignore
-          samples: Array.from({ length: samples }, (_, n) => [n * ((i % 7) + 1) + (i % 3), startMs + n * stepMs] as const),
+          labels: [
+            ['__name__', 'heavy'],
+            ['job', `j${i % 10}`],
+            ['n', String(from + i)],
+            ['path', `/p${i % 100}`],
+          ] as const,
+          samples: Array.from(
+            { length: samples },
+            (_, n) => [n * ((i % 7) + 1) + (i % 3), startMs + n * stepMs] as const,
+          ),
         }))
         const body = new Uint8Array(compressed(encodeV1(written)))
         const { status } = await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body })
@@ -42,10 +50,14 @@ it.skipIf(process.env['BENCH'] !== '1' || natsMissing)(
     const ask = async (server: Server, query: string): Promise<unknown> =>
       server.api('query_range', { query, start: String(startMs / 1000), end: String(endMs / 1000), step: '15' })
     /**
-     * By query, s of the lone server, and of each node when these are asked in turn. The lone one is asked in between, so that whatever
-     * else the machine does falls on both. All are warm, as servers are after their first minute.
+     * By query, s of the lone server, and of each node when these are asked in turn. The lone one is asked in between,
+     * so that whatever else the machine does falls on both. All are warm, as servers are after their first minute.
      */
-    const costsOf = async (lone: Server, asked: readonly Server[], nodes: readonly Server[]): Promise<(readonly [number, number[]])[]> => {
+    const costsOf = async (
+      lone: Server,
+      asked: readonly Server[],
+      nodes: readonly Server[],
+    ): Promise<(readonly [number, number[]])[]> => {
       const costs: (readonly [number, number[]])[] = []
       const all = [lone, ...nodes]
       for (const query of queries) {
@@ -83,7 +95,8 @@ it.skipIf(process.env['BENCH'] !== '1' || natsMissing)(
     const nats = await startNats()
     onTestFinished(() => nats.close())
     const nodes: Server[] = []
-    for (const name of ['n1', 'n2', 'n3']) nodes.push(await start(`--cluster.nats=${nats.url}`, `--cluster.name=${name}`))
+    for (const name of ['n1', 'n2', 'n3'])
+      nodes.push(await start(`--cluster.nats=${nats.url}`, `--cluster.name=${name}`))
     const settled = async (): Promise<boolean> => (await nodes[0]!.api<{ settled: boolean }>('cluster')).settled
     await until('the hive has settled', settled, 60_000)
     await write(nodes[1]!)

@@ -1,5 +1,6 @@
-// What 100,000 targets cost the busiest node, as the number of nodes grows: discovery and relabelling, a change of a few targets, and the
-// requests of the web application. Targets are scraped once a day, so that scrapes hardly count. Only with BENCH=1.
+// What 100,000 targets cost the busiest node, as the number of nodes grows: discovery and relabelling, a change of a
+// few targets, and the requests of the web application. Targets are scraped once a day, so that scrapes hardly count.
+// Only with BENCH=1.
 //
 //   TARGETS  number of targets (100,000)        NODES  numbers of nodes (1,3,8)        LAUNCHER  the program of another built checkout
 import { join } from 'node:path'
@@ -46,7 +47,11 @@ function configOf(directory: string, address: string): object {
   return {
     global: { scrape_interval: '1d' },
     scrape_configs: [
-      { job_name: 'pods', file_sd_configs: [{ files: [join(directory, '*.json')], refresh_interval: '1h' }], relabel_configs },
+      {
+        job_name: 'pods',
+        file_sd_configs: [{ files: [join(directory, '*.json')], refresh_interval: '1h' }],
+        relabel_configs,
+      },
       { job_name: 'small', static_configs: [{ targets: [address] }] },
     ],
   }
@@ -59,7 +64,9 @@ it.skipIf(process.env['BENCH'] !== '1' || natsMissing)(
     const system = new MeasuredNodes()
     onTestFinished(() => system.stop().then(() => exporter.stop()))
     const scraped = async (): Promise<number> => {
-      const counts = await Promise.all(system.nodes.map((node) => node.metric('prometheus_target_scrape_pool_targets{scrape_job="pods"}')))
+      const counts = await Promise.all(
+        system.nodes.map((node) => node.metric('prometheus_target_scrape_pool_targets{scrape_job="pods"}')),
+      )
       return counts.reduce((sum, count) => sum + count, 0)
     }
     const table = {}
@@ -69,7 +76,8 @@ it.skipIf(process.env['BENCH'] !== '1' || natsMissing)(
       /** The median, because a full garbage collection may fall into any run. */
       const busiest = async (work, times = 1): Promise<number> => {
         const used = []
-        for (let i = 0; i < times; i++) used.push(Math.round(Math.max(...(await system.measure(() => work(i))).cpu) * 1_000))
+        for (let i = 0; i < times; i++)
+          used.push(Math.round(Math.max(...(await system.measure(() => work(i))).cpu) * 1_000))
         return used.sort((a, b) => a - b)[times >> 1]
       }
       await system.configure(configOf(system.discovered, exporter.address))
@@ -86,7 +94,8 @@ it.skipIf(process.env['BENCH'] !== '1' || natsMissing)(
         row[`${path}, ms`] = await busiest(request, path === 'v1/targets' ? 1 : 3)
       }
       console.log(`${count} nodes: ${JSON.stringify(row)}`)
-      // The list of all targets may have held a node up for so long that others stood in, and their targets count twice until they let go
+      // The list of all targets may have held a node up for so long that others stood in, and their targets count twice
+      // until they let go
       const counted = async (): Promise<number> => {
         const { counts } = await system.nodes[0].api('targets/overview')
         return counts.up + counts.down + counts.unknown

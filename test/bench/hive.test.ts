@@ -1,7 +1,8 @@
-// What a sample costs in a hive of three nodes with two replicas, as CPU time of all processes, three NATS servers with three replicas
-// included: beside a lone server, and beside the hive of another version. Both scrape the same targets at the same time, because what else
-// the machine does changes such figures by a tenth. Large sizes only: BENCH=1. NATS_SERVERS=1 takes one server.
-// BESIDE=…/src/cli/promhive.ts is the program of a built checkout of the other version.
+// What a sample costs in a hive of three nodes with two replicas, as CPU time of all processes, three NATS servers with
+// three replicas included: beside a lone server, and beside the hive of another version. Both scrape the same targets
+// at the same time, because what else the machine does changes such figures by a tenth. Large sizes only: BENCH=1.
+// NATS_SERVERS=1 takes one server. BESIDE=…/src/cli/promhive.ts is the program of a built checkout of the other
+// version.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { cpuByThread, cpuOf } from '../support/usage.ts'
@@ -29,8 +30,14 @@ const body = (): string => {
 }
 
 async function startNode(exporter: Exporter, options: Omit<ServerOptions, 'config'> = {}): Promise<Server> {
-  const jobs = Array.from({ length: targets }, (_, n) => `- {job_name: j${n}, static_configs: [{targets: ['${exporter.address}']}]}\n`)
-  const home = new ServerHome({ config: `global: {scrape_interval: 1s}\nscrape_configs:\n${jobs.join('')}`, ...options })
+  const jobs = Array.from(
+    { length: targets },
+    (_, n) => `- {job_name: j${n}, static_configs: [{targets: ['${exporter.address}']}]}\n`,
+  )
+  const home = new ServerHome({
+    config: `global: {scrape_interval: 1s}\nscrape_configs:\n${jobs.join('')}`,
+    ...options,
+  })
   onTestFinished(() => home.remove())
   const node = await home.start()
   onTestFinished(async () => void (await node.process.stop('SIGKILL')))
@@ -56,7 +63,11 @@ async function startHive(name: string, launcher?: string): Promise<System> {
   for (let number = 1; number <= 3; number++) {
     const flags = [`--cluster.nats=${nats.addresses.join(',')}`, `--cluster.name=n${number}`]
     nodes.push(
-      await startNode(exporter, { listen: `127.0.0.1:${await freePort()}`, flags, ...(launcher === undefined ? {} : { launcher }) }),
+      await startNode(exporter, {
+        listen: `127.0.0.1:${await freePort()}`,
+        flags,
+        ...(launcher === undefined ? {} : { launcher }),
+      }),
     )
   }
   const settled = async (): Promise<boolean> => (await nodes[0]!.api<{ settled: boolean }>('cluster')).settled
@@ -75,11 +86,16 @@ function meter({ name, exporter, nodes, nats }: System): () => number {
     const samples = (exporter.scrapes - scrapes) * lines
     const parts = new Map(nats.length === 0 ? [] : [['nats-servers', cpuOfNats() - natsBefore]])
     pids.forEach((pid, i) => {
-      for (const [thread, used] of cpuByThread(pid)) parts.set(thread, (parts.get(thread) ?? 0) + used - (before[i]!.get(thread) ?? 0))
+      for (const [thread, used] of cpuByThread(pid))
+        parts.set(thread, (parts.get(thread) ?? 0) + used - (before[i]!.get(thread) ?? 0))
     })
     const all = ([...parts.values()].reduce((sum, one) => sum + one, 0) / samples) * 1e6
-    const shown = [...parts].filter(([, used]) => used > 0.05).map(([thread, used]) => `${thread} ${((used / samples) * 1e6).toFixed(3)}`)
-    console.log(`${name}: ${(samples / seconds).toFixed(0)} samples/s, ${all.toFixed(3)} µs of CPU each: ${shown.join(', ')}`)
+    const shown = [...parts]
+      .filter(([, used]) => used > 0.05)
+      .map(([thread, used]) => `${thread} ${((used / samples) * 1e6).toFixed(3)}`)
+    console.log(
+      `${name}: ${(samples / seconds).toFixed(0)} samples/s, ${all.toFixed(3)} µs of CPU each: ${shown.join(', ')}`,
+    )
     return all
   }
 }
@@ -101,6 +117,9 @@ it.skipIf(isSmall)(
 
 it.skipIf(isSmall || beside === undefined)(
   'a sample costs no more than in a hive of another version (skipped unless BENCH=1 and BESIDE name that version)',
-  async () => expect(await compare(await startHive('the other version', beside), await startHive('this version'))).toBeLessThan(1.03),
+  async () =>
+    expect(await compare(await startHive('the other version', beside), await startHive('this version'))).toBeLessThan(
+      1.03,
+    ),
   240_000 + seconds * 1_000,
 )

@@ -1,5 +1,5 @@
-// What a large cluster costs beside Prometheus: CPU time and memory of finding 50,000 pods, and of following a stream of changes.
-// Large size only: BENCH=1.
+// What a large cluster costs beside Prometheus: CPU time and memory of finding 50,000 pods, and of following a stream
+// of changes. Large size only: BENCH=1.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { cpuOf, mebibytesOf } from '../support/usage.ts'
@@ -51,13 +51,21 @@ function pod(i: number, turn: number): KubernetesObject {
         },
         { name: 'proxy', ...template, ports: [{ name: 'metrics', containerPort: 9090, protocol: 'TCP' }] },
       ],
-      tolerations: [{ key: 'node.kubernetes.io/not-ready', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 300 }],
+      tolerations: [
+        { key: 'node.kubernetes.io/not-ready', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 300 },
+      ],
     },
     status: {
       podIP: `10.${(i >> 16) & 255}.${(i >> 8) & 255}.${i & 255}`,
       hostIP: `192.168.${(i % 1000) >> 8}.${i % 250}`,
       phase: 'Running',
-      conditions: [{ type: 'Ready', status: turn % 2 === 0 ? 'True' : 'False', lastProbeTime: new Date(turn * 1_000).toISOString() }],
+      conditions: [
+        {
+          type: 'Ready',
+          status: turn % 2 === 0 ? 'True' : 'False',
+          lastProbeTime: new Date(turn * 1_000).toISOString(),
+        },
+      ],
     },
   }
 }
@@ -78,7 +86,11 @@ it.skipIf(process.env['BENCH'] !== '1' || missingPrograms(prometheus))(
     const port = await freePort()
     const listen = `127.0.0.1:${port}`
     const home = new ServerHome({ config: `global: {scrape_interval: 1m}\nscrape_configs:\n${jobs.join('')}`, listen })
-    const flags = [`--config.file=${home.path}/prometheus.yml`, `--storage.tsdb.path=${home.path}/other`, `--web.listen-address=${listen}`]
+    const flags = [
+      `--config.file=${home.path}/prometheus.yml`,
+      `--storage.tsdb.path=${home.path}/other`,
+      `--web.listen-address=${listen}`,
+    ]
     const programs: [name: string, start: () => Process][] = [
       ['Promhive', () => home.spawn()],
       ['Prometheus', () => new Process(prometheus, flags)],

@@ -1,4 +1,5 @@
-// What an append to the embedded log costs, and opening and reading it back. Small in every run; BENCH=1 for real sizes.
+// What an append to the embedded log costs, and opening and reading it back. Small in every run; BENCH=1 for real
+// sizes.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,6 +1,7 @@
-// CPU time and peak memory of long queries over a bucket, and of Thanos' store gateway and querier if they are installed (THANOS=… names
-// the program). Each query gets new processes, so caches are cold. Answers are compared with the formula of the generated samples.
-// With BENCH=1 30 days of 10,000 series at 60 s, otherwise of 12. BENCH_BUCKET names a directory that has these samples, compacted.
+// CPU time and peak memory of long queries over a bucket, and of Thanos' store gateway and querier if they are
+// installed (THANOS=… names the program). Each query gets new processes, so caches are cold. Answers are compared with
+// the formula of the generated samples. With BENCH=1 30 days of 10,000 series at 60 s, otherwise of 12. BENCH_BUCKET
+// names a directory that has these samples, compacted.
 import { once } from 'node:events'
 import { get } from 'node:http'
 import { join } from 'node:path'
@@ -18,7 +19,8 @@ import { cpuOf, mebibytesOf } from '../support/usage.ts'
 import { installed, temporaryDirectory, type Process } from '../support/processes.ts'
 import { ServerHome } from '../support/server.ts'
 
-const { generateBucket, generatedExternalLabels, generatedStartMs, generatedStepMs, generatedTimeMs, generatedValue } = generated
+const { generateBucket, generatedExternalLabels, generatedStartMs, generatedStepMs, generatedTimeMs, generatedValue } =
+  generated
 const isLarge = process.env['BENCH'] === '1'
 const series = isLarge ? 10_000 : 12
 const compares = isLarge && installed(process.env['THANOS'] ?? 'thanos')
@@ -33,10 +35,21 @@ beforeAll(async () => {
   if (process.env['BENCH_BUCKET'] !== undefined) return
   await generateBucket(buckets.month, { days: 30, series, blockHours: 48 })
   const identity = { externalLabels: labelsFromObject(generatedExternalLabels), replicaLabels: [] }
-  const options = { directory: join(path, 'compacting'), cacheBytes: 1e9, listEveryMs: 1e9, identity, maintenance: { compacts: 'on' } }
+  const options = {
+    directory: join(path, 'compacting'),
+    cacheBytes: 1e9,
+    listEveryMs: 1e9,
+    identity,
+    maintenance: { compacts: 'on' },
+  }
   const disk = nodeDisk()
   const clock = nodeClock()
-  const history = new History(options, { bucket: new DirectoryBucket(disk, buckets.month), disk, clock, logger: silentLogger })
+  const history = new History(options, {
+    bucket: new DirectoryBucket(disk, buckets.month),
+    disk,
+    clock,
+    logger: silentLogger,
+  })
   await history.list()
   while (await history.compact());
   await history.close()
@@ -50,16 +63,26 @@ function increase(i: number, endMs: number, rangeMs: number): number {
   const first = Math.max(0, sampleAt(i, endMs - rangeMs) + 1)
   const last = sampleAt(i, endMs)
   let growth = generatedValue(i, last) - generatedValue(i, first)
-  if (i % 11 === 0) for (let k = first; k < last; k++) if (generatedValue(i, k + 1) < generatedValue(i, k)) growth += generatedValue(i, k)
+  if (i % 11 === 0)
+    for (let k = first; k < last; k++)
+      if (generatedValue(i, k + 1) < generatedValue(i, k)) growth += generatedValue(i, k)
   return (growth * rangeMs) / ((last - first) * generatedStepMs)
 }
 
 const end = 30 * day - 1_000
 const rate = (rangeMs: number) => (i: number, timeMs: number) => (increase(i, timeMs, rangeMs) * 1000) / rangeMs
-/** `truth`: a series' part of the sum at a time. `tolerance`: downsampled points do not tell when in their window a counter grew. */
+/**
+ * `truth`: a series' part of the sum at a time. `tolerance`: downsampled points do not tell when in their window a
+ * counter grew.
+ */
 const cases = [
   { query: 'sum by (job) (rate(x[1h]))', times: [hour, end, hour], truth: rate(hour), tolerance: 0.03 },
-  { query: 'sum(increase(x[30d]))', times: [end, end, 0], truth: (i, timeMs) => increase(i, timeMs, 30 * day), tolerance: 1e-4 },
+  {
+    query: 'sum(increase(x[30d]))',
+    times: [end, end, 0],
+    truth: (i, timeMs) => increase(i, timeMs, 30 * day),
+    tolerance: 1e-4,
+  },
   { query: 'sum by (job) (rate(x[6h]))', times: [6 * hour, end, 6 * hour], truth: rate(6 * hour), tolerance: 0.01 },
   {
     query: 'sum(x)',
@@ -102,7 +125,8 @@ async function measure(url: string, processes: readonly Process[], { query, time
 
 it.each(cases)('$query', { timeout: 3_600_000 }, async (one) => {
   if (one.isPair)
-    for (const replica of ['a', 'b']) await generateBucket(buckets.pair, { days: 2, series: series / 4, blockHours: 2 }, replica)
+    for (const replica of ['a', 'b'])
+      await generateBucket(buckets.pair, { days: 2, series: series / 4, blockHours: 2 }, replica)
   const home = new ServerHome({ config: 'global: { external_labels: { cluster: eu } }' })
   home.write('bucket.yml', `type: FILESYSTEM\nconfig: { directory: ${one.isPair ? buckets.pair : buckets.month} }\n`)
   const config = join(home.path, 'bucket.yml')

@@ -25,13 +25,18 @@ function batches(): Uint8Array[] {
   const values = Array.from({ length: samples }, () => rng.below(1e6))
   return Array.from({ length: 16 }, (_, round) => {
     const builder = new WriteBatchBuilder()
-    values.forEach((value, ref) => builder.add(ref, 1.7e12 + round * 15_000, (values[ref] = value + (ref % 3 === 0 ? rng.below(100) : 0))))
+    values.forEach((value, ref) =>
+      builder.add(ref, 1.7e12 + round * 15_000, (values[ref] = value + (ref % 3 === 0 ? rng.below(100) : 0))),
+    )
     return builder.encode(1.7e12, 0)
   })
 }
 
 /** @returns CPU milliseconds of this process. */
-async function run(writer: Log, followers: readonly Log[]): Promise<{ cpuMs: number; bytes: number; appended: number }> {
+async function run(
+  writer: Log,
+  followers: readonly Log[],
+): Promise<{ cpuMs: number; bytes: number; appended: number }> {
   const made = batches()
   let heard = 0
   const first = writer.end(0) + 1
@@ -49,7 +54,9 @@ async function run(writer: Log, followers: readonly Log[]): Promise<{ cpuMs: num
   const rounds = Math.ceil(seconds * records)
   for (let round = 1; round <= rounds; round++) {
     for (let shard = 0; shard < shards; shard++)
-      void writer.append(shard, made[round % made.length]!, { publisher: 1, sequence: round }).then(({ kind }) => expect(kind).toBe('ok'))
+      void writer
+        .append(shard, made[round % made.length]!, { publisher: 1, sequence: round })
+        .then(({ kind }) => expect(kind).toBe('ok'))
     await sleep(Math.max(0, startMs + (round * 1000) / records - performance.now()))
   }
   while (heard < (rounds + 1) * shards * followers.length) await sleep(5)
@@ -73,24 +80,28 @@ it('the log of one machine', async () => {
   directory.remove()
 })
 
-it.skipIf(natsMissing !== '').each(large ? [1, 3] : [1])(`the log of a hive on %i nats-servers ${natsMissing}`, async (servers) => {
-  const nats = await startNats({ servers })
-  const hive = newHive()
-  const nodes = [await natsNode(nats, hive), await natsNode(nats, hive)]
-  // What the servers do for streams that nobody writes to counts by itself.
-  const idleMs = large ? 10_000 : 0
-  for (let shard = 0; shard < shards; shard++) await nodes[0]!.log.append(shard, new Uint8Array(1), { publisher: 1, sequence: -1 })
-  const before = nats.cpuMs()
-  await sleep(idleMs)
-  const idle = nats.cpuMs() - before
-  const startMs = performance.now()
-  const measured = await run(
-    nodes[0]!.log,
-    nodes.map((node) => node.log),
-  )
-  const idleMeanwhile = idleMs === 0 ? 0 : (idle / idleMs) * (performance.now() - startMs)
-  say(`${servers} nats-server, two followers`, measured, nats.cpuMs() - before - idle - idleMeanwhile)
-  if (large) console.log(`  ${servers} nats-server idle: ${((idle / idleMs) * 100).toFixed(2)} % of a core`)
-  await Promise.all(nodes.map((node) => node.close()))
-  await nats.close()
-})
+it.skipIf(natsMissing !== '').each(large ? [1, 3] : [1])(
+  `the log of a hive on %i nats-servers ${natsMissing}`,
+  async (servers) => {
+    const nats = await startNats({ servers })
+    const hive = newHive()
+    const nodes = [await natsNode(nats, hive), await natsNode(nats, hive)]
+    // What the servers do for streams that nobody writes to counts by itself.
+    const idleMs = large ? 10_000 : 0
+    for (let shard = 0; shard < shards; shard++)
+      await nodes[0]!.log.append(shard, new Uint8Array(1), { publisher: 1, sequence: -1 })
+    const before = nats.cpuMs()
+    await sleep(idleMs)
+    const idle = nats.cpuMs() - before
+    const startMs = performance.now()
+    const measured = await run(
+      nodes[0]!.log,
+      nodes.map((node) => node.log),
+    )
+    const idleMeanwhile = idleMs === 0 ? 0 : (idle / idleMs) * (performance.now() - startMs)
+    say(`${servers} nats-server, two followers`, measured, nats.cpuMs() - before - idle - idleMeanwhile)
+    if (large) console.log(`  ${servers} nats-server idle: ${((idle / idleMs) * 100).toFixed(2)} % of a core`)
+    await Promise.all(nodes.map((node) => node.close()))
+    await nats.close()
+  },
+)

@@ -1,6 +1,6 @@
-// One heavy thing after the other, beside a target that is scraped every second and a health probe every 100 ms: neither may notice.
-// Small in every run; BENCH=1: half a million lines and a hundred thousand rules; times are only checked then.
-// BENCH_WRAP='prlimit --…' starts the server through another command.
+// One heavy thing after the other, beside a target that is scraped every second and a health probe every 100 ms:
+// neither may notice. Small in every run; BENCH=1: half a million lines and a hundred thousand rules; times are only
+// checked then. BENCH_WRAP='prlimit --…' starts the server through another command.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { get } from 'node:http'
@@ -37,7 +37,9 @@ beforeAll(async () => {
   exporter = await Exporter.start((_, response) => {
     response.setHeader('Content-Type', 'text/plain; version=0.0.4').setHeader('Content-Encoding', 'gzip').end(body)
   })
-  probe = spawn(node, [new URL('../support/probe.ts', import.meta.url).pathname], { stdio: ['pipe', 'pipe', 'inherit'] })
+  probe = spawn(node, [new URL('../support/probe.ts', import.meta.url).pathname], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  })
   let rest = ''
   const port = await new Promise<string>((resolve) => {
     probe.stdout!.setEncoding('utf8').on('data', (text: string) => {
@@ -61,12 +63,21 @@ scrape_configs:
   })
   server = await home.start()
   probe.stdin!.write(`${server.url}\n`)
-  await until('the steady target is up', async () => (await server.value('count_over_time(up{job="steady"}[1m])'))! >= 3, 30_000, 200)
+  await until(
+    'the steady target is up',
+    async () => (await server.value('count_over_time(up{job="steady"}[1m])'))! >= 3,
+    30_000,
+    200,
+  )
 }, 120_000)
 
 afterAll(async () => {
   console.log(
-    ['| what | latest answer | of an idle thread | scrapes missed | peak memory |', '| --- | --- | --- | --- | --- |', ...table].join('\n'),
+    [
+      '| what | latest answer | of an idle thread | scrapes missed | peak memory |',
+      '| --- | --- | --- | --- | --- |',
+      ...table,
+    ].join('\n'),
   )
   probe?.kill()
   await server?.stop()
@@ -102,7 +113,10 @@ const answered = async (response: Response): Promise<void> => {
 }
 
 it('reloads with many rules', async () => {
-  const rules = Array.from({ length: size.rules }, (_, i) => `  - {record: 'r:${i}', expr: 'sum(rate(steady{a="${i}"}[5m])) > ${i}'}\n`)
+  const rules = Array.from(
+    { length: size.rules },
+    (_, i) => `  - {record: 'r:${i}', expr: 'sum(rate(steady{a="${i}"}[5m])) > ${i}'}\n`,
+  )
   for (let i = 0; i < 10; i++) {
     const part = rules.slice((i * rules.length) / 10, ((i + 1) * rules.length) / 10)
     home.write(`rules-${i}.yml`, `groups:\n- name: g${i}\n  interval: 1h\n  rules:\n${part.join('')}`)
@@ -117,7 +131,10 @@ it(
   () =>
     beside(`first scrape of ${size.lines} lines, gzip`, async () => {
       body = gzipSync(
-        Array.from({ length: size.lines }, (_, i) => `heavy{path="/api/v1/resource/${i % 97}",item="item-${i}"} ${i}\n`).join(''),
+        Array.from(
+          { length: size.lines },
+          (_, i) => `heavy{path="/api/v1/resource/${i % 97}",item="item-${i}"} ${i}\n`,
+        ).join(''),
         { level: 1 },
       )
       await until('it is there', async () => (await server.value('count(heavy)')) === size.lines, 120_000, 500)
@@ -169,9 +186,12 @@ it('connections that say nothing', async () => {
 }, 120_000)
 
 it('slow readers', async () => {
-  const requests = Array.from({ length: size.readers }, () => get(`${server.url}/api/v1/series?match[]=heavy`, { agent: false }))
+  const requests = Array.from({ length: size.readers }, () =>
+    get(`${server.url}/api/v1/series?match[]=heavy`, { agent: false }),
+  )
   await beside(`${size.readers} readers of long answers that do not read`, async () => {
-    for (const request of requests) request.on('error', () => {}).on('response', (response) => response.on('error', () => {}).pause())
+    for (const request of requests)
+      request.on('error', () => {}).on('response', (response) => response.on('error', () => {}).pause())
     await sleep(large ? 20_000 : 1_000)
   })
   for (const request of requests) request.destroy()

@@ -79,7 +79,11 @@ const rows: [query: string, smallDigest: number, largeDigest: number][] = [
   ['histogram_quantile(0.9, sum by (job, le) (rate(latency_seconds_bucket[5m])))', 2430382914, 921647112],
   ['histogram_quantile(0.9, rate(latency_seconds_bucket[5m]))', 2090583923, 348423850],
   ['max_over_time(rate(requests_total[5m])[30m:1m])', 1642335694, 2629623297],
-  ['sum by (instance) (rate(requests_total{code="500"}[5m])) / sum by (instance) (rate(requests_total[5m]))', 4031696141, 968528535],
+  [
+    'sum by (instance) (rate(requests_total{code="500"}[5m])) / sum by (instance) (rate(requests_total[5m]))',
+    4031696141,
+    968528535,
+  ],
   ['rate(requests_total[5m]) * on (instance) group_left sum by (instance) (temperature)', 1540978582, 2185339746],
   ['requests_total{path=~"/api/1.*"} > 100', 3675553043, 1960856481],
   ['count by (code) (requests_total) or sum by (job) (temperature)', 3591372823, 370510563],
@@ -97,7 +101,13 @@ it('answers range queries of 61 steps', () => {
     let bytes: Uint8Array = new Uint8Array(0)
     for (let round = 0; round < (large ? 7 : 1); round++) {
       const begin = performance.now()
-      const planned = plan(expr!, { startMs, endMs, stepMs: 60_000, lookbackMs: 300_000, defaultSubqueryStepMs: 60_000 })
+      const planned = plan(expr!, {
+        startMs,
+        endMs,
+        stepMs: 60_000,
+        lookbackMs: 300_000,
+        defaultSubqueryStepMs: 60_000,
+      })
       bytes = encodeQueryValue(runQuery(planned, source, new Budget({ samplesMax: 50_000_000 })).value)
       times.push(performance.now() - begin)
     }

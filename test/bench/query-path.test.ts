@@ -1,5 +1,5 @@
-// Queries over HTTP, from the request's first byte to the answer's last, against a whole server: one series, many series, label lists.
-// Small by default; BENCH=1 for steadier figures (10 k series x 2 h at 15 s).
+// Queries over HTTP, from the request's first byte to the answer's last, against a whole server: one series, many
+// series, label lists. Small by default; BENCH=1 for steadier figures (10 k series x 2 h at 15 s).
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { compressed, encodeV1, type WireSeries } from '../support/remote-write.ts'
 import { ServerHome, type Server } from '../support/server.ts'
@@ -63,25 +63,62 @@ const instant = (query: string): string => `query?${new URLSearchParams({ query,
 const steps = large ? 61 : 5
 const range = (query: string): string =>
   `query_range?${new URLSearchParams({ query, start: String(endS - (steps - 1) * 60), end: String(endS), step: '60' })}`
-const last = (list: readonly Result[]): number[] => list.map(({ value, values }) => Number((value ?? values!.at(-1)!)[1]))
+const last = (list: readonly Result[]): number[] =>
+  list.map(({ value, values }) => Number((value ?? values!.at(-1)!)[1]))
 const total = (list: readonly Result[]): number => last(list).reduce((a, b) => a + b, 0)
 /** Of one instance: paths rise by 1 … 50 every 15 s. */
 const rateOfInstance = (paths * (paths + 1)) / 2 / 15
 
 const rows: readonly (readonly [group: string, path: string, check: (data: unknown) => void])[] = [
-  ['few series', instant('bench_total{instance="node-1:9100",path="/api/v1/resource_7"}'), (data) => expect(last(resultOf(data))).toEqual([valueOf(7, samples - 1)])],
+  [
+    'few series',
+    instant('bench_total{instance="node-1:9100",path="/api/v1/resource_7"}'),
+    (data) => expect(last(resultOf(data))).toEqual([valueOf(7, samples - 1)]),
+  ],
   ['few series', instant('bench_total{instance="node-3:9100"}'), (data) => expect(resultOf(data).length).toBe(paths)],
-  ['few series', instant('sum(rate(bench_total{instance="node-2:9100"}[5m]))'), (data) => expect(total(resultOf(data))).toBeCloseTo(rateOfInstance, 6)],
-  ['few series', range('rate(bench_total{instance="node-4:9100"}[5m])'), (data) => expect(total(resultOf(data))).toBeCloseTo(rateOfInstance, 6)],
-  ['many series', instant('count by (job) (bench_total)'), (data) => expect(last(resultOf(data))).toEqual([seriesCount])],
-  ['many series', instant('sum(rate(bench_total[5m]))'), (data) => expect(total(resultOf(data))).toBeCloseTo(instances * rateOfInstance, 4)],
-  ['many series', instant('topk(3, bench_total)'), (data) => expect(last(resultOf(data))).toEqual(new Array(3).fill(valueOf(49, samples - 1)))],
-  ['many series', range('sum by (instance) (rate(bench_total[5m]))'), (data) => expect(total(resultOf(data))).toBeCloseTo(instances * rateOfInstance, 4)],
-  ['many series', range('bench_total'), (data) => expect(resultOf(data).every(({ values }) => values!.length === steps)).toBe(true)],
+  [
+    'few series',
+    instant('sum(rate(bench_total{instance="node-2:9100"}[5m]))'),
+    (data) => expect(total(resultOf(data))).toBeCloseTo(rateOfInstance, 6),
+  ],
+  [
+    'few series',
+    range('rate(bench_total{instance="node-4:9100"}[5m])'),
+    (data) => expect(total(resultOf(data))).toBeCloseTo(rateOfInstance, 6),
+  ],
+  [
+    'many series',
+    instant('count by (job) (bench_total)'),
+    (data) => expect(last(resultOf(data))).toEqual([seriesCount]),
+  ],
+  [
+    'many series',
+    instant('sum(rate(bench_total[5m]))'),
+    (data) => expect(total(resultOf(data))).toBeCloseTo(instances * rateOfInstance, 4),
+  ],
+  [
+    'many series',
+    instant('topk(3, bench_total)'),
+    (data) => expect(last(resultOf(data))).toEqual(new Array(3).fill(valueOf(49, samples - 1))),
+  ],
+  [
+    'many series',
+    range('sum by (instance) (rate(bench_total[5m]))'),
+    (data) => expect(total(resultOf(data))).toBeCloseTo(instances * rateOfInstance, 4),
+  ],
+  [
+    'many series',
+    range('bench_total'),
+    (data) => expect(resultOf(data).every(({ values }) => values!.length === steps)).toBe(true),
+  ],
   ['labels', 'labels', (data) => expect(data).toEqual(['__name__', 'instance', 'job', 'path'])],
   ['labels', 'label/path/values', (data) => expect((data as string[]).length).toBe(paths)],
-  ['labels', `series?${new URLSearchParams({ 'match[]': 'bench_total' })}`, (data) => expect((data as object[]).length).toBe(seriesCount)],
-] // prettier-ignore
+  [
+    'labels',
+    `series?${new URLSearchParams({ 'match[]': 'bench_total' })}`,
+    (data) => expect((data as object[]).length).toBe(seriesCount),
+  ],
+]
 
 function resultOf(data: unknown): readonly Result[] {
   return (data as { result: readonly Result[] }).result
@@ -100,7 +137,9 @@ it('answers over HTTP are right, in the time a busy machine needs', async () => 
     check((JSON.parse(body) as { data: unknown }).data)
     const median = times.sort((a, b) => a - b)[times.length >> 1]!
     if (large)
-      console.log(`${median.toFixed(2).padStart(8)} ms  ${String(body.length).padStart(9)} B  ${group}: ${decodeURIComponent(path)}`)
+      console.log(
+        `${median.toFixed(2).padStart(8)} ms  ${String(body.length).padStart(9)} B  ${group}: ${decodeURIComponent(path)}`,
+      )
     expect(median).toBeLessThan(10_000)
   }
 }, 120_000)

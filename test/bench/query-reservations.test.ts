@@ -13,7 +13,11 @@ import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
 import { seededRng } from '../../src/base/rng.ts'
 
 const series = 32_000
-const chunks = new ChunkStore(simulatedDisk(seededRng(1)), (shard) => `${shardDirectory('/data', shard)}/chunks`, 1 << 20)
+const chunks = new ChunkStore(
+  simulatedDisk(seededRng(1)),
+  (shard) => `${shardDirectory('/data', shard)}/chunks`,
+  1 << 20,
+)
 const head = new Head(chunks, { samplesPerChunk: 120, chunkRangeMs: 7_200_000 })
 
 beforeAll(() => {

@@ -1,5 +1,5 @@
-// What scraping and queries over recent samples cost, beside the programs in BENCH_PEERS. Answers must equal those of a Prometheus 3 among
-// them. Only with BENCH=1.
+// What scraping and queries over recent samples cost, beside the programs in BENCH_PEERS. Answers must equal those of a
+// Prometheus 3 among them. Only with BENCH=1.
 //
 //   SERIES  number of scraped series (100,000)        SCRAPE_SECONDS  scrape interval (5)
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -16,7 +16,8 @@ import { cpuOf, mebibytesOf } from '../support/usage.ts'
 
 const benchmark = it.skipIf(process.env['BENCH'] !== '1')
 const timeout = 1_200_000
-const rounded = (figures) => Object.fromEntries(Object.entries(figures).map(([name, value]) => [name, Number(value.toPrecision(3))]))
+const rounded = (figures) =>
+  Object.fromEntries(Object.entries(figures).map(([name, value]) => [name, Number(value.toPrecision(3))]))
 
 /** Returns a function that gives the node's next page of metrics. */
 function pagesOf(node, rng) {
@@ -40,7 +41,12 @@ async function measureScraping(compared, nodes, seconds) {
     targets: [exporter.address],
     labels: { __metrics_path__: `/${node}`, instance: `node-${node}` },
   }))
-  const job = { job_name: 'bench', scrape_interval: `${seconds}s`, scrape_timeout: `${seconds}s`, static_configs: groups }
+  const job = {
+    job_name: 'bench',
+    scrape_interval: `${seconds}s`,
+    scrape_timeout: `${seconds}s`,
+    static_configs: groups,
+  }
   const server = await startCompared(compared, { scrape_configs: [job] })
   onTestFinished(() => server.stop())
 
@@ -50,7 +56,8 @@ async function measureScraping(compared, nodes, seconds) {
   await sleep(Math.max(60, 2 * seconds) * 1_000)
   const figures = {
     'CPU until all series exist, s': firstCpu,
-    'CPU for a million samples, s': (cpuOf(server.pid) - firstCpu) / (((exporter.scrapes - firstScrapes) * seriesOfNode) / 1e6),
+    'CPU for a million samples, s':
+      (cpuOf(server.pid) - firstCpu) / (((exporter.scrapes - firstScrapes) * seriesOfNode) / 1e6),
     'peak memory, MiB': mebibytesOf(server.pid, 'VmHWM'),
     'data directory, bytes a sample': server.storedBytes() / (exporter.scrapes * seriesOfNode),
   }
@@ -71,7 +78,9 @@ benchmark('scraping (skipped unless BENCH=1: it takes a minute or two for each s
 /** Two hours of 10,000 series at 15 s, in requests with 20 samples of each series of a node. */
 function backfill(endMs) {
   const rng = seededRng(1)
-  const nodes = Array.from({ length: 20 }, (_, node) => Array.from(seriesOf(node, 0), (series) => ({ ...series, value: 0 })))
+  const nodes = Array.from({ length: 20 }, (_, node) =>
+    Array.from(seriesOf(node, 0), (series) => ({ ...series, value: 0 })),
+  )
   return Array.from({ length: 24 }).flatMap((_, part) => {
     const times = Array.from({ length: 20 }, (_none, i) => endMs - 7_200_000 + (20 * part + i + 1) * 15_000)
     const samplesOf = (series) => times.map((timeMs) => [(series.value = series.next(series.value, rng)), timeMs])
@@ -119,11 +128,13 @@ benchmark('queries over recent samples (skipped unless BENCH=1)', { timeout }, a
   const endMs = Math.floor(Date.now() / 60_000) * 60_000
   const requests = backfill(endMs)
   const runs = []
-  for (const compared of comparedServers) runs.push({ name: compared.name, ...(await measureQueries(compared, requests, endMs)) })
+  for (const compared of comparedServers)
+    runs.push({ name: compared.name, ...(await measureQueries(compared, requests, endMs)) })
   console.table(Object.fromEntries(runs.map(({ name, figures }) => [name, figures])))
   const [own, ...peers] = runs
   for (const [name, response] of Object.entries(own.responses)) {
     expect(response.data.result.length, name).toBeGreaterThan(0)
-    for (const { responses } of peers.filter((peer) => peer.isPrometheus3)) expect(difference(responses[name], response), name).toBeNull()
+    for (const { responses } of peers.filter((peer) => peer.isPrometheus3))
+      expect(difference(responses[name], response), name).toBeNull()
   }
 })

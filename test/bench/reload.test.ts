@@ -1,6 +1,7 @@
-// Reloads of many jobs, as the Prometheus Operator writes them, and of many rules, beside the Prometheus in BENCH_PEERS.
-// Each row has the CPU time, and how long Promhive's main thread was held at most, in its own CPU time, so that other load does not count.
-// Only with BENCH=1. JOBS: comma-separated numbers of jobs (200,600). RULES: the number of rules (5000).
+// Reloads of many jobs, as the Prometheus Operator writes them, and of many rules, beside the Prometheus in
+// BENCH_PEERS. Each row has the CPU time, and how long Promhive's main thread was held at most, in its own CPU time, so
+// that other load does not count. Only with BENCH=1. JOBS: comma-separated numbers of jobs (200,600). RULES: the number
+// of rules (5000).
 import { writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -19,10 +20,14 @@ const holdWatch = fileURLToPath(new URL('../support/bench/hold-watch.cjs', impor
 
 async function start(compared, flags = []) {
   const own = compared.name === 'promhive' ? ['--web.enable-config-api'] : []
-  const options = { flags: ['--web.enable-lifecycle', ...own, ...flags], env: { NODE_OPTIONS: `--require=${JSON.stringify(holdWatch)}` } }
+  const options = {
+    flags: ['--web.enable-lifecycle', ...own, ...flags],
+    env: { NODE_OPTIONS: `--require=${JSON.stringify(holdWatch)}` },
+  }
   const server = await startCompared(compared, {}, options)
   onTestFinished(() => server.stop())
-  const write = (files) => Object.entries(files).forEach(([name, text]) => writeFileSync(join(dirname(server.configFile), name), text))
+  const write = (files) =>
+    Object.entries(files).forEach(([name, text]) => writeFileSync(join(dirname(server.configFile), name), text))
   const data = async (route) => JSON.parse(String((await server.send(route)).body)).data
   const reload = async (files) => {
     write(files)
@@ -50,7 +55,10 @@ async function compare(servers, changes) {
     await Promise.all(servers.map(change))
     await sleep(settleMs)
     const used = servers.map(({ pid }, i) => cpuOf(pid) - before[i])
-    const cpu = used.map((seconds, i) => [`${servers[i].name}, CPU s`, `${seconds.toFixed(2)} (${(seconds / used[0]).toFixed(1)})`])
+    const cpu = used.map((seconds, i) => [
+      `${servers[i].name}, CPU s`,
+      `${seconds.toFixed(2)} (${(seconds / used[0]).toFixed(1)})`,
+    ])
     table[title] = { ...Object.fromEntries(cpu), 'longest hold, ms': await longestHoldMs(servers.at(-1)) }
     await Promise.all(servers.map(check))
   }
@@ -79,7 +87,8 @@ const ruleOf = (n, limit) =>
 /** With this interval, evaluations hardly add to the CPU time. */
 const groupOf = (g, size, limit) =>
   `name: g${g}\ninterval: 10d\nrules:\n${Array.from({ length: size }, (_, i) => ruleOf(g * size + i, limit)).join('')}`
-const fileOf = (groups) => `groups:\n${groups.map((group) => `- ${group.trimEnd().replaceAll('\n', '\n  ')}\n`).join('')}`
+const fileOf = (groups) =>
+  `groups:\n${groups.map((group) => `- ${group.trimEnd().replaceAll('\n', '\n  ')}\n`).join('')}`
 const groupsOf = (count, limit) => Array.from({ length: count }, (_, g) => groupOf(g, rules / count, limit))
 const hasRules = (count) => async (server) => expect(await server.ruleCount()).toBe(count)
 
@@ -92,7 +101,10 @@ it.runIf(BENCH === '1')(`reloads of ${rules} rules`, { timeout: 300_000 }, async
     'one group, new': reload('r.yml', { 'r.yml': fileOf(groupsOf(1, 1)) }),
     'one group, changed': reload('r.yml', { 'r.yml': fileOf(groupsOf(1, 2)) }),
     '500 groups in one file': reload('r.yml', { 'r.yml': fileOf(groupsOf(500, 3)) }),
-    '500 files': reload('*.rules', Object.fromEntries(groupsOf(500, 4).map((group, g) => [`${g}.rules`, fileOf([group])]))),
+    '500 files': reload(
+      '*.rules',
+      Object.fromEntries(groupsOf(500, 4).map((group, g) => [`${g}.rules`, fileOf([group])])),
+    ),
     unchanged: reload('*.rules', {}),
   })
 })

@@ -1,5 +1,5 @@
-// A whole server that scrapes 100 targets and sends every sample by remote write: CPU time a sample, beside other programs with Prometheus'
-// flags, one after the other: BENCH=1 BENCH_PEERS=/usr/bin/prometheus.
+// A whole server that scrapes 100 targets and sends every sample by remote write: CPU time a sample, beside other
+// programs with Prometheus' flags, one after the other: BENCH=1 BENCH_PEERS=/usr/bin/prometheus.
 // Each runs with and without the sending, so that its cost can be told from the rest.
 import { writeFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
@@ -22,7 +22,9 @@ const exporter = createServer((_, response) => {
   turn++
   const lines: string[] = []
   for (let i = 0; i < series; i++)
-    lines.push(`bench_${i % 50}{path="/api/v1/resource/${i % 97}",code="${200 + (i % 5)}",item="${i}"} ${i % 3 === 0 ? i * turn : i}`)
+    lines.push(
+      `bench_${i % 50}{path="/api/v1/resource/${i % 97}",code="${200 + (i % 5)}",item="${i}"} ${i % 3 === 0 ? i * turn : i}`,
+    )
   response.setHeader('Content-Type', 'text/plain; version=0.0.4')
   response.end(`${lines.join('\n')}\n`)
 })
@@ -33,7 +35,8 @@ const receiver = createServer((request, response) => {
 })
 const addressOf = (server: Server): string => `127.0.0.1:${(server.address() as AddressInfo).port}`
 beforeAll(async () => {
-  for (const server of [exporter, receiver]) await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
+  for (const server of [exporter, receiver])
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
 })
 afterAll(() => {
   for (const server of [exporter, receiver]) {
@@ -46,7 +49,10 @@ afterAll(() => {
 /** CPU time a sample over some scrapes, µs, and bytes that were sent. */
 async function run(command: readonly string[], sends: boolean): Promise<{ cpu: number; bytes: number }> {
   const config = join(root, 'prometheus.yml')
-  const list = Array.from({ length: targets }, (_, i) => `{targets: ['${addressOf(exporter)}'], labels: {instance: 'node-${i}'}}`)
+  const list = Array.from(
+    { length: targets },
+    (_, i) => `{targets: ['${addressOf(exporter)}'], labels: {instance: 'node-${i}'}}`,
+  )
   const sending = `remote_write: [{url: 'http://${addressOf(receiver)}/'}]\n`
   writeFileSync(
     config,
@@ -58,10 +64,9 @@ async function run(command: readonly string[], sends: boolean): Promise<{ cpu: n
   const count = async (): Promise<number> => {
     const name = sends ? 'prometheus_remote_storage_samples_total' : 'prometheus_tsdb_head_samples_appended_total'
     const text = await (await fetch(`http://${address}/metrics`)).text()
-    return Array.from(text.matchAll(new RegExp(`^${name}(?:{[^}]*})? (\\S+)$`, 'gm')), ([, value]) => Number(value)).reduce(
-      (a, b) => a + b,
-      0,
-    )
+    return Array.from(text.matchAll(new RegExp(`^${name}(?:{[^}]*})? (\\S+)$`, 'gm')), ([, value]) =>
+      Number(value),
+    ).reduce((a, b) => a + b, 0)
   }
   try {
     await until('each series has come some times', async () => (await count()) > 5 * targets * series, 120_000, 200)

@@ -1,5 +1,6 @@
-// How many samples a second a server takes by remote write from four connections, beside the programs in BENCH_PEERS. The sender shares the
-// machine. The CPU time of Promhive's busiest thread bounds what more cores could give. Only with BENCH=1.
+// How many samples a second a server takes by remote write from four connections, beside the programs in BENCH_PEERS.
+// The sender shares the machine. The CPU time of Promhive's busiest thread bounds what more cores could give. Only with
+// BENCH=1.
 import { expect, it, onTestFinished } from 'vitest'
 import { comparedServers, startCompared } from '../support/bench/compared-servers.ts'
 import { cpuByThread } from '../support/usage.ts'
@@ -22,10 +23,13 @@ function requestsOf(series, { seriesOfRequest, samplesOfSeries, steps }): Uint8A
   const requests = Array.from({ length: connections }, () => [])
   for (let step = 0; step < steps; step += samplesOfSeries) {
     const times = Array.from({ length: samplesOfSeries }, (_, i) => step + i)
-    const samplesOf = ({ value, growth }) => times.map((at) => [value + growth * (at + Math.sin(at) / 2), startMs + at * intervalMs])
+    const samplesOf = ({ value, growth }) =>
+      times.map((at) => [value + growth * (at + Math.sin(at) / 2), startMs + at * intervalMs])
     for (let part = 0; part * seriesOfRequest < series.length; part++) {
       const own = series.slice(part * seriesOfRequest, (part + 1) * seriesOfRequest)
-      requests[part % connections].push(compressed(encodeV1(own.map((one) => ({ labels: one.labels, samples: samplesOf(one) })))))
+      requests[part % connections].push(
+        compressed(encodeV1(own.map((one) => ({ labels: one.labels, samples: samplesOf(one) })))),
+      )
     }
   }
   return requests
@@ -36,7 +40,11 @@ async function measure(compared, requests: Uint8Array[][], samples: number): Pro
   onTestFinished(() => server.stop())
   const before = cpuByThread(server.pid)
   const startMs = performance.now()
-  await Promise.all(requests.map(async (own) => { for (const body of own) await server.write(body) })) // prettier-ignore
+  await Promise.all(
+    requests.map(async (own) => {
+      for (const body of own) await server.write(body)
+    }),
+  )
   const seconds = (performance.now() - startMs) / 1_000
   const threads = [...cpuByThread(server.pid)].map(([name, used]) => [name, used - (before.get(name) ?? 0)])
   const cpu = threads.reduce((sum, [, used]) => sum + used, 0)
@@ -60,8 +68,10 @@ it.skipIf(process.env['BENCH'] !== '1').each(shapes)(
     const requests = requestsOf(series, shape)
     const runs = new Map(comparedServers.map(({ name }) => [name, []]))
     for (let round = 0; round < rounds; round++)
-      for (const compared of comparedServers) runs.get(compared.name).push(await measure(compared, requests, series.length * shape.steps))
-    const mediansOf = (all) => Object.fromEntries(Object.keys(all[0]).map((key) => [key, median(all.map((one) => one[key] ?? 0))]))
+      for (const compared of comparedServers)
+        runs.get(compared.name).push(await measure(compared, requests, series.length * shape.steps))
+    const mediansOf = (all) =>
+      Object.fromEntries(Object.keys(all[0]).map((key) => [key, median(all.map((one) => one[key] ?? 0))]))
     console.table(Object.fromEntries(Array.from(runs, ([name, all]) => [name, mediansOf(all)])))
   },
 )

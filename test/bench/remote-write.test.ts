@@ -1,5 +1,5 @@
-// Receiving remote write: CPU per sample from the compressed body to the columns, with an appender that only takes them.
-// Small by default; BENCH=1 for steadier figures (100 k series).
+// Receiving remote write: CPU per sample from the compressed body to the columns, with an appender that only takes
+// them. Small by default; BENCH=1 for steadier figures (100 k series).
 import { expect, it } from 'vitest'
 import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'
@@ -59,9 +59,27 @@ class CountingAppender implements Appender {
 }
 
 const shapes = [
-  { name: 'version 1, 2000 series × 1 sample', perRequest: 2000, samples: 1, encode: encodeV1, message: 'prometheus.WriteRequest' },
-  { name: 'version 1, 250 series × 20 samples', perRequest: 250, samples: 20, encode: encodeV1, message: 'prometheus.WriteRequest' },
-  { name: 'version 2, 2000 series × 1 sample', perRequest: 2000, samples: 1, encode: encodeV2, message: 'io.prometheus.write.v2.Request' },
+  {
+    name: 'version 1, 2000 series × 1 sample',
+    perRequest: 2000,
+    samples: 1,
+    encode: encodeV1,
+    message: 'prometheus.WriteRequest',
+  },
+  {
+    name: 'version 1, 250 series × 20 samples',
+    perRequest: 250,
+    samples: 20,
+    encode: encodeV1,
+    message: 'prometheus.WriteRequest',
+  },
+  {
+    name: 'version 2, 2000 series × 1 sample',
+    perRequest: 2000,
+    samples: 1,
+    encode: encodeV2,
+    message: 'io.prometheus.write.v2.Request',
+  },
 ] as const
 
 for (const shape of shapes) {
@@ -112,7 +130,9 @@ for (const shape of shapes) {
     expect(appender.handles).toBe(seriesCount)
     const steady = Math.min(...micros.slice(1))
     if (large)
-      console.log(`${shape.name}: first round ${(micros[0]! * 1000).toFixed(0)} ns/sample, then ${(steady * 1000).toFixed(0)} ns/sample`)
+      console.log(
+        `${shape.name}: first round ${(micros[0]! * 1000).toFixed(0)} ns/sample, then ${(steady * 1000).toFixed(0)} ns/sample`,
+      )
     expect(steady).toBeLessThan(10) // µs; far above the figure, so that a busy machine does not fail it
     await receiver.close()
   })

@@ -1,5 +1,6 @@
-// Time from a start after kill -9 until everything is there again. Small in every run; BENCH=1: a million series of 1000 targets.
-// BENCH_PEERS=/usr/bin/prometheus,… puts other programs with Prometheus' flags through the same, one after the other.
+// Time from a start after kill -9 until everything is there again. Small in every run; BENCH=1: a million series of
+// 1000 targets. BENCH_PEERS=/usr/bin/prometheus,… puts other programs with Prometheus' flags through the same, one
+// after the other.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -46,7 +47,11 @@ function configuration(): string {
 }
 
 /** Resolves with how long it took until /-/ready said 200. */
-async function start(command: readonly string[], directory: string, port: number): Promise<{ child: ChildProcess; readyMs: number }> {
+async function start(
+  command: readonly string[],
+  directory: string,
+  port: number,
+): Promise<{ child: ChildProcess; readyMs: number }> {
   const flags = [
     `--config.file=${directory}/prometheus.yml`,
     `--storage.tsdb.path=${directory}/data`,
@@ -101,7 +106,8 @@ it.each([['promhive', [node, program, 'serve']], ...peers.map((path): [string, s
     expect(await countOf(port, '{job="bench"}', timeMs)).toBe(before)
     if (large)
       console.log(
-        `${name}: ${before} series, ready in ${readyMs.toFixed(0)} ms, ${cpuMs.toFixed(0)} ms CPU, ` + `peak ${peakMib.toFixed(0)} MiB`,
+        `${name}: ${before} series, ready in ${readyMs.toFixed(0)} ms, ${cpuMs.toFixed(0)} ms CPU, ` +
+          `peak ${peakMib.toFixed(0)} MiB`,
       )
     await end(child)
   },

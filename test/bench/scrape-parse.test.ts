@@ -34,7 +34,12 @@ it('scrape parse', () => {
   const bodies = Array.from({ length: 8 }, () => page.step())
   const buffers = new ScrapeBuffers()
   const { batch } = buffers
-  const labels = new SampleLabels(['instance', 'localhost:9100', 'job', 'node'], defaultScrapeOptions, compileRelabel([]), () => {})
+  const labels = new SampleLabels(
+    ['instance', 'localhost:9100', 'job', 'node'],
+    defaultScrapeOptions,
+    compileRelabel([]),
+    () => {},
+  )
   const rules = { honorTimestamps: true, trackTimestampsStaleness: false, sampleLimit: 0, exemplars: false }
   const make = (): LayoutScrape => new LayoutScrape(labels, sink, rules)
   const target = make()

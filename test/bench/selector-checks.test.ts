@@ -1,5 +1,6 @@
-// The CPU time of the checks of selectors, as a share of a server's. The server runs the chart's rules on a made-up cluster, in virtual
-// time and in this process. Then it stops scraping and evaluating, and the checks run alone on its samples. Only with BENCH=1.
+// The CPU time of the checks of selectors, as a share of a server's. The server runs the chart's rules on a made-up
+// cluster, in virtual time and in this process. Then it stops scraping and evaluating, and the checks run alone on its
+// samples. Only with BENCH=1.
 //
 //   SERIES  of the cluster (10000)          NODES  more than one are a hive (1)
 import { readdirSync, readFileSync } from 'node:fs'
@@ -23,7 +24,9 @@ const intervalMs = 30_000
 it.runIf(BENCH)('checks of selectors take at most 2 % of the CPU time', { timeout: 600_000 }, async () => {
   const targets = clusterTargets(Number(SERIES))
   const directory = join(root, 'charts/promhive/rules')
-  const files = Object.fromEntries(readdirSync(directory).map((name) => [`/${name}`, readFileSync(join(directory, name), 'utf8')]))
+  const files = Object.fromEntries(
+    readdirSync(directory).map((name) => [`/${name}`, readFileSync(join(directory, name), 'utf8')]),
+  )
   const static_configs = targets.map(({ job, labels }, i) => ({ targets: [`t${i}:80`], labels: { ...labels, job } }))
   const main = {
     global: { scrape_interval: `${intervalMs}ms`, evaluation_interval: `${intervalMs}ms` },
@@ -65,9 +68,12 @@ it.runIf(BENCH)('checks of selectors take at most 2 % of the CPU time', { timeou
   let elapsedMs = 0
   let onTimer = Promise.withResolvers()
   const after = (delayMs, task) => (onTimer.resolve({ delayMs, task }), { cancel() {} })
-  const counted = (read) => (...request) => (requests++, read(...request)) // prettier-ignore
+  const counted =
+    (read) =>
+    (...request) => (requests++, read(...request))
   const checks = new SelectorChecks({
-    reads: (signal) => Object.fromEntries(Object.entries(selectorReads(shards, signal)).map(([name, read]) => [name, counted(read)])),
+    reads: (signal) =>
+      Object.fromEntries(Object.entries(selectorReads(shards, signal)).map(([name, read]) => [name, counted(read)])),
     lookbackMs: 300_000,
     readsRemote: () => false,
     // The samples stay current, and the time between rounds is skipped
@@ -93,7 +99,9 @@ it.runIf(BENCH)('checks of selectors take at most 2 % of the CPU time', { timeou
     })
     shares.push(checksMs / serverMs)
     const share = `${((100 * checksMs) / serverMs).toFixed(2)} %`
-    console.log(`${hour} hour: ${requests} reads, ${checksMs.toFixed(1)} of ${serverMs.toFixed(0)} ms per minute, ${share}`)
+    console.log(
+      `${hour} hour: ${requests} reads, ${checksMs.toFixed(1)} of ${serverMs.toFixed(0)} ms per minute, ${share}`,
+    )
   }
   checks.stop()
   world.end()

@@ -1,6 +1,6 @@
-// CPU time and memory of a dashboard's queries over blocks, beside Prometheus 3 (PROMETHEUS=… names the program). Answers must be equal.
-// With BENCH=1 three weeks of 4,000 series, and all queries three times; otherwise five days of 500 series, and all queries once.
-// OTHERS adds further builds of Promhive: NAME=LAUNCHER, comma-separated.
+// CPU time and memory of a dashboard's queries over blocks, beside Prometheus 3 (PROMETHEUS=… names the program).
+// Answers must be equal. With BENCH=1 three weeks of 4,000 series, and all queries three times; otherwise five days of
+// 500 series, and all queries once. OTHERS adds further builds of Promhive: NAME=LAUNCHER, comma-separated.
 import { execFileSync } from 'node:child_process'
 import { cpSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,7 +14,8 @@ import { cpuStopwatch, mebibytesOf } from '../support/usage.ts'
 const isLarge = process.env['BENCH'] === '1'
 const prometheus = process.env['PROMETHEUS'] ?? 'prometheus'
 // Version 2 extrapolates the rates of new series differently
-const hasPeer = installed(prometheus) && !execFileSync(prometheus, ['--version'], { encoding: 'utf8' }).includes('version 2.')
+const hasPeer =
+  installed(prometheus) && !execFileSync(prometheus, ['--version'], { encoding: 'utf8' }).includes('version 2.')
 const { path, remove } = temporaryDirectory()
 afterAll(remove)
 
@@ -36,9 +37,15 @@ const instant = (name, query) => [name, pathOf('query', { query, time: end })]
 const list = (name, route, parameters = {}) => [name, pathOf(route, { ...parameters, start: end - 1_814_400, end })]
 const requests = [
   ...ranges('sum of rates', 'sum by (instance, mode) (rate(node_cpu_seconds_total[WINDOW]))'),
-  ...ranges('histogram_quantile', 'histogram_quantile(0.99, sum by (le) (rate(http_request_duration_seconds_bucket[WINDOW])))'),
+  ...ranges(
+    'histogram_quantile',
+    'histogram_quantile(0.99, sum by (le) (rate(http_request_duration_seconds_bucket[WINDOW])))',
+  ),
   ...ranges('topk', 'topk(5, sum by (pod) (rate(container_cpu_usage_seconds_total[WINDOW])))'),
-  ...ranges('join', 'sum by (node) (container_memory_working_set_bytes * on (namespace, pod) group_left (node) kube_pod_info)'),
+  ...ranges(
+    'join',
+    'sum by (node) (container_memory_working_set_bytes * on (namespace, pod) group_left (node) kube_pod_info)',
+  ),
   ...ranges('count_values', 'count_values("v", round(node_load1))'),
   ...ranges('quantile_over_time', 'quantile_over_time(0.95, node_load1[1d])'),
   ...ranges('count of all series', 'count({job="bench"})'),
@@ -53,12 +60,19 @@ const requests = [
   list('all series', 'series', { 'match[]': '{job="bench"}' }),
 ]
 
-/** Returns the answers by the names of the requests, and figures: the CPU time of each request is the mean of its two repetitions. */
+/**
+ * Returns the answers by the names of the requests, and figures: the CPU time of each request is the mean of its two
+ * repetitions.
+ */
 async function measure(command, ...before) {
   const data = join(path, 'data')
   cpSync(join(path, 'blocks'), data, { recursive: true })
   const address = `127.0.0.1:${await freePort()}`
-  const flags = [`--config.file=${path}/prometheus.yml`, `--storage.tsdb.path=${data}`, `--web.listen-address=${address}`]
+  const flags = [
+    `--config.file=${path}/prometheus.yml`,
+    `--storage.tsdb.path=${data}`,
+    `--web.listen-address=${address}`,
+  ]
   const server = new Process(command, [...before, ...flags, '--storage.tsdb.retention.time=60d', '--query.timeout=10m'])
   const answers = new Map()
   const figures = new Map()
@@ -71,7 +85,9 @@ async function measure(command, ...before) {
     for (let round = 0; round < (isLarge ? 3 : 1); round++) {
       for (const [name, request] of requests) {
         const stopCpu = cpuStopwatch(server.pid)
-        const text = await (await fetch(`http://${address}${request}`, { headers: { 'accept-encoding': 'identity' } })).text()
+        const text = await (
+          await fetch(`http://${address}${request}`, { headers: { 'accept-encoding': 'identity' } })
+        ).text()
         const cpuMs = stopCpu()
         if (answers.size === 0) add('the first query after the start, ms', cpuMs)
         if (round === 0) answers.set(name, text)
@@ -122,13 +138,17 @@ it.skipIf(!hasPeer)('queries over weeks of blocks (needs Prometheus 3)', { timeo
     console.log(rows.map((cells) => cells.join(' | ')).join('\n'))
   }
   for (const [name] of requests) {
-    const [found, wanted] = [own, theirs].map(({ answers }) => (name.startsWith('topk') ? valuesByStep : itemsOf)(answers.get(name)))
+    const [found, wanted] = [own, theirs].map(({ answers }) =>
+      (name.startsWith('topk') ? valuesByStep : itemsOf)(answers.get(name)),
+    )
     expect(wanted.length, name).toBeGreaterThan(0)
     const shapeOf = (items) => items.map(({ key, numbers }) => `${key} ${numbers.length}`)
     expect(shapeOf(found), name).toEqual(shapeOf(wanted))
     // The last bits of a sum depend on the order of its series
     const isClose = (a, b) => Object.is(a, b) || Math.abs(a - b) <= 1e-12 * Math.abs(b)
-    const different = found.filter(({ numbers }, i) => numbers.some((number, k) => !isClose(number, wanted[i].numbers[k])))
+    const different = found.filter(({ numbers }, i) =>
+      numbers.some((number, k) => !isClose(number, wanted[i].numbers[k])),
+    )
     expect(shapeOf(different), name).toEqual([])
   }
 })

@@ -1,5 +1,6 @@
-// Nodes of different releases must understand each other. released-messages.txt lists the subjects and fields of all releases since 0.4.0
-// together, in the form that test/support/messages/message-fields.ts describes. `npm run release:record` adds those of this checkout.
+// Nodes of different releases must understand each other. released-messages.txt lists the subjects and fields of all
+// releases since 0.4.0 together, in the form that test/support/messages/message-fields.ts describes.
+// `npm run release:record` adds those of this checkout.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { compareText } from '../../src/model/labels.ts'
@@ -8,9 +9,13 @@ import { messageFields } from '../support/messages/message-fields.ts'
 const file = new URL('released-messages.txt', import.meta.url)
 const read = () => readFileSync(file, 'utf8').split('\n').slice(0, -1)
 const present = messageFields()
-if (process.env['RECORD'] === 'checkout') writeFileSync(file, [...new Set([...read(), ...present])].sort(compareText).join('\n') + '\n')
+if (process.env['RECORD'] === 'checkout')
+  writeFileSync(file, [...new Set([...read(), ...present])].sort(compareText).join('\n') + '\n')
 
-/** Release 0.4 publishes its firing alerts and expects no response. The records of rules replace these (mixed-rules.test.ts). */
+/**
+ * Release 0.4 publishes its firing alerts and expects no response. The records of rules replace these
+ * (mixed-rules.test.ts).
+ */
 const isRetired = (line) => line.startsWith('nats hive.alerts ')
 /** Only a trial sets this field, for its own workers. It is never a node of a hive. */
 const isLocal = (line) => line.startsWith('operation runLeaves request.flat?')
@@ -30,7 +35,9 @@ function wronglyRequired(before, now) {
   const sent = new Set(paths.map(withoutMarks))
   const optional = new Set(paths.filter((path) => path.endsWith('?')).map(withoutMarks))
   const required = new Set(now.map(pathOf).filter((path) => / \S+ \S+\.\w+$/.test(path)))
-  return [...required].map(withoutMarks).filter((path) => sent.has(path.replace(/\.\w+$/, '')) && (!sent.has(path) || optional.has(path)))
+  return [...required]
+    .map(withoutMarks)
+    .filter((path) => sent.has(path.replace(/\.\w+$/, '')) && (!sent.has(path) || optional.has(path)))
 }
 
 it('every subject and field of earlier releases still exists, with its type', () => {

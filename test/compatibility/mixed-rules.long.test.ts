@@ -1,4 +1,5 @@
-// A hive with nodes of the last release and of this version must evaluate generated rules as a lone node of that release does.
+// A hive with nodes of the last release and of this version must evaluate generated rules as a lone node of that
+// release does.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -20,14 +21,20 @@ it.skipIf(natsMissing)('rules give the same results during an upgrade', { timeou
   const launcher = launcherOf(releases.at(-1), path)
   skip(launcher === '', 'this checkout lacks the release')
   const rng = seededRng(Number(process.env['SEED'] ?? 1))
-  const groups = Array.from({ length: 9 }, (_, i) => ({ name: `g${i}`, rules: generatedRules(rng, { prefix: `r${i}_` }) }))
+  const groups = Array.from({ length: 9 }, (_, i) => ({
+    name: `g${i}`,
+    rules: generatedRules(rng, { prefix: `r${i}_` }),
+  }))
   // Groups are evaluated only on request
   const config = { global: { evaluation_interval: '10y' }, rule_files: [join(path, '*.yml')] }
   const nats = await startNats()
   onTestFinished(() => nats.close())
   const start = async (program, name?) => {
-    const hive = name === undefined ? [] : [`--cluster.nats=${nats.url}`, `--cluster.name=${name}`, '--cluster.shards=4']
-    const server = await startCompared(program, config, { flags: ['--web.enable-lifecycle', '--web.enable-admin-api', ...hive] })
+    const hive =
+      name === undefined ? [] : [`--cluster.nats=${nats.url}`, `--cluster.name=${name}`, '--cluster.shards=4']
+    const server = await startCompared(program, config, {
+      flags: ['--web.enable-lifecycle', '--web.enable-admin-api', ...hive],
+    })
     onTestFinished(() => server.stop())
     return server
   }
@@ -50,14 +57,22 @@ it.skipIf(natsMissing)('rules give the same results during an upgrade', { timeou
     const rules = (await dataOf(server, 'rules')).groups.flatMap((group) => group.rules)
     const alertOf = ({ labels, annotations, value }) => JSON.stringify([labels, annotations, value])
     return {
-      samples: result.map(({ metric, values }) => `${JSON.stringify(metric)} ${values.map(([, value]) => value)}`).sort(),
+      samples: result
+        .map(({ metric, values }) => `${JSON.stringify(metric)} ${values.map(([, value]) => value)}`)
+        .sort(),
       // The rest of an error has times, and the first of several series
-      rules: rules.map(({ health, lastError, alerts }) => [health, lastError?.slice(0, 20), alerts?.map(alertOf).sort()]),
+      rules: rules.map(({ health, lastError, alerts }) => [
+        health,
+        lastError?.slice(0, 20),
+        alerts?.map(alertOf).sort(),
+      ]),
     }
   }
   for (let round = 0; round < 5; round++) {
     const body = compressed(
-      encodeV1(loadSeries.map((labels) => ({ labels: Object.entries(labels), samples: [[rng.below(10), Date.now() - 5]] }))),
+      encodeV1(
+        loadSeries.map((labels) => ({ labels: Object.entries(labels), samples: [[rng.below(10), Date.now() - 5]] })),
+      ),
     )
     const wanted = await roundOf(lone, body)
     expect(wanted.samples.length).toBeGreaterThan(100)

@@ -1,5 +1,5 @@
-// The previous release as a control: both versions get the same ordinary setups and clients, and whatever the release serves, this
-// version must serve with the same result. This finds new limits and protections that stop ordinary work.
+// The previous release as a control: both versions get the same ordinary setups and clients, and whatever the release
+// serves, this version must serve with the same result. This finds new limits and protections that stop ordinary work.
 import { rmSync } from 'node:fs'
 import bcrypt from 'bcryptjs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
@@ -21,7 +21,8 @@ async function compare(prepare, jobs) {
   const observe = async (launcher) => {
     const setup = await prepare(launcher)
     const seen = {}
-    for (const [name, job] of Object.entries(jobs)) seen[name] = await job(setup).catch((thrown) => new Error(String(thrown)))
+    for (const [name, job] of Object.entries(jobs))
+      seen[name] = await job(setup).catch((thrown) => new Error(String(thrown)))
     return seen
   }
   const [before, now] = await Promise.all([released, program].map(observe))
@@ -69,10 +70,14 @@ describe.skipIf(clientsMissing)(`real clients ${clientsMissing}`, { timeout: 600
       '--web.enable-otlp-receiver',
       `--alertmanager.config.file=${home.path}/alertmanager.yml`,
       ...Object.entries(embedded).map(([part, address]) => `--${part}.web.listen-address=${address}`),
-      ...(guarded === undefined ? [] : [`--${guarded === 'server' ? '' : `${guarded}.`}web.config.file=${home.path}/web.yml`]),
+      ...(guarded === undefined
+        ? []
+        : [`--${guarded === 'server' ? '' : `${guarded}.`}web.config.file=${home.path}/web.yml`]),
     )
     const addresses = Object.entries({ server: node.server.address, ...embedded })
-    const urls = Object.fromEntries(addresses.map(([part, address]) => [part, `http://${part === guarded ? 'ann:secret@' : ''}${address}`]))
+    const urls = Object.fromEntries(
+      addresses.map(([part, address]) => [part, `http://${part === guarded ? 'ann:secret@' : ''}${address}`]),
+    )
     return { urls, home, pager }
   }
 
@@ -107,7 +112,12 @@ describe.skipIf(missing || minioMissing)(`a bucket ${missing || minioMissing}`, 
         backfill(node)
         await start('PutObject')
         await node.write(Date.now())
-        return until('an upload', async () => (await node.server.metric('promhive_history_uploads_total')) || null, waitMs, 250)
+        return until(
+          'an upload',
+          async () => (await node.server.metric('promhive_history_uploads_total')) || null,
+          waitMs,
+          250,
+        )
       },
       'a series is deleted': ({ node }) => node.delete('a').then(node.ids),
       'a server with an empty disk takes over': (setup) => replaceDisk(setup, 'PutObject'),

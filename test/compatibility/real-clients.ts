@@ -1,5 +1,5 @@
-// What ordinary clients do with a server that embeds an Alertmanager and a Pushgateway. Each function returns what its user sees.
-// `urls` has the three ports, with a user and a password where the port needs them.
+// What ordinary clients do with a server that embeds an Alertmanager and a Pushgateway. Each function returns what its
+// user sees. `urls` has the three ports, with a user and a password where the port needs them.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { OTLPMetricExporter as JsonExporter } from '@opentelemetry/exporter-metrics-otlp-http'
@@ -14,7 +14,10 @@ const wait = (what, check) => until(what, check, 60_000, 250)
 
 function withLogin(text) {
   const { username, password, origin, pathname, search } = new URL(text)
-  return { url: origin + pathname + search, headers: username === '' ? {} : { authorization: `Basic ${btoa(`${username}:${password}`)}` } }
+  return {
+    url: origin + pathname + search,
+    headers: username === '' ? {} : { authorization: `Basic ${btoa(`${username}:${password}`)}` },
+  }
 }
 
 async function request(address, init = {}) {
@@ -74,7 +77,10 @@ export const realClients = {
       remote_read: [{ url: `${urls.server}/api/v1/read`, read_recent: true }],
     }
     home.write('peer/prometheus.yml', JSON.stringify(config))
-    home.write('peer/rules.yml', 'groups: [{ name: g, rules: [{ alert: Sent, expr: \'count(up{job="federated"})\' }] }]')
+    home.write(
+      'peer/rules.yml',
+      'groups: [{ name: g, rules: [{ alert: Sent, expr: \'count(up{job="federated"})\' }] }]',
+    )
     const address = `127.0.0.1:${await freePort()}`
     const paths = [`--config.file=${home.path}/peer/prometheus.yml`, `--storage.tsdb.path=${home.path}/peer/data`]
     const prometheus = new Process('prometheus', [...paths, `--web.listen-address=${address}`])
@@ -89,10 +95,12 @@ export const realClients = {
     }
   },
 
-  'promtool lists series': async ({ urls }) => (await run('promtool', 'query', 'series', '--match=up{job="node"}', urls.server)).trim(),
+  'promtool lists series': async ({ urls }) =>
+    (await run('promtool', 'query', 'series', '--match=up{job="node"}', urls.server)).trim(),
 
   async 'amtool sets a silence'({ urls }) {
-    const amtool = (...args) => run('amtool', `--alertmanager.url=${urls.alertmanager}`, '--output=json', 'silence', ...args)
+    const amtool = (...args) =>
+      run('amtool', `--alertmanager.url=${urls.alertmanager}`, '--output=json', 'silence', ...args)
     await amtool('add', '--author=ann', '--comment=new disks', `instance=~"${times(200, (i) => `db-${i}`).join('|')}"`)
     return JSON.parse(await amtool('query')).map(({ matchers, status }) => [matchers, status])
   },
@@ -100,7 +108,13 @@ export const realClients = {
   async 'eight panels have a variable with 1,000 values'({ urls }) {
     const pods = times(1000, (i) => `checkout-${i}`).join('|')
     const end = Date.now() / 1000
-    const panel = (i) => api(urls.server, 'query_range', { query: `orders_${i}_total{pod=~"(${pods})"}`, start: end - 3600, end, step: 15 })
+    const panel = (i) =>
+      api(urls.server, 'query_range', {
+        query: `orders_${i}_total{pod=~"(${pods})"}`,
+        start: end - 3600,
+        end,
+        step: 15,
+      })
     return (await Promise.all(times(8, panel))).map(({ result }) => result.length)
   },
 

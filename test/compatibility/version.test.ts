@@ -1,5 +1,5 @@
-// Two programs that store data differently must not have the same version. released-formats.json has the formats of the last release;
-// `npm run release:record` replaces it.
+// Two programs that store data differently must not have the same version. released-formats.json has the formats of the
+// last release; `npm run release:record` replaces it.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 import { expect, it } from 'vitest'
@@ -13,19 +13,26 @@ const isNewer = (a, b) => a.localeCompare(b, 'en', { numeric: true }) > 0
 
 it('a stored format changes only with the version', async () => {
   const { numbers, digests } = await storedFormats()
-  if (process.env['RECORD'] === 'checkout') writeFileSync(file, JSON.stringify({ version, numbers, digests }, null, 2) + '\n')
+  if (process.env['RECORD'] === 'checkout')
+    writeFileSync(file, JSON.stringify({ version, numbers, digests }, null, 2) + '\n')
   const released = JSON.parse(readFileSync(file, 'utf8'))
   if (!isNewer(version, released.version))
-    expect({ version, numbers, digests }, 'a stored format has changed: raise the version in package.json').toEqual(released)
+    expect({ version, numbers, digests }, 'a stored format has changed: raise the version in package.json').toEqual(
+      released,
+    )
   // A new number means that the last release refuses the files, and it must be able to name the version that reads them
-  if (!isDeepStrictEqual(numbers, released.numbers)) expect(neededVersion, 'a format has a new number: set neededVersion').toBe(version)
+  if (!isDeepStrictEqual(numbers, released.numbers))
+    expect(neededVersion, 'a format has a new number: set neededVersion').toBe(version)
   expect(isNewer(neededVersion, version)).toBe(false)
 })
 
 it('the lock file, the chart, the image, the changelog and the docs have the version of the package', () => {
   const lock = JSON.parse(read('package-lock.json'))
   expect([lock.version, lock.packages[''].version]).toEqual([version, version])
-  expect(read('charts/promhive/Chart.yaml').match(/^(version|appVersion): .*/gm)).toEqual([`version: ${version}`, `appVersion: ${version}`])
+  expect(read('charts/promhive/Chart.yaml').match(/^(version|appVersion): .*/gm)).toEqual([
+    `version: ${version}`,
+    `appVersion: ${version}`,
+  ])
   expect(/^ARG VERSION=(.*)/m.exec(read('Dockerfile'))[1]).toBe(version)
   expect(/^## (?!Unreleased$)(.*)/m.exec(read('CHANGELOG.md'))[1]).toBe(version)
   const pages = [
@@ -35,5 +42,6 @@ it('the lock file, the chart, the image, the changelog and the docs have the ver
     'examples/kubernetes/promhive.yaml',
     'examples/kubernetes/hive.yaml',
   ]
-  for (const page of pages) expect([page, ...new Set(read(page).match(/(?<=promhive[-:])\d+\.\d+\.\d+/g))]).toEqual([page, version])
+  for (const page of pages)
+    expect([page, ...new Set(read(page).match(/(?<=promhive[-:])\d+\.\d+\.\d+/g))]).toEqual([page, version])
 })

@@ -10,14 +10,23 @@ import { bucketOf, testPorts } from '../support/buckets/objstore.ts'
 import { bucketConformance } from './bucket.ts'
 
 /** A machine in Google's cloud, whose metadata server is `metadata`. */
-function onGcs(settings = 'bucket: blocks, chunk_size_bytes: 5242880', token = 'good'): { bucket: Bucket; clients: HttpClientOptions[] } {
+function onGcs(
+  settings = 'bucket: blocks, chunk_size_bytes: 5242880',
+  token = 'good',
+): { bucket: Bucket; clients: HttpClientOptions[] } {
   const clock = nodeClock()
   const network = simulatedNetwork(clock, seededRng(1))
   network.serve('storage.googleapis.com', gcsHost('blocks', 'good'))
-  network.serve('metadata', () => ({ status: 200, body: new TextEncoder().encode(`{"access_token":"${token}","expires_in":3600}`) }))
+  network.serve('metadata', () => ({
+    status: 200,
+    body: new TextEncoder().encode(`{"access_token":"${token}","expires_in":3600}`),
+  }))
   const clients: HttpClientOptions[] = []
   const http = { client: (options: HttpClientOptions) => (clients.push(options), network.http('here').client(options)) }
-  const ports = { ...testPorts(clock, simulatedDisk(seededRng(1)), http), environment: { GCE_METADATA_HOST: 'metadata' } }
+  const ports = {
+    ...testPorts(clock, simulatedDisk(seededRng(1)), http),
+    environment: { GCE_METADATA_HOST: 'metadata' },
+  }
   return { bucket: bucketOf(`type: GCS\nprefix: some/where\nconfig: { ${settings} }\n`, ports), clients }
 }
 

@@ -16,7 +16,8 @@ import { bucketConformance } from './bucket.ts'
 const pair = nodeKeys().newPair()
 /** One key file in the places where it may be. */
 const files = {
-  '/home/me/.oci/config': '[OTHER]\nuser=x\n[DEFAULT]\nuser=u\ntenancy = t\nfingerprint=f\nregion=eu-frankfurt-1\nkey_file=~/key.pem\n',
+  '/home/me/.oci/config':
+    '[OTHER]\nuser=x\n[DEFAULT]\nuser=u\ntenancy = t\nfingerprint=f\nregion=eu-frankfurt-1\nkey_file=~/key.pem\n',
   '/home/me/key.pem': pair.privateKey,
 }
 
@@ -74,9 +75,17 @@ it.each([
 
 it('the parts of a large object in OpenStack are removed with it', async () => {
   const { objects, handler } = swiftHost('stack', 'blocks', 's')
-  const bucket = open(`type: SWIFT\nconfig: { ${swiftUser}, password: s, auth_url: "http://stack/v3" }\n`, 'stack', handler)
+  const bucket = open(
+    `type: SWIFT\nconfig: { ${swiftUser}, password: s, auth_url: "http://stack/v3" }\n`,
+    'stack',
+    handler,
+  )
   await bucket.put('large', { sizeBytes: 6 << 20, read: (_, length) => new Uint8Array(length) })
-  expect([...objects.keys()]).toEqual(['blocks/segments/large/00000000', 'blocks/segments/large/00000001', 'blocks/large'])
+  expect([...objects.keys()]).toEqual([
+    'blocks/segments/large/00000000',
+    'blocks/segments/large/00000001',
+    'blocks/large',
+  ])
   await bucket.remove('large')
   expect([...objects.keys()]).toEqual([])
 })

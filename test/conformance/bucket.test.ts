@@ -31,7 +31,12 @@ it.each([
     'CONFIG_INVALID',
     'cannot read s3://blocks/x: the credentials are refused (InvalidAccessKeyId): no',
   ],
-  ['no such bucket', s3Yaml('s3:9000').replace('blocks', 'none'), 'CONFIG_INVALID', 'cannot read s3://none/x: NoSuchBucket: no'],
+  [
+    'no such bucket',
+    s3Yaml('s3:9000').replace('blocks', 'none'),
+    'CONFIG_INVALID',
+    'cannot read s3://none/x: NoSuchBucket: no',
+  ],
   ['nobody there', s3Yaml('s4:9000'), 'UNAVAILABLE', /^cannot read s3:\/\/blocks\/x: .*connection refused/],
 ])('S3 says what is wrong: %s', async (_, yaml, code, message) => {
   await expect(onS3(yaml).bucket.get('x')).rejects.toMatchObject({

@@ -26,7 +26,8 @@ export function bucketConformance(name: string, open: () => Promise<Bucket>, man
       for (const key of [...keys, 'a/x', 'a-b', 'b/y/z']) await bucket.put(key, uploadOf(bytes(key)))
       const listed = async (prefix: string): Promise<string[]> => {
         const out: string[] = []
-        for await (const page of bucket.list(prefix)) out.push(...page.map(({ key, sizeBytes }) => `${key} ${sizeBytes}`))
+        for await (const page of bucket.list(prefix))
+          out.push(...page.map(({ key, sizeBytes }) => `${key} ${sizeBytes}`))
         return out
       }
       expect(await listed('many/')).toEqual(keys.map((key) => `${key} 9`))

@@ -87,7 +87,12 @@ export function busConformance(name: string, open: () => Promise<BusWorld>): voi
       expect((await run(b.request('triple', { body: 6 }, 1000))).body).toBe(18)
     })
 
-    test('says UNAVAILABLE where nobody listens, and QUERY_TIMEOUT where nobody answers', async ({ a, b, settle, run }) => {
+    test('says UNAVAILABLE where nobody listens, and QUERY_TIMEOUT where nobody answers', async ({
+      a,
+      b,
+      settle,
+      run,
+    }) => {
       let wanted: (() => boolean) | null = null
       b.subscribe('silent', (_, reply) => (wanted = () => reply.wanted))
       await settle()
@@ -153,7 +158,12 @@ export function busConformance(name: string, open: () => Promise<BusWorld>): voi
       expect(seen).toEqual([1])
     })
 
-    test('stops the responder when the reader leaves, and holds it back while the reader is slow', async ({ a, b, settle, run }) => {
+    test('stops the responder when the reader leaves, and holds it back while the reader is slow', async ({
+      a,
+      b,
+      settle,
+      run,
+    }) => {
       let sent = 0
       let stopped = false
       b.subscribe('endless', (_, reply) => {

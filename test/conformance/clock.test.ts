@@ -3,7 +3,10 @@ import { nodeClock } from '../../src/ports/node/clock.ts'
 import { simulatedClock } from '../../src/ports/simulated/clock.ts'
 import { clockConformance } from './clock.ts'
 
-clockConformance('node', () => ({ clock: nodeClock(), pass: (ms) => new Promise((resolve) => setTimeout(resolve, ms)) }))
+clockConformance('node', () => ({
+  clock: nodeClock(),
+  pass: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
+}))
 clockConformance('simulated', () => {
   const clock = simulatedClock(1_700_000_000_000)
   return { clock, pass: (ms) => clock.advance(ms) }

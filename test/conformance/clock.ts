@@ -2,7 +2,10 @@
 import { describe, expect, it } from 'vitest'
 import type { Clock } from '../../src/ports/clock.ts'
 
-export function clockConformance(name: string, open: () => { clock: Clock; pass: (ms: number) => Promise<void> }): void {
+export function clockConformance(
+  name: string,
+  open: () => { clock: Clock; pass: (ms: number) => Promise<void> },
+): void {
   describe(`clock: ${name}`, () => {
     it('runs tasks once, in the order of their times, and not before', async () => {
       const { clock, pass } = open()

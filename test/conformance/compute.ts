@@ -16,7 +16,9 @@ export function computeConformance(name: string, open: () => Compute): void {
       const compute = open()
       expect(compute.cores).toBeGreaterThanOrEqual(1)
       const exits: string[] = []
-      const [one, two] = await Promise.all([1, 2].map((n) => compute.start(echo, { n }, (why) => exits.push(`${n} ${why}`))))
+      const [one, two] = await Promise.all(
+        [1, 2].map((n) => compute.start(echo, { n }, (why) => exits.push(`${n} ${why}`))),
+      )
       expect(one!.id).not.toBe(two!.id)
       for (let i = 0; i < 100; i++) one!.send(i)
       two!.send('hello')
@@ -51,7 +53,9 @@ export function computeConformance(name: string, open: () => Compute): void {
 
     it('fails to start where the program does', async () => {
       const exits: string[] = []
-      await expect(open().start(echo, 'fail', (why) => exits.push(why))).rejects.toThrow(/cannot start worker \d+: .*cannot set up/s)
+      await expect(open().start(echo, 'fail', (why) => exits.push(why))).rejects.toThrow(
+        /cannot start worker \d+: .*cannot set up/s,
+      )
       expect(exits.length).toBe(1)
     })
   })

@@ -1,4 +1,5 @@
-// Upstream's configurations and rule files: what must be taken is taken, what must be refused is refused with place and reason.
+// Upstream's configurations and rule files: what must be taken is taken, what must be refused is refused with place and
+// reason.
 import { existsSync, globSync, readFileSync, readdirSync } from 'node:fs'
 import { basename } from 'node:path'
 import { describe, expect, it } from 'vitest'
@@ -33,8 +34,12 @@ const included = [
   'scrape_config_files_global.bad.yml',
   'scrape_config_files_global_duplicate.bad.yml',
 ]
-/** As in Prometheus, the printed form has variables expanded and omits false switches of `otlp`, so these files read back differently. */
-const printedWithLoss = /^(external_labels|otlp_label_underscore_sanitization_disabled|otlp_sanitize_default_resource_attributes)\./
+/**
+ * As in Prometheus, the printed form has variables expanded and omits false switches of `otlp`, so these files read
+ * back differently.
+ */
+const printedWithLoss =
+  /^(external_labels|otlp_label_underscore_sanitization_disabled|otlp_sanitize_default_resource_attributes)\./
 const includesPresent = present && existsSync(`${folder}prometheus-config/scrape_config_files.good.yml`)
 
 describe.skipIf(!present)('prometheus.yml', () => {
@@ -43,19 +48,26 @@ describe.skipIf(!present)('prometheus.yml', () => {
     (name, file) => {
       const { config, problems } = loadConfig(file, files)
       expect(problems).toEqual([])
-      const again = loadConfig(file, { ...files, readFile: (path) => (path === file ? utf8Bytes(config!.yaml) : files.readFile(path)) })
-      if (!config!.yaml.includes('<secret>') && !printedWithLoss.test(name)) expect(again.config!.yaml).toBe(config!.yaml)
+      const again = loadConfig(file, {
+        ...files,
+        readFile: (path) => (path === file ? utf8Bytes(config!.yaml) : files.readFile(path)),
+      })
+      if (!config!.yaml.includes('<secret>') && !printedWithLoss.test(name))
+        expect(again.config!.yaml).toBe(config!.yaml)
     },
   )
-  it.each(inFolder('prometheus-config', /\.bad\.yml$/).map((file) => [basename(file), file]))('%s is refused', (name, file) => {
-    if (included.includes(name) && !includesPresent) return
-    const { config, problems } = loadConfig(file, files)
-    expect(config).toBeNull()
-    for (const problem of problems) {
-      expect(problem.line).toBeGreaterThan(0)
-      expect(problem.message).not.toBe('')
-    }
-  })
+  it.each(inFolder('prometheus-config', /\.bad\.yml$/).map((file) => [basename(file), file]))(
+    '%s is refused',
+    (name, file) => {
+      if (included.includes(name) && !includesPresent) return
+      const { config, problems } = loadConfig(file, files)
+      expect(config).toBeNull()
+      for (const problem of problems) {
+        expect(problem.line).toBeGreaterThan(0)
+        expect(problem.message).not.toBe('')
+      }
+    },
+  )
   it('agents', () => {
     for (const file of inFolder('prometheus-config', /^agent_mode/)) {
       const refused = /with_remote_reads|with_rule_files|with_alert/.test(file)
@@ -68,7 +80,10 @@ describe.skipIf(!present)('prometheus.yml', () => {
 const verdictsFile = `${folder}alertmanager-config/verdicts.json`
 
 describe.skipIf(!existsSync(verdictsFile))('alertmanager.yml', () => {
-  const verdicts = (existsSync(verdictsFile) ? JSON.parse(readFileSync(verdictsFile, 'utf8')) : {}) as Record<string, string>
+  const verdicts = (existsSync(verdictsFile) ? JSON.parse(readFileSync(verdictsFile, 'utf8')) : {}) as Record<
+    string,
+    string
+  >
   it.each(Object.entries(verdicts))('%s: %s', (name, verdict) => {
     const path = `${folder}alertmanager-config/${name}`
     const { config, problems } = loadAlertmanagerConfig(path, { ...files, mode: 'fallback' })
@@ -79,9 +94,15 @@ describe.skipIf(!existsSync(verdictsFile))('alertmanager.yml', () => {
 
 describe.skipIf(!present)('rule files', () => {
   const checks = ruleChecks(stableFeatures)
-  it.each([...inFolder('rulefmt', /yaml$/), ...inFolder('rules', /yaml$/)].map((file) => [basename(file), file]))('%s', (name, file) => {
-    const legacy = name.startsWith('legacy_')
-    const { problems } = parseRuleFile(readFileSync(file, 'utf8'), file, { ...checks, nameValidation: legacy ? 'legacy' : 'utf8' })
-    expect(problems.length > 0).toBe(/\.bad\.yaml$|^invalid_rules/.test(name))
-  })
+  it.each([...inFolder('rulefmt', /yaml$/), ...inFolder('rules', /yaml$/)].map((file) => [basename(file), file]))(
+    '%s',
+    (name, file) => {
+      const legacy = name.startsWith('legacy_')
+      const { problems } = parseRuleFile(readFileSync(file, 'utf8'), file, {
+        ...checks,
+        nameValidation: legacy ? 'legacy' : 'utf8',
+      })
+      expect(problems.length > 0).toBe(/\.bad\.yaml$|^invalid_rules/.test(name))
+    },
+  )
 })

@@ -38,13 +38,23 @@ describe.each(names.map((name) => name.replace('.expected.json', '')))('%s', (na
         const expected = asks.find((one) => one.variable === variable.name)
         asked.push([variable.name, query, question.path, question.parameters['match[]'] ?? question.parameters.query])
         const pattern = variable.pattern === '' ? null : compile(wholePattern(inPattern(variable.pattern, scope)))
-        const finds = (text) => outcomeOf({ source: pattern.source, flags: pattern.flags, text, replacement: null }).finds
+        const finds = (text) =>
+          outcomeOf({ source: pattern.source, flags: pattern.flags, text, replacement: null }).finds
         options = optionsOf(expected.answer, pattern === null ? null : expected.answer.map(finds), variable.sort)
       }
       const chosen = chosenOf(variable, options, given.address[variable.name] ?? null)
       scope[variable.name] = withAuto({ variable, options, chosen }, given.to - given.from)
     }
-    expect(asked).toEqual(asks.map((one) => [one.variable, one.query, one.route, one['match[]'] === '{}' ? undefined : (one['match[]'] ?? one.expr)]).sort((a, b) => asked.findIndex(([is]) => is === a[0]) - asked.findIndex(([is]) => is === b[0]))) // prettier-ignore
+    expect(asked).toEqual(
+      asks
+        .map((one) => [
+          one.variable,
+          one.query,
+          one.route,
+          one['match[]'] === '{}' ? undefined : (one['match[]'] ?? one.expr),
+        ])
+        .sort((a, b) => asked.findIndex(([is]) => is === a[0]) - asked.findIndex(([is]) => is === b[0])),
+    )
     for (const [variable, { options, value }] of Object.entries(variables)) {
       const held = scope[variable]
       expect([variable, held.options.map((one) => one.value), held.chosen]).toEqual([variable, options, value])
@@ -61,7 +71,8 @@ describe.each(names.map((name) => name.replace('.expected.json', '')))('%s', (na
     panels.sort((a, b) => a.id - b.id)
     const time = { startMs: given.from, endMs: given.to, isRelative: false }
     /** The expectations leave out panels that show what another one has asked. */
-    const borrows = (id) => document.dashboard.panels?.some((one) => one.id === id && one.datasource?.uid === '-- Dashboard --')
+    const borrows = (id) =>
+      document.dashboard.panels?.some((one) => one.id === id && one.datasource?.uid === '-- Dashboard --')
     const found = shown.map(({ panel, scope: own, place }, i) => {
       const all = { ...scope, ...own }
       const expected = panels[i]
@@ -74,7 +85,9 @@ describe.each(names.map((name) => name.replace('.expected.json', '')))('%s', (na
           .map(({ kind, expr, startMs, endMs, stepMs, legend }) => ({
             expr: normal(expr),
             legend,
-            ...(kind === 'range' ? { start: startMs / 1000, end: endMs / 1000, step: stepMs / 1000 } : { time: endMs / 1000 }),
+            ...(kind === 'range'
+              ? { start: startMs / 1000, end: endMs / 1000, step: stepMs / 1000 }
+              : { time: endMs / 1000 }),
           })),
       }
     })

@@ -1,5 +1,5 @@
-// Recorded answers of APIs beside what Prometheus discovered from them. The folder has one for each mechanism with its cases (config.yml,
-// routes.json, expected.json), and `kubernetes` with the lists of an API server.
+// Recorded answers of APIs beside what Prometheus discovered from them. The folder has one for each mechanism with its
+// cases (config.yml, routes.json, expected.json), and `kubernetes` with the lists of an API server.
 //   DISCOVERY_ANSWERS=<folder> npx vitest run test/conformance/discovery.test.ts
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -23,7 +23,8 @@ const cases = casesIn(recorded, '*/*')
 const kubernetes = join(folder, 'kubernetes')
 // a pod's own account is not of this test
 const clusterCases = casesIn(kubernetes, '*').filter((name) => !name.endsWith('in-cluster'))
-if (cases.length + clusterCases.length === 0) console.log('skipped: DISCOVERY_ANSWERS names no folder with recorded answers')
+if (cases.length + clusterCases.length === 0)
+  console.log('skipped: DISCOVERY_ANSWERS names no folder with recorded answers')
 
 type Route = Readonly<{
   path: string
@@ -35,7 +36,11 @@ type Route = Readonly<{
   headers?: Readonly<Record<string, string>>
   require?: Readonly<Record<string, string>>
 }>
-type Routes = Readonly<{ routes: readonly Route[]; require?: Readonly<Record<string, string>>; env?: Readonly<Record<string, string>> }>
+type Routes = Readonly<{
+  routes: readonly Route[]
+  require?: Readonly<Record<string, string>>
+  env?: Readonly<Record<string, string>>
+}>
 
 const readJson = <T>(...path: readonly string[]): T => JSON.parse(readFileSync(join(...path), 'utf8')) as T
 const host = 'mock:8080'
@@ -58,7 +63,11 @@ function serve(directory: string, { routes, require: all = {} }: Routes): (reque
     )
     if (route === undefined) return { status: 404 }
     const body = readFileSync(join(directory, route.file))
-    return { status: route.status ?? 200, body, headers: { ...route.headers, ...(route.type && { 'Content-Type': route.type }) } }
+    return {
+      status: route.status ?? 200,
+      body,
+      headers: { ...route.headers, ...(route.type && { 'Content-Type': route.type }) },
+    }
   }
 }
 
@@ -97,7 +106,9 @@ describe.skipIf(cases.length === 0)('recorded answers', () => {
   it.each(cases)('%s', async (name) => {
     const directory = join(recorded, name)
     const here = (text: string): string => text.replaceAll('@MOCK@', host).replaceAll('@DIR@', directory)
-    const routes = existsSync(join(directory, 'routes.json')) ? readJson<Routes>(directory, 'routes.json') : { routes: [] }
+    const routes = existsSync(join(directory, 'routes.json'))
+      ? readJson<Routes>(directory, 'routes.json')
+      : { routes: [] }
     const environment = JSON.parse(here(JSON.stringify(routes.env ?? {}))) as Record<string, string>
     // the network of this test reads no secrets from files
     const config = here(readFileSync(join(directory, 'config.yml'), 'utf8')).replace(
@@ -107,15 +118,28 @@ describe.skipIf(cases.length === 0)('recorded answers', () => {
     const { found, bench } = await discover(directory, config, environment, (network) => {
       for (const one of [host, 'api.ionos.com']) network.serve(one, serve(directory, routes))
     })
-    expect(found, JSON.stringify(bench.logged)).toEqual(sorted(JSON.parse(here(readFileSync(join(directory, 'expected.json'), 'utf8'))) as Labels[])) // prettier-ignore
+    expect(found, JSON.stringify(bench.logged)).toEqual(
+      sorted(JSON.parse(here(readFileSync(join(directory, 'expected.json'), 'utf8'))) as Labels[]),
+    )
   })
 })
 
 describe.skipIf(clusterCases.length === 0)('a recorded cluster', () => {
   it.each(clusterCases)('%s', async (name) => {
     const api = new KubernetesApi()
-    for (const kind of ['nodes', 'pods', 'services', 'endpoints', 'namespaces', 'endpointslices', 'ingresses', 'replicasets', 'jobs'])
-      for (const object of readJson<{ items: KubernetesObject[] }>(kubernetes, 'api', `${kind}.json`).items) api.put(kind, object)
+    for (const kind of [
+      'nodes',
+      'pods',
+      'services',
+      'endpoints',
+      'namespaces',
+      'endpointslices',
+      'ingresses',
+      'replicasets',
+      'jobs',
+    ])
+      for (const object of readJson<{ items: KubernetesObject[] }>(kubernetes, 'api', `${kind}.json`).items)
+        api.put(kind, object)
     if (name.endsWith('-after-watch')) {
       for (const line of readFileSync(join(kubernetes, 'api/pods-watch.jsonl'), 'utf8').split('\n')) {
         if (line === '') continue

@@ -31,9 +31,13 @@ setInterval(() => {}, 1000)
 `
 /** A process that tries to lock and stays; what it said first. */
 async function locker(path: string): Promise<{ said: string; kill: () => Promise<void> }> {
-  const child = spawn(process.execPath, ['--input-type=module', '-e', lockProgram, path], { stdio: ['ignore', 'pipe', 'inherit'] })
+  const child = spawn(process.execPath, ['--input-type=module', '-e', lockProgram, path], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
   const ended = new Promise<void>((resolve) => child.on('exit', () => resolve()))
-  const said = await new Promise<string>((resolve) => child.stdout.once('data', (data: Buffer) => resolve(data.toString().trim())))
+  const said = await new Promise<string>((resolve) =>
+    child.stdout.once('data', (data: Buffer) => resolve(data.toString().trim())),
+  )
   return { said, kill: () => (child.kill('SIGKILL'), ended) }
 }
 
@@ -79,7 +83,13 @@ it('node: a lock file may hold anything', async () => {
   // SQLite's own head with nonsense behind it is a damaged database to it
   const database = Buffer.alloc(8192, 7)
   Buffer.from('SQLite format 3\0\x10\0\x01\x01\0\x40\x20\x20', 'latin1').copy(database)
-  for (const content of [Buffer.from('1234'), Buffer.alloc(1), Buffer.alloc(5000, 200), database, database.subarray(0, 3000)]) {
+  for (const content of [
+    Buffer.from('1234'),
+    Buffer.alloc(1),
+    Buffer.alloc(5000, 200),
+    database,
+    database.subarray(0, 3000),
+  ]) {
     writeFileSync(path, content)
     const lock = nodeDisk().lock(path)
     await lock.settled

@@ -106,7 +106,9 @@ export function diskConformance(name: string, open: () => { disk: Disk; root: st
         rename: () => disk.rename(path, `${root}/x`),
         link: () => disk.link(path, `${root}/x`),
       }
-      expect(call[verb]).toThrow(expect.objectContaining({ code: 'NOT_FOUND', message: expect.stringContaining(path) as string }))
+      expect(call[verb]).toThrow(
+        expect.objectContaining({ code: 'NOT_FOUND', message: expect.stringContaining(path) as string }),
+      )
     })
 
     it('locks once, and again after release', async () => {

@@ -1,4 +1,5 @@
-// Every option in Grafana's schema has a rule. The schema comes with `@grafana/data`, so an update shows which options are new.
+// Every option in Grafana's schema has a rule. The schema comes with `@grafana/data`, so an update shows which options
+// are new.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
@@ -43,6 +44,7 @@ it.each(
     trend: 'graph',
   }),
 )('each option of %s is applied, cosmetic or named', (type, kind) => {
-  const source = declarations(`raw/composable/${type}/panelcfg/x/types.gen.d.ts`) + declarations('common/common.gen.d.ts')
+  const source =
+    declarations(`raw/composable/${type}/panelcfg/x/types.gen.d.ts`) + declarations('common/common.gen.d.ts')
   expect(withoutRule('Options', panelOptions[kind], source)).toEqual([])
 })

@@ -1,8 +1,17 @@
-// Seeded comparison of transformations with @grafana/data. The lists of transformations, reducers and operators are the library's.
+// Seeded comparison of transformations with @grafana/data. The lists of transformations, reducers and operators are the
+// library's.
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { nameOf } from '../../src/ui/dashboard/frames.ts'
 import { transformed } from '../../src/ui/dashboard/transformations/tables.ts'
-import { comparable, drawnFrames, draws, grafana, grafanaFrame, panelIn, rounds } from '../support/dashboards/grafana.ts'
+import {
+  comparable,
+  drawnFrames,
+  draws,
+  grafana,
+  grafanaFrame,
+  panelIn,
+  rounds,
+} from '../support/dashboards/grafana.ts'
 
 const transformers = [...new Set(Object.values(grafana.standardTransformers))]
 const reducers = Object.values(grafana.ReducerID).filter((id) => !/^p\d/.test(id) || id === 'p90')
@@ -21,7 +30,9 @@ afterAll(() => {
 const each = (names, value) => Object.fromEntries(names.map((name) => [name, value()]))
 const any = (one, list) => one(...Object.values(list))
 
-/** Draws the options of each transformation. `names` are those of all columns, and `numbers` those of the numeric ones. */
+/**
+ * Draws the options of each transformation. `names` are those of all columns, and `numbers` those of the numeric ones.
+ */
 const optionsOf = {
   noop: () => ({}),
   merge: () => ({}),
@@ -103,15 +114,22 @@ const preparations = [
 ] // prettier-ignore
 
 /**
- * Whether the library has a defect for this input, which Promhive does not copy. docs/internals/dashboards.md lists them.
+ * Whether the library has a defect for this input, which Promhive does not copy. docs/internals/dashboards.md lists
+ * them.
  * @param fields of all frames before the transformation.
  */
 function meetsDefect(id, options, fields) {
   // Tables that were merged or joined have `undefined` in their empty cells, which some functions take for a value
   const withGaps = fields.filter(({ values }) => values.includes(null))
-  if (withGaps.length > 0 && /p90|distinctCount|changeCount|"mean","windowAlignment":"trailing"/.test(JSON.stringify(options))) return true
+  if (
+    withGaps.length > 0 &&
+    /p90|distinctCount|changeCount|"mean","windowAlignment":"trailing"/.test(JSON.stringify(options))
+  )
+    return true
   if (id === 'sortBy')
-    return withGaps.some(({ shown, kind, isEmptyZero }) => shown === options.sort[0].field && kind !== 'string' && !isEmptyZero)
+    return withGaps.some(
+      ({ shown, kind, isEmptyZero }) => shown === options.sort[0].field && kind !== 'string' && !isEmptyZero,
+    )
   // An empty time becomes the present
   if (id === 'convertFieldType') return withGaps.length > 0 && 'dateFormat' in options.conversions[0]
   // Numeric keys are compared with their texts, so matched rows are appended again
@@ -126,7 +144,12 @@ function meetsDefect(id, options, fields) {
 const tablesOf = (frames, name) =>
   frames
     .filter(({ fields }) => fields.some(({ values }) => values.length > 0))
-    .map((frame) => frame.fields.map((field) => [name(field, frame).replace(/^Time 1$/, 'Time'), ...Array.from(field.values, comparable)]))
+    .map((frame) =>
+      frame.fields.map((field) => [
+        name(field, frame).replace(/^Time 1$/, 'Time'),
+        ...Array.from(field.values, comparable),
+      ]),
+    )
 
 async function expected(frames, steps) {
   const stream = grafana.transformDataFrame(structuredClone(steps), frames.map(grafanaFrame))
@@ -142,14 +165,27 @@ it.each(Object.keys(optionsOf))('%s', async (id) => {
     const before = draw.one(...preparations)
     const input = transformed(frames, panelIn({ transformations: before }).transformations)
     if (input.length === 0) continue
-    const namesOf = (isWanted) => [...new Set(input.flatMap((frame) => frame.fields.filter(isWanted).map((field) => nameOf(field, frame))))]
-    const options = optionsOf[id]({ ...draw, names: namesOf(() => true), numbers: namesOf(({ kind }) => kind === 'number') })
-    const fields = input.flatMap((frame) => frame.fields.map((field) => ({ ...field, ref: frame.ref, shown: nameOf(field, frame) })))
+    const namesOf = (isWanted) => [
+      ...new Set(input.flatMap((frame) => frame.fields.filter(isWanted).map((field) => nameOf(field, frame)))),
+    ]
+    const options = optionsOf[id]({
+      ...draw,
+      names: namesOf(() => true),
+      numbers: namesOf(({ kind }) => kind === 'number'),
+    })
+    const fields = input.flatMap((frame) =>
+      frame.fields.map((field) => ({ ...field, ref: frame.ref, shown: nameOf(field, frame) })),
+    )
     if (meetsDefect(id, options, fields)) continue
     compared++
     const steps = [
       ...before,
-      { id, options, ...(draw.next() < 0.2 && !namedByOthers.includes(id) && { filter: { id: 'byRefId', options: draw.one('A', 'B') } }) },
+      {
+        id,
+        options,
+        ...(draw.next() < 0.2 &&
+          !namedByOthers.includes(id) && { filter: { id: 'byRefId', options: draw.one('A', 'B') } }),
+      },
     ]
     const { transformations, missing } = panelIn({ transformations: steps })
     expect(missing).toBe('')
@@ -162,7 +198,14 @@ it.each(Object.keys(optionsOf))('%s', async (id) => {
 
 it('names every other transformation in its panel', () => {
   // Only Grafana's application has these, so test/unit/ui/dashboard/tables.test.ts has examples
-  const outside = ['extractFields', 'joinByLabels', 'partitionByValues', 'prepareTimeSeries', 'rowsToFields', 'timeSeriesTable']
+  const outside = [
+    'extractFields',
+    'joinByLabels',
+    'partitionByValues',
+    'prepareTimeSeries',
+    'rowsToFields',
+    'timeSeriesTable',
+  ]
   const others = Object.values(grafana.DataTransformerID).filter(
     (id) => !(id in optionsOf) && ![...outside, 'seriesToColumns'].includes(id),
   )

@@ -8,7 +8,15 @@ import { withUnit } from '../../src/ui/dashboard/units.ts'
 import { setDashboardCalendar } from '../../src/ui/text.ts'
 import { dateText } from '../../src/ui/time/date-format.ts'
 import { timeOf } from '../../src/ui/time/times.ts'
-import { comparable, drawnFrames, draws, grafana, grafanaFrame, panelIn, rounds } from '../support/dashboards/grafana.ts'
+import {
+  comparable,
+  drawnFrames,
+  draws,
+  grafana,
+  grafanaFrame,
+  panelIn,
+  rounds,
+} from '../support/dashboards/grafana.ts'
 
 const theme = grafana.createTheme()
 const zones = ['utc', 'Europe/Berlin', 'America/New_York', 'Asia/Kolkata']
@@ -18,12 +26,16 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
-/** Calls `compare` for each subject with many seeds, and expects equal results. It reports the first difference of each subject. */
+/**
+ * Calls `compare` for each subject with many seeds, and expects equal results. It reports the first difference of each
+ * subject.
+ */
 function check(subjects, compare, count = rounds) {
   const differences = subjects.flatMap((subject) => {
     for (let seed = 1; seed <= count; seed++) {
       const { ours, theirs, ...input } = compare(subject, draws(seed))
-      if (JSON.stringify(ours) !== JSON.stringify(theirs)) return [JSON.stringify({ subject, seed, input, ours, theirs })]
+      if (JSON.stringify(ours) !== JSON.stringify(theirs))
+        return [JSON.stringify({ subject, seed, input, ours, theirs })]
     }
     return []
   })
@@ -59,12 +71,22 @@ it('formats all units', () => {
   ]
   expect(units.length).toBeGreaterThanOrEqual(273)
   check([...units.filter((unit) => !unit.startsWith('dateTime')), ...custom], (unit, { one, next }) => {
-    const size = one(one(0, 1, 60, 999.9, 1000, 1024, 3600, 86_400), 10 ** (next() * 15 - 4), Math.round(10 ** (next() * 9)))
+    const size = one(
+      one(0, 1, 60, 999.9, 1000, 1024, 3600, 86_400),
+      10 ** (next() * 15 - 4),
+      Math.round(10 ** (next() * 9)),
+    )
     // The library has no text for a fraction of a millisecond in words, and takes a negative clock for a time in 1969
-    const value = (unit.startsWith('dtduration') ? Math.round(size) : size) * (unit.startsWith('clock') ? 1 : one(1, 1, -1)) + 0
+    const value =
+      (unit.startsWith('dtduration') ? Math.round(size) : size) * (unit.startsWith('clock') ? 1 : one(1, 1, -1)) + 0
     const decimals = one(undefined, undefined, 0, 1, 2)
     const theirs = grafana.formattedValueToString(grafana.getValueFormat(unit)(value, decimals))
-    return { value, decimals, ours: spelling(withUnit(value, unit, decimals), decimals), theirs: spelling(theirs, decimals) }
+    return {
+      value,
+      decimals,
+      ours: spelling(withUnit(value, unit, decimals), decimals),
+      theirs: spelling(theirs, decimals),
+    }
   })
 })
 
@@ -93,22 +115,43 @@ it.each(zones)('calculates dates in %s', (zone) => {
     const isEnd = flag()
     useCalendar({ zone, fiscalMonth })
     // Near changes of the clocks, and ends of months
-    const now = Date.parse(one('2026-03-08', '2026-03-29', '2026-10-25', '2026-11-01', '2028-02-28')) + Math.round(next() * 3 * 864e5)
+    const now =
+      Date.parse(one('2026-03-08', '2026-03-29', '2026-10-25', '2026-11-01', '2028-02-28')) +
+      Math.round(next() * 3 * 864e5)
     const text = `now${one('', `-${unit}`, `-2${unit}`, ` + 13${unit}`)}${one('', `/${unit}`, '/d+8h')}`
-    const theirs = grafana.dateMath.toDateTime(text, { now, roundUp: isEnd, timezone: zone, fiscalYearStartMonth: fiscalMonth })
-    return { text, now: new Date(now), isEnd, ours: new Date(timeOf(text, now, isEnd)), theirs: new Date(theirs.valueOf()) }
+    const theirs = grafana.dateMath.toDateTime(text, {
+      now,
+      roundUp: isEnd,
+      timezone: zone,
+      fiscalYearStartMonth: fiscalMonth,
+    })
+    return {
+      text,
+      now: new Date(now),
+      isEnd,
+      ours: new Date(timeOf(text, now, isEnd)),
+      theirs: new Date(theirs.valueOf()),
+    }
   })
 })
 
 it('has all reducers', () => {
-  check(grafana.fieldReducers.list().flatMap(({ id, aliasIds = [] }) => [id, ...aliasIds]), (reducer, { one, next }) => {
-    const { id, name } = grafana.fieldReducers.get(reducer)
-    // With NaN, these results of the library are NaN or depend on its position. Promhive leaves it out, as the other reducers do
-    const gaps = /^(p\d+|median|variance|stdDev|changeCount)$/.test(id) ? [null] : [null, NaN]
-    const values = Array.from({ length: one(1, 2, 5, 20) }, () => one(0, 1, next() * 100, -next(), one(...gaps)))
-    const theirs = grafana.reduceField({ field: { type: 'number', config: {}, values }, reducers: [id] })[id]
-    return { values, ours: [reducerTitle(reducer), comparable(reduced(values, reducer))], theirs: [name, comparable(theirs)] }
-  }) // prettier-ignore
+  check(
+    grafana.fieldReducers.list().flatMap(({ id, aliasIds = [] }) => [id, ...aliasIds]),
+    (reducer, { one, next }) => {
+      const { id, name } = grafana.fieldReducers.get(reducer)
+      // With NaN, these results of the library are NaN or depend on its position. Promhive leaves it out, as the other
+      // reducers do
+      const gaps = /^(p\d+|median|variance|stdDev|changeCount)$/.test(id) ? [null] : [null, NaN]
+      const values = Array.from({ length: one(1, 2, 5, 20) }, () => one(0, 1, next() * 100, -next(), one(...gaps)))
+      const theirs = grafana.reduceField({ field: { type: 'number', config: {}, values }, reducers: [id] })[id]
+      return {
+        values,
+        ours: [reducerTitle(reducer), comparable(reduced(values, reducer))],
+        theirs: [name, comparable(theirs)],
+      }
+    },
+  )
 })
 
 it('maps values', () => {
@@ -125,8 +168,14 @@ it('maps values', () => {
       noValue: 'none',
     }
     const type = typeof value === 'string' ? 'string' : 'number'
-    const theirs = grafana.formattedValueToString(grafana.getDisplayProcessor({ field: { type, config }, theme })(value))
-    return { config, ours: valueText(value, panelIn({ fieldConfig: { defaults: config } }).field, type), theirs: spelling(theirs) }
+    const theirs = grafana.formattedValueToString(
+      grafana.getDisplayProcessor({ field: { type, config }, theme })(value),
+    )
+    return {
+      config,
+      ours: valueText(value, panelIn({ fieldConfig: { defaults: config } }).field, type),
+      theirs: spelling(theirs),
+    }
   })
 })
 

@@ -48,7 +48,12 @@ for (const [name, scheme, create] of over)
           request.on('data', (chunk: Buffer) => chunks.push(chunk))
           request.on('end', () => {
             const headers = Object.fromEntries(Object.entries(request.headers).map(([k, v]) => [k, String(v)]))
-            const reply = handler({ method: request.method!, path: request.url!, headers, body: Buffer.concat(chunks).toString() })
+            const reply = handler({
+              method: request.method!,
+              path: request.url!,
+              headers,
+              body: Buffer.concat(chunks).toString(),
+            })
             if (reply !== null) response.writeHead(reply.status ?? 200, reply.headers).end(reply.body)
           })
         })
@@ -78,7 +83,12 @@ httpConformance('simulated', async () => {
     async serve(handler) {
       const host = `host-${hosts++}:9100`
       network.serve(host, ({ method, url, headers, body }) => {
-        const reply = handler({ method, path: url.pathname + url.search, headers, body: Buffer.from(body ?? []).toString() })
+        const reply = handler({
+          method,
+          path: url.pathname + url.search,
+          headers,
+          body: Buffer.from(body ?? []).toString(),
+        })
         if (reply === null) return new Promise(() => {})
         return { status: reply.status ?? 200, headers: reply.headers ?? {}, body: Buffer.from(reply.body ?? '') }
       })

@@ -6,10 +6,17 @@ import { BodyMemory, BodyStream } from '../../src/ports/body-buffer.ts'
 import type { Http, HttpResponse, HttpRequest } from '../../src/ports/http.ts'
 
 export type Seen = Readonly<{ method: string; path: string; headers: Readonly<Record<string, string>>; body: string }>
-export type Reply = Readonly<{ status?: number; headers?: Readonly<Record<string, string | string[]>>; body?: string | Uint8Array }>
+export type Reply = Readonly<{
+  status?: number
+  headers?: Readonly<Record<string, string | string[]>>
+  body?: string | Uint8Array
+}>
 export interface HttpWorld {
   http: Http
-  /** Starts a host; its origin, e.g. http://127.0.0.1:1234. Two calls give two host names. A handler that returns null never answers. */
+  /**
+   * Starts a host; its origin, e.g. http://127.0.0.1:1234. Two calls give two host names. A handler that returns null
+   * never answers.
+   */
   serve(handler: (seen: Seen) => Reply | null): Promise<string>
   /** An origin where nobody listens. */
   deadOrigin: string
@@ -33,7 +40,13 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
         const origin = await world.serve(handler)
         const client = world.http.client({ ...defaultHttpClientOptions, ...options })
         return await world.run(
-          client.request({ method: 'GET', timeoutMs: 2000, bodyBytesMax: 0, ...request, url: origin + (request.url ?? '/metrics') }),
+          client.request({
+            method: 'GET',
+            timeoutMs: 2000,
+            bodyBytesMax: 0,
+            ...request,
+            url: origin + (request.url ?? '/metrics'),
+          }),
         )
       } finally {
         await world.close()
@@ -41,9 +54,12 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
     }
 
     it('gives status, headers in lower case and the body', async () => {
-      const answer = await ask((seen) => ({ status: 418, headers: { 'X-Case': 'Kept' }, body: `${seen.method} ${seen.path}` }), {
-        url: '/a?b=c%20d',
-      })
+      const answer = await ask(
+        (seen) => ({ status: 418, headers: { 'X-Case': 'Kept' }, body: `${seen.method} ${seen.path}` }),
+        {
+          url: '/a?b=c%20d',
+        },
+      )
       expect(answer.status).toBe(418)
       expect(answer.headers['x-case']).toBe('Kept')
       expect(text(answer)).toBe('GET /a?b=c%20d')
@@ -51,7 +67,9 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
     })
 
     it('lets the first of repeated headers count', async () => {
-      const answer = await ask(() => ({ headers: { 'X-A': ['one', 'two'], 'Content-Type': ['text/plain', 'text/html'] } }))
+      const answer = await ask(() => ({
+        headers: { 'X-A': ['one', 'two'], 'Content-Type': ['text/plain', 'text/html'] },
+      }))
       expect(answer.headers['x-a']).toBe('one')
       expect(answer.headers['content-type']).toBe('text/plain')
     })
@@ -82,7 +100,9 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
     it('accepts gzip and hands out the plain body', async () => {
       const plain = 'metric 1\n'.repeat(5000)
       const gzip = (seen: Seen): Reply =>
-        seen.headers['accept-encoding'] === 'gzip' ? { headers: { 'content-encoding': 'gzip' }, body: gzipSync(plain) } : { body: plain }
+        seen.headers['accept-encoding'] === 'gzip'
+          ? { headers: { 'content-encoding': 'gzip' }, body: gzipSync(plain) }
+          : { body: plain }
       const packed = await ask(gzip)
       expect(text(packed)).toBe(plain)
       expect(packed.wireBytes).toBeLessThan(1000)
@@ -91,22 +111,30 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
       expect(unpacked.wireBytes).toBe(plain.length)
     })
 
-    it.each(['GET', 'POST'] as const)('writes the body of a %s where the caller says, plain or gzip', async (method) => {
-      const into = new BodyMemory().buffer()
-      for (const plain of ['metric 1\n'.repeat(5000), 'short', 'metric 2\n'.repeat(20_000), '']) {
-        for (const gzip of [false, true]) {
-          const answer = await ask(() => (gzip ? { headers: { 'content-encoding': 'gzip' }, body: gzipSync(plain) } : { body: plain }), {
-            method,
-            into,
-          })
-          expect(text(answer) === plain).toBe(true)
-          expect(answer.body.buffer).toBe(into.bytes.buffer)
-          expect(into.length).toBe(plain.length)
+    it.each(['GET', 'POST'] as const)(
+      'writes the body of a %s where the caller says, plain or gzip',
+      async (method) => {
+        const into = new BodyMemory().buffer()
+        for (const plain of ['metric 1\n'.repeat(5000), 'short', 'metric 2\n'.repeat(20_000), '']) {
+          for (const gzip of [false, true]) {
+            const answer = await ask(
+              () => (gzip ? { headers: { 'content-encoding': 'gzip' }, body: gzipSync(plain) } : { body: plain }),
+              {
+                method,
+                into,
+              },
+            )
+            expect(text(answer) === plain).toBe(true)
+            expect(answer.body.buffer).toBe(into.bytes.buffer)
+            expect(into.length).toBe(plain.length)
+          }
         }
-      }
-      await expect(ask(() => ({ body: 'x'.repeat(100) }), { method, into, bodyBytesMax: 50 })).rejects.toMatchObject({ code: 'TOO_LARGE' })
-      expect(text(await ask(() => ({ body: 'after' }), { method, into }))).toBe('after')
-    })
+        await expect(ask(() => ({ body: 'x'.repeat(100) }), { method, into, bodyBytesMax: 50 })).rejects.toMatchObject({
+          code: 'TOO_LARGE',
+        })
+        expect(text(await ask(() => ({ body: 'after' }), { method, into }))).toBe('after')
+      },
+    )
 
     it('asks again and again with the same headers, each time what the request says', async () => {
       const world = await open()
@@ -118,7 +146,18 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
       const client = world.http.client(defaultHttpClientOptions)
       const headers = { 'x-a': 'b' }
       const get = async (path: string, compression: boolean): Promise<string> =>
-        text(await world.run(client.request({ method: 'GET', url: origin + path, headers, compression, timeoutMs: 2000, bodyBytesMax: 0 })))
+        text(
+          await world.run(
+            client.request({
+              method: 'GET',
+              url: origin + path,
+              headers,
+              compression,
+              timeoutMs: 2000,
+              bodyBytesMax: 0,
+            }),
+          ),
+        )
       for (let i = 0; i < 3; i++) {
         expect(await get('/a?b', true)).toBe('/a?b gzip')
         expect(await get('/a?b', false)).toBe('/a?b undefined')
@@ -131,8 +170,13 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
     it('ends with TOO_LARGE where the body is over the limit, plain or compressed', async () => {
       const body = 'x'.repeat(10_001)
       const limit = { bodyBytesMax: 10_000 }
-      await expect(ask(() => ({ body }), limit)).rejects.toMatchObject({ code: 'TOO_LARGE', message: 'body size limit exceeded' })
-      await expect(ask(() => ({ headers: { 'content-encoding': 'gzip' }, body: gzipSync(body) }), limit)).rejects.toMatchObject({
+      await expect(ask(() => ({ body }), limit)).rejects.toMatchObject({
+        code: 'TOO_LARGE',
+        message: 'body size limit exceeded',
+      })
+      await expect(
+        ask(() => ({ headers: { 'content-encoding': 'gzip' }, body: gzipSync(body) }), limit),
+      ).rejects.toMatchObject({
         code: 'TOO_LARGE',
       })
       expect((await ask(() => ({ body }), { bodyBytesMax: 10_001 })).body.length).toBe(10_001)
@@ -157,7 +201,9 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
     it('ends with UNAVAILABLE where nobody listens', async () => {
       const world = await open()
       const client = world.http.client(defaultHttpClientOptions)
-      const asked = world.run(client.request({ method: 'GET', url: world.deadOrigin, timeoutMs: 2000, bodyBytesMax: 0 }))
+      const asked = world.run(
+        client.request({ method: 'GET', url: world.deadOrigin, timeoutMs: 2000, bodyBytesMax: 0 }),
+      )
       await expect(asked).rejects.toMatchObject({
         code: 'UNAVAILABLE',
         message: expect.stringMatching(/^Get "[^"]+": dial tcp .+: connect: connection refused$/) as string,
@@ -188,8 +234,16 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
 
     const show = (seen: Seen): Reply => ({ body: `${seen.headers['authorization']} ${seen.headers['x-tenant']}` })
     it.each([
-      ['basic_auth', { basicAuth: { username: 'u', usernameFile: '', password: 'p', passwordFile: '' } }, 'Basic dTpw undefined'],
-      ['authorization', { authorization: { type: 'Token', credentials: 'c', credentialsFile: '' } }, 'Token c undefined'],
+      [
+        'basic_auth',
+        { basicAuth: { username: 'u', usernameFile: '', password: 'p', passwordFile: '' } },
+        'Basic dTpw undefined',
+      ],
+      [
+        'authorization',
+        { authorization: { type: 'Token', credentials: 'c', credentialsFile: '' } },
+        'Token c undefined',
+      ],
       ['http_headers', { httpHeaders: { 'X-Tenant': { values: ['a'], secrets: ['b'], files: [] } } }, 'undefined a, b'],
     ] as const)('sends %s', async (_, options, expected) => {
       expect(text(await ask(show, {}, options))).toBe(expected)
@@ -199,17 +253,30 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
 
     it('sends text beyond ASCII as UTF-8', async () => {
       const bytes = (name: string): string => Buffer.from(name, 'utf8').toString('latin1')
-      const token = await ask(show, {}, { authorization: { type: 'Bearer', credentials: 'gehüim', credentialsFile: '' } })
+      const token = await ask(
+        show,
+        {},
+        { authorization: { type: 'Bearer', credentials: 'gehüim', credentialsFile: '' } },
+      )
       expect(text(token)).toBe(`Bearer ${bytes('gehüim')} undefined`)
-      const basic = await ask(show, {}, { basicAuth: { username: 'ü', usernameFile: '', password: 'é', passwordFile: '' } })
+      const basic = await ask(
+        show,
+        {},
+        { basicAuth: { username: 'ü', usernameFile: '', password: 'é', passwordFile: '' } },
+      )
       expect(text(basic)).toBe(`Basic ${Buffer.from('ü:é').toString('base64')} undefined`)
     })
 
     it('keeps credentials to the host they are for', async () => {
       const world = await open()
       const elsewhere = await world.serve(show)
-      const start = await world.serve((seen) => ({ status: 302, headers: { location: seen.path === '/away' ? elsewhere : '/home' } }))
-      const home = await world.serve((seen) => (seen.path === '/home' ? show(seen) : { status: 302, headers: { location: '/home' } }))
+      const start = await world.serve((seen) => ({
+        status: 302,
+        headers: { location: seen.path === '/away' ? elsewhere : '/home' },
+      }))
+      const home = await world.serve((seen) =>
+        seen.path === '/home' ? show(seen) : { status: 302, headers: { location: '/home' } },
+      )
       const client = world.http.client({
         ...defaultHttpClientOptions,
         authorization: { type: 'Bearer', credentials: 's', credentialsFile: '' },
@@ -225,7 +292,9 @@ export function httpConformance(name: string, open: () => Promise<HttpWorld>): v
       const world = await open()
       const client = world.http.client(defaultHttpClientOptions)
       for (const url of ['ftp://a/', 'no url'])
-        await expect(world.run(client.request({ method: 'GET', url, timeoutMs: 100, bodyBytesMax: 0 }))).rejects.toThrow()
+        await expect(
+          world.run(client.request({ method: 'GET', url, timeoutMs: 100, bodyBytesMax: 0 })),
+        ).rejects.toThrow()
       await world.close()
     })
   })

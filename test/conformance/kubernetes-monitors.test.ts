@@ -16,7 +16,8 @@ import { ruleChecks } from '../../src/server/prometheus/rule-checks.ts'
 
 const folder = process.env['KUBERNETES_MONITORS'] ?? ''
 const pairs = folder === '' ? [] : readdirSync(folder).filter((name) => existsSync(join(folder, name, 'input.yaml')))
-if (pairs.length === 0) console.log('skipped: KUBERNETES_MONITORS names no folder with pairs of resources and configurations')
+if (pairs.length === 0)
+  console.log('skipped: KUBERNETES_MONITORS names no folder with pairs of resources and configurations')
 
 type KubernetesObject = {
   kind: string
@@ -35,25 +36,33 @@ const isSharding = (rule: { targetLabel: string; sourceLabels: readonly string[]
 describe.skipIf(pairs.length === 0)('what comes of the resources of prometheus-operator', () => {
   it.each(pairs)('%s', { timeout: 300_000 }, (name) => {
     const read = (file: string): string => readFileSync(join(folder, name, file), 'utf8')
-    const objects = parseAllDocuments(read('input.yaml')).flatMap((document) => (document.toJS() as KubernetesObject | null) ?? [])
+    const objects = parseAllDocuments(read('input.yaml')).flatMap(
+      (document) => (document.toJS() as KubernetesObject | null) ?? [],
+    )
     const prometheus = objects.find(({ kind }) => kind === 'Prometheus')!
     const spec = prometheus.spec as PrometheusSpec
     const settings = { prometheus: spec, namespace: prometheus.metadata.namespace, access: {} }
     const value = (kind: string, namespace: string, { name: of = '', key }: KeyOf): string => {
-      const found = objects.find((one) => one.kind === kind && one.metadata.namespace === namespace && one.metadata.name === of)
+      const found = objects.find(
+        (one) => one.kind === kind && one.metadata.namespace === namespace && one.metadata.name === of,
+      )
       const text =
-        found?.stringData?.[key] ?? (kind === 'Secret' ? Buffer.from(found?.data?.[key] ?? '', 'base64').toString() : found?.data?.[key])
+        found?.stringData?.[key] ??
+        (kind === 'Secret' ? Buffer.from(found?.data?.[key] ?? '', 'base64').toString() : found?.data?.[key])
       if (text === undefined || text === '') throw new Error(`no ${kind} ${namespace}/${of} with ${key}`)
       return text
     }
     const leftOut: { kind: string; object: string; why: string }[] = []
     const derived: Derived[] = []
     for (const kind of monitorKinds) {
-      for (const object of objects.filter((one) => one.kind === kind).toSorted((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1))) {
+      for (const object of objects
+        .filter((one) => one.kind === kind)
+        .toSorted((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1))) {
         const resource = readResource(kind as MonitorKind, object, () => null)
         const { namespace } = resource
         const leave = (why: string): unknown => leftOut.push({ kind, object: `${namespace}/${resource.name}`, why })
-        const labelsOf = (of: string) => objects.find((one) => one.kind === 'Namespace' && one.metadata.name === of)?.metadata.labels ?? {}
+        const labelsOf = (of: string) =>
+          objects.find((one) => one.kind === 'Namespace' && one.metadata.name === of)?.metadata.labels ?? {}
         if (whyUnselected(resource, settings, labelsOf) !== '') {
           leave('not-selected')
           continue

@@ -17,7 +17,11 @@ const base = mkdtempSync(join(tmpdir(), 'promhive-log-'))
 afterAll(() => rmSync(base, { recursive: true }))
 let directories = 0
 
-async function embedded(disk: Disk, root: string, compression: LogCompression = 'none'): ReturnType<Parameters<typeof logConformance>[1]> {
+async function embedded(
+  disk: Disk,
+  root: string,
+  compression: LogCompression = 'none',
+): ReturnType<Parameters<typeof logConformance>[1]> {
   const options = { disk, directory: `${root}/${directories++}`, segmentBytes: 256 << 10, compression, pause: nextTurn }
   const log = await openEmbeddedLog(options)
   return { log, trimDrops: compression === 'none', reopen: async () => (await log.close(), openEmbeddedLog(options)) }

@@ -29,7 +29,10 @@ async function until(condition: () => boolean): Promise<void> {
 }
 
 /** @param open an empty log; `reopen` closes it and opens the same one again. */
-export function logConformance(name: string, open: () => Promise<{ log: Log; reopen: () => Promise<Log>; trimDrops: boolean }>): void {
+export function logConformance(
+  name: string,
+  open: () => Promise<{ log: Log; reopen: () => Promise<Log>; trimDrops: boolean }>,
+): void {
   describe(`log: ${name}`, () => {
     it('gives offsets per shard from 1 on and reads them back', async () => {
       const { log } = await open()
@@ -48,7 +51,9 @@ export function logConformance(name: string, open: () => Promise<{ log: Log; reo
     it('keeps the order of appends that are under way together', async () => {
       const { log } = await open()
       const outcomes = await Promise.all(Array.from({ length: 300 }, (_, i) => log.append(i % 3, bytes(`${i}`), id(i))))
-      expect(outcomes.map((o) => (o as { offset: number }).offset)).toEqual(Array.from({ length: 300 }, (_, i) => Math.floor(i / 3) + 1))
+      expect(outcomes.map((o) => (o as { offset: number }).offset)).toEqual(
+        Array.from({ length: 300 }, (_, i) => Math.floor(i / 3) + 1),
+      )
       expect((await all(log, 2, 1)).at(-1)).toBe('100 1/299 299')
       await log.close()
     })

@@ -38,7 +38,13 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
 
   busConformance('NATS', async () => {
     const nodes = await two()
-    return { a: nodes[0].bus, b: nodes[1].bus, settle: () => settled(nodes), run: (promise) => promise, close: () => closed(nodes) }
+    return {
+      a: nodes[0].bus,
+      b: nodes[1].bus,
+      settle: () => settled(nodes),
+      run: (promise) => promise,
+      close: () => closed(nodes),
+    }
   })
 
   it('NATS: responses may be larger than a message, up to a limit', async () => {
@@ -59,13 +65,21 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
     const received = await Array.fromAsync(a.bus.stream('texts', { body: lengths }, 60_000))
     expect(received.map(({ body }, i) => body === textOf(lengths[i]))).toEqual(lengths.map(() => true))
     expect((await a.bus.request('texts', { body: [payload] }, 60_000)).body === textOf(payload)).toBe(true)
-    await expect(a.bus.request('texts', { body: [responseBytesMax] }, 60_000)).rejects.toMatchObject({ code: 'TOO_LARGE' })
+    await expect(a.bus.request('texts', { body: [responseBytesMax] }, 60_000)).rejects.toMatchObject({
+      code: 'TOO_LARGE',
+    })
     await closed([a, b])
   })
 
   tableConformance('NATS', async () => {
     const nodes = await two()
-    return { a: nodes[0].table, b: nodes[1].table, settle: () => settled(nodes), run: (promise) => promise, close: () => closed(nodes) }
+    return {
+      a: nodes[0].table,
+      b: nodes[1].table,
+      settle: () => settled(nodes),
+      run: (promise) => promise,
+      close: () => closed(nodes),
+    }
   })
 
   it('NATS: how far remote write has come with each shard is a value of its own, which one of several writers changes', async () => {
@@ -100,7 +114,11 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
   logConformance('NATS', async () => {
     const hive = newHive()
     const node = await natsNode(nats, hive)
-    return { log: node.log, trimDrops: true, reopen: async () => (await node.close(), (await natsNode(nats, hive)).log) }
+    return {
+      log: node.log,
+      trimDrops: true,
+      reopen: async () => (await node.close(), (await natsNode(nats, hive)).log),
+    }
   })
 
   it('NATS: an existing stream gets a changed size limit, unless that would delete records', async () => {
@@ -124,7 +142,8 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
   it('NATS: a full stream refuses records until it is trimmed; a deleted one is made anew, and takes none in their places', async () => {
     const hive = newHive()
     const { log, link, close } = await natsNode(nats, hive, { streamBytesMax: 1_000_000 })
-    const append = (sequence: number): Promise<AppendOutcome> => log.append(1, new Uint8Array(90_000), { publisher: 1, sequence })
+    const append = (sequence: number): Promise<AppendOutcome> =>
+      log.append(1, new Uint8Array(90_000), { publisher: 1, sequence })
     let taken = 0
     let outcome = await append(1)
     for (; outcome.kind === 'ok'; outcome = await append(taken + 1)) taken = outcome.offset
@@ -166,7 +185,10 @@ describe.skipIf(natsMissing !== '')(`nats-server${natsMissing === '' ? '' : ` ($
         const name = hiveNames(link.options.hive).logStream(shard)
         const { config, state } = await streams.info(name)
         const kept = await Promise.all(
-          Array.from({ length: state.last_seq - records }, async (_, i) => (await streams.getMessage(name, { seq: i + 1 }))!.data),
+          Array.from(
+            { length: state.last_seq - records },
+            async (_, i) => (await streams.getMessage(name, { seq: i + 1 }))!.data,
+          ),
         )
         await streams.delete(name)
         await streams.add(config)

@@ -1,4 +1,5 @@
-// Answers of the real routes against the schemas of Prometheus' own OpenAPI document, and the edge's part of the feature list.
+// Answers of the real routes against the schemas of Prometheus' own OpenAPI document, and the edge's part of the
+// feature list.
 import { existsSync, readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
@@ -14,7 +15,14 @@ const here = existsSync(`${folder}/openapi_3.1_golden.yaml`)
 if (!here) it.skip(`no conformance data at ${folder}: nothing to compare with`, () => {})
 
 /** Routes of the document that this part of the program does not answer, or whose answers are not JSON. */
-const elsewhere = new Set(['/read', '/write', '/otlp/v1/metrics', '/search/metric_names', '/search/label_names', '/search/label_values'])
+const elsewhere = new Set([
+  '/read',
+  '/write',
+  '/otlp/v1/metrics',
+  '/search/metric_names',
+  '/search/label_names',
+  '/search/label_values',
+])
 /** Where the document's own examples would not do. */
 const parameters: Readonly<Record<string, string>> = {
   '/query_range': 'query=up&start=1&end=2&step=1',
@@ -56,7 +64,9 @@ function answersAreAsDescribed(document: OpenApi, hasExamples: boolean): void {
     rig.notifications.add('Configuration reload has failed.')
     rig.backend.answer = {
       data: [
-        utf8Bytes('{"resultType":"matrix","result":[{"metric":{"__name__":"up"},"values":[[1767436620,"1"]]},{"metric":{},'),
+        utf8Bytes(
+          '{"resultType":"matrix","result":[{"metric":{"__name__":"up"},"values":[[1767436620,"1"]]},{"metric":{},',
+        ),
         utf8Bytes('"histograms":[[1767436620.5,{"count":"2","sum":"1","buckets":[[0,"0.5","1","2"]]}]]}]}'),
       ],
       truncated: true,
@@ -80,7 +90,9 @@ function answersAreAsDescribed(document: OpenApi, hasExamples: boolean): void {
       const query = parameters[path] ?? ''
       const url = `${rig.url}/api/v1${path.replace('{name}', 'job')}`
       const isForm = method === 'POST' && !path.startsWith('/admin')
-      const answer = await (isForm ? fetch(url, { method, body: new URLSearchParams(query) }) : fetch(`${url}?${query}`, { method }))
+      const answer = await (isForm
+        ? fetch(url, { method, body: new URLSearchParams(query) })
+        : fetch(`${url}?${query}`, { method }))
       if (answer.status === 204) {
         expect(operation.responses['204'] ?? operation.responses['200']).toBeDefined()
         return
@@ -91,9 +103,12 @@ function answersAreAsDescribed(document: OpenApi, hasExamples: boolean): void {
       expect(schemaProblems(document, schema!, await answer.json())).toEqual([])
     })
     it(`${method} ${path} refuses as described`, async () => {
-      const answer = await fetch(`${rig.url}/api/v1${path.replace('{name}', 'U__')}?limit=x&start=x&type=x&query=%28&group_limit=x`, {
-        method,
-      })
+      const answer = await fetch(
+        `${rig.url}/api/v1${path.replace('{name}', 'U__')}?limit=x&start=x&type=x&query=%28&group_limit=x`,
+        {
+          method,
+        },
+      )
       if (answer.status >= 400) expect(schemaProblems(document, schemaOf('default')!, await answer.json())).toEqual([])
       else expect(answer.status).toBeLessThan(300)
     })
@@ -108,7 +123,9 @@ function answersAreAsDescribed(document: OpenApi, hasExamples: boolean): void {
         if (content?.schema === undefined) continue
         examples++
         expect([path, schemaProblems(document, content.schema, value)]).toEqual([path, []])
-        expect(schemaProblems(document, content.schema, { ...(value as object), status: 'odd' }).length).toBeGreaterThan(0)
+        expect(
+          schemaProblems(document, content.schema, { ...(value as object), status: 'odd' }).length,
+        ).toBeGreaterThan(0)
         expect(schemaProblems(document, content.schema, { ...(value as object), extra: 1 }).length).toBeGreaterThan(0)
       }
     }
@@ -134,13 +151,17 @@ it.skipIf(!here)('features the edge answers for are those of Prometheus by defau
 describe.skipIf(!here)('our document has what Prometheus has', () => {
   for (const version of ['3.1', '3.2'] as const) {
     it(`operations and parameters of ${version}`, () => {
-      const theirs = parse(readFileSync(`${folder}/openapi_${version}_golden.yaml`, 'utf8'), { maxAliasCount: -1 }) as OpenApi
+      const theirs = parse(readFileSync(`${folder}/openapi_${version}_golden.yaml`, 'utf8'), {
+        maxAliasCount: -1,
+      }) as OpenApi
       const own = documents[version]
       const { 'get /targets/overview': overview, 'get /targets/discovery': discovery, ...shared } = asked(own)
       expect([overview, discovery]).not.toContain(undefined)
       const status = shared['get /status/tsdb'].filter((name) => !['focusLabel', 'match[]', 'topN'].includes(name))
       expect({ ...shared, 'get /status/tsdb': status }).toEqual(asked(theirs))
-      const names = Object.keys(theirs.components.schemas).filter((name) => !/^(DeleteSeries|CleanTombstones)OutputBody$/.test(name))
+      const names = Object.keys(theirs.components.schemas).filter(
+        (name) => !/^(DeleteSeries|CleanTombstones)OutputBody$/.test(name),
+      )
       expect(names.filter((name) => !(name in own.components.schemas))).toEqual([])
     })
   }
@@ -153,11 +174,16 @@ describe.skipIf(!here)('our document has what Prometheus has', () => {
         const { parameters = [], requestBody } = operation as Operation & {
           requestBody?: { content: Record<string, { schema?: { $ref?: string } }> }
         }
-        const form = requestBody?.content['application/x-www-form-urlencoded']?.schema?.$ref?.replace('#/components/schemas/', '')
+        const form = requestBody?.content['application/x-www-form-urlencoded']?.schema?.$ref?.replace(
+          '#/components/schemas/',
+          '',
+        )
         const schema = form === undefined ? {} : components.schemas[form]!
         out[`${method} ${path}`] = [
           ...parameters.map(({ name, required }) => name + (required === true ? '*' : '')),
-          ...Object.keys(schema.properties ?? {}).map((name) => name + (schema.required?.includes(name) === true ? '*' : '')),
+          ...Object.keys(schema.properties ?? {}).map(
+            (name) => name + (schema.required?.includes(name) === true ? '*' : ''),
+          ),
         ]
           // this one comes with the next version
           .filter((name) => name !== 'search_expr')

@@ -6,12 +6,15 @@ import { ownScripts, upstreamFolder, upstreamScripts } from '../support/promql/s
 
 function failuresOf(path: string, options: RunnerOptions): string[] {
   const { evals, problem } = runScript(readFileSync(path, 'utf8'), options)
-  const failures = evals.flatMap((one) => (one.problem === null ? [] : [`line ${one.line}: ${one.expr}\n  ${one.problem}`]))
+  const failures = evals.flatMap((one) =>
+    one.problem === null ? [] : [`line ${one.line}: ${one.expr}\n  ${one.problem}`],
+  )
   return problem === null ? failures : [...failures, `line ${problem.line}: ${problem.message}`]
 }
 
 /** Those scripts are of Prometheus 3.16. From 3.17 on, the greater and the lesser of a number and NaN is the number. */
-const isNewer = (failure: string): boolean => /^line \d+: (min|max)_of\((3, NaN|NaN, 3)\)\n.*expected scalar NaN, got 3/.test(failure)
+const isNewer = (failure: string): boolean =>
+  /^line \d+: (min|max)_of\((3, NaN|NaN, 3)\)\n.*expected scalar NaN, got 3/.test(failure)
 
 describe('upstream promqltest scripts', () => {
   if (upstreamScripts.length === 0) it.skip(`${upstreamFolder} is not here`, () => {})

@@ -32,7 +32,11 @@ export function sharedLogConformance(name: string, open: () => Promise<SharedLog
     return seen
   }
   /** What a follower hears, and how it ended. */
-  const follower = (log: SharedLog, shard: number, from: number): { seen: string[]; failures: LogReadFailure[]; cancel: () => void } => {
+  const follower = (
+    log: SharedLog,
+    shard: number,
+    from: number,
+  ): { seen: string[]; failures: LogReadFailure[]; cancel: () => void } => {
     const seen: string[] = []
     const failures: LogReadFailure[] = []
     const cancel = log.follow(
@@ -89,7 +93,10 @@ export function sharedLogConformance(name: string, open: () => Promise<SharedLog
     test('says how large a record may be', async ({ a }) => {
       expect(a.recordBytesMax).toBeGreaterThan(500_000)
       expect(await a.append(1, new Uint8Array(a.recordBytesMax), id(1))).toEqual({ kind: 'ok', offset: 1 })
-      expect(await a.append(1, new Uint8Array(a.recordBytesMax + 1), id(2))).toEqual({ kind: 'tooBig', bytesMax: a.recordBytesMax })
+      expect(await a.append(1, new Uint8Array(a.recordBytesMax + 1), id(2))).toEqual({
+        kind: 'tooBig',
+        bytesMax: a.recordBytesMax,
+      })
       expect((await a.refresh(1)).end).toBe(1)
     })
 
@@ -106,7 +113,11 @@ export function sharedLogConformance(name: string, open: () => Promise<SharedLog
       expect(await b.refresh(1)).toEqual({ first: 5001, end: 5001 })
     })
 
-    test('notices that the servers have lost records, and goes on behind them after restart', async ({ a, b, loseEnd }) => {
+    test('notices that the servers have lost records, and goes on behind them after restart', async ({
+      a,
+      b,
+      loseEnd,
+    }) => {
       if (loseEnd === null) return
       const lost = follower(b, 1, 1)
       for (let i = 1; i <= 10; i++) await a.append(1, bytes(`${i}`), id(i))

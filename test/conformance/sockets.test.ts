@@ -13,7 +13,13 @@ import { caCertificate, clientCertificate, clientKey, serverCertificate, serverK
 import { socketsConformance } from './sockets.ts'
 
 const host = '127.0.0.1'
-socketsConformance('node', () => ({ sockets: nodeSockets(), host, deadPort: 1, clock: nodeClock(), run: (promise) => promise }))
+socketsConformance('node', () => ({
+  sockets: nodeSockets(),
+  host,
+  deadPort: 1,
+  clock: nodeClock(),
+  run: (promise) => promise,
+}))
 
 /** Lets virtual time pass until the promise settles. */
 async function runIn<T>(clock: ReturnType<typeof simulatedClock>, promise: Promise<T>): Promise<T> {
@@ -40,8 +46,18 @@ const known: TlsOptions = { ...trusting, cert: clientCertificate, key: clientKey
 
 it('node: TLS, with a client that has to show who it is', async () => {
   const sockets = nodeSockets()
-  const serving = { cert: serverCertificate, key: serverKey, ca: caCertificate, requestCert: true, rejectUnauthorized: true }
-  const listener = await sockets.listen({ host, port: 0 }, (stream) => void stream.read().then((bytes) => bytes && stream.write(bytes)), () => serving) // prettier-ignore
+  const serving = {
+    cert: serverCertificate,
+    key: serverKey,
+    ca: caCertificate,
+    requestCert: true,
+    rejectUnauthorized: true,
+  }
+  const listener = await sockets.listen(
+    { host, port: 0 },
+    (stream) => void stream.read().then((bytes) => bytes && stream.write(bytes)),
+    () => serving,
+  )
   const stream = await sockets.connect({ ...listener.address, timeoutMs: 2000, tls: known })
   expect(stream.secure).toBe(true)
   await stream.write(Buffer.from('hello'))
@@ -60,7 +76,9 @@ it.skipIf(!hasV6)('node: a socket on all interfaces of IPv6 reaches and hears IP
   const sockets = nodeSockets()
   const heard = new Promise<string>((resolve) => {
     void sockets
-      .datagrams({ host: '::', port: 0 }, (packet, from) => resolve(`${Buffer.from(packet).toString()} from ${from.host}`))
+      .datagrams({ host: '::', port: 0 }, (packet, from) =>
+        resolve(`${Buffer.from(packet).toString()} from ${from.host}`),
+      )
       .then(async (all) => {
         const one = await sockets.datagrams({ host, port: 0 }, (packet, from) => one.send(packet, from))
         all.send(Buffer.from('there and back'), one.address)
@@ -97,10 +115,13 @@ it('simulated: a cut line swallows packets and holds streams back until it is me
   const clock = simulatedClock()
   const wire = simulatedWire(clock, seededRng(2))
   const heard: string[] = []
-  const hear = (who: string) => (packet: Uint8Array) => void heard.push(`${who} hears ${Buffer.from(packet).toString()}`)
+  const hear = (who: string) => (packet: Uint8Array) =>
+    void heard.push(`${who} hears ${Buffer.from(packet).toString()}`)
   const a = await wire.sockets('a').datagrams({ host: 'a', port: 1 }, hear('a'))
   const b = await wire.sockets('b').datagrams({ host: 'b', port: 1 }, hear('b'))
-  await wire.sockets('b').listen({ host: 'b', port: 2 }, (stream) => void stream.read().then((bytes) => hear('b')(bytes!)))
+  await wire
+    .sockets('b')
+    .listen({ host: 'b', port: 2 }, (stream) => void stream.read().then((bytes) => hear('b')(bytes!)))
   wire.names.set('b', ['b'])
   const stream = await runIn(clock, wire.sockets('a').connect({ host: 'b', port: 2, timeoutMs: 1000 }))
   wire.partition('a', 'b', true)
@@ -117,7 +138,9 @@ it('simulated: a cut line swallows packets and holds streams back until it is me
   expect(heard).toEqual(['a hears packet', 'b hears stream'])
   wire.crash('b')
   a.send(Buffer.from('nobody'), b.address)
-  await expect(runIn(clock, wire.sockets('a').connect({ host: 'b', port: 2, timeoutMs: 1000 }))).rejects.toThrow('connection refused')
+  await expect(runIn(clock, wire.sockets('a').connect({ host: 'b', port: 2, timeoutMs: 1000 }))).rejects.toThrow(
+    'connection refused',
+  )
   await stream.write(Buffer.from('lost too'))
   await expect(runIn(clock, stream.read())).rejects.toThrow('connection reset by peer')
 })

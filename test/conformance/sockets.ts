@@ -26,7 +26,9 @@ export function socketsConformance(name: string, open: () => SocketWorld): void 
       const { sockets, host, run } = open()
       const heard: Promise<string>[] = []
       const listener = await sockets.listen({ host, port: 0 }, (stream) => {
-        heard.push(readAll(stream).then(async (text) => (await stream.write(bytes(`heard ${text.length}`)), stream.end(), text)))
+        heard.push(
+          readAll(stream).then(async (text) => (await stream.write(bytes(`heard ${text.length}`)), stream.end(), text)),
+        )
       })
       const stream = await run(sockets.connect({ ...listener.address, timeoutMs: 1000 }))
       expect(stream.remote).toEqual(listener.address)
@@ -57,7 +59,10 @@ export function socketsConformance(name: string, open: () => SocketWorld): void 
       const accepted: Stream[] = []
       const listener = await sockets.listen({ host, port: 0 }, (stream) => void accepted.push(stream))
       const stream = await run(sockets.connect({ ...listener.address, timeoutMs: 1000 }))
-      const waiting = expect(stream.read()).rejects.toMatchObject({ code: 'UNAVAILABLE', message: 'use of closed network connection' })
+      const waiting = expect(stream.read()).rejects.toMatchObject({
+        code: 'UNAVAILABLE',
+        message: 'use of closed network connection',
+      })
       stream.close()
       stream.close()
       await waiting

@@ -53,7 +53,9 @@ export function tableConformance(name: string, open: () => Promise<TableWorld>):
     test('has one winner a version, however many write', async ({ a, b: other, run }) => {
       let version = 0
       for (let round = 0; round < 20; round++) {
-        const writes = Array.from({ length: 12 }, (_, writer) => (writer % 2 === 0 ? a : other).write(b(round, writer), version))
+        const writes = Array.from({ length: 12 }, (_, writer) =>
+          (writer % 2 === 0 ? a : other).write(b(round, writer), version),
+        )
         const outcomes = await run(Promise.all(writes))
         const winners = outcomes.flatMap((outcome, writer) => (outcome === null ? [] : [writer]))
         expect(winners.length).toBe(1)

@@ -1,5 +1,5 @@
-// A hive whose nodes are containers, as they are in a cluster. After each event, every node returns all samples that were acknowledged.
-// `npm run test:containers` runs this file.
+// A hive whose nodes are containers, as they are in a cluster. After each event, every node returns all samples that
+// were acknowledged. `npm run test:containers` runs this file.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { buildMsMax, skipped } from '../support/containers/engine.ts'
@@ -24,7 +24,13 @@ describe.skipIf(skipped !== '')(`a hive in containers ${skipped}`, { timeout: 30
   const write = async (node) => {
     const step = steps.length
     const samples = [[step, startMs + step * 1000]]
-    const written = Array.from({ length: series }, (_, n) => ({ labels: [['__name__', 'm'], ['n', String(n)]], samples })) // prettier-ignore
+    const written = Array.from({ length: series }, (_, n) => ({
+      labels: [
+        ['__name__', 'm'],
+        ['n', String(n)],
+      ],
+      samples,
+    }))
     const answer = await hive.ask(node, '/api/v1/write', new Uint8Array(compressed(encodeV1(written))))
     steps.push(answer?.status === 204)
     return steps[step]

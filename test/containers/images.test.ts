@@ -4,7 +4,17 @@ import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { caCertificate } from '../support/certificates.ts'
-import { buildImage, buildMsMax, engine, existingVolume, newVolume, revision, root, run, skipped } from '../support/containers/engine.ts'
+import {
+  buildImage,
+  buildMsMax,
+  engine,
+  existingVolume,
+  newVolume,
+  revision,
+  root,
+  run,
+  skipped,
+} from '../support/containers/engine.ts'
 import { until } from '../support/processes.ts'
 
 const ready = 'Server is ready'
@@ -17,7 +27,8 @@ const sampleSeconds = Math.floor(Date.now() / 1000) - 86_400
 const writeBlock = (directory) =>
   `printf 'old 7 ${sampleSeconds}\\n# EOF\\n' >/tmp/old && promtool tsdb create-blocks-from openmetrics /tmp/old ${directory}`
 const oldSample = (server) => server.output(`promtool query instant --time=${sampleSeconds} http://localhost:9090 old`)
-const api = async (server, path) => JSON.parse(await server.output(`wget -qO- http://localhost:9090/api/v1/${path}`)).data
+const api = async (server, path) =>
+  JSON.parse(await server.output(`wget -qO- http://localhost:9090/api/v1/${path}`)).data
 
 async function serve(image, options) {
   const server = await run(image, options)
@@ -36,12 +47,15 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
   const images = { promhive: '', prometheus: '', alertmanager: '', pushgateway: '' }
   beforeAll(async () => {
     images.promhive = await buildImage()
-    for (const target of ['prometheus', 'alertmanager', 'pushgateway'] as const) images[target] = await buildImage(target)
+    for (const target of ['prometheus', 'alertmanager', 'pushgateway'] as const)
+      images[target] = await buildImage(target)
   }, buildMsMax)
 
   it('runs a trial beside a server, and removes its directory', async () => {
     const server = await serve(images.promhive, {})
-    await server.output('promhive try http://localhost:9090 --web.listen-address=:9099 >/tmp/log 2>&1 & echo $! >/tmp/pid')
+    await server.output(
+      'promhive try http://localhost:9090 --web.listen-address=:9099 >/tmp/log 2>&1 & echo $! >/tmp/pid',
+    )
     await until('it prints a report', () => server.output('grep "Next step" /tmp/log'), 60_000, 300)
     const get = (path) => server.output(`wget -qO- http://localhost:9099/${path}`)
     expect(JSON.parse(await get('api/promhive/trial')).data).toMatchObject({ progress: '', problems: [] })
@@ -63,7 +77,9 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
       await server.output('/bin/promtool check ready')
       await server.output('promtool check config /dev/stdin </etc/prometheus/prometheus.yml')
       expect((await server.exec('wget -q --spider http://localhost:9090/-/nothing')).exitCode).toBe(1)
-      await server.output('/bin/kill -HUP 1 && /bin/kill -SIGHUP 1 && /bin/kill -s SIGHUP 1 && ! /bin/kill -SIGHUP 99999')
+      await server.output(
+        '/bin/kill -HUP 1 && /bin/kill -SIGHUP 1 && /bin/kill -s SIGHUP 1 && ! /bin/kill -SIGHUP 99999',
+      )
       await server.untilLogged('Completed loading of configuration file')
       expect(await server.log()).not.toContain(lost)
       expect(await server.stop()).toBe(0)
@@ -71,9 +87,9 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
 
     it('has the public authorities in a bundle, beside a mounted one', async () => {
       const server = await serve(images.prometheus, { files: { '/etc/ssl/certs/company.pem': caCertificate } })
-      expect(Number(await server.output('grep -cx -e "-----BEGIN CERTIFICATE-----" /etc/ssl/certs/ca-certificates.crt'))).toBeGreaterThan(
-        100,
-      )
+      expect(
+        Number(await server.output('grep -cx -e "-----BEGIN CERTIFICATE-----" /etc/ssl/certs/ca-certificates.crt')),
+      ).toBeGreaterThan(100)
     })
 
     it.each([
@@ -129,7 +145,9 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
       return server
     }
     const first = await start()
-    await first.output(`wget -qO- --header 'Content-Type: text/plain' --post-data 'done 3\n' http://localhost:9091/metrics/job/batch`)
+    await first.output(
+      `wget -qO- --header 'Content-Type: text/plain' --post-data 'done 3\n' http://localhost:9091/metrics/job/batch`,
+    )
     expect(await first.stop()).toBe(0)
     const second = await start()
     expect(await second.output('wget -qO- localhost:9091/metrics')).toContain('done{instance="",job="batch"} 3')
@@ -138,7 +156,10 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
 
   describe('the default image', () => {
     it('uses a volume and an example configuration as release 0.4 did', async () => {
-      const volumes = { '/data': await existingVolume(images.promhive, 1000, writeBlock('.')), '/prometheus': await newVolume() }
+      const volumes = {
+        '/data': await existingVolume(images.promhive, 1000, writeBlock('.')),
+        '/prometheus': await newVolume(),
+      }
       const server = await serve(images.promhive, { volumes, files: { '/promhive/examples/prometheus.yml': config } })
       expect(await oldSample(server)).toContain('=> 7')
       expect((await api(server, 'status/config')).yaml).toContain('job_name: mine')
@@ -153,21 +174,31 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
       ['/promhive/data', ['serve'], '/promhive/data/promhive'],
     ])('keeps the data in a volume at %s with the arguments %j', async (path, command, expected) => {
       const volumes = { [path]: await existingVolume(images.promhive, 1000, 'touch other') }
-      const server = await serve(images.promhive, { command, volumes, files: { '/etc/prometheus/prometheus.yml': config } })
+      const server = await serve(images.promhive, {
+        command,
+        volumes,
+        files: { '/etc/prometheus/prometheus.yml': config },
+      })
       await server.output(`test -d ${expected}`)
       expect(await server.log()).not.toContain(lost)
-      if (!command[0].startsWith('--config.file')) expect(await server.log()).toContain('config=/etc/prometheus/prometheus.yml')
+      if (!command[0].startsWith('--config.file'))
+        expect(await server.log()).toContain('config=/etc/prometheus/prometheus.yml')
     })
 
     it('names the image for a volume of prom/prometheus', async () => {
-      const server = await run(images.promhive, { volumes: { '/prometheus': await existingVolume(images.promhive, 65534, 'mkdir wal') } })
+      const server = await run(images.promhive, {
+        volumes: { '/prometheus': await existingVolume(images.promhive, 65534, 'mkdir wal') },
+      })
       expect(await server.exitCode()).not.toBe(0)
       expect(await server.log()).toContain('--target prometheus')
     })
 
     it("runs the chart's Alertmanager with its arguments and restrictions", async () => {
-      const resources = parseAllDocuments(readFileSync(join(root, 'examples/kubernetes/promhive.yaml'), 'utf8')).map((one) => one.toJS())
-      const pod = resources.find((one) => one?.kind === 'StatefulSet' && one.metadata.name.endsWith('alertmanager')).spec.template.spec
+      const resources = parseAllDocuments(readFileSync(join(root, 'examples/kubernetes/promhive.yaml'), 'utf8')).map(
+        (one) => one.toJS(),
+      )
+      const pod = resources.find((one) => one?.kind === 'StatefulSet' && one.metadata.name.endsWith('alertmanager'))
+        .spec.template.spec
       const server = await alertmanager(images.promhive, {
         command: pod.containers[0].args.filter((word) => !/^--(kubernetes|web\.access)\./.test(word)),
         user: `${pod.securityContext.runAsUser}:${pod.securityContext.runAsGroup}`,
@@ -196,19 +227,25 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
       expect([143, 0]).toContain(await (await run(images.promhive)).stop())
     })
 
-    it.each(['promhive', 'node src/cli/promhive.js'])('ends `%s` as process 1 while NATS does not respond', async (program) => {
-      const nats = `node -e "net.createServer(() => console.log('connected')).listen(4222, () => fs.writeFileSync('/tmp/up', ''))"`
-      const flags = '--storage.tsdb.path=/data --cluster.nats=nats://127.0.0.1:4222'
-      const script = `${nats} & until [ -e /tmp/up ]; do sleep 0.1; done; exec ${program} ${flags}`
-      const server = await run(images.promhive, { entrypoint: ['sh'], command: ['-c', script] })
-      await server.untilLogged('connected')
-      expect(await server.stop()).toBe(143)
-    })
+    it.each(['promhive', 'node src/cli/promhive.js'])(
+      'ends `%s` as process 1 while NATS does not respond',
+      async (program) => {
+        const nats = `node -e "net.createServer(() => console.log('connected')).listen(4222, () => fs.writeFileSync('/tmp/up', ''))"`
+        const flags = '--storage.tsdb.path=/data --cluster.nats=nats://127.0.0.1:4222'
+        const script = `${nats} & until [ -e /tmp/up ]; do sleep 0.1; done; exec ${program} ${flags}`
+        const server = await run(images.promhive, { entrypoint: ['sh'], command: ['-c', script] })
+        await server.untilLogged('connected')
+        expect(await server.stop()).toBe(143)
+      },
+    )
   })
 
   it('have the labels of OCI', async () => {
     const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
     const { Config } = await (await engine()).container.dockerode.getImage(images.prometheus).inspect()
-    expect(Config.Labels).toMatchObject({ 'org.opencontainers.image.version': version, 'org.opencontainers.image.revision': revision })
+    expect(Config.Labels).toMatchObject({
+      'org.opencontainers.image.version': version,
+      'org.opencontainers.image.revision': revision,
+    })
   })
 })

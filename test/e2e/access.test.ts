@@ -37,7 +37,8 @@ async function getFrom(localAddress, url, headers) {
 
 describe.each(shapes)('%s', (_, count) => {
   let guarded, node, routes
-  const status = async (path, headers = {}, method = 'GET') => (await fetch(node.server + path, { method, headers })).status
+  const status = async (path, headers = {}, method = 'GET') =>
+    (await fetch(node.server + path, { method, headers })).status
   const logged = (pattern) => until(`the log has ${pattern}`, () => pattern.exec(node.process.log))
 
   beforeAll(async () => {
@@ -51,11 +52,16 @@ describe.each(shapes)('%s', (_, count) => {
     expect(new Set(routes.map(({ program }) => program)).size).toBe(3)
     const changes = routes.filter(({ method, readsOnly }) => !['GET', 'HEAD', 'OPTIONS'].includes(method) && !readsOnly)
     const weak = changes.filter(
-      ({ right, path }) => !['write', 'silence', 'edit', 'configure', 'admin'].includes(right) && !path.startsWith('/api/grpc.'),
+      ({ right, path }) =>
+        !['write', 'silence', 'edit', 'configure', 'admin'].includes(right) && !path.startsWith('/api/grpc.'),
     )
     expect(weak.map(({ path }) => path)).toEqual([])
     const open = routes.filter(({ right, method }) => right === 'none' && method !== 'OPTIONS')
-    expect(open.map(({ path }) => path).filter((path) => !/healthy|ready|grpc\.health|^\/(assets|favicon|manifest)/.test(path))).toEqual([])
+    expect(
+      open
+        .map(({ path }) => path)
+        .filter((path) => !/healthy|ready|grpc\.health|^\/(assets|favicon|manifest)/.test(path)),
+    ).toEqual([])
   })
 
   it('demands that right on every route', async () => {
@@ -64,7 +70,11 @@ describe.each(shapes)('%s', (_, count) => {
       for (const name of ['', 'read', 'write', 'silence']) {
         const isAllowed = right === 'none' || (name !== '' && (right === 'login' || right === name))
         const expected = isAllowed ? 'allowed' : name === '' ? 401 : 403
-        const response = await fetch(node[program] + url, { method, headers: name === '' ? {} : bearer(name), redirect: 'manual' })
+        const response = await fetch(node[program] + url, {
+          method,
+          headers: name === '' ? {} : bearer(name),
+          redirect: 'manual',
+        })
         await response.body?.cancel()
         const found = [401, 403].includes(response.status) ? response.status : 'allowed'
         if (found !== expected) wrong.push(`${program} ${method} ${url} as "${name}": ${found}`)
@@ -76,7 +86,11 @@ describe.each(shapes)('%s', (_, count) => {
   it('demands it for every spelling of a path, and of requests that are rewritten', async () => {
     const wrong = []
     for (const { program, method, url, right } of routes.filter(({ right }) => !['none', 'login'].includes(right))) {
-      const call = { method, path: url, headers: [`Authorization: ${bearer(right === 'read' ? 'write' : 'read').Authorization}`] }
+      const call = {
+        method,
+        path: url,
+        headers: [`Authorization: ${bearer(right === 'read' ? 'write' : 'read').Authorization}`],
+      }
       const rewritten = await exchange(node[program], habits['LF alone']({ ...call, query: 'city=Köln' }))
       if (rewritten.status !== 403) wrong.push(`${program} ${method} ${url}, rewritten: ${rewritten.status}`)
 
@@ -93,13 +107,21 @@ describe.each(shapes)('%s', (_, count) => {
     node.process.process.signal('SIGHUP')
     const notice = (name) =>
       until('the notice', async () =>
-        (await node.process.api('notifications', {}, { headers: bearer(name) })).find(({ text }) => text.includes('reload')),
+        (await node.process.api('notifications', {}, { headers: bearer(name) })).find(({ text }) =>
+          text.includes('reload'),
+        ),
       )
-    expect([(await notice('admin')).details, (await notice('read')).details]).toEqual([[expect.stringContaining('yml:1:1')], undefined])
+    expect([(await notice('admin')).details, (await notice('read')).details]).toEqual([
+      [expect.stringContaining('yml:1:1')],
+      undefined,
+    ])
   })
 
   it('still needs the flag for the admin API', async () => {
-    const response = await fetch(`${node.server}/api/v1/admin/tsdb/delete_series?match[]=up`, { method: 'POST', headers: bearer('admin') })
+    const response = await fetch(`${node.server}/api/v1/admin/tsdb/delete_series?match[]=up`, {
+      method: 'POST',
+      headers: bearer('admin'),
+    })
     expect(await response.text()).toContain('admin APIs disabled')
   })
 
@@ -112,48 +134,71 @@ describe.each(shapes)('%s', (_, count) => {
       method: 'POST',
       headers: basic('bob', password),
     })
-    expect(await response.json()).toEqual({ status: 'error', errorType: 'forbidden', error: 'user "bob" does not have the right "admin"' })
+    expect(await response.json()).toEqual({
+      status: 'error',
+      errorType: 'forbidden',
+      error: 'user "bob" does not have the right "admin"',
+    })
     await logged(/msg=Audit .*user=bob .*path=\/api\/v1\/admin\/tsdb\/delete_series parameters=.*up.* outcome=refused/)
   })
 
-  it.each(['server', 'alertmanager'])('makes the caller the author of a silence at the %s, and logs it', async (program) => {
-    const base = program === 'server' ? `${node.server}/alertmanager` : node.alertmanager
-    const headers = { ...basic('alice', password), 'Content-Type': 'application/json' }
-    const { silenceID } = await (
-      await fetch(`${base}/api/v2/silences`, { method: 'POST', headers, body: silenceOf([['job', 'a']]) })
-    ).json()
-    expect(await (await fetch(`${node.alertmanager}/api/v2/silence/${silenceID}`, { headers })).json()).toMatchObject({
-      createdBy: 'alice',
-    })
-    await logged(new RegExp(`msg=Audit .*user=alice .*silence=${silenceID} outcome=done`))
-    expect((await fetch(`${base}/api/v2/silence/${silenceID}`, { method: 'DELETE', headers })).status).toBe(200)
-    await logged(new RegExp(`msg=Audit .*user=alice .*method=DELETE path=\\S*${silenceID} outcome=done`))
-  })
+  it.each(['server', 'alertmanager'])(
+    'makes the caller the author of a silence at the %s, and logs it',
+    async (program) => {
+      const base = program === 'server' ? `${node.server}/alertmanager` : node.alertmanager
+      const headers = { ...basic('alice', password), 'Content-Type': 'application/json' }
+      const { silenceID } = await (
+        await fetch(`${base}/api/v2/silences`, { method: 'POST', headers, body: silenceOf([['job', 'a']]) })
+      ).json()
+      expect(await (await fetch(`${node.alertmanager}/api/v2/silence/${silenceID}`, { headers })).json()).toMatchObject(
+        {
+          createdBy: 'alice',
+        },
+      )
+      await logged(new RegExp(`msg=Audit .*user=alice .*silence=${silenceID} outcome=done`))
+      expect((await fetch(`${base}/api/v2/silence/${silenceID}`, { method: 'DELETE', headers })).status).toBe(200)
+      await logged(new RegExp(`msg=Audit .*user=alice .*method=DELETE path=\\S*${silenceID} outcome=done`))
+    },
+  )
 
   it.skipIf(process.platform !== 'linux')('believes the headers of the proxy only from its address', async () => {
     const url = `${node.server}/api/promhive/caller`
     const groups = Buffer.from('staff|Büro').toString('latin1')
-    const headers = { 'X-Forwarded-Email': 'dora@example.org', 'X-Forwarded-Groups': groups, 'X-Forwarded-For': '127.0.0.2' }
+    const headers = {
+      'X-Forwarded-Email': 'dora@example.org',
+      'X-Forwarded-Groups': groups,
+      'X-Forwarded-For': '127.0.0.2',
+    }
     const callerOf = async (more) => JSON.parse((await getFrom('127.0.0.2', url, more)).text).data
-    expect(await callerOf(headers)).toMatchObject({ name: 'dora@example.org', credential: 'proxy', rights: ['read', 'silence'] })
+    expect(await callerOf(headers)).toMatchObject({
+      name: 'dora@example.org',
+      credential: 'proxy',
+      rights: ['read', 'silence'],
+    })
     // a user does not get the rights of a token with the same name
     expect(await callerOf({ 'X-Forwarded-Email': 'admin' })).toMatchObject({ rights: [] })
     expect((await getFrom('127.0.0.1', url, headers)).status).toBe(401)
-    expect(JSON.parse((await getFrom('127.0.0.1', url, { ...headers, ...bearer('write') })).text).data.rights).toEqual(['write'])
+    expect(JSON.parse((await getFrom('127.0.0.1', url, { ...headers, ...bearer('write') })).text).data.rights).toEqual([
+      'write',
+    ])
   })
 
-  it.skipIf(process.platform !== 'linux')('blocks an address after ten different wrong passwords for a user', async () => {
-    const attempt = async (address, headers) => (await getFrom(address, `${node.server}/api/v1/labels`, headers)).status
-    for (let i = 0; i < 12; i++) expect(await attempt('127.0.0.3', basic('carol', 'typo 0'))).toBe(401)
-    for (let i = 1; i < 9; i++) expect(await attempt('127.0.0.3', basic('carol', `typo ${i}`))).toBe(401)
-    expect(await attempt('127.0.0.3', basic('carol', password))).toBe(200)
-    expect(await attempt('127.0.0.3', basic('carol', 'typo 9'))).toBe(401)
-    expect(await attempt('127.0.0.3', basic('carol', password))).toBe(429)
-    expect(await attempt('127.0.0.3', basic('bob', password))).toBe(200)
-    expect(await attempt('127.0.0.3', bearer('read'))).toBe(200)
-    expect(await attempt('127.0.0.4', basic('carol', password))).toBe(200)
-    await logged(/msg="Login failed" .*client=127.0.0.3 user=carol/)
-  })
+  it.skipIf(process.platform !== 'linux')(
+    'blocks an address after ten different wrong passwords for a user',
+    async () => {
+      const attempt = async (address, headers) =>
+        (await getFrom(address, `${node.server}/api/v1/labels`, headers)).status
+      for (let i = 0; i < 12; i++) expect(await attempt('127.0.0.3', basic('carol', 'typo 0'))).toBe(401)
+      for (let i = 1; i < 9; i++) expect(await attempt('127.0.0.3', basic('carol', `typo ${i}`))).toBe(401)
+      expect(await attempt('127.0.0.3', basic('carol', password))).toBe(200)
+      expect(await attempt('127.0.0.3', basic('carol', 'typo 9'))).toBe(401)
+      expect(await attempt('127.0.0.3', basic('carol', password))).toBe(429)
+      expect(await attempt('127.0.0.3', basic('bob', password))).toBe(200)
+      expect(await attempt('127.0.0.3', bearer('read'))).toBe(200)
+      expect(await attempt('127.0.0.4', basic('carol', password))).toBe(200)
+      await logged(/msg="Login failed" .*client=127.0.0.3 user=carol/)
+    },
+  )
 
   it('keeps the last valid file, and forgets a removed token without a restart', async () => {
     guarded.rewrite('grants:\n  - { users: [bob], may: [reed] }\n')
@@ -165,8 +210,15 @@ describe.each(shapes)('%s', (_, count) => {
     // its grant still names the token
     guarded.rewrite({ ...access, tokens: access.tokens.slice(0, -1) })
     for (const one of guarded.nodes) {
-      for (const url of [`${one.server}/api/v1/labels`, `${one.alertmanager}/api/v2/alerts`, `${one.pushgateway}/metrics`]) {
-        await until('the token is refused', async () => (await fetch(url, { headers: bearer('leaving') })).status === 401 || null)
+      for (const url of [
+        `${one.server}/api/v1/labels`,
+        `${one.alertmanager}/api/v2/alerts`,
+        `${one.pushgateway}/metrics`,
+      ]) {
+        await until(
+          'the token is refused',
+          async () => (await fetch(url, { headers: bearer('leaving') })).status === 401 || null,
+        )
         expect((await fetch(url, { headers: bearer('read') })).status).toBe(200)
       }
     }
@@ -184,6 +236,8 @@ it('does not start with an invalid access file', async () => {
   const home = new ServerHome({ config: '{}', files: { 'access.yml': 'grant: []\n' } })
   const child = home.spawn(`--web.access.file=${home.path}/access.yml`)
   expect(await child.exited).toBe(2)
-  expect(child.log).toContain('access.yml:1:1: grant: field grant not found in type access.Config, did you mean grants?')
+  expect(child.log).toContain(
+    'access.yml:1:1: grant: field grant not found in type access.Config, did you mean grants?',
+  )
   home.remove()
 })

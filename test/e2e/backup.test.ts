@@ -1,4 +1,5 @@
-// `promhive cluster backup` on a hive whose nodes have different shards. A single server and a real Prometheus start on the result.
+// `promhive cluster backup` on a hive whose nodes have different shards. A single server and a real Prometheus start on
+// the result.
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
@@ -29,7 +30,12 @@ async function backUp(server: Server, directory: string) {
 it.skipIf(missing)(`a backup of a hive has every sample once ${missing}`, { timeout: 600_000 }, async () => {
   const nats = await startNats()
   onTestFinished(() => nats.close())
-  const flags = ['--web.enable-admin-api', '--web.enable-remote-write-receiver', '--storage.workers=1', `--cluster.nats=${nats.url}`]
+  const flags = [
+    '--web.enable-admin-api',
+    '--web.enable-remote-write-receiver',
+    '--storage.workers=1',
+    `--cluster.nats=${nats.url}`,
+  ]
   const homes = [
     new ServerHome({ config: '', flags, listen: `127.0.0.1:${await freePort()}` }),
     new ServerHome({ config: '', flags, listen: `127.0.0.1:${await freePort()}` }),
@@ -51,7 +57,9 @@ it.skipIf(missing)(`a backup of a hive has every sample once ${missing}`, { time
         samples: [[first + i, endMs - hour * 3_600_000]],
       })) // prettier-ignore
       const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
-      expect((await fetch(`${a.url}/api/v1/write`, { method: 'POST', headers, body: compressed(encodeV1(series)) })).status).toBe(204)
+      expect(
+        (await fetch(`${a.url}/api/v1/write`, { method: 'POST', headers, body: compressed(encodeV1(series)) })).status,
+      ).toBe(204)
     }
 
   const alone = new ServerHome({ config: '' })
@@ -63,10 +71,14 @@ it.skipIf(missing)(`a backup of a hive has every sample once ${missing}`, { time
   await a.stop('SIGKILL')
   const incomplete = join(alone.path, 'incomplete')
   mkdirSync(incomplete)
-  expect(await backUp(b, incomplete)).toEqual([1, expect.stringMatching(/cannot send a request to a|no living node has shard/)])
+  expect(await backUp(b, incomplete)).toEqual([
+    1,
+    expect.stringMatching(/cannot send a request to a|no living node has shard/),
+  ])
   expect(readdirSync(incomplete)).toEqual([])
 
-  const totals = (server: Server) => Promise.all(['count', 'sum'].map((what) => server.value(`sum(${what}_over_time(m[6h]))`, endMs)))
+  const totals = (server: Server) =>
+    Promise.all(['count', 'sum'].map((what) => server.value(`sum(${what}_over_time(m[6h]))`, endMs)))
   const wanted = [hours.length * seriesCount, (hours.length * seriesCount * (seriesCount - 1)) / 2]
   const address = `127.0.0.1:${await freePort()}`
   const config = join(alone.path, 'empty.yml')

@@ -13,7 +13,11 @@ const text = 'text/plain; version=0.0.4'
 const openMetrics = 'application/openmetrics-text; version=1.0.0'
 const protobuf = 'application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited'
 
-const answer = (contentType: string, body: string | Uint8Array, headers: Readonly<Record<string, string>> = {}): Handler => {
+const answer = (
+  contentType: string,
+  body: string | Uint8Array,
+  headers: Readonly<Record<string, string>> = {},
+): Handler => {
   return (_, response) => {
     response.setHeader('Content-Type', contentType)
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
@@ -101,7 +105,11 @@ async function rawTarget(speak: (socket: Socket) => void): Promise<string> {
 const endlessHeader = Buffer.from(`HTTP/1.1 200 OK\r\nX: ${'a'.repeat(11 << 20)}`)
 const rawTargets: readonly (readonly [what: string, speak: (socket: Socket) => void, error: RegExp])[] = [
   ['noise', (socket) => socket.end('SSH-2.0-OpenSSH_9.2\r\n'), /malformed HTTP response "SSH-2.0/],
-  ['an endless header', (socket) => (areCostlyTested ? socket.destroy() : socket.write(endlessHeader)), /headers exceeded the limit/],
+  [
+    'an endless header',
+    (socket) => (areCostlyTested ? socket.destroy() : socket.write(endlessHeader)),
+    /headers exceeded the limit/,
+  ],
 ]
 
 type ActiveTarget = Readonly<{ labels: Record<string, string>; health: string; lastError: string }>
@@ -112,7 +120,9 @@ beforeAll(async () => {
   for (const [i, [, handler, options]] of badTargets.entries()) {
     const exporter = await Exporter.start(handler)
     exporters.push(exporter)
-    jobs.push(`{ job_name: bad${i}, ${options === '' ? '' : `${options}, `}static_configs: [{ targets: ['${exporter.address}'] }] }`)
+    jobs.push(
+      `{ job_name: bad${i}, ${options === '' ? '' : `${options}, `}static_configs: [{ targets: ['${exporter.address}'] }] }`,
+    )
   }
   for (const [i, [, speak]] of rawTargets.entries()) {
     jobs.push(`{ job_name: raw${i}, static_configs: [{ targets: ['${await rawTarget(speak)}'] }] }`)
@@ -151,7 +161,8 @@ describe('bad targets', () => {
     // On a busy machine, a scrape may time out before it comes to the fault
     const haveAllFailed = async (): Promise<boolean> => {
       const { activeTargets } = await server.api<{ activeTargets: ActiveTarget[] }>('targets', { state: 'active' })
-      for (const target of activeTargets) if (!hasFailed(target.labels['job']!)) targets.set(target.labels['job']!, target)
+      for (const target of activeTargets)
+        if (!hasFailed(target.labels['job']!)) targets.set(target.labels['job']!, target)
       return errors.keys().every(hasFailed)
     }
     // The tests below name the targets that have not
@@ -161,7 +172,10 @@ describe('bad targets', () => {
   const down = async (job: string): Promise<void> => {
     const error = errors.get(job)!
     const target = targets.get(job)!
-    expect({ health: target.health, lastError: target.lastError }).toEqual({ health: 'down', lastError: expect.stringMatching(error) })
+    expect({ health: target.health, lastError: target.lastError }).toEqual({
+      health: 'down',
+      lastError: expect.stringMatching(error),
+    })
     expect(target.lastError.length).toBeLessThan(2000)
     expect(target.lastError).not.toMatch(/BUG|undefined|\[object/)
     // health is reported at once, the sample is stored a little later
@@ -280,7 +294,13 @@ describe('bad queries', () => {
     const started = performance.now()
     const slow = fetch(`${server.url}/api/v1/query_range`, {
       method: 'POST',
-      body: new URLSearchParams({ query: 'sum_over_time(vector(1)[5m:1s])', start: '0', end: '10999', step: '1', timeout: '1ms' }),
+      body: new URLSearchParams({
+        query: 'sum_over_time(vector(1)[5m:1s])',
+        start: '0',
+        end: '10999',
+        step: '1',
+        timeout: '1ms',
+      }),
     }).then(async (response) => [response.status, await response.text()] as const)
     expect(await server.value('up{job="good"}')).toBe(1)
     const [status, body] = await slow
@@ -300,7 +320,10 @@ describe('bad HTTP', () => {
           socket.destroy()
           resolve(got)
         }
-        socket.on('data', (chunk) => (got += chunk.toString())).on('close', end).on('error', end) // prettier-ignore
+        socket
+          .on('data', (chunk) => (got += chunk.toString()))
+          .on('close', end)
+          .on('error', end)
         setTimeout(end, waitMs).unref()
       })
     })

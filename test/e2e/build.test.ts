@@ -1,7 +1,17 @@
-// The built program as it is installed: what `npm pack` puts into the package, in the node_modules of an otherwise empty folder, and
-// neither sources nor other packages.
+// The built program as it is installed: what `npm pack` puts into the package, in the node_modules of an otherwise
+// empty folder, and neither sources nor other packages.
 import { execFileSync, spawnSync } from 'node:child_process'
-import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, renameSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { createServer } from 'node:net'
 import { join, relative } from 'node:path'
 import { gunzipSync } from 'node:zlib'
@@ -26,16 +36,27 @@ beforeAll(async () => {
     verbatimSymlinks: true,
     filter: (path) => !/^(\.git|node_modules|dist.*|data|test)$/.test(relative(root, path)),
   })
-  const packed = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], { cwd: copy, encoding: 'utf8', stdio: 'pipe' })
-  const [{ files }] = Object.values(JSON.parse(packed) as Record<string, { files: { path: string }[] }>) as [{ files: { path: string }[] }]
+  const packed = execFileSync('npm', ['pack', '--dry-run', '--json', '--ignore-scripts'], {
+    cwd: copy,
+    encoding: 'utf8',
+    stdio: 'pipe',
+  })
+  const [{ files }] = Object.values(JSON.parse(packed) as Record<string, { files: { path: string }[] }>) as [
+    { files: { path: string }[] },
+  ]
   for (const { path } of files) cpSync(join(root, path), join(image, path))
   const { bin } = JSON.parse(readFileSync(join(image, 'package.json'), 'utf8')) as { bin: { promhive: string } }
   mkdirSync(join(launcher, '..'))
   symlinkSync(join(image, bin.promhive), launcher)
   chmodSync(launcher, 0o755)
-  if (isBuilt(root) && !isLong) cpSync(join(root, 'dist'), join(image, 'dist'), { recursive: true, preserveTimestamps: true })
+  if (isBuilt(root) && !isLong)
+    cpSync(join(root, 'dist'), join(image, 'dist'), { recursive: true, preserveTimestamps: true })
   else execFileSync(node, [join(root, 'src/cli/build/main.js'), join(image, 'dist')], { stdio: 'pipe' })
-  home = new ServerHome({ config: 'global: {scrape_interval: 1s}\n', launcher, flags: ['--web.enable-remote-write-receiver'] })
+  home = new ServerHome({
+    config: 'global: {scrape_interval: 1s}\n',
+    launcher,
+    flags: ['--web.enable-remote-write-receiver'],
+  })
   server = await home.start()
 }, 180_000) // a busy machine needs a multiple of the ten seconds
 afterAll(async () => {
@@ -58,25 +79,52 @@ it('has the Kafka client with its WebAssembly, and needs no package for it', { t
   let request = ''
   const brokerPort = await freePort()
   const port = await freePort()
-  const broker = createServer((socket) => socket.on('error', () => {}).on('data', (bytes) => (request += bytes.toString('latin1'))))
+  const broker = createServer((socket) =>
+    socket.on('error', () => {}).on('data', (bytes) => (request += bytes.toString('latin1'))),
+  )
   broker.listen(brokerPort, '127.0.0.1')
   const kafka_outputs = [{ name: 'k', brokers: [`127.0.0.1:${brokerPort}`], topic: 't', client_id: 'my-client' }]
-  home.write('kafka.yml', JSON.stringify({ route: { receiver: 'r' }, receivers: [{ name: 'r' }], event_recorder: { kafka_outputs } }))
-  const flags = [`--config.file=${home.path}/kafka.yml`, `--storage.path=${home.path}/kafka`, `--web.listen-address=127.0.0.1:${port}`]
-  const child = new Process(node, [launcher, 'alertmanager', ...flags, '--cluster.listen-address=', '--enable-feature=event-recorder'])
+  home.write(
+    'kafka.yml',
+    JSON.stringify({ route: { receiver: 'r' }, receivers: [{ name: 'r' }], event_recorder: { kafka_outputs } }),
+  )
+  const flags = [
+    `--config.file=${home.path}/kafka.yml`,
+    `--storage.path=${home.path}/kafka`,
+    `--web.listen-address=127.0.0.1:${port}`,
+  ]
+  const child = new Process(node, [
+    launcher,
+    'alertmanager',
+    ...flags,
+    '--cluster.listen-address=',
+    '--enable-feature=event-recorder',
+  ])
   onTestFinished(async () => {
     await child.stop('SIGKILL')
     broker.close()
   })
-  await until('a request or an error', () => request !== '' || child.ended || child.log.includes('cannot be sent'), 50_000)
+  await until(
+    'a request or an error',
+    () => request !== '' || child.ended || child.log.includes('cannot be sent'),
+    50_000,
+  )
   expect(request, child.log).toContain('my-client')
 })
 
 it('finds the code of all a start loads as the build has kept it', async () => {
   const kept = (): number[] =>
-    ['serve/main', 'serve/start', 'serve/storage', 'serve/api', 'serve/roles', 'serve/server', 'serve/thread', 'worker', 'tool/main'].map(
-      (name) => statSync(join(image, `dist/cli/${name}.cjs.code`)).mtimeMs,
-    )
+    [
+      'serve/main',
+      'serve/start',
+      'serve/storage',
+      'serve/api',
+      'serve/roles',
+      'serve/server',
+      'serve/thread',
+      'worker',
+      'tool/main',
+    ].map((name) => statSync(join(image, `dist/cli/${name}.cjs.code`)).mtimeMs)
   const before = kept()
   // what finds none, or cannot use what it finds, keeps its own at its end at the latest
   await server.stop()
@@ -102,7 +150,10 @@ const onOldNode = (program: string, argv: readonly string[], arch = 'x64') => {
 it('an old Node hands over to a newer one that is installed beside it, or says where to get one', () => {
   writeFileSync(join(folder, 'package.json'), '{}')
   const offer = `cd ${folder} && npm install node@24`
-  expect(onOldNode(launcher, ['tool', '--version'])).toMatchObject({ status: 2, stderr: expect.stringContaining(offer) as string })
+  expect(onOldNode(launcher, ['tool', '--version'])).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining(offer) as string,
+  })
   const { status, stderr } = onOldNode(launcher, ['tool', '--version'], 'arm')
   expect(status).toBe(2)
   expect(stderr).toContain('promhive needs Node 22.18 or newer')
@@ -183,6 +234,8 @@ it('runs tools', () => {
   // with a storage, and on its directory
   home.write('series.json', '{"__name__":"m","i":"1"}\n{"__name__":"m","i":"2"}\n')
   const out = join(home.path, 'bench')
-  expect(tool('tsdb', 'bench', 'write', `--out=${out}`, '--metrics=2', '--scrapes=250', join(home.path, 'series.json'))).toContain('500')
+  expect(
+    tool('tsdb', 'bench', 'write', `--out=${out}`, '--metrics=2', '--scrapes=250', join(home.path, 'series.json')),
+  ).toContain('500')
   expect(tool('tsdb', 'dump', join(out, 'storage')).trimEnd().split('\n')).toHaveLength(500)
 })

@@ -13,14 +13,18 @@ const isLong = process.env['LONG'] === '1'
 const { path, remove } = temporaryDirectory()
 afterAll(remove)
 
-it.skipIf(natsMissing !== '')(`a hive keeps its promises while things go wrong ${natsMissing}`, { timeout: 3_600_000 }, async () => {
-  const page = join(path, 'report.html')
-  const run = new Process(node, [program, 'chaos', ...(isLong ? [] : ['small']), '--html', page])
-  expect(await run.exited, run.log).toBe(0)
-  if (isLong) console.log(run.log)
-  expect(run.log).toMatch(/^small +held +[1-9]\d+ +0 /m)
-  expect(readFileSync(page, 'utf8')).toMatch(/<svg .*n2 is killed/)
-})
+it.skipIf(natsMissing !== '')(
+  `a hive keeps its promises while things go wrong ${natsMissing}`,
+  { timeout: 3_600_000 },
+  async () => {
+    const page = join(path, 'report.html')
+    const run = new Process(node, [program, 'chaos', ...(isLong ? [] : ['small']), '--html', page])
+    expect(await run.exited, run.log).toBe(0)
+    if (isLong) console.log(run.log)
+    expect(run.log).toMatch(/^small +held +[1-9]\d+ +0 /m)
+    expect(readFileSync(page, 'utf8')).toMatch(/<svg .*n2 is killed/)
+  },
+)
 
 it('touches no process that is neither Promhive nor a nats-server', () => {
   expect(refusal(process.pid)).toMatch(/is neither Promhive nor a nats-server/)
@@ -29,7 +33,9 @@ it('touches no process that is neither Promhive nor a nats-server', () => {
 
 it('a link can be cut in one direction, and what was sent meanwhile comes when it is whole again', async () => {
   const heard: string[] = []
-  const server = createServer((socket) => socket.on('error', () => {}).on('data', (bytes) => socket.write(`${bytes.toString()}!`)))
+  const server = createServer((socket) =>
+    socket.on('error', () => {}).on('data', (bytes) => socket.write(`${bytes.toString()}!`)),
+  )
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const network = new Network()
   network.runs('caller', process.pid)

@@ -5,7 +5,16 @@ import { afterAll, describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { isMap, mergeValues } from '../../src/cli/tool/chart/helm-values.ts'
 import { parseServeFlags } from '../../src/config/serve-flags.ts'
-import { argsOf, chartDirectory, helmMissing, includeWithCluster, named, podOf, render, small } from '../support/kubernetes/helm.ts'
+import {
+  argsOf,
+  chartDirectory,
+  helmMissing,
+  includeWithCluster,
+  named,
+  podOf,
+  render,
+  small,
+} from '../support/kubernetes/helm.ts'
 import { temporaryDirectory } from '../support/processes.ts'
 
 const directory = temporaryDirectory()
@@ -19,7 +28,10 @@ const released = join(import.meta.dirname, 'released-values')
 /** `helm upgrade --reuse-values` renders the new templates with the values.yaml of the installed chart. */
 function reusing(file) {
   const chart = join(directory.path, file)
-  cpSync(chartDirectory, chart, { recursive: true, filter: (path) => !path.endsWith('.json') || path.endsWith('schema.json') })
+  cpSync(chartDirectory, chart, {
+    recursive: true,
+    filter: (path) => !path.endsWith('.json') || path.endsWith('schema.json'),
+  })
   cpSync(join(released, file), join(chart, 'values.yaml'))
   return { chart, flags: ['--is-upgrade'] }
 }
@@ -40,15 +52,24 @@ describe.skipIf(helmMissing)('--reuse-values', () => {
   it.each(readdirSync(released))('of %s renders the same workloads as the current values', (file) => {
     // Without what the old values set differently
     const comparable = (objects) =>
-      JSON.stringify(objects.filter(({ kind }) => kind !== 'ConfigMap' && kind !== 'Secret')).replace(/"(checksum\/config|terminationGracePeriodSeconds)":[^,}]+/g, '') // prettier-ignore
-    const values = mergeValues(everything, { defaultRules: { create: false }, grafana: { dashboards: { enabled: false } } })
+      JSON.stringify(objects.filter(({ kind }) => kind !== 'ConfigMap' && kind !== 'Secret')).replace(
+        /"(checksum\/config|terminationGracePeriodSeconds)":[^,}]+/g,
+        '',
+      )
+    const values = mergeValues(everything, {
+      defaultRules: { create: false },
+      grafana: { dashboards: { enabled: false } },
+    })
     expect(comparable(render(values, reusing(file)))).toBe(comparable(render(values, { flags: ['--is-upgrade'] })))
     expect(named(render(everything, reusing(file)), 'ConfigMap', 'promhive-rules')).toBeDefined()
   })
 
   it('of the first chart starts nothing new', () => {
     const objects = render({}, reusing('494b5ae.yaml'))
-    expect(objects.filter(({ spec }) => spec?.template).map(({ metadata }) => metadata.name)).toEqual(['promhive-alertmanager', 'promhive'])
+    expect(objects.filter(({ spec }) => spec?.template).map(({ metadata }) => metadata.name)).toEqual([
+      'promhive-alertmanager',
+      'promhive',
+    ])
     expect(objects.filter(({ kind }) => kind === 'ClusterRole')).toHaveLength(1)
   })
 
@@ -61,7 +82,11 @@ describe.skipIf(helmMissing)('--reuse-values', () => {
 it('the fallback values equal the defaults, except that they switch parts off', () => {
   const read = (file) => parse(readFileSync(join(chartDirectory, file), 'utf8'), { merge: true })
   const withoutSwitches = (values) =>
-    Object.fromEntries(Object.entries(values).flatMap(([key, value]) => (value === false ? [] : [[key, isMap(value) ? withoutSwitches(value) : value]]))) // prettier-ignore
+    Object.fromEntries(
+      Object.entries(values).flatMap(([key, value]) =>
+        value === false ? [] : [[key, isMap(value) ? withoutSwitches(value) : value]],
+      ),
+    )
   expect(read('values.yaml')).toMatchObject(withoutSwitches(read('fallback-values.yaml')))
 })
 
@@ -71,7 +96,12 @@ describe.skipIf(helmMissing)('permissions', () => {
     objects
       .filter(({ subjects }) => subjects?.some(({ name }) => name === account))
       .filter(({ roleRef, metadata }) => {
-        const role = objects.find((one) => one.kind === roleRef.kind && one.metadata.name === roleRef.name && one.metadata.namespace === metadata.namespace) // prettier-ignore
+        const role = objects.find(
+          (one) =>
+            one.kind === roleRef.kind &&
+            one.metadata.name === roleRef.name &&
+            one.metadata.namespace === metadata.namespace,
+        )
         return role.rules.some(({ resources = [], verbs }) => resources.includes(resource) && verbs.includes('list'))
       })
       .map(({ metadata }) => metadata.namespace ?? '*')
@@ -86,17 +116,22 @@ describe.skipIf(helmMissing)('permissions', () => {
       expect(granted(objects, 'promhive', resource)).toEqual(['42', 'shop'])
     expect(granted(objects, 'promhive', 'prometheuses')).toContain('stack')
     expect(granted(objects, 'promhive', 'pods')).toEqual(['*'])
-    for (const resource of ['secrets', 'alertmanagerconfigs']) expect(granted(objects, 'promhive-alertmanager', resource)).toEqual(['bank'])
+    for (const resource of ['secrets', 'alertmanagerconfigs'])
+      expect(granted(objects, 'promhive-alertmanager', resource)).toEqual(['bank'])
     const everywhere = renderSmall({})
-    for (const account of ['promhive', 'promhive-alertmanager']) expect(granted(everywhere, account, 'secrets')).toEqual(['*'])
+    for (const account of ['promhive', 'promhive-alertmanager'])
+      expect(granted(everywhere, account, 'secrets')).toEqual(['*'])
   })
 
   it('restricts the rules of tenants by default only if a cluster confirms that the installation is new', async () => {
-    const isRestricted = (values) => argsOf(renderSmall(values), 'promhive').some((arg) => arg.includes('-rule-namespaces='))
+    const isRestricted = (values) =>
+      argsOf(renderSmall(values), 'promhive').some((arg) => arg.includes('-rule-namespaces='))
     const access = { existingSecret: 'access' }
     expect(isRestricted({ access })).toBe(false)
     expect(isRestricted({ access, monitors: { unrestrictedRuleNamespaces: [] } })).toBe(true)
-    expect(await includeWithCluster('promhive.unrestrictedRuleNamespaces', { access }, join(directory.path, 'new'))).toBe('monitoring')
+    expect(
+      await includeWithCluster('promhive.unrestrictedRuleNamespaces', { access }, join(directory.path, 'new')),
+    ).toBe('monitoring')
   })
 
   it.each([
@@ -106,12 +141,19 @@ describe.skipIf(helmMissing)('permissions', () => {
     ['an older installation with an empty list', ['--is-upgrade'], [], 'monitoring'],
   ])('for files and rules in %s', (_, flags, fileNamespaces, expected) => {
     const objects = renderSmall(
-      { monitors: { fileNamespaces, unrestrictedRuleNamespaces: fileNamespaces }, alertmanager: { configs: { fileNamespaces } } },
+      {
+        monitors: { fileNamespaces, unrestrictedRuleNamespaces: fileNamespaces },
+        alertmanager: { configs: { fileNamespaces } },
+      },
       { flags },
     )
     for (const name of ['promhive', 'promhive-alertmanager'])
       expect(argsOf(objects, name).find((arg) => arg.includes('.file-namespaces='))?.split('=')[1]).toBe(expected) // prettier-ignore
-    expect(argsOf(objects, 'promhive').find((arg) => arg.includes('-rule-namespaces='))?.split('=')[1]).toBe(expected) // prettier-ignore
+    expect(
+      argsOf(objects, 'promhive')
+        .find((arg) => arg.includes('-rule-namespaces='))
+        ?.split('=')[1],
+    ).toBe(expected)
     // Later upgrades recognize a new installation by this
     for (const kind of ['files', 'rules'])
       expect(named(objects, 'ConfigMap', 'promhive').metadata.annotations?.[`promhive.io/resource-${kind}`]).toBe(flags.length === 0 ? 'restricted' : undefined) // prettier-ignore
@@ -120,20 +162,37 @@ describe.skipIf(helmMissing)('permissions', () => {
 
 describe.skipIf(helmMissing)('NATS', () => {
   it('has the settings of other pods', () => {
-    const nats = { tolerations: [{ operator: 'Exists' }], nodeSelector: { a: 'b' }, securityContext: { runAsUser: null, fsGroup: 7 } }
-    const pod = podOf(renderSmall(mergeValues(hive, { imagePullSecrets: [{ name: 'pull' }], hive: { nats } })), 'promhive-nats')
-    expect(pod).toMatchObject({ imagePullSecrets: [{ name: 'pull' }], tolerations: nats.tolerations, nodeSelector: nats.nodeSelector })
+    const nats = {
+      tolerations: [{ operator: 'Exists' }],
+      nodeSelector: { a: 'b' },
+      securityContext: { runAsUser: null, fsGroup: 7 },
+    }
+    const pod = podOf(
+      renderSmall(mergeValues(hive, { imagePullSecrets: [{ name: 'pull' }], hive: { nats } })),
+      'promhive-nats',
+    )
+    expect(pod).toMatchObject({
+      imagePullSecrets: [{ name: 'pull' }],
+      tolerations: nats.tolerations,
+      nodeSelector: nats.nodeSelector,
+    })
     expect(pod.securityContext).toMatchObject({ fsGroup: 7, runAsNonRoot: true })
     expect(pod.securityContext).not.toHaveProperty('runAsUser')
   })
 
   it.each([
-    [{ hive: { nats: { persistentVolume: { size: '2.5G' } } }, server: { extraArgs: { 'cluster.shards': 64 } } }, 2e9, 15_625_000],
+    [
+      { hive: { nats: { persistentVolume: { size: '2.5G' } } }, server: { extraArgs: { 'cluster.shards': 64 } } },
+      2e9,
+      15_625_000,
+    ],
     [{ hive: { nats: { maxFile: '1Ti', logSize: '1Gi' } } }, 2 ** 40, 2 ** 30],
     [{ hive: { nats: { urls: 'nats://127.0.0.1:1' } } }, NaN, 0],
   ])('has room for the logs of all shards: %j', (values, maxFile, logSize) => {
     const objects = renderSmall(mergeValues(hive, values))
-    expect(Number(/max_file: (\d+)\n/.exec(named(objects, 'ConfigMap', 'promhive-nats')?.data['nats.conf'])?.[1])).toBe(maxFile)
+    expect(Number(/max_file: (\d+)\n/.exec(named(objects, 'ConfigMap', 'promhive-nats')?.data['nats.conf'])?.[1])).toBe(
+      maxFile,
+    )
     expect(flagsOf(objects)['cluster.nats-log-size']).toBe(logSize)
   })
 })
@@ -159,7 +218,10 @@ describe.skipIf(helmMissing)("the user's flags", () => {
     expect(argsOf(objects, 'promhive')).toContain('--cluster.address=https://$(POD_NAME).promhive-nodes:9090/c')
     expect(podOf(objects, 'promhive').containers[0].readinessProbe.httpGet.path).toBe('/c/-/ready')
     const { endpoints } = named(objects, 'ServiceMonitor', 'promhive').spec
-    expect(endpoints.map(({ scheme, path }) => [scheme, path])).toEqual([['https', '/c/metrics'], [undefined, '/metrics']]) // prettier-ignore
+    expect(endpoints.map(({ scheme, path }) => [scheme, path])).toEqual([
+      ['https', '/c/metrics'],
+      [undefined, '/metrics'],
+    ])
   })
 })
 
@@ -176,7 +238,9 @@ describe.skipIf(helmMissing)('zones', { timeout: 120_000 }, () => {
     expect(names).toEqual(['POD_NAME', ...(isPassed ? ['PROMHIVE_POD_ZONE', 'PROMHIVE_KUBERNETES_NODE'] : [])])
     for (const name of ['promhive', 'promhive-nats']) {
       const labelSelector = named(objects, 'StatefulSet', name).spec.selector
-      expect(podOf(objects, name).topologySpreadConstraints).toMatchObject([{ whenUnsatisfiable: 'ScheduleAnyway', labelSelector }])
+      expect(podOf(objects, name).topologySpreadConstraints).toMatchObject([
+        { whenUnsatisfiable: 'ScheduleAnyway', labelSelector },
+      ])
     }
   })
 
@@ -185,7 +249,9 @@ describe.skipIf(helmMissing)('zones', { timeout: 120_000 }, () => {
     [false, ''],
   ])('an installation with zoneAware: %s', async (zoneAware, expected) => {
     const values = mergeValues(hive, { hive: { zoneAware } })
-    expect(await includeWithCluster('promhive.isZoneAware', values, join(directory.path, `zones-${zoneAware}`))).toBe(expected)
+    expect(await includeWithCluster('promhive.isZoneAware', values, join(directory.path, `zones-${zoneAware}`))).toBe(
+      expected,
+    )
   })
 
   it.each([

@@ -1,4 +1,5 @@
-// The Helm chart: what it renders is right, current in examples/, and starts. HELM=… names another program than the one on PATH.
+// The Helm chart: what it renders is right, current in examples/, and starts. HELM=… names another program than the one
+// on PATH.
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -48,12 +49,24 @@ type KubernetesObject = Readonly<{
   }>
 }>
 
-const run = (...args: string[]): string => execFileSync(helm, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] })
+const run = (...args: string[]): string =>
+  execFileSync(helm, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] })
 const objectsOf = (text: string): KubernetesObject[] =>
   parseAllDocuments(text).flatMap((one) => (one.toJS() as KubernetesObject | null) ?? [])
 /** Without dashboards, which are most of the text. */
 const template = (...args: string[]): KubernetesObject[] =>
-  objectsOf(run('template', 'promhive', chart, '--namespace', 'monitoring', '--set', 'grafana.dashboards.enabled=false', ...args))
+  objectsOf(
+    run(
+      'template',
+      'promhive',
+      chart,
+      '--namespace',
+      'monitoring',
+      '--set',
+      'grafana.dashboards.enabled=false',
+      ...args,
+    ),
+  )
 const find = (objects: readonly KubernetesObject[], kind: string, name: string): KubernetesObject =>
   objects.find((one) => one.kind === kind && one.metadata.name === name)!
 const containerOf = (objects: readonly KubernetesObject[], name: string): Container =>
@@ -82,11 +95,15 @@ function check(objects: readonly KubernetesObject[]): void {
     const ports = chosen[0]!.spec.template.spec.containers[0]!.ports.map(({ name }) => name)
     for (const { targetPort } of spec.ports) if (targetPort !== undefined) expect(ports).toContain(targetPort)
   }
-  const { config, problems } = parseConfig(find(objects, 'ConfigMap', 'promhive').data!['prometheus.yml']!, 'prometheus.yml', {
-    readFile: () => new Uint8Array(),
-    glob: () => [],
-    env: () => undefined,
-  })
+  const { config, problems } = parseConfig(
+    find(objects, 'ConfigMap', 'promhive').data!['prometheus.yml']!,
+    'prometheus.yml',
+    {
+      readFile: () => new Uint8Array(),
+      glob: () => [],
+      env: () => undefined,
+    },
+  )
   expect(problems).toEqual([])
   expect(config!.scrapeJobs.length).toBeGreaterThan(0)
   const flags = parseServeFlags(containerOf(objects, 'promhive').args.slice(1), { program: 'promhive', version: '' })
@@ -95,7 +112,8 @@ function check(objects: readonly KubernetesObject[]): void {
 }
 
 describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
-  it('is clean, and so is that of the exporter', () => expect(run('lint', '--strict', chart, exporter)).toContain('0 chart(s) failed'))
+  it('is clean, and so is that of the exporter', () =>
+    expect(run('lint', '--strict', chart, exporter)).toContain('0 chart(s) failed'))
 
   const variants: [what: string, args: string[]][] = [
     ['as it is', []],
@@ -116,30 +134,51 @@ describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
     const set = 'grafana.dashboards.enabled=true,grafana.dashboards.label=shown,grafana.datasource.isDefault=true'
     const maps = template('--set', set, '--show-only', 'templates/grafana.yaml')
     const dashboards = maps.filter(({ metadata }) => metadata.labels['shown'] === '1')
-    const uids = dashboards.flatMap(({ data }) => Object.values(data!).map((text) => (JSON.parse(text) as { uid: string }).uid))
+    const uids = dashboards.flatMap(({ data }) =>
+      Object.values(data!).map((text) => (JSON.parse(text) as { uid: string }).uid),
+    )
     expect(new Set(uids).size).toBe(dashboards.length)
     expect(dashboards.length).toBeGreaterThan(20)
     const [sources] = parseAllDocuments(find(maps, 'ConfigMap', 'promhive-datasource').data!['promhive.yaml']!)
     expect(sources!.toJS()).toMatchObject({
-      datasources: [{ type: 'prometheus', isDefault: true, url: 'http://promhive.monitoring:9090/' }, { type: 'alertmanager' }],
+      datasources: [
+        { type: 'prometheus', isDefault: true, url: 'http://promhive.monitoring:9090/' },
+        { type: 'alertmanager' },
+      ],
     })
   })
 
   it('finds its own pods behind prefixes and TLS', () => {
-    const set = 'server.baseURL=https://a/p,server.probeScheme=HTTPS,alertmanager.baseURL=https://a/am,scrapeConfigs.promhive.basic_auth.username=u'
+    const set =
+      'server.baseURL=https://a/p,server.probeScheme=HTTPS,alertmanager.baseURL=https://a/am,scrapeConfigs.promhive.basic_auth.username=u'
     const text = find(template('--set', set), 'ConfigMap', 'promhive').data!['prometheus.yml']!
-    const { config } = parseConfig(text, 'p.yml', { readFile: () => new Uint8Array(), glob: () => [], env: () => undefined })
+    const { config } = parseConfig(text, 'p.yml', {
+      readFile: () => new Uint8Array(),
+      glob: () => [],
+      env: () => undefined,
+    })
     const { options } = config!.scrapeJobs.find(({ options: { jobName } }) => jobName === 'promhive')!
     expect(options.http.basicAuth).toMatchObject({ username: 'u' })
     const reached = (component: string) => {
-      const pod = { __meta_kubernetes_pod_label_app_kubernetes_io_instance: 'promhive', __meta_kubernetes_pod_label_app_kubernetes_io_name: 'promhive', __meta_kubernetes_pod_container_port_name: 'http', __meta_kubernetes_pod_label_app_kubernetes_io_component: component }
-      return Object.fromEntries(labelPairs(compileRelabel(options.relabelRules).steps(labelsFrom(Object.entries(pod))).at(-1)!.labels))
+      const pod = {
+        __meta_kubernetes_pod_label_app_kubernetes_io_instance: 'promhive',
+        __meta_kubernetes_pod_label_app_kubernetes_io_name: 'promhive',
+        __meta_kubernetes_pod_container_port_name: 'http',
+        __meta_kubernetes_pod_label_app_kubernetes_io_component: component,
+      }
+      return Object.fromEntries(
+        labelPairs(
+          compileRelabel(options.relabelRules)
+            .steps(labelsFrom(Object.entries(pod)))
+            .at(-1)!.labels,
+        ),
+      )
     }
     expect(reached('server')).toMatchObject({ __scheme__: 'https', __metrics_path__: '/p/metrics' })
     expect(reached('alertmanager')).toMatchObject({ __metrics_path__: '/am/metrics' })
     expect(reached('alertmanager')).not.toHaveProperty('__scheme__')
     expect(text).toContain('path_prefix: /am')
-  }) // prettier-ignore
+  })
 
   it('has the default rules but those that the values leave out', () => {
     const of = (...args: string[]) => JSON.stringify(find(template(...args), 'ConfigMap', 'promhive-rules').data)
@@ -189,28 +228,40 @@ describe.skipIf(missingPrograms(helm))('the Helm chart', () => {
     expect(readdirSync(committed).toSorted()).toEqual(['hive.yaml', 'promhive.yaml'])
     // the objects count: versions of Helm differ in white space
     const sorted = (folder: string, file: string) =>
-      objectsOf(readFileSync(join(folder, file), 'utf8')).toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1))
+      objectsOf(readFileSync(join(folder, file), 'utf8')).toSorted((a, b) =>
+        JSON.stringify(a) < JSON.stringify(b) ? -1 : 1,
+      )
     for (const file of readdirSync(committed)) expect(sorted(directory, file)).toEqual(sorted(committed, file))
     expect(sorted(directory, 'kubernetes.yml')).toEqual(sorted(exporter, 'kubernetes.yml'))
   })
 })
 
 describe('manifests in examples/kubernetes', () => {
-  const read = (file: string): KubernetesObject[] => objectsOf(readFileSync(join(root, 'examples/kubernetes', file), 'utf8'))
+  const read = (file: string): KubernetesObject[] =>
+    objectsOf(readFileSync(join(root, 'examples/kubernetes', file), 'utf8'))
   it('fit together', () => {
     for (const file of ['promhive.yaml', 'hive.yaml']) {
       check(read(file))
       const secret = find(read(file), 'Secret', 'promhive-alertmanager')
       const path = join(directory, 'alertmanager.yml')
       writeFileSync(path, secret.stringData!['alertmanager.yml']!)
-      expect(loadAlertmanagerConfig(path, { readFile: (name) => readFileSync(name), mode: 'fallback' }).problems).toEqual([])
       expect(
-        parseAlertmanagerFlags(containerOf(read(file), 'promhive-alertmanager').args.slice(1), { program: '', version: '' }).kind,
+        loadAlertmanagerConfig(path, { readFile: (name) => readFileSync(name), mode: 'fallback' }).problems,
+      ).toEqual([])
+      expect(
+        parseAlertmanagerFlags(containerOf(read(file), 'promhive-alertmanager').args.slice(1), {
+          program: '',
+          version: '',
+        }).kind,
       ).toBe('flags')
     }
   })
 
-  const endpoint = { __address__: '10.0.0.1:8080', __meta_kubernetes_namespace: 'shop', __meta_kubernetes_service_name: 'web' }
+  const endpoint = {
+    __address__: '10.0.0.1:8080',
+    __meta_kubernetes_namespace: 'shop',
+    __meta_kubernetes_service_name: 'web',
+  }
   const annotation = (name: string): string => `__meta_kubernetes_service_annotation_prometheus_io_${name}`
   it.each<[string, job: string, discovered: Labels, expected: Labels | null]>([
     ['a kubelet', 'kubernetes-nodes', { __meta_kubernetes_node_name: 'n1', __metrics_path__: '/metrics' }, { job: 'kubelet', node: 'n1', metrics_path: '/metrics' }],
@@ -237,7 +288,9 @@ describe('manifests in examples/kubernetes', () => {
     const [rules] = parseAllDocuments(readFileSync(join(exporter, 'rules.yml'), 'utf8'))
     expect(find(objects, 'PrometheusRule', 'redis-exporter').spec).toEqual(rules!.toJS())
     const { endpoints } = find(objects, 'ServiceMonitor', 'redis-exporter').spec as unknown as { endpoints: unknown[] }
-    expect(endpoints).toEqual([expect.objectContaining({ relabelings: [{ targetLabel: 'job', replacement: 'redis' }] })])
+    expect(endpoints).toEqual([
+      expect.objectContaining({ relabelings: [{ targetLabel: 'job', replacement: 'redis' }] }),
+    ])
     expect(JSON.stringify(rules)).toContain('up{job=\\"redis\\"}')
   })
 
@@ -255,13 +308,19 @@ describe('manifests in examples/kubernetes', () => {
       '--cluster.nats': nats.url,
       '--cluster.address': 'http://127.0.0.1:1',
     }
-    const args = containerOf(objects, 'promhive').args.slice(1).map((arg) => {
-      const [flag = ''] = arg.split('=')
-      return flag in local ? `${flag}=${local[flag]!}` : arg.replace('$(POD_NAME)', 'promhive-0')
-    }) // prettier-ignore
+    const args = containerOf(objects, 'promhive')
+      .args.slice(1)
+      .map((arg) => {
+        const [flag = ''] = arg.split('=')
+        return flag in local ? `${flag}=${local[flag]!}` : arg.replace('$(POD_NAME)', 'promhive-0')
+      })
     const server = home.spawnBare(...args, `--kubernetes.monitors.kubeconfig-file=${join(home.path, 'kubeconfig')}`)
     try {
-      await until('it is ready', () => server.log.includes('Server is ready') || (server.ended && expect.fail(server.log)), 40_000)
+      await until(
+        'it is ready',
+        () => server.log.includes('Server is ready') || (server.ended && expect.fail(server.log)),
+        40_000,
+      )
       await until('it reads monitors', () => api.requests.some(({ url }) => url.pathname.endsWith('/servicemonitors')))
     } finally {
       await server.stop('SIGKILL')

@@ -1,5 +1,5 @@
-// Access to the server, its Alertmanager and its Pushgateway from a real browser. All host names lead to loopback, and everything is plain
-// HTTP, over which browsers send no Sec-Fetch-Site.
+// Access to the server, its Alertmanager and its Pushgateway from a real browser. All host names lead to loopback, and
+// everything is plain HTTP, over which browsers send no Sec-Fetch-Site.
 import { createServer, request, type RequestListener, type Server as HttpServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
@@ -32,16 +32,22 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
   const proxyTo = (port: number): Promise<number> =>
     listen((incoming, response) => {
       const headers = { ...incoming.headers, host: `127.0.0.1:${port}` }
-      const forwarded = request({ host: '127.0.0.1', port, method: incoming.method, path: incoming.url, headers }, (answer) => {
-        answer.pipe(response.writeHead(answer.statusCode!, answer.headers))
-      })
+      const forwarded = request(
+        { host: '127.0.0.1', port, method: incoming.method, path: incoming.url, headers },
+        (answer) => {
+          answer.pipe(response.writeHead(answer.statusCode!, answer.headers))
+        },
+      )
       incoming.pipe(forwarded.on('error', () => response.destroy()))
     })
   const direct = (port: number, path: string, init?: RequestInit) => fetch(`http://127.0.0.1:${port}${path}`, init)
   const pushed = async () => (await (await direct(ports.pushgateway, '/metrics')).text()).match(/^from_\w+/gm) ?? []
   const silences = async () => (await (await direct(ports.alertmanager, '/api/v2/silences')).json()) as unknown[]
 
-  /** Sends a request from the open page, and returns the status that the browser received, even if the page may not see it. */
+  /**
+   * Sends a request from the open page, and returns the status that the browser received, even if the page may not see
+   * it.
+   */
   const send = async (url: string, init: RequestInit = {}): Promise<number> => {
     const options = JSON.stringify({ method: 'POST', mode: 'no-cors', ...init })
     const [response] = await Promise.all([
@@ -53,7 +59,10 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
   const at = (port: number, path: string) => `http://promhive.test:${port}${path}`
   const otlp = (name: string) => {
     const metrics = [{ name, gauge: { dataPoints: [{ timeUnixNano: `${Date.now()}000000`, asDouble: 1 }] } }]
-    return { headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ resourceMetrics: [{ scopeMetrics: [{ metrics }] }] }) }
+    return {
+      headers: { 'Content-Type': 'application/json' },
+      body: JSON.stringify({ resourceMetrics: [{ scopeMetrics: [{ metrics }] }] }),
+    }
   }
   const silence = () =>
     JSON.stringify({
@@ -68,7 +77,9 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
     await buildUiIfStale()
     ports.alertmanager = await freePort()
     ports.pushgateway = await freePort()
-    ports.site = await listen((_, response) => response.writeHead(200, { 'Content-Type': 'text/html' }).end('<title>Another site</title>'))
+    ports.site = await listen((_, response) =>
+      response.writeHead(200, { 'Content-Type': 'text/html' }).end('<title>Another site</title>'),
+    )
     home = new ServerHome({
       config: '{}',
       web: '{}',
@@ -88,12 +99,17 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
     })
     server = await home.start(`--alertmanager.config.file=${join(home.path, 'am.yml')}`)
     ports.server = Number(new URL(server.url).port)
-    browser = await startBrowser('--no-proxy-server', '--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1')
+    browser = await startBrowser(
+      '--no-proxy-server',
+      '--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+    )
     page = await browser.newPage({ httpCredentials: { username: 'alice', password: 'secret' } })
     page.setDefaultTimeout(20_000)
     page.on('dialog', (dialog) => void dialog.accept())
     await until('the Pushgateway listens', async () => (await direct(ports.pushgateway, '/-/ready')).ok)
-    expect((await direct(ports.server, '/api/v1/otlp/v1/metrics', { method: 'POST', ...otlp('kept') })).status).toBe(200)
+    expect((await direct(ports.server, '/api/v1/otlp/v1/metrics', { method: 'POST', ...otlp('kept') })).status).toBe(
+      200,
+    )
   }, 120_000)
   afterAll(async () => {
     await browser?.close()
@@ -147,7 +163,10 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
     for (const url of urls) {
       for (const name of ['x-promhive-page', 'x-forwarded-host']) {
         const init = JSON.stringify({ method: 'POST', headers: { [name]: `other.test:${ports.site}` } })
-        expect(await page.evaluate(`fetch(${JSON.stringify(url)}, ${init}).then(() => 'sent', () => 'blocked')`), url).toBe('blocked')
+        expect(
+          await page.evaluate(`fetch(${JSON.stringify(url)}, ${init}).then(() => 'sent', () => 'blocked')`),
+          url,
+        ).toBe('blocked')
       }
     }
     expect(await server.value('kept')).toBe(1)
@@ -157,7 +176,9 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
     await page.goto(`http://friend.test:${ports.site}/`)
     const json = { mode: 'cors', headers: { 'Content-Type': 'application/json' } } as const
     expect(await send(at(ports.alertmanager, '/api/v2/silences'), { ...json, body: silence() })).toBe(200)
-    expect(await send(at(ports.pushgateway, '/metrics/job/a'), { mode: 'cors', method: 'PUT', body: 'from_friend 1\n' })).toBe(200)
+    expect(
+      await send(at(ports.pushgateway, '/metrics/job/a'), { mode: 'cors', method: 'PUT', body: 'from_friend 1\n' }),
+    ).toBe(200)
     expect(await pushed()).toEqual(['from_friend'])
   })
 
@@ -168,7 +189,9 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
 
   it('the own pages work behind a proxy that replaces Host', async () => {
     const before = (await silences()).length
-    await page.goto(`http://proxy.test:${await proxyTo(ports.alertmanager)}/#/silences/new?filter=%7Balertname%3D%22A%22%7D`)
+    await page.goto(
+      `http://proxy.test:${await proxyTo(ports.alertmanager)}/#/silences/new?filter=%7Balertname%3D%22A%22%7D`,
+    )
     await page.getByLabel('Your name').fill('me')
     await page.getByLabel('Comment').fill('maintenance')
     await page.getByRole('button', { name: 'Silence for 2 h' }).click()
@@ -211,7 +234,9 @@ describe.skipIf(missing !== '')(`access from a browser${missing === '' ? '' : ` 
     const port = Number(new URL(server.url).port)
     await page.goto(at(port, '/status'))
     await page.getByRole('link', { name: 'Silences' }).click()
-    expect(await page.getByRole('link', { name: 'Open Silences there' }).getAttribute('href')).toBe(at(ports.alertmanager, '/silences'))
+    expect(await page.getByRole('link', { name: 'Open Silences there' }).getAttribute('href')).toBe(
+      at(ports.alertmanager, '/silences'),
+    )
     expect(await send(at(port, '/alertmanager/api/v2/silences'), { method: 'GET' })).toBe(404)
     expect(server.log).not.toContain('Alertmanager has no password')
   })

@@ -41,20 +41,40 @@ afterAll(async () => {
 async function request(method, name, uid, headers = {}, body) {
   const url = `${guarded.nodes[0].server}/api/promhive/dashboard/${name}?${new URLSearchParams({ uid })}`
   const response = await fetch(url, { method, headers: { ...alice, ...headers }, body })
-  return { status: response.status, tag: response.headers.get('etag'), text: Buffer.from(await response.arrayBuffer()).toString() }
+  return {
+    status: response.status,
+    tag: response.headers.get('etag'),
+    text: Buffer.from(await response.arrayBuffer()).toString(),
+  }
 }
-const create = (uid, text = textOf(uid), headers = {}) => request('PUT', 'source', uid, { 'If-None-Match': '*', ...headers }, text)
+const create = (uid, text = textOf(uid), headers = {}) =>
+  request('PUT', 'source', uid, { 'If-None-Match': '*', ...headers }, text)
 const replace = async (uid, text, headers = {}) =>
   request('PUT', 'source', uid, { 'If-Match': (await request('GET', 'source', uid)).tag, ...headers }, text)
 
 it('patches a file in place, names the author, and refuses a save that would overwrite another', async () => {
   const uid = 'team/no-uid'
   const before = await request('GET', 'source', uid)
-  const draft = await request('POST', 'draft', '', {}, JSON.stringify({ text: before.text, edits: [{ kind: 'dashboard', title: 'New' }] }))
+  const draft = await request(
+    'POST',
+    'draft',
+    '',
+    {},
+    JSON.stringify({ text: before.text, edits: [{ kind: 'dashboard', title: 'New' }] }),
+  )
   const { text, version } = JSON.parse(draft.text).data
-  expect(await request('PUT', 'source', uid, { 'If-Match': before.tag }, text)).toMatchObject({ status: 200, tag: `"${version}"` })
+  expect(await request('PUT', 'source', uid, { 'If-Match': before.tag }, text)).toMatchObject({
+    status: 200,
+    tag: `"${version}"`,
+  })
   expect(readFileSync(join(boards, 'team/no-uid.json'), 'utf8')).toBe(windows(textOf(undefined, 'New')))
-  const late = await request('PUT', 'source', uid, { 'If-Match': before.tag, ...basic('bob', password) }, textOf(undefined, 'Late'))
+  const late = await request(
+    'PUT',
+    'source',
+    uid,
+    { 'If-Match': before.tag, ...basic('bob', password) },
+    textOf(undefined, 'Late'),
+  )
   expect([late.status, late.text]).toEqual([412, expect.stringContaining('alice has changed it')])
   expect((await request('PUT', 'source', uid, {}, text)).status).toBe(428)
   // A change on disk counts at once
@@ -62,18 +82,29 @@ it('patches a file in place, names the author, and refuses a save that would ove
   expect((await request('PUT', 'source', uid, { 'If-Match': `"${version}"` }, before.text)).status).toBe(412)
   expect((await replace(uid, before.text, basic('bob', password))).status).toBe(200)
   const versions = JSON.parse((await request('GET', 'versions', uid)).text).data
-  expect(versions.map(({ author, isFromFile }) => (isFromFile ? 'file' : author))).toEqual(['bob', 'file', 'alice', 'file'])
+  expect(versions.map(({ author, isFromFile }) => (isFromFile ? 'file' : author))).toEqual([
+    'bob',
+    'file',
+    'alice',
+    'file',
+  ])
   await until('the audit log has it', () =>
     /msg=Audit .*user=alice .*method=PUT .*team\/no-uid.* version=\w+ outcome=done/.test(guarded.nodes[0].process.log),
   )
 })
 
 it('creates and deletes files, only in its directory', async () => {
-  for (const uid of ['../out', '/tmp/out', 'a/b', '.', '', 'a\0', 'x'.repeat(41)]) expect((await create(uid)).status, uid).toBe(400)
+  for (const uid of ['../out', '/tmp/out', 'a/b', '.', '', 'a\0', 'x'.repeat(41)])
+    expect((await create(uid)).status, uid).toBe(400)
   for (const uid of ['new', 'NEW', 'taken']) expect((await create(uid)).status, uid).toBe(200)
-  expect([(await create('new', textOf('new', 'Again'))).status, (await create('one', textOf('another'))).status]).toEqual([412, 400])
+  expect([
+    (await create('new', textOf('new', 'Again'))).status,
+    (await create('one', textOf('another'))).status,
+  ]).toEqual([412, 400])
   expect(readFileSync(join(boards, 'taken.json'), 'utf8')).toBe(textOf('other'))
-  expect((await request('DELETE', 'source', 'new', { 'If-Match': (await request('GET', 'source', 'new')).tag })).status).toBe(200)
+  expect(
+    (await request('DELETE', 'source', 'new', { 'If-Match': (await request('GET', 'source', 'new')).tag })).status,
+  ).toBe(200)
   expect(readdirSync(home.path)).toEqual(['boards'])
   expect(
     readdirSync(boards)
@@ -102,9 +133,10 @@ it('lets tenants read shared dashboards, but not change them', async () => {
 it('refuses texts that are no dashboards, or too large', async () => {
   const sized = (bytes) => textOf('large').padEnd(bytes)
   const statuses = []
-  for (const text of ['{', '[]', sized((4 << 20) + 1), sized(4 << 20)]) statuses.push((await create('large', text)).status)
+  for (const text of ['{', '[]', sized((4 << 20) + 1), sized(4 << 20)])
+    statuses.push((await create('large', text)).status)
   expect(statuses).toEqual([400, 400, 413, 200])
-  expect((await request('POST', 'draft', '', {}, '{"text":"","edits":[{"kind":"place","path":"x","place":[1]}]}')).text).toContain(
-    'edits[0].place',
-  )
+  expect(
+    (await request('POST', 'draft', '', {}, '{"text":"","edits":[{"kind":"place","path":"x","place":[1]}]}')).text,
+  ).toContain('edits[0].place')
 })

@@ -8,12 +8,19 @@ import { ServerHome } from '../support/server.ts'
 const missing = missingPrograms('chromium')
 
 const series = (label, values) =>
-  Object.entries(values).map(([name, value]) => `label_replace(vector(${value}), "${label}", "${name}", "", "")`).join(' or ') // prettier-ignore
+  Object.entries(values)
+    .map(([name, value]) => `label_replace(vector(${value}), "${label}", "${name}", "", "")`)
+    .join(' or ')
 const stat = (expr, more = {}, query = {}) => ({ type: 'stat', targets: [{ expr, instant: true, ...query }], ...more })
 const table = (more) => stat(series('disk', { data: 99, root: 11 }), { type: 'table', ...more }, { format: 'table' })
 const withDefaults = (defaults) => ({ fieldConfig: { defaults } })
-const downIfEmpty = withDefaults({ mappings: [{ type: 'special', options: { match: 'null', result: { text: 'DOWN', color: 'red' } } }] })
-const below = { id: 'filterByValue', options: { filters: [{ fieldName: 'Value', config: { id: 'lower', options: { value: '$most' } } }] } }
+const downIfEmpty = withDefaults({
+  mappings: [{ type: 'special', options: { match: 'null', result: { text: 'DOWN', color: 'red' } } }],
+})
+const below = {
+  id: 'filterByValue',
+  options: { filters: [{ fieldName: 'Value', config: { id: 'lower', options: { value: '$most' } } }] },
+}
 const sites = Object.fromEntries(Array.from({ length: 26 }, (_, i) => [`s${i + 10}`, i < 25 ? 1 : 404]))
 
 /** The range ends on 1 April at 05:00 in Tokyo, when it is still March in UTC. */
@@ -43,7 +50,11 @@ describe.skipIf(missing !== '')(`values in dashboards${missing === '' ? '' : ` (
   let home, server, browser, page
 
   beforeAll(async () => {
-    home = new ServerHome({ config: '{}', files: { 'boards/values.json': JSON.stringify(dashboard) }, flags: ['--storage.workers=1'] })
+    home = new ServerHome({
+      config: '{}',
+      files: { 'boards/values.json': JSON.stringify(dashboard) },
+      flags: ['--storage.workers=1'],
+    })
     server = await home.start(`--web.dashboards=${join(home.path, 'boards')}`)
     browser = await startBrowser()
     page = await browser.newPage({ viewport: { width: 1400, height: 1100 } })
@@ -56,7 +67,10 @@ describe.skipIf(missing !== '')(`values in dashboards${missing === '' ? '' : ` (
   })
 
   const textOf = async (title) =>
-    (await page.getByRole('region', { name: title, exact: true }).innerText()).replace(title, '').replace(/\s+/g, ' ').trim()
+    (await page.getByRole('region', { name: title, exact: true }).innerText())
+      .replace(title, '')
+      .replace(/\s+/g, ' ')
+      .trim()
 
   it.each(cases)('%s', (title, _, expected) => eventually(() => textOf(title)).toMatch(expected))
 

@@ -126,7 +126,9 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
     await page.getByLabel('Value', { exact: true }).fill('a|b')
     await page.getByLabel('Value', { exact: true }).press('Enter')
     await page.waitForURL(/var-Filters=job%7C%3D%7Cshop&var-Filters=instance%7C%21%3D%7Ca__gfp__b/)
-    await until('the query with both', () => asked.some((query) => query.includes('stock{job="shop", instance!="a|b"}')))
+    await until('the query with both', () =>
+      asked.some((query) => query.includes('stock{job="shop", instance!="a|b"}')),
+    )
     await page.getByRole('checkbox', { name: 'Deploys' }).uncheck()
     await page.waitForURL(/mark-Deploys=false/)
     expect(asked.some((query) => query.startsWith('vector(1) and vector(time()'))).toBe(true)
@@ -136,7 +138,8 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
   it('shows what files say as text, and stops patterns that would never end', { timeout: 120_000 }, async () => {
     await page.goto(`${server.url}/dashboard?uid=hostile`)
     await settled()
-    for (const name of ['Slow', 'Columns', 'Histogram', 'Links']) await tile(name).locator('canvas, [data-value], td').first().waitFor({ timeout: 60_000 }) // prettier-ignore
+    for (const name of ['Slow', 'Columns', 'Histogram', 'Links'])
+      await tile(name).locator('canvas, [data-value], td').first().waitFor({ timeout: 60_000 })
     await tile('Logs').getByText('not shown: log lines from Loki').waitFor()
     await tile('Mistake').getByText('parse error').waitFor()
     await page.getByText('onerror').first().waitFor()
@@ -144,7 +147,9 @@ describe.skipIf(missing !== '')(`dashboards${missing === '' ? '' : ` (${missing}
     await page.getByText('set online=3, <b> and on').waitFor()
     expect(await page.locator('main img, main iframe, main script, a[href^="javascript"]').count()).toBe(0)
     expect(await page.locator('main a[href="https://example.org/"]').getAttribute('rel')).toBe('noopener noreferrer')
-    expect(await page.getByRole('link', { name: 'on', exact: true }).getAttribute('href')).toMatch(/^dashboard\?uid=shop&from=/)
+    expect(await page.getByRole('link', { name: 'on', exact: true }).getAttribute('href')).toMatch(
+      /^dashboard\?uid=shop&from=/,
+    )
     expect(await page.locator('[data-panel=text] h4').allTextContents()).toEqual(['Heading', 'Title'])
     expect(await page.title()).toContain('onerror')
     complaints.splice(0) // the browser itself tells of the answer 400

@@ -14,10 +14,14 @@ const home = new ServerHome({
     scrape_configs: [{ job_name: 'a', authorization, static_configs: [{ targets: ['${env:PEER}'] }] }],
   }),
   files: {
-    'rules.yml': JSON.stringify({ groups: [{ name: 'g', rules: [{ alert: 'A', expr: 'vector(1)', labels: authorization }] }] }),
+    'rules.yml': JSON.stringify({
+      groups: [{ name: 'g', rules: [{ alert: 'A', expr: 'vector(1)', labels: authorization }] }],
+    }),
     'am.yml': JSON.stringify({
       route: { receiver: 'pager', group_wait: '0s' },
-      receivers: [{ name: 'pager', webhook_configs: [{ url: 'http://${env:PEER}/page', http_config: { authorization } }] }],
+      receivers: [
+        { name: 'pager', webhook_configs: [{ url: 'http://${env:PEER}/page', http_config: { authorization } }] },
+      ],
     }),
   },
 })
@@ -44,9 +48,15 @@ it('scrapes and pages with a token from the environment, and shows it nowhere', 
   onTestFinished(() => server.stop('SIGKILL'))
 
   expect((await fetch(`${server.url}/-/reload`, { method: 'POST' })).status).toBe(200)
-  await expect.poll(() => received, { timeout: 40_000 }).toEqual({ '/metrics': `Bearer ${token}`, '/page': `Bearer ${token}` })
+  await expect
+    .poll(() => received, { timeout: 40_000 })
+    .toEqual({ '/metrics': `Bearer ${token}`, '/page': `Bearer ${token}` })
 
-  for (const url of [`${server.url}/api/v1/status/config`, `${server.url}/api/v1/alerts`, `http://${alertmanager}/api/v2/status`]) {
+  for (const url of [
+    `${server.url}/api/v1/status/config`,
+    `${server.url}/api/v1/alerts`,
+    `http://${alertmanager}/api/v2/status`,
+  ]) {
     const text = await (await fetch(url)).text()
     expect(text).toContain('credentials')
     expect(text).not.toContain('hunter2')
@@ -60,7 +70,12 @@ it('warns of each file if the flag is left out', { timeout: 120_000 }, async () 
   const webhook = { url: 'http://127.0.0.1:1/', http_config: { authorization } }
   const other = new ServerHome({
     config: JSON.stringify({ scrape_configs: [{ job_name: 'a', authorization }] }),
-    files: { 'am.yml': JSON.stringify({ route: { receiver: 'pager' }, receivers: [{ name: 'pager', webhook_configs: [webhook] }] }) },
+    files: {
+      'am.yml': JSON.stringify({
+        route: { receiver: 'pager' },
+        receivers: [{ name: 'pager', webhook_configs: [webhook] }],
+      }),
+    },
   })
   onTestFinished(() => other.remove())
 

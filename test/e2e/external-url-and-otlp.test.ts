@@ -8,7 +8,10 @@ import { node, program, Server, ServerHome } from '../support/server.ts'
 let home: ServerHome
 let server: Server
 beforeAll(async () => {
-  home = new ServerHome({ config: '{}', flags: ['--storage.workers=1', '--web.enable-otlp-receiver', '--web.external-url=prom'] })
+  home = new ServerHome({
+    config: '{}',
+    flags: ['--storage.workers=1', '--web.enable-otlp-receiver', '--web.external-url=prom'],
+  })
   const started = await home.start()
   server = new Server(started.process, `${started.url}/prom`)
 })
@@ -20,7 +23,12 @@ afterAll(async () => {
 it('the server and the Pushgateway serve below a bare path', async () => {
   expect((await fetch(`${server.url}/-/ready`)).status).toBe(200)
   const address = `127.0.0.1:${await freePort()}`
-  const pushgateway = new Process(node, [program, 'pushgateway', `--web.listen-address=${address}`, '--web.external-url=push'])
+  const pushgateway = new Process(node, [
+    program,
+    'pushgateway',
+    `--web.listen-address=${address}`,
+    '--web.external-url=push',
+  ])
   onTestFinished(() => pushgateway.stop())
   const push = () => fetch(`http://${address}/push/metrics/job/a`, { method: 'POST', body: 'm 1\n' })
   expect((await until('the Pushgateway listens', push, 30_000)).status).toBe(200)
@@ -32,7 +40,10 @@ const send = async (resource: Record<string, string>, ...metrics: unknown[]) => 
   return [response.status, Number((await response.json()).partialSuccess?.rejectedDataPoints ?? 0)]
 }
 const nowMs = Date.now()
-const gauge = (name: string, agoMs: number) => ({ name, gauge: { dataPoints: [{ timeUnixNano: nanos(nowMs - agoMs), asDouble: 1 }] } })
+const gauge = (name: string, agoMs: number) => ({
+  name,
+  gauge: { dataPoints: [{ timeUnixNano: nanos(nowMs - agoMs), asDouble: 1 }] },
+})
 
 it('OTLP: a late sample of target_info does not reject a stored batch', async () => {
   const resource = { 'service.name': 'shop', 'host.name': 'h' }
@@ -44,7 +55,13 @@ it('OTLP: a late sample of target_info does not reject a stored batch', async ()
 
 it('OTLP: the many samples of a late histogram do not reject a stored data point', async () => {
   const histogram = (agoMs: number) => {
-    const point = { timeUnixNano: nanos(nowMs - agoMs), count: '3', sum: 4, explicitBounds: [1, 2], bucketCounts: ['1', '1', '1'] }
+    const point = {
+      timeUnixNano: nanos(nowMs - agoMs),
+      count: '3',
+      sum: 4,
+      explicitBounds: [1, 2],
+      bucketCounts: ['1', '1', '1'],
+    }
     return { name: 'h', histogram: { aggregationTemporality: cumulative, dataPoints: [point] } }
   }
   expect(await send({}, histogram(1_000))).toEqual([200, 0])

@@ -1,4 +1,5 @@
-// Deletions and restricted requests on a real server that shows its external labels, and shares its bucket with another one.
+// Deletions and restricted requests on a real server that shows its external labels, and shares its bucket with another
+// one.
 import { renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
@@ -18,7 +19,10 @@ beforeAll(async () => {
   nodeDisk().makeDirectory(directory)
   const world = new HistoryWorld(undefined, new DirectoryBucket(nodeDisk(), directory))
   for (const team of ['a', 'b']) {
-    const rows = ['first', 'second', 'selected', 'shared'].map((name) => ({ labels: { __name__: name, of: team }, samples }))
+    const rows = ['first', 'second', 'selected', 'shared'].map((name) => ({
+      labels: { __name__: name, of: team },
+      samples,
+    }))
     await world.put(rows, { team }, { ulid: ulidFrom(oldMs, team), minTime: oldMs, maxTime: oldMs + hour })
   }
   const bucketFlag = `--objstore.config={type: FILESYSTEM, config: {directory: '${directory}'}}`
@@ -39,12 +43,15 @@ async function remove(...selectors) {
   return (await fetch(`${server.url}/api/v1/admin/tsdb/delete_series`, { method: 'POST', body })).status
 }
 
-it.each([{ extra_label: 'team=a' }, { 'extra_filters[]': '{team!="b"}' }])('replicaLabels[] does not widen %j', async (scope) => {
-  const merged = { 'replicaLabels[]': 'team' }
-  expect(await teamsOf('shared', merged)).toEqual(['a', 'b'])
-  expect(await teamsOf('shared', { ...merged, ...scope })).toEqual(['a'])
-  expect(await server.api('label/of/values', { ...merged, ...scope })).toEqual(['a'])
-})
+it.each([{ extra_label: 'team=a' }, { 'extra_filters[]': '{team!="b"}' }])(
+  'replicaLabels[] does not widen %j',
+  async (scope) => {
+    const merged = { 'replicaLabels[]': 'team' }
+    expect(await teamsOf('shared', merged)).toEqual(['a', 'b'])
+    expect(await teamsOf('shared', { ...merged, ...scope })).toEqual(['a'])
+    expect(await server.api('label/of/values', { ...merged, ...scope })).toEqual(['a'])
+  },
+)
 
 it('a deletion selects by external labels as a query does', async () => {
   expect(await remove('selected{team!="a"}')).toBe(204)

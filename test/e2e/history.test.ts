@@ -1,4 +1,5 @@
-// A real server with a bucket in a directory: older samples and newer ones are one series, and a bucket that is away is a warning.
+// A real server with a bucket in a directory: older samples and newer ones are one series, and a bucket that is away is
+// a warning.
 import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
@@ -46,7 +47,10 @@ it('answers from the bucket what is older than its own samples', async () => {
   expect(await server.api('label/instance/values', range)).toEqual(['127.0.0.1:1'])
   expect(await server.api('label/old/values')).toEqual(['yes'])
   const overview = (await (await fetch(`${server.url}/api/promhive/history`)).json()) as { data: HistoryOverview }
-  expect(overview.data).toMatchObject({ problems: [], groups: [{ isOwn: true, labels: { cluster: 'eu' }, startMs: oldMs, blocks: 1 }] })
+  expect(overview.data).toMatchObject({
+    problems: [],
+    groups: [{ isOwn: true, labels: { cluster: 'eu' }, startMs: oldMs, blocks: 1 }],
+  })
   await server.stop()
   // a bucket that is away holds up neither the start nor what is here
   renameSync(directory, `${directory}-away`)
@@ -54,9 +58,15 @@ it('answers from the bucket what is older than its own samples', async () => {
   rmSync(join(home.dataDirectory, 'promhive/history/coverage.json'))
   const again = await home.start(bucketFlag, '--query.external-labels', '--enable-feature=search-api')
   onTestFinished(async () => void (await again.stop()))
-  const search = async (isPartial) => (await fetch(`${again.url}/api/v1/search/metric_names?start=0&partial_response=${isPartial}`)).status
+  const search = async (isPartial) =>
+    (await fetch(`${again.url}/api/v1/search/metric_names?start=0&partial_response=${isPartial}`)).status
   expect([await search(true), await search(false)]).toEqual([200, 500])
-  const query = new URLSearchParams({ query: 'sum(up)', start: String(oldMs / 1000), end: String(Date.now() / 1000), step: '10' })
+  const query = new URLSearchParams({
+    query: 'sum(up)',
+    start: String(oldMs / 1000),
+    end: String(Date.now() / 1000),
+    step: '10',
+  })
   const answer = (await (await fetch(`${again.url}/api/v1/query_range?${query}`)).json()) as {
     warnings: string[]
     data: { result: { values: [number, string][] }[] }
@@ -94,35 +104,66 @@ it("fills its own gap from its partner's blocks, takes Thanos' parameters, and r
   const rows = (from: number, to: number, offsetMs: number, shift: number) =>
     ['1', '2', '3'].map((instance) => {
       const times = Array.from({ length: (to - from) * 60 }, (_, i) => from * hour + i * 60_000 + offsetMs)
-      return { labels: { __name__: 'x_total', instance }, samples: times.map((time) => [startMs + time, shift + time / 100]) }
+      return {
+        labels: { __name__: 'x_total', instance },
+        samples: times.map((time) => [startMs + time, shift + time / 100]),
+      }
     })
   const hours = (from: number, to: number) => ({ minTime: startMs + from * hour, maxTime: startMs + to * hour })
   await world.put(rows(0, 2, 7_000, 1e6), { cluster: 'eu', replica: 'a' }, hours(0, 2))
   await world.put(rows(0, 10, 31_000, 0), { cluster: 'eu', replica: 'b' }, hours(0, 10))
   const damaged = await world.put(rows(10, 11, 0, 0), { cluster: 'us', replica: 'a' }, hours(10, 11))
   disk.remove(`${directory}/${damaged.ulid}/chunks/000001`)
-  for (const [from, to] of [[2, 4], [7, 9]]) writeBlock(disk, pair.dataDirectory, rows(from, to, 7_000, 1e6), hours(from, to)) // prettier-ignore
+  for (const [from, to] of [
+    [2, 4],
+    [7, 9],
+  ])
+    writeBlock(disk, pair.dataDirectory, rows(from, to, 7_000, 1e6), hours(from, to))
   const bucketFlag = `--objstore.config={type: FILESYSTEM, config: {directory: '${directory}'}}`
-  const server = await pair.start(bucketFlag, '--query.replica-label=replica', '--query.external-labels', '--history.compact=off')
+  const server = await pair.start(
+    bucketFlag,
+    '--query.replica-label=replica',
+    '--query.external-labels',
+    '--history.compact=off',
+  )
   onTestFinished(async () => void (await server.stop()))
   const seconds = (hours: number): string => String((startMs + hours * hour) / 1000)
   const range = { start: seconds(1), end: seconds(9.5), step: '60' }
   const { result } = await server.api('query_range', { query: 'round(rate(x_total[5m]), 0.001)', ...range })
-  expect(result.map(({ metric, values }) => [metric, values.length, [...new Set(values.map(([, value]) => value))]])).toEqual(
-    ['1', '2', '3'].map((instance) => [{ cluster: 'eu', instance }, 511, ['10']]),
-  )
+  expect(
+    result.map(({ metric, values }) => [metric, values.length, [...new Set(values.map(([, value]) => value))]]),
+  ).toEqual(['1', '2', '3'].map((instance) => [{ cluster: 'eu', instance }, 511, ['10']]))
   const shown = async (more: Record<string, string>) => {
-    const found = await server.api('query', { query: 'count by (cluster, replica) (x_total)', time: seconds(3), ...more })
+    const found = await server.api('query', {
+      query: 'count by (cluster, replica) (x_total)',
+      time: seconds(3),
+      ...more,
+    })
     return found.result.map(({ metric, value }) => `${Object.values(metric).join(' ')}: ${value[1]}`).sort()
   }
   expect(await shown({ max_source_resolution: '0s' })).toEqual(['eu: 3'])
   expect(await shown({ dedup: 'false' })).toEqual(['eu a: 3', 'eu b: 3'])
   expect(await shown({ 'replicaLabels[]': 'cluster' })).toEqual(['a: 3', 'b: 3'])
-  await expect(shown({ max_source_resolution: '-5' })).rejects.toThrow('400 bad_data: invalid parameter "max_source_resolution"')
+  await expect(shown({ max_source_resolution: '-5' })).rejects.toThrow(
+    '400 bad_data: invalid parameter "max_source_resolution"',
+  )
   await expect(shown({ dedup: 'maybe' })).rejects.toThrow('400 bad_data: invalid parameter "dedup"')
-  expect(await server.api('labels', { start: seconds(0), end: seconds(9) })).toEqual(['__name__', 'cluster', 'instance'])
-  expect(await server.api('label/replica/values', { start: seconds(0), end: seconds(9), dedup: 'false' })).toEqual(['a', 'b'])
-  const strict = { query: 'count(x_total)', 'match[]': 'x_total', time: seconds(10.5), start: seconds(10), partial_response: 'false' }
+  expect(await server.api('labels', { start: seconds(0), end: seconds(9) })).toEqual([
+    '__name__',
+    'cluster',
+    'instance',
+  ])
+  expect(await server.api('label/replica/values', { start: seconds(0), end: seconds(9), dedup: 'false' })).toEqual([
+    'a',
+    'b',
+  ])
+  const strict = {
+    query: 'count(x_total)',
+    'match[]': 'x_total',
+    time: seconds(10.5),
+    start: seconds(10),
+    partial_response: 'false',
+  }
   for (const path of ['query', 'series', 'labels'])
     await expect(server.api(path, strict)).rejects.toThrow(/^500 unavailable.*chunks.000001 has 0 bytes/)
 })
@@ -140,7 +181,10 @@ async function withUploadedWindows(startMs: number) {
   const world = new HistoryWorld(undefined, new DirectoryBucket(disk, directory))
   const windows = [0, 2, 4, 6].map((hours) => {
     const minTime = startMs + hours * hour
-    return { rows: [{ labels: { __name__: 'x' }, samples: [[minTime + hour, 1]] }], bounds: { minTime, maxTime: minTime + 2 * hour } }
+    return {
+      rows: [{ labels: { __name__: 'x' }, samples: [[minTime + hour, 1]] }],
+      bounds: { minTime, maxTime: minTime + 2 * hour },
+    }
   })
   for (const { rows, bounds } of windows) await world.put(rows, { cluster: 'eu' }, bounds)
   const start = async (...flags: string[]) => {
@@ -170,9 +214,13 @@ it('reads the windows that were uploaded after the backup that it was restored f
   keep(0)
   const server = await start('--web.enable-admin-api')
   expect(await server.value('count_over_time(x[1d])', twoDaysAgo + 12 * hour)).toBe(4)
-  expect(await server.api('series', { 'match[]': 'x', start: String((twoDaysAgo + 4 * hour) / 1000) })).toEqual([{ __name__: 'x' }])
+  expect(await server.api('series', { 'match[]': 'x', start: String((twoDaysAgo + 4 * hour) / 1000) })).toEqual([
+    { __name__: 'x' },
+  ])
   const end = String((twoDaysAgo + 4 * hour) / 1000)
-  expect((await fetch(`${server.url}/api/v1/admin/tsdb/delete_series?match[]=x&end=${end}`, { method: 'POST' })).status).toBe(204)
+  expect(
+    (await fetch(`${server.url}/api/v1/admin/tsdb/delete_series?match[]=x&end=${end}`, { method: 'POST' })).status,
+  ).toBe(204)
   expect(await server.value('count_over_time(x[1d])', twoDaysAgo + 12 * hour)).toBe(2)
   expect(await server.api('series', { 'match[]': 'x', end })).toEqual([])
 })

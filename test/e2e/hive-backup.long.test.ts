@@ -22,7 +22,10 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
       const restored = await realHive(['--cluster.shards=2'])
       const free = hive.fillDisk(full)
       const { dataDirectory } = await restored.prepare('a')
-      expect(await hive.tool('backup', dataDirectory)).toEqual({ code: 0, log: expect.stringMatching(/Left out .*space/) })
+      expect(await hive.tool('backup', dataDirectory)).toEqual({
+        code: 0,
+        log: expect.stringMatching(/Left out .*space/),
+      })
       free()
       expect(await hive.countHistory(await restored.start('a'))).toBe(samples)
     }
@@ -36,7 +39,12 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
     })
     onTestFinished(() => pager.stop())
     const receivers = [{ name: 'pager', webhook_configs: [{ url: `http://${pager.address}/` }] }]
-    const files = { 'am.yml': JSON.stringify({ route: { receiver: 'pager', group_by: ['alertname'], group_wait: '10ms' }, receivers }) }
+    const files = {
+      'am.yml': JSON.stringify({
+        route: { receiver: 'pager', group_by: ['alertname'], group_wait: '10ms' },
+        receivers,
+      }),
+    }
     const newHive = () => realHive(['--cluster.shards=2', '--web.enable-dashboard-editing'], { files })
     /** Starts a node, and returns a client of its Alertmanager. */
     const start = async (of, name, ...flags) => {
@@ -45,10 +53,14 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
       flags.push(`--alertmanager.config.file=${home.path}/am.yml`, `--alertmanager.web.listen-address=${address}`)
       of.servers[name] = await home.start('--alertmanager.cluster.listen-address=', ...flags)
       const headers = { 'Content-Type': 'application/json' }
-      return (path, body?) => fetch(`http://${address}/api/v2/${path}`, body && { method: 'POST', headers, body: JSON.stringify(body) })
+      return (path, body?) =>
+        fetch(`http://${address}/api/v2/${path}`, body && { method: 'POST', headers, body: JSON.stringify(body) })
     }
     const hive = await newHive()
-    const alertmanagers = { a: await start(hive, 'a'), b: await start(hive, 'b', `--alertmanager.storage.path=${hive.homes.a.path}/of-b`) }
+    const alertmanagers = {
+      a: await start(hive, 'a'),
+      b: await start(hive, 'b', `--alertmanager.storage.path=${hive.homes.a.path}/of-b`),
+    }
     await hive.settled()
     await alertmanagers.b('alerts', [{ labels: { alertname: 'Old' } }])
     await until('the alert is sent', () => paged.length === 1)
@@ -56,7 +68,13 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
     for (const [comment, request] of Object.entries(alertmanagers)) {
       const startsAt = new Date()
       const endsAt = new Date(Date.now() + 3_600_000)
-      await request('silences', { matchers: [{ name: 'x', value: 'y', isRegex: false }], startsAt, endsAt, createdBy: 'me', comment })
+      await request('silences', {
+        matchers: [{ name: 'x', value: 'y', isRegex: false }],
+        startsAt,
+        endsAt,
+        createdBy: 'me',
+        comment,
+      })
     }
     const text = JSON.stringify({ uid: 'mine', title: 'Mine', panels: [] })
     const dashboard = ({ servers }, init?) => fetch(`${servers.a.url}/api/promhive/dashboard/source?uid=mine`, init)
@@ -75,7 +93,12 @@ describe.skipIf(natsMissing)(`a backup of a hive ${natsMissing}`, { timeout: 2 *
     expect((await (await alertmanager('silences')).json()).map(({ comment }) => comment).sort()).toEqual(['a', 'b'])
     expect(await (await dashboard(restored)).text()).toBe(text)
     await restored.configure('storage: {tsdb: {retention: {time: 1h}}}')
-    await until('retention has deleted blocks', async () => (await hive.countHistory(restored.servers.a)) < samples, waitMs, 250)
+    await until(
+      'retention has deleted blocks',
+      async () => (await hive.countHistory(restored.servers.a)) < samples,
+      waitMs,
+      250,
+    )
     // A backup has no alerts, so notifications wait for one round of the rules
     await until('the new alert is sent', () => paged.includes('New'), 90_000, 1_000)
     expect(paged).toEqual(['Old', 'New'])

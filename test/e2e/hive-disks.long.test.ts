@@ -58,7 +58,9 @@ describe.skipIf(natsMissing)(`a hive ${natsMissing}`, { timeout: 2 * waitMs }, (
   })
 
   it.skipIf(!hasNamespaces())('gives a node with a small disk only what fits', async () => {
-    const hive = await hiveWithHistory(['a', 'b'], ['--cluster.shards=8'], [24, 200, 50], { config: retention('percentage: 2') })
+    const hive = await hiveWithHistory(['a', 'b'], ['--cluster.shards=8'], [24, 200, 50], {
+      config: retention('percentage: 2'),
+    })
     await hive.start('c', { wrap: onDiskOf('32m') })
     await hive.keepsHistoryUntil(isSettled)
     const { shards, disk } = (await hive.status()).nodes[2]
@@ -67,7 +69,10 @@ describe.skipIf(natsMissing)(`a hive ${natsMissing}`, { timeout: 2 * waitMs }, (
   })
 
   it.skipIf(!hasNamespaces())('evaluates rules while a split waits for a full disk', async () => {
-    const files = { 'rules.yml': 'groups: [{name: g, interval: 1s, rules: [{record: total, expr: "count(last_over_time(old[1d]))"}]}]' }
+    const files = {
+      'rules.yml':
+        'groups: [{name: g, interval: 1s, rules: [{record: total, expr: "count(last_over_time(old[1d]))"}]}]',
+    }
     const options = { files, wrap: onDiskOf('32m') }
     const hive = await hiveWithHistory(['a', 'b'], ['--cluster.shards=1'], [6, 40, 4], options)
     // Only now, because a shard with a sample of the present rejects the history

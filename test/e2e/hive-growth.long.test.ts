@@ -1,5 +1,5 @@
-// Three nodes that each have all series in one shard grow to five nodes and 16 shards. A real Prometheus gets the same writes, and after
-// each of them, some node must give its answers. SERIES sets the size.
+// Three nodes that each have all series in one shard grow to five nodes and 16 shards. A real Prometheus gets the same
+// writes, and after each of them, some node must give its answers. SERIES sets the size.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
 import { natsMissing, startNats } from '../support/nats/server.ts'
@@ -19,7 +19,9 @@ it.skipIf(missing)(`a hive with one shard grows ${missing}`, { timeout: 2 * wait
   const servers = []
   const growTo = async (count) => {
     while (servers.length < count) {
-      const cluster = [`nats=${nats.url}`, `name=n${servers.length}`, 'shards=1', 'replicas=3'].map((flag) => `--cluster.${flag}`)
+      const cluster = [`nats=${nats.url}`, `name=n${servers.length}`, 'shards=1', 'replicas=3'].map(
+        (flag) => `--cluster.${flag}`,
+      )
       const flags = ['--web.enable-admin-api', '--web.enable-remote-write-receiver', ...cluster]
       const home = new ServerHome({ config: '', flags, listen: `127.0.0.1:${await freePort()}` })
       const server = await home.start()
@@ -27,12 +29,16 @@ it.skipIf(missing)(`a hive with one shard grows ${missing}`, { timeout: 2 * wait
       servers.push(server)
     }
   }
-  const settled = () => until('the hive has settled', async () => (await servers[0].api('cluster')).settled, waitMs, 500)
+  const settled = () =>
+    until('the hive has settled', async () => (await servers[0].api('cluster')).settled, waitMs, 500)
   let turn = 0
   const write = async () => {
     const group = `${++turn % groups}`
     const samples = [[turn, Date.now()]]
-    const series = Array.from({ length: 2_000 }, (_, i) => ({ labels: Object.entries({ __name__: 'x', group, i: `${i}` }), samples }))
+    const series = Array.from({ length: 2_000 }, (_, i) => ({
+      labels: Object.entries({ __name__: 'x', group, i: `${i}` }),
+      samples,
+    }))
     const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
     const request = { method: 'POST', headers, body: compressed(encodeV1(series)) }
     for (const { url } of [servers[turn % servers.length], reference.server])

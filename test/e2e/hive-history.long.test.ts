@@ -59,7 +59,12 @@ describe.skipIf(natsMissing)('the bucket of a hive', () => {
       }
       const file = join(home.path, 'bucket.yml')
       nodes.push(
-        await home.start(`--cluster.nats=${nats.url}`, `--cluster.name=n${n}`, '--cluster.shards=4', `--objstore.config-file=${file}`),
+        await home.start(
+          `--cluster.nats=${nats.url}`,
+          `--cluster.name=n${n}`,
+          '--cluster.shards=4',
+          `--objstore.config-file=${file}`,
+        ),
       )
     }
     await start(0)
@@ -75,7 +80,9 @@ describe.skipIf(natsMissing)('the bucket of a hive', () => {
         const { entries } = await new CatalogReader(new DirectoryBucket(disk, bucket), nodeClock()).read()
         // On every second day, the old block ends a range of two days, and is downsampled
         const raw = entries.filter(({ block }) => block.resolutionMs === 0)
-        return raw.length > 1 ? raw.map(({ block: { minTime, maxTime, samples } }) => [minTime, maxTime, samples]) : null
+        return raw.length > 1
+          ? raw.map(({ block: { minTime, maxTime, samples } }) => [minTime, maxTime, samples])
+          : null
       },
       100_000,
     )
@@ -84,7 +91,8 @@ describe.skipIf(natsMissing)('the bucket of a hive', () => {
       [windowMs, windowMs + 2 * hour, 3],
     ])
     for (const node of nodes) {
-      // the work may have moved to another node, which finds in its next round, within 30 s, that later windows are empty
+      // the work may have moved to another node, which finds in its next round, within 30 s, that later windows are
+      // empty
       const data = await until(
         'nothing waits any more',
         async () => {

@@ -21,9 +21,18 @@ const foreignBlocks = ({ homes }) =>
 /** Lets promtool write 2,000 samples of yesterday into a data directory. */
 function backfill(home) {
   const startS = Math.floor((Date.now() - 24 * hourMs) / 1000)
-  const lines = Array.from({ length: 2_000 }, (_, n) => `old{i="${Math.floor(n / 50)}"} ${n} ${startS + (n % 50) * 300}\n`)
+  const lines = Array.from(
+    { length: 2_000 },
+    (_, n) => `old{i="${Math.floor(n / 50)}"} ${n} ${startS + (n % 50) * 300}\n`,
+  )
   home.write('old.txt', `${lines.join('')}# EOF\n`)
-  execFileSync('promtool', ['tsdb', 'create-blocks-from', 'openmetrics', join(home.path, 'old.txt'), home.dataDirectory])
+  execFileSync('promtool', [
+    'tsdb',
+    'create-blocks-from',
+    'openmetrics',
+    join(home.path, 'old.txt'),
+    home.dataDirectory,
+  ])
 }
 
 describe.skipIf(missing)(`foreign blocks ${missing}`, { timeout: 2 * waitMs }, () => {
@@ -40,7 +49,11 @@ describe.skipIf(missing)(`foreign blocks ${missing}`, { timeout: 2 * waitMs }, (
 
   it('of a single server’s snapshot are divided by a running hive', async () => {
     const old = await realHive([])
-    old.homes.a = new ServerHome({ config: '', launcher, flags: ['--web.enable-admin-api', '--web.enable-remote-write-receiver'] })
+    old.homes.a = new ServerHome({
+      config: '',
+      launcher,
+      flags: ['--web.enable-admin-api', '--web.enable-remote-write-receiver'],
+    })
     const { url } = await old.start('a')
     const samples = await old.writeHistory(6, 40, 60)
     const { data } = await (await fetch(`${url}/api/v1/admin/tsdb/snapshot`, { method: 'POST' })).json()
@@ -65,9 +78,13 @@ describe.skipIf(missing)(`foreign blocks ${missing}`, { timeout: 2 * waitMs }, (
     expect((await old.tool('backup', (await hive.prepare('a')).dataDirectory)).code).toBe(0)
     await Promise.all(Object.values(old.servers).map((server) => server.stop('SIGKILL')))
     // A node has half of the samples
-    const bytes = Number.parseInt(execFileSync('sh', ['-c', 'find "$0" -type f -exec cat {} + | wc -c', hive.homes.a.dataDirectory]))
+    const bytes = Number.parseInt(
+      execFileSync('sh', ['-c', 'find "$0" -type f -exec cat {} + | wc -c', hive.homes.a.dataDirectory]),
+    )
     for (const name of 'abcd') {
-      hive.servers[name] = await (await hive.prepare(name)).start(`--storage.tsdb.retention.size=${Math.round(0.7 * bytes)}B`)
+      hive.servers[name] = await (
+        await hive.prepare(name)
+      ).start(`--storage.tsdb.retention.size=${Math.round(0.7 * bytes)}B`)
       await sleep(3_000)
     }
     await hive.settled()
@@ -85,7 +102,8 @@ describe.skipIf(missing)(`foreign blocks ${missing}`, { timeout: 2 * waitMs }, (
     backfill(first)
     for (const name of 'abc') await hive.start(name, { launcher: released })
     await hive.settled()
-    const remove = (i) => fetch(`${hive.servers.a.url}/api/v1/admin/tsdb/delete_series?match[]=old{i="${i}"}`, { method: 'POST' })
+    const remove = (i) =>
+      fetch(`${hive.servers.a.url}/api/v1/admin/tsdb/delete_series?match[]=old{i="${i}"}`, { method: 'POST' })
     let isOver = false
     let acked = 0
     let wanted = 2_000
@@ -95,7 +113,8 @@ describe.skipIf(missing)(`foreign blocks ${missing}`, { timeout: 2 * waitMs }, (
           labels: Object.entries({ __name__: 'new', i: `${i}` }),
           samples: [[1, timeMs]],
         }))
-        if ((await write(hive.servers['abc'[turn % 3]], series).catch(() => 0)) === 204) [acked, timeMs] = [acked + 16, Date.now()]
+        if ((await write(hive.servers['abc'[turn % 3]], series).catch(() => 0)) === 204)
+          [acked, timeMs] = [acked + 16, Date.now()]
         await sleep(100)
       }
     })()

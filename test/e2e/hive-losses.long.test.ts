@@ -18,7 +18,8 @@ async function relay(port: number): Promise<{ address: string; cut: () => void }
   const sockets: Socket[] = []
   const server = createServer((near) => {
     const far = connect(port, '127.0.0.1')
-    for (const socket of [near, far]) sockets.push(socket.on('error', () => [near, far].forEach((one) => one.destroy())))
+    for (const socket of [near, far])
+      sockets.push(socket.on('error', () => [near, far].forEach((one) => one.destroy())))
     near.pipe(far).pipe(near)
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -69,25 +70,39 @@ ${Array.from({ length: jobs }, (_, n) => `- {name: g${n}, rules: [{alert: down${
 `
     for (let n = 0; n < 3; n++) {
       const listen = `127.0.0.1:${await freePort()}`
-      const flags = [`--cluster.nats=${nats.url}`, `--cluster.name=n${n}`, '--cluster.shards=8', '--rules.alert.resend-delay=5s']
+      const flags = [
+        `--cluster.nats=${nats.url}`,
+        `--cluster.name=n${n}`,
+        '--cluster.shards=8',
+        '--rules.alert.resend-delay=5s',
+      ]
       homes.push(new ServerHome({ config, files: { 'rules.yml': rules }, listen, flags }))
       nodes.push(await homes[n]!.start())
     }
     const [first] = nodes as [Server]
     const isTold = (name: string): boolean => notes.told.some((one) => one.name === name)
-    await until('the hive has settled', async () => (await first.api<{ settled: boolean }>('cluster')).settled, 60_000, 200)
+    await until(
+      'the hive has settled',
+      async () => (await first.api<{ settled: boolean }>('cluster')).settled,
+      60_000,
+      200,
+    )
     await until('the first outage is told', () => isTold('down0'), 20_000)
     await until('all targets are seen', async () => (await first.value(ofTargets)) === 5 * jobs, 20_000)
     // they fire until the first scrape, and would rightly go on firing
     const gone = 'ALERTS{alertname=~"gone.*"}'
-    const haveEnded = async (): Promise<boolean> => (await first.value(`count(${gone} or count_over_time(${gone}[3s]))`)) === null
+    const haveEnded = async (): Promise<boolean> =>
+      (await first.value(`count(${gone} or count_over_time(${gone}[3s]))`)) === null
     await until('alerts of missing series have ended', haveEnded, 30_000)
     const killedMs = Date.now()
     await Promise.all(nodes.slice(1).map((node) => node.stop('SIGKILL')))
 
     const ask = async (more: string): Promise<{ status: number; count: number; warnings: string[] }> => {
       const response = await fetch(`${first.url}/api/v1/query?query=${encodeURIComponent(ofTargets)}${more}`)
-      const { data, warnings = [] } = (await response.json()) as { data?: { result: { value: [number, string] }[] }; warnings?: string[] }
+      const { data, warnings = [] } = (await response.json()) as {
+        data?: { result: { value: [number, string] }[] }
+        warnings?: string[]
+      }
       return { status: response.status, count: Number(data?.result[0]?.value[1] ?? 0), warnings }
     }
     // from the first moment on
@@ -103,7 +118,11 @@ ${Array.from({ length: jobs }, (_, n) => `- {name: g${n}, rules: [{alert: down${
     await until('new outages are told', () => ['down5', 'down6', 'down7'].every(isTold), 60_000)
     await until('their shards are read from the log', async () => (await first.value('count(up)')) === jobs, 20_000)
     const toldMs = notes.told.at(-1)!.atMs
-    await until('what fires is sent again', () => notes.told.some(({ name, atMs }) => name === 'down0' && atMs > toldMs), 20_000)
+    await until(
+      'what fires is sent again',
+      () => notes.told.some(({ name, atMs }) => name === 'down0' && atMs > toldMs),
+      20_000,
+    )
     // none of them ends, and none that tells of missing series begins; a busy machine may make other targets fail
     const since = notes.told.filter(({ atMs }) => atMs > killedMs)
     expect(since.filter(({ name, isOver }) => isOver && /^down[0567]$/.test(name))).toEqual([])
@@ -115,7 +134,10 @@ ${Array.from({ length: jobs }, (_, n) => `- {name: g${n}, rules: [{alert: down${
     const ports = [await freePort(), await freePort()]
     const relays = await Promise.all([...ports, Number(new URL(nats.url).port)].map(relay))
     const cut = (): void => relays.forEach((one) => one.cut())
-    ends.push(async () => cut(), () => nats.close()) // prettier-ignore
+    ends.push(
+      async () => cut(),
+      () => nats.close(),
+    )
     const two: Server[] = []
     for (const [n, url] of [nats.url, `nats://${relays[2]!.address}`].entries()) {
       const flags = [
@@ -124,14 +146,28 @@ ${Array.from({ length: jobs }, (_, n) => `- {name: g${n}, rules: [{alert: down${
         `--cluster.name=n${n}`,
         '--cluster.shards=2',
       ]
-      const home = new ServerHome({ config: '', listen: `127.0.0.1:${ports[n]}`, flags: [...flags, '--web.enable-remote-write-receiver'] })
+      const home = new ServerHome({
+        config: '',
+        listen: `127.0.0.1:${ports[n]}`,
+        flags: [...flags, '--web.enable-remote-write-receiver'],
+      })
       homes.push(home)
       two.push(await home.start())
       nodes.push(two[n]!)
     }
     const [first, apart] = two as [Server, Server]
-    await until('the hive has settled', async () => (await first.api<{ settled: boolean }>('cluster')).settled, 60_000, 200)
-    const writer = new Writer('w', 10, () => [first], () => first) // prettier-ignore
+    await until(
+      'the hive has settled',
+      async () => (await first.api<{ settled: boolean }>('cluster')).settled,
+      60_000,
+      200,
+    )
+    const writer = new Writer(
+      'w',
+      10,
+      () => [first],
+      () => first,
+    )
     writer.start()
     await until('samples are written', () => writer.acknowledged >= 2, 20_000)
     cut()
@@ -143,7 +179,9 @@ ${Array.from({ length: jobs }, (_, n) => `- {name: g${n}, rules: [{alert: down${
     const { data, warnings } = await response.json()
     expect(Number(data.result[0].value[1])).toBeLessThan(10 * writer.acknowledged)
     expect(warnings).toEqual([expect.stringContaining('because this part of the hive is cut off')])
-    expect([await apart.metric('promhive_cluster_cut_off'), await first.metric('promhive_cluster_cut_off')]).toEqual([1, 0])
+    expect([await apart.metric('promhive_cluster_cut_off'), await first.metric('promhive_cluster_cut_off')]).toEqual([
+      1, 0,
+    ])
     expect(await first.value('sum(count_over_time(written[1h]))')).toBe(10 * writer.acknowledged)
   }, 180_000)
 })

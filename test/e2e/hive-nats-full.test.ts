@@ -8,7 +8,11 @@ import { node, program, ServerHome } from '../support/server.ts'
 it.skipIf(natsMissing)('says that JetStream is full, even if only another node has tried to write', async () => {
   const nats = await startNats()
   const listen = `127.0.0.1:${await freePort()}`
-  const home = new ServerHome({ config: '{}', listen, flags: ['--cluster.shards=1', '--storage.workers=1', '--cluster.nats-log-size=1MB'] })
+  const home = new ServerHome({
+    config: '{}',
+    listen,
+    flags: ['--cluster.shards=1', '--storage.workers=1', '--cluster.nats-log-size=1MB'],
+  })
   onTestFinished(async () => (await nats.close(), home.remove()))
   const server = await home.start(`--cluster.nats=${nats.url}`)
   onTestFinished(() => server.stop('SIGKILL'))
@@ -23,7 +27,8 @@ it.skipIf(natsMissing)('says that JetStream is full, even if only another node h
   const writer = await natsNode(nats, 'promhive', { streamBytesMax: 10_000 })
   onTestFinished(() => writer.close())
   let sequence = 0
-  const isRejected = async () => (await writer.log.append(7, new Uint8Array(4_000), { publisher: 1, sequence: ++sequence })).kind === 'full'
+  const isRejected = async () =>
+    (await writer.log.append(7, new Uint8Array(4_000), { publisher: 1, sequence: ++sequence })).kind === 'full'
   await until('the log is full', isRejected)
   const retrying = setInterval(() => void isRejected(), 500)
   onTestFinished(() => clearInterval(retrying))

@@ -1,4 +1,5 @@
-// The limit of 64 nodes on a real nats-server. Entries in the table stand for 63 nodes that have died; the others are real processes.
+// The limit of 64 nodes on a real nats-server. Entries in the table stand for 63 nodes that have died; the others are
+// real processes.
 import { expect, it, onTestFinished } from 'vitest'
 import { decodeTable, encodeTable } from '../../protocols/bus/cluster-table.ts'
 import { natsNode } from '../support/nats/hive.ts'
@@ -42,7 +43,10 @@ it.skipIf(natsMissing)('counts members, and not the nodes that have left', { tim
   await until('the table has 64 members', async () => {
     const { value, version } = await writer.table.read()
     const table = decodeTable(value)
-    return writer.table.write(encodeTable({ ...table, revision: table.revision + 1, nodes: [...table.nodes, ...dead] }), version)
+    return writer.table.write(
+      encodeTable({ ...table, revision: table.revision + 1, nodes: [...table.nodes, ...dead] }),
+      version,
+    )
   })
   await expect(start('n2')).rejects.toThrow('it has 64 nodes')
 

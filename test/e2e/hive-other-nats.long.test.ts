@@ -39,11 +39,21 @@ describe.skipIf(natsMissing)('a hive whose NATS is replaced', () => {
     const write = async (): Promise<void> => {
       for (let step = 1; !ended; step++) {
         const samples = [[step, startMs + step]] as const
-        const written = Array.from({ length: series }, (_, n) => ({ labels: [['__name__', 'm'], ['n', String(n)]] as const, samples })) // prettier-ignore
+        const written = Array.from({ length: series }, (_, n) => ({
+          labels: [
+            ['__name__', 'm'],
+            ['n', String(n)],
+          ] as const,
+          samples,
+        }))
         const body = new Uint8Array(compressed(encodeV1(written)))
         const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
         for (let tries = 0; ; tries++) {
-          const status = await fetch(`${nodes[(step + tries) % nodes.length]!.url}/api/v1/write`, { method: 'POST', headers, body }).then(
+          const status = await fetch(`${nodes[(step + tries) % nodes.length]!.url}/api/v1/write`, {
+            method: 'POST',
+            headers,
+            body,
+          }).then(
             (response) => response.status,
             () => 0,
           )
@@ -58,7 +68,12 @@ describe.skipIf(natsMissing)('a hive whose NATS is replaced', () => {
     onTestFinished(() => void (ended = true))
     for (const number of [0, 1, 2]) await start(number, servers[0]!)
     const settled = (): Promise<unknown> =>
-      until('the hive has settled', async () => ((await nodes[0]!.api<{ settled: boolean }>('cluster')).settled ? true : null), 60_000, 200)
+      until(
+        'the hive has settled',
+        async () => ((await nodes[0]!.api<{ settled: boolean }>('cluster')).settled ? true : null),
+        60_000,
+        200,
+      )
     const writing = write()
     await settled()
     for (const number of [0, 1, 2]) {
@@ -74,7 +89,8 @@ describe.skipIf(natsMissing)('a hive whose NATS is replaced', () => {
     ended = true
     await writing
     for (const node of nodes) {
-      const counts = async (): Promise<number[]> => (await node.query('count_over_time(m[1h])')).map(({ value }) => value)
+      const counts = async (): Promise<number[]> =>
+        (await node.query('count_over_time(m[1h])')).map(({ value }) => value)
       await until(
         'everything is there',
         async () => ((await counts()).every((count) => count === acknowledged) ? true : null),

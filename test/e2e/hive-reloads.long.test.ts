@@ -22,7 +22,8 @@ async function startHive(launchers) {
   const exporter = await Exporter.text(() => 'load 1\n')
   const pages = []
   const page = async (request, response) => {
-    for (const { labels, status } of JSON.parse(await buffer(request)).alerts) pages.push(`${labels.alertname} ${status}`)
+    for (const { labels, status } of JSON.parse(await buffer(request)).alerts)
+      pages.push(`${labels.alertname} ${status}`)
     response.end()
   }
   const pager = await Exporter.start((request, response) => void page(request, response))
@@ -63,18 +64,28 @@ receivers: [{name: pager, webhook_configs: [{url: 'http://${pager.address}/'}]}]
       '--rules.alert.resend-delay=5s',
     ]
     homes.push(
-      new ServerHome({ config: configOf(), files: { 'rules.yml': rulesOf(1) }, listen: `127.0.0.1:${await freePort()}`, flags, launcher }),
+      new ServerHome({
+        config: configOf(),
+        files: { 'rules.yml': rulesOf(1) },
+        listen: `127.0.0.1:${await freePort()}`,
+        flags,
+        launcher,
+      }),
     )
     servers.push(await homes.at(-1).start())
   }
   const nodes = servers.slice(1)
   const metricsOf = (pattern) =>
     Promise.all(
-      nodes.map(async ({ url }) => Array.from((await (await fetch(`${url}/metrics`)).text()).matchAll(pattern), ([, part]) => part)),
+      nodes.map(async ({ url }) =>
+        Array.from((await (await fetch(`${url}/metrics`)).text()).matchAll(pattern), ([, part]) => part),
+      ),
     )
   /** How many targets of a job each node scrapes, and which groups it evaluates. */
   const shares = async (job = 'hosts') => ({
-    targets: (await metricsOf(new RegExp(`^prometheus_target_scrape_pool_targets\\{scrape_job="${job}"\\} (\\d+)$`, 'gm'))).map(Number),
+    targets: (
+      await metricsOf(new RegExp(`^prometheus_target_scrape_pool_targets\\{scrape_job="${job}"\\} (\\d+)$`, 'gm'))
+    ).map(Number),
     groups: await metricsOf(/^prometheus_rule_group_rules\{rule_group=".*;(\w+)"\}/gm),
   })
   const isShared = (found) =>
@@ -84,7 +95,10 @@ receivers: [{name: pager, webhook_configs: [{url: 'http://${pager.address}/'}]}]
   await sleep(20_000)
   const reload = async (n, version) => {
     homes[n + 1].write('rules.yml', rulesOf(version))
-    homes[n + 1].write('prometheus.yml', configOf(`# a comment\n- {job_name: added, static_configs: [{targets: ['${exporter.address}']}]}`))
+    homes[n + 1].write(
+      'prometheus.yml',
+      configOf(`# a comment\n- {job_name: added, static_configs: [{targets: ['${exporter.address}']}]}`),
+    )
     expect((await fetch(`${nodes[n].url}/-/reload`, { method: 'POST' })).status).toBe(200)
   }
   return { nodes, pages, shares, reload }
@@ -99,7 +113,8 @@ async function rollOut(launchers, order) {
     await sleep(15_000)
     // The planner may move a slot, because there is one more target
     const after = await shares()
-    for (const count of after.targets) expect(count, `targets: ${after.targets}`).toBeLessThanOrEqual(Math.max(...before.targets) + 2)
+    for (const count of after.targets)
+      expect(count, `targets: ${after.targets}`).toBeLessThanOrEqual(Math.max(...before.targets) + 2)
     expect(after.targets.reduce((sum, count) => sum + count)).toBe(targets)
     expect(after.groups.flat().sort(compareText)).toEqual(groups)
     // A node of release 0.1 scrapes a job that only it has in part, depending on the targets' hashes (docs/upgrades.md)
@@ -117,7 +132,9 @@ async function rollOut(launchers, order) {
   const isOlderFirst = launchers[order[0]] !== own
   for (const one of changes) expect(isOlderFirst ? ['1,2', '1,2,1,2'] : ['1,2']).toContain(one)
   const gaps = recorded.flatMap(({ metric, values }) =>
-    values.flatMap(([timeMs], i) => (i > 0 && timeMs - values[i - 1][0] > 1_000 ? [`${metric.g} before ${timeMs - startMs}`] : [])),
+    values.flatMap(([timeMs], i) =>
+      i > 0 && timeMs - values[i - 1][0] > 1_000 ? [`${metric.g} before ${timeMs - startMs}`] : [],
+    ),
   )
   expect(gaps).toEqual([])
   return pages
@@ -132,10 +149,14 @@ it.skipIf(natsMissing)('a reload moves no work, and pages nobody twice', { timeo
 it.skipIf(natsMissing).for([
   ['first', [2, 1, 0]],
   ['last', [0, 1, 2]],
-])('the same holds with a node of the last release, if the newer ones reload %s', { timeout: 240_000 }, async ([, order], { skip }) => {
-  const { path, remove } = temporaryDirectory()
-  onTestFinished(remove)
-  const released = launcherOf('80019cb', path)
-  skip(released === '', 'this checkout does not have the release')
-  expect((await rollOut([released, own, own], order)).sort(compareText)).toEqual(firedAndResolved)
-})
+])(
+  'the same holds with a node of the last release, if the newer ones reload %s',
+  { timeout: 240_000 },
+  async ([, order], { skip }) => {
+    const { path, remove } = temporaryDirectory()
+    onTestFinished(remove)
+    const released = launcherOf('80019cb', path)
+    skip(released === '', 'this checkout does not have the release')
+    expect((await rollOut([released, own, own], order)).sort(compareText)).toEqual(firedAndResolved)
+  },
+)

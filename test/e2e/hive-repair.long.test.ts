@@ -69,13 +69,26 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
     onTestFinished(() => store.remove())
     const { hive, samples } = await hiveWithHistory(flags, { config: 'global: {external_labels: {cluster: eu}}' })
     const isUploaded = (home) =>
-      readFileSync(join(home.dataDirectory, 'promhive/history/uploaded.json'), 'utf8').includes(oldest(home, 1).slice(-26))
-    await until('a node knows of the upload', () => Promise.any(Object.values(hive.homes).map(async (home) => isUploaded(home))), waitMs)
-    expect((await fetch(`${hive.servers.a.url}/api/v1/admin/tsdb/delete_series?match[]=old{i=~"1."}`, { method: 'POST' })).status).toBe(204)
+      readFileSync(join(home.dataDirectory, 'promhive/history/uploaded.json'), 'utf8').includes(
+        oldest(home, 1).slice(-26),
+      )
+    await until(
+      'a node knows of the upload',
+      () => Promise.any(Object.values(hive.homes).map(async (home) => isUploaded(home))),
+      waitMs,
+    )
+    expect(
+      (await fetch(`${hive.servers.a.url}/api/v1/admin/tsdb/delete_series?match[]=old{i=~"1."}`, { method: 'POST' }))
+        .status,
+    ).toBe(204)
     // Otherwise a compaction of the tombstones may replace the block just as it is damaged
     for (const { url } of Object.values(hive.servers))
       expect((await fetch(`${url}/api/v1/admin/tsdb/clean_tombstones`, { method: 'POST' })).status).toBe(204)
-    await until('a node knows of the new block', () => Promise.any(Object.values(hive.homes).map(async (home) => isUploaded(home))), waitMs)
+    await until(
+      'a node knows of the new block',
+      () => Promise.any(Object.values(hive.homes).map(async (home) => isUploaded(home))),
+      waitMs,
+    )
     for (const home of Object.values(hive.homes)) damages['an index'](home, 1)
     await expect.poll(async () => (await hive.tool('verify')).code, polling).toBe(0)
     expect(
@@ -83,7 +96,8 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
         .map(({ process }) => process.log)
         .join(),
     ).toContain('repaired from the bucket')
-    for (const server of Object.values(hive.servers)) expect(await countWithWarnings(server)).toEqual([0.75 * samples, []])
+    for (const server of Object.values(hive.servers))
+      expect(await countWithWarnings(server)).toEqual([0.75 * samples, []])
   })
 
   it('is repaired by `verify`, or shown until it is accepted', async () => {
@@ -92,7 +106,10 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
     damages['a chunk of a block'](hive.homes.b, 0)
     expect(await hive.tool('verify')).toEqual({ code: 0, log: 'this node: intact\nb: repaired 1 range\n' })
     for (const home of Object.values(hive.homes)) damages['a chunk of a block'](home, 1)
-    expect(await hive.tool('verify')).toEqual({ code: 1, log: expect.stringContaining('b: shard 1 may lack samples from') })
+    expect(await hive.tool('verify')).toEqual({
+      code: 1,
+      log: expect.stringContaining('b: shard 1 may lack samples from'),
+    })
     const [count, warnings] = await countWithWarnings(b)
     // At most one series of the block is lost. It has one or two hours, depending on the time of day
     const { stats } = JSON.parse(readFileSync(join(oldest(hive.homes.b, 1), 'meta.json'), 'utf8'))
@@ -110,40 +127,56 @@ describe.skipIf(natsMissing)(`damage ${natsMissing}`, { timeout: waitMs }, () =>
     await screenshot(page, 'hive-damage')
     await expectAccessible(page)
     expect(await a.metric('promhive_storage_losses')).toBe(1)
-    expect(await hive.tool('backup', join(hive.homes.a.path, 'backup'))).toEqual({ code: 1, log: expect.stringContaining('may lack') })
+    expect(await hive.tool('backup', join(hive.homes.a.path, 'backup'))).toEqual({
+      code: 1,
+      log: expect.stringContaining('may lack'),
+    })
     expect(await hive.tool('verify', '--accept-losses')).toMatchObject({ code: 0 })
     expect(await countWithWarnings(b)).toEqual([count, []])
     await hive.settled()
   })
 
-  it.each([1, 2])('on a single server with %i workers gives warnings until the file is restored or given up', async (workers) => {
-    const hive = await realHive([])
-    const flags = ['--web.enable-admin-api', '--web.enable-remote-write-receiver', `--storage.workers=${workers}`, noCompaction]
-    const home = (hive.homes.a = new ServerHome({ config: '', launcher, flags }))
-    await hive.start('a')
-    const samples = await hive.writeHistory(8, 40, 130)
-    await until('there are blocks', () => oldest(home, 1), waitMs)
-    const flip = () => damages['a chunk of a block'](home, 1)
-    flip()
-    const [count, warnings] = await countWithWarnings(hive.servers.a)
-    // At most one series of the block is lost. It has one or two hours, depending on the time of day
-    const { stats } = JSON.parse(readFileSync(join(oldest(home, 1), 'meta.json'), 'utf8'))
-    expect(samples - count).toBeLessThanOrEqual(stats.numSamples / stats.numSeries)
-    expect([count < samples, warnings]).toEqual([true, damaged])
-    await hive.servers.a.stop('SIGKILL')
-    let server = await hive.start('a')
-    expect((await (await fetch(`${server.url}/api/v1/labels`)).json()).warnings).toEqual(damaged)
-    await expect(server.api('query', { query: 'old[1d]', partial_response: 'false' })).rejects.toThrow('unavailable: partial response')
-    expect(await countWithWarnings(server, '90m')).toEqual([40 * 130, []])
-    flip()
-    expect(await hive.tool('verify')).toEqual({ code: 0, log: 'this node: repaired 1 range\n' })
-    expect(await countWithWarnings(server)).toEqual([samples, []])
-    // The running server has the intact chunk in memory
-    await server.stop()
-    flip()
-    server = await hive.start('a')
-    expect(await hive.tool('verify', '--accept-losses')).toEqual({ code: 0, log: expect.stringContaining('accepted that shard 1') })
-    expect(await countWithWarnings(server)).toEqual([count, []])
-    expect(readdirSync(home.dataDirectory).filter((name) => name.startsWith('damaged-'))).toHaveLength(1)
-  })
+  it.each([1, 2])(
+    'on a single server with %i workers gives warnings until the file is restored or given up',
+    async (workers) => {
+      const hive = await realHive([])
+      const flags = [
+        '--web.enable-admin-api',
+        '--web.enable-remote-write-receiver',
+        `--storage.workers=${workers}`,
+        noCompaction,
+      ]
+      const home = (hive.homes.a = new ServerHome({ config: '', launcher, flags }))
+      await hive.start('a')
+      const samples = await hive.writeHistory(8, 40, 130)
+      await until('there are blocks', () => oldest(home, 1), waitMs)
+      const flip = () => damages['a chunk of a block'](home, 1)
+      flip()
+      const [count, warnings] = await countWithWarnings(hive.servers.a)
+      // At most one series of the block is lost. It has one or two hours, depending on the time of day
+      const { stats } = JSON.parse(readFileSync(join(oldest(home, 1), 'meta.json'), 'utf8'))
+      expect(samples - count).toBeLessThanOrEqual(stats.numSamples / stats.numSeries)
+      expect([count < samples, warnings]).toEqual([true, damaged])
+      await hive.servers.a.stop('SIGKILL')
+      let server = await hive.start('a')
+      expect((await (await fetch(`${server.url}/api/v1/labels`)).json()).warnings).toEqual(damaged)
+      await expect(server.api('query', { query: 'old[1d]', partial_response: 'false' })).rejects.toThrow(
+        'unavailable: partial response',
+      )
+      expect(await countWithWarnings(server, '90m')).toEqual([40 * 130, []])
+      flip()
+      expect(await hive.tool('verify')).toEqual({ code: 0, log: 'this node: repaired 1 range\n' })
+      expect(await countWithWarnings(server)).toEqual([samples, []])
+      // The running server has the intact chunk in memory
+      await server.stop()
+      flip()
+      server = await hive.start('a')
+      expect(await hive.tool('verify', '--accept-losses')).toEqual({
+        code: 0,
+        log: expect.stringContaining('accepted that shard 1'),
+      })
+      expect(await countWithWarnings(server)).toEqual([count, []])
+      expect(readdirSync(home.dataDirectory).filter((name) => name.startsWith('damaged-'))).toHaveLength(1)
+    },
+  )
 })

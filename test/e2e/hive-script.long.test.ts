@@ -10,7 +10,11 @@ const { path, remove } = temporaryDirectory()
 afterEach(remove)
 
 it('says how to get a nats-server where there is none', async () => {
-  const script = new Process('/bin/sh', ['-c', 'cd "$0" && exec "$@"', path, node, join(root, 'src/cli/hive/main.ts')], { PATH: path })
+  const script = new Process(
+    '/bin/sh',
+    ['-c', 'cd "$0" && exec "$@"', path, node, join(root, 'src/cli/hive/main.ts')],
+    { PATH: path },
+  )
   expect(await script.exited).toBe(1)
   expect(script.log).toMatch(/there is no nats-server.*go install/)
 })
@@ -35,7 +39,12 @@ it.skipIf(natsMissing !== '')(
       const { data } = (await answer.json()) as { data: { result: { value: [number, string] }[] } }
       return data.result[0]?.value[1]
     }
-    await until('every node has the scrapes of all', async () => (await Promise.all(addresses.map(count))).join() === '3,3,3', 60_000, 500)
+    await until(
+      'every node has the scrapes of all',
+      async () => (await Promise.all(addresses.map(count))).join() === '3,3,3',
+      60_000,
+      500,
+    )
     const targets = async (address: string): Promise<string> => {
       const { data } = (await (await fetch(`${address}/api/v1/targets?state=active`)).json()) as {
         data: { activeTargets: { scrapeUrl: string }[] }

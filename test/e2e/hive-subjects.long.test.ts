@@ -12,22 +12,34 @@ describe.skipIf(natsMissing !== '')('the actors of a hive on NATS', { timeout: 1
   let load = 0
   const ask = async (name, body) =>
     (
-      await client.request(`promhive.promhive.api.${name}`, typeof body === 'object' ? JSON.stringify(body) : body, { timeout: 30_000 })
+      await client.request(`promhive.promhive.api.${name}`, typeof body === 'object' ? JSON.stringify(body) : body, {
+        timeout: 30_000,
+      })
     ).json()
   const post = (node, path, body) =>
-    fetch(node.server + path, { method: 'POST', body, headers: { ...bearer('admin'), 'Content-Type': 'application/json' } })
+    fetch(node.server + path, {
+      method: 'POST',
+      body,
+      headers: { ...bearer('admin'), 'Content-Type': 'application/json' },
+    })
   const notified = (name) => hooks.at('/').filter(({ groupLabels }) => groupLabels.alertname === name)
 
   beforeAll(async () => {
     hooks = await startWebhooks()
-    exporter = await Exporter.start((_, response) => response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(`load ${load}\n`))
+    exporter = await Exporter.start((_, response) =>
+      response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(`load ${load}\n`),
+    )
     const config = JSON.stringify({
       global: { scrape_interval: '1s', evaluation_interval: '1s' },
       rule_files: ['rules.yml'],
       scrape_configs: [{ job_name: 'app', static_configs: [{ targets: [exporter.address] }] }],
     })
     const files = { 'rules.yml': 'groups: [{name: g, rules: [{alert: High, expr: load > 0}]}]' }
-    const flags = ['--web.enable-admin-api', '--web.enable-config-api', `--alertmanager.allowed-destination=${hooks.url}`]
+    const flags = [
+      '--web.enable-admin-api',
+      '--web.enable-config-api',
+      `--alertmanager.allowed-destination=${hooks.url}`,
+    ]
     guarded = await startGuarded({ access: { grants: [] }, nodes: 2, config, files, flags })
     await post(
       guarded.nodes[0],
@@ -54,8 +66,11 @@ describe.skipIf(natsMissing !== '')('the actors of a hive on NATS', { timeout: 1
   })
 
   it('shows and flushes the alert groups of all nodes', async () => {
-    for (const node of guarded.nodes) await post(node, '/alertmanager/api/v2/alerts', '[{"labels": {"alertname": "Late"}}]')
-    const routes = (await ask('routes.status', { receiver: 'team' })).data.routes.filter(({ groups }) => groups.length > 0)
+    for (const node of guarded.nodes)
+      await post(node, '/alertmanager/api/v2/alerts', '[{"labels": {"alertname": "Late"}}]')
+    const routes = (await ask('routes.status', { receiver: 'team' })).data.routes.filter(
+      ({ groups }) => groups.length > 0,
+    )
     expect([routes.map(({ node }) => node).sort(), notified('Late')]).toEqual([['n0', 'n1'], []])
     expect((await ask('routes.flush', { group: routes[0].groups[0].group })).data.routes).toHaveLength(2)
     expect(notified('Late')).toHaveLength(1)
@@ -72,7 +87,10 @@ describe.skipIf(natsMissing !== '')('the actors of a hive on NATS', { timeout: 1
 
   it('replies only to inboxes', async () => {
     client.publish('promhive.promhive.api.rules.status', '', { reply: 'promhive.promhive.elsewhere' })
-    await until('the refusal is logged', () => guarded.nodes.find(({ process }) => process.log.includes('its reply subject')) ?? null)
+    await until(
+      'the refusal is logged',
+      () => guarded.nodes.find(({ process }) => process.log.includes('its reply subject')) ?? null,
+    )
   })
 
   it('names a node whose part is missing', async () => {

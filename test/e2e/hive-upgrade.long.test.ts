@@ -1,6 +1,7 @@
-// A hive of a released version becomes one of this version, node by node, while clients write, hosts are scraped and a pager is called.
-// Nodes take their data directories along, and both versions work together meanwhile. The checkout must have the release's commit.
-// The scenario bounds the gaps in scrapes and evaluations, so it needs a machine that runs nothing else.
+// A hive of a released version becomes one of this version, node by node, while clients write, hosts are scraped and a
+// pager is called. Nodes take their data directories along, and both versions work together meanwhile. The checkout
+// must have the release's commit. The scenario bounds the gaps in scrapes and evaluations, so it needs a machine that
+// runs nothing else.
 import { afterAll, expect, it } from 'vitest'
 import { ownLauncher } from '../../src/cli/chaos/installation.ts'
 import { runScenario } from '../../src/cli/chaos/scenario.ts'

@@ -1,5 +1,5 @@
-// Three nodes on a real nats-server under load: they join one after the other, the server is down, one node is killed with -9 and comes
-// back, one drains. Every sample that was acknowledged is answered by every node afterwards.
+// Three nodes on a real nats-server under load: they join one after the other, the server is down, one node is killed
+// with -9 and comes back, one drains. Every sample that was acknowledged is answered by every node afterwards.
 import { readdirSync, writeFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { buffer } from 'node:stream/consumers'
@@ -40,7 +40,9 @@ describe.skipIf(natsMissing)('hive', () => {
     exporter = await Exporter.text(() => 'load 1\n')
     const take = async (request: IncomingMessage): Promise<number> =>
       (request.url === '/old' ? receivedOld : received).take(await buffer(request), 'a node')
-    receiver = await Exporter.start((request, response) => void take(request).then((status) => response.writeHead(status).end()))
+    receiver = await Exporter.start(
+      (request, response) => void take(request).then((status) => response.writeHead(status).end()),
+    )
   })
   afterAll(async () => {
     await Promise.all(nodes.map(async (node) => node?.stop('SIGKILL')))
@@ -66,7 +68,12 @@ describe.skipIf(natsMissing)('hive', () => {
     return (nodes[number] = await homes[number].start())
   }
   const settled = (node: Server): Promise<unknown> =>
-    until('the hive has settled', async () => ((await node.api<{ settled: boolean }>('cluster')).settled ? true : null), 60_000, 200)
+    until(
+      'the hive has settled',
+      async () => ((await node.api<{ settled: boolean }>('cluster')).settled ? true : null),
+      60_000,
+      200,
+    )
 
   it('loses nothing that was acknowledged while nodes come, die and leave', async () => {
     const startMs = Date.now() - 60_000
@@ -78,7 +85,13 @@ describe.skipIf(natsMissing)('hive', () => {
         const body = new Uint8Array(
           compressed(
             encodeV1(
-              Array.from({ length: series }, (_, n) => ({ labels: [['__name__', 'm'], ['n', String(n)]], samples: [[step, startMs + step]] })), // prettier-ignore
+              Array.from({ length: series }, (_, n) => ({
+                labels: [
+                  ['__name__', 'm'],
+                  ['n', String(n)],
+                ],
+                samples: [[step, startMs + step]],
+              })),
             ),
           ),
         )
@@ -115,7 +128,10 @@ describe.skipIf(natsMissing)('hive', () => {
       expect((await node!.query('seen')).map(({ value }) => value)).toEqual(new Array(jobs).fill(1))
     }
     // any node takes orders for targets and rule groups of all of them
-    for (const [path, lists] of Object.entries({ 'targets/scrape?scrapePool=job': 'activeTargets', 'rules/evaluate?group=g': 'groups' })) {
+    for (const [path, lists] of Object.entries({
+      'targets/scrape?scrapePool=job': 'activeTargets',
+      'rules/evaluate?group=g': 'groups',
+    })) {
       const answers = Array.from({ length: jobs }, async (_, n) =>
         (await fetch(`${first.url}/api/promhive/${path}${n}`, { method: 'POST' })).json(),
       )
@@ -125,8 +141,12 @@ describe.skipIf(natsMissing)('hive', () => {
     // all nodes know what is paused, whichever node took the order
     for (const duration of ['1m', '0']) {
       await fetch(`${first.url}/api/promhive/rules/pause?group=g0&duration=${duration}`, { method: 'POST' })
-      const paused = nodes.map(async (node) => (await node!.api('rules')).groups.filter(({ pausedUntil }) => pausedUntil !== undefined))
-      expect((await Promise.all(paused)).map((groups) => groups.map(({ name }) => name))).toEqual(nodes.map(() => (duration === '0' ? [] : ['g0']))) // prettier-ignore
+      const paused = nodes.map(async (node) =>
+        (await node!.api('rules')).groups.filter(({ pausedUntil }) => pausedUntil !== undefined),
+      )
+      expect((await Promise.all(paused)).map((groups) => groups.map(({ name }) => name))).toEqual(
+        nodes.map(() => (duration === '0' ? [] : ['g0'])),
+      )
     }
     await nats.kill(0)
     const before = acknowledged
@@ -134,7 +154,8 @@ describe.skipIf(natsMissing)('hive', () => {
     // and queries, and with them rules, see what came since
     const awayMs = Date.now()
     for (const node of nodes) {
-      const isNew = async (expr: string): Promise<boolean> => ((await node!.value(`min(timestamp(${expr}))`)) ?? 0) * 1000 > awayMs
+      const isNew = async (expr: string): Promise<boolean> =>
+        ((await node!.value(`min(timestamp(${expr}))`)) ?? 0) * 1000 > awayMs
       await until('scrapes are seen without the servers', () => isNew('load'), 20_000)
       await until('rules go on without the servers', () => isNew('seen'), 20_000)
     }
@@ -153,18 +174,29 @@ describe.skipIf(natsMissing)('hive', () => {
     await settled(first)
     ended = true
     await writing
-    const shards = (await first.api<{ nodes: { name: string; shards: number }[] }>('cluster')).nodes.map((node) => [node.name, node.shards])
+    const shards = (await first.api<{ nodes: { name: string; shards: number }[] }>('cluster')).nodes.map((node) => [
+      node.name,
+      node.shards,
+    ])
     expect(shards).toEqual([['n0', 4], ['n1', 4], ['n2', 0]]) // prettier-ignore
     expect(acknowledged).toBeGreaterThan(20)
     for (const node of nodes) {
       // what was kept is on its way for a moment
-      await until('everything is there', async () => (await node!.value('min(count_over_time(m[1h]))')) === acknowledged, 30_000)
+      await until(
+        'everything is there',
+        async () => (await node!.value('min(count_over_time(m[1h]))')) === acknowledged,
+        30_000,
+      )
       const found = await node!.query(`count_over_time(m[1h])`)
       expect(found.map(({ value }) => value)).toEqual(new Array(series).fill(acknowledged))
       const sums = await node!.query(`sum_over_time(m[1h])`)
       expect(new Set(sums.map(({ value }) => value))).toEqual(new Set([(acknowledged * (acknowledged + 1)) / 2]))
     }
-    await until('everything was sent', () => [...received.times.values()].every(({ size }) => size === acknowledged), 30_000)
+    await until(
+      'everything was sent',
+      () => [...received.times.values()].every(({ size }) => size === acknowledged),
+      30_000,
+    )
     expect(received.times.size).toBe(series)
     expect(received.mixed).toEqual([])
   }, 240_000)
@@ -179,10 +211,20 @@ describe.skipIf(natsMissing)('hive', () => {
     homes.push(home)
     const startMs = Date.now() - 60_000
     const post = async (server: Server, step: number): Promise<void> => {
-      const labels = (n: number) => [['__name__', 'old'], ['n', String(n)]] as const // prettier-ignore
-      const body = encodeV1(Array.from({ length: series }, (_, n) => ({ labels: labels(n), samples: [[step, startMs + step]] })))
+      const labels = (n: number) =>
+        [
+          ['__name__', 'old'],
+          ['n', String(n)],
+        ] as const
+      const body = encodeV1(
+        Array.from({ length: series }, (_, n) => ({ labels: labels(n), samples: [[step, startMs + step]] })),
+      )
       const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
-      const { status } = await fetch(`${server.url}/api/v1/write`, { method: 'POST', headers, body: new Uint8Array(compressed(body)) })
+      const { status } = await fetch(`${server.url}/api/v1/write`, {
+        method: 'POST',
+        headers,
+        body: new Uint8Array(compressed(body)),
+      })
       expect(status).toBe(204)
     }
     const alone = await home.start()
@@ -198,7 +240,9 @@ describe.skipIf(natsMissing)('hive', () => {
     nodes.push(second)
     await settled(founder)
     for (const node of [founder, second]) {
-      expect((await node.query('count_over_time(old[1h])')).map(({ value }) => value)).toEqual(new Array(series).fill(30))
+      expect((await node.query('count_over_time(old[1h])')).map(({ value }) => value)).toEqual(
+        new Array(series).fill(30),
+      )
     }
     for (const node of [founder, second]) {
       const { headStats } = await node.api<{ headStats: { numSeries: number } }>('status/tsdb')
@@ -217,15 +261,25 @@ describe.skipIf(natsMissing)('hive', () => {
       20_000,
     )
     // a lone node that joins later brings its samples along as well
-    const late = new ServerHome({ config, listen: `127.0.0.1:${await freePort()}`, flags: ['--web.enable-remote-write-receiver'] })
+    const late = new ServerHome({
+      config,
+      listen: `127.0.0.1:${await freePort()}`,
+      flags: ['--web.enable-remote-write-receiver'],
+    })
     homes.push(late)
     const lone = await late.start()
     for (let step = 31; step <= 40; step++) await post(lone, step)
     await lone.stop('SIGKILL')
-    const kubernetes = await serveKubernetes({ handler: () => ({ status: 200, body: Buffer.from('{"spec":{"replicas":1}}') }) })
+    const kubernetes = await serveKubernetes({
+      handler: () => ({ status: 200, body: Buffer.from('{"spec":{"replicas":1}}') }),
+    })
     writeFileSync(`${late.dataDirectory}/kubeconfig`, kubernetes.kubeconfig)
     const pod = ['--cluster.name=p-1', '--cluster.stateful-set=monitoring/p']
-    const third = await late.start(...hive, ...pod, `--kubernetes.monitors.kubeconfig-file=${late.dataDirectory}/kubeconfig`)
+    const third = await late.start(
+      ...hive,
+      ...pod,
+      `--kubernetes.monitors.kubeconfig-file=${late.dataDirectory}/kubeconfig`,
+    )
     nodes.push(third)
     for (const node of [second, third])
       await until(
@@ -233,8 +287,8 @@ describe.skipIf(natsMissing)('hive', () => {
         async () => (await node.value('sum(count_over_time(old[1h]))').catch(() => null)) === series * 40,
         30_000,
       )
-    // a pod that has been scaled away gives all it has to others before it ends. The dead founder cannot verify its replicas, so that
-    // waits until it counts as lost, after a minute
+    // a pod that has been scaled away gives all it has to others before it ends. The dead founder cannot verify its
+    // replicas, so that waits until it counts as lost, after a minute
     await third.stop('SIGTERM', 120_000)
     await kubernetes.close()
     const left = (await second.api<{ nodes: { name: string; state: string; shards: number }[] }>('cluster')).nodes

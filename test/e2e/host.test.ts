@@ -43,10 +43,14 @@ it.each(natsMissing === '' ? ['a server', 'a node of a hive'] : ['a server'])(
     expect(server.log).not.toMatch(/debugger|inspector/i)
 
     if (nats === null) cpSync(`${home.dataDirectory}/snapshots/${snapshot}`, home.dataDirectory, { recursive: true })
-    const directories = readdirSync(home.path, { recursive: true, withFileTypes: true }).filter((entry) => entry.isDirectory())
+    const directories = readdirSync(home.path, { recursive: true, withFileTypes: true }).filter((entry) =>
+      entry.isDirectory(),
+    )
     const foreign = directories.flatMap(({ parentPath, name }) => {
       for (const folder of ['lost+found', '@eaDir', 'old']) mkdirSync(`${parentPath}/${name}/${folder}`)
-      return ['.DS_Store', '._a.yml', '.nfs0000a1', 'notes.txt', 'old/notes.txt'].map((file) => `${parentPath}/${name}/${file}`)
+      return ['.DS_Store', '._a.yml', '.nfs0000a1', 'notes.txt', 'old/notes.txt'].map(
+        (file) => `${parentPath}/${name}/${file}`,
+      )
     })
     for (const file of foreign) writeFileSync(file, 'not ours')
     server = await home.start()
@@ -77,7 +81,11 @@ it('makes a snapshot after one of the same head was copied into the data directo
     `${home.dataDirectory}/snapshots/${(await server.api<{ name: string }>('admin/tsdb/snapshot', {}, { method: 'POST' })).name}`
   const first = await snapshot()
   cpSync(first, home.dataDirectory, { recursive: true })
-  await until('the block is loaded', async () => (await server.api<{ blocks: unknown[] }>('status/tsdb/blocks')).blocks.length > 0, 30_000)
+  await until(
+    'the block is loaded',
+    async () => (await server.api<{ blocks: unknown[] }>('status/tsdb/blocks')).blocks.length > 0,
+    30_000,
+  )
   expect(readdirSync(await snapshot())).toEqual(readdirSync(first))
 })
 
@@ -86,7 +94,11 @@ it.skipIf(!hasIpv6)('listens on one port with an address for each family', { tim
   const other = await freePort()
   const isDual = (await nodeSockets().lookUp('localhost')).includes('::1')
   const more = [`[::1]:${port}`, `${isDual ? 'localhost' : '[::1]'}:${other}`, `127.0.0.1:${other}`]
-  const home = new ServerHome({ config: '{}', listen: `0.0.0.0:${port}`, flags: more.map((address) => `--web.listen-address=${address}`) })
+  const home = new ServerHome({
+    config: '{}',
+    listen: `0.0.0.0:${port}`,
+    flags: more.map((address) => `--web.listen-address=${address}`),
+  })
   onTestFinished(() => home.remove())
   const server = await home.start()
   onTestFinished(async () => void (await server.process.stop('SIGKILL')))
@@ -113,20 +125,24 @@ it.each(['', '0.0.0.0', '::', 'localhost'])('gossip on %j receives streams and p
 it.each([
   [1_000, false],
   [8_000, true],
-])('goes on while nobody reads %d lines of its log, and counts those that it drops', { timeout: 60_000 }, async (count, drops) => {
-  const script = `import { nodeLogger } from './src/ports/node/logger.ts'
+])(
+  'goes on while nobody reads %d lines of its log, and counts those that it drops',
+  { timeout: 60_000 },
+  async (count, drops) => {
+    const script = `import { nodeLogger } from './src/ports/node/logger.ts'
     const logger = nodeLogger({ level: 'info', format: 'json' })
     for (let i = 0; i < ${count}; i++) logger.error({ i }, 'x'.repeat(1000))
     console.log('done')
     process.stdin.resume()`
-  const child = spawn(node, ['--no-warnings', '--input-type=module', '-e', script], { cwd: root })
-  onTestFinished(() => void child.kill('SIGKILL'))
-  await once(child.stdout, 'data')
-  child.stdin.end()
-  const lines = (await text(child.stderr))
-    .trim()
-    .split('\n')
-    .map((line) => JSON.parse(line) as { lines?: number })
-  expect(lines.reduce((sum, line) => sum + (line.lines ?? 1), 0)).toBe(count)
-  expect(lines.length < count).toBe(drops)
-})
+    const child = spawn(node, ['--no-warnings', '--input-type=module', '-e', script], { cwd: root })
+    onTestFinished(() => void child.kill('SIGKILL'))
+    await once(child.stdout, 'data')
+    child.stdin.end()
+    const lines = (await text(child.stderr))
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as { lines?: number })
+    expect(lines.reduce((sum, line) => sum + (line.lines ?? 1), 0)).toBe(count)
+    expect(lines.length < count).toBe(drops)
+  },
+)

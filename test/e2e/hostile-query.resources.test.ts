@@ -1,5 +1,6 @@
-// What queries may not do to a server: go on when nobody wants their answer any more, keep others waiting, cost scrapes their slots, take
-// more memory than they are given. With BENCH=1 the bounds are those that hold on an idle machine, and everything runs longer.
+// What queries may not do to a server: go on when nobody wants their answer any more, keep others waiting, cost scrapes
+// their slots, take more memory than they are given. With BENCH=1 the bounds are those that hold on an idle machine,
+// and everything runs longer.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, expect, it } from 'vitest'
 import { variants } from '../support/long-tests.ts'
@@ -19,7 +20,10 @@ async function withHour(
   flags: readonly string[],
   run: (server: Server, home: ServerHome, hour: Readonly<{ start: string; end: string }>) => Promise<void>,
 ): Promise<void> {
-  const home = new ServerHome({ config: 'global: {}\n', flags: ['--web.enable-remote-write-receiver', '--web.enable-lifecycle', ...flags] })
+  const home = new ServerHome({
+    config: 'global: {}\n',
+    flags: ['--web.enable-remote-write-receiver', '--web.enable-lifecycle', ...flags],
+  })
   homes.push(home)
   const server = await home.start()
   try {
@@ -30,7 +34,10 @@ async function withHour(
   }
 }
 
-/** @returns milliseconds until the server has ended all queries. Then it must be idle: no CPU time goes to what nobody wants. */
+/**
+ * @returns milliseconds until the server has ended all queries. Then it must be idle: no CPU time goes to what nobody
+ * wants.
+ */
 async function ended(server: Server, home: ServerHome): Promise<number> {
   const started = performance.now()
   await until('no query is active', () => activeQueries(home.dataDirectory) === 0, 20_000, 1)
@@ -70,7 +77,8 @@ for (const workers of variants([2, 1])) {
         ])
         const stoppedMs = await ended(server, home)
         expect(stoppedMs, phase).toBeLessThan(stoppedWithinMs)
-        if (isBench) console.log(phase, 'aborted:', took.map(Math.round).join(' '), 'ms; timed out:', Math.round(stoppedMs), 'ms')
+        if (isBench)
+          console.log(phase, 'aborted:', took.map(Math.round).join(' '), 'ms; timed out:', Math.round(stoppedMs), 'ms')
       }
     })
   })
@@ -79,7 +87,9 @@ for (const workers of variants([2, 1])) {
 it('hostile queries at full concurrency cost no scrape its slot, new samples their visibility, nor short queries their answer', async () => {
   const intervalMs = 500
   const text = Array.from({ length: 500 }, (_, i) => `s{i="${i}"} ${i}\n`).join('')
-  const targets = await Promise.all(Array.from({ length: 20 }, () => Exporter.text(() => text, 'text/plain; version=0.0.4')))
+  const targets = await Promise.all(
+    Array.from({ length: 20 }, () => Exporter.text(() => text, 'text/plain; version=0.0.4')),
+  )
   try {
     await withHour(['--storage.workers=1'], async (server, home, hour) => {
       const addresses = JSON.stringify(targets.map(({ address }) => address))
@@ -151,7 +161,9 @@ it('a query over its budget fails alone', async () => {
       }),
     )
     expect(await good).toEqual(Array<number>(30).fill(1000))
-    expect(await bad).toEqual(rows.map(([query]) => [query, 422, `{"status":"error","errorType":"execution","error":"${tooMany}"}`]))
+    expect(await bad).toEqual(
+      rows.map(([query]) => [query, 422, `{"status":"error","errorType":"execution","error":"${tooMany}"}`]),
+    )
     expect(await server.value('count(rate(m[5m]))', Number(hour.end) * 1000)).toBe(1000)
   })
 })

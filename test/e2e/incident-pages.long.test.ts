@@ -74,7 +74,10 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
       received[request.url.slice(1)].push(await json(request))
       response.end('ok')
     })
-    const destinations = destinationsOf({ slack: `http://${pager.address}/slack`, webhook: `http://${pager.address}/webhook` })
+    const destinations = destinationsOf({
+      slack: `http://${pager.address}/slack`,
+      webhook: `http://${pager.address}/webhook`,
+    })
     const annotations = {
       summary: '{{ $labels.instance }} is down',
       description: 'See the wiki (http://127.0.0.1:1/wiki/Down_(host)). <b>Not</b> javascript:alert(1)',
@@ -107,7 +110,9 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     })
     const deploy = (version) => {
       home.write('texts/shop.prom', `shop_build_info{version="${version}"} 1\n`)
-      const collectors = ['disable-defaults', 'textfile', `textfile.directory=${home.path}/texts`].map((one) => `--collector.${one}`)
+      const collectors = ['disable-defaults', 'textfile', `textfile.directory=${home.path}/texts`].map(
+        (one) => `--collector.${one}`,
+      )
       exporter = new Process('prometheus-node-exporter', [`--web.listen-address=${machine}`, ...collectors])
     }
     const restart = async () => {
@@ -116,8 +121,14 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     }
     deploy('1.41')
     await restart()
-    await until('a scrape', async () => (await server.api('query', { query: 'shop_build_info' })).result[0], 60_000, 250)
-    const notification = (index) => until(`notification ${index}`, () => received.slack[index] && received.webhook[index], 60_000)
+    await until(
+      'a scrape',
+      async () => (await server.api('query', { query: 'shop_build_info' })).result[0],
+      60_000,
+      250,
+    )
+    const notification = (index) =>
+      until(`notification ${index}`, () => received.slack[index] && received.webhook[index], 60_000)
     return { url: server.url, machine, received, notification, deploy, restart, fail: () => exporter.stop() }
   }
 
@@ -166,7 +177,13 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     await button('Copy as Markdown').click()
     await page.getByText('Copied').waitFor()
     const markdown = await page.evaluate('navigator.clipboard.readText()')
-    for (const part of [`| ${shown(first.startsAt)} | Firing |`, 'Acknowledged by kim', '1.41 → 1.42 |', `<${address}>`, 'Asia/Tokyo'])
+    for (const part of [
+      `| ${shown(first.startsAt)} | Firing |`,
+      'Acknowledged by kim',
+      '1.41 → 1.42 |',
+      `<${address}>`,
+      'Asia/Tokyo',
+    ])
       expect(markdown).toContain(part)
     expect(markdown.match(/^\| \d/gm)).toHaveLength(await page.locator('main ol > li').count())
     const zoomed = await zoomIntoEnd('')
@@ -212,12 +229,21 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
         { tokens: ['shop'], may: ['read'], scope: ['shop'] },
       ],
     }
-    const home = new ServerHome({ config: '{}', files: { 'access.yml': JSON.stringify(access) }, flags: ['--storage.workers=1'] })
+    const home = new ServerHome({
+      config: '{}',
+      files: { 'access.yml': JSON.stringify(access) },
+      flags: ['--storage.workers=1'],
+    })
     const midnightMs = Date.parse(`${shown(Date.now()).slice(0, 10)}T00:00+09:00`)
     const record = (alertname, team, hours, minutes, receiver, i = 0) => {
       const startMs = midnightMs + hours * hourMs + i * minuteMs
       const instance = `db${i}.example.org:9100`
-      const details = { rank: 0, annotations: ['summary', `${instance} needs attention`], generatorUrl: 'javascript:alert(1)', rule: null }
+      const details = {
+        rank: 0,
+        annotations: ['summary', `${instance} needs attention`],
+        generatorUrl: 'javascript:alert(1)',
+        rule: null,
+      }
       const events = [pageEvent(startMs + 10_000, { receiver })]
       return incidentRecord({ alertname, instance, team }, startMs, startMs + minutes * minuteMs, { details, events })
     }
@@ -229,12 +255,15 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     const server = await home.start(`--web.access.file=${home.path}/access.yml`)
     onTestFinished(() => server.stop().then(() => home.remove()))
     const count = async () => (await rows()).length
-    const ranking = () => page.getByRole('table', { name: 'Incidents by rule' }).getByRole('rowgroup').getByRole('row').allInnerTexts()
+    const ranking = () =>
+      page.getByRole('table', { name: 'Incidents by rule' }).getByRole('rowgroup').getByRole('row').allInnerTexts()
 
     await page.setExtraHTTPHeaders(bearer('admin'))
     await page.goto(`${server.url}/incidents?last=7d`)
     await eventually(ranking).toEqual(
-      [/Flapping\s+101\s+101\s+0\s+101/, /DiskFull\s+2\s+2\s+2\s+0/, /Slow\s+1\s+1\s+1\s+1/].map((row) => expect.stringMatching(row)),
+      [/Flapping\s+101\s+101\s+0\s+101/, /DiskFull\s+2\s+2\s+2\s+0/, /Slow\s+1\s+1\s+1\s+1/].map((row) =>
+        expect.stringMatching(row),
+      ),
     )
     await button('At night').click()
     await eventually(async () => (await ranking())[0]).toContain('DiskFull')
@@ -245,7 +274,13 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     expect([...new URL(page.url()).searchParams.keys()]).toEqual(['order', 'from', 'to'])
     await inspect('list')
     const filter = page.getByLabel('Filter by name')
-    for (const [search, expected] of Object.entries({ disk: 2, 'db1.': 1, 'team!=shop': 1, 'team="shop" x': 0, '{team=~"s.*"}': 2 })) {
+    for (const [search, expected] of Object.entries({
+      disk: 2,
+      'db1.': 1,
+      'team!=shop': 1,
+      'team="shop" x': 0,
+      '{team=~"s.*"}': 2,
+    })) {
       await filter.fill(search)
       await page.waitForURL(({ searchParams }) => searchParams.get('search') === search)
       await eventually(count).toBe(expected)
@@ -258,7 +293,9 @@ describe.skipIf(missing !== '')(`pages of incidents ${missing}`, { timeout: 280_
     await page.waitForURL(/receiver=chat/)
     await eventually(count).toBe(2)
     await page.getByRole('listitem').getByRole('link', { name: 'Slow' }).click()
-    await eventually(text).toMatch(/Sent by\s+another server[^]*DiskFull.* started firing[^]*Elsewhere at that time[^]*db1/)
+    await eventually(text).toMatch(
+      /Sent by\s+another server[^]*DiskFull.* started firing[^]*Elsewhere at that time[^]*db1/,
+    )
     expect(await page.locator('a[href^="javascript"]').count()).toBe(0)
     await inspect('incident-posted')
 

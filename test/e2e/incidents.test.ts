@@ -1,4 +1,5 @@
-// The record of incidents of a real server with two tenants: over a restart, a crash and a restore, and from samples once it is gone.
+// The record of incidents of a real server with two tenants: over a restart, a crash and a restore, and from samples
+// once it is gone.
 import { rmSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
 import { bearer, tokenLine, tokenOf } from '../support/access/guarded.ts'
@@ -49,7 +50,10 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   const login = `--http.config.file=${home.path}/client.yml`
   let server: Server
   const start = async (at: ServerHome, ...flags: string[]) => {
-    const ofAlertmanager = [`--alertmanager.config.file=${at.path}/alertmanager.yml`, `--alertmanager.web.listen-address=${alertmanager}`]
+    const ofAlertmanager = [
+      `--alertmanager.config.file=${at.path}/alertmanager.yml`,
+      `--alertmanager.web.listen-address=${alertmanager}`,
+    ]
     server = await at.start(
       ...ofAlertmanager,
       `--web.access.file=${at.path}/access.yml`,
@@ -69,15 +73,25 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
     await Promise.all([server?.stop('SIGKILL'), exporter.stop(), pager.stop()])
     for (const one of [home, restored]) one.remove()
   })
-  const request = (path: string, team = 'admin') => fetch(`${server.url}/api/promhive/incidents${path}`, { headers: bearer(team) })
+  const request = (path: string, team = 'admin') =>
+    fetch(`${server.url}/api/promhive/incidents${path}`, { headers: bearer(team) })
   const get = async (path: string, team = 'admin') => (await (await request(path, team)).json()).data
-  const record = async (team = 'admin') => Promise.all((await get('', team)).incidents.map(({ id }) => get(`/${id}`, team)))
+  const record = async (team = 'admin') =>
+    Promise.all((await get('', team)).incidents.map(({ id }) => get(`/${id}`, team)))
   const kindsOf = ({ timeline }) => timeline.map(({ kind, status }) => (status ? `${kind} ${status}` : kind)).join()
   const untilLatest = (team: string, kinds: string) =>
-    until(`${team}: ${kinds}`, async () => (await record(team)).slice(0, 1).find((one) => kindsOf(one) === kinds), waitMs, 250)
+    until(
+      `${team}: ${kinds}`,
+      async () => (await record(team)).slice(0, 1).find((one) => kindsOf(one) === kinds),
+      waitMs,
+      250,
+    )
   const post = async (path: string, team: string, body: object) => {
     const headers = { ...bearer(team), 'Content-Type': 'application/json' }
-    expect((await fetch(`http://${alertmanager}/api/${path}`, { method: 'POST', headers, body: JSON.stringify(body) })).status).toBe(200)
+    expect(
+      (await fetch(`http://${alertmanager}/api/${path}`, { method: 'POST', headers, body: JSON.stringify(body) }))
+        .status,
+    ).toBe(200)
   }
   const paged = 'pending,fired,notified firing'
   const whole = 'pending,fired,notified firing,ended,notified resolved'
@@ -85,8 +99,16 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   await start(home)
   Object.assign(broken, { shop: 3, bank: 1 })
   const first = await untilLatest('shop', paged)
-  expect(first).toMatchObject({ labels: { alertname: 'Broken' }, addedLabels: { alertname: 'Renamed', region: 'eu' }, value: '3' })
-  expect(first).toMatchObject({ annotations: { summary: 'of shop' }, rule: { expr: 'broken > 0', forMs: 1_000 }, receivers: ['pager'] })
+  expect(first).toMatchObject({
+    labels: { alertname: 'Broken' },
+    addedLabels: { alertname: 'Renamed', region: 'eu' },
+    value: '3',
+  })
+  expect(first).toMatchObject({
+    annotations: { summary: 'of shop' },
+    rule: { expr: 'broken > 0', forMs: 1_000 },
+    receivers: ['pager'],
+  })
   await untilLatest('bank', paged)
   await server.stop()
   await start(home)
@@ -96,7 +118,11 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
     (await (await fetch(`${server.url}/api/v1/query?${query}`, { headers: bearer('admin') })).json()).data.result[0]
   await until('the rule has seen the alert again', sampleAfterStart, waitMs, 250)
   broken.shop = 0
-  expect(await untilLatest('shop', whole)).toMatchObject({ id: first.id, firedMs: first.firedMs, endReason: 'resolved' })
+  expect(await untilLatest('shop', whole)).toMatchObject({
+    id: first.id,
+    firedMs: first.firedMs,
+    endReason: 'resolved',
+  })
   broken.shop = 1
   await untilLatest('shop', paged)
   const hour = { startsAt: new Date(), endsAt: new Date(Date.now() + 3_600_000) }
@@ -112,9 +138,14 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
     source: 'posted',
     endReason: 'expired',
   })
-  const [{ fingerprint }] = await (await fetch(`http://${alertmanager}/api/v2/alerts`, { headers: bearer('shop') })).json()
+  const [{ fingerprint }] = await (
+    await fetch(`http://${alertmanager}/api/v2/alerts`, { headers: bearer('shop') })
+  ).json()
   await post(`promhive/alerts/${fingerprint}/acknowledgement`, 'shop', { note: 'on it' })
-  expect(await untilLatest('shop', `${paged},acknowledged`)).toMatchObject({ acknowledgedBy: 'shop', wasSilenced: false })
+  expect(await untilLatest('shop', `${paged},acknowledged`)).toMatchObject({
+    acknowledgedBy: 'shop',
+    wasSilenced: false,
+  })
   broken.shop = 0
   await untilLatest('shop', `${paged},acknowledged,ended,notified resolved`)
   await runTool('cluster', 'backup', restored.dataDirectory, `--url=${server.url}`, login)
@@ -129,7 +160,8 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
   for (const path of [`/${ofBank.id}`, `/${ofBank.id}/markdown`]) expect((await request(path, 'shop')).status).toBe(404)
   for (const query of ['limit=1001', 'state=x', 'match[]={', 'after=x', 'start=2&end=1'])
     expect((await request(`?${query}`)).status).toBe(400)
-  const amtool = (...words: string[]) => runTool('amtool', login, `--alertmanager.url=http://${alertmanager}`, 'incident', ...words)
+  const amtool = (...words: string[]) =>
+    runTool('amtool', login, `--alertmanager.url=http://${alertmanager}`, 'incident', ...words)
   expect((await amtool('Broken', 'team=shop')).match(/Broken +resolved .* pager/g)).toHaveLength(2)
   expect(await amtool('summary')).toMatch(/Broken +3 +3/)
   expect(await amtool('show', ofBank.id)).toContain('Silenced by bank')
@@ -158,7 +190,10 @@ it('incidents keep their ids and times, and tenants see only their own', { timeo
 
 it('warns of alerts that only the bucket has', { timeout: 120_000 }, async () => {
   const daysAgo = (days) => Math.round(Date.now() / 1_000) - days * 86_400
-  const files = { 'bucket/.keep': '', 'old.txt': `ALERTS{alertname="Old",alertstate="firing"} 1 ${daysAgo(20)}\n# EOF\n` }
+  const files = {
+    'bucket/.keep': '',
+    'old.txt': `ALERTS{alertname="Old",alertstate="firing"} 1 ${daysAgo(20)}\n# EOF\n`,
+  }
   const home = new ServerHome({ config: 'global: {external_labels: {site: a}}', files })
   const bucket = `--objstore.config={type: FILESYSTEM, config: {directory: ${home.path}/bucket}}`
   await runTool('tool', 'tsdb', 'create-blocks-from', 'openmetrics', `${home.path}/old.txt`, `${home.path}/blocks`)
@@ -169,6 +204,8 @@ it('warns of alerts that only the bucket has', { timeout: 120_000 }, async () =>
     const parameters = new URLSearchParams({ start: String(daysAgo(days)), 'match[]': `{alertname="${name}"}` })
     return (await (await fetch(`${server.url}/api/promhive/incidents?${parameters}`)).json()).warnings ?? []
   }
-  await expect.poll(() => warningsOf(30, 'Old'), { timeout: waitMs }).toEqual([expect.stringContaining('only the bucket')])
+  await expect
+    .poll(() => warningsOf(30, 'Old'), { timeout: waitMs })
+    .toEqual([expect.stringContaining('only the bucket')])
   expect([await warningsOf(10, 'Old'), await warningsOf(30, 'Other')]).toEqual([[], []])
 })

@@ -40,7 +40,8 @@ it('finds exporters by their metrics, asks until a mail arrives, and writes vali
     disabledCommands: ['STARTTLS'],
     allowInsecureAuth: true,
     disableReverseLookup: true,
-    onAuth: ({ password }, _, done) => (password === 'a "b" #c' ? done(null, { user: 'kim' }) : done(new Error('wrong password'))),
+    onAuth: ({ password }, _, done) =>
+      password === 'a "b" #c' ? done(null, { user: 'kim' }) : done(new Error('wrong password')),
     onData: (stream, _, done) => void text(stream).then((mail) => (mails.push(mail), done())),
   })
   const port = await freePort()
@@ -51,12 +52,23 @@ it('finds exporters by their metrics, asks until a mail arrives, and writes vali
   const ports = [postgres, own, page, `:${await freePort()}`].map((address) => address.split(':')[1])
   const answers = (password) => ['E-Mail', 'ops@example.org', `127.0.0.1:${port}`, 'kim', password, ''].join('\r\n')
   const directory = join(newDirectory(), 'my files')
-  const { code, output } = await init(directory, [`--ports=${ports.join()}`], `pigeon\n${answers('wrong')}\n${answers('a "b" #c')}\n`)
-  expect(output).toMatch(/: postgres\n[^]*No node exporter was found[^]*email\[0\]: FAILED[^]*email\[0\]: sent[^]*cd '.*my files'\n/)
+  const { code, output } = await init(
+    directory,
+    [`--ports=${ports.join()}`],
+    `pigeon\n${answers('wrong')}\n${answers('a "b" #c')}\n`,
+  )
+  expect(output).toMatch(
+    /: postgres\n[^]*No node exporter was found[^]*email\[0\]: FAILED[^]*email\[0\]: sent[^]*cd '.*my files'\n/,
+  )
   expect([code, mails]).toEqual([0, [expect.stringContaining('TestNotification')]])
 
   const at = (name) => join(directory, name)
-  const settings = { configFile: at('prometheus.yml'), features: new Set(), promql: stableFeatures, retentionDefault: {} }
+  const settings = {
+    configFile: at('prometheus.yml'),
+    features: new Set(),
+    promql: stableFeatures,
+    retentionDefault: {},
+  }
   const { config, groups } = loadConfiguration(settings)
   expect(config.yaml.match(/(?<=job_name: ).*|127\.0\.0\.1:\d+/g)).toEqual([
     'node',
@@ -73,8 +85,12 @@ it('finds exporters by their metrics, asks until a mail arrives, and writes vali
     'sites',
     '127.0.0.1:9115',
   ])
-  expect(groups.flatMap(({ rules }) => rules.map(({ name }) => name))).toEqual(expect.arrayContaining(['DiskAlmostFull', 'PostgresDown']))
-  expect(loadAlertmanagerConfig(at('alertmanager.yml'), { readFile: readFileSync, mode: 'fallback' }).config.warnings).toEqual([])
+  expect(groups.flatMap(({ rules }) => rules.map(({ name }) => name))).toEqual(
+    expect.arrayContaining(['DiskAlmostFull', 'PostgresDown']),
+  )
+  expect(
+    loadAlertmanagerConfig(at('alertmanager.yml'), { readFile: readFileSync, mode: 'fallback' }).config.warnings,
+  ).toEqual([])
   expect(statSync(at('alertmanager.yml')).mode & 0o077).toBe(0)
   if (installed('promtool')) execFileSync('promtool', ['check', 'config', '--lint-fatal', at('prometheus.yml')])
 })
@@ -82,20 +98,43 @@ it('finds exporters by their metrics, asks until a mail arrives, and writes vali
 it('writes nothing if a file exists, if the test notification fails, or if nobody answers', async () => {
   const directory = newDirectory()
   const refusing = `--webhook=http://${await serving('no', 404)}`
-  expect(await init(directory, ['--ports=', refusing])).toEqual({ code: 1, output: expect.stringMatching(/FAILED.*404[^]*--no-test/) })
-  expect(await init(directory, ['--ports='])).toEqual({ code: 1, output: expect.stringContaining('In a script, give a flag') })
+  expect(await init(directory, ['--ports=', refusing])).toEqual({
+    code: 1,
+    output: expect.stringMatching(/FAILED.*404[^]*--no-test/),
+  })
+  expect(await init(directory, ['--ports='])).toEqual({
+    code: 1,
+    output: expect.stringContaining('In a script, give a flag'),
+  })
   const shown = await init(directory, ['--ports=', '--dry-run', `${refusing}/token`])
-  expect([shown.code, shown.output.includes('alert: SiteDown'), shown.output.includes('/token')]).toEqual([0, true, false])
+  expect([shown.code, shown.output.includes('alert: SiteDown'), shown.output.includes('/token')]).toEqual([
+    0,
+    true,
+    false,
+  ])
   expect(readdirSync(directory)).toEqual([])
   symlinkSync(join(directory, 'elsewhere'), join(directory, 'rules.yml'))
-  expect(await init(directory, ['--ports=', '--no-notifications'])).toEqual({ code: 1, output: expect.stringContaining('overwrites no') })
+  expect(await init(directory, ['--ports=', '--no-notifications'])).toEqual({
+    code: 1,
+    output: expect.stringContaining('overwrites no'),
+  })
   expect([readdirSync(directory), existsSync(join(directory, 'elsewhere'))]).toEqual([['rules.yml'], false])
 })
 
 it('writes a valid receiver for each kind of destination, and for none', () => {
-  const flags = { email: 'a@example.org', ...Object.fromEntries(services.map(({ flag }) => [flag, 'http://127.0.0.1:9/a#b'])) }
+  const flags = {
+    email: 'a@example.org',
+    ...Object.fromEntries(services.map(({ flag }) => [flag, 'http://127.0.0.1:9/a#b'])),
+  }
   const { config } = parseAlertmanagerConfig(alertmanagerFile(destinationsOf(flags)), 'a.yml')
-  expect(config.yaml.match(/\w+(?=_configs)/g).sort()).toEqual(['discord', 'email', 'msteamsv2', 'pagerduty', 'slack', 'webhook'])
+  expect(config.yaml.match(/\w+(?=_configs)/g).sort()).toEqual([
+    'discord',
+    'email',
+    'msteamsv2',
+    'pagerduty',
+    'slack',
+    'webhook',
+  ])
   expect(parseAlertmanagerConfig(alertmanagerFile([]), 'a.yml').problems).toEqual([])
 })
 
@@ -124,7 +163,8 @@ it.skipIf(missing)(`completes commands, flags and values in Bash ${missing}`, ()
     ['completion z', 'zsh'],
   ]
   const calls = cases.map(
-    ([line]) => `COMP_WORDS=(promhive ${line}); COMP_CWORD=${line.split(' ').length}; _promhive; echo "\${COMPREPLY[*]}"`,
+    ([line]) =>
+      `COMP_WORDS=(promhive ${line}); COMP_CWORD=${line.split(' ').length}; _promhive; echo "\${COMPREPLY[*]}"`,
   )
   const input = [execFileSync(node, [program, 'completion', 'bash']), ...calls].join('\n')
   expect(execFileSync('bash', { input, cwd: root, encoding: 'utf8' }).split('\n').slice(0, -1)).toEqual(

@@ -29,7 +29,8 @@ class Load {
 
   constructor() {
     for (let writer = 0; writer < writers; writer++) {
-      for (let n = 0; n < seriesPerWriter; n++) this.#written.set(keyOf(writer, n), { acknowledged: new Map(), inFlight: new Map() })
+      for (let n = 0; n < seriesPerWriter; n++)
+        this.#written.set(keyOf(writer, n), { acknowledged: new Map(), inFlight: new Map() })
     }
   }
 
@@ -40,12 +41,23 @@ class Load {
       const samples = new Map<string, [value: number, timeMs: number][]>()
       const series: WireSeries[] = []
       for (let n = 0; n < seriesPerWriter; n++) {
-        const list = Array.from({ length: 1 + rng.below(3) }, (): [number, number] => [rng.below(1_000_000), (this.#clockMs += stepMs)])
+        const list = Array.from({ length: 1 + rng.below(3) }, (): [number, number] => [
+          rng.below(1_000_000),
+          (this.#clockMs += stepMs),
+        ])
         samples.set(keyOf(writer, n), list)
-        series.push({ labels: [['__name__', 'm'], ['n', String(n)], ['writer', String(writer)]], samples: list }) // prettier-ignore
+        series.push({
+          labels: [
+            ['__name__', 'm'],
+            ['n', String(n)],
+            ['writer', String(writer)],
+          ],
+          samples: list,
+        })
       }
       const into = (kind: keyof Written): void => {
-        for (const [key, list] of samples) for (const [value, timeMs] of list) this.#written.get(key)![kind].set(timeMs, value)
+        for (const [key, list] of samples)
+          for (const [value, timeMs] of list) this.#written.get(key)![kind].set(timeMs, value)
       }
       let status: number
       try {
@@ -53,7 +65,9 @@ class Load {
           method: 'POST',
           headers: {
             'Content-Encoding': 'snappy',
-            'Content-Type': version2 ? 'application/x-protobuf;proto=io.prometheus.write.v2.Request' : 'application/x-protobuf',
+            'Content-Type': version2
+              ? 'application/x-protobuf;proto=io.prometheus.write.v2.Request'
+              : 'application/x-protobuf',
           },
           body: new Uint8Array(compressed(version2 ? encodeV2(series) : encodeV1(series))),
         })
@@ -87,7 +101,8 @@ class Load {
     for (const [key, { acknowledged: sure, inFlight }] of this.#written) {
       const stored = found.get(key) ?? new Map<number, number>()
       acknowledged += sure.size
-      for (const [timeMs, value] of sure) if (stored.get(timeMs) !== value) lost.push(`${key} @${timeMs} ${value} is ${stored.get(timeMs)}`)
+      for (const [timeMs, value] of sure)
+        if (stored.get(timeMs) !== value) lost.push(`${key} @${timeMs} ${value} is ${stored.get(timeMs)}`)
       for (const [timeMs, value] of stored) {
         if (sure.get(timeMs) !== value && inFlight.get(timeMs) !== value) foreign.push(`${key} @${timeMs} ${value}`)
       }
@@ -109,7 +124,11 @@ class Load {
 const lives: readonly (readonly [what: string, flags: readonly string[], kills: number, cycleMs?: number])[] = [
   [
     ' while blocks are cut and compacted',
-    ['--storage.tsdb.min-block-duration=10s', '--storage.tsdb.max-block-duration=1m', '--storage.tsdb.block-reload-interval=1s'],
+    [
+      '--storage.tsdb.min-block-duration=10s',
+      '--storage.tsdb.max-block-duration=1m',
+      '--storage.tsdb.block-reload-interval=1s',
+    ],
     4,
   ],
   [' while the number of workers changes', [], 2, 200],
@@ -123,7 +142,11 @@ it.for(variants(lives, 2))(
     const rng = seededRng(20_260_101)
     const load = new Load()
     const wrap = () => (cycleMs > 0 ? ['env', `PROMHIVE_CYCLE_WORKERS_MS=${cycleMs}`] : [])
-    const home = new ServerHome({ config: 'global: {}\n', flags: ['--web.enable-remote-write-receiver', ...flags], wrap })
+    const home = new ServerHome({
+      config: 'global: {}\n',
+      flags: ['--web.enable-remote-write-receiver', ...flags],
+      wrap,
+    })
     onTestFinished(() => home.remove())
     let last = 0
     for (let round = 0; round < kills; round++) {
@@ -139,7 +162,9 @@ it.for(variants(lives, 2))(
         expect(acknowledged).toBeGreaterThan(last)
         last = acknowledged
         // what a start has replayed stays to be seen, however much comes after it
-        const { min, max, current } = await server.api<{ min: number; max: number; current: number }>('status/walreplay')
+        const { min, max, current } = await server.api<{ min: number; max: number; current: number }>(
+          'status/walreplay',
+        )
         expect({ min, current }).toEqual({ min: 0, current: max })
         // a start before it may have come to a snapshot
         if (round % 4 !== 1 && cycleMs === 0) expect(max).toBeGreaterThan(0)
@@ -164,6 +189,8 @@ it.for(variants(lives, 2))(
     expect(blocks.length > 0).toBe(flags.length > 0)
     expect(await again.stop()).toBe(0)
     expect(total).toBeGreaterThan(kills * writers * seriesPerWriter)
-    console.log(`${kills} kills under load, ${Math.ceil((kills - 1) / 4)} at start: ${total} acknowledged samples, ${blocks.length} blocks`)
+    console.log(
+      `${kills} kills under load, ${Math.ceil((kills - 1) / 4)} at start: ${total} acknowledged samples, ${blocks.length} blocks`,
+    )
   },
 )

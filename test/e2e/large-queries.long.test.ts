@@ -43,7 +43,9 @@ describe.runIf(process.env['LONG'] === '1')('large queries', { timeout: 240_000 
     const first = await digest(rangeUrl('{__name__=~".+"}', 240))
     const second = await fetch(rangeUrl('{__name__=~".+"}', 1_000))
     const { error } = await second.json()
-    console.log(`${first.bytes >> 20} MiB sent; resident: ${idleMib} MiB before, ${watchdog.peakMib} at the peak\n${error}`)
+    console.log(
+      `${first.bytes >> 20} MiB sent; resident: ${idleMib} MiB before, ${watchdog.peakMib} at the peak\n${error}`,
+    )
     expect([first.status, second.status]).toEqual([200, 422])
     expect(first.bytes).toBeGreaterThan(series * 240 * 20)
     expect(error).toMatch(/needs at least 8\d\d MiB of memory/)
@@ -52,15 +54,24 @@ describe.runIf(process.env['LONG'] === '1')('large queries', { timeout: 240_000 
   it('streams that run at the same time do not mix their pages', async () => {
     const url = (code) => rangeUrl(`req_total{code="${code}"}`, 60)
     const { result } = (await (await fetch(url(1))).json()).data
-    expect(result.filter(({ metric, values }) => values.length === 60 && values.every(([, value]) => `/u/${value}` === metric.path))).toHaveLength(series / 10) // prettier-ignore
+    expect(
+      result.filter(
+        ({ metric, values }) => values.length === 60 && values.every(([, value]) => `/u/${value}` === metric.path),
+      ),
+    ).toHaveLength(series / 10)
     const alone = [await digest(url(1)), await digest(url(2))]
-    const together = await Promise.all(Array.from({ length: 8 }, (_, i) => digest(url(1 + (i % 2)), i < 4 ? 'gzip' : 'identity')))
+    const together = await Promise.all(
+      Array.from({ length: 8 }, (_, i) => digest(url(1 + (i % 2)), i < 4 ? 'gzip' : 'identity')),
+    )
     expect(together).toEqual([...alone, ...alone, ...alone, ...alone])
   })
 
   it('federation is streamed with one header for its family', async () => {
     const all = (await (await fetch(`${server.url}/federate?match[]=req_total`)).text()).trim().split('\n')
-    expect([all.filter((line) => line.startsWith('#')), new Set(all).size]).toEqual([['# TYPE req_total untyped'], series + 1])
+    expect([all.filter((line) => line.startsWith('#')), new Set(all).size]).toEqual([
+      ['# TYPE req_total untyped'],
+      series + 1,
+    ])
   })
 
   it('a client that stops reading loses its memory to one that waits', async () => {

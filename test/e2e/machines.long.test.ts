@@ -1,5 +1,5 @@
-// The overview's machines and the hints for targets, in a real browser. One tenant has five real node exporters, and another one sends
-// 500 machines by remote write. SCREENSHOTS=‹directory› saves pictures.
+// The overview's machines and the hints for targets, in a real browser. One tenant has five real node exporters, and
+// another one sends 500 machines by remote write. SCREENSHOTS=‹directory› saves pictures.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { bearer, startGuarded, tokenLine } from '../support/access/guarded.ts'
 import { eventually, expectAccessible, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
@@ -8,15 +8,22 @@ import { isLong } from '../support/long-tests.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 
-const missing = !isLong ? 'skipped unless LONG=1: a browser and five exporters' : missingPrograms('chromium', 'prometheus-node-exporter')
-const collectors = ['disable-defaults', 'cpu', 'meminfo', 'filesystem', 'stat', 'uname'].map((name) => `--collector.${name}`)
+const missing = !isLong
+  ? 'skipped unless LONG=1: a browser and five exporters'
+  : missingPrograms('chromium', 'prometheus-node-exporter')
+const collectors = ['disable-defaults', 'cpu', 'meminfo', 'filesystem', 'stat', 'uname'].map(
+  (name) => `--collector.${name}`,
+)
 
 /** Samples at intervals of 15 s. */
 function series(name, labels, value, { count = 2, ageMs = 0 } = {}) {
   const endMs = Date.now() - ageMs
   return {
     labels: Object.entries({ __name__: name, job: 'fleet', ...labels }).sort(([a], [b]) => (a < b ? -1 : 1)),
-    samples: Array.from({ length: count }, (_, i) => [typeof value === 'number' ? value : value(15 * i), endMs - 15_000 * (count - 1 - i)]),
+    samples: Array.from({ length: count }, (_, i) => [
+      typeof value === 'number' ? value : value(15 * i),
+      endMs - 15_000 * (count - 1 - i),
+    ]),
   }
 }
 
@@ -41,7 +48,8 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
   const hasSeries = (query, count) =>
     until(
       query,
-      async () => (await guarded.nodes[0].process.api('query', { query }, { headers: bearer('admin') })).result.length === count,
+      async () =>
+        (await guarded.nodes[0].process.api('query', { query }, { headers: bearer('admin') })).result.length === count,
       60_000,
       500,
     )
@@ -57,7 +65,11 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
         .writeHead(request.headers.host === 'db-1.test' ? 404 : 200, { 'Content-Type': 'text/html' })
         .end('<!doctype html>\n<p>Shop\n'),
     )
-    const job = (job_name, targets, team, more = {}) => ({ job_name, static_configs: [{ targets, labels: { team } }], ...more })
+    const job = (job_name, targets, team, more = {}) => ({
+      job_name,
+      static_configs: [{ targets, labels: { team } }],
+      ...more,
+    })
     const teams = ['small', 'large', 'web']
     const rules = [{ alert: 'TargetDown', expr: 'up{job="servers"} == 0', labels: { severity: 'critical' } }]
     guarded = await startGuarded({
@@ -93,7 +105,9 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
   const rowsOf = (page) =>
     machinesOn(page)
       .locator('tbody tr')
-      .evaluateAll((rows) => rows.map((row) => Array.from(row.cells, (cell) => cell.textContent.replace(/\s+/g, ' ').trim())))
+      .evaluateAll((rows) =>
+        rows.map((row) => Array.from(row.cells, (cell) => cell.textContent.replace(/\s+/g, ' ').trim())),
+      )
   async function expectUsable(page, name) {
     for (const width of [320, 1440]) {
       await page.setViewportSize({ width, height: 800 })
@@ -105,15 +119,23 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
 
   it('shows the worst of 500, and finds the others', async () => {
     const all = [
-      ...Array.from({ length: 496 }, (_, i) => machine(`web-${i}.example.org:9100`, i === 77 ? 97 : 10 + (i % 60))).flat(),
+      ...Array.from({ length: 496 }, (_, i) =>
+        machine(`web-${i}.example.org:9100`, i === 77 ? 97 : 10 + (i % 60)),
+      ).flat(),
       ...machine(addresses[3], 85),
       ...machine('dead-sender', 99, { count: 200, ageMs: 120_000 }),
       series('up', { instance: 'never-seen' }, 0),
       // Of a job with other exporters, only the target on the node exporter's port is a machine
-      ...Object.entries({ 'app:80': 1, 'app:81': 0, 'app:9100': 0 }).map(([instance, up]) => series('up', { job: 'node', instance }, up)),
+      ...Object.entries({ 'app:80': 1, 'app:81': 0, 'app:9100': 0 }).map(([instance, up]) =>
+        series('up', { job: 'node', instance }, up),
+      ),
     ]
     const headers = { ...bearer('large'), 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
-    const written = await fetch(`${guarded.nodes[0].server}/api/v1/write`, { method: 'POST', headers, body: compressed(encodeV1(all)) })
+    const written = await fetch(`${guarded.nodes[0].server}/api/v1/write`, {
+      method: 'POST',
+      headers,
+      body: compressed(encodeV1(all)),
+    })
     expect(written.status).toBe(204)
     const page = await open('large', 'overview')
     await eventually(() => rowsOf(page)).toHaveLength(10)
@@ -125,17 +147,29 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
       [addresses[3], '25%', '40%', '85% /var/lib/postgresql'],
     ])
     const marks = machinesOn(page).locator('td [data-state]')
-    expect(await marks.evaluateAll((all) => all.map(({ dataset }) => dataset.state))).toEqual(['bad', 'bad', 'bad', 'off', 'warning'])
-    await eventually(() => page.getByRole('main').getByRole('status').innerText()).toBe('3 targets down, 1 machine without data')
+    expect(await marks.evaluateAll((all) => all.map(({ dataset }) => dataset.state))).toEqual([
+      'bad',
+      'bad',
+      'bad',
+      'off',
+      'warning',
+    ])
+    await eventually(() => page.getByRole('main').getByRole('status').innerText()).toBe(
+      '3 targets down, 1 machine without data',
+    )
     await expectUsable(page, 'machines-500')
-    const trends = page.waitForResponse((one) => one.url().endsWith('query_range') && one.request().postData().includes('node_cpu'))
+    const trends = page.waitForResponse(
+      (one) => one.url().endsWith('query_range') && one.request().postData().includes('node_cpu'),
+    )
     await page.getByRole('button', { name: 'Show 490 more' }).click()
     // Only the first rows have sparklines
     expect(new Set((await (await trends).json()).data.result.map(({ metric }) => metric.instance)).size).toBe(28)
     await eventually(() => rowsOf(page)).toHaveLength(500)
     await page.getByLabel('Filter machines').fill('web-49')
     await page.getByLabel('Sort by').selectOption('name')
-    await eventually(async () => (await rowsOf(page)).map(([name]) => parseInt(name.slice(4)))).toEqual([49, 490, 491, 492, 493, 494, 495])
+    await eventually(async () => (await rowsOf(page)).map(([name]) => parseInt(name.slice(4)))).toEqual([
+      49, 490, 491, 492, 493, 494, 495,
+    ])
     await page.close()
   })
 
@@ -160,7 +194,13 @@ describe.skipIf(missing !== '')(`machines${missing === '' ? '' : ` (${missing})`
     const percent = expect.stringMatching(/\d%/)
     // A container may have no disk but its overlay
     const running = [expect.any(String), percent, percent, expect.stringMatching(/\d%|–/)]
-    await eventually(() => rowsOf(page)).toEqual([[`${addresses[3]} TargetDown`, 'Down'], running, running, running, running])
+    await eventually(() => rowsOf(page)).toEqual([
+      [`${addresses[3]} TargetDown`, 'Down'],
+      running,
+      running,
+      running,
+      running,
+    ])
     await expectUsable(page, 'machines-5')
     for (const [address, count] of [
       [addresses[0], 1],

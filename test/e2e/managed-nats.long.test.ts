@@ -18,7 +18,10 @@ describe.skipIf(natsMissing !== '')(`managed NATS ${natsMissing}`, { timeout: 90
     const files = { 'rules.yml': 'groups: [{ name: g, rules: [{ alert: Down, expr: up == 0 }] }]' }
     const hive = new ManagedHive({ files: { ...files, 'routes.yml': pager.config('/', { group_by: ['job'] }) } })
     const home = hive.home('a')
-    const flags = [`--alertmanager.config.file=${join(home.path, 'routes.yml')}`, '--alertmanager.web.listen-address=127.0.0.1:0']
+    const flags = [
+      `--alertmanager.config.file=${join(home.path, 'routes.yml')}`,
+      '--alertmanager.web.listen-address=127.0.0.1:0',
+    ]
 
     async function expectPage(job: string): Promise<void> {
       const jobs = [{ job_name: job, static_configs: [{ targets: [`127.0.0.1:${await freePort()}`] }] }]
@@ -38,12 +41,16 @@ describe.skipIf(natsMissing !== '')(`managed NATS ${natsMissing}`, { timeout: 90
 
     expect(await hive.servers.a.stop('SIGTERM', 60_000)).toBe(0)
     expect(hive.natsPid('a')).toBe(null)
-    const squatters = [0, 1].map((offset) => createServer((socket) => socket.destroy()).listen(hive.peerPorts.a + offset, '127.0.0.1'))
+    const squatters = [0, 1].map((offset) =>
+      createServer((socket) => socket.destroy()).listen(hive.peerPorts.a + offset, '127.0.0.1'),
+    )
     writeFileSync(join(home.dataDirectory, 'cluster/roster.json'), 'damaged')
     await hive.start('a', ...flags)
     await expectPage('without-ports')
     expect(await hive.write('a')).toBe(true)
-    expect((await hive.status('a')).warnings!.join()).toMatch(/cannot open the peer port.*NATS cannot run on a.*address already in use/)
+    expect((await hive.status('a')).warnings!.join()).toMatch(
+      /cannot open the peer port.*NATS cannot run on a.*address already in use/,
+    )
 
     for (const squatter of squatters) squatter.close()
     await hive.settled('a')
@@ -94,15 +101,22 @@ describe.skipIf(natsMissing !== '')(`managed NATS ${natsMissing}`, { timeout: 90
     await Promise.all(['b', 'c'].map((name) => hive.start(name, hive.joinFlag('a'))))
     await hive.settled(...all)
     expect(await hive.write('a')).toBe(true)
-    await expect(hive.servers.c.api('cluster/drain-dead', { node: 'a' }, { method: 'POST' })).rejects.toThrow('a still responds')
+    await expect(hive.servers.c.api('cluster/drain-dead', { node: 'a' }, { method: 'POST' })).rejects.toThrow(
+      'a still responds',
+    )
 
     await hive.kill('a')
     const sleepers = [hive.servers.b.process.pid, hive.natsPid('b')!]
     for (const pid of sleepers) process.kill(pid, 'SIGSTOP')
     await until('the survivor spools', () => hive.write('c'), waitMs)
-    await expect(hive.servers.c.api('cluster/drain-dead', { node: 'a' }, { method: 'POST' })).rejects.toThrow('NATS also runs on b')
+    await expect(hive.servers.c.api('cluster/drain-dead', { node: 'a' }, { method: 'POST' })).rejects.toThrow(
+      'NATS also runs on b',
+    )
 
-    expect(await hive.tool('c', 'drain', '--dead', 'a', 'b')).toEqual({ code: 0, log: expect.stringContaining('NATS runs on c\n') })
+    expect(await hive.tool('c', 'drain', '--dead', 'a', 'b')).toEqual({
+      code: 0,
+      log: expect.stringContaining('NATS runs on c\n'),
+    })
     expect(await hive.write('c')).toBe(true)
     await hive.expectAllWrites('c')
 

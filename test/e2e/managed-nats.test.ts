@@ -20,56 +20,62 @@ async function responseOn(socket: Socket): Promise<string> {
   return text.replace(/[^a-z]/gi, '')
 }
 
-it.skipIf(natsMissing !== '')(`a server grows to three nodes, which run NATS ${natsMissing}`, { timeout: 240_000 }, async () => {
-  const hive = new ManagedHive({ flags: ['--storage.shards=2'] })
-  hive.servers.a = await hive.home('a').start()
-  expect(await hive.write('a')).toBe(true)
-  await hive.servers.a.stop()
+it.skipIf(natsMissing !== '')(
+  `a server grows to three nodes, which run NATS ${natsMissing}`,
+  { timeout: 240_000 },
+  async () => {
+    const hive = new ManagedHive({ flags: ['--storage.shards=2'] })
+    hive.servers.a = await hive.home('a').start()
+    expect(await hive.write('a')).toBe(true)
+    await hive.servers.a.stop()
 
-  const first = await hive.start('a', '--cluster.init')
-  const secret = readFileSync(hive.secretFile, 'utf8').trim()
-  expect(statSync(hive.secretFile).mode & 0o777).toBe(0o600)
-  expect(await hive.settled('a')).toEqual(['a'])
+    const first = await hive.start('a', '--cluster.init')
+    const secret = readFileSync(hive.secretFile, 'utf8').trim()
+    expect(statSync(hive.secretFile).mode & 0o777).toBe(0o600)
+    expect(await hive.settled('a')).toEqual(['a'])
 
-  const home = hive.home('b')
-  home.write('wrong', newSecret())
-  const refusals = [
-    { name: 'b', secretFile: join(home.path, 'wrong'), message: 'has another secret, so copy the secret' },
-    { name: 'a', secretFile: hive.secretFile, message: 'already has a node a, so give another --cluster.name' },
-  ]
-  for (const { name, secretFile, message } of refusals) {
-    const child = home.spawn(
-      hive.joinFlag('a'),
-      await hive.listenFlag('b'),
-      `--cluster.name=${name}`,
-      `--cluster.secret-file=${secretFile}`,
-    )
-    expect(await child.exited, child.log).toBe(2)
-    expect(child.log).toContain(message)
-    expect(existsSync(join(home.dataDirectory, 'promhive'))).toBe(false)
-  }
+    const home = hive.home('b')
+    home.write('wrong', newSecret())
+    const refusals = [
+      { name: 'b', secretFile: join(home.path, 'wrong'), message: 'has another secret, so copy the secret' },
+      { name: 'a', secretFile: hive.secretFile, message: 'already has a node a, so give another --cluster.name' },
+    ]
+    for (const { name, secretFile, message } of refusals) {
+      const child = home.spawn(
+        hive.joinFlag('a'),
+        await hive.listenFlag('b'),
+        `--cluster.name=${name}`,
+        `--cluster.secret-file=${secretFile}`,
+      )
+      expect(await child.exited, child.log).toBe(2)
+      expect(child.log).toContain(message)
+      expect(existsSync(join(home.dataDirectory, 'promhive'))).toBe(false)
+    }
 
-  // With a member at --cluster.join, --cluster.init founds nothing
-  await Promise.all([hive.start('b', hive.joinFlag('a')), hive.start('c', hive.joinFlag('a'), '--cluster.init')])
-  const isDone = async (): Promise<boolean> => (await hive.write('b')) && (await hive.status('b')).settled
-  await until('NATS has moved under writes', isDone, 120_000, 200)
-  expect(await hive.settled('a', 'b', 'c')).toEqual(['a', 'b', 'c'])
-  await hive.expectAllWrites('a', 'b', 'c')
-  expect(await hive.status('c')).toMatchObject({ copies: 3, gone: null, managedNats: { generation: 2 } })
+    // With a member at --cluster.join, --cluster.init founds nothing
+    await Promise.all([hive.start('b', hive.joinFlag('a')), hive.start('c', hive.joinFlag('a'), '--cluster.init')])
+    const isDone = async (): Promise<boolean> => (await hive.write('b')) && (await hive.status('b')).settled
+    await until('NATS has moved under writes', isDone, 120_000, 200)
+    expect(await hive.settled('a', 'b', 'c')).toEqual(['a', 'b', 'c'])
+    await hive.expectAllWrites('a', 'b', 'c')
+    expect(await hive.status('c')).toMatchObject({ copies: 3, gone: null, managedNats: { generation: 2 } })
 
-  for (const port of [0, 1, 2].map((offset) => hive.peerPorts.a + offset)) {
-    const options = { host: '127.0.0.1', port, rejectUnauthorized: false }
-    expect(await responseOn(connect(options)), 'without TLS').toBe('')
-    expect(await responseOn(connectTls(options)), 'without a certificate').toBe('')
-    expect(await responseOn(connectTls({ ...options, ...peerCredentials(newSecret()) })), 'with another secret').toBe('')
-  }
-  expect((await fetch(`${first.url}/promhive/peer`, { method: 'POST' })).status).toBe(404)
-  expect(first.log + JSON.stringify(await first.api('status/flags'))).not.toContain(secret)
+    for (const port of [0, 1, 2].map((offset) => hive.peerPorts.a + offset)) {
+      const options = { host: '127.0.0.1', port, rejectUnauthorized: false }
+      expect(await responseOn(connect(options)), 'without TLS').toBe('')
+      expect(await responseOn(connectTls(options)), 'without a certificate').toBe('')
+      expect(await responseOn(connectTls({ ...options, ...peerCredentials(newSecret()) })), 'with another secret').toBe(
+        '',
+      )
+    }
+    expect((await fetch(`${first.url}/promhive/peer`, { method: 'POST' })).status).toBe(404)
+    expect(first.log + JSON.stringify(await first.api('status/flags'))).not.toContain(secret)
 
-  const crashed = hive.natsPid('c')!
-  process.kill(crashed, 'SIGKILL')
-  await until('the server runs again', () => ![null, crashed].includes(hive.natsPid('c')))
+    const crashed = hive.natsPid('c')!
+    process.kill(crashed, 'SIGKILL')
+    await until('the server runs again', () => ![null, crashed].includes(hive.natsPid('c')))
 
-  await hive.kill('c')
-  await until('the server has ended with its node', () => hive.natsPid('c') === null)
-})
+    await hive.kill('c')
+    await until('the server has ended with its node', () => hive.natsPid('c') === null)
+  },
+)

@@ -33,7 +33,9 @@ describe.each(natsMissing ? [1] : [1, 2])('%i nodes', { timeout: 120_000 }, (nod
       const own = nats
         ? [`--cluster.nats=${nats.addresses[0]}`, `--cluster.name=n${i}`, `--cluster.address=http://${listen}`]
         : ['--storage.workers=2']
-      homes.push(new ServerHome({ config: 'global: {}', listen, flags: [...flags, ...own], files: { 'access.yml': access } }))
+      homes.push(
+        new ServerHome({ config: 'global: {}', listen, flags: [...flags, ...own], files: { 'access.yml': access } }),
+      )
       starts.push(() => homes[i].start(`--web.access.file=${homes[i].path}/access.yml`))
       servers.push(await starts[i]())
     }
@@ -44,7 +46,8 @@ describe.each(natsMissing ? [1] : [1, 2])('%i nodes', { timeout: 120_000 }, (nod
   })
 
   const of = (tenant: string) => ({ 'THANOS-TENANT': tenant })
-  const post = async (path: string, body?, headers = {}) => (await fetch(servers[0].url + path, { method: 'POST', body, headers })).status
+  const post = async (path: string, body?, headers = {}) =>
+    (await fetch(servers[0].url + path, { method: 'POST', body, headers })).status
   const samples = (name: string, minutesAgo = 0) =>
     compressed(
       encodeV1(
@@ -54,7 +57,8 @@ describe.each(natsMissing ? [1] : [1, 2])('%i nodes', { timeout: 120_000 }, (nod
         })),
       ),
     )
-  const otlp = (body: Uint8Array, headers = {}) => post('/otlp/v1/metrics', body, { 'Content-Type': 'application/json', ...headers })
+  const otlp = (body: Uint8Array, headers = {}) =>
+    post('/otlp/v1/metrics', body, { 'Content-Type': 'application/json', ...headers })
   const deltaOf = (name: string, agoMs: number, both = {}) => {
     const dataPoints = [{ timeUnixNano: nanos(nowMs - agoMs), asInt: '10', attributes: attributes(both) }]
     return requestOf(both, [
@@ -65,9 +69,12 @@ describe.each(natsMissing ? [1] : [1, 2])('%i nodes', { timeout: 120_000 }, (nod
   it("one tenant does not move another's time bound, and a notice names refused senders", async () => {
     const send = (tenant: string, minutesAgo: number) =>
       post('/api/v1/write', samples('depth', minutesAgo), { ...of(tenant), 'User-Agent': 'agent' })
-    expect([await send('ship', 91), await send('office', 0), await send('ship', 90), await send('rig', 23 * 60)]).toEqual([
-      204, 204, 204, 204,
-    ])
+    expect([
+      await send('ship', 91),
+      await send('office', 0),
+      await send('ship', 90),
+      await send('rig', 23 * 60),
+    ]).toEqual([204, 204, 204, 204])
     expect([await send('office', 1), await send('mine', 25 * 60), await send('', 90)]).toEqual([400, 400, 400])
     const notice = (await servers[0].api('notifications')).find(({ text }) => text.includes('out_of_order_time_window'))
     expect(notice.details).toContain('agent at 127.0.0.1 for {tenant_id="office"}: out of order sample')
@@ -90,7 +97,11 @@ describe.each(natsMissing ? [1] : [1, 2])('%i nodes', { timeout: 120_000 }, (nod
       await post('/insert/8/prometheus', samples('inserted'), of('7')),
     ]).toEqual([400, 403])
     const tenants = await servers.at(-1).query('count by (tenant_id) (inserted)')
-    expect(tenants.map(({ metric, value }) => `${metric.tenant_id ?? '-'} ${value}`).sort()).toEqual(['- 100', '7 100', '7:2 100'])
+    expect(tenants.map(({ metric, value }) => `${metric.tenant_id ?? '-'} ${value}`).sort()).toEqual([
+      '- 100',
+      '7 100',
+      '7:2 100',
+    ])
   })
 
   it("a backlog on the path for several tenants is a tenant's backlog", async () => {
@@ -106,7 +117,14 @@ describe.each(natsMissing ? [1] : [1, 2])('%i nodes', { timeout: 120_000 }, (nod
       compressed(metadataRequest.encode({ metadata: [{ type: 2, family: 'first', help, unit: 'bytes' }] })),
       of('shop'),
     )
-    const second = { labels: [['A', 'b'], ['__name__', 'second_bucket']], samples: [[1, nowMs]], metadata: { type: 3, help, unit: '' } } // prettier-ignore
+    const second = {
+      labels: [
+        ['A', 'b'],
+        ['__name__', 'second_bucket'],
+      ],
+      samples: [[1, nowMs]],
+      metadata: { type: 3, help, unit: '' },
+    }
     const v2 = { 'Content-Type': 'application/x-protobuf;proto=io.prometheus.write.v2.Request' }
     await post('/api/v1/write', compressed(encodeV2([second])), { ...v2, ...of('shop') })
     await otlp(deltaOf('third', 0), of('bank'))

@@ -1,15 +1,38 @@
-// Replays the requests that mimirtool makes, as in its source (pkg/mimirtool/client and commands). The program itself does not run here.
+// Replays the requests that mimirtool makes, as in its source (pkg/mimirtool/client and commands). The program itself
+// does not run here.
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { basic, startGuarded, tokenLine, tokenOf } from '../support/access/guarded.ts'
 import { compressed, encodeV1 } from '../support/remote-write.ts'
 
 // `rules diff` compares expressions, labels and annotations character by character
-const texts = ['yes', '1e3', '007', '', ' a', 'a: b # c', 'a\n\n', '\n  a\nb', 'a \n', 'é\t"', `${'long  words '.repeat(20)}{{ $value }}`]
+const texts = [
+  'yes',
+  '1e3',
+  '007',
+  '',
+  ' a',
+  'a: b # c',
+  'a\n\n',
+  '\n  a\nb',
+  'a \n',
+  'é\t"',
+  `${'long  words '.repeat(20)}{{ $value }}`,
+]
 const annotations = Object.fromEntries(texts.map((text, i) => [`a${i}`, text]))
 const groups = [
-  { name: '100% a/b; c?', interval: '1m30s', query_offset: '5s', limit: 3, rules: [{ record: 'a:b', expr: 'sum(\n  up\n)\n' }] },
-  { name: 'alerts', labels: { a: 'b' }, rules: [{ alert: 'A', expr: '1', for: '5m', keep_firing_for: '1h', annotations }] },
+  {
+    name: '100% a/b; c?',
+    interval: '1m30s',
+    query_offset: '5s',
+    limit: 3,
+    rules: [{ record: 'a:b', expr: 'sum(\n  up\n)\n' }],
+  },
+  {
+    name: 'alerts',
+    labels: { a: 'b' },
+    rules: [{ alert: 'A', expr: '1', for: '5m', keep_firing_for: '1h', annotations }],
+  },
 ]
 
 const tenants = ['shop', 'bank']
@@ -60,12 +83,19 @@ it('alertmanager load, get and delete', async () => {
 it.each(['/mimir', '/mimir/prometheus'])('analyze prometheus below %s sees the series of its tenant', async (base) => {
   const { server } = guarded.nodes[0]
   for (const name of tenants) {
-    const body = compressed(encodeV1([{ labels: Object.entries({ __name__: `${name}_orders`, job: name }), samples: [[1, Date.now()]] }]))
-    const headers = { ...basic(name, tokenOf(name)), 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' }
+    const body = compressed(
+      encodeV1([{ labels: Object.entries({ __name__: `${name}_orders`, job: name }), samples: [[1, Date.now()]] }]),
+    )
+    const headers = {
+      ...basic(name, tokenOf(name)),
+      'Content-Type': 'application/x-protobuf',
+      'Content-Encoding': 'snappy',
+    }
     expect((await fetch(`${server}/api/v1/write`, { method: 'POST', headers, body })).status).toBe(204)
   }
   const headers = { ...basic('shop', tokenOf('shop')), 'X-Scope-OrgID': 'shop' }
-  const api = async (path, options = {}) => (await (await fetch(`${server}${base}/api/v1/${path}`, { headers, ...options })).json()).data
+  const api = async (path, options = {}) =>
+    (await (await fetch(`${server}${base}/api/v1/${path}`, { headers, ...options })).json()).data
   const names = await api('label/__name__/values')
   expect(names.filter((name) => name.endsWith('_orders'))).toEqual(['shop_orders'])
   const body = new URLSearchParams({ query: 'count by (job) (shop_orders or bank_orders)' })

@@ -1,4 +1,5 @@
-// Native histograms through the whole server: written, queried, and there again with every bucket after kill -9 and after an orderly end.
+// Native histograms through the whole server: written, queried, and there again with every bucket after kill -9 and
+// after an orderly end.
 import { afterAll, expect, it } from 'vitest'
 import { compressed, encodeV1, encodeV2, type WireHistogramFields, type WireSeries } from '../support/remote-write.ts'
 import { ServerHome, type Server } from '../support/server.ts'
@@ -10,7 +11,11 @@ const home = new ServerHome({
 afterAll(() => home.remove())
 
 const startMs = Date.now() - 60_000
-type Shown = Readonly<{ count: string; sum: string; buckets: readonly (readonly [boundaries: number, lower: string, upper: string, count: string])[] }> // prettier-ignore
+type Shown = Readonly<{
+  count: string
+  sum: string
+  buckets: readonly (readonly [boundaries: number, lower: string, upper: string, count: string])[]
+}>
 
 /** Histograms as they grow over three samples, and how the API shows the last one. */
 const cases: readonly (readonly [name: string, at: (i: number) => Omit<WireHistogramFields, 'timeMs'>, shown: Shown])[] = [
@@ -42,7 +47,8 @@ async function write(server: Server, version: 1 | 2, series: readonly WireSeries
     method: 'POST',
     headers: {
       'Content-Encoding': 'snappy',
-      'Content-Type': version === 2 ? 'application/x-protobuf;proto=io.prometheus.write.v2.Request' : 'application/x-protobuf',
+      'Content-Type':
+        version === 2 ? 'application/x-protobuf;proto=io.prometheus.write.v2.Request' : 'application/x-protobuf',
     },
     body: new Uint8Array(compressed(version === 2 ? encodeV2(series) : encodeV1(series))),
   })
@@ -50,10 +56,13 @@ async function write(server: Server, version: 1 | 2, series: readonly WireSeries
 }
 
 async function shown(server: Server, query: string, timeMs: number): Promise<unknown[]> {
-  const { result } = await server.api<{ result: { histogram?: [number, Shown]; histograms?: [number, Shown][] }[] }>('query', {
-    query,
-    time: String(timeMs / 1000),
-  })
+  const { result } = await server.api<{ result: { histogram?: [number, Shown]; histograms?: [number, Shown][] }[] }>(
+    'query',
+    {
+      query,
+      time: String(timeMs / 1000),
+    },
+  )
   return result.flatMap(({ histogram, histograms }) => histograms ?? [histogram!]).map(([, one]) => one)
 }
 
@@ -73,7 +82,17 @@ it('every bucket survives', { timeout: 60_000 }, async () => {
   const first = await home.start()
   for (const version of [1, 2] as const) {
     for (let i = 0; i < 3; i++) {
-      await write(first, version, cases.map(([name, at]) => ({ labels: [['__name__', name], ['version', String(version)]], histograms: [{ ...at(i), timeMs: startMs + i * 1000 }] }))) // prettier-ignore
+      await write(
+        first,
+        version,
+        cases.map(([name, at]) => ({
+          labels: [
+            ['__name__', name],
+            ['version', String(version)],
+          ],
+          histograms: [{ ...at(i), timeMs: startMs + i * 1000 }],
+        })),
+      )
     }
   }
   await check(first, false)
@@ -81,7 +100,17 @@ it('every bucket survives', { timeout: 60_000 }, async () => {
   const second = await home.start()
   await check(second, false)
   for (const version of [1, 2] as const) {
-    await write(second, version, cases.map(([name, at]) => ({ labels: [['__name__', name], ['version', String(version)]], histograms: [{ ...at(0), timeMs: startMs - 10_000 }] }))) // prettier-ignore
+    await write(
+      second,
+      version,
+      cases.map(([name, at]) => ({
+        labels: [
+          ['__name__', name],
+          ['version', String(version)],
+        ],
+        histograms: [{ ...at(0), timeMs: startMs - 10_000 }],
+      })),
+    )
   }
   await check(second, true)
   const late = await shown(second, '{version="1"}', startMs - 10_000)

@@ -57,7 +57,10 @@ describe.skipIf(missing !== '').each([
     const page = await browser.newPage()
     const problems = []
     page.on('pageerror', (error) => problems.push(error.message))
-    page.on('response', (response) => response.status() >= 400 && problems.push(`${response.status()} ${response.url()}`))
+    page.on(
+      'response',
+      (response) => response.status() >= 400 && problems.push(`${response.status()} ${response.url()}`),
+    )
     for (const name of ['overview', 'query', 'dashboards', 'alerts/', 'targets', 'status']) {
       await page.goto(`${url}/${name}`)
       await eventually(() => page.title()).toContain(pagesOfPrometheus[name.replace('/', '')].title)
@@ -65,7 +68,8 @@ describe.skipIf(missing !== '').each([
       const links = await page.locator('a[href]').evaluateAll((all) => all.map(({ href }) => href))
       expect(links.filter((link) => link.startsWith(new URL(url).origin) && !link.startsWith(`${url}/`))).toEqual([])
     }
-    const save = (to) => fetch(to, { method: 'POST', body: 'name: g\nrules: [{record: r, expr: up}]' }).then(({ status }) => status)
+    const save = (to) =>
+      fetch(to, { method: 'POST', body: 'name: g\nrules: [{record: r, expr: up}]' }).then(({ status }) => status)
     expect(await page.evaluate(save, `${url}/config/v1/rules/n`)).toBe(202)
     expect(problems).toEqual([])
   })

@@ -18,12 +18,23 @@ it.skipIf(lacksTools)(
   async () => {
     const services = await startServices()
     const { ports, received } = services
-    const mail = { to: 'a@example.org', from: 'b@example.org', smarthost: `127.0.0.1:${ports.mail}`, require_tls: false }
-    const receivers = [{ name: 'r', email_configs: [mail], webhook_configs: [{ url: `https://127.0.0.1:${ports.webhook}` }] }]
+    const mail = {
+      to: 'a@example.org',
+      from: 'b@example.org',
+      smarthost: `127.0.0.1:${ports.mail}`,
+      require_tls: false,
+    }
+    const receivers = [
+      { name: 'r', email_configs: [mail], webhook_configs: [{ url: `https://127.0.0.1:${ports.webhook}` }] },
+    ]
     const config = JSON.stringify({ route: { receiver: 'r', group_wait: '0s', group_interval: '1s' }, receivers })
     const home = new ServerHome({ config, files: { 'ca.pem': caCertificate } })
     const port = await freePort()
-    const flags = [`--config.file=${home.path}/prometheus.yml`, `--storage.path=${home.dataDirectory}`, '--cluster.listen-address=']
+    const flags = [
+      `--config.file=${home.path}/prometheus.yml`,
+      `--storage.path=${home.dataDirectory}`,
+      '--cluster.listen-address=',
+    ]
     const child = new Process(
       'prlimit',
       ['--nofile=100:100', node, program, 'alertmanager', ...flags, `--web.listen-address=127.0.0.1:${port}`],
@@ -67,7 +78,11 @@ it.skipIf(lacksTools)(
       () => /email.*(EMFILE|too many open)/.test(child.log) && /webhook.*(EMFILE|too many open)/.test(child.log),
     )
     for (const socket of crowd) socket.destroy()
-    await until('both are delivered', () => received.mail.includes('During') && received.webhook.includes('During'), 30_000)
+    await until(
+      'both are delivered',
+      () => received.mail.includes('During') && received.webhook.includes('During'),
+      30_000,
+    )
   },
 )
 
@@ -85,20 +100,27 @@ it.skipIf(lacksTools)(
     const blocks = backfilledDirectory()
     cpSync(`${blocks.path}/data`, home.dataDirectory, { recursive: true })
     blocks.remove()
-    const paths = [`${home.dataDirectory}/${readdirSync(home.dataDirectory).find((name) => name.startsWith('0'))}`, `${home.path}/targets`]
+    const paths = [
+      `${home.dataDirectory}/${readdirSync(home.dataDirectory).find((name) => name.startsWith('0'))}`,
+      `${home.path}/targets`,
+    ]
     const permit = () => paths.forEach((path) => chmodSync(path, 0o755))
     onTestFinished(() => (permit(), home.remove()))
     chmodSync(paths[0], 0)
     const server = await home.start()
     onTestFinished(async () => void (await server.stop('SIGKILL')))
-    const query = async () => (await fetch(`${server.url}/api/v1/query?query=backfilled&time=${backfilledSeconds}`)).json()
+    const query = async () =>
+      (await fetch(`${server.url}/api/v1/query?query=backfilled&time=${backfilledSeconds}`)).json()
     const targets = async () => (await server.api('targets')).activeTargets
     expect(server.log).toMatch(/cannot open a block.*permission denied/)
     expect((await query()).warnings).toHaveLength(1)
 
     await until('the target is discovered', async () => (await targets()).length === 1)
     chmodSync(paths[1], 0)
-    await until('three scans have failed', () => server.log.match(/cannot list \S+targets: permission denied/g)?.length >= 3)
+    await until(
+      'three scans have failed',
+      () => server.log.match(/cannot list \S+targets: permission denied/g)?.length >= 3,
+    )
     expect(await targets()).toHaveLength(1)
 
     permit()

@@ -1,7 +1,8 @@
 // Whatever the tenant `bank` does, `shop` gets the same responses and notifications.
 //
-// Two real servers get the same random requests of shop. One of them also gets those of bank, which uses the same names and often claims to
-// be shop, and has careless rules. Only times, addresses, random ids and the order of lists may differ. With LONG=1, also two hives.
+// Two real servers get the same random requests of shop. One of them also gets those of bank, which uses the same names
+// and often claims to be shop, and has careless rules. Only times, addresses, random ids and the order of lists may
+// differ. With LONG=1, also two hives.
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { allRoutes, bearer, isOfHive, shapes, silenceOf, startGuarded, tokenLine } from '../support/access/guarded.ts'
@@ -15,7 +16,11 @@ const tenants = ['shop', 'bank']
 const access = {
   scope_label: 'team',
   tokens: tenants.map(tokenLine),
-  grants: tenants.map((name) => ({ tokens: [name], may: ['read', 'write', 'silence', 'edit', 'configure'], scope: [name] })),
+  grants: tenants.map((name) => ({
+    tokens: [name],
+    may: ['read', 'write', 'silence', 'edit', 'configure'],
+    scope: [name],
+  })),
 }
 const flags = [
   '--web.enable-config-api',
@@ -34,7 +39,10 @@ const metrics = ['orders', 'load', 'target_info']
 const names = ['a', 'b', 'c']
 const json = { 'Content-Type': 'application/json' }
 
-/** Makes random requests of a tenant: [program, method, path, body, headers]. A function as the body is given the server's webhooks. */
+/**
+ * Makes random requests of a tenant: [program, method, path, body, headers]. A function as the body is given the
+ * server's webhooks.
+ */
 function requestsOf(tenant, rng, startMs) {
   const pick = (list) => list[Math.floor(rng.next() * list.length)]
   const isBank = tenant === 'bank'
@@ -64,7 +72,12 @@ function requestsOf(tenant, rng, startMs) {
       const metric = pick(isBank ? ['pushed', ...metrics] : ['pushed'])
       const type = pick(['gauge', 'counter', 'histogram'])
       const sample = `${metric}${type === 'histogram' ? '_count' : ''}{team="shop"} ${number()}`
-      return ['pushgateway', pick(['POST', 'PUT']), group(name), `# HELP ${metric} Of ${tenant}.\n# TYPE ${metric} ${type}\n${sample}\n`]
+      return [
+        'pushgateway',
+        pick(['POST', 'PUT']),
+        group(name),
+        `# HELP ${metric} Of ${tenant}.\n# TYPE ${metric} ${type}\n${sample}\n`,
+      ]
     },
     silence(name) {
       const matchers = isBank
@@ -83,7 +96,11 @@ function requestsOf(tenant, rng, startMs) {
       return ['alertmanager', 'POST', '/api/v2/silences', silenceOf(matchers, { comment: tenant }), json]
     },
     dashboard(uid) {
-      const body = JSON.stringify({ uid, title: `${tenant} ${number()}`, panels: [{ type: 'stat', targets: [{ expr: pick(metrics) }] }] })
+      const body = JSON.stringify({
+        uid,
+        title: `${tenant} ${number()}`,
+        panels: [{ type: 'stat', targets: [{ expr: pick(metrics) }] }],
+      })
       return ['server', 'PUT', `/api/promhive/dashboard/source?uid=${uid}`, body, { 'If-None-Match': '*' }]
     },
     routes() {
@@ -91,7 +108,10 @@ function requestsOf(tenant, rng, startMs) {
       const more = { inhibit_rules: inhibitRules, templates: isBank && rng.chance(0.2) ? ['/invalid'] : [] }
       const files = { 'a.tmpl': `{{ define "path" }}${tenant}{{ end }}` }
       const body = (hooks) =>
-        JSON.stringify({ alertmanager_config: hooks.config('/{{ template "path" }}', route, more), template_files: files })
+        JSON.stringify({
+          alertmanager_config: hooks.config('/{{ template "path" }}', route, more),
+          template_files: files,
+        })
       return ['server', 'POST', '/mimir/api/v1/alerts', body]
     },
     rules(name) {
@@ -110,7 +130,9 @@ function requestsOf(tenant, rng, startMs) {
       return ['server', 'POST', '/prometheus/config/v1/rules/a', JSON.stringify({ name, interval: '1s', rules })]
     },
     alerts(name) {
-      const alerts = names.map((instance) => ({ labels: { alertname: `Sent_${name}`, instance, severity: severity(), ...claim() } }))
+      const alerts = names.map((instance) => ({
+        labels: { alertname: `Sent_${name}`, instance, severity: severity(), ...claim() },
+      }))
       return ['alertmanager', 'POST', '/api/v2/alerts', JSON.stringify(alerts), json]
     },
     remove: (name) =>
@@ -134,7 +156,11 @@ const stable = (text) =>
 function comparable(text, isJson) {
   if (!isJson || text === '') return stable(text).split('\n').sort().join('\n')
   const keyOf = (item) => stable(JSON.stringify(item))
-  return keyOf(JSON.parse(text, (_, value) => (Array.isArray(value) ? value.sort((a, b) => keyOf(a).localeCompare(keyOf(b))) : value)))
+  return keyOf(
+    JSON.parse(text, (_, value) =>
+      Array.isArray(value) ? value.sort((a, b) => keyOf(a).localeCompare(keyOf(b))) : value,
+    ),
+  )
 }
 
 async function startServer(nodes) {
@@ -164,8 +190,14 @@ async function startServer(nodes) {
     }
   }
   await reload('alertmanager', 'am.yml', hooks.config('/shared', {}, { inhibit_rules: inhibitRules }))
-  const job = { job_name: 'pushed', honor_labels: true, scrape_interval: '2s', authorization: { credentials: 'secret-of-admin' } }
-  const ofShop = (path) => hooks.at(path).filter(({ alerts }) => path === '/shop' || alerts.some(({ labels }) => labels.team === 'shop'))
+  const job = {
+    job_name: 'pushed',
+    honor_labels: true,
+    scrape_interval: '2s',
+    authorization: { credentials: 'secret-of-admin' },
+  }
+  const ofShop = (path) =>
+    hooks.at(path).filter(({ alerts }) => path === '/shop' || alerts.some(({ labels }) => labels.team === 'shop'))
   return {
     send,
     hooks,
@@ -174,7 +206,9 @@ async function startServer(nodes) {
       reload(
         'server',
         'prometheus.yml',
-        JSON.stringify({ scrape_configs: [{ ...job, static_configs: [{ targets: [new URL(node.pushgateway).host] }] }] }),
+        JSON.stringify({
+          scrape_configs: [{ ...job, static_configs: [{ targets: [new URL(node.pushgateway).host] }] }],
+        }),
       ),
     notifications: () =>
       ['/shop', '/shared', '/bank']
@@ -193,18 +227,27 @@ async function allReads(startMs) {
   const routes = (await allRoutes()).filter(
     (route) => route.method === 'GET' && route.forTenants && !isOfHive(route) && !route.path.endsWith('live'),
   )
-  return routes.flatMap(({ program, url }) => ['', `?${parameters}`].map((query) => [program, 'GET', url.replace(/:\w+/g, 'a') + query]))
+  return routes.flatMap(({ program, url }) =>
+    ['', `?${parameters}`].map((query) => [program, 'GET', url.replace(/:\w+/g, 'a') + query]),
+  )
 }
 
 /** Resolves when bank's rules have reached their limits, and its sound rule has paged nevertheless. */
 async function startCarelessRules({ send, hooks, node }) {
-  const pods = Array.from({ length: 250 }, (_, i) => ({ labels: [['__name__', 'pods'], ['pod', String(i).padEnd(100, 'x')]], samples: [[1, Date.now()]] })) // prettier-ignore
+  const pods = Array.from({ length: 250 }, (_, i) => ({
+    labels: [
+      ['__name__', 'pods'],
+      ['pod', String(i).padEnd(100, 'x')],
+    ],
+    samples: [[1, Date.now()]],
+  }))
   expect(await send('bank', ['server', 'POST', '/api/v1/write', compressed(encodeV1(pods))])).toBe('204 ')
   const save = async (name, rules) => {
     const group = JSON.stringify({ name, interval: '2s', rules })
     expect(await send('bank', ['server', 'POST', '/config/v1/rules/careless', group])).toMatch(/^202/)
   }
-  const status = (name) => () => send('bank', ['server', 'GET', `/api/v1/rules?exclude_alerts=true&rule_name[]=${name}`])
+  const status = (name) => () =>
+    send('bank', ['server', 'GET', `/api/v1/rules?exclude_alerts=true&rule_name[]=${name}`])
   await save('careless', carelessRules('pods'))
   await expect.poll(status('Aging'), { timeout: 60_000, interval: 500 }).toContain('contains the value')
   await expect.poll(status('Listing'), { timeout: 60_000, interval: 500 }).toContain('annotations are shortened')
@@ -219,10 +262,13 @@ async function startCarelessRules({ send, hooks, node }) {
   )
   // In a hive, a list lacks the groups of a node that answers too late
   const shortened = async (path) => (await send('bank', ['server', 'GET', path])).match(/\[shortened to fit/g)?.length
-  for (const path of ['/api/v1/alerts', '/api/v1/rules']) await expect.poll(() => shortened(path), { timeout: 60_000 }).toBe(250)
+  for (const path of ['/api/v1/alerts', '/api/v1/rules'])
+    await expect.poll(() => shortened(path), { timeout: 60_000 }).toBe(250)
 }
 
-const runs = shapes.flatMap(([shape, nodes]) => variants(nodes === 1 ? [1, 2, 3] : [1]).map((seed) => [shape, seed, nodes]))
+const runs = shapes.flatMap(([shape, nodes]) =>
+  variants(nodes === 1 ? [1, 2, 3] : [1]).map((seed) => [shape, seed, nodes]),
+)
 
 it.each(runs)('shop cannot tell what bank does on %s: seed %i', { timeout: 480_000 }, async (_, seed, nodes) => {
   vi.stubEnv('GOMEMLIMIT', '512MiB')
@@ -255,8 +301,11 @@ it.each(runs)('shop cannot tell what bank does on %s: seed %i', { timeout: 480_0
   await act(['rules', 'alerts'])
   expect(accepted).toEqual(new Set(Object.keys(bank)))
 
-  const notified = () => alone.notifications().map((text) => `${JSON.parse(text).path} ${JSON.parse(text).groupLabels.alertname}`)
-  const wanted = ['/shared Rule', '/shared Sent', '/shop Rule', '/shop Sent'].flatMap((start) => names.map((name) => `${start}_${name}`))
+  const notified = () =>
+    alone.notifications().map((text) => `${JSON.parse(text).path} ${JSON.parse(text).groupLabels.alertname}`)
+  const wanted = ['/shared Rule', '/shared Sent', '/shop Rule', '/shop Sent'].flatMap((start) =>
+    names.map((name) => `${start}_${name}`),
+  )
   await expect.poll(() => notified().sort(), { timeout: 60_000 }).toEqual(wanted)
   await until('the pushes are scraped', async () =>
     /pushed/.exec(await alone.send('shop', ['server', 'GET', '/api/v1/label/__name__/values'])),

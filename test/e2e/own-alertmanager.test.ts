@@ -7,7 +7,11 @@ import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 
-type Notice = Readonly<{ receiver: string; status: string; alerts: readonly Readonly<{ annotations: Record<string, string> }>[] }>
+type Notice = Readonly<{
+  receiver: string
+  status: string
+  alerts: readonly Readonly<{ annotations: Record<string, string> }>[]
+}>
 const notices: Notice[] = []
 let webhook: Exporter
 let home: ServerHome
@@ -56,33 +60,48 @@ it('pages for the rules of its own server', { timeout: 30_000 }, async () => {
   expect(alerts.map(({ labels }) => labels)).toEqual([{ alertname: 'Always' }])
 })
 
-it('takes its new configuration with a reload, and keeps the old one where the new one is wrong', { timeout: 30_000 }, async () => {
-  home.write('am.yml', config('second'))
-  server.process.signal('SIGHUP')
-  await until('the page of the new receiver', () => notices.find(({ receiver }) => receiver === 'second'), 20_000)
+it(
+  'takes its new configuration with a reload, and keeps the old one where the new one is wrong',
+  { timeout: 30_000 },
+  async () => {
+    home.write('am.yml', config('second'))
+    server.process.signal('SIGHUP')
+    await until('the page of the new receiver', () => notices.find(({ receiver }) => receiver === 'second'), 20_000)
 
-  home.write('am.yml', 'route: { receiver: nobody }\n')
-  server.process.signal('SIGHUP')
-  await until('it says so', () => /undefined receiver/.test(server.log), 20_000)
-  const status = (await (await fetch(`${url}/api/v2/status`)).json()) as { config: { original: string }; versionInfo: { version: string } }
-  // clients such as karma refuse versions that they do not know
-  expect(status.versionInfo.version).toMatch(/^0\.35\./)
-  expect(status.config.original).toContain('second')
-})
+    home.write('am.yml', 'route: { receiver: nobody }\n')
+    server.process.signal('SIGHUP')
+    await until('it says so', () => /undefined receiver/.test(server.log), 20_000)
+    const status = (await (await fetch(`${url}/api/v2/status`)).json()) as {
+      config: { original: string }
+      versionInfo: { version: string }
+    }
+    // clients such as karma refuse versions that they do not know
+    expect(status.versionInfo.version).toMatch(/^0\.35\./)
+    expect(status.config.original).toContain('second')
+  },
+)
 
-it.skipIf(!isLong || natsMissing)('does not show the NATS password in its command line', { timeout: 60_000 }, async () => {
-  const nats = await startNats()
-  onTestFinished(() => nats.close())
-  const nodeHome = new ServerHome({ config: '{}', files: { 'am.yml': config('a') }, flags: ['--storage.workers=1', '--cluster.shards=1'] })
-  onTestFinished(() => nodeHome.remove())
-  const address = `127.0.0.1:${await freePort()}`
-  const node = await nodeHome.start(
-    `--cluster.nats=${nats.url.replace('://', '://user:hunter2@')}`,
-    `--alertmanager.config.file=${join(nodeHome.path, 'am.yml')}`,
-    `--alertmanager.web.listen-address=${address}`,
-  )
-  onTestFinished(() => node.stop('SIGKILL'))
-  const shown = await (await fetch(`http://${address}/debug/pprof/cmdline`)).text()
-  expect(shown).toContain('--cluster.nats=nats://xxxxx@')
-  expect(shown).not.toContain('hunter2')
-})
+it.skipIf(!isLong || natsMissing)(
+  'does not show the NATS password in its command line',
+  { timeout: 60_000 },
+  async () => {
+    const nats = await startNats()
+    onTestFinished(() => nats.close())
+    const nodeHome = new ServerHome({
+      config: '{}',
+      files: { 'am.yml': config('a') },
+      flags: ['--storage.workers=1', '--cluster.shards=1'],
+    })
+    onTestFinished(() => nodeHome.remove())
+    const address = `127.0.0.1:${await freePort()}`
+    const node = await nodeHome.start(
+      `--cluster.nats=${nats.url.replace('://', '://user:hunter2@')}`,
+      `--alertmanager.config.file=${join(nodeHome.path, 'am.yml')}`,
+      `--alertmanager.web.listen-address=${address}`,
+    )
+    onTestFinished(() => node.stop('SIGKILL'))
+    const shown = await (await fetch(`http://${address}/debug/pprof/cmdline`)).text()
+    expect(shown).toContain('--cluster.nats=nats://xxxxx@')
+    expect(shown).not.toContain('hunter2')
+  },
+)

@@ -1,6 +1,6 @@
-// The package as other programs get it. Every run compiles and runs a program against the built libraries (build.test.ts does so
-// with the built program, without any other package). LONG=1 packs the whole and installs it in empty folders: from a file by npm and pnpm,
-// and from a git address by npm, on each Node that Promhive runs on.
+// The package as other programs get it. Every run compiles and runs a program against the built libraries
+// (build.test.ts does so with the built program, without any other package). LONG=1 packs the whole and installs it in
+// empty folders: from a file by npm and pnpm, and from a git address by npm, on each Node that Promhive runs on.
 import { execFile } from 'node:child_process'
 import { copyFileSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -111,7 +111,8 @@ describe('the libraries', () => {
   it('compile and run programs that were written for earlier releases', async () => {
     expect(await compile(directory.path, earlierProgram)).toBe('')
     const { stdout } = await run(process.execPath, [join(directory.path, 'program.js')])
-    for (const line of ['assigned{a="b"} 1', 'bound 2', 'method 3', 'property 4']) expect(stdout).toContain(`\n${line}\n`)
+    for (const line of ['assigned{a="b"} 1', 'bound 2', 'method 3', 'property 4'])
+      expect(stdout).toContain(`\n${line}\n`)
   })
 
   it('have their declarations where compilers look that do not know `exports`', () => {
@@ -158,7 +159,11 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
   }, 900_000)
 
   /** Installs packages in a folder of their own. */
-  async function install(name: string, command: readonly string[], env: NodeJS.ProcessEnv = process.env): Promise<string> {
+  async function install(
+    name: string,
+    command: readonly string[],
+    env: NodeJS.ProcessEnv = process.env,
+  ): Promise<string> {
     const folder = join(directory.path, name)
     mkdirSync(folder)
     // npm's package `node` fetches the program in an install script
@@ -180,7 +185,10 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
       const port = await freePort()
       const start = (command: string, ...args: string[]): void => void running.push(new Process(command, args))
       start('redis-server', '--port', String(redisPort), '--bind', '127.0.0.1', '--save', '', '--dir', folder)
-      copyFileSync(join(folder, 'node_modules/promhive/examples/redis-exporter/redis-exporter.mjs'), join(folder, 'redis-exporter.mjs'))
+      copyFileSync(
+        join(folder, 'node_modules/promhive/examples/redis-exporter/redis-exporter.mjs'),
+        join(folder, 'redis-exporter.mjs'),
+      )
       start(
         process.execPath,
         join(folder, 'redis-exporter.mjs'),
@@ -195,10 +203,14 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
         `--web.listen-address=127.0.0.1:${port}`,
       ]
       start(process.execPath, join(folder, 'node_modules/.bin/promhive'), 'serve', ...flags)
-      const value = await until('Redis is seen', async () => {
-      const answer = await fetch(`http://127.0.0.1:${port}/api/v1/query?query=redis_up`)
-      return ((await answer.json()) as { data: { result: { value: [number, string] }[] } }).data.result[0]?.value[1]
-    }, 60_000) // prettier-ignore
+      const value = await until(
+        'Redis is seen',
+        async () => {
+          const answer = await fetch(`http://127.0.0.1:${port}/api/v1/query?query=redis_up`)
+          return ((await answer.json()) as { data: { result: { value: [number, string] }[] } }).data.result[0]?.value[1]
+        },
+        60_000,
+      )
       expect(value).toBe('1')
     },
   )
@@ -215,7 +227,9 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
       { timeout: 1_800_000 },
       async (from) => {
         const prefix = join(directory.path, `prefix ${major} ${from}`)
-        await run('npm', ['install', '--global', '--prefix', prefix, from === 'a file' ? file : `git+file://${root}`], { env })
+        await run('npm', ['install', '--global', '--prefix', prefix, from === 'a file' ? file : `git+file://${root}`], {
+          env,
+        })
         const promhive = join(prefix, 'bin/promhive')
         if (major === 20) {
           const { code, stderr } = await run(promhive, ['--version'], { env }).catch((failed) => failed)
@@ -224,9 +238,13 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
         }
         expect(readdirSync(join(prefix, 'bin'))).toEqual(['promhive'])
         const port = await freePort()
-        const server = new Process(promhive, [`--storage.tsdb.path=${prefix}/data`, `--web.listen-address=127.0.0.1:${port}`], {
-          PATH: env['PATH']!,
-        })
+        const server = new Process(
+          promhive,
+          [`--storage.tsdb.path=${prefix}/data`, `--web.listen-address=127.0.0.1:${port}`],
+          {
+            PATH: env['PATH']!,
+          },
+        )
         running.push(server)
         await until('it is ready', async () => (await fetch(`http://127.0.0.1:${port}/-/ready`)).ok, 120_000)
         expect(await server.stop()).toBe(0)
@@ -238,7 +256,10 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
     const paths = { node: '', pnpm: '' }
     beforeAll(async () => {
       paths.node = join(await install(`node-${major}`, [...byNpm, `node@${major}`]), 'node_modules/node/bin')
-      const pnpm = join(await install(`pnpm-${major}`, [...byNpm, '--ignore-scripts', 'pnpm@10']), 'node_modules/pnpm/bin/pnpm.cjs')
+      const pnpm = join(
+        await install(`pnpm-${major}`, [...byNpm, '--ignore-scripts', 'pnpm@10']),
+        'node_modules/pnpm/bin/pnpm.cjs',
+      )
       paths.pnpm = pnpm
     }, 900_000)
 
@@ -263,10 +284,14 @@ describe.skipIf(!isLong || missing !== '')(`the package${missing === '' ? '' : `
       const flags = [`--storage.tsdb.path=${folder}/data`, `--web.listen-address=127.0.0.1:${port}`]
       const server = new Process(join(folder, 'node_modules/.bin/promhive'), ['serve', ...flags], { PATH: env.PATH })
       running.push(server)
-      const up = await until('it has scraped itself', async () => {
-        const answer = await fetch(`http://127.0.0.1:${port}/api/v1/query?query=up`)
-        return ((await answer.json()) as { data: { result: { value: [number, string] }[] } }).data.result[0]?.value[1]
-      }, 120_000) // prettier-ignore
+      const up = await until(
+        'it has scraped itself',
+        async () => {
+          const answer = await fetch(`http://127.0.0.1:${port}/api/v1/query?query=up`)
+          return ((await answer.json()) as { data: { result: { value: [number, string] }[] } }).data.result[0]?.value[1]
+        },
+        120_000,
+      )
       expect(up).toBe('1')
       expect(server.log).toContain(`node=v${major}.`)
       expect(server.log.split('\n').filter((line) => line !== '' && !line.startsWith('time='))).toEqual([])

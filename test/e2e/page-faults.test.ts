@@ -9,7 +9,9 @@ import { isLong, variants } from '../support/long-tests.ts'
 import { ServerHome } from '../support/server.ts'
 import { siteMissing, startSmallSite } from '../support/dashboards/small-site.ts'
 
-/** Pages that need parameters, or have several views. DOWN stands for the machine that is down, UP for the other one. */
+/**
+ * Pages that need parameters, or have several views. DOWN stands for the machine that is down, UP for the other one.
+ */
 const views = {
   alert: ['?alertname=TargetDown&instance=DOWN&job=node&severity=critical&zone=north'],
   incident: ['?id=INCIDENT'],
@@ -41,10 +43,15 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   beforeAll(async () => {
     browser = await startBrowser()
     site = await startSmallSite(ends)
-    incident = (await (await fetch(`${site.server.url}/api/promhive/incidents?state=firing`)).json()).data.incidents[0].id
+    incident = (await (await fetch(`${site.server.url}/api/promhive/incidents?state=firing`)).json()).data.incidents[0]
+      .id
     const body = 'name: saved\nrules: [{record: one, expr: "1"}]'
     expect((await fetch(`${site.server.url}/config/v1/rules/alerts`, { method: 'POST', body })).status).toBe(202)
-    const dashboard = { method: 'PUT', headers: { 'If-None-Match': '*' }, body: '{"uid":"own","title":"Own","panels":[]}' }
+    const dashboard = {
+      method: 'PUT',
+      headers: { 'If-None-Match': '*' },
+      body: '{"uid":"own","title":"Own","panels":[]}',
+    }
     expect((await fetch(`${site.server.url}/api/promhive/dashboard/source?uid=own`, dashboard)).ok).toBe(true)
   }, 300_000)
   afterAll(async () => {
@@ -123,7 +130,8 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     for (broken of ids) {
       const expectSign = async () => {
         await expect.poll(text, { timeout: 20_000, message: `${fault} of ${broken}` }).toMatch(signs[fault])
-        if (broken === (fault === 'hang' ? ids[0] : fault === 500 && ids.at(-1))) await pictures(`${name}-${ids.indexOf(broken)}-${fault}`)
+        if (broken === (fault === 'hang' ? ids[0] : fault === 500 && ids.at(-1)))
+          await pictures(`${name}-${ids.indexOf(broken)}-${fault}`)
       }
       fault = 'hang'
       held = []
@@ -141,22 +149,32 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     }
   })
 
-  it.each(variants(['overview', alertPath, 'alerts', 'notifications', 'silences', 'rules', 'targets', 'cluster', 'status', 'history']))(
-    '%s marks its data while refreshes hang or fail, and recovers',
-    async (path) => {
-      await page.clock.install()
-      await open(path)
-      await loaded()
-      const held = []
-      await page.route(api, (route) => (ofHeader.test(route.request().url()) ? route.continue() : held.push(route)))
-      await eventually(later).toMatch(/Outdated: data of [\d: -]+\. The server is slow/)
-      await Promise.all(held.map((route) => refuse(route, 500)))
-      await eventually(text).toMatch(/Outdated: data of .*The disk has failed/)
-      await pictures(`outdated-${path.split('?')[0]}`)
-      await page.unroute(api)
-      await eventually(async () => (await settled(), later())).not.toContain('Outdated')
-    },
-  )
+  it.each(
+    variants([
+      'overview',
+      alertPath,
+      'alerts',
+      'notifications',
+      'silences',
+      'rules',
+      'targets',
+      'cluster',
+      'status',
+      'history',
+    ]),
+  )('%s marks its data while refreshes hang or fail, and recovers', async (path) => {
+    await page.clock.install()
+    await open(path)
+    await loaded()
+    const held = []
+    await page.route(api, (route) => (ofHeader.test(route.request().url()) ? route.continue() : held.push(route)))
+    await eventually(later).toMatch(/Outdated: data of [\d: -]+\. The server is slow/)
+    await Promise.all(held.map((route) => refuse(route, 500)))
+    await eventually(text).toMatch(/Outdated: data of .*The disk has failed/)
+    await pictures(`outdated-${path.split('?')[0]}`)
+    await page.unroute(api)
+    await eventually(async () => (await settled(), later())).not.toContain('Outdated')
+  })
 
   it.each(['hang', 500, 401])('shows in the header that its requests fail: %s', async (fault) => {
     await page.clock.install()
@@ -204,7 +222,9 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   it('lists sites, and does not count a dead one as up', async () => {
     await open('overview')
     await eventually(() => section('Sites').innerText()).toMatch(/Down\s+\S+blog\s+HTTP 503\s+Up\s+\S+shop/)
-    await eventually(() => page.getByRole('region', { name: 'Summary' }).innerText()).toMatch(/1 site down[^]*Sites down\s+1 of 2/)
+    await eventually(() => page.getByRole('region', { name: 'Summary' }).innerText()).toMatch(
+      /1 site down[^]*Sites down\s+1 of 2/,
+    )
     await open('targets')
     await eventually(text).toMatch(/Sites\s+Down\s+\S+blog[^]*2 of 2 scraped\s+Site down\s+\S+blog/)
     expect(await text()).toMatch(/Sites down\s+1\s+of 2/)
@@ -247,7 +267,9 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   ])('plots the job %s by its types: %s', async (job, metric, least, most) => {
     const { data } = await (await fetch(`${site.server.url}/api/promhive/dashboard?uid=job:${job}`)).json()
     const { queries } = data.panels.flatMap((one) => [one, ...(one.panels ?? [])]).find(({ title }) => title === metric)
-    const query = queries.map(({ expr }) => expr.replace('$instance', '.*').replace('$__rate_interval', '1m')).join(' or ')
+    const query = queries
+      .map(({ expr }) => expr.replace('$instance', '.*').replace('$__rate_interval', '1m'))
+      .join(' or ')
     const value = Number((await site.server.api('query', { query })).result[0].value[1])
     expect(value).toBeGreaterThanOrEqual(least)
     expect(value).toBeLessThan(most)
@@ -284,7 +306,9 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
       2,
     ),
   )('keeps all fields over a reload: %s %s %s', async (path, form, button) => {
-    const fields = page.locator(`main ${form}`).locator(':is(input:not([type=file]), textarea, select, [contenteditable]):visible')
+    const fields = page
+      .locator(`main ${form}`)
+      .locator(':is(input:not([type=file]), textarea, select, [contenteditable]):visible')
     const values = () => fields.evaluateAll((all) => all.map((one) => one.value ?? one.innerText))
     const show = async () => {
       if (button !== '') await click(button)
@@ -296,7 +320,9 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     await show()
     for (let i = 0; i < (await fields.count()); i++) {
       const field = fields.nth(i)
-      await ((await field.evaluate((one) => one.tagName)) === 'SELECT' ? field.selectOption({ index: 1 }) : field.fill(`${30 + i}m`))
+      await ((await field.evaluate((one) => one.tagName)) === 'SELECT'
+        ? field.selectOption({ index: 1 })
+        : field.fill(`${30 + i}m`))
     }
     const typed = await values()
     expect(typed.join()).toMatch(/3\dm/)
@@ -324,11 +350,15 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
   async function expectNoFailures(url, ...hidden) {
     await page.goto(`${url}/targets`)
     await loaded()
-    const links = await page.locator('nav a:not([data-state])').evaluateAll((all) => all.map((one) => one.getAttribute('href')))
+    const links = await page
+      .locator('nav a:not([data-state])')
+      .evaluateAll((all) => all.map((one) => one.getAttribute('href')))
     for (const link of [...links, ...hidden]) {
       await page.goto(`${url}/${link}`)
       await loaded()
-      expect.soft(await page.locator('[role=alert], [data-outage], nav [data-state=off]').allInnerTexts(), link).toEqual([])
+      expect
+        .soft(await page.locator('[role=alert], [data-outage], nav [data-state=off]').allInnerTexts(), link)
+        .toEqual([])
     }
     await click('Go to')
     await settled()
@@ -342,14 +372,20 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     await expectNoFailures(server.url, 'alert?alertname=A')
     for (const path of ['dashboards', 'dashboard?uid=promhive-machine', 'rules', 'rule-group', 'draft?expr=up==0']) {
       await page.goto(`${server.url}/${path}`)
-      await page.getByText(path.startsWith('dashboard') ? '--web.enable-dashboard-editing' : '--web.enable-config-api').waitFor()
+      await page
+        .getByText(path.startsWith('dashboard') ? '--web.enable-dashboard-editing' : '--web.enable-config-api')
+        .waitFor()
       await pictures(`off-${path.split('?')[0]}`)
     }
   })
 
   it.runIf(isLong)('shows no failure on an agent (LONG=1)', async () => {
     const home = new ServerHome({ config: '{}' })
-    const agent = home.spawnBare('--agent', `--config.file=${home.path}/prometheus.yml`, `--storage.agent.path=${home.dataDirectory}`)
+    const agent = home.spawnBare(
+      '--agent',
+      `--config.file=${home.path}/prometheus.yml`,
+      `--storage.agent.path=${home.dataDirectory}`,
+    )
     onTestFinished(() => agent.stop().then(() => home.remove()))
     const ready = /Server is ready.*? address=(\S+)/
     await eventually(() => agent.log).toMatch(ready)
@@ -360,10 +396,19 @@ describe.skipIf(siteMissing !== '')(`pages with failing requests ${siteMissing}`
     ['a tenant', { scope: ['shop'] }],
     ['a reader', {}],
   ])('shows no failure to %s (LONG=1)', async (_, scope) => {
-    const access = { scope_label: 'team', tokens: [tokenLine('user')], grants: [{ tokens: ['user'], may: ['read'], ...scope }] }
+    const access = {
+      scope_label: 'team',
+      tokens: [tokenLine('user')],
+      grants: [{ tokens: ['user'], may: ['read'], ...scope }],
+    }
     const guarded = await startGuarded({ access })
     onTestFinished(() => guarded.stop())
     await page.setExtraHTTPHeaders(bearer('user'))
-    await expectNoFailures(guarded.nodes[0].server, 'alert?alertname=A', 'dashboard?uid=promhive-machine', 'draft?expr=up==0')
+    await expectNoFailures(
+      guarded.nodes[0].server,
+      'alert?alertname=A',
+      'dashboard?uid=promhive-machine',
+      'draft?expr=up==0',
+    )
   })
 })

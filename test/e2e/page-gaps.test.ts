@@ -34,7 +34,10 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
       config: 'global: {external_labels: {site: a}}',
       files: { 'bucket/.keep': '', 'dashboards/shop.json': dashboard },
     })
-    const flags = [`--objstore.config={type: FILESYSTEM, config: {directory: ${home.path}/bucket}}`, '--web.enable-admin-api']
+    const flags = [
+      `--objstore.config={type: FILESYSTEM, config: {directory: ${home.path}/bucket}}`,
+      '--web.enable-admin-api',
+    ]
     await (await home.start(...flags)).stop()
     renameSync(`${home.path}/bucket`, `${home.path}/away`)
     const server = await home.start(...flags, `--web.dashboards=${home.path}/dashboards`)
@@ -51,7 +54,10 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
 
     await page.keyboard.press('?')
     await page.getByLabel('Show warnings about results').uncheck()
-    await expectPage(`${server.url}/query?g0.expr=up&g0.range_input=1w`, /Warning: partial response[^]*The cause is unknown/)
+    await expectPage(
+      `${server.url}/query?g0.expr=up&g0.range_input=1w`,
+      /Warning: partial response[^]*The cause is unknown/,
+    )
 
     await page.goto(`${server.url}/tsdb-status`)
     await page.getByRole('textbox', { name: 'Series', exact: true }).fill('up')
@@ -61,7 +67,11 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
 
   it('the header counts the sites of a tenant that are down', async () => {
     const guarded = await startGuarded({
-      access: { scope_label: 'team', tokens: [tokenLine('user')], grants: [{ tokens: ['user'], may: ['read'], scope: ['shop'] }] },
+      access: {
+        scope_label: 'team',
+        tokens: [tokenLine('user')],
+        grants: [{ tokens: ['user'], may: ['read'], scope: ['shop'] }],
+      },
     })
     onTestFinished(() => guarded.stop())
     const [{ server: url }] = guarded.nodes
@@ -70,7 +80,9 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
       samples: [[Number(i === 0), Date.now()]],
     }))
     const headers = { ...bearer('admin'), 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
-    expect((await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body: compressed(encodeV1(series)) })).ok).toBe(true)
+    expect(
+      (await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body: compressed(encodeV1(series)) })).ok,
+    ).toBe(true)
     await page.setExtraHTTPHeaders(bearer('user'))
     onTestFinished(() => page.setExtraHTTPHeaders({}))
     await page.goto(`${url}/query`)
@@ -81,7 +93,11 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
   it.runIf(isLong)('for a tenant with an HA pair, while a node hangs (LONG=1)', async () => {
     const hive = await startGuarded({
       nodes: 2,
-      access: { scope_label: 'team', tokens: [tokenLine('user')], grants: [{ tokens: ['user'], may: ['read'], scope: ['shop'] }] },
+      access: {
+        scope_label: 'team',
+        tokens: [tokenLine('user')],
+        grants: [{ tokens: ['user'], may: ['read'], scope: ['shop'] }],
+      },
       files: { 'limits.yml': 'limits: [{by: team, max_series: 1000}]' },
       flags: ['--web.remote-write-receiver.replica-label=replica', '--storage.tsdb.retention.time=1d'],
     })
@@ -90,11 +106,19 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
     const headers = { ...bearer('admin'), 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
     for (const replica of 'ab') {
       const series = Array.from({ length: 10 }, (_, i) => ({
-        labels: Object.entries({ __name__: 'probe_success', cluster: 'eu', instance: `site-${i}`, replica, team: i < 8 ? 'shop' : 'blog' }),
+        labels: Object.entries({
+          __name__: 'probe_success',
+          cluster: 'eu',
+          instance: `site-${i}`,
+          replica,
+          team: i < 8 ? 'shop' : 'blog',
+        }),
         samples: [[1, Date.now()]],
       }))
       const body = compressed(encodeV1(series))
-      await eventually(async () => (await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body })).ok).toBe(true)
+      await eventually(async () => (await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body })).ok).toBe(
+        true,
+      )
     }
     await page.setExtraHTTPHeaders(bearer('user'))
     onTestFinished(() => page.setExtraHTTPHeaders({}))
@@ -123,6 +147,9 @@ describe.skipIf(missing)(`pages with partial results ${missing}`, { timeout: 240
     await Promise.all([hive.servers.b.stop('SIGKILL'), hive.nats.close()])
     await expectPage(`${url}/overview`, /Machines\s+Warning: partial response[^]*Sites\s+Warning: partial response/)
     await expectPage(`${url}/query?g0.expr=probe_success&g0.tab=explain`, /partial response/i)
-    expect((await (await fetch(`${url}/api/promhive/alert_counts`)).json()).data).toMatchObject({ firing: 0, sitesDown: null })
+    expect((await (await fetch(`${url}/api/promhive/alert_counts`)).json()).data).toMatchObject({
+      firing: 0,
+      sitesDown: null,
+    })
   })
 })

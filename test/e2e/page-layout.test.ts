@@ -1,6 +1,7 @@
-// On no page does text overlap, get clipped or make the page scroll sideways: as loaded, with the pointer on a graph, and with each of
-// its menus and dialogs open. LONG=1 adds two widths and axe. SCREENSHOTS=‹directory› saves a picture of every state in both themes.
-// SITE=‹URL› tries a running server, such as test/support/showcase/site.ts, instead of starting one.
+// On no page does text overlap, get clipped or make the page scroll sideways: as loaded, with the pointer on a graph,
+// and with each of its menus and dialogs open. LONG=1 adds two widths and axe. SCREENSHOTS=‹directory› saves a picture
+// of every state in both themes. SITE=‹URL› tries a running server, such as test/support/showcase/site.ts, instead of
+// starting one.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { pagesOfAlertmanager, pagesOfPrometheus } from '../../protocols/http/pages.ts'
@@ -34,7 +35,13 @@ const paths = [
 /** Buttons that open a dialog or an editor, and change nothing. Those that open a menu are found by `aria-expanded`. */
 const openers = /^(Acknowledge|Silence( …)?|New dashboard|Import|Save a copy)$/
 
-const panel = (type, x, expr) => ({ id: x + 1, type, title: type, gridPos: { x, y: 0, w: 8, h: 8 }, targets: [{ refId: 'A', expr }] })
+const panel = (type, x, expr) => ({
+  id: x + 1,
+  type,
+  title: type,
+  gridPos: { x, y: 0, w: 8, h: 8 },
+  targets: [{ refId: 'A', expr }],
+})
 const ownDashboard = {
   uid: 'layout',
   title: 'A dashboard with a title that is too long for a phone',
@@ -60,7 +67,9 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
     }
     const create = async (method, path, body) => {
       await fetch(url + path, { method, headers: { 'If-None-Match': '*' }, body: JSON.stringify(body) })
-      ends.push(async () => fetch(url + path, { method: 'DELETE', headers: { 'If-Match': (await fetch(url + path)).headers.get('ETag') } }))
+      ends.push(async () =>
+        fetch(url + path, { method: 'DELETE', headers: { 'If-Match': (await fetch(url + path)).headers.get('ETag') } }),
+      )
     }
     await create('POST', '/config/v1/rules/layout', { name: 'saved', rules: [{ record: 'one', expr: '1' }] })
     await create('PUT', '/api/promhive/dashboard/source?uid=layout', ownDashboard)
@@ -85,7 +94,10 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
         quiet = pending.size === 0 ? quiet + 1 : 0
       }
     }
-    /** @param part what lies above the page on purpose, and is therefore checked by itself. Default: a dialog or popover, if open. */
+    /**
+     * @param part what lies above the page on purpose, and is therefore checked by itself. Default: a dialog or
+     * popover, if open.
+     */
     const check = async (state, part) => {
       await settled()
       const layer = page.locator('dialog[open], :popover-open').last()
@@ -203,7 +215,9 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
 
       await button('Edit timeseries').click()
       await sheet.locator('.cm-content').waitFor()
-      await sheet.locator('.cm-content').fill('sum by (job) (scrape_duration_seconds{instance=~"a-long-name.example.org:9100|.+"})')
+      await sheet
+        .locator('.cm-content')
+        .fill('sum by (job) (scrape_duration_seconds{instance=~"a-long-name.example.org:9100|.+"})')
       await checkSheet('graph')
       await open(button('scrape_duration_seconds', sheet), 'metrics')
       await open(sheet.getByRole('button', { name: /^instance=~/ }), 'filter')

@@ -7,7 +7,10 @@ import { ServerHome } from '../support/server.ts'
 
 const missing = missingPrograms('chromium')
 
-/** An hour of samples, which go on for five minutes into the future. A value is a number, or a function of the minutes since now. */
+/**
+ * An hour of samples, which go on for five minutes into the future. A value is a number, or a function of the minutes
+ * since now.
+ */
 function samplesOf(nowMs) {
   const of = (job, instance, rows) =>
     rows.map(([__name__, labels, value]) => ({
@@ -48,7 +51,9 @@ function samplesOf(nowMs) {
 
 async function write(server, series) {
   const headers = { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' }
-  expect((await fetch(`${server.url}/api/v1/write`, { method: 'POST', headers, body: compressed(encodeV1(series)) })).status).toBe(204)
+  expect(
+    (await fetch(`${server.url}/api/v1/write`, { method: 'POST', headers, body: compressed(encodeV1(series)) })).status,
+  ).toBe(204)
 }
 
 describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
@@ -69,7 +74,9 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
   beforeAll(async () => {
     home = new ServerHome({
       config: JSON.stringify({ global: { evaluation_interval: '1s' }, rule_files: ['rules.yml'] }),
-      files: { 'rules.yml': JSON.stringify({ groups: [{ name: 'g', rules: [{ alert: 'TargetDown', expr: 'up == 0' }] }] }) },
+      files: {
+        'rules.yml': JSON.stringify({ groups: [{ name: 'g', rules: [{ alert: 'TargetDown', expr: 'up == 0' }] }] }),
+      },
       flags: ['--storage.workers=1', '--web.enable-remote-write-receiver'],
     })
     ;[browser, server] = await Promise.all([startBrowser(), home.start()])
@@ -102,7 +109,12 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     await page.goto(`${server.url}/overview`)
     await eventually(headline).toBe('1 alert firing, 1 target down')
     const tiles = region('Summary').getByRole('link')
-    await eventually(() => texts(tiles)).toEqual(['Alerts firing 1', 'Targets down 1 of 3', 'Sites down 0 of 1', 'Series scraped 1,234'])
+    await eventually(() => texts(tiles)).toEqual([
+      'Alerts firing 1',
+      'Targets down 1 of 3',
+      'Sites down 0 of 1',
+      'Series scraped 1,234',
+    ])
     await eventually(() => texts(region('Services').locator('tbody tr'))).toEqual(['shop $1 100/s 8% 500 ms'])
     await eventually(() => texts(region('Machines').locator('tbody tr'))).toEqual(['web-1:9100 25% 40% 85% /data'])
     await eventually(() => texts(region('Sites').getByRole('listitem'))).toEqual(['Up shop.example.org 125 ms'])
@@ -112,7 +124,8 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
       expect.stringMatching(/^web-1:80 .*1\.41 → 1\.42 shop \$1 /),
     ])
     const cell = (name, index) => region(name).getByRole('cell').nth(index)
-    const direct = async (query) => (await server.api('query', { query, time: String(Date.now() / 1000 - 45 * 60) })).result[0].value[1]
+    const direct = async (query) =>
+      (await server.api('query', { query, time: String(Date.now() / 1000 - 45 * 60) })).result[0].value[1]
     for (const [place, share, value] of [
       [tiles.nth(1), 0.5, '0'],
       [tiles.nth(1), 0.9, '1'],
@@ -167,14 +180,20 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     expect(to - from).toBe(30 * 60_000)
     const chosen = await picker.innerText()
     await page.getByRole('link', { name: 'MemAvailable' }).click()
-    await eventually(() => page.getByRole('link', { name: 'Open in Query' }).getAttribute('href')).toMatch('range_input=30m&g0.end_input=2')
+    await eventually(() => page.getByRole('link', { name: 'Open in Query' }).getAttribute('href')).toMatch(
+      'range_input=30m&g0.end_input=2',
+    )
     await page.getByRole('link', { name: 'Overview' }).click()
     await page.getByText('No changes in this time range').waitFor()
     expect([await picker.innerText(), await headline()]).toEqual([chosen, '1 alert firing, 1 target down'])
   })
 
   it('does not count sites and targets without a result as up', async () => {
-    const scrape = { job_name: 'rare', scrape_interval: '1000d', static_configs: [{ targets: [new URL(server.url).host] }] }
+    const scrape = {
+      job_name: 'rare',
+      scrape_interval: '1000d',
+      static_configs: [{ targets: [new URL(server.url).host] }],
+    }
     const otherHome = new ServerHome({
       config: JSON.stringify({ scrape_configs: [scrape] }),
       flags: ['--storage.workers=1', '--web.enable-remote-write-receiver'],
@@ -182,7 +201,9 @@ describe.skipIf(missing !== '')(`the overview ${missing}`, () => {
     const other = await otherHome.start()
     onTestFinished(() => other.stop('SIGKILL').then(() => otherHome.remove()))
     const probed = async (instance, agoMs) => {
-      await write(other, [{ labels: Object.entries({ __name__: 'probe_success', instance }), samples: [[1, Date.now() - agoMs]] }])
+      await write(other, [
+        { labels: Object.entries({ __name__: 'probe_success', instance }), samples: [[1, Date.now() - agoMs]] },
+      ])
       await page.goto(`${other.url}/overview`)
     }
     const tiles = () => texts(region('Summary').getByRole('link', { name: /(Targets|Sites) down/ }))

@@ -36,7 +36,9 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
       },
       flags: ['--storage.workers=1', `--alertmanager.web.listen-address=${address}`],
     })
-    writeRecord(home.dataDirectory, 0, [incidentRecord({ alertname: 'Past' }, Date.now() - 2 * hourMs, Date.now() - hourMs)])
+    writeRecord(home.dataDirectory, 0, [
+      incidentRecord({ alertname: 'Past' }, Date.now() - 2 * hourMs, Date.now() - hourMs),
+    ])
     browser = await startBrowser()
     server = await home.start(`--alertmanager.config.file=${join(home.path, 'am.yml')}`)
     await until('the alert', async () => (await server.api('alerts')).alerts.length === 1 || null)
@@ -69,7 +71,9 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     const isGraph = (url: string) => url.includes('query_range?')
     await until('the graph', () => urls.some(isGraph) || null)
     const end = Number(parameter(urls.findLast(isGraph), 'end'))
-    const next = page.waitForRequest((request) => isGraph(request.url()) && Number(parameter(request.url(), 'end')) > end)
+    const next = page.waitForRequest(
+      (request) => isGraph(request.url()) && Number(parameter(request.url(), 'end')) > end,
+    )
     await Promise.all([next, page.clock.fastForward(30_000)])
   })
 
@@ -79,7 +83,14 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
   ])('changes only the comment of %s silence', async (value, hours) => {
     const [startsAt, endsAt] = [hours, hours + 2].map((count) => new Date(Date.now() + count * hourMs))
     const matchers = [{ name: 'a', value, isRegex: false }]
-    const body = JSON.stringify({ matchers, startsAt, endsAt, createdBy: 'kim', comment: 'old', annotations: { ticket: '7' } })
+    const body = JSON.stringify({
+      matchers,
+      startsAt,
+      endsAt,
+      createdBy: 'kim',
+      comment: 'old',
+      annotations: { ticket: '7' },
+    })
     const created = await fetch(`${alertmanager}/api/v2/silences`, {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
@@ -146,7 +157,8 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
   })
 
   it('sorts a table by its labels, unless the expression has an order', async () => {
-    const expectJobs = (...jobs: string[]) => eventually(() => page.getByRole('cell', { name: /^[ab]$/ }).allInnerTexts()).toEqual(jobs)
+    const expectJobs = (...jobs: string[]) =>
+      eventually(() => page.getByRole('cell', { name: /^[ab]$/ }).allInnerTexts()).toEqual(jobs)
     await page.goto(`${server.url}/query?g0.tab=table&g0.expr=sort_desc(level)`)
     await expectJobs('b', 'a')
     await button('job').click()
@@ -181,7 +193,9 @@ describe.skipIf(missing !== '')(`state of pages${missing === '' ? '' : ` (${miss
     const graph = page.waitForRequest(/query_range.*ALERTS%7Balertstate/)
     await page.getByLabel('Value of alertstate').selectOption('firing')
     expect(parameter((await graph).url(), 'query')).toBe('avg (ALERTS{alertstate="firing"})')
-    await eventually(() => page.getByRole('list', { name: 'Metrics' }).getByRole('link').allInnerTexts()).toEqual(['ALERTS'])
+    await eventually(() => page.getByRole('list', { name: 'Metrics' }).getByRole('link').allInnerTexts()).toEqual([
+      'ALERTS',
+    ])
   })
 
   it('switches off a filter that is on by default', async () => {

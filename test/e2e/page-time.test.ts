@@ -1,4 +1,5 @@
-// The time picker in a real browser: the times that each way of choosing a range requests, and how a range goes along and is undone.
+// The time picker in a real browser: the times that each way of choosing a range requests, and how a range goes along
+// and is undone.
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { eventually, expectAccessible, startBrowser } from '../support/browser.ts'
@@ -57,10 +58,10 @@ describe.skipIf(missing !== '')(`time picker${missing === '' ? '' : ` (${missing
       const late = (Date.parse(`2026-${requested('query_range', 'start')}Z`) - Date.parse(`2026-${start}Z`)) / 1000
       return late >= 0 && late < step
     }
-    await eventually(() => [isWithinStep() ? start : requested('query_range', 'start'), requested('query_range', 'end')]).toEqual([
-      start,
-      end,
-    ])
+    await eventually(() => [
+      isWithinStep() ? start : requested('query_range', 'start'),
+      requested('query_range', 'end'),
+    ]).toEqual([start, end])
   }
 
   it('requests the times of presets in a named zone, and evaluates a table at their end', async () => {
@@ -225,7 +226,10 @@ describe.skipIf(missing !== '')(`time picker${missing === '' ? '' : ` (${missing
     await expectShown('Yesterday')
     await page.goto(`${server.url}/draft?expr=vector(1)>0&last=30m&end=${Date.parse('2026-03-30T08:00Z') / 1000}`)
     await expectShown('07:30 – 08:00')
-    await eventually(() => ['start', 'end'].map((name) => requested('/backtest', name))).toEqual(['03-30T07:30:00', '03-30T08:00:00'])
+    await eventually(() => ['start', 'end'].map((name) => requested('/backtest', name))).toEqual([
+      '03-30T07:30:00',
+      '03-30T08:00:00',
+    ])
     await open()
     await expectShown('Yesterday')
   })

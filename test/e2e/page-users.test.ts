@@ -11,7 +11,10 @@ describe.skipIf(missing !== '')(`pages of alerts with several users ${missing}`,
   let browser, guarded
   beforeAll(async () => {
     const tenants = ['shop', 'bank']
-    const rules = ['Watched', 'Contested'].map((alert) => ({ alert, expr: 'label_replace(vector(1), "team", "shop", "", "")' }))
+    const rules = ['Watched', 'Contested'].map((alert) => ({
+      alert,
+      expr: 'label_replace(vector(1), "team", "shop", "", "")',
+    }))
     const grants = tenants.map((name) => ({ tokens: [name], may: ['read', 'silence'], scope: [name] }))
     browser = await startBrowser()
     guarded = await startGuarded({
@@ -24,7 +27,8 @@ describe.skipIf(missing !== '')(`pages of alerts with several users ${missing}`,
   afterAll(() => Promise.all([browser?.close(), guarded?.stop()]))
 
   const headers = { ...bearer('admin'), 'Content-Type': 'application/json' }
-  const request = async (path, options) => (await fetch(`${guarded.nodes[0].alertmanager}/${path}`, { headers, ...options })).json()
+  const request = async (path, options) =>
+    (await fetch(`${guarded.nodes[0].alertmanager}/${path}`, { headers, ...options })).json()
   const sentAlerts = () => request('api/v2/alerts')
   async function acknowledgeAsAdmin(name) {
     const { fingerprint } = (await sentAlerts()).find(({ labels }) => labels.alertname === name)

@@ -12,11 +12,17 @@ import { node, program, ServerHome } from '../support/server.ts'
 
 const missing = missingPrograms('chromium', 'prometheus-node-exporter')
 
-/** Half an hour of samples, which go on for five minutes into the future. @param value a number, or a function of the seconds. */
+/**
+ * Half an hour of samples, which go on for five minutes into the future.
+ * @param value a number, or a function of the seconds.
+ */
 function series(name, labels, value, nowMs) {
   const all = { __name__: name, job: 'shop', instance: 'web1.example.org:8080', ...labels }
   const sampleAt = (i) => [typeof value === 'number' ? value : value(15 * i), nowMs + 15_000 * (i - 120)]
-  return { labels: Object.entries(all).sort(([a], [b]) => (a < b ? -1 : 1)), samples: Array.from({ length: 140 }, (_, i) => sampleAt(i)) }
+  return {
+    labels: Object.entries(all).sort(([a], [b]) => (a < b ? -1 : 1)),
+    samples: Array.from({ length: 140 }, (_, i) => sampleAt(i)),
+  }
 }
 const perSecond = (rate) => (seconds) => rate * seconds
 const shop = [
@@ -32,7 +38,11 @@ const shop = [
   ['http_requests_total', { code: '500' }, perSecond(5)],
   ['http_request_duration_seconds_count', {}, perSecond(100)],
   ['http_request_duration_seconds_sum', {}, perSecond(20)],
-  ...Object.entries({ 0.05: 50, 0.5: 90, 2.5: 100, '+Inf': 100 }).map(([le, rate]) => ['http_request_duration_seconds_bucket', { le }, perSecond(rate)]), // prettier-ignore
+  ...Object.entries({ 0.05: 50, 0.5: 90, 2.5: 100, '+Inf': 100 }).map(([le, rate]) => [
+    'http_request_duration_seconds_bucket',
+    { le },
+    perSecond(rate),
+  ]),
 ]
 
 const panels = {
@@ -70,10 +80,15 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
   beforeAll(async () => {
     machine = `127.0.0.1:${await freePort()}`
     app = `127.0.0.1:${await freePort()}`
-    const collectors = ['disable-defaults', 'cpu', 'meminfo', 'filesystem', 'stat', 'uname'].map((name) => `--collector.${name}`)
+    const collectors = ['disable-defaults', 'cpu', 'meminfo', 'filesystem', 'stat', 'uname'].map(
+      (name) => `--collector.${name}`,
+    )
     exporter = new Process('prometheus-node-exporter', [`--web.listen-address=${machine}`, ...collectors])
     // As `promhive add` writes them: the scrape job has another name than the labels
-    const static_configs = Object.entries({ node: machine, app }).map(([job, address]) => ({ targets: [address], labels: { job } }))
+    const static_configs = Object.entries({ node: machine, app }).map(([job, address]) => ({
+      targets: [address],
+      labels: { job },
+    }))
     home = new ServerHome({
       config: JSON.stringify({
         global: { scrape_interval: '15s', evaluation_interval: '1s' },
@@ -110,11 +125,20 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
   }
   const texts = async (locator) => (await locator.allInnerTexts()).map((text) => text.replace(/\s+/g, ' ').trim())
   /** Without the labels of times. */
-  const axisOf = (graph) => graph.locator('canvas').evaluate(({ texts: all }) => all.filter((text) => !/^\d\d:|^\d{4}-/.test(text)))
+  const axisOf = (graph) =>
+    graph.locator('canvas').evaluate(({ texts: all }) => all.filter((text) => !/^\d\d:|^\d{4}-/.test(text)))
 
   it('shows the right values in each kind of panel that the editor creates', async () => {
     await open('built')
-    await eventually(() => axisOf(tile('timeseries'))).toEqual(['0 s', '1 min', '2 min', '3 min', '4 min', '5 min', '6 min'])
+    await eventually(() => axisOf(tile('timeseries'))).toEqual([
+      '0 s',
+      '1 min',
+      '2 min',
+      '3 min',
+      '4 min',
+      '5 min',
+      '6 min',
+    ])
     await eventually(() => axisOf(tile('heatmap'))).toEqual(['50 ms', '500 ms', '2.5 s', '+Inf'])
     await screenshot(page, 'kinds')
     expect(await texts(tile('heatmap').locator('p:has(i)'))).toEqual(['0 50'])
@@ -126,7 +150,9 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
     expect(arcs[1] / arcs[0]).toBeCloseTo(1 / 3)
     await eventually(() => texts(tile('bargauge').locator('[data-value]'))).toEqual(['busy 450', 'idle 150'])
     await eventually(() => texts(tile('piechart').locator('li'))).toEqual(['busy 450 75%', 'idle 150 25%'])
-    await eventually(async () => (await texts(tile('table').locator('tbody tr'))).map((row) => row.slice(20)).sort()).toEqual(['200 95 req/s', '500 5 req/s']) // prettier-ignore
+    await eventually(async () =>
+      (await texts(tile('table').locator('tbody tr'))).map((row) => row.slice(20)).sort(),
+    ).toEqual(['200 95 req/s', '500 5 req/s'])
     await eventually(() => texts(tile('state-timeline').locator('[data-value]'))).toEqual(['cache 0', 'db 1'])
     const colors = await tile('state-timeline')
       .locator('[data-value] i')
@@ -138,11 +164,14 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
   it('begins the dashboard of a job with its requests, splits by small labels, and has legible tooltips', async () => {
     await open('job:shop')
     expect((await texts(page.locator('[data-panel] h3'))).slice(0, 3)).toEqual(['Rate', 'Errors', 'Duration'])
-    const pointAt = async (title, xShare) => (await expectLegibleTooltip(tile(title), page.getByRole('tooltip'), xShare)).slice(20)
+    const pointAt = async (title, xShare) =>
+      (await expectLegibleTooltip(tile(title), page.getByRole('tooltip'), xShare)).slice(20)
     expect(await pointAt('Rate')).toBe('200 95 req/s 500 5 req/s')
     expect(await pointAt('Errors', 0.1)).toBe('failed requests 5%')
     expect(await pointAt('Duration', 0.9)).toMatch(/^99th percentile 2.3 s 90th percentile 500 ms median 50 ms/)
-    expect(await pointAt('pool_connections', 0.45)).toBe('busy web1.example.org:8080 450 idle web1.example.org:8080 150')
+    expect(await pointAt('pool_connections', 0.45)).toBe(
+      'busy web1.example.org:8080 450 idle web1.example.org:8080 150',
+    )
     // Higher than its panel
     expect(await pointAt('attempts')).toMatch(/ 2 more$/)
     await screenshot(page, 'job')
@@ -176,11 +205,20 @@ describe.skipIf(missing !== '')(`values on pages ${missing}`, () => {
   it('tells the label `job` from the scrape job', async () => {
     await page.goto(`${server.url}/tsdb-status?job=node&metric=node_forks_total`)
     await page.getByText('Add it to the scrape job machines.').waitFor()
-    expect(await page.locator('main pre').innerText()).toContain('[job, __name__]\n    regex: "node;(node_forks_total)"')
+    expect(await page.locator('main pre').innerText()).toContain(
+      '[job, __name__]\n    regex: "node;(node_forks_total)"',
+    )
     await page.goto(`${server.url}/tsdb-status?job=shop&metric=healthy`)
     await page.getByText('Add it to the scrape jobs that collect these series').waitFor()
     const url = `http://${machine}/metrics`
-    const { stdout } = await promisify(execFile)(node, [program, 'cluster', `--url=${server.url}`, 'pause-target', 'node', url])
+    const { stdout } = await promisify(execFile)(node, [
+      program,
+      'cluster',
+      `--url=${server.url}`,
+      'pause-target',
+      'node',
+      url,
+    ])
     expect(stdout).toMatch(`${url}: paused`)
     const { activeTargets } = await server.api('targets')
     expect(activeTargets.filter((one) => 'pausedUntil' in one).map(({ labels }) => labels.job)).toEqual(['node'])

@@ -22,7 +22,9 @@ const regressions =
 
 // Several places in one run save time. Those that another failure has bypassed get a run of their own
 const tried = selected(places, 3, regressions)
-const runs = Math.ceil(tried.length / Number(process.env['TOGETHER'] ?? (process.env['FAILURES'] === undefined ? 12 : 1)))
+const runs = Math.ceil(
+  tried.length / Number(process.env['TOGETHER'] ?? (process.env['FAILURES'] === undefined ? 12 : 1)),
+)
 const groups = Array.from({ length: runs }, (_, run) => tried.filter((__, i) => i % runs === run))
 
 it.for(groups.map((group) => [group.map(({ name }) => name).join(', '), group]))(

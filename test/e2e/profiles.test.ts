@@ -1,4 +1,5 @@
-// /debug/pprof of a whole server: what V8 tells of all threads, in messages that `go tool pprof` reads where there is one.
+// /debug/pprof of a whole server: what V8 tells of all threads, in messages that `go tool pprof` reads where there is
+// one.
 import { execFile, execFileSync, spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -40,14 +41,19 @@ it('profiles the CPU time of all threads, one profile at a time', async () => {
   // Either request may arrive first.
   const answers = await Promise.all([1, 2].map(() => fetch(`${server.url}/debug/pprof/profile?seconds=2`)))
   const [taken, refused] = answers.toSorted((a, b) => a.status - b.status)
-  expect([refused.status, await refused.text()]).toEqual([500, 'Could not enable profiling: cpu profiling already in use\n'])
+  expect([refused.status, await refused.text()]).toEqual([
+    500,
+    'Could not enable profiling: cpu profiling already in use\n',
+  ])
   // both threads, and the program's own functions by name and file
   const strings = await stringsOf(taken)
   for (const text of ['nanoseconds', 'main', 'worker-1', '.ts']) expect(strings).toContain(text)
 })
 
 it('gives up with the client, and takes the next one', async () => {
-  await expect(fetch(`${server.url}/debug/pprof/profile?seconds=60`, { signal: AbortSignal.timeout(300) })).rejects.toThrow()
+  await expect(
+    fetch(`${server.url}/debug/pprof/profile?seconds=60`, { signal: AbortSignal.timeout(300) }),
+  ).rejects.toThrow()
   for (let tries = 0; ; tries++) {
     const answer = await fetch(`${server.url}/debug/pprof/profile?seconds=1`)
     await answer.bytes()

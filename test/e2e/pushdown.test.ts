@@ -25,7 +25,9 @@ describe.skipIf(natsMissing)(`a hive of two nodes ${natsMissing}`, () => {
     const one = (labels) => ({ labels: Object.entries(labels), samples: [[1, Date.now() - 1_000]] })
     const series = ['shop', 'bank'].flatMap((tenant_id) => [
       ...Array.from({ length: 600 }, (_, i) => one({ __name__: 'cpu', container: `p${i % 6}/${i}`, tenant_id })),
-      ...Array.from({ length: 6 }, (_, i) => one({ __name__: 'info', node: `${tenant_id}-${i % 2}`, pod: `p${i}`, tenant_id })),
+      ...Array.from({ length: 6 }, (_, i) =>
+        one({ __name__: 'info', node: `${tenant_id}-${i % 2}`, pod: `p${i}`, tenant_id }),
+      ),
     ])
     const headers = { ...bearer('all'), 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
     const body = new Uint8Array(compressed(encodeV1(series)))
@@ -35,7 +37,10 @@ describe.skipIf(natsMissing)(`a hive of two nodes ${natsMissing}`, () => {
 
   it("joins a tenant's series on the shards", async () => {
     const { result } = (await get('shop', 'v1/query', { query: join })).data
-    expect(Object.fromEntries(result.map(({ metric, value }) => [metric.node, value[1]]))).toEqual({ 'shop-0': '300', 'shop-1': '300' })
+    expect(Object.fromEntries(result.map(({ metric, value }) => [metric.node, value[1]]))).toEqual({
+      'shop-0': '300',
+      'shop-1': '300',
+    })
     const nowSeconds = Math.ceil(Date.now() / 1000)
     for (const times of [{}, { start: String(nowSeconds), end: String(nowSeconds + 60), step: '15' }]) {
       const { root, workers, stages } = (await get('shop', 'promhive/query_plan', { query: join, ...times })).data

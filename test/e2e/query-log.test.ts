@@ -48,7 +48,9 @@ it('queries of clients and rules are logged; reloads switch the log on, reopen, 
       return (await fetch(`${server.url}/p/-/reload`, { method: 'POST' })).status
     }
     const enabled = async (): Promise<number> =>
-      Number(/^prometheus_engine_query_log_enabled (\d)/m.exec(await (await fetch(`${server.url}/p/metrics`)).text())![1])
+      Number(
+        /^prometheus_engine_query_log_enabled (\d)/m.exec(await (await fetch(`${server.url}/p/metrics`)).text())![1],
+      )
     const log = join(home.path, 'q.log')
     expect(await enabled()).toBe(0)
     await ask('query?query=1')
@@ -66,7 +68,12 @@ it('queries of clients and rules are logged; reloads switch the log on, reopen, 
       return found.length >= 3 ? found : null
     })
     expect(
-      byClients.map(({ params, httpRequest, error, stats }) => [params, httpRequest, error, stats.samples['peakSamples']! > 0]),
+      byClients.map(({ params, httpRequest, error, stats }) => [
+        params,
+        httpRequest,
+        error,
+        stats.samples['peakSamples']! > 0,
+      ]),
     ).toEqual([
       [
         { query: 'vector(1)', start: '1970-01-01T00:00:01.500Z', end: '1970-01-01T00:00:01.500Z', step: 0 },
@@ -94,7 +101,17 @@ it('queries of clients and rules are logged; reloads switch the log on, reopen, 
       params: { query: 'vector(1)', step: 0 },
       ruleGroup: { file: join(home.path, 'rules.yml'), name: 'g' },
     })
-    expect(Object.keys(byRule)).toEqual(['time', 'level', 'source', 'msg', 'params', 'stats', 'spanID', 'traceID', 'ruleGroup'])
+    expect(Object.keys(byRule)).toEqual([
+      'time',
+      'level',
+      'source',
+      'msg',
+      'params',
+      'stats',
+      'spanID',
+      'traceID',
+      'ruleGroup',
+    ])
 
     // rotated: the file that was moved gets no more lines, the new one does
     renameSync(log, `${log}.1`)
@@ -106,7 +123,9 @@ it('queries of clients and rules are logged; reloads switch the log on, reopen, 
     expect(await reloadTo('q2.log')).toBe(200)
     expect(await reloadTo('none/q3.log')).toBe(500)
     await ask('query?query=222')
-    await until('the other file has the query', () => linesOf(join(home.path, 'q2.log')).find(({ params }) => params.query === '222'))
+    await until('the other file has the query', () =>
+      linesOf(join(home.path, 'q2.log')).find(({ params }) => params.query === '222'),
+    )
     expect(await reloadTo('')).toBe(200)
     expect(await enabled()).toBe(0)
     await ask('query?query=333')

@@ -1,5 +1,5 @@
-// What pages and tools read from the server instead of guessing it: deployments, notifications, marks, and why a result is empty.
-// SCREENSHOTS=‹directory› saves pictures.
+// What pages and tools read from the server instead of guessing it: deployments, notifications, marks, and why a result
+// is empty. SCREENSHOTS=‹directory› saves pictures.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { bearer, tokenLine, tokenOf } from '../support/access/guarded.ts'
 import { eventually, screenshot, startBrowser } from '../support/browser.ts'
@@ -16,7 +16,9 @@ const ofShop = { job: 'shop', instance: 'web:80', team: 'shop' }
 /** A sample in each minute from -50 to 8 for which `valueAt` has a value. */
 function series(name, valueAt, labels = {}) {
   const all = Object.entries({ __name__: name, ...ofShop, ...labels })
-  const samples = Array.from({ length: 59 }, (_, i) => [valueAt(i - 50), at(i - 50)]).filter(([value]) => value !== false)
+  const samples = Array.from({ length: 59 }, (_, i) => [valueAt(i - 50), at(i - 50)]).filter(
+    ([value]) => value !== false,
+  )
   return { labels: all.sort(([a], [b]) => (a < b ? -1 : 1)), samples }
 }
 const isNew = (minute) => minute >= -20 && minute < -10
@@ -24,10 +26,22 @@ const samples = [
   series('process_start_time_seconds', (minute) => at(minute < -20 ? -20_000 : isNew(minute) ? -20.5 : -10.5) / 1_000),
   series('shop_build_info', (minute) => !isNew(minute) && 1, { version: '1.41' }),
   series('shop_build_info', (minute) => isNew(minute) && 1, { version: '1.42' }),
-  series('bank_build_info', (minute) => minute < -25 && 1, { version: '7', team: 'bank', job: 'bank', instance: 'old:80' }),
-  series('bank_build_info', (minute) => minute >= -27 && 1, { version: '8', team: 'bank', job: 'bank', instance: 'new:80' }),
+  series('bank_build_info', (minute) => minute < -25 && 1, {
+    version: '7',
+    team: 'bank',
+    job: 'bank',
+    instance: 'old:80',
+  }),
+  series('bank_build_info', (minute) => minute >= -27 && 1, {
+    version: '8',
+    team: 'bank',
+    job: 'bank',
+    instance: 'new:80',
+  }),
   // Only the first has an incident
-  ...['Errors', 'Remote'].map((alertname) => series('ALERTS', (minute) => minute === -17 && 1, { alertname, alertstate: 'firing' })),
+  ...['Errors', 'Remote'].map((alertname) =>
+    series('ALERTS', (minute) => minute === -17 && 1, { alertname, alertstate: 'firing' }),
+  ),
   series('node_load1', () => 2),
   series('node_load15', () => 3),
   series('requests_total', (minute) => 100 + minute, { code: '500' }),
@@ -39,7 +53,10 @@ const incidents = [
   incidentRecord({ alertname: 'Errors', ...ofShop }, at(-18), at(-16), { events }),
   incidentRecord({ alertname: 'Errors', instance: 'db:80' }, at(-19), at(-16), { events }),
 ]
-const panels = ['vector(1) or node_load1{job="shop"}', 'node_load1{job="node-exporter", instance="", cluster=~".*"}'].map((expr, i) => ({
+const panels = [
+  'vector(1) or node_load1{job="shop"}',
+  'node_load1{job="node-exporter", instance="", cluster=~".*"}',
+].map((expr, i) => ({
   type: 'timeseries',
   gridPos: { x: 12 * i, y: 0, w: 12, h: 8 },
   targets: [{ expr }],
@@ -52,12 +69,22 @@ describe.skipIf(missing !== '')(`facts from the server ${missing}`, { timeout: 1
       `--alertmanager.config.file=${home.path}/am.yml`,
       `--alertmanager.web.listen-address=127.0.0.1:${await freePort()}`,
     ]
-    server = await home.start(...alertmanager, `--web.access.file=${home.path}/access.yml`, `--web.dashboards=${home.path}/boards`)
+    server = await home.start(
+      ...alertmanager,
+      `--web.access.file=${home.path}/access.yml`,
+      `--web.dashboards=${home.path}/boards`,
+    )
   }
   const post = async (path, body, headers = {}) =>
-    expect((await fetch(`${server.url}/${path}`, { method: 'POST', body, headers: { ...bearer('admin'), ...headers } })).ok).toBe(true)
+    expect(
+      (await fetch(`${server.url}/${path}`, { method: 'POST', body, headers: { ...bearer('admin'), ...headers } })).ok,
+    ).toBe(true)
   const get = async (path, parameters = {}, user = 'admin') =>
-    (await (await fetch(`${server.url}/api/promhive/${path}?${new URLSearchParams(parameters)}`, { headers: bearer(user) })).json()).data
+    (
+      await (
+        await fetch(`${server.url}/api/promhive/${path}?${new URLSearchParams(parameters)}`, { headers: bearer(user) })
+      ).json()
+    ).data
   async function amtool(...words) {
     const flags = [`--http.config.file=${home.path}/client.yml`, `--alertmanager.url=${server.url}`]
     const tool = new Process(node, [program, 'amtool', ...flags, ...words])
@@ -83,7 +110,10 @@ describe.skipIf(missing !== '')(`facts from the server ${missing}`, { timeout: 1
     writeRecord(home.dataDirectory, at(-20_000), incidents)
     browser = await startBrowser()
     await start()
-    await post('api/v1/write', compressed(encodeV1(samples)), { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' })
+    await post('api/v1/write', compressed(encodeV1(samples)), {
+      'Content-Encoding': 'snappy',
+      'Content-Type': 'application/x-protobuf',
+    })
     page = await browser.newPage({ extraHTTPHeaders: bearer('admin') })
   }, 120_000)
   afterAll(async () => {
@@ -113,7 +143,9 @@ describe.skipIf(missing !== '')(`facts from the server ${missing}`, { timeout: 1
   })
 
   it("counts no other tenant's notifications", async () => {
-    const counts = ['admin', 'bank'].map(async (user) => (await get('incidents/notifications', { start: at(-60) / 1_000 }, user)).count)
+    const counts = ['admin', 'bank'].map(
+      async (user) => (await get('incidents/notifications', { start: at(-60) / 1_000 }, user)).count,
+    )
     expect(await Promise.all(counts)).toEqual([18, 0])
   })
 
@@ -121,8 +153,14 @@ describe.skipIf(missing !== '')(`facts from the server ${missing}`, { timeout: 1
     const diagnosis = 'job="node-exporter" excludes every series of node_load1. Their label job is "shop"'
     await page.goto(`${server.url}/d/shop`)
     await page.getByText(diagnosis).waitFor()
-    const rules = [panels[1].targets[0].expr, 'requests_total / node_load1', 'node_load1 > 5'].map((expr, i) => ({ alert: `A${i}`, expr }))
-    const { warnings } = await get('backtest', { rules: JSON.stringify({ groups: [{ name: 'g', rules }] }), start: at(-30) / 1_000 })
+    const rules = [panels[1].targets[0].expr, 'requests_total / node_load1', 'node_load1 > 5'].map((expr, i) => ({
+      alert: `A${i}`,
+      expr,
+    }))
+    const { warnings } = await get('backtest', {
+      rules: JSON.stringify({ groups: [{ name: 'g', rules }] }),
+      start: at(-30) / 1_000,
+    })
     expect(warnings).toEqual([expect.stringContaining(diagnosis), expect.stringContaining('A1: Both sides of /')])
   })
 
@@ -146,14 +184,18 @@ describe.skipIf(missing !== '')(`facts from the server ${missing}`, { timeout: 1
   })
 
   it('counts the notifications that a silence would have suppressed', async () => {
-    await page.goto(`${server.url}/#/silences/new?filter=${encodeURIComponent('{alertname="Errors", service.name=""}')}`)
+    await page.goto(
+      `${server.url}/#/silences/new?filter=${encodeURIComponent('{alertname="Errors", service.name=""}')}`,
+    )
     await page.getByText(/^18 notifications were sent for such alerts/).waitFor()
     await screenshot(page, 'silence-notifications')
   })
 
   it('counts a rule whose metric has vanished as failing', async () => {
     // A metric counts as vanished only after many minutes
-    const emptySelectors = [{ selector: 'a', reason: 'ended', message: 'a has ended.', vanished: { metric: 'a', ...ofShop } }]
+    const emptySelectors = [
+      { selector: 'a', reason: 'ended', message: 'a has ended.', vanished: { metric: 'a', ...ofShop } },
+    ]
     const evaluated = { evaluationTime: 0, lastEvaluation: new Date().toISOString() }
     const rules = [{ type: 'recording', name: 'b', query: 'a', labels: {}, health: 'ok', emptySelectors, ...evaluated }]
     const data = { groups: [{ name: 'g', file: 'rules.yml', interval: 15, rules, ...evaluated }] }
@@ -164,7 +206,9 @@ describe.skipIf(missing !== '')(`facts from the server ${missing}`, { timeout: 1
   })
 
   it("acknowledges by amtool at the server's address", async () => {
-    await post('alertmanager/api/v2/alerts', JSON.stringify([{ labels: { alertname: 'Posted' } }]), { 'Content-Type': 'application/json' })
+    await post('alertmanager/api/v2/alerts', JSON.stringify([{ labels: { alertname: 'Posted' } }]), {
+      'Content-Type': 'application/json',
+    })
     expect(await amtool('acknowledge', 'Posted')).toContain('is acknowledged by')
   })
 

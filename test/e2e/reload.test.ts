@@ -43,12 +43,16 @@ const config = (jobs: Readonly<Record<string, string>>, more = ''): string => `
 global: { scrape_interval: ${intervalMs}ms, evaluation_interval: ${intervalMs}ms }
 ${more}
 scrape_configs:
-${Object.entries(jobs).map(([job, target]) => `  - { job_name: ${job}, static_configs: [{ targets: ['${target}'] }] }`).join('\n')}
-` // prettier-ignore
+${Object.entries(jobs)
+  .map(([job, target]) => `  - { job_name: ${job}, static_configs: [{ targets: ['${target}'] }] }`)
+  .join('\n')}
+`
 
-const rule = (name: string, expr = 'vector(1)'): string => `groups: [{ name: ${name}, rules: [{ record: ${name}, expr: '${expr}' }] }]\n`
+const rule = (name: string, expr = 'vector(1)'): string =>
+  `groups: [{ name: ${name}, rules: [{ record: ${name}, expr: '${expr}' }] }]\n`
 const reloadSuccessful = 'prometheus_config_last_reload_successful'
-const jobsOf = async (server: Server): Promise<string[]> => (await server.query('up')).map(({ metric }) => metric['job']!).sort()
+const jobsOf = async (server: Server): Promise<string[]> =>
+  (await server.query('up')).map(({ metric }) => metric['job']!).sort()
 
 describe('reload', () => {
   it('shows the configuration of each job, also if one name begins with another', async () => {
@@ -58,7 +62,9 @@ describe('reload', () => {
     dir.write('prometheus.yml', config(Object.fromEntries(names.map((name) => [name, a.address]))))
     server.process.signal('SIGHUP')
     const shown = async (scrapePool: string): Promise<unknown> => {
-      const { data } = await (await fetch(`${server.url}/api/v1/scrape_pools/config?${new URLSearchParams({ scrapePool })}`)).json()
+      const { data } = await (
+        await fetch(`${server.url}/api/v1/scrape_pools/config?${new URLSearchParams({ scrapePool })}`)
+      ).json()
       return data && parse(data.yaml).job_name
     }
     await until('it is reloaded', async () => (await shown(names[0]!)) !== undefined)
@@ -71,7 +77,10 @@ describe('reload', () => {
     await until('both are up', async () => (await server.value('sum(up)')) === 2)
     const started = Date.now()
     for (let i = 0; i < 6; i++) {
-      dir.write('prometheus.yml', config({ same: a.address, changed: i % 2 === 0 ? c.address : b.address, [`extra${i}`]: c.address }))
+      dir.write(
+        'prometheus.yml',
+        config({ same: a.address, changed: i % 2 === 0 ? c.address : b.address, [`extra${i}`]: c.address }),
+      )
       server.process.signal('SIGHUP')
       await until('it was reloaded', () => server.log.split('Completed loading of configuration file').length === i + 2)
       await sleep(300)
@@ -81,7 +90,9 @@ describe('reload', () => {
     const now = await until('only the last configuration is scraped', async () => {
       const up = await server.query('up')
       const instances = up.map(({ metric }) => `${metric['job']} ${metric['instance']}`).sort()
-      return instances.length === 2 && instances[0] === `changed ${c.address}` && instances[1] === `same ${a.address}` ? up : null
+      return instances.length === 2 && instances[0] === `changed ${c.address}` && instances[1] === `same ${a.address}`
+        ? up
+        : null
     })
     expect(now.map(({ value }) => value)).toEqual([1, 1])
     await sleep(2 * intervalMs)
@@ -153,7 +164,10 @@ describe('reload', () => {
   })
 
   it('by itself: rule files that a glob finds come and go', async () => {
-    const dir = home({ config: config({ same: a.address }, 'rule_files: ["rules/*.yml"]'), files: { 'rules/one.yml': rule('one') } })
+    const dir = home({
+      config: config({ same: a.address }, 'rule_files: ["rules/*.yml"]'),
+      files: { 'rules/one.yml': rule('one') },
+    })
     const server = await start(dir, '--config.auto-reload', '--config.auto-reload-interval=1s')
     const groups = async (): Promise<string[]> =>
       (await server.api<{ groups: { name: string }[] }>('rules')).groups.map(({ name }) => name).sort()
@@ -187,7 +201,9 @@ describe('end and start', () => {
     for (const { metric, values } of before) {
       const firstTime = values[0]![0]
       const lastTime = values.at(-1)![0]
-      expect([metric, after.get(key(metric))?.filter(([timeMs]) => timeMs >= firstTime && timeMs <= lastTime)]).toEqual([metric, values])
+      expect([metric, after.get(key(metric))?.filter(([timeMs]) => timeMs >= firstTime && timeMs <= lastTime)]).toEqual(
+        [metric, values],
+      )
     }
     expect(await jobsOf(second)).toEqual(['a', 'b'])
   })
@@ -239,11 +255,15 @@ basic_auth_users: { alice: ${bcrypt.hashSync('secret', 4)} }
     const get = (path: string, auth?: string, method = 'GET'): Promise<[number, string]> =>
       new Promise((resolve, reject) => {
         const url = new URL(path, server.url)
-        request(url, { ca: caCertificate, servername: 'localhost', method, ...(auth === undefined ? {} : { auth }) }, (response) => {
-          let body = ''
-          response.on('data', (chunk: Buffer) => (body += chunk.toString()))
-          response.on('end', () => resolve([response.statusCode!, body]))
-        })
+        request(
+          url,
+          { ca: caCertificate, servername: 'localhost', method, ...(auth === undefined ? {} : { auth }) },
+          (response) => {
+            let body = ''
+            response.on('data', (chunk: Buffer) => (body += chunk.toString()))
+            response.on('end', () => resolve([response.statusCode!, body]))
+          },
+        )
           .on('error', reject)
           .end()
       })

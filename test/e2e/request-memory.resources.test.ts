@@ -1,5 +1,5 @@
-// Whatever a client sends, a server with a memory limit refuses what does not fit, says why, and stays within the limit.
-// It serves what real clients send.
+// Whatever a client sends, a server with a memory limit refuses what does not fit, says why, and stays within the
+// limit. It serves what real clients send.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { isLong } from '../support/long-tests.ts'
 import { costlyRequests } from '../support/overload/bodies.ts'
@@ -54,13 +54,31 @@ describe('every route that takes a body refuses one that does not fit', () => {
     [/^\/api\/(grpc|status)\./, 'stream of a remote procedure'],
     [/./, 'form of brackets'],
   ]
-  /** gRPC and reflection need HTTP/2. They are served by the same function as the other procedures, and `*` reads no body. */
+  /**
+   * gRPC and reflection need HTTP/2. They are served by the same function as the other procedures, and `*` reads no
+   * body.
+   */
   const isGrpc = (path) => /^(\/grpc\.|\/status\.|\*$)|Reflection/.test(path)
   const probe = new URL('../support/interface-probe.js', import.meta.url).href
 
   it.each([
-    ['serve', 60, (path) => [`--config.file=${path}/prometheus.yml`, `--storage.tsdb.path=${path}/data`, `--alertmanager.config.file=${path}/alertmanager.yml`, '--alertmanager.web.listen-address=127.0.0.1:0', '--enable-feature=search-api,query-cost', ...enabled]], // prettier-ignore
-    ['alertmanager', 10, (path) => [`--config.file=${path}/alertmanager.yml`, `--storage.path=${path}/data`, '--cluster.listen-address=']],
+    [
+      'serve',
+      60,
+      (path) => [
+        `--config.file=${path}/prometheus.yml`,
+        `--storage.tsdb.path=${path}/data`,
+        `--alertmanager.config.file=${path}/alertmanager.yml`,
+        '--alertmanager.web.listen-address=127.0.0.1:0',
+        '--enable-feature=search-api,query-cost',
+        ...enabled,
+      ],
+    ],
+    [
+      'alertmanager',
+      10,
+      (path) => [`--config.file=${path}/alertmanager.yml`, `--storage.path=${path}/data`, '--cluster.listen-address='],
+    ],
     ['pushgateway', 5, () => ['--web.enable-admin-api']],
   ])('of %s', async (command, routesMin, flagsOf) => {
     const home = new ServerHome({ config: '{}', files })
@@ -71,14 +89,22 @@ describe('every route that takes a body refuses one that does not fit', () => {
       await until('it is ready', async () => (await fetch(`http://${address}/-/ready`)).ok, 50_000)
       // The server's routes are followed by those of its Alertmanager's own address
       const [printed] = child.log.split('interface: route serve GET /api/v2/alerts\n')
-      const routes = [...printed.matchAll(/^interface: route \w+ (POST|PUT|PATCH) (.*)$/gm)].filter(([, , path]) => !isGrpc(path))
+      const routes = [...printed.matchAll(/^interface: route \w+ (POST|PUT|PATCH) (.*)$/gm)].filter(
+        ([, , path]) => !isGrpc(path),
+      )
       expect(routes.length).toBeGreaterThanOrEqual(routesMin)
-      const requests = new Map(formats.map(([, name]) => [name, costlyRequests[name].make(costlyRequests[name].tooMany, 0)]))
+      const requests = new Map(
+        formats.map(([, name]) => [name, costlyRequests[name].make(costlyRequests[name].tooMany, 0)]),
+      )
       const unlimited = []
       for (const [, method, path] of routes) {
         const request = requests.get(formats.find(([pattern]) => pattern.test(path))[1])
-        const response = await send(`http://${address}${path.replace(':name', '0').replace('*', 'job/a')}`, { ...request, method })
-        if (!namesLimit.test(response) || !/^(413|429|200) /.test(response)) unlimited.push(`${method} ${path}: ${response.slice(0, 200)}`)
+        const response = await send(`http://${address}${path.replace(':name', '0').replace('*', 'job/a')}`, {
+          ...request,
+          method,
+        })
+        if (!namesLimit.test(response) || !/^(413|429|200) /.test(response))
+          unlimited.push(`${method} ${path}: ${response.slice(0, 200)}`)
       }
       expect(unlimited).toEqual([])
     } finally {
@@ -130,7 +156,11 @@ it.each(Object.keys(ordinaryRequests))('%s of real clients are served in a conta
   const refused = []
   for (const [name, { make, together }] of Object.entries(ordinaryRequests[kind])) {
     const responses = await Promise.all(Array(together).fill(make()).map(server.request))
-    refused.push(...responses.filter((response) => !response.startsWith('20')).map((response) => `${name}: ${response.slice(0, 200)}`))
+    refused.push(
+      ...responses
+        .filter((response) => !response.startsWith('20'))
+        .map((response) => `${name}: ${response.slice(0, 200)}`),
+    )
   }
   expect(refused).toEqual([])
   expect(server.growthMib()).toBeLessThan(growthMibMax)
@@ -151,7 +181,9 @@ it('without a limit, such requests are served', async () => {
 })
 
 // Series that are written also fill the head, whose limit series-limits.test.ts covers
-const growing = isLong ? Object.keys(costlyRequests).filter((name) => !/write.* series|OTLP in/.test(name)) : ['rule group of brackets']
+const growing = isLong
+  ? Object.keys(costlyRequests).filter((name) => !/write.* series|OTLP in/.test(name))
+  : ['rule group of brackets']
 
 it.each(growing)('%s: the largest ones that are accepted fit', { timeout: 120_000 }, async (name) => {
   await using server = await start('256MiB')

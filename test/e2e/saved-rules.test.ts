@@ -1,4 +1,5 @@
-// What teams save through the API of a real server: rule groups and dashboards; and their limits. With LONG=1, also in a hive.
+// What teams save through the API of a real server: rule groups and dashboards; and their limits. With LONG=1, also in
+// a hive.
 import { execFileSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
@@ -12,7 +13,10 @@ const scopes = { shop: ['shop'], bank: ['bank'], small: ['small'], both: ['shop'
 const access = {
   scope_label: 'tenant_id',
   tokens: [...Object.keys(scopes), 'reader'].map(tokenLine),
-  grants: [...Object.entries(scopes).map(([name, scope]) => ({ tokens: [name], may, scope })), { tokens: ['reader'], may: ['read'] }],
+  grants: [
+    ...Object.entries(scopes).map(([name, scope]) => ({ tokens: [name], may, scope })),
+    { tokens: ['reader'], may: ['read'] },
+  ],
 }
 const limits = `limits: [{ by: tenant_id, max_series: 1000 }]
 tenants: { max_concurrent_queries: 1, except: { small: { max_rules: 2, min_rule_interval: 1m } } }`
@@ -46,7 +50,8 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
   const query = async (text) =>
     (await data('admin', `/api/v1/query?query=${text}`)).result.map(({ metric }) => Object.values(metric).join()).sort()
   const refusal = (status, text) => ({ status, text: expect.stringContaining(text), tag: null })
-  const firing = (token) => until('the alert fires', async () => (await data(token, '/api/v1/alerts')).alerts[0] ?? null, 60_000)
+  const firing = (token) =>
+    until('the alert fires', async () => (await data(token, '/api/v1/alerts')).alerts[0] ?? null, 60_000)
 
   beforeAll(async () => {
     const flags = [
@@ -81,7 +86,8 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
   it('shows tenants their own limits and cardinality', async () => {
     const own = await data('shop', '/api/promhive/limits')
     expect(own).toMatchObject({ refusals: [], tenants: [{ tenant: 'shop', rules: 0, queriesMax: 1 }] })
-    if (count === 1) expect(own.limits).toEqual([{ by: 'tenant_id', value: 'shop', limit: 1000, used: 2, enforced: true }])
+    if (count === 1)
+      expect(own.limits).toEqual([{ by: 'tenant_id', value: 'shop', limit: 1000, used: 2, enforced: true }])
     expect(await data('shop', '/api/v1/status/tsdb?match[]=revenue&focusLabel=customer')).toMatchObject({
       headStats: { numSeries: 2 },
       seriesCountByFocusLabelValue: [{ name: 'of-shop', value: 1 }],
@@ -89,7 +95,9 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
   })
 
   it('federates a series under its own tenant', async () => {
-    expect((await send('shop', 'GET', '/federate?match[]=revenue')).text.match(/tenant.id="\w+"/g)).toEqual(['tenant_id="shop"'])
+    expect((await send('shop', 'GET', '/federate?match[]=revenue')).text.match(/tenant.id="\w+"/g)).toEqual([
+      'tenant_id="shop"',
+    ])
   })
 
   it("makes a tenant's queries wait for each other, and not those of others", async () => {
@@ -109,11 +117,21 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
   it('runs equal groups of two tenants, each on its own series', async () => {
     for (const tenant of ['shop', 'bank']) {
       expect((await ruler(tenant, 'POST', '/my%20rules', revenue)).status).toBe(202)
-      expect(await firing(tenant)).toMatchObject({ labels: { tenant_id: tenant }, annotations: { all: `of-${tenant}` }, value: '1e+00' })
+      expect(await firing(tenant)).toMatchObject({
+        labels: { tenant_id: tenant },
+        annotations: { all: `of-${tenant}` },
+        value: '1e+00',
+      })
       if (tenant === 'shop') expect(await query('forged')).toEqual(['forged,shop'])
     }
-    expect(await query('customer:revenue')).toEqual(['customer:revenue,of-bank,of-bank,bank', 'customer:revenue,of-shop,of-shop,shop'])
-    expect((await data('both', '/api/v1/rules')).groups.map(({ file }) => file)).toEqual(['saved:bank:my rules', 'saved:shop:my rules'])
+    expect(await query('customer:revenue')).toEqual([
+      'customer:revenue,of-bank,of-bank,bank',
+      'customer:revenue,of-shop,of-shop,shop',
+    ])
+    expect((await data('both', '/api/v1/rules')).groups.map(({ file }) => file)).toEqual([
+      'saved:bank:my rules',
+      'saved:shop:my rules',
+    ])
     expect(await data('shop', '/api/promhive/saved_rules')).toMatchObject([{ tenant: 'shop', problem: '' }])
   })
 
@@ -144,9 +162,16 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
   })
 
   it('keeps concurrent saves within the limit, and deletes a namespace', async () => {
-    const saves = await Promise.all(['a', 'b', 'c'].map((name) => ruler('small', 'POST', '/n', groupOf(name, 1, { interval: '1m' }))))
+    const saves = await Promise.all(
+      ['a', 'b', 'c'].map((name) => ruler('small', 'POST', '/n', groupOf(name, 1, { interval: '1m' }))),
+    )
     expect(saves.map(({ status }) => status).sort((a, b) => a - b)).toEqual([202, 202, 400])
-    for (const [token, status] of [['shop', 404], ['small', 202], ['small', 404]]) expect((await ruler(token, 'DELETE', '/n')).status).toBe(status) // prettier-ignore
+    for (const [token, status] of [
+      ['shop', 404],
+      ['small', 202],
+      ['small', 404],
+    ])
+      expect((await ruler(token, 'DELETE', '/n')).status).toBe(status)
     await until('the groups have stopped', async () => (await data('small', '/api/v1/rules')).groups.length === 0)
   })
 
@@ -154,12 +179,16 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     const path = '/my%20rules/a%2Fb'
     const { tag, text } = await ruler('bank', 'GET', path)
     expect(text).toBe(revenue)
-    const save = (search, headers) => send('bank', 'POST', `/api/promhive/saved_rules/my%20rules${search}`, groupOf('a/b', 1), headers)
+    const save = (search, headers) =>
+      send('bank', 'POST', `/api/promhive/saved_rules/my%20rules${search}`, groupOf('a/b', 1), headers)
     expect((await save('?index=1', { 'If-Match': tag })).status).toBe(200)
     expect(await save('?index=0', { 'If-Match': tag })).toEqual(refusal(412, 'bank has changed it'))
     expect(await save('')).toEqual(refusal(400, 'already has a rule'))
     expect((await ruler('bank', 'GET', path)).text).toMatch(/# by customer.*customer:revenue.*A0.*Revenue/s)
-    expect(await data('bank', `/api/promhive/saved_rules${path}`)).toMatchObject([{ author: 'bank' }, { author: 'bank' }])
+    expect(await data('bank', `/api/promhive/saved_rules${path}`)).toMatchObject([
+      { author: 'bank' },
+      { author: 'bank' },
+    ])
   })
 
   it('runs a group of no tenant on all series', async () => {
@@ -198,7 +227,8 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
         expect((await fetch(`${node.server}/-/reload`, { method: 'POST', headers: bearer('admin') })).status).toBe(200)
       }
     }
-    const errors = async () => (await data('bank', '/api/v1/rules?file[]=flood')).groups[0]?.rules.map(({ lastError }) => lastError ?? '')
+    const errors = async () =>
+      (await data('bank', '/api/v1/rules?file[]=flood')).groups[0]?.rules.map(({ lastError }) => lastError ?? '')
     const expr = Array.from({ length: 60 }, (_, i) => `label_replace(vector(1), "i", "${i}", "", "")`).join(' or ')
     await limitBank(10)
     await ruler(
@@ -213,7 +243,9 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
         ],
       }),
     )
-    await expect.poll(errors, { timeout: 60_000 }).toEqual(Array(2).fill(expect.stringContaining('a series limit has refused')))
+    await expect
+      .poll(errors, { timeout: 60_000 })
+      .toEqual(Array(2).fill(expect.stringContaining('a series limit has refused')))
     expect((await data('bank', '/api/v1/rules?rule_name[]=Flood')).groups[0].rules[0].alerts).toHaveLength(60)
     expect((await query('ALERTS{alertname="Flood"}')).length).toBeLessThan(60)
     expect((await query('flood')).length).toBeLessThan(60)
@@ -225,7 +257,9 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
 
   it('takes If-Match: * for any version that exists', async () => {
     const save = async (rules, headers) => (await ruler('bank', 'POST', '/any', groupOf('g', rules), headers)).status
-    expect([await save(1, { 'If-Match': '*' }), await save(1), await save(2, { 'If-Match': '*' })]).toEqual([412, 202, 202])
+    expect([await save(1, { 'If-Match': '*' }), await save(1), await save(2, { 'If-Match': '*' })]).toEqual([
+      412, 202, 202,
+    ])
   })
 
   it('keeps the secrets of receivers private, also in versions, backups and files of older releases', async () => {
@@ -234,11 +268,14 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     const modes = () => shell('grep -rl hunter . | xargs -r ls -l | cut -c 1-10').split('\n')
     for (const version of [1, 2]) {
       const config = `{ global: { smtp_auth_password: hunter${version} }, route: { receiver: a }, receivers: [{ name: a }] }`
-      expect((await send('bank', 'POST', '/mimir/api/v1/alerts', JSON.stringify({ alertmanager_config: config }))).status).toBe(201)
+      expect(
+        (await send('bank', 'POST', '/mimir/api/v1/alerts', JSON.stringify({ alertmanager_config: config }))).status,
+      ).toBe(201)
     }
     expect(modes()).toEqual(Array(3).fill('-rw-------'))
     home.write('http.yml', `authorization: { credentials: ${tokenOf('admin')} }`)
-    const cluster = (...words) => execFileSync(nodeProgram, [program, 'cluster', ...words], { cwd: home.path, stdio: 'pipe' })
+    const cluster = (...words) =>
+      execFileSync(nodeProgram, [program, 'cluster', ...words], { cwd: home.path, stdio: 'pipe' })
     cluster('backup', `--url=${server}`, '--http.config.file=http.yml', 'backup')
     cluster('restore-backup', 'backup', 'restored')
     shell('chmod -R go+rX data/saved')
@@ -248,11 +285,15 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
 
   it('shows the administrator what a tenant has saved, and removes all of it', async () => {
     const path = '/api/promhive/saved_documents'
-    await send('bank', 'PUT', '/api/promhive/dashboard/source?uid=e', '{"uid":"e","title":"E","panels":[]}', { 'If-None-Match': '*' })
+    await send('bank', 'PUT', '/api/promhive/dashboard/source?uid=e', '{"uid":"e","title":"E","panels":[]}', {
+      'If-None-Match': '*',
+    })
     const { true: ofBank, false: others } = Object.groupBy(await data('admin', path), ({ tenant }) => tenant === 'bank')
     expect(new Set(ofBank.map(({ kind }) => kind))).toEqual(new Set(['dashboards', 'rules', 'alertmanager']))
     const remove = async (token, tenant) => (await send(token, 'DELETE', `${path}?tenant=${tenant}`)).status
-    expect([await remove('shop', 'bank'), await remove('admin', ''), await remove('admin', 'bnak')]).toEqual([403, 400, 404])
+    expect([await remove('shop', 'bank'), await remove('admin', ''), await remove('admin', 'bnak')]).toEqual([
+      403, 400, 404,
+    ])
     expect(await remove('admin', 'bank')).toBe(200)
     expect(await data('admin', path)).toEqual(others)
     await expect
@@ -274,31 +315,42 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
   })
 })
 
-it.runIf(shapes.length > 1)("a removed tenant's alerts end on all nodes, also on one that was down", { timeout: 400_000 }, async () => {
-  const config = 'global: { evaluation_interval: 2s }'
-  const hive = await startGuarded({ access, nodes: 3, config, flags: ['--web.enable-config-api', '--rules.alert.resend-delay=5s'] })
-  onTestFinished(hive.stop)
-  const path = '/api/promhive/saved_documents'
-  const send = (token, url, options) => fetch(url, { ...options, headers: bearer(token) })
-  const get = async (url) => (await send('admin', url)).json()
-  const tenantsOn = async ({ server, alertmanager }) =>
-    [
-      (await get(server + path)).data.map(({ tenant }) => tenant),
-      (await get(`${server}/api/v1/alerts`)).data.alerts.map(({ labels }) => labels.tenant_id),
-      (await get(`${alertmanager}/api/v2/alerts`)).map(({ labels }) => labels.tenant_id),
-    ].map((tenants) => [...new Set<string>(tenants)].sort().join())
-  const expectEverywhere = (tenants) =>
-    expect
-      .poll(async () => (await Promise.all(hive.nodes.map(tenantsOn))).flat(), { timeout: 180_000, interval: 2_000 })
-      .toEqual(Array(9).fill(tenants))
-  for (const tenant of ['shop', 'bank'])
-    for (const name of ['A', 'B', 'C']) {
-      const body = JSON.stringify({ name, rules: [{ alert: name, expr: 'vector(1)' }] })
-      expect((await send(tenant, `${hive.nodes[0].server}/config/v1/rules/n`, { method: 'POST', body })).status).toBe(202)
-    }
-  await expectEverywhere('bank,shop')
-  await hive.nodes[2].process.stop('SIGKILL')
-  expect((await send('admin', `${hive.nodes[1].server}${path}?tenant=bank`, { method: 'DELETE' })).status).toBe(200)
-  await hive.restart(2)
-  await expectEverywhere('shop')
-})
+it.runIf(shapes.length > 1)(
+  "a removed tenant's alerts end on all nodes, also on one that was down",
+  { timeout: 400_000 },
+  async () => {
+    const config = 'global: { evaluation_interval: 2s }'
+    const hive = await startGuarded({
+      access,
+      nodes: 3,
+      config,
+      flags: ['--web.enable-config-api', '--rules.alert.resend-delay=5s'],
+    })
+    onTestFinished(hive.stop)
+    const path = '/api/promhive/saved_documents'
+    const send = (token, url, options) => fetch(url, { ...options, headers: bearer(token) })
+    const get = async (url) => (await send('admin', url)).json()
+    const tenantsOn = async ({ server, alertmanager }) =>
+      [
+        (await get(server + path)).data.map(({ tenant }) => tenant),
+        (await get(`${server}/api/v1/alerts`)).data.alerts.map(({ labels }) => labels.tenant_id),
+        (await get(`${alertmanager}/api/v2/alerts`)).map(({ labels }) => labels.tenant_id),
+      ].map((tenants) => [...new Set<string>(tenants)].sort().join())
+    const expectEverywhere = (tenants) =>
+      expect
+        .poll(async () => (await Promise.all(hive.nodes.map(tenantsOn))).flat(), { timeout: 180_000, interval: 2_000 })
+        .toEqual(Array(9).fill(tenants))
+    for (const tenant of ['shop', 'bank'])
+      for (const name of ['A', 'B', 'C']) {
+        const body = JSON.stringify({ name, rules: [{ alert: name, expr: 'vector(1)' }] })
+        expect((await send(tenant, `${hive.nodes[0].server}/config/v1/rules/n`, { method: 'POST', body })).status).toBe(
+          202,
+        )
+      }
+    await expectEverywhere('bank,shop')
+    await hive.nodes[2].process.stop('SIGKILL')
+    expect((await send('admin', `${hive.nodes[1].server}${path}?tenant=bank`, { method: 'DELETE' })).status).toBe(200)
+    await hive.restart(2)
+    await expectEverywhere('shop')
+  },
+)

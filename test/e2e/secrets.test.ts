@@ -1,5 +1,6 @@
-// Markers in flags and in the settings of the HTTP client appear in no response and no log of a node that runs all three programs.
-// All addresses are those of one local service, which refuses every request. test/sim/secrets.test.ts has the other settings.
+// Markers in flags and in the settings of the HTTP client appear in no response and no log of a node that runs all
+// three programs. All addresses are those of one local service, which refuses every request. test/sim/secrets.test.ts
+// has the other settings.
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -9,7 +10,14 @@ import { prometheusConfig } from '../../src/config/prometheus-schema.ts'
 import { serveFlagTable } from '../../src/config/serve-flags.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
 import { freePort, until } from '../support/processes.ts'
-import { firingRules, joinedConfig, leaksIn, markerOf, secretSettings, userinfoOf } from '../support/access/secret-settings.ts'
+import {
+  firingRules,
+  joinedConfig,
+  leaksIn,
+  markerOf,
+  secretSettings,
+  userinfoOf,
+} from '../support/access/secret-settings.ts'
 import { root, ServerHome } from '../support/server.ts'
 
 it.skipIf(natsMissing !== '')('no response and no log has a secret', { timeout: 300_000 }, async () => {
@@ -17,14 +25,19 @@ it.skipIf(natsMissing !== '')('no response and no log has a secret', { timeout: 
   await once(service, 'listening')
   const nats = await startNats()
   const host = `127.0.0.1:${service.address().port}`
-  const [serve, alertmanager, pushgateway] = (await Promise.all([0, 1, 2].map(freePort))).map((port) => `127.0.0.1:${port}`)
+  const [serve, alertmanager, pushgateway] = (await Promise.all([0, 1, 2].map(freePort))).map(
+    (port) => `127.0.0.1:${port}`,
+  )
   // Discovery and the logins of clouds have default addresses. An invalid key would prevent the start
   const httpKeys = '(url|basic_auth|authorization|oauth2|bearer_token|proxy_|http_headers)(?!.*tls_config)'
   const filesOf = (schema, sections) =>
     secretSettings(schema, '', host).flatMap(({ name, values }) =>
       new RegExp(`^\\.(${sections})\\.${httpKeys}`).test(name) ? values[0] : [],
     )
-  const config = joinedConfig(filesOf(prometheusConfig, 'scrape_configs|remote_write|remote_read|alerting.alertmanagers'), '2s')
+  const config = joinedConfig(
+    filesOf(prometheusConfig, 'scrape_configs|remote_write|remote_read|alerting.alertmanagers'),
+    '2s',
+  )
   const alerting = filesOf(schemaOf({ mode: 'fallback' }), 'receivers.webhook_configs(.http_config)?')
   const tracing = { endpoint: userinfoOf('tracing') + host, client_type: 'http', insecure: true, sampling_fraction: 1 }
   const urlFlags = [...serveFlagTable.map(({ name }) => name).filter((name) => name.endsWith('url')), 'cluster.address']
@@ -79,7 +92,10 @@ it.skipIf(natsMissing !== '')('no response and no log has a secret', { timeout: 
   )
 
   const released = readFileSync(`${root}/test/compatibility/released-interface.txt`, 'utf8')
-  const routes = Array.from(released.matchAll(/^route (\w+) GET ([^*:\n]+)(?<!\/live)$/gm), ([, program, path]) => [program, path])
+  const routes = Array.from(released.matchAll(/^route (\w+) GET ([^*:\n]+)(?<!\/live)$/gm), ([, program, path]) => [
+    program,
+    path,
+  ])
   const others = ['/api/v1/cluster', '/debug/pprof/cmdline', '/debug/pprof/goroutine', '/login']
   for (const path of others) routes.push(['serve', path], ['alertmanager', path])
   expect(routes.length).toBeGreaterThan(100)

@@ -1,5 +1,6 @@
-// The alerts of Prometheus' and Alertmanager's mixins, as the chart has them, on each setup of the manual. Their conditions are queried, so
-// that the test need not wait for `for`. RULES names a further file of rules, none of which may fire on a healthy setup.
+// The alerts of Prometheus' and Alertmanager's mixins, as the chart has them, on each setup of the manual. Their
+// conditions are queried, so that the test need not wait for `for`. RULES names a further file of rules, none of which
+// may fire on a healthy setup.
 import { readFileSync } from 'node:fs'
 import { expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
@@ -32,7 +33,8 @@ const dependsOnLoad = /MissingRuleEvaluations|Slow$/
 
 async function firing(server: Server): Promise<string[]> {
   const names = []
-  for (const { alert, expr } of rules) if (!dependsOnLoad.test(alert) && (await server.query(expr)).length > 0) names.push(alert)
+  for (const { alert, expr } of rules)
+    if (!dependsOnLoad.test(alert) && (await server.query(expr)).length > 0) names.push(alert)
   return names
 }
 

@@ -39,11 +39,23 @@ describe.skipIf(missing !== '')(`a team that serves itself ${missing}`, { timeou
       samples: [[7, Date.now() - ageMs]],
     }))
     const request = { method: 'POST', headers: bearer('admin'), body: compressed(encodeV1(series)) }
-    await until('the write is accepted', async () => (await fetch(`${hive.nodes[0].server}/api/v1/write`, request)).ok, 60_000, 500)
+    await until(
+      'the write is accepted',
+      async () => (await fetch(`${hive.nodes[0].server}/api/v1/write`, request)).ok,
+      60_000,
+      500,
+    )
   }
   const expectPaged = async (queue) => {
-    const alert = await until(`the team is notified of ${queue}`, () => paged.find(({ labels }) => labels.queue === queue) ?? null, 120_000)
-    expect(alert).toMatchObject({ labels: { alertname: 'QueueLong', team: 'shop' }, annotations: { summary: 'QueueLong: the value is 7' } })
+    const alert = await until(
+      `the team is notified of ${queue}`,
+      () => paged.find(({ labels }) => labels.queue === queue) ?? null,
+      120_000,
+    )
+    expect(alert).toMatchObject({
+      labels: { alertname: 'QueueLong', team: 'shop' },
+      annotations: { summary: 'QueueLong: the value is 7' },
+    })
   }
   const expectAllThere = async (queue) => {
     await write(queue)

@@ -18,15 +18,26 @@ beforeAll(async () => {
     response.setHeader('content-type', 'text/plain')
     more()
   }
-  const gzip = (_, response) => response.writeHead(200, { 'content-type': 'text/plain', 'content-encoding': 'gzip' }).end(packed)
+  const gzip = (_, response) =>
+    response.writeHead(200, { 'content-type': 'text/plain', 'content-encoding': 'gzip' }).end(packed)
   exporters = [await Exporter.text(() => lines(20)), await Exporter.start(endless), await Exporter.start(gzip)]
   const job = (job_name, i, more) => ({ job_name, static_configs: [{ targets: [exporters[i].address] }], ...more })
-  const jobs = [job('shop', 0, { scrape_interval: '500ms' }), job('limited', 1, { sample_limit: 100 }), job('endless', 1), job('gzip', 2)]
+  const jobs = [
+    job('shop', 0, { scrape_interval: '500ms' }),
+    job('limited', 1, { sample_limit: 100 }),
+    job('endless', 1),
+    job('gzip', 2),
+  ]
   home = new ServerHome({
     config: JSON.stringify({ global: { scrape_interval: '2s' }, scrape_configs: jobs }),
     files: { 'limits.yml': 'limits:\n  - { by: job, max_series: 3, except: { shop: 10 } }\n' },
     wrap: () => ['env', 'GOMEMLIMIT=200MiB'],
-    flags: ['--storage.shards=1', '--web.enable-remote-write-receiver', '--web.enable-otlp-receiver', '--web.enable-lifecycle'],
+    flags: [
+      '--storage.shards=1',
+      '--web.enable-remote-write-receiver',
+      '--web.enable-otlp-receiver',
+      '--web.enable-lifecycle',
+    ],
   })
   server = await home.start(`--storage.limits.file=${home.path}/limits.yml`, '--scrape.discovery-reload-interval=100ms')
 })
@@ -38,7 +49,11 @@ afterAll(async () => {
 
 /** Under load, a scrape may time out first. */
 const errorOf = (job) =>
-  until(job, async () => /.*limit.*/.exec((await server.api('targets', { scrapePool: job })).activeTargets[0].lastError)?.[0], 30_000)
+  until(
+    job,
+    async () => /.*limit.*/.exec((await server.api('targets', { scrapePool: job })).activeTargets[0].lastError)?.[0],
+    30_000,
+  )
 const reload = (limits) => {
   home.write('limits.yml', limits)
   return fetch(`${server.url}/-/reload`, { method: 'POST' })
@@ -48,12 +63,15 @@ it('a target stays up, and its row names the limit, the metric and the label', a
   expect(await errorOf('shop')).toBe(
     'new series are refused, because job="shop" is at its limit of 10 series; about 100 % of them are req_total, whose label user has the most values',
   )
-  expect([await server.value('max_over_time(up{job="shop"}[1m])'), await server.value('count(last_over_time(req_total[1m]))')]).toEqual([
-    1, 10,
-  ])
+  expect([
+    await server.value('max_over_time(up{job="shop"}[1m])'),
+    await server.value('count(last_over_time(req_total[1m]))'),
+  ]).toEqual([1, 10])
   expect(await server.metric('promhive_series_limit{by="job",value="shop"}')).toBe(10)
   expect(await server.metric('promhive_series_limit_used{by="job",value="shop"}')).toBe(15)
-  expect(await server.metric('promhive_series_limit_refused_samples_total{by="job",value="shop"}')).toBeGreaterThanOrEqual(10)
+  expect(
+    await server.metric('promhive_series_limit_refused_samples_total{by="job",value="shop"}'),
+  ).toBeGreaterThanOrEqual(10)
 })
 
 it('a scrape stops reading at the sample limit, and at the memory limit', async () => {
@@ -67,28 +85,38 @@ it('a scrape stops reading at the sample limit, and at the memory limit', async 
 it.each([
   ['1', encodeV1, 'application/x-protobuf', null],
   ['2', encodeV2, 'application/x-protobuf;proto=io.prometheus.write.v2.Request', '3'],
-])('remote write %s gets a 400 that names the limit and a series, and the rest is stored', async (job, encode, type, written) => {
-  // The second time, the receiver remembers the refusal
-  for (const value of [1, 2]) {
-    const series = ['0', '1', '2', '3', '4'].map((i) => ({
-      labels: Object.entries({ __name__: 'm', i, job }),
-      samples: [[value, Date.now() - 9 + value]],
-    }))
-    const response = await fetch(`${server.url}/api/v1/write`, {
-      method: 'POST',
-      headers: { 'content-type': type },
-      body: compressed(encode(series)),
-    })
-    expect([response.status, response.headers.get('x-prometheus-remote-write-samples-written')]).toEqual([400, written])
-    expect(await response.text()).toBe(
-      `series limit: new series were refused, because job="${job}" is at its limit of 3 series; the first is {__name__="m", i="3", job="${job}"}\n`,
-    )
-    expect(await server.value(`sum(m{job="${job}"})`)).toBe(3 * value)
-  }
-})
+])(
+  'remote write %s gets a 400 that names the limit and a series, and the rest is stored',
+  async (job, encode, type, written) => {
+    // The second time, the receiver remembers the refusal
+    for (const value of [1, 2]) {
+      const series = ['0', '1', '2', '3', '4'].map((i) => ({
+        labels: Object.entries({ __name__: 'm', i, job }),
+        samples: [[value, Date.now() - 9 + value]],
+      }))
+      const response = await fetch(`${server.url}/api/v1/write`, {
+        method: 'POST',
+        headers: { 'content-type': type },
+        body: compressed(encode(series)),
+      })
+      expect([response.status, response.headers.get('x-prometheus-remote-write-samples-written')]).toEqual([
+        400,
+        written,
+      ])
+      expect(await response.text()).toBe(
+        `series limit: new series were refused, because job="${job}" is at its limit of 3 series; the first is {__name__="m", i="3", job="${job}"}\n`,
+      )
+      expect(await server.value(`sum(m{job="${job}"})`)).toBe(3 * value)
+    }
+  },
+)
 
 it('OTLP gets a partial success', async () => {
-  const dataPoints = [0, 1, 2, 3, 4].map((i) => ({ attributes: attributes({ i }), timeUnixNano: nanos(Date.now()), asDouble: 1 }))
+  const dataPoints = [0, 1, 2, 3, 4].map((i) => ({
+    attributes: attributes({ i }),
+    timeUnixNano: nanos(Date.now()),
+    asDouble: 1,
+  }))
   const body = requestOf({ 'service.name': 'otel' }, [{ name: 'g', gauge: { dataPoints } }])
   const response = await fetch(`${server.url}/api/v1/otlp/v1/metrics`, {
     method: 'POST',
@@ -97,12 +125,17 @@ it('OTLP gets a partial success', async () => {
   })
   expect([response.status, (await response.json()).partialSuccess]).toEqual([
     200,
-    { rejectedDataPoints: '2', errorMessage: 'series limit: new series were refused, because job="otel" is at its limit of 3 series' },
+    {
+      rejectedDataPoints: '2',
+      errorMessage: 'series limit: new series were refused, because job="otel" is at its limit of 3 series',
+    },
   ])
 })
 
 it('a reload takes a valid file, and names the problem of another', async () => {
-  expect(await (await reload('limits:\n  - { by: job, max_serie: 3 }\n')).text()).toMatch(/limits\.yml:2:\d+.*max_serie/)
+  expect(await (await reload('limits:\n  - { by: job, max_serie: 3 }\n')).text()).toMatch(
+    /limits\.yml:2:\d+.*max_serie/,
+  )
   expect((await reload('\ufeffmax_series: 1_000\r\n')).status).toBe(200)
   const { limits, memory } = (await (await fetch(`${server.url}/api/promhive/limits`)).json()).data
   expect(limits.map(({ by }) => by)).toEqual(['__total__', '__memory__'])

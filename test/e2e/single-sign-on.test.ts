@@ -47,7 +47,11 @@ describe.skipIf(missingPrograms('chromium') !== '').each(shapes)('%s', { timeout
       ],
       samples: [[1, Date.now()]],
     }))
-    await fetch(`${first}/api/v1/write`, { method: 'POST', headers: bearer('admin'), body: compressed(encodeV1(series)) })
+    await fetch(`${first}/api/v1/write`, {
+      method: 'POST',
+      headers: bearer('admin'),
+      body: compressed(encodeV1(series)),
+    })
     browser = await startBrowser('--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1')
   }, 240_000)
   afterAll(() => Promise.all([browser?.close(), guarded?.stop(), provider?.stop()]))
@@ -74,7 +78,8 @@ describe.skipIf(missingPrograms('chromium') !== '').each(shapes)('%s', { timeout
     await page.locator('header').getByText('dora@example.org').waitFor()
     await page.locator('main').getByText('shop').first().waitFor()
     expect(await page.locator('body').innerText()).not.toContain('bank')
-    const linksOf = (name) => page.getByRole('navigation').getByRole('group', { name }).getByRole('link').allInnerTexts()
+    const linksOf = (name) =>
+      page.getByRole('navigation').getByRole('group', { name }).getByRole('link').allInnerTexts()
     const pages = await Promise.all(['Alerting', 'Scraping', 'Server'].map(linksOf))
     expect(pages.map((names) => names.map((name) => name.trim()))).toEqual([
       ['Alerts', 'Incidents', 'Notifications', 'Silences', 'Rules', 'Backtest'],
@@ -97,9 +102,11 @@ describe.skipIf(missingPrograms('chromium') !== '').each(shapes)('%s', { timeout
       .waitFor()
 
     await page.goto(`${first}/query`)
-    expect(await page.evaluate("fetch('api/v1/admin/tsdb/delete_series?match[]=orders', { method: 'POST' }).then((r) => r.status)")).toBe(
-      403,
-    )
+    expect(
+      await page.evaluate(
+        "fetch('api/v1/admin/tsdb/delete_series?match[]=orders', { method: 'POST' }).then((r) => r.status)",
+      ),
+    ).toBe(403)
     await until('the refusal is logged', () =>
       /user=dora@example.org credential=session .*outcome=refused/.exec(guarded.nodes[0].process.log),
     )

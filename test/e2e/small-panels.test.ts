@@ -1,4 +1,5 @@
-// Small and untitled panels, as public dashboards have them, in a real browser. SCREENSHOTS=‹directory› saves a picture.
+// Small and untitled panels, as public dashboards have them, in a real browser. SCREENSHOTS=‹directory› saves a
+// picture.
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { eventually, panelsSettled, screenshot, startBrowser } from '../support/browser.ts'
@@ -8,13 +9,27 @@ import { ServerHome } from '../support/server.ts'
 const missing = missingPrograms('chromium')
 
 const named = (...names) => names.map((legendFormat) => ({ refId: legendFormat, expr: 'vector(1)', legendFormat }))
-const oneMeans = (text, color = 'green') => ({ defaults: { mappings: [{ type: 'value', options: { 1: { text, color } } }] } })
-const health = { type: 'stat', fieldConfig: oneMeans('Healthy'), options: { colorMode: 'background', graphMode: 'none' } }
+const oneMeans = (text, color = 'green') => ({
+  defaults: { mappings: [{ type: 'value', options: { 1: { text, color } } }] },
+})
+const health = {
+  type: 'stat',
+  fieldConfig: oneMeans('Healthy'),
+  options: { colorMode: 'background', graphMode: 'none' },
+}
 
 const cases = [
   { name: 'an untitled stat', w: 1, h: 2, ...health, targets: named('WAL'), shows: ['WAL', 'Healthy'] },
   { name: 'three values', w: 4, h: 2, ...health, targets: named('CPU', 'Memory', 'Disk'), shows: ['Disk', 'Healthy'] },
-  { name: 'a long title', w: 2, h: 3, ...health, title: 'Memory utilisation', targets: named('a'), shows: ['Memory utilisation'] },
+  {
+    name: 'a long title',
+    w: 2,
+    h: 3,
+    ...health,
+    title: 'Memory utilisation',
+    targets: named('a'),
+    shows: ['Memory utilisation'],
+  },
   { name: 'an empty stat', w: 2, h: 2, type: 'stat', title: 'Lag', targets: [{ expr: 'gone' }], shows: ['No data'] },
   {
     name: 'words in a gauge',
@@ -25,8 +40,24 @@ const cases = [
     fieldConfig: oneMeans('Missing request'),
     shows: ['Missing request'],
   },
-  { name: 'a narrow pie', w: 4, h: 6, type: 'piechart', targets: named('forwarded', 'cached'), shows: ['forwarded', '50%'] },
-  { name: 'a range of its own', w: 4, h: 3, ...health, title: 'Requests', timeFrom: '24h', targets: named('a'), shows: ['24h'] },
+  {
+    name: 'a narrow pie',
+    w: 4,
+    h: 6,
+    type: 'piechart',
+    targets: named('forwarded', 'cached'),
+    shows: ['forwarded', '50%'],
+  },
+  {
+    name: 'a range of its own',
+    w: 4,
+    h: 3,
+    ...health,
+    title: 'Requests',
+    timeFrom: '24h',
+    targets: named('a'),
+    shows: ['24h'],
+  },
   {
     name: 'a timeline',
     w: 8,
@@ -63,8 +94,16 @@ const cases = [
     shows: ['site=', '2 more'],
   },
 ]
-const panels = cases.map(({ w, h, ...panel }, i) => ({ ...panel, id: i + 1, gridPos: { x: (i % 3) * 8, y: 6 * Math.floor(i / 3), w, h } }))
-const rules = Object.entries({ A: 'db', B: 'db', C: 'web' }).map(([alert, team]) => ({ alert, expr: 'vector(1)', labels: { team } }))
+const panels = cases.map(({ w, h, ...panel }, i) => ({
+  ...panel,
+  id: i + 1,
+  gridPos: { x: (i % 3) * 8, y: 6 * Math.floor(i / 3), w, h },
+}))
+const rules = Object.entries({ A: 'db', B: 'db', C: 'web' }).map(([alert, team]) => ({
+  alert,
+  expr: 'vector(1)',
+  labels: { team },
+}))
 
 /** Runs in the page. Whether no part of an element's text is cut off, replaced by an ellipsis, or scrolled away. */
 function isWhole(element) {
@@ -110,7 +149,8 @@ describe.skipIf(missing !== '')(`small panels${missing === '' ? '' : ` (${missin
 
   it.each(cases)('$name shows $shows in full', async ({ name, shows }) => {
     await panelsSettled(page)
-    for (const text of shows) await eventually(() => panelOf(name).getByText(text, { exact: true }).last().evaluate(isWhole)).toBe(true)
+    for (const text of shows)
+      await eventually(() => panelOf(name).getByText(text, { exact: true }).last().evaluate(isWhole)).toBe(true)
   })
 
   it('keeps the legend of a low graph off its axis', async () => {

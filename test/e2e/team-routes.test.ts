@@ -1,4 +1,5 @@
-// Routes that tenants save at a real server, with the requests of mimirtool and Grafana. With LONG=1, also in a hive and in a browser.
+// Routes that tenants save at a real server, with the requests of mimirtool and Grafana. With LONG=1, also in a hive
+// and in a browser.
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { parse } from 'yaml'
 import { bearer, shapes, silenceOf, startGuarded, tokenLine } from '../support/access/guarded.ts'
@@ -33,7 +34,8 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     })
     return { status: response.status, text: await response.text(), etag: response.headers.get('etag') }
   }
-  const fire = (token, alertname) => ask(token, 'POST', '/mimir/alertmanager/api/v2/alerts', JSON.stringify([{ labels: { alertname } }]))
+  const fire = (token, alertname) =>
+    ask(token, 'POST', '/mimir/alertmanager/api/v2/alerts', JSON.stringify([{ labels: { alertname } }]))
 
   beforeAll(async () => {
     if (hasBrowser) await buildUiIfStale()
@@ -47,8 +49,18 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
   afterAll(() => Promise.all([guarded?.stop(), hooks?.stop()]))
 
   it("notifies a tenant's receiver of its own alerts, on every node and after a restart", async () => {
-    expect(await ask('shop', 'GET', configPath)).toMatchObject({ status: 404, text: 'alertmanager storage object not found\n' })
-    const { status, etag } = await ask('shop', 'POST', configPath, hooks.document('/hidden'), {}, guarded.nodes[0].server)
+    expect(await ask('shop', 'GET', configPath)).toMatchObject({
+      status: 404,
+      text: 'alertmanager storage object not found\n',
+    })
+    const { status, etag } = await ask(
+      'shop',
+      'POST',
+      configPath,
+      hooks.document('/hidden'),
+      {},
+      guarded.nodes[0].server,
+    )
     expect(status).toBe(201)
     await until('the last node has it', async () => (await ask('shop', 'GET', configPath)).etag === etag || null)
     expect(parse((await ask('shop', 'GET', configPath)).text).alertmanager_config).toBe(hooks.config('/hidden'))
@@ -61,7 +73,13 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
     expect(hooks.at('/hidden').map(({ commonLabels }) => commonLabels.alertname)).toEqual(['First', 'Second'])
     const groups = JSON.parse((await ask('admin', 'GET', '/alertmanager/api/promhive/groups')).text)
     // All three alerts have outlived the restart, and the file's route has each of them too
-    expect(groups.map(({ owner }) => owner)).toEqual([{ team: 'shop' }, { team: 'shop' }, undefined, undefined, undefined])
+    expect(groups.map(({ owner }) => owner)).toEqual([
+      { team: 'shop' },
+      { team: 'shop' },
+      undefined,
+      undefined,
+      undefined,
+    ])
   })
 
   it('shows its secrets only to those who may configure that tenant', async () => {
@@ -71,18 +89,23 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
         ['v1/alerts', 'promhive/config', 'v2/status'].map((path) => `${base}/api/${path}`),
       ),
     ]
-    for (const token of ['reader', 'bank']) for (const path of paths) expect((await ask(token, 'GET', path)).text).not.toContain('hidden')
+    for (const token of ['reader', 'bank'])
+      for (const path of paths) expect((await ask(token, 'GET', path)).text).not.toContain('hidden')
     expect((await ask('admin', 'GET', configPath, undefined, { 'X-Scope-OrgID': 'shop' })).text).toContain('hidden')
   })
 
   it('refuses changes that are ambiguous, outdated, invalid or too large', async () => {
     const status = async (token, body, headers) => (await ask(token, 'POST', configPath, body, headers)).status
     const next = hooks.document('/next')
-    expect([await status('reader', next), await status('both', next), await status('shop', next, { 'If-Match': '"0"' })]).toEqual([
-      403, 400, 412,
-    ])
+    expect([
+      await status('reader', next),
+      await status('both', next),
+      await status('shop', next, { 'If-Match': '"0"' }),
+    ]).toEqual([403, 400, 412])
     expect([await status('shop', ''), await status('shop', hooks.config('/next'))]).toEqual([400, 400])
-    expect([await status('bank', next.padEnd(256 << 10)), await status('bank', next.padEnd((256 << 10) + 1))]).toEqual([201, 413])
+    expect([await status('bank', next.padEnd(256 << 10)), await status('bank', next.padEnd((256 << 10) + 1))]).toEqual([
+      201, 413,
+    ])
     for (let i = 0; i < 2; i++) expect((await ask('bank', 'DELETE', configPath)).status).toBe(200)
     expect((await ask('bank', 'GET', configPath)).status).toBe(404)
   })
@@ -94,21 +117,33 @@ describe.each(shapes)('%s', { timeout: 120_000 }, (_, count) => {
       [`${server}/mimir`, '/alertmanager', ''],
       [alertmanager, '', '/alertmanager'],
     ]) {
-      const call = (method, path, body, token = 'shop') => ask(token, method, `${prefix}/api/v2/${path}`, body, {}, base)
+      const call = (method, path, body, token = 'shop') =>
+        ask(token, method, `${prefix}/api/v2/${path}`, body, {}, base)
       // The health check fails if the other kind's path responds too.
       expect((await ask('shop', 'GET', `${otherPrefix}/api/v2/status`, undefined, {}, base)).status).toBe(404)
       const receiverOf = async (token) =>
         parse(JSON.parse((await call('GET', 'status', undefined, token)).text).config.original).route.receiver
-      expect([await receiverOf('shop'), await receiverOf('bank'), await receiverOf('admin')]).toEqual(['team', 'default', 'nobody'])
+      expect([await receiverOf('shop'), await receiverOf('bank'), await receiverOf('admin')]).toEqual([
+        'team',
+        'default',
+        'nobody',
+      ])
       const silence = `silence/${JSON.parse((await call('POST', 'silences', silenceOf([['a', 'b']]))).text).silenceID}`
-      for (const path of ['alerts', 'alerts/groups', 'receivers', 'silences', silence]) expect((await call('GET', path)).status).toBe(200)
+      for (const path of ['alerts', 'alerts/groups', 'receivers', 'silences', silence])
+        expect((await call('GET', path)).status).toBe(200)
       expect((await call('DELETE', silence)).status).toBe(200)
     }
   })
 
   it('backtests with the saved routes', async () => {
-    const rules = JSON.stringify({ groups: [{ name: 'g', rules: [{ alert: 'A', expr: 'vector(1)', labels: { team: 'shop' } }] }] })
-    const { text } = await ask('shop', 'GET', `/api/promhive/backtest?${new URLSearchParams({ rules, start: Date.now() / 1000 - 600 })}`)
+    const rules = JSON.stringify({
+      groups: [{ name: 'g', rules: [{ alert: 'A', expr: 'vector(1)', labels: { team: 'shop' } }] }],
+    })
+    const { text } = await ask(
+      'shop',
+      'GET',
+      `/api/promhive/backtest?${new URLSearchParams({ rules, start: Date.now() / 1000 - 600 })}`,
+    )
     expect(JSON.parse(text).data.notifications.receivers).toMatchObject([
       { name: 'nobody' },
       { name: 'team', integrations: [{ notifications: 1 }] },
@@ -155,7 +190,10 @@ it("has Mimir's own paths with the route prefix /prometheus, also without tenant
     flags: ['--web.enable-config-api', '--web.route-prefix=/prometheus'],
   })
   onTestFinished(() => home.remove())
-  const server = await home.start(`--alertmanager.config.file=${home.path}/am.yml`, '--alertmanager.web.listen-address=127.0.0.1:0')
+  const server = await home.start(
+    `--alertmanager.config.file=${home.path}/am.yml`,
+    '--alertmanager.web.listen-address=127.0.0.1:0',
+  )
   onTestFinished(() => server.stop())
   const ask = (path, options) => fetch(new URL(path, server.url), options)
   expect((await ask('/api/v1/alerts', { method: 'POST', body: `alertmanager_config: '${config}'` })).status).toBe(201)

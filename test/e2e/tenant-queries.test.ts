@@ -1,4 +1,5 @@
-// For random queries, a tenant gets the same results as from a server that has only its series, in the head and in a bucket.
+// For random queries, a tenant gets the same results as from a server that has only its series, in the head and in a
+// bucket.
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
@@ -15,7 +16,11 @@ import { ServerHome } from '../support/server.ts'
 
 const config = 'global: { external_labels: { cluster: eu } }'
 const features = '--enable-feature=promql-experimental-functions,promql-binop-fill-modifiers'
-const access = { scope_label: 'tenant_id', tokens: [tokenLine('shop')], grants: [{ tokens: ['shop'], may: ['read'], scope: ['shop'] }] }
+const access = {
+  scope_label: 'tenant_id',
+  tokens: [tokenLine('shop')],
+  grants: [{ tokens: ['shop'], may: ['read'], scope: ['shop'] }],
+}
 const fixed = [
   'info(memory)',
   'info(rate(requests_total[5m]), {owner=~".+"})',
@@ -54,7 +59,11 @@ describe.each(shapes)('%s', (_, count) => {
       await world.put(own.slice(0, kept).flat(), { cluster: 'eu' }, { minTime: ownMs, maxTime: ownMs + 2 * hour })
       for (const [i, tenant] of tenants.slice(0, kept).entries()) {
         const external = { cluster: 'us', ...(tenant !== '' && { tenant_id: tenant }) }
-        await world.put(received[i], external, { ulid: ulidFrom(receivedMs, tenant), minTime: receivedMs, maxTime: receivedMs + 2 * hour })
+        await world.put(received[i], external, {
+          ulid: ulidFrom(receivedMs, tenant),
+          minTime: receivedMs,
+          maxTime: receivedMs + 2 * hour,
+        })
       }
       return `--objstore.config={ type: FILESYSTEM, config: { directory: ${path} } }`
     }
@@ -74,7 +83,11 @@ describe.each(shapes)('%s', (_, count) => {
         labels: Object.entries(labels),
         samples: samples.map(([time, value]) => [value, time]),
       }))
-      const response = await fetch(`${url}/api/v1/write`, { method: 'POST', headers: bearer('admin'), body: compressed(encodeV1(series)) })
+      const response = await fetch(`${url}/api/v1/write`, {
+        method: 'POST',
+        headers: bearer('admin'),
+        body: compressed(encodeV1(series)),
+      })
       expect(await response.text()).toBe('')
     }
     const both = (path, parameters) =>
@@ -84,7 +97,9 @@ describe.each(shapes)('%s', (_, count) => {
         ),
       )
     const hasBucket = async () =>
-      (await both('query', { query: 'memory', time: receivedMs / 1000 + 600 })).every(({ data }) => data.result.length > 0)
+      (await both('query', { query: 'memory', time: receivedMs / 1000 + 600 })).every(
+        ({ data }) => data.result.length > 0,
+      )
     await until('both servers read their buckets', async () => (await hasBucket()) || null, 60_000)
 
     for (const startMs of [recentMs, ownMs, receivedMs]) {
@@ -99,7 +114,11 @@ describe.each(shapes)('%s', (_, count) => {
       }
       expect(answered).toBeGreaterThan(50)
       // a client may name any label as that of replicas
-      const [wanted, got] = await both('query', { query: 'sum(memory)', time: range.start, 'replicaLabels[]': 'tenant_id' })
+      const [wanted, got] = await both('query', {
+        query: 'sum(memory)',
+        time: range.start,
+        'replicaLabels[]': 'tenant_id',
+      })
       expect(difference(wanted, got)).toBeNull()
       for (const [path, more] of [
         ['labels'],
@@ -109,7 +128,9 @@ describe.each(shapes)('%s', (_, count) => {
         ['series', { 'match[]': '{job="api"}' }],
       ]) {
         const [wanted, got] = await both(path, { ...range, ...more })
-        expect(got.data.map((one) => JSON.stringify(one)).sort(), path).toEqual(wanted.data.map((one) => JSON.stringify(one)).sort())
+        expect(got.data.map((one) => JSON.stringify(one)).sort(), path).toEqual(
+          wanted.data.map((one) => JSON.stringify(one)).sort(),
+        )
       }
     }
   })

@@ -27,7 +27,10 @@ const access = {
 const rules = JSON.stringify({
   groups: [
     { name: 'shared', rules: [{ alert: 'Shared', expr: 'load', annotations: { text: '{{ $labels.owner }}' } }] },
-    { name: 'shop', rules: [{ record: 'shop:load', expr: 'sum(load{tenant_id="shop"})', labels: { tenant_id: 'shop' } }] },
+    {
+      name: 'shop',
+      rules: [{ record: 'shop:load', expr: 'sum(load{tenant_id="shop"})', labels: { tenant_id: 'shop' } }],
+    },
     {
       name: marker,
       rules: [
@@ -49,17 +52,25 @@ const v2 = { 'Content-Type': 'application/x-protobuf;proto=io.prometheus.write.v
 describe.each(shapes)('%s', (_, count) => {
   let guarded, node, exporter, routes, bankSilence
   const nowMs = Date.now()
-  const send = (url, token, body, headers = {}, method = 'POST') => fetch(url, { method, body, headers: { ...bearer(token), ...headers } })
+  const send = (url, token, body, headers = {}, method = 'POST') =>
+    fetch(url, { method, body, headers: { ...bearer(token), ...headers } })
   const get = (url, token, headers) => send(url, token, undefined, headers, 'GET')
-  const series = (labels, value = 1, more = {}) => ({ labels: Object.entries(labels), samples: [[value, nowMs]], ...more })
+  const series = (labels, value = 1, more = {}) => ({
+    labels: Object.entries(labels),
+    samples: [[value, nowMs]],
+    ...more,
+  })
   const write = (token, list, { headers, query = '', encode = encodeV1 } = {}) =>
     send(`${guarded.nodes[0].server}/api/v1/write${query}`, token, compressed(encode(list)), headers)
   /** The values of an instant query by tenant. */
   const values = async (token, query, headers, more = '') => {
-    const { data } = await (await get(`${node.server}/api/v1/query?query=${encodeURIComponent(query)}${more}`, token, headers)).json()
+    const { data } = await (
+      await get(`${node.server}/api/v1/query?query=${encodeURIComponent(query)}${more}`, token, headers)
+    ).json()
     return data.result.map(({ metric, value }) => `${metric.tenant_id ?? '-'} ${value[1]}`).sort()
   }
-  const silence = (token, matchers, more) => send(`${node.alertmanager}/api/v2/silences`, token, silenceOf(matchers, more), json)
+  const silence = (token, matchers, more) =>
+    send(`${node.alertmanager}/api/v2/silences`, token, silenceOf(matchers, more), json)
 
   beforeAll(async () => {
     routes = (await allRoutes()).filter((route) => count > 1 || !isOfHive(route))
@@ -81,7 +92,12 @@ describe.each(shapes)('%s', (_, count) => {
       scrape_configs: [
         job('shop', '/shop', { tenant_id: 'shop' }),
         job(marker, `/${marker}`, { tenant_id: 'bank' }),
-        job('shared', '/shared', { secret: marker }, { metric_relabel_configs: [{ action: 'labeldrop', regex: 'secret' }] }),
+        job(
+          'shared',
+          '/shared',
+          { secret: marker },
+          { metric_relabel_configs: [{ action: 'labeldrop', regex: 'secret' }] },
+        ),
         job(`${marker}-dropped`, '/', {}, { relabel_configs: [{ action: 'drop' }] }),
       ],
     })
@@ -90,7 +106,13 @@ describe.each(shapes)('%s', (_, count) => {
       '--scrape.discovery-reload-interval=100ms',
       '--enable-feature=exemplar-storage,search-api,query-cost,otlp-deltatocumulative,promql-experimental-functions',
     ]
-    guarded = await startGuarded({ access, nodes: count, config, files: { 'rules.yml': rules, 'limits.yml': limits }, flags })
+    guarded = await startGuarded({
+      access,
+      nodes: count,
+      config,
+      files: { 'rules.yml': rules, 'limits.yml': limits },
+      flags,
+    })
     node = guarded.nodes.at(-1)
     for (const [token, owner] of [
       ['shop', 'shop'],
@@ -102,7 +124,12 @@ describe.each(shapes)('%s', (_, count) => {
         series({ __name__: 'hits', ...target }, 1, { exemplars }),
         series({ __name__: 'target_info', ...target, [`of_${owner}`]: owner }),
       ])
-      await send(`${node.alertmanager}/api/v2/alerts`, token, JSON.stringify([{ labels: { alertname: 'Sent', owner } }]), json)
+      await send(
+        `${node.alertmanager}/api/v2/alerts`,
+        token,
+        JSON.stringify([{ labels: { alertname: 'Sent', owner } }]),
+        json,
+      )
       await send(`${node.pushgateway}/metrics/job/batch`, token, `pushed{owner="${owner}"} 1\n`)
       const { silenceID } = await (await silence(token, [['alertname', 'Sent']], { comment: owner })).json()
       if (token === 'bank') bankSilence = silenceID
@@ -120,12 +147,16 @@ describe.each(shapes)('%s', (_, count) => {
       query: '{__name__=~".+"}', 'match[]': '{__name__=~".+"}', start: nowMs / 1000 - 60, end: nowMs / 1000 + 600, step: 60, label: 'owner',
       rules: '{groups: [{name: g, rules: [{alert: A, expr: load}]}]}', time: Date.now() / 1000, include_metadata: true, filter: 'alertname=~".+"', labels: '{"a":"b"}', scrapePool: '', uid: 'job:shared', limit: 1000,
     }) // prettier-ignore
-    const reads = routes.filter(({ method, right, path }) => method === 'GET' && right === 'read' && !/live$|^\/api\/grpc/.test(path))
+    const reads = routes.filter(
+      ({ method, right, path }) => method === 'GET' && right === 'read' && !/live$|^\/api\/grpc/.test(path),
+    )
     const embedded = reads.filter(
       ({ program, path }) => program === 'alertmanager' && /alerts|silences|decisions|groups|history/.test(path),
     )
     const urls = [
-      ...reads.flatMap(({ program, url, forTenants }) => [url, `${url}?${parameters}`].map((one) => [node[program] + one, forTenants])),
+      ...reads.flatMap(({ program, url, forTenants }) =>
+        [url, `${url}?${parameters}`].map((one) => [node[program] + one, forTenants]),
+      ),
       ...embedded.map(({ url }) => [`${node.server}/alertmanager${url}?${parameters}`, true]),
       [`${node.alertmanager}/api/v2/silence/${bankSilence}`, true],
       [`${node.server}/api/v1/labels?start=0`, true],
@@ -137,7 +168,8 @@ describe.each(shapes)('%s', (_, count) => {
       for (const [token, headers] of [['shop'], ['gateway', { 'X-Scope-OrgID': 'shop' }]]) {
         const response = await get(url, token, headers)
         const text = await response.text()
-        if (text.includes(marker) || (response.status === 403) === (isOpen === true)) wrong.push(`${url.split('?')[0]}: ${response.status}`)
+        if (text.includes(marker) || (response.status === 403) === (isOpen === true))
+          wrong.push(`${url.split('?')[0]}: ${response.status}`)
       }
     }
     expect(wrong).toEqual([])
@@ -149,8 +181,15 @@ describe.each(shapes)('%s', (_, count) => {
     const text = async (base, path) => (await get(node[base] + path, 'shop')).text()
     expect(await text('server', '/api/v1/targets')).toContain('"scrapePool":"shop"')
     const { groups } = JSON.parse(await text('server', '/api/v1/rules')).data
-    expect(groups.map(({ name, rules: [rule] }) => [name, rule.alerts?.length])).toEqual([['shared', 1], ['shop', undefined]]) // prettier-ignore
-    expect(Object.keys(JSON.parse(await text('server', '/api/v1/metadata')).data).sort()).toEqual(['load', 'pods', 'shop_only'])
+    expect(groups.map(({ name, rules: [rule] }) => [name, rule.alerts?.length])).toEqual([
+      ['shared', 1],
+      ['shop', undefined],
+    ])
+    expect(Object.keys(JSON.parse(await text('server', '/api/v1/metadata')).data).sort()).toEqual([
+      'load',
+      'pods',
+      'shop_only',
+    ])
     expect(await text('server', '/api/v1/query_exemplars?query=hits')).toContain('"trace":"shop"')
     expect(await text('server', '/federate?match[]=hits')).toContain('tenant_id="shop"')
     expect(await text('server', '/api/promhive/dashboards')).toContain('Job shop')
@@ -158,7 +197,10 @@ describe.each(shapes)('%s', (_, count) => {
     expect(await text('alertmanager', '/api/v2/alerts/groups')).toContain('"owner":"shop"')
     expect(await text('pushgateway', '/api/v1/metrics')).toContain('"owner":"shop"')
     const read = async (types) => {
-      const request = readRequest.encode({ queries: [{ endMs: nowMs, matchers: [{ name: '__name__', value: 'hits' }] }], types })
+      const request = readRequest.encode({
+        queries: [{ endMs: nowMs, matchers: [{ name: '__name__', value: 'hits' }] }],
+        types,
+      })
       return Buffer.from(await (await send(`${node.server}/api/v1/read`, 'shop', compressed(request))).arrayBuffer())
     }
     const [samples] = decodeReadResponse(await read([0]), 1 << 20)
@@ -168,11 +210,15 @@ describe.each(shapes)('%s', (_, count) => {
 
   it("backtests over the tenant's own series, also in templates, and routes only its own alerts", async () => {
     const backtest = async (token, rule) => {
-      const form = new URLSearchParams({ rules: JSON.stringify({ groups: [{ name: 'g', rules: [rule] }] }), start: nowMs / 1000 - 1 })
+      const form = new URLSearchParams({
+        rules: JSON.stringify({ groups: [{ name: 'g', rules: [rule] }] }),
+        start: nowMs / 1000 - 1,
+      })
       return (await (await get(`${node.server}/api/promhive/backtest?${form}`, token)).json()).data
     }
     const rule = { alert: 'A', expr: 'hits', annotations: { all: '{{ query "count(hits)" | first | value }}' } }
-    const counts = ({ rules: [{ alerts }] }) => alerts.map(({ labels, periods }) => `${labels.tenant_id} ${periods[0].annotations.all}`)
+    const counts = ({ rules: [{ alerts }] }) =>
+      alerts.map(({ labels, periods }) => `${labels.tenant_id} ${periods[0].annotations.all}`)
     expect(counts(await backtest('gateway', rule)).sort()).toEqual(['bank 2', 'shop 2'])
     const own = await backtest('shop', rule)
     expect([counts(own), own.notifications.receivers.length, own.warnings]).toEqual([['shop 1'], 1, []])
@@ -212,11 +258,15 @@ describe.each(shapes)('%s', (_, count) => {
       return send(`${guarded.nodes[0].server}/api/v1/otlp/v1/metrics`, token, requestOf({}, [{ name: 'three', sum }]), json)
     }, 'three', 2], // prettier-ignore
   ])('stores equal bytes of two tenants as two series: %s', async (_, post, name, value) => {
-    for (const at of [0, 1]) for (const token of ['shop', 'bank', 'gateway']) expect((await post(token, {}, at)).ok).toBe(true)
+    for (const at of [0, 1])
+      for (const token of ['shop', 'bank', 'gateway']) expect((await post(token, {}, at)).ok).toBe(true)
     // a series that its owner has just written is in the receiver's cache
     expect((await post('bank', { tenant_id: 'bank', n: '2' })).ok).toBe(true)
     const refused = await post('shop', { tenant_id: 'bank', n: '2' }, 1)
-    expect([refused.status, await refused.text()]).toEqual([400, expect.stringMatching(/may only write \{tenant_id=\\?"shop/)])
+    expect([refused.status, await refused.text()]).toEqual([
+      400,
+      expect.stringMatching(/may only write \{tenant_id=\\?"shop/),
+    ])
     expect(await values('admin', `${name}{n=""}`)).toEqual([`- ${value}`, `bank ${value}`, `shop ${value}`])
   })
 
@@ -230,23 +280,40 @@ describe.each(shapes)('%s', (_, count) => {
     expect(await values('both', 'chosen')).toEqual(['shop 1', 'shop.test 1'])
     expect(await values('both', 'chosen', { 'THANOS-TENANT': 'shop' })).toEqual(['shop 1'])
     expect(await values('gateway', 'chosen', { 'X-Scope-OrgID': 'shop|shopxtest' })).toEqual(['shop 1', 'shopxtest 1'])
-    const status = async (token, tenant) => (await get(`${node.server}/api/v1/labels`, token, { 'X-Scope-OrgID': tenant })).status
-    const cases = [['shop', 'shop|bank'], ['gateway', 'shop|'], ['gateway', 'x'.repeat(150)], ['gateway', 'x'.repeat(151)], ['emptied', '']] // prettier-ignore
+    const status = async (token, tenant) =>
+      (await get(`${node.server}/api/v1/labels`, token, { 'X-Scope-OrgID': tenant })).status
+    const cases = [
+      ['shop', 'shop|bank'],
+      ['gateway', 'shop|'],
+      ['gateway', 'x'.repeat(150)],
+      ['gateway', 'x'.repeat(151)],
+      ['emptied', ''],
+    ]
     expect(await Promise.all(cases.map((one) => status(...one)))).toEqual([403, 400, 200, 400, 403])
     expect(
-      (await send(`${node.server}/api/v1/admin/tsdb/delete_series?match[]=hits`, 'admin', '', { 'X-Scope-OrgID': 'shop' })).status,
+      (
+        await send(`${node.server}/api/v1/admin/tsdb/delete_series?match[]=hits`, 'admin', '', {
+          'X-Scope-OrgID': 'shop',
+        })
+      ).status,
     ).toBe(403)
   })
 
   it('applies extra_label and extra_filters[] in addition', async () => {
     for (const env of ['prod', 'test'])
-      await write('shop', [series({ __name__: 'extra' }, env.length + Number(env === 'test'))], { query: `?extra_label=env=${env}` })
+      await write('shop', [series({ __name__: 'extra' }, env.length + Number(env === 'test'))], {
+        query: `?extra_label=env=${env}`,
+      })
     expect(await values('gateway', 'extra', {}, '&extra_label=env=prod')).toEqual(['shop 4'])
-    expect(await values('shop', 'extra', {}, '&extra_filters[]={env!="prod"}&extra_filters[]=&extra_label=')).toEqual(['shop 5'])
+    expect(await values('shop', 'extra', {}, '&extra_filters[]={env!="prod"}&extra_filters[]=&extra_label=')).toEqual([
+      'shop 5',
+    ])
     expect(await values('shop', 'hits', {}, '&extra_label=tenant_id=bank')).toEqual([])
     const url = `${node.server}/api/v1/query?query=extra`
     const form = { 'Content-Type': 'application/x-www-form-urlencoded' }
-    expect((await (await send(`${url}&extra_label=env=prod`, 'gateway', 'extra_label=env=test', form)).json()).data.result).toEqual([])
+    expect(
+      (await (await send(`${url}&extra_label=env=prod`, 'gateway', 'extra_label=env=test', form)).json()).data.result,
+    ).toEqual([])
     const wrong = [
       'extra_filters[]={a="1"}&extra_filters[]={a="2"}',
       'extra_label=env',
@@ -255,14 +322,19 @@ describe.each(shapes)('%s', (_, count) => {
       `${'a&'.repeat(10_000)}extra_label=env=prod`,
     ]
     for (const more of wrong) expect((await get(`${url}&${more}`, 'gateway')).status).toBe(400)
-    const names = await (await get(`${node.server}/api/v1/label/env/values?extra_filters[]={env!="prod"}`, 'gateway')).json()
+    const names = await (
+      await get(`${node.server}/api/v1/label/env/values?extra_filters[]={env!="prod"}`, 'gateway')
+    ).json()
     expect(names.data).toEqual(['test'])
   })
 
   it('limits the series of each tenant by the label that it adds', async () => {
     const many = Array.from({ length: 200 }, (_, i) => series({ __name__: 'many', i: String(i) }))
     const refused = await write('gateway', many, { headers: { 'X-Scope-OrgID': 'small' } })
-    expect([refused.status, await refused.text()]).toEqual([400, expect.stringContaining('tenant_id="small" is at its limit of 10 series')])
+    expect([refused.status, await refused.text()]).toEqual([
+      400,
+      expect.stringContaining('tenant_id="small" is at its limit of 10 series'),
+    ])
     expect((await write('shop', many)).status).toBe(204)
     const [shop, small] = await values('admin', 'count by (tenant_id) (many)')
     expect(shop).toBe('shop 200')
@@ -287,12 +359,19 @@ describe.each(shapes)('%s', (_, count) => {
     expect((await silence('shop', [['tenant_id', 'shop|bank', true]])).status).toBe(403)
     expect((await silence('shop', [['a', 'b']], { id: bankSilence })).status).toBe(404)
     expect((await send(at(bankSilence), 'shop', undefined, {}, 'DELETE')).status).toBe(404)
-    expect((await send(`${node.server}/alertmanager/api/v2/silence/${bankSilence}`, 'shop', undefined, {}, 'DELETE')).status).toBe(404)
+    expect(
+      (await send(`${node.server}/alertmanager/api/v2/silence/${bankSilence}`, 'shop', undefined, {}, 'DELETE')).status,
+    ).toBe(404)
     expect((await (await get(at(bankSilence), 'bank')).json()).status.state).toBe('active')
 
     const acknowledge = (tenant) => {
       const { fingerprint } = silenced.find(({ labels }) => labels.tenant_id === tenant)
-      return send(`${node.server}/alertmanager/api/promhive/alerts/${fingerprint}/acknowledgement`, 'shop', '{"name":"forged"}', json)
+      return send(
+        `${node.server}/alertmanager/api/promhive/alerts/${fingerprint}/acknowledgement`,
+        'shop',
+        '{"name":"forged"}',
+        json,
+      )
     }
     expect((await acknowledge('bank')).status).toBe(404)
     const acknowledgement = await (await acknowledge('shop')).json()

@@ -1,4 +1,5 @@
-// `tool tsdb dump` on the directory of a real server: what it prints is what queries have answered, and it leaves no trace.
+// `tool tsdb dump` on the directory of a real server: what it prints is what queries have answered, and it leaves no
+// trace.
 import { execFile } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -52,11 +53,25 @@ const histogram = (timeMs: number, n: number): WireSeries => ({
 
 /** One sample a line, whoever wrote it: series, time, and the value or the count and sum of a histogram. */
 async function answered(server: Server): Promise<string[]> {
-  type Histogram = Readonly<{ count: string; sum: string; buckets: readonly (readonly [number, string, string, string])[] }>
-  type Series = Readonly<{ metric: Record<string, string>; values?: [number, string][]; histograms?: [number, Histogram][] }>
-  const { result } = await server.api<{ result: Series[] }>('query', { query: '{job="test"}[8h]', time: String(nowMs / 1000 + 60) })
+  type Histogram = Readonly<{
+    count: string
+    sum: string
+    buckets: readonly (readonly [number, string, string, string])[]
+  }>
+  type Series = Readonly<{
+    metric: Record<string, string>
+    values?: [number, string][]
+    histograms?: [number, Histogram][]
+  }>
+  const { result } = await server.api<{ result: Series[] }>('query', {
+    query: '{job="test"}[8h]',
+    time: String(nowMs / 1000 + 60),
+  })
   return result.flatMap(({ metric, values = [], histograms = [] }) => {
-    const series = `{${Object.keys(metric).sort().map((name) => `${name}="${metric[name]}"`).join(', ')}}` // prettier-ignore
+    const series = `{${Object.keys(metric)
+      .sort()
+      .map((name) => `${name}="${metric[name]}"`)
+      .join(', ')}}`
     return [
       ...values.map(([seconds, value]) => `${series} ${Number(value)} ${Math.round(seconds * 1000)}`),
       ...histograms.map(([seconds, { count, sum, buckets }]) => {
@@ -84,7 +99,8 @@ function listing(path: string): string[] {
 }
 
 /**
- * Six hours of floats and histograms, of which some have become blocks, and some came late; some are deleted. Answers before the last end.
+ * Six hours of floats and histograms, of which some have become blocks, and some came late; some are deleted. Answers
+ * before the last end.
  */
 async function filled(home: ServerHome, ending: 'SIGKILL' | 'SIGTERM'): Promise<string[]> {
   const first = await home.start()
@@ -93,7 +109,13 @@ async function filled(home: ServerHome, ending: 'SIGKILL' | 'SIGTERM'): Promise<
   const steps = (6 * hourMs) / stepMs
   for (let step = 0; step < steps - 20; step += 10) {
     const times = Array.from({ length: 10 }, (_, k) => from + (step + k) * stepMs)
-    await write(first, times.flatMap((time, k) => [...Array.from({ length: 20 }, (_n, i) => floats(i, time)), histogram(time, step + k)])) // prettier-ignore
+    await write(
+      first,
+      times.flatMap((time, k) => [
+        ...Array.from({ length: 20 }, (_n, i) => floats(i, time)),
+        histogram(time, step + k),
+      ]),
+    )
   }
   const blocks = (): number => readdirSync(home.dataDirectory).filter((name) => /^[0-7][0-9A-Z]{25}$/.test(name)).length
   await until('a block is cut', () => blocks() > 0)
@@ -103,7 +125,8 @@ async function filled(home: ServerHome, ending: 'SIGKILL' | 'SIGTERM'): Promise<
     const time = from + step * stepMs
     await write(second, [...Array.from({ length: 20 }, (_, i) => floats(i, time)), histogram(time, step)])
   }
-  for (let k = 1; k <= 40; k++) await write(second, [floats(3, nowMs - k * 150_000 + 500), histogram(nowMs - k * 150_000 + 700, k)])
+  for (let k = 1; k <= 40; k++)
+    await write(second, [floats(3, nowMs - k * 150_000 + 500), histogram(nowMs - k * 150_000 + 700, k)])
   const range = { start: String((nowMs - 5 * hourMs) / 1000), end: String((nowMs - hourMs / 2) / 1000) }
   const query = new URLSearchParams({ 'match[]': '{i=~"4|5"}', ...range })
   expect((await fetch(`${second.url}/api/v1/admin/tsdb/delete_series?${query}`, { method: 'POST' })).status).toBe(204)
@@ -131,7 +154,9 @@ it('prints what queries answered before kill -9, and changes nothing', { timeout
   const printed = await dump(home)
   expect(plain(printed).sort()).toEqual(before.sort())
   // by labels, then time
-  const places = printed.map((line) => [line.slice(0, line.indexOf('}')), Number(line.slice(line.lastIndexOf(' ')))] as const)
+  const places = printed.map(
+    (line) => [line.slice(0, line.indexOf('}')), Number(line.slice(line.lastIndexOf(' ')))] as const,
+  )
   expect(places).toEqual([...places].sort((a, b) => (a[0] < b[0] ? -1 : a[0] > b[0] ? 1 : a[1] - b[1])))
 
   const min = nowMs - 2 * hourMs
@@ -144,9 +169,16 @@ it('prints what queries answered before kill -9, and changes nothing', { timeout
   expect(series).toEqual(['{"__name__":"m","i":"4","job":"test"}'])
   const { out, err } = await tool('dump-openmetrics', home.dataDirectory)
   expect(err).toBe('')
-  expect(out.trimEnd().split('\n')).toEqual([...printed.filter((line) => line.includes('"m"')).map((line) => line
-    .replace(/^\{__name__="m", i="(\d+)", job="test"\}/, 'm{i="$1",job="test"}')
-    .replace(/(\d+)(\d{3})$/, '$1.$2')), '# EOF']) // prettier-ignore
+  expect(out.trimEnd().split('\n')).toEqual([
+    ...printed
+      .filter((line) => line.includes('"m"'))
+      .map((line) =>
+        line
+          .replace(/^\{__name__="m", i="(\d+)", job="test"\}/, 'm{i="$1",job="test"}')
+          .replace(/(\d+)(\d{3})$/, '$1.$2'),
+      ),
+    '# EOF',
+  ])
   expect(listing(home.dataDirectory)).toEqual(files)
 
   const again = await home.start()
@@ -161,7 +193,9 @@ it.runIf(isLong)('goes on behind a damaged snapshot, and names it', { timeout: 1
   const shards = join(home.dataDirectory, 'promhive/shards')
   const damaged: string[] = []
   for (const shard of readdirSync(shards)) {
-    const snapshots = readdirSync(join(shards, shard)).filter((name) => name.startsWith('snapshot-')).sort() // prettier-ignore
+    const snapshots = readdirSync(join(shards, shard))
+      .filter((name) => name.startsWith('snapshot-'))
+      .sort()
     if (snapshots.length < 2) continue
     const path = join(shards, shard, snapshots.at(-1)!)
     const bytes = readFileSync(path)
@@ -175,7 +209,11 @@ it.runIf(isLong)('goes on behind a damaged snapshot, and names it', { timeout: 1
   expect(code).toBe(0)
   expect(plain(out.trimEnd().split('\n')).sort()).toEqual(before.sort())
   expect(err.trimEnd().split('\n').sort()).toEqual(
-    damaged.map((path) => `a head snapshot is damaged, the one before and the log are used: ${path}: checksum does not match`).sort(),
+    damaged
+      .map(
+        (path) => `a head snapshot is damaged, the one before and the log are used: ${path}: checksum does not match`,
+      )
+      .sort(),
   )
   expect(listing(home.dataDirectory)).toEqual(files)
 })

@@ -13,7 +13,8 @@ rule_files: [rules.yml]
 scrape_configs: [{ job_name: j, static_configs: [{ targets: ['a:1'] }], relabel_configs: [{ target_label: x, replacement: y }] }]
 `,
   files: {
-    'rules.yml': 'groups: [{ name: g, rules: [{ record: r, expr: sum(a) }, { alert: A, expr: r > 1, labels: { n: "{{ $value }}" } }] }]\n',
+    'rules.yml':
+      'groups: [{ name: g, rules: [{ record: r, expr: sum(a) }, { alert: A, expr: r > 1, labels: { n: "{{ $value }}" } }] }]\n',
     'bad.yml': 'global: { scrape_interval: fast }\n',
     'twice.yml': 'groups: [{ name: g, rules: [{ record: r, expr: a }, { record: r, expr: a }] }]\n',
     'test.yml': `
@@ -31,7 +32,8 @@ tests: [{ interval: 1m, input_series: [{ series: a, values: '1' }], promql_expr_
 `,
     'script.test': 'load 1m\n  a 1 2 3\n\neval instant at 2m a\n  a 3\n',
     'a.om': '# TYPE m gauge\nm{a="1"} 1 1700000000\nm{a="2"} 2 1700000000\nm{a="1"} 3 1700000060\n# EOF\n',
-    'series.json': '{"__name__":"m","i":"1"}\n{"__name__":"m","i":"2"}\n{"__name__":"m","i":"1"}\n{"__name__":"m","i":"3"}\n',
+    'series.json':
+      '{"__name__":"m","i":"1"}\n{"__name__":"m","i":"2"}\n{"__name__":"m","i":"1"}\n{"__name__":"m","i":"3"}\n',
     'far.yml': 'scrape_configs: [{ job_name: j, consul_sd_configs: [{ server: "127.0.0.1:1" }] }]\n',
     'web.yml': 'basic_auth_users: { a: not-a-hash }\n',
   },
@@ -108,7 +110,9 @@ describe('promhive tool', () => {
       expect(answer.err).not.toMatch(/BUG|\n\s+at /)
     })
   it('writes JUnit XML', () => {
-    expect(readFileSync(join(directory, 'junit.xml'), 'utf8')).toMatch(/<testsuite name=".*wrong\.yml" tests="1" failures="1"/)
+    expect(readFileSync(join(directory, 'junit.xml'), 'utf8')).toMatch(
+      /<testsuite name=".*wrong\.yml" tests="1" failures="1"/,
+    )
     expect(readdirSync(data).length).toBe(1)
   })
 })
@@ -122,7 +126,9 @@ it('writes all of a long output into a pipe whose reader is slow', { timeout: 30
   const { stdout } = spawnSync('sh', ['-c', script], { encoding: 'utf8' })
   expect(stdout.trimEnd().split('\n').length).toBe(4000)
   // a reader that has seen enough ends it
-  const unread = spawnSync('sh', ['-c', `(${tool} check rules "${blocks}/none.yml"; echo "status $?" >&2) | true`], { encoding: 'utf8' })
+  const unread = spawnSync('sh', ['-c', `(${tool} check rules "${blocks}/none.yml"; echo "status $?" >&2) | true`], {
+    encoding: 'utf8',
+  })
   expect(unread.stderr).toContain('status 1')
   const head = spawnSync('sh', ['-c', `${tool} tsdb dump "${blocks}" | head -1`], { encoding: 'utf8' })
   expect(head.stdout.trimEnd().split('\n').length).toBe(1)

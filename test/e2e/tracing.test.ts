@@ -48,7 +48,12 @@ remote_write: [{ url: 'http://${receiver.address}/write' }]
     await server.process.stop('SIGTERM')
 
     const [request] = spans.filter((span) => span.traceId === traceId && span.kind === 2)
-    expect(request).toMatchObject({ service: 'prometheus', name: 'GET /api/v1/query', parentId: '00f067aa0ba902b7', error: null })
+    expect(request).toMatchObject({
+      service: 'prometheus',
+      name: 'GET /api/v1/query',
+      parentId: '00f067aa0ba902b7',
+      error: null,
+    })
     expect(request!.attributes).toMatchObject({ 'http.response.status_code': 200 })
     expect(Math.abs(request!.startMs - Date.now())).toBeLessThan(60_000)
     const [query] = spans.filter(({ parentId }) => parentId === request!.id)
@@ -60,10 +65,15 @@ remote_write: [{ url: 'http://${receiver.address}/write' }]
 
     const rule = spans.find(({ name }) => name === 'rule')!
     expect(rule).toMatchObject({ parentId: '', attributes: { name: 'one', group: 'g' } })
-    expect(spans.find(({ parentId }) => parentId === rule.id)).toMatchObject({ name: 'promqlExec', attributes: { query: 'vector(1)' } })
+    expect(spans.find(({ parentId }) => parentId === rule.id)).toMatchObject({
+      name: 'promqlExec',
+      attributes: { query: 'vector(1)' },
+    })
     const sending = spans.find(({ name }) => name === 'HTTP POST')!
     expect(sending.attributes).toMatchObject({ 'server.address': receiver.address })
-    expect(receiver.requests.map((headers) => headers['traceparent'])).toContain(`00-${sending.traceId}-${sending.id}-01`)
+    expect(receiver.requests.map((headers) => headers['traceparent'])).toContain(
+      `00-${sending.traceId}-${sending.id}-01`,
+    )
     expect(requests).toContainEqual(
       expect.objectContaining({ 'x-team': 'red', 'content-type': 'application/grpc', 'grpc-encoding': 'gzip' }),
     )
@@ -72,7 +82,9 @@ remote_write: [{ url: 'http://${receiver.address}/write' }]
   it('by HTTP: what a collector has no time for comes again; a reload ends it', async () => {
     const { address, spans, requests, refusals } = await collector('http')
     refusals.push(503)
-    const home = new ServerHome({ config: `tracing: { endpoint: '${address}', client_type: http, insecure: true, sampling_fraction: 1 }` })
+    const home = new ServerHome({
+      config: `tracing: { endpoint: '${address}', client_type: http, insecure: true, sampling_fraction: 1 }`,
+    })
     const server = await home.start('--web.enable-lifecycle')
     closers.push(() => home.remove())
     await server.api('labels')
@@ -114,7 +126,9 @@ receivers: [{ name: r, webhook_configs: [{ url: 'http://${webhook.address}/secre
     )
     await until('somebody is told', () => webhook.requests.length > 0)
     await child.stop('SIGTERM')
-    expect(spans).toContainEqual(expect.objectContaining({ service: 'alertmanager', name: 'POST /api/v2/alerts', kind: 2 }))
+    expect(spans).toContainEqual(
+      expect.objectContaining({ service: 'alertmanager', name: 'POST /api/v2/alerts', kind: 2 }),
+    )
     const sending = spans.find(({ name }) => name === 'HTTP POST')!
     expect(webhook.requests[0]!['traceparent']).toBe(`00-${sending.traceId}-${sending.id}-01`)
     expect(JSON.stringify(spans)).not.toContain('secret')

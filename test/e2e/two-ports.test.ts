@@ -1,4 +1,5 @@
-// The server and its embedded Alertmanager have a web configuration each. No route of one port may show what the other one protects.
+// The server and its embedded Alertmanager have a web configuration each. No route of one port may show what the other
+// one protects.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import bcrypt from 'bcryptjs'
@@ -20,7 +21,11 @@ let home, server, ids
 
 const get = async (port, path, headers = {}) => (await fetch(ports[port].url + path, { headers })).json()
 const post = (path, body) =>
-  fetch(ports.alertmanager.url + path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })
+  fetch(ports.alertmanager.url + path, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  })
 
 /** The files are read again when they change. */
 async function protect(...protectedPorts) {
@@ -44,13 +49,19 @@ async function shownAt(port, prefix, headers = {}) {
 
 beforeAll(async () => {
   await once(pager.listen(0, '127.0.0.1'), 'listening')
-  const receiver = { name: 'OfAlertmanagerReceiver', webhook_configs: [{ url: `http://127.0.0.1:${pager.address().port}` }] }
+  const receiver = {
+    name: 'OfAlertmanagerReceiver',
+    webhook_configs: [{ url: `http://127.0.0.1:${pager.address().port}` }],
+  }
   const address = `127.0.0.1:${await freePort()}`
   home = new ServerHome({
     config: 'global: { evaluation_interval: 200ms }\nrule_files: [rules.yml]',
     files: {
       'rules.yml': JSON.stringify({ groups: [{ name: 'g', rules }] }),
-      'am.yml': JSON.stringify({ route: { receiver: receiver.name, group_by: ['...'], group_wait: '0s' }, receivers: [receiver] }),
+      'am.yml': JSON.stringify({
+        route: { receiver: receiver.name, group_by: ['...'], group_wait: '0s' },
+        receivers: [receiver],
+      }),
       'server-web.yml': '{}',
       'alertmanager-web.yml': '{}',
     },
@@ -62,7 +73,8 @@ beforeAll(async () => {
     `--alertmanager.config.file=${home.path}/am.yml`,
     `--alertmanager.web.listen-address=${address}`,
   )
-  // The server's routes are followed by those of its Alertmanager. Profiles take many seconds, and a live stream does not end
+  // The server's routes are followed by those of its Alertmanager. Profiles take many seconds, and a live stream does
+  // not end
   const [ofServer, ofAlertmanager] = server.log
     .split(/(?=^interface: route serve GET \/api\/v2\/alerts$)/m)
     .map((text) => text.match(/(?<=^interface: route serve GET )(?!\/debug\/|.*\/live$).*/gm))
@@ -71,9 +83,20 @@ beforeAll(async () => {
 
   await post('/api/v2/alerts', [{ labels: { alertname: 'OfAlertmanagerAlert' } }])
   const listed = async () => (await get('server', incidents)).data.incidents
-  await until('two alerts have paged', async () => (await listed()).filter(({ notifications }) => notifications > 0).length === 2)
-  const silence = { startsAt: '2020-01-01', endsAt: '2999-01-01', createdBy: 'OfAlertmanagerAuthor', comment: 'OfAlertmanagerComment' }
-  const created = await post('/api/v2/silences', { ...silence, matchers: [{ name: 'alertname', value: 'Firing', isRegex: false }] })
+  await until(
+    'two alerts have paged',
+    async () => (await listed()).filter(({ notifications }) => notifications > 0).length === 2,
+  )
+  const silence = {
+    startsAt: '2020-01-01',
+    endsAt: '2999-01-01',
+    createdBy: 'OfAlertmanagerAuthor',
+    comment: 'OfAlertmanagerComment',
+  }
+  const created = await post('/api/v2/silences', {
+    ...silence,
+    matchers: [{ name: 'alertname', value: 'Firing', isRegex: false }],
+  })
   await until('the silence is recorded', async () => (await listed()).some(({ wasSilenced }) => wasSilenced))
   ids = [...(await listed()).map(({ id }) => id), (await created.json()).silenceID]
 }, 120_000)
@@ -88,7 +111,10 @@ it('the server shows only its own incidents if the Alertmanager has a password',
   await protect('alertmanager')
   expect(await shownAt('server', 'OfAlertmanager')).toEqual([])
   expect(await shownAt('alertmanager', 'OfAlertmanager', login)).toEqual(['Alert', 'Author', 'Comment', 'Receiver'])
-  expect(await get('server', incidents)).toMatchObject({ data: { total: 2 }, warnings: [expect.stringContaining('its own users')] })
+  expect(await get('server', incidents)).toMatchObject({
+    data: { total: 2 },
+    warnings: [expect.stringContaining('its own users')],
+  })
   expect((await get('server', `${incidents}?receiver=OfAlertmanagerReceiver`)).data.total).toBe(0)
   expect((await get('alertmanager', incidents, login)).data.total).toBe(3)
 })
@@ -115,6 +141,9 @@ it('the Alertmanager shows no rules if the server has a password', async () => {
   expect(await shownAt('alertmanager', 'OfServer')).toEqual([])
   expect(await shownAt('server', 'OfServer', login)).toEqual(['Expression', 'Name'])
   const refusal = await fetch(ports.alertmanager.url + incidents)
-  expect([refusal.status, await refusal.text()]).toEqual([403, expect.stringContaining('request incidents at its address')])
+  expect([refusal.status, await refusal.text()]).toEqual([
+    403,
+    expect.stringContaining('request incidents at its address'),
+  ])
   expect((await get('server', incidents, login)).data.total).toBe(3)
 })

@@ -1,5 +1,5 @@
-// Incidents, acknowledgements, records of rules and the claim in a bucket, which exist since 0.5.0, continue after an upgrade.
-// Without LONG=1, only a single server of the last release is upgraded, after a clean shutdown.
+// Incidents, acknowledgements, records of rules and the claim in a bucket, which exist since 0.5.0, continue after an
+// upgrade. Without LONG=1, only a single server of the last release is upgraded, after a clean shutdown.
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
@@ -38,7 +38,10 @@ async function alertingNode(launcher, flags, exporter, pager) {
   node.home.write('alertmanager.yml', pager.config('/', { group_interval: '1s' }))
   return Object.assign(node, {
     alertmanager: `http://${address}`,
-    flags: [`--alertmanager.config.file=${node.home.path}/alertmanager.yml`, `--alertmanager.web.listen-address=${address}`],
+    flags: [
+      `--alertmanager.config.file=${node.home.path}/alertmanager.yml`,
+      `--alertmanager.web.listen-address=${address}`,
+    ],
   })
 }
 
@@ -50,8 +53,10 @@ async function incidentsOf({ server }) {
   return incidents.sort((a, b) => a.labels.alertname.localeCompare(b.labels.alertname))
 }
 
-const timelinesOf = async (node) => (await incidentsOf(node)).map(({ timeline }) => timeline.map(({ kind }) => kind).join(' '))
-const acknowledgedAlert = async (node) => (await get(`${node.alertmanager}/api/v2/alerts?filter=alertname="Acknowledged"`))[0]
+const timelinesOf = async (node) =>
+  (await incidentsOf(node)).map(({ timeline }) => timeline.map(({ kind }) => kind).join(' '))
+const acknowledgedAlert = async (node) =>
+  (await get(`${node.alertmanager}/api/v2/alerts?filter=alertname="Acknowledged"`))[0]
 
 async function firingSince({ server }) {
   const firing = (await server.api('alerts')).alerts.filter(({ state }) => state === 'firing')
@@ -64,72 +69,102 @@ const shapes = [
   { name: 'a hive', size: 2, signal: 'SIGTERM' },
 ]
 
-describe.each(variants(releases.slice(releases.indexOf('08f755e0')).reverse()))('from %s', { timeout: 600_000 }, (commit) => {
-  it.for(variants(shapes))('$name', async ({ size, signal }, { skip }) => {
-    const launcher = launcherOf(commit, path) || skip('this checkout lacks the release')
-    skip(size > 1 && natsMissing !== '', natsMissing)
-    const broken = new Set()
-    const exporter = await Exporter.text(() => names.map((name) => `broken{part="${name}"} ${Number(broken.has(name))}\n`).join(''))
-    const pager = await startWebhooks()
-    const nats = size > 1 ? await startNats() : null
-    const store = temporaryDirectory()
-    onTestFinished(() => Promise.all([exporter.stop(), pager.stop(), nats?.close()]).then(store.remove))
-    const pages = () =>
-      names.map((name) =>
-        pager
-          .at('/')
-          .flatMap((one) => (one.groupLabels.alertname === name ? [one.status] : []))
-          .join(' '),
+describe.each(variants(releases.slice(releases.indexOf('08f755e0')).reverse()))(
+  'from %s',
+  { timeout: 600_000 },
+  (commit) => {
+    it.for(variants(shapes))('$name', async ({ size, signal }, { skip }) => {
+      const launcher = launcherOf(commit, path) || skip('this checkout lacks the release')
+      skip(size > 1 && natsMissing !== '', natsMissing)
+      const broken = new Set()
+      const exporter = await Exporter.text(() =>
+        names.map((name) => `broken{part="${name}"} ${Number(broken.has(name))}\n`).join(''),
       )
-    const bucket = bucketOf(store.path, 'history')
-    const claims = () =>
-      globSync(join(store.path, '*/promhive/claims/*/*.json'))
-        .sort()
-        .map((file) => JSON.parse(readFileSync(file, 'utf8')))
-    const flags = [bucket.flag, ...(nats === null ? [] : [`--cluster.nats=${nats.url}`, '--cluster.shards=2'])]
-    const nodes = []
-    for (let i = 0; i < size; i++) nodes.push(await alertingNode(launcher, flags, exporter, pager))
-    const [first] = nodes
-    const settled = () =>
-      until('the hive has settled', async () => nats === null || (await first.server.api('cluster')).settled, waitMs, 250)
+      const pager = await startWebhooks()
+      const nats = size > 1 ? await startNats() : null
+      const store = temporaryDirectory()
+      onTestFinished(() => Promise.all([exporter.stop(), pager.stop(), nats?.close()]).then(store.remove))
+      const pages = () =>
+        names.map((name) =>
+          pager
+            .at('/')
+            .flatMap((one) => (one.groupLabels.alertname === name ? [one.status] : []))
+            .join(' '),
+        )
+      const bucket = bucketOf(store.path, 'history')
+      const claims = () =>
+        globSync(join(store.path, '*/promhive/claims/*/*.json'))
+          .sort()
+          .map((file) => JSON.parse(readFileSync(file, 'utf8')))
+      const flags = [bucket.flag, ...(nats === null ? [] : [`--cluster.nats=${nats.url}`, '--cluster.shards=2'])]
+      const nodes = []
+      for (let i = 0; i < size; i++) nodes.push(await alertingNode(launcher, flags, exporter, pager))
+      const [first] = nodes
+      const settled = () =>
+        until(
+          'the hive has settled',
+          async () => nats === null || (await first.server.api('cluster')).settled,
+          waitMs,
+          250,
+        )
 
-    for (const node of nodes) await node.start(...node.flags)
-    await settled()
-    for (const name of names) broken.add(name)
-    await eventually(pages).toEqual(['firing', 'firing', 'firing', ''])
-    broken.delete('Past')
-    const { fingerprint } = await acknowledgedAlert(first)
-    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"name": "ann", "note": "on it"}' }
-    const { silenceID } = await (await fetch(`${first.alertmanager}/api/promhive/alerts/${fingerprint}/acknowledgement`, request)).json()
-    const paged = 'pending fired notified'
-    await eventually(() => timelinesOf(first)).toEqual([`${paged} acknowledged`, paged, `${paged} ended notified`, 'pending'])
-    await eventually(claims).toHaveLength(size)
-    const before = { incidents: await incidentsOf(first), firing: await firingSince(first), claims: claims() }
-    // A crash may lose the last half second
-    const { scrapes } = exporter
-    await until('more scrapes', () => exporter.scrapes > scrapes + 2)
-
-    for (const node of nodes) {
-      await node.server.stop(signal, waitMs)
-      node.home.launcher = program
-      await node.start(...node.flags)
+      for (const node of nodes) await node.start(...node.flags)
       await settled()
-    }
-    for (const node of nodes) {
-      await eventually(() => firingSince(node)).toEqual(before.firing)
-      await eventually(() => incidentsOf(node)).toMatchObject(before.incidents)
-      await eventually(() => acknowledgedAlert(node)).toMatchObject({ status: { silencedBy: [silenceID] } })
-    }
+      for (const name of names) broken.add(name)
+      await eventually(pages).toEqual(['firing', 'firing', 'firing', ''])
+      broken.delete('Past')
+      const { fingerprint } = await acknowledgedAlert(first)
+      const request = {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: '{"name": "ann", "note": "on it"}',
+      }
+      const { silenceID } = await (
+        await fetch(`${first.alertmanager}/api/promhive/alerts/${fingerprint}/acknowledgement`, request)
+      ).json()
+      const paged = 'pending fired notified'
+      await eventually(() => timelinesOf(first)).toEqual([
+        `${paged} acknowledged`,
+        paged,
+        `${paged} ended notified`,
+        'pending',
+      ])
+      await eventually(claims).toHaveLength(size)
+      const before = { incidents: await incidentsOf(first), firing: await firingSince(first), claims: claims() }
+      // A crash may lose the last half second
+      const { scrapes } = exporter
+      await until('more scrapes', () => exporter.scrapes > scrapes + 2)
 
-    // The same incidents end, without another page before. The acknowledgement does not mute the next outage
-    broken.clear()
-    await eventually(pages).toEqual(['firing resolved', 'firing resolved', 'firing resolved', ''])
-    await eventually(() => incidentsOf(first)).toMatchObject(before.incidents.map(({ id }) => ({ id, endReason: 'resolved' })))
-    broken.add('Acknowledged')
-    await eventually(() => pages()[0]).toBe('firing resolved firing')
+      for (const node of nodes) {
+        await node.server.stop(signal, waitMs)
+        node.home.launcher = program
+        await node.start(...node.flags)
+        await settled()
+      }
+      for (const node of nodes) {
+        await eventually(() => firingSince(node)).toEqual(before.firing)
+        await eventually(() => incidentsOf(node)).toMatchObject(before.incidents)
+        await eventually(() => acknowledgedAlert(node)).toMatchObject({ status: { silencedBy: [silenceID] } })
+      }
 
-    // After a crash, the server could be a copy of a running one, so it first lets the claim expire, which takes up to four minutes
-    const renewed = before.claims.map(({ id, term, token }) => ({ id, term, token: expect.not.stringContaining(token), isStopped: false }))
-    await expect.poll(claims, { timeout: 300_000, interval: 250 }).toMatchObject(renewed)
-  })
-})
+      // The same incidents end, without another page before. The acknowledgement does not mute the next outage
+      broken.clear()
+      await eventually(pages).toEqual(['firing resolved', 'firing resolved', 'firing resolved', ''])
+      await eventually(() => incidentsOf(first)).toMatchObject(
+        before.incidents.map(({ id }) => ({ id, endReason: 'resolved' })),
+      )
+      broken.add('Acknowledged')
+      await eventually(() => pages()[0]).toBe('firing resolved firing')
+
+      // After a crash, the server could be a copy of a running one, so it first lets the claim expire, which takes up
+      // to four minutes
+      const renewed = before.claims.map(({ id, term, token }) => ({
+        id,
+        term,
+        token: expect.not.stringContaining(token),
+        isStopped: false,
+      }))
+      await expect.poll(claims, { timeout: 300_000, interval: 250 }).toMatchObject(renewed)
+    })
+  },
+)

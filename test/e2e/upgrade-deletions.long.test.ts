@@ -1,4 +1,5 @@
-// Deletions of earlier releases hold after an upgrade, on the disk and in the bucket. LONG=1, in a checkout that has their commits.
+// Deletions of earlier releases hold after an upgrade, on the disk and in the bucket. LONG=1, in a checkout that has
+// their commits.
 import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -57,7 +58,10 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
     if (isConfirmed) execFileSync(process.execPath, [launcher, 'tool', ...rename])
     node.home.launcher = program
     await node.start(bucket.flag)
-    expect([await node.ids(), await node.server.metric('promhive_history_renames_unconfirmed')]).toEqual(['cdef', isConfirmed ? 0 : 1])
+    expect([await node.ids(), await node.server.metric('promhive_history_renames_unconfirmed')]).toEqual([
+      'cdef',
+      isConfirmed ? 0 : 1,
+    ])
     await tool(...rename)
     await node.delete('c')
     await node.server.stop()
@@ -100,7 +104,12 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
     onTestFinished(() => nats.close())
     for (const name of 'abc')
       nodes.push(
-        await nodeOf(launchers.at(-1), [`--cluster.nats=${nats.url}`, `--cluster.name=${name}`, '--cluster.shards=2', bucket.flag]),
+        await nodeOf(launchers.at(-1), [
+          `--cluster.nats=${nats.url}`,
+          `--cluster.name=${name}`,
+          '--cluster.shards=2',
+          bucket.flag,
+        ]),
       )
     const [a, b, c] = nodes
     const replicated = (node) =>
@@ -134,7 +143,11 @@ describe.skipIf(launchers.includes(''))('deletions', { timeout: 600_000 }, () =>
     await upgrade(b)
     // A node of the old release copies a replica with a ledger
     await c.start()
-    await until('c has a replica', async () => (await c.server.metric('promhive_cluster_shards{state="ready"}')) > 0, waitMs)
+    await until(
+      'c has a replica',
+      async () => (await c.server.metric('promhive_cluster_shards{state="ready"}')) > 0,
+      waitMs,
+    )
     await c.delete('d')
     expect(await c.ids()).toBe('ef')
     await upgrade(c)

@@ -1,5 +1,6 @@
-// Data directories of every release open with equal query results, also after an older release has refused to start on them.
-// Runs the real programs of the releases, so the checkout must have their commits. Without LONG=1, only the last release is tested.
+// Data directories of every release open with equal query results, also after an older release has refused to start on
+// them. Runs the real programs of the releases, so the checkout must have their commits. Without LONG=1, only the last
+// release is tested.
 import { createHash } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join, relative } from 'node:path'
@@ -91,7 +92,11 @@ async function write(server, from, to) {
 
 async function fill(server) {
   await write(server, 0, steps)
-  await until('two windows of eight shards are cut', async () => (await server.metric('prometheus_tsdb_blocks_loaded')) >= 16, 180_000)
+  await until(
+    'two windows of eight shards are cut',
+    async () => (await server.metric('prometheus_tsdb_blocks_loaded')) >= 16,
+    180_000,
+  )
 }
 
 /** Digests of all samples and of the label index, and the number of samples, which a failed comparison shows. */
@@ -115,12 +120,17 @@ async function resultsOf(server) {
   results.series = digest(await server.api('series', { 'match[]': '{app="shop"}' }))
   results.ids = digest(await server.api('label/id/values'))
   const query = 'count by (__name__, zone) ({app="shop"})'
-  results.counts = digest((await server.api('query_range', { query, start: String(startMs / 1000), end: time, step: '600' })).result)
+  results.counts = digest(
+    (await server.api('query_range', { query, start: String(startMs / 1000), end: time, step: '600' })).result,
+  )
   return results
 }
 
 const samplesUntil = (end) =>
-  range(0, seriesCount).reduce((sum, i) => sum + range(0, end).filter((step) => isPresent(i, step)).length, histogramCount * end)
+  range(0, seriesCount).reduce(
+    (sum, i) => sum + range(0, end).filter((step) => isPresent(i, step)).length,
+    histogramCount * end,
+  )
 
 /** Digests of the files below a directory, by relative path. */
 function filesOf(directory) {
@@ -132,9 +142,13 @@ function filesOf(directory) {
   )
 }
 
-const chunkFilesOf = (directory) => [...filesOf(directory).keys()].filter((file) => /^promhive\/shards\/\d+\/chunks\//.test(file))
+const chunkFilesOf = (directory) =>
+  [...filesOf(directory).keys()].filter((file) => /^promhive\/shards\/\d+\/chunks\//.test(file))
 
-/** Starts an older release until it has renamed snapshots: it does so while it exits, so sometimes it does not get to all of them. */
+/**
+ * Starts an older release until it has renamed snapshots: it does so while it exits, so sometimes it does not get to
+ * all of them.
+ */
 async function refuse(commit, directory) {
   const before = filesOf(directory)
   const home = homeOf(launchers[commit], directory)
@@ -146,10 +160,14 @@ async function refuse(commit, directory) {
   home.remove()
   const after = filesOf(directory)
   const changed = [...before.keys()].filter((file) => after.get(file) !== before.get(file))
-  const renamed = changed.filter((file) => after.get(file.replace('/snapshot-', '/damaged-snapshot-')) === before.get(file))
+  const renamed = changed.filter(
+    (file) => after.get(file.replace('/snapshot-', '/damaged-snapshot-')) === before.get(file),
+  )
   expect(renamed.length).toBeGreaterThan(0)
   // Apart from the snapshots, a refused start changes nothing that has samples
-  expect(changed.filter((file) => !renamed.includes(file) && !/^(lock|queries\.active|promhive\/layout\.json)$/.test(file))).toEqual([])
+  expect(
+    changed.filter((file) => !renamed.includes(file) && !/^(lock|queries\.active|promhive\/layout\.json)$/.test(file)),
+  ).toEqual([])
 }
 
 describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 }, () => {
@@ -159,7 +177,12 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
     const key = `${commit} ${signal}`
     if (!written.has(key)) {
       const directory = newDirectory()
-      const results = await run(launchers[commit] ?? program, directory, (server) => fill(server).then(() => resultsOf(server)), signal)
+      const results = await run(
+        launchers[commit] ?? program,
+        directory,
+        (server) => fill(server).then(() => resultsOf(server)),
+        signal,
+      )
       expect(results.samples).toBe(samplesUntil(steps))
       written.set(key, { directory, results })
     }
@@ -181,7 +204,9 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
 
   it.each(['cd85ae3', '494b5ae'])('upgrade from %s, more samples, and a refused downgrade', async (commit) => {
     const { directory } = await directoryOf(commit)
-    const results = await run(program, directory, (server) => write(server, steps, steps + 20).then(() => resultsOf(server)))
+    const results = await run(program, directory, (server) =>
+      write(server, steps, steps + 20).then(() => resultsOf(server)),
+    )
     expect(results.samples).toBe(samplesUntil(steps + 20))
     await refuse(commit, directory)
     expect(await run(program, directory, resultsOf)).toEqual(results)
@@ -202,19 +227,22 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
     expect(await run(program, directory, resultsOf)).toEqual(results)
   })
 
-  it.each(['SIGTERM', 'SIGKILL'])('80019cb has run on without the head after a refused downgrade, until %s', async (signal) => {
-    const more = (server) => write(server, steps, steps + 10).then(() => resultsOf(server))
-    const results = await run(program, (await directoryOf('80019cb')).directory, more)
-    const { directory } = await directoryOf('80019cb')
-    await refuse('494b5ae', directory)
-    const before = copyOf(directory)
-    expect((await run(launchers['80019cb'], directory, more, signal)).samples).toBeLessThan(results.samples)
-    // Whether a shard has written the two snapshots after which it removes the old full chunks depends on timing.
-    // The next test is about that loss.
-    for (const file of chunkFilesOf(before)) cpSync(join(before, file), join(directory, file), { force: false })
-    expect(await run(program, directory, resultsOf)).toEqual(results)
-    expect(await run(program, directory, resultsOf)).toEqual(results)
-  })
+  it.each(['SIGTERM', 'SIGKILL'])(
+    '80019cb has run on without the head after a refused downgrade, until %s',
+    async (signal) => {
+      const more = (server) => write(server, steps, steps + 10).then(() => resultsOf(server))
+      const results = await run(program, (await directoryOf('80019cb')).directory, more)
+      const { directory } = await directoryOf('80019cb')
+      await refuse('494b5ae', directory)
+      const before = copyOf(directory)
+      expect((await run(launchers['80019cb'], directory, more, signal)).samples).toBeLessThan(results.samples)
+      // Whether a shard has written the two snapshots after which it removes the old full chunks depends on timing.
+      // The next test is about that loss.
+      for (const file of chunkFilesOf(before)) cpSync(join(before, file), join(directory, file), { force: false })
+      expect(await run(program, directory, resultsOf)).toEqual(results)
+      expect(await run(program, directory, resultsOf)).toEqual(results)
+    },
+  )
 
   it('80019cb has run on until it removed the full chunks of the head: the open chunks are recovered', async () => {
     const { directory } = await directoryOf('80019cb')
@@ -235,7 +263,8 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
     expect(found.map(({ values }) => values.at(-1)[0])).toEqual(Array(seriesCount / 5).fill(timeOf(steps - 1)))
   })
 
-  // The log of a hive is on NATS, so nothing makes the older release refuse: it renames the snapshots and runs without them
+  // The log of a hive is on NATS, so nothing makes the older release refuse: it renames the snapshots and runs without
+  // them
   it.skipIf(natsMissing !== '')('the only node of a hive is downgraded to 494b5ae, and upgraded', async () => {
     const nats = await startNats()
     try {
@@ -244,7 +273,13 @@ describe.skipIf(isSkipped)('data directories of releases', { timeout: 280_000 },
         flags: [`--cluster.nats=${nats.url}`, '--cluster.name=a', '--cluster.copies=1', '--cluster.shards=8'],
       }
       const directory = newDirectory()
-      const results = await run(launchers['80019cb'], directory, (server) => fill(server).then(() => resultsOf(server)), 'SIGTERM', hive)
+      const results = await run(
+        launchers['80019cb'],
+        directory,
+        (server) => fill(server).then(() => resultsOf(server)),
+        'SIGTERM',
+        hive,
+      )
       await run(launchers['494b5ae'], directory, () => {}, 'SIGTERM', hive)
       expect([...filesOf(directory).keys()].filter((file) => file.includes('/damaged-snapshot-'))).not.toEqual([])
       expect(await run(program, directory, resultsOf, 'SIGTERM', hive)).toEqual(results)

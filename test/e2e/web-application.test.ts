@@ -1,4 +1,5 @@
-// The web application in a real browser, against a real server with an Alertmanager inside. One browser and one server for all tests.
+// The web application in a real browser, against a real server with an Alertmanager inside. One browser and one server
+// for all tests.
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
@@ -31,11 +32,19 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await buildUiIfStale()
     exporter = await Exporter.start((_, response) => {
       response.setHeader('Content-Type', 'text/plain')
-      // Samples with their own time do not become stale when a scrape times out, so the alerts fire only once on a busy machine too
+      // Samples with their own time do not become stale when a scrape times out, so the alerts fire only once on a busy
+      // machine too
       const nowMs = Date.now()
-      response.end(`hostile{a=${JSON.stringify(markup)},b="${turned}"} 7 ${nowMs}\nhostile{a="${other}",b="other"} 8 ${nowMs}\n`)
+      response.end(
+        `hostile{a=${JSON.stringify(markup)},b="${turned}"} 7 ${nowMs}\nhostile{a="${other}",b="other"} 8 ${nowMs}\n`,
+      )
     })
-    const rule = { alert: 'Hostile', expr: 'hostile', labels: { severity: 'page' }, annotations: { summary: markup, runbook_url: 'javascript:alert(1)' } } // prettier-ignore
+    const rule = {
+      alert: 'Hostile',
+      expr: 'hostile',
+      labels: { severity: 'page' },
+      annotations: { summary: markup, runbook_url: 'javascript:alert(1)' },
+    }
     const scrape = {
       job_name: 'app',
       static_configs: [{ targets: [exporter.address, 'unwanted:9'] }],
@@ -53,7 +62,10 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       }),
       files: {
         'rules.yml': JSON.stringify({ groups: [{ name: 'g', rules: [rule] }] }),
-        'am.yml': JSON.stringify({ route: { receiver: 'nobody', group_by: ['alertname'] }, receivers: [{ name: 'nobody' }] }),
+        'am.yml': JSON.stringify({
+          route: { receiver: 'nobody', group_by: ['alertname'] },
+          receivers: [{ name: 'nobody' }],
+        }),
       },
       flags: [
         '--storage.workers=1',
@@ -70,7 +82,11 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     // violations of the policy are reported on the console, too
     page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()))
     page.on('pageerror', (error) => complaints.push(String(error)))
-    await until('its alerts', async () => ((await (await fetch(`${alertmanager}/api/v2/alerts`)).json()) as unknown[]).length === 2, 60_000)
+    await until(
+      'its alerts',
+      async () => ((await (await fetch(`${alertmanager}/api/v2/alerts`)).json()) as unknown[]).length === 2,
+      60_000,
+    )
   }, 120_000)
   afterAll(async () => {
     await browser?.close()
@@ -106,7 +122,9 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     ] as const) {
       await page.emulateMedia({ colorScheme })
       const options = JSON.stringify({ runOnly: rules, resultTypes: ['violations'] })
-      const { violations } = (await page.evaluate(`axe.run(document, ${options})`)) as { violations: { id: string; nodes: { html: string }[] }[] } // prettier-ignore
+      const { violations } = (await page.evaluate(`axe.run(document, ${options})`)) as {
+        violations: { id: string; nodes: { html: string }[] }[]
+      }
       expect(violations.map(({ id, nodes }) => [path, colorScheme, id, nodes[0]!.html])).toEqual([])
     }
     const widths = (await page.evaluate('[document.documentElement.scrollWidth, innerWidth]')) as number[]
@@ -118,7 +136,10 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     page.evaluate(`history.pushState(null, '', ${JSON.stringify(path)}); dispatchEvent(new PopStateEvent('popstate'))`)
 
   /** Each page with a text that it has alone: the application goes there without being loaded again. */
-  const checkPages = async (address: string, pages: readonly (readonly [path: string, has: string])[]): Promise<void> => {
+  const checkPages = async (
+    address: string,
+    pages: readonly (readonly [path: string, has: string])[],
+  ): Promise<void> => {
     await page.goto(`${address}/${pages[0]![0]}`)
     await page.evaluate(axe)
     for (const [path, has] of pages) {
@@ -141,7 +162,15 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
 
   it('has pages that are never wider than a phone, nor hard to read or to operate', patient, async () => {
     // what a cluster with resources of prometheus-operator would answer
-    const resource = { kind: 'ServiceMonitor', namespace: 'a-team-of-its-own', name: 'x'.repeat(80), reason: '', scrapePools: [], targets: 0, ruleGroups: 0 } // prettier-ignore
+    const resource = {
+      kind: 'ServiceMonitor',
+      namespace: 'a-team-of-its-own',
+      name: 'x'.repeat(80),
+      reason: '',
+      scrapePools: [],
+      targets: 0,
+      ruleGroups: 0,
+    }
     const resources = [
       { ...resource, state: 'rejected', reason: `endpoints[0]: relabelings: ${markup}` },
       { ...resource, state: 'used', kind: 'PodMonitor', scrapePools: ['podMonitor/a/b/0'], targets: 3, ruleGroups: 1 },
@@ -245,19 +274,39 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
         '/query?g0.expr=hostile&g0.show_tree=1',
         'Query tree',
       ],
-      [`${server.url}/alerts?state=firing&state=pending&search=hostile`, '/alerts?state=firing&state=pending&search=hostile', 'Hostile'],
+      [
+        `${server.url}/alerts?state=firing&state=pending&search=hostile`,
+        '/alerts?state=firing&state=pending&search=hostile',
+        'Hostile',
+      ],
       [`${server.url}/alerts?state=inactive`, '/rules', 'every 1 s'],
       [`${server.url}/rules?health=ok&search=hostile`, '/rules?health=ok&search=hostile', 'alerting'],
       [`${server.url}/targets?scrapePool=app&search=`, '/targets?search=&pool=app', 'app'],
-      [`${server.url}/service-discovery?pool=app&state=dropped&search=unwanted`, '/service-discovery?pool=app', 'unwanted:9'],
+      [
+        `${server.url}/service-discovery?pool=app&state=dropped&search=unwanted`,
+        '/service-discovery?pool=app',
+        'unwanted:9',
+      ],
       [`${server.url}/targets?pool=app&health=up`, '/targets?pool=app&health=up', 'app'],
       [`${server.url}/#/alerts?receiver=nobody`, '/notifications?receiver=nobody', 'Hostile'],
       [`${server.url}/#/silences?filter=%7Ba%3D%22b%22%7D`, '/silences?filter=', 'No silence'],
       [`${server.url}/#/status`, '/alertmanager-discovery?link=', 'Open it there'],
       [`${alertmanager}/#/alerts?receiver=nobody`, '/notifications?receiver=nobody', 'Hostile'],
-      [`${alertmanager}/#/alerts?customGrouping=true&group=severity`, '/notifications?customGrouping=true', 'severity=page'],
-      [`${alertmanager}/#/alerts?filter=%7Balertname%3D%22Other%22%7D`, '/notifications?filter=', 'No alerts that match'],
-      [`${alertmanager}/#/silences/new?filter=%7Balertname%3D%22Hostile%22%7D`, '/silences?filter=', 'It matches 2 alerts now'],
+      [
+        `${alertmanager}/#/alerts?customGrouping=true&group=severity`,
+        '/notifications?customGrouping=true',
+        'severity=page',
+      ],
+      [
+        `${alertmanager}/#/alerts?filter=%7Balertname%3D%22Other%22%7D`,
+        '/notifications?filter=',
+        'No alerts that match',
+      ],
+      [
+        `${alertmanager}/#/silences/new?filter=%7Balertname%3D%22Hostile%22%7D`,
+        '/silences?filter=',
+        'It matches 2 alerts now',
+      ],
       [`${alertmanager}/#/silences?filter=%7Ba%3D%22b%22%7D`, '/silences?filter=', 'No silence'],
       [`${alertmanager}/#/settings`, '/notifications', 'Hostile'],
       [`${alertmanager}/#/status`, '/status', 'Configuration'],
@@ -292,7 +341,9 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     let isReversed = false
     await own.route('**/api/v2/alerts/groups*', async (route) => {
       const groups = await (await route.fetch()).json()
-      await route.fulfill({ json: groups.map((one) => ({ ...one, alerts: isReversed ? one.alerts.toReversed() : one.alerts })) })
+      await route.fulfill({
+        json: groups.map((one) => ({ ...one, alerts: isReversed ? one.alerts.toReversed() : one.alerts })),
+      })
     })
     await own.clock.install()
     await own.goto(`${alertmanager}/notifications?silenced=true`)
@@ -304,7 +355,10 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       isReversed = !isReversed
       await until(
         'the refresh',
-        async () => (await own.clock.fastForward(10_000), (await first()).includes('b=other') !== before.includes('b=other')),
+        async () => (
+          await own.clock.fastForward(10_000),
+          (await first()).includes('b=other') !== before.includes('b=other')
+        ),
       )
       expect(await own.locator('dialog:modal').count()).toBe(1)
       await own.getByRole('button', { name: 'Cancel' }).click()
@@ -318,8 +372,12 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     const graph = page.getByRole('slider')
     // one press is enough, though the unit and the hour before may come after it
     await graph.press('ArrowLeft')
-    await until('the values with their unit', async () => (await graph.getAttribute('aria-valuetext'))?.includes('{} 20'))
-    expect(await graph.getAttribute('aria-valuetext')).toMatch(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d: \{\} \d{4}-\d\d-\d\d \d\d:\d\d/)
+    await until('the values with their unit', async () =>
+      (await graph.getAttribute('aria-valuetext'))?.includes('{} 20'),
+    )
+    expect(await graph.getAttribute('aria-valuetext')).toMatch(
+      /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d: \{\} \d{4}-\d\d-\d\d \d\d:\d\d/,
+    )
     await choose('button', 'Format')
     await page.getByText('vector(time())').first().waitFor()
     await page.getByRole('button', { name: 'Time range' }).click()
@@ -340,9 +398,15 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
       sum: count,
       scale: 0,
       zeroCount: 0,
-      positive: { offset: 0, bucketCounts: [count, 0] }, // prettier-ignore
+      positive: { offset: 0, bucketCounts: [count, 0] },
     })
-    const metric = { name: 'took', exponentialHistogram: { aggregationTemporality: 2, dataPoints: [point(Date.now() - 5000, 2), point(Date.now(), 4)] } } // prettier-ignore
+    const metric = {
+      name: 'took',
+      exponentialHistogram: {
+        aggregationTemporality: 2,
+        dataPoints: [point(Date.now() - 5000, 2), point(Date.now(), 4)],
+      },
+    }
     const { status } = await fetch(`${server.url}/api/v1/otlp/v1/metrics`, {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
@@ -385,14 +449,27 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     const nodes = ['a', 'b', 'c'].map((name, number) => ({ ...node, name, number, alive: name !== 'c' }))
     const shards = [['a', 'b'], ['b', 'c'], ['c']].map((ready) => ({ ready, copying: [] }))
     await respond('v1/status/flags', { 'cluster.nats': 'nats://127.0.0.1' })
-    await respond('v1/cluster', { hive: 'h', node: 'a', copies: 2, natsFull: null, settled: true, shardsWanted: 3, nodes, shards })
+    await respond('v1/cluster', {
+      hive: 'h',
+      node: 'a',
+      copies: 2,
+      natsFull: null,
+      settled: true,
+      shardsWanted: 3,
+      nodes,
+      shards,
+    })
     await respond('promhive/copies', [{ node: 1, shard: 1, behind: 700 }])
     await other.goto(`${server.url}/cluster`)
     await other.getByText('700 behind').waitFor()
-    expect(await other.getByRole('alert').innerText()).toMatch(/^No response from c\. 1 shard has no live replica.* 1 more has fewer/)
+    expect(await other.getByRole('alert').innerText()).toMatch(
+      /^No response from c\. 1 shard has no live replica.* 1 more has fewer/,
+    )
     await other.getByRole('button', { name: 'Under-replicated' }).click()
     await other.getByText('Shard 0').waitFor({ state: 'detached' })
-    expect(await other.getByRole('list', { name: 'Shards' }).innerText()).toMatch(/^Shard 1\s+1 of 2 live\s+b\s+700 behind\s+c\s+down$/)
+    expect(await other.getByRole('list', { name: 'Shards' }).innerText()).toMatch(
+      /^Shard 1\s+1 of 2 live\s+b\s+700 behind\s+c\s+down$/,
+    )
     await other.close()
   })
 
@@ -436,7 +513,9 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
 
   it('starts browsers on the overview, and shows why a reload has failed until one succeeds', async () => {
     expect((await fetch(server.url, { redirect: 'manual' })).headers.get('location')).toBe('/query')
-    const files = Object.fromEntries(['rules.yml', 'am.yml'].map((name) => [name, readFileSync(join(home.path, name), 'utf8')]))
+    const files = Object.fromEntries(
+      ['rules.yml', 'am.yml'].map((name) => [name, readFileSync(join(home.path, name), 'utf8')]),
+    )
     const reload = async (texts, failures) => {
       for (const [name, content] of Object.entries(texts)) home.write(name, content)
       server.process.signal('SIGHUP')
@@ -472,7 +551,9 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
   })
 
   it('explains an expression part by part, and finds metrics without one', async () => {
-    await page.goto(`${server.url}/query?g0.expr=${encodeURIComponent('sum(hostile) / sum(absent_one)')}&g0.tab=explain`)
+    await page.goto(
+      `${server.url}/query?g0.expr=${encodeURIComponent('sum(hostile) / sum(absent_one)')}&g0.tab=explain`,
+    )
     await page.getByText('2 series').first().waitFor()
     await page.getByText('No series').nth(1).waitFor()
     await page.goto(`${server.url}/explore?search=hostile`)
@@ -531,7 +612,9 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
     await other.goto(`${server.url}/query?g0.expr=hostile&g0.range_input=1m`)
     await other.getByText('clock of this computer is 1 h').waitFor()
     await other.getByText('2 series').waitFor()
-    await other.route('**/api/v1/query_range**', (route) => route.fulfill({ body: '{"status":"success","data":{"resul' }))
+    await other.route('**/api/v1/query_range**', (route) =>
+      route.fulfill({ body: '{"status":"success","data":{"resul' }),
+    )
     await other.getByRole('button', { name: 'Run' }).click()
     await other.getByRole('alert').getByText('cut off').waitFor()
     await other.close()
@@ -560,7 +643,9 @@ describe.skipIf(missing !== '')(`web application${missing === '' ? '' : ` (${mis
   ])('pauses, resumes and runs one of the %s by its menu', async (path, menu, run) => {
     await page.goto(`${server.url}/${path}`)
     const choose = async (name: string): Promise<void> => {
-      const response = page.waitForResponse((one) => one.request().method() === 'POST' && one.url().includes(`promhive/${path}/`))
+      const response = page.waitForResponse(
+        (one) => one.request().method() === 'POST' && one.url().includes(`promhive/${path}/`),
+      )
       await page.getByRole('button', { name: menu }).first().click()
       await page.getByRole('button', { name }).click()
       expect((await response).ok()).toBe(true)

@@ -84,7 +84,10 @@ function mutate(body: Uint8Array, rng: Rng): Uint8Array {
       bytes.splice(
         at,
         0,
-        ...Array.from({ length: rng.below(4) + 1 }, () => [0, 9, 10, 32, 34, 35, 44, 61, 92, 123, 125, 0xff][rng.below(12)]!),
+        ...Array.from(
+          { length: rng.below(4) + 1 },
+          () => [0, 9, 10, 32, 34, 35, 44, 61, 92, 123, 125, 0xff][rng.below(12)]!,
+        ),
       )
     else bytes = bytes.slice(0, at)
   }
@@ -106,7 +109,8 @@ it.each(['text', 'openmetrics', 'protobuf'] as const)('%s', (format) => {
         startTimes: rng.chance(0.5),
         typeAndUnitLabels: rng.chance(0.5),
       }
-      for (const item of readEntries(body, format, options)) if ('labels' in item) expect(item.labels.length % 2).toBe(0)
+      for (const item of readEntries(body, format, options))
+        if ('labels' in item) expect(item.labels.length % 2).toBe(0)
       good++
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown

@@ -1,4 +1,5 @@
-// Nonsense sent to the port that peers listen on: packets and streams, drawn at random or made of good ones with bytes changed.
+// Nonsense sent to the port that peers listen on: packets and streams, drawn at random or made of good ones with bytes
+// changed.
 import { expect, it } from 'vitest'
 import { encodePart } from '../../protocols/alertmanager/cluster.ts'
 import { encodeMessage, encodePacket, versions, type Message } from '../../protocols/memberlist/messages.ts'
@@ -36,7 +37,8 @@ it('a peer outlives whatever comes to its port', async () => {
     for (let i = rng.below(4); i > 0 && bytes.length > 0; i--) bytes[rng.below(bytes.length)] = rng.below(256)
     return bytes
   }
-  const noise = (): Uint8Array => Uint8Array.from({ length: rng.below(60) }, () => rng.below(rng.chance(0.5) ? 16 : 256))
+  const noise = (): Uint8Array =>
+    Uint8Array.from({ length: rng.below(60) }, () => rng.below(rng.chance(0.5) ? 16 : 256))
   for (let i = 0; i < runs; i++) {
     const message = encodeMessage(messages[rng.below(messages.length)]!)
     if (rng.chance(0.7)) {

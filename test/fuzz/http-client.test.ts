@@ -34,13 +34,18 @@ async function respond(socket: Socket, response: readonly Buffer[]): Promise<voi
 
 const http = nodeHttp({ environment: {}, userAgent: 'test' })
 
-/** The body that the client reads from a server that sends these pieces and disconnects; null if it reports a broken response. */
+/**
+ * The body that the client reads from a server that sends these pieces and disconnects; null if it reports a broken
+ * response.
+ */
 async function received(version: Version, response: readonly Buffer[]): Promise<string | null> {
   pieces = response
   const client = http.client({ ...defaultHttpClientOptions, http2Clear: version === 2 })
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
   try {
-    return Buffer.from((await client.request({ method: 'GET', url, timeoutMs: 20_000, bodyBytesMax: 10_000 })).body).toString()
+    return Buffer.from(
+      (await client.request({ method: 'GET', url, timeoutMs: 20_000, bodyBytesMax: 10_000 })).body,
+    ).toString()
   } catch (thrown) {
     if (thrown instanceof PromhiveError && (thrown.code === 'UNAVAILABLE' || thrown.code === 'TOO_LARGE')) return null
     throw thrown
@@ -95,34 +100,43 @@ const cases = variants([1, 2, 3, 4, 5]).flatMap((seed) =>
   ),
 )
 
-describe.each(cases)('HTTP/$version, $encoding, seed $seed', { timeout: 60_000 }, ({ seed, version, encoding, encode }) => {
-  const rng = seededRng(seed)
-  const text = `a ${rng.below(1e9)}\nb ${rng.below(1e9)}\n`
-  const body = encode(text)
-  const headers: Header[] = [['content-encoding', encoding]]
-  const whole = encodeResponse(version, rng, headers, body)
+describe.each(cases)(
+  'HTTP/$version, $encoding, seed $seed',
+  { timeout: 60_000 },
+  ({ seed, version, encoding, encode }) => {
+    const rng = seededRng(seed)
+    const text = `a ${rng.below(1e9)}\nb ${rng.below(1e9)}\n`
+    const body = encode(text)
+    const headers: Header[] = [['content-encoding', encoding]]
+    const whole = encodeResponse(version, rng, headers, body)
 
-  it('a split response is read whole', async () => {
-    for (let at = 0; at < whole.length; at++)
-      expect(await received(version, [whole.subarray(0, at), whole.subarray(at)]), `at ${at}`).toBe(text)
-  })
-
-  it('a cut response is an error', async () => {
-    for (let at = 0; at < whole.length; at++) expect(await received(version, [whole.subarray(0, at)]), `at ${at}`).toBeNull()
-  })
-
-  it('a damaged response ends the request, and harms no later one', async () => {
-    const damage = seededRng(seed)
-    for (let at = 0; at < whole.length; at++) await received(version, [Buffer.from(whole.with(at, whole[at]! ^ (1 << damage.below(8))))])
-    expect(await received(version, [whole])).toBe(text)
-  })
-
-  if (encoding !== 'identity')
-    it('cut compressed data in a complete response is an error', async () => {
-      for (let at = 1; at < body.length; at++)
-        expect(await received(version, [encodeResponse(version, seededRng(at), headers, body.subarray(0, at))]), `at ${at}`).toBeNull()
+    it('a split response is read whole', async () => {
+      for (let at = 0; at < whole.length; at++)
+        expect(await received(version, [whole.subarray(0, at), whole.subarray(at)]), `at ${at}`).toBe(text)
     })
-})
+
+    it('a cut response is an error', async () => {
+      for (let at = 0; at < whole.length; at++)
+        expect(await received(version, [whole.subarray(0, at)]), `at ${at}`).toBeNull()
+    })
+
+    it('a damaged response ends the request, and harms no later one', async () => {
+      const damage = seededRng(seed)
+      for (let at = 0; at < whole.length; at++)
+        await received(version, [Buffer.from(whole.with(at, whole[at]! ^ (1 << damage.below(8))))])
+      expect(await received(version, [whole])).toBe(text)
+    })
+
+    if (encoding !== 'identity')
+      it('cut compressed data in a complete response is an error', async () => {
+        for (let at = 1; at < body.length; at++)
+          expect(
+            await received(version, [encodeResponse(version, seededRng(at), headers, body.subarray(0, at))]),
+            `at ${at}`,
+          ).toBeNull()
+      })
+  },
+)
 
 describe.each([
   ['together', (frames: Buffer[]) => [Buffer.concat(frames)]],
@@ -137,7 +151,10 @@ describe.each([
     ['GOAWAY', frame('goAway', 0, [0, 0, 0, 1, 0, 0, 0, 0])],
   ])('%s is an error before the end of the stream, and none after it', async (_name, last) => {
     for (let at = 0; at <= body.length; at++)
-      expect(await received(2, deliver([http2Head([]), frame('data', 0, body.subarray(0, at)), last])), `at ${at}`).toBeNull()
+      expect(
+        await received(2, deliver([http2Head([]), frame('data', 0, body.subarray(0, at)), last])),
+        `at ${at}`,
+      ).toBeNull()
     expect(await received(2, deliver([http2Head([]), frame('data', endStream, body), last]))).toBe('b 12345\n')
   })
 
@@ -148,6 +165,8 @@ describe.each([
     ['-8', null],
     ['9'.repeat(30), null],
   ])('content-length: %s', async (length, expected) => {
-    expect(await received(2, deliver([http2Head([['content-length', length]]), frame('data', endStream, body)]))).toBe(expected)
+    expect(await received(2, deliver([http2Head([['content-length', length]]), frame('data', endStream, body)]))).toBe(
+      expected,
+    )
   })
 })

@@ -1,4 +1,5 @@
-// Damaged and invented remote-write bodies: every one must end in an answer, never in an exception, a hang or a sample of another series.
+// Damaged and invented remote-write bodies: every one must end in an answer, never in an exception, a hang or a sample
+// of another series.
 import { expect, it } from 'vitest'
 import { decodeReadRequest } from '../../protocols/remote/read.ts'
 import { encodeSnappy } from '../../protocols/remote/snappy.ts'
@@ -22,7 +23,15 @@ function series(rng: ReturnType<typeof seededRng>): WireSeries {
     ...(rng.chance(0.3) && { exemplars: [{ labels: [['t', 'x']], value: 1, timeMs: 5 }] }),
     ...(rng.chance(0.3) && {
       histograms: [
-        { countInt: 3, sum: 1, positiveSpans: [[0, 2]], positiveDeltas: [1, 1], negativeSpans: [], customValues: [], timeMs: 7 },
+        {
+          countInt: 3,
+          sum: 1,
+          positiveSpans: [[0, 2]],
+          positiveDeltas: [1, 1],
+          negativeSpans: [],
+          customValues: [],
+          timeMs: 7,
+        },
       ],
     }),
     ...(rng.chance(0.3) && { metadata: { type: rng.below(9), help: 'h', unit: 'u' } }),
@@ -64,7 +73,8 @@ for (const [message, encode] of [
     for (let round = 0; round < rounds; round++) {
       const good = encode(Array.from({ length: 1 + rng.below(4) }, () => series(rng)))
       const how = rng.below(4)
-      const body = how === 0 ? encodeSnappy(good) : how === 1 ? damage(encodeSnappy(good), rng) : encodeSnappy(damage(good, rng))
+      const body =
+        how === 0 ? encodeSnappy(good) : how === 1 ? damage(encodeSnappy(good), rng) : encodeSnappy(damage(good, rng))
       const outcome = await receiver.receive(message, body)
       statuses.set(outcome.status, (statuses.get(outcome.status) ?? 0) + 1)
       if (outcome.status !== 204) {
@@ -84,7 +94,8 @@ it(`remote read: whatever the bytes, a request or a PromhiveError (seed ${seed})
   const rng = seededRng(seed)
   for (let round = 0; round < rounds; round++) {
     const bytes = new Uint8Array(rng.below(60))
-    for (let i = 0; i < bytes.length; i++) bytes[i] = rng.chance(0.5) ? [0x0a, 0x12, 0x1a, 0x08, 0x10, 2, 4][rng.below(7)]! : rng.below(256)
+    for (let i = 0; i < bytes.length; i++)
+      bytes[i] = rng.chance(0.5) ? [0x0a, 0x12, 0x1a, 0x08, 0x10, 2, 4][rng.below(7)]! : rng.below(256)
     try {
       decodeReadRequest(encodeSnappy(bytes))
     } catch (thrown) {

@@ -20,7 +20,15 @@ import { importHead } from '../../src/tsdb/wal-import/import-head.ts'
 import { damaged, fuzz, noise, readOrRefuse } from '../support/fuzz.ts'
 import { readAll, writeBlock, xorChunks, type Row } from '../support/tsdb/blocks.ts'
 import { MemoryDisk } from '../support/tsdb/memory-disk.ts'
-import { deletionRecord, exemplarRecord, histogramRecord, logSegment, metadataRecord, samplesRecord, seriesRecord } from '../support/tsdb/prometheus-log.ts' // prettier-ignore
+import {
+  deletionRecord,
+  exemplarRecord,
+  histogramRecord,
+  logSegment,
+  metadataRecord,
+  samplesRecord,
+  seriesRecord,
+} from '../support/tsdb/prometheus-log.ts'
 
 const histogram: Histogram = {
   isFloat: false,
@@ -67,7 +75,8 @@ fuzz('chunks of every encoding: as they were, or an error that leaves nothing be
   expect(Array.from(into.times.subarray(0, into.length))).toEqual(Array.from(columns.times.subarray(0, columns.length)))
   const [chunk] = encodeChunks(columns)
   const isFloat = columns.histograms === null
-  const good = isFloat && rng.chance(0.5) ? encodeXor2(columns.times, columns.bits, null, 0, columns.length) : chunk!.bytes
+  const good =
+    isFloat && rng.chance(0.5) ? encodeXor2(columns.times, columns.bits, null, 0, columns.length) : chunk!.bytes
   const bytes = rng.chance(0.1) ? noise(rng, 60) : damaged(good, rng)
   for (let encoding = 0; encoding <= 7; encoding++) {
     const before = into.length
@@ -91,9 +100,9 @@ const intactIndex = blockDisk.files.get(indexPath)!
 function checkedParts(index: Uint8Array): [start: number, end: number][] {
   const view = new DataView(index.buffer, index.byteOffset, index.byteLength)
   const tocAt = index.length - 52
-  const [symbols, series, labelIndices, , postings, table] = Array.from({ length: 6 }, (_, i) => view.getUint32(tocAt + i * 8 + 4)) as [
-    number, number, number, number, number, number,
-  ] // prettier-ignore
+  const [symbols, series, labelIndices, , postings, table] = Array.from({ length: 6 }, (_, i) =>
+    view.getUint32(tocAt + i * 8 + 4),
+  ) as [number, number, number, number, number, number]
   const parts: [number, number][] = [[tocAt, tocAt + 48]]
   const plain = (at: number): number => {
     const end = at + 4 + view.getUint32(at)
@@ -161,7 +170,8 @@ fuzz("Prometheus' write-ahead log: what can be read, and what is damaged", 250, 
 fuzz('records of our own log: a batch, or an error', 500, (rng) => {
   const builder = new WriteBatchBuilder()
   for (let ref = 0; ref < 3; ref++) builder.announce(ref, labelBytes(['__name__', 'm', 'job', `j${ref}`]), 7)
-  for (let i = rng.below(60); i > 0; i--) builder.add(rng.below(3), 1_700_000_000_000 + i * 1_000, rng.chance(0.5) ? i : rng.next())
+  for (let i = rng.below(60); i > 0; i--)
+    builder.add(rng.below(3), 1_700_000_000_000 + i * 1_000, rng.chance(0.5) ? i : rng.next())
   if (rng.chance(0.5)) builder.addHistogram({ ref: 1, timeMs: 5, histogram })
   const record = builder.encode(7, 11)
   const bytes = rng.chance(0.1) ? noise(rng, 100) : damaged(record, rng)

@@ -40,11 +40,33 @@ const options = {
   typeAndUnitLabels: true,
   startZeros: true,
 } as const
-const at = { startTimeUnixNano: nanos(nowMs - 60_000), timeUnixNano: nanos(nowMs), attributes: attributes({ a: 'b', l: [1, { m: 'x' }] }) }
-const explicit = { ...at, count: '6', sum: 9.5, explicitBounds: [1, 2.5], bucketCounts: ['1', '2', '3'], exemplars: [{ asDouble: 2 }] }
-const exponential = { ...at, count: '5', sum: 3, scale: 3, zeroCount: '2', positive: { offset: 1, bucketCounts: ['2', '0', '1'] } }
+const at = {
+  startTimeUnixNano: nanos(nowMs - 60_000),
+  timeUnixNano: nanos(nowMs),
+  attributes: attributes({ a: 'b', l: [1, { m: 'x' }] }),
+}
+const explicit = {
+  ...at,
+  count: '6',
+  sum: 9.5,
+  explicitBounds: [1, 2.5],
+  bucketCounts: ['1', '2', '3'],
+  exemplars: [{ asDouble: 2 }],
+}
+const exponential = {
+  ...at,
+  count: '5',
+  sum: 3,
+  scale: 3,
+  zeroCount: '2',
+  positive: { offset: 1, bucketCounts: ['2', '0', '1'] },
+}
 const otlpJson = requestOf({ 'service.name': 'shop' }, [
-  { name: 'sum', unit: 's', sum: { dataPoints: [{ ...at, asInt: '3' }], aggregationTemporality: delta, isMonotonic: true } },
+  {
+    name: 'sum',
+    unit: 's',
+    sum: { dataPoints: [{ ...at, asInt: '3' }], aggregationTemporality: delta, isMonotonic: true },
+  },
   { name: 'gauge', gauge: { dataPoints: [{ ...at, asDouble: 1.5 }] } },
   { name: 'h', histogram: { aggregationTemporality: cumulative, dataPoints: [explicit] } },
   { name: 'e', exponentialHistogram: { aggregationTemporality: cumulative, dataPoints: [exponential] } },
@@ -67,7 +89,10 @@ fuzz('OTLP: every request has an answer', 250, async (rng) => {
     ['application/json', otlpJson],
     ['application/x-protobuf', otlpProtobuf],
   ] as const) {
-    const { status, message, rejected } = await receiver.receive(type, rng.chance(0.1) ? noise(rng, 60) : damaged(good, rng))
+    const { status, message, rejected } = await receiver.receive(
+      type,
+      rng.chance(0.1) ? noise(rng, 60) : damaged(good, rng),
+    )
     expect([200, 400], message).toContain(status)
     expect(rejected).toBeGreaterThanOrEqual(0)
     expect(message).not.toMatch(/BUG|undefined|Cannot read|is not a function|RangeError/)

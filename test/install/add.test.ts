@@ -23,14 +23,22 @@ describe.skipIf(missing)(`a server with a password, below a path ${missing}`, { 
       execFile(node, [program, ...line.split(' ')], { cwd: directory.path }, done).stdin.end(input)
     })
   const send = (path, init = {}, password = 'first') =>
-    fetch(url + path, { ...init, headers: { authorization: `Basic ${btoa(`admin:${password}`)}`, 'content-type': 'application/json' } })
-  const count = async (query) => (await (await send(`/api/v1/query?${new URLSearchParams({ query })}`)).json()).data.result.length
+    fetch(url + path, {
+      ...init,
+      headers: { authorization: `Basic ${btoa(`admin:${password}`)}`, 'content-type': 'application/json' },
+    })
+  const count = async (query) =>
+    (await (await send(`/api/v1/query?${new URLSearchParams({ query })}`)).json()).data.result.length
   const untilCount = (query, expected) => until(query, async () => (await count(query)) === expected, 60_000)
 
   beforeAll(async () => {
     directory = temporaryDirectory()
-    own = await Exporter.start((_, response) => response.writeHead(200, { 'content-type': 'text/plain' }).end('node_load1 1\n'))
-    other = await Exporter.start((_, response) => response.writeHead(200, { 'content-type': 'text/plain' }).end('pg_up 1\n'))
+    own = await Exporter.start((_, response) =>
+      response.writeHead(200, { 'content-type': 'text/plain' }).end('node_load1 1\n'),
+    )
+    other = await Exporter.start((_, response) =>
+      response.writeHead(200, { 'content-type': 'text/plain' }).end('pg_up 1\n'),
+    )
     const address = await freeAddress()
     url = `http://${address}/monitor`
     blackbox = await freeAddress()
@@ -51,9 +59,16 @@ describe.skipIf(missing)(`a server with a password, below a path ${missing}`, { 
     await untilCount('up == 1', 3)
     expect((await send('/metrics', {}, 'wrong')).status).toBe(401)
     const times = { startsAt: new Date(), endsAt: new Date(Date.now() + 3_600_000) }
-    const body = JSON.stringify({ matchers: [{ name: 'a', value: 'b', isRegex: false }], createdBy: 'kim', comment: 'c', ...times })
+    const body = JSON.stringify({
+      matchers: [{ name: 'a', value: 'b', isRegex: false }],
+      createdBy: 'kim',
+      comment: 'c',
+      ...times,
+    })
     expect((await send('/alertmanager/api/v2/silences', { method: 'POST', body })).status).toBe(200)
-    expect(await (await send('/alertmanager/api/promhive/groups/flush', { method: 'POST' })).text()).toContain('--web.enable-admin-api')
+    expect(await (await send('/alertmanager/api/promhive/groups/flush', { method: 'POST' })).text()).toContain(
+      '--web.enable-admin-api',
+    )
   })
 
   it('gets the exporters of a machine once, and loses them again', async () => {
@@ -63,7 +78,11 @@ describe.skipIf(missing)(`a server with a password, below a path ${missing}`, { 
     await untilCount(`pg_up{job="postgres", instance="db:${portOf(other)}"}`, 1)
     expect(await promhive(`remove ${own.address}`)).toMatch(/^1: .*Edit .*prometheus.yml/)
     expect(await promhive('remove db')).toMatch(/^0: Removed db:/)
-    await until('the target is gone', async () => !(await (await send('/api/v1/targets')).text()).includes('postgres'), 60_000)
+    await until(
+      'the target is gone',
+      async () => !(await (await send('/api/v1/targets')).text()).includes('postgres'),
+      60_000,
+    )
     const closed = await freeAddress()
     expect(await promhive(`add ${closed}`)).toMatch(/^1: .*refused[^]*--force/i)
     expect(readdirSync(at('targets/machines'))).toEqual([])
@@ -71,7 +90,9 @@ describe.skipIf(missing)(`a server with a password, below a path ${missing}`, { 
   })
 
   it('gives one exporter the job that is named', async () => {
-    expect(await promhive(`add 127.0.0.1 --job=shop --ports=${portOf(own)},${portOf(other)}`)).toMatch(/^1: .*several exporters/)
+    expect(await promhive(`add 127.0.0.1 --job=shop --ports=${portOf(own)},${portOf(other)}`)).toMatch(
+      /^1: .*several exporters/,
+    )
     expect(await promhive(`add http://${other.address}/ --job=shop`)).toMatch(/^1: .*web sites/)
     expect(await promhive(`add ${other.address} --job=shop`)).toMatch(/^0: Added .*\(shop\)/)
     await untilCount('pg_up{job="shop"}', 1)
@@ -89,7 +110,10 @@ describe.skipIf(missing)(`a server with a password, below a path ${missing}`, { 
     const origin = `https://127.0.0.1:${port}`
     expect(await promhive(`add ${origin}`)).toMatch(/^1: [^]*install prometheus-blackbox-exporter/)
     writeFileSync(at('ca.pem'), caCertificate)
-    writeFileSync(at('blackbox.yml'), `modules: {http_2xx: {prober: http, http: {tls_config: {ca_file: '${at('ca.pem')}'}}}}`)
+    writeFileSync(
+      at('blackbox.yml'),
+      `modules: {http_2xx: {prober: http, http: {tls_config: {ca_file: '${at('ca.pem')}'}}}}`,
+    )
     const exporter = new Process('prometheus-blackbox-exporter', [
       `--config.file=${at('blackbox.yml')}`,
       `--web.listen-address=${blackbox}`,

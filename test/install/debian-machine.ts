@@ -44,7 +44,8 @@ export async function bootMachine(name) {
       const bash = ['env', '-i', 'PATH=/usr/sbin:/usr/bin', 'bash', '-ec', `cd /srv; exec 2>&1; ${commands}`]
       const running = promisify(execFile)('nsenter', ['--all', `--target=${pid}`, ...bash], { maxBuffer: 1 << 26 })
       running.child.stdin.on('error', () => {}).end(input)
-      return (await running.catch(({ stdout, stderr }) => Promise.reject(new Error(`${commands}\n${stdout}${stderr}`)))).stdout
+      return (await running.catch(({ stdout, stderr }) => Promise.reject(new Error(`${commands}\n${stdout}${stderr}`))))
+        .stdout
     },
   }
   const names = Object.keys(hosts).map((host) => `${addressOf(host)} ${host}.example.org ${host}\n`)

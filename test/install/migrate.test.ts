@@ -1,4 +1,5 @@
-// `promhive migrate` and the way back, with systemd and Debian's Prometheus and Alertmanager. Alone: npm run test:debian -- migrate
+// `promhive migrate` and the way back, with systemd and Debian's Prometheus and Alertmanager. Alone: npm run
+// test:debian -- migrate
 import { readFileSync } from 'node:fs'
 import { hashSync } from 'bcryptjs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
@@ -26,7 +27,9 @@ async function followManual(): Promise<void> {
 async function expectServices(...expected: string[]): Promise<void> {
   for (const question of ['is-active', 'is-enabled']) {
     const all = 'promhive prometheus prometheus-alertmanager alertmanager'
-    const units = await site.shell(`for unit in ${all}; do if systemctl -q ${question} $unit 2>/dev/null; then echo $unit; fi; done`)
+    const units = await site.shell(
+      `for unit in ${all}; do if systemctl -q ${question} $unit 2>/dev/null; then echo $unit; fi; done`,
+    )
     expect(units.trim().split('\n'), question).toEqual(expected)
   }
 }
@@ -56,7 +59,8 @@ describe.skipIf(isSkipped)("Debian's packages (skipped unless run by npm run tes
       `cd /run/systemd/system; mkdir -p ${unit}.service.d; cat > ${unit}.service.d/test.conf; systemctl daemon-reload`,
       `[Service]\n${line}\n`,
     )
-  const removeSettings = (): Promise<string> => site.shell('rm /run/systemd/system/*/test.conf; systemctl daemon-reload')
+  const removeSettings = (): Promise<string> =>
+    site.shell('rm /run/systemd/system/*/test.conf; systemctl daemon-reload')
 
   beforeAll(async () => {
     site = await startSite('packaged')
@@ -70,14 +74,19 @@ describe.skipIf(isSkipped)("Debian's packages (skipped unless run by npm run tes
 
   it('changes nothing before it may, or if it refuses', async () => {
     const { shell } = site
-    const state = (): Promise<string> => shell('systemctl show -p MainPID "prom*" | sort; find /etc/promhive /var/lib/promhive* -ls')
+    const state = (): Promise<string> =>
+      shell('systemctl show -p MainPID "prom*" | sort; find /etc/promhive /var/lib/promhive* -ls')
     const before = await state()
 
-    expect(await shell('promhive migrate --dry-run')).toMatch(/Changes since Prometheus 2.42[^]*retention.time=1y[^]*dry run/)
+    expect(await shell('promhive migrate --dry-run')).toMatch(
+      /Changes since Prometheus 2.42[^]*retention.time=1y[^]*dry run/,
+    )
     await expect(shell('promhive migrate', 'no\n')).rejects.toThrow('Nothing was changed')
     await expect(shell(`runuser -u nobody -- ${move}`)).rejects.toThrow('with sudo')
     await expect(shell(back)).rejects.toThrow('no migration is on record')
-    await expect(shell(`echo 'typo: 1' > copy.yml; ${move} --config.file=copy.yml`)).rejects.toThrow(/would not start[^]*copy.yml:1/)
+    await expect(shell(`echo 'typo: 1' > copy.yml; ${move} --config.file=copy.yml`)).rejects.toThrow(
+      /would not start[^]*copy.yml:1/,
+    )
     await expect(shell(`mount -t tmpfs -o size=1m small /var/lib/promhive; ${move}`)).rejects.toThrow('has 1 MiB free')
     await shell('umount /var/lib/promhive')
     await addSetting('prometheus', 'ExecStartPre=/bin/true')
@@ -91,11 +100,14 @@ describe.skipIf(isSkipped)("Debian's packages (skipped unless run by npm run tes
     const { shell } = site
     const trial = /^promhive try .*/m.exec(manual)![0]
     await shell(`systemd-run --unit=trial ${trial} --web.listen-address=127.0.0.1:9099`)
-    await soon('the trial compares', async () => (await shell('curl -sf http://127.0.0.1:9099/api/promhive/trial')).includes('"equal"'))
+    await soon('the trial compares', async () =>
+      (await shell('curl -sf http://127.0.0.1:9099/api/promhive/trial')).includes('"equal"'),
+    )
     await shell('systemctl stop trial')
 
     const expectFirstPeriod = await samplesSoFar()
-    const contents = (paths: string): Promise<string> => shell(`find ${paths} -type f -printf '%u:%g %m ' -exec md5sum {} \\; | sort`)
+    const contents = (paths: string): Promise<string> =>
+      shell(`find ${paths} -type f -printf '%u:%g %m ' -exec md5sum {} \\; | sort`)
     const lastingFiles = '/etc/prometheus /etc/default /var/lib/prometheus/metrics2/0*'
     const filesBefore = await contents(lastingFiles)
     await followManual()
@@ -116,7 +128,10 @@ describe.skipIf(isSkipped)("Debian's packages (skipped unless run by npm run tes
     await expectTwoPeriods()
     expect((await site.upTimes()).at(-1)).toBeGreaterThan(returnSecond)
     const silenced = 'amtool alert query --silenced --alertmanager.url=http://127.0.0.1:9093'
-    await soon('both silences mute their alerts', async () => (await shell(silenced)).match(/suppressed/g)?.length === 2)
+    await soon(
+      'both silences mute their alerts',
+      async () => (await shell(silenced)).match(/suppressed/g)?.length === 2,
+    )
 
     await report('Undisturbed')
     for (const part of ['lasting', 'first', 'second']) expect(site.pagesOf(part), part).toEqual(['firing'])
@@ -162,7 +177,9 @@ describe.skipIf(isSkipped)("Debian's packages (skipped unless run by npm run tes
 
   it('starts the old services again if a rule could no longer fire', async () => {
     site.shop.usesDots = true
-    await expect(site.shell(move)).rejects.toThrow(/A rule needs shop_broken, which job shop no longer has[^]*The migration failed/)
+    await expect(site.shell(move)).rejects.toThrow(
+      /A rule needs shop_broken, which job shop no longer has[^]*The migration failed/,
+    )
     await expectOldServices()
     await site.outage('sixth')
   })
@@ -197,9 +214,12 @@ describe.skipIf(isSkipped)("Debian's packages (skipped unless run by npm run tes
   })
 })
 
-describe.skipIf(isSkipped)('units like those of the Ansible roles (skipped unless run by npm run test:debian)', { timeout }, () => {
-  const moveWithLogin = `${move} --http.config.file=client.yml`
-  const unit = (name: string, flags: string): string => `[Service]
+describe.skipIf(isSkipped)(
+  'units like those of the Ansible roles (skipped unless run by npm run test:debian)',
+  { timeout },
+  () => {
+    const moveWithLogin = `${move} --http.config.file=client.yml`
+    const unit = (name: string, flags: string): string => `[Service]
 User=${name}
 Environment=GOMAXPROCS=2 "REGION=far north"
 WorkingDirectory=/mnt/data
@@ -213,22 +233,22 @@ ReadWritePaths=/mnt/data/${name} /var/log/prometheus
 WantedBy=multi-user.target
 `
 
-  beforeAll(async () => {
-    site = await startSite('ansible')
-    await site.shell('systemctl disable prometheus prometheus-alertmanager')
-    const flags = [
-      '--storage.tsdb.path prometheus --storage.tsdb.retention.time=30d --storage.tsdb.retention.size=0',
-      '--web.listen-address=0.0.0.0:9090 --web.external-url= --web.config.file=/etc/prometheus/web.yml',
-      String.raw`"--web.page-title=Kim's \"shop\" $$1 a\\.b" --enable-feature=expand-external-labels`,
-    ]
-    site.write('/etc/systemd/system/prometheus.service', unit('prometheus', flags.join(' \\\n')))
-    site.write(
-      '/etc/systemd/system/alertmanager.service',
-      unit('alertmanager', '--cluster.listen-address= --storage.path=/mnt/data/alertmanager'),
-    )
-    site.write('/etc/prometheus/web.yml', `basic_auth_users: { admin: '${hashSync('secret', 4)}' }\n`)
-    site.write('/srv/client.yml', 'basic_auth: { username: admin, password: secret }\n')
-    await site.shell(`useradd --system alertmanager
+    beforeAll(async () => {
+      site = await startSite('ansible')
+      await site.shell('systemctl disable prometheus prometheus-alertmanager')
+      const flags = [
+        '--storage.tsdb.path prometheus --storage.tsdb.retention.time=30d --storage.tsdb.retention.size=0',
+        '--web.listen-address=0.0.0.0:9090 --web.external-url= --web.config.file=/etc/prometheus/web.yml',
+        String.raw`"--web.page-title=Kim's \"shop\" $$1 a\\.b" --enable-feature=expand-external-labels`,
+      ]
+      site.write('/etc/systemd/system/prometheus.service', unit('prometheus', flags.join(' \\\n')))
+      site.write(
+        '/etc/systemd/system/alertmanager.service',
+        unit('alertmanager', '--cluster.listen-address= --storage.path=/mnt/data/alertmanager'),
+      )
+      site.write('/etc/prometheus/web.yml', `basic_auth_users: { admin: '${hashSync('secret', 4)}' }\n`)
+      site.write('/srv/client.yml', 'basic_auth: { username: admin, password: secret }\n')
+      await site.shell(`useradd --system alertmanager
       cp /usr/bin/prometheus /usr/local/bin; cp /usr/bin/prometheus-alertmanager /usr/local/bin/alertmanager
       mv /var/lib/prometheus/metrics2 /mnt/data/prometheus
       install -d -m 700 -o alertmanager /mnt/data/alertmanager
@@ -238,49 +258,52 @@ WantedBy=multi-user.target
       sed -i 's|url:|http_config: { authorization: { credentials_file: token } }, &|' alertmanager.yml
       echo token > token; chown alertmanager: token alertmanager.yml; chmod 600 token; chmod 640 alertmanager.yml
       systemctl enable --now prometheus alertmanager`)
-    await site.outage('lasting')
-  }, timeout)
-  afterAll(() => site.close())
+      await site.outage('lasting')
+    }, timeout)
+    afterAll(() => site.close())
 
-  it("refuses without the password, and if a receiver's secret would be unreadable", async () => {
-    await expect(site.shell(move)).rejects.toThrow('client settings with --http.config.file')
-    await expect(site.shell(moveWithLogin)).rejects.toThrow('cannot read /etc/prometheus/token')
-    await site.shell('chmod g+r /etc/prometheus/token')
-  })
+    it("refuses without the password, and if a receiver's secret would be unreadable", async () => {
+      await expect(site.shell(move)).rejects.toThrow('client settings with --http.config.file')
+      await expect(site.shell(moveWithLogin)).rejects.toThrow('cannot read /etc/prometheus/token')
+      await site.shell('chmod g+r /etc/prometheus/token')
+    })
 
-  it('moves two users, the environment and data on another disk, and returns', async () => {
-    // As when the SSH connection is lost
-    expect(await site.killAt(moveWithLogin, '==> Stop', 'HUP')).toContain('Promhive runs at')
-    await expectServices('promhive')
-    await site.shell('promhive tool check service')
-    expect(await site.api('status/flags')).toMatchObject({ 'web.page-title': String.raw`Kim's "shop" $1 a\.b` })
-    await site.silencedOutage('planned')
-    await site.outage('first')
+    it('moves two users, the environment and data on another disk, and returns', async () => {
+      // As when the SSH connection is lost
+      expect(await site.killAt(moveWithLogin, '==> Stop', 'HUP')).toContain('Promhive runs at')
+      await expectServices('promhive')
+      await site.shell('promhive tool check service')
+      expect(await site.api('status/flags')).toMatchObject({ 'web.page-title': String.raw`Kim's "shop" $1 a\.b` })
+      await site.silencedOutage('planned')
+      await site.outage('first')
 
-    const expectSamples = await samplesSoFar()
-    await site.shell(back)
-    await expectServices('prometheus', 'alertmanager')
-    await site.outage('second')
-    await expectSamples()
-    expect(site.pagesOf('lasting')).toEqual(['firing'])
-    expect(site.pagesOf('planned')).toEqual([])
-  })
+      const expectSamples = await samplesSoFar()
+      await site.shell(back)
+      await expectServices('prometheus', 'alertmanager')
+      await site.outage('second')
+      await expectSamples()
+      expect(site.pagesOf('lasting')).toEqual(['firing'])
+      expect(site.pagesOf('planned')).toEqual([])
+    })
 
-  it('refuses to replace an Alertmanager that gets alerts by its old API', async () => {
-    await site.shell(`curl -sSf http://127.0.0.1:9093/api/v1/alerts -d '[{"labels": {"part": "script"}}]'`)
-    await expect(site.shell(moveWithLogin)).rejects.toThrow('has received alerts by /api/v1/')
-  })
+    it('refuses to replace an Alertmanager that gets alerts by its old API', async () => {
+      await site.shell(`curl -sSf http://127.0.0.1:9093/api/v1/alerts -d '[{"labels": {"part": "script"}}]'`)
+      await expect(site.shell(moveWithLogin)).rejects.toThrow('has received alerts by /api/v1/')
+    })
 
-  it('can keep the Alertmanager and accept differences, also from the tarball', async () => {
-    await site.shell(`apt-get purge promhive; userdel promhive; rm -r /var/lib/promhive
+    it('can keep the Alertmanager and accept differences, also from the tarball', async () => {
+      await site.shell(`apt-get purge promhive; userdel promhive; rm -r /var/lib/promhive
       tar -xzf promhive-*.tar.gz -C /opt; ln -s /opt/promhive-*/promhive /usr/bin`)
-    site.shop.usesDots = true
-    expect(await site.shell(`${moveWithLogin} --keep-alertmanager --accept-differences`)).toContain('A rule needs shop_broken')
-    site.shop.usesDots = false
-    await expectServices('promhive', 'alertmanager')
-    await site.outage('third')
+      site.shop.usesDots = true
+      expect(await site.shell(`${moveWithLogin} --keep-alertmanager --accept-differences`)).toContain(
+        'A rule needs shop_broken',
+      )
+      site.shop.usesDots = false
+      await expectServices('promhive', 'alertmanager')
+      await site.outage('third')
 
-    await site.shell(`rm client.yml; ${back}`)
-    await expectServices('prometheus', 'alertmanager')
-  })
-})
+      await site.shell(`rm client.yml; ${back}`)
+      await expectServices('prometheus', 'alertmanager')
+    })
+  },
+)

@@ -1,4 +1,5 @@
-// A Debian machine that monitors a shop, with the shop's exporter and a pager beside it, for the tests of `promhive migrate`.
+// A Debian machine that monitors a shop, with the shop's exporter and a pager beside it, for the tests of
+// `promhive migrate`.
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { json } from 'node:stream/consumers'
@@ -9,7 +10,8 @@ type Page = Readonly<{ status: string; commonLabels: Readonly<{ part: string }> 
 type Matrix = { result: { values: [number, string][] }[] }
 export type Site = Awaited<ReturnType<typeof startSite>>
 
-export const soon = <T>(what: string, check: () => Promise<T> | T): Promise<NonNullable<T>> => until(what, check, 120_000, 500)
+export const soon = <T>(what: string, check: () => Promise<T> | T): Promise<NonNullable<T>> =>
+  until(what, check, 120_000, 500)
 
 const files = {
   'prometheus.yml': `global: { scrape_interval: 2s, evaluation_interval: 2s, external_labels: { site: test } }
@@ -30,7 +32,8 @@ export async function startSite(name: string) {
   const shop = { brokenParts: new Set(['lasting']), usesDots: false }
   const pages: Page[] = []
   const server = createServer((request, response) => {
-    if (request.method === 'POST') return void json(request).then((page) => response.end(String(pages.push(page as Page))))
+    if (request.method === 'POST')
+      return void json(request).then((page) => response.end(String(pages.push(page as Page))))
     // Like client libraries, it replaces dots unless the scraper allows them
     const start = shop.usesDots && request.headers.accept?.includes('allow-utf-8') ? '{"shop.broken",' : 'shop_broken{'
     response.setHeader('content-type', 'text/plain; version=0.0.4')
@@ -40,18 +43,24 @@ export async function startSite(name: string) {
   const machine = await bootMachine(name)
   const shell: (commands: string, input?: string) => Promise<string> = machine.shell
   const write = (path: string, text: string): void => writeFileSync(machine.path(path), text)
-  await shell('apt-get install prometheus prometheus-alertmanager ./promhive_*.deb; systemctl stop prometheus prometheus-alertmanager')
+  await shell(
+    'apt-get install prometheus prometheus-alertmanager ./promhive_*.deb; systemctl stop prometheus prometheus-alertmanager',
+  )
   for (const [file, text] of Object.entries(files)) write(`/etc/prometheus/${file}`, text)
 
   const firstSecond = Math.floor(Date.now() / 1000) - 4 * 3600 - 300
   const oldSamples = Array.from({ length: 60 }, (_, minute) => `up{job="old"} 1 ${firstSecond + 60 * minute}\n`)
   write('/srv/old.txt', `${oldSamples.join('')}# EOF\n`)
-  await shell('runuser -u prometheus -- promtool tsdb create-blocks-from openmetrics old.txt /var/lib/prometheus/metrics2')
+  await shell(
+    'runuser -u prometheus -- promtool tsdb create-blocks-from openmetrics old.txt /var/lib/prometheus/metrics2',
+  )
   await shell('systemctl reset-failed')
 
   const api = async <T>(path: string): Promise<T> =>
-    (JSON.parse(await shell(`curl -sSf --user admin:secret 'http://127.0.0.1:9090/api/v1/${path}'`)) as { data: T }).data
-  const pagesOf = (part: string): string[] => pages.filter(({ commonLabels }) => commonLabels.part === part).map(({ status }) => status)
+    (JSON.parse(await shell(`curl -sSf --user admin:secret 'http://127.0.0.1:9090/api/v1/${path}'`)) as { data: T })
+      .data
+  const pagesOf = (part: string): string[] =>
+    pages.filter(({ commonLabels }) => commonLabels.part === part).map(({ status }) => status)
 
   return {
     shop,

@@ -23,7 +23,10 @@ describe.skipIf(missing)(`mistakes ${missing}`, { timeout: 180_000 }, () => {
   it('a start uses the last valid files, and reports this until they are corrected', async () => {
     const home = newHome()
     const address = `127.0.0.1:${await freePort()}`
-    const plain = [`--alertmanager.config.file=${home.path}/alertmanager.yml`, `--alertmanager.web.listen-address=${address}`]
+    const plain = [
+      `--alertmanager.config.file=${home.path}/alertmanager.yml`,
+      `--alertmanager.web.listen-address=${address}`,
+    ]
     const flags = [...plain, `--config.fallback-path=${home.path}/copy`]
     let server = await home.start(...flags)
     onTestFinished(() => server.process.stop('SIGKILL'))
@@ -40,7 +43,12 @@ describe.skipIf(missing)(`mistakes ${missing}`, { timeout: 180_000 }, () => {
       else server = await server.process.stop('SIGKILL').then(() => home.start(...flags))
       await expect.poll(state, { timeout: 30_000 }).toEqual(expected)
     }
-    await change({ 'rules/a.yml': rule('Second'), 'alertmanager.yml': routes('second') }, 'reload', ['Second', 'second', '1', '1'])
+    await change({ 'rules/a.yml': rule('Second'), 'alertmanager.yml': routes('second') }, 'reload', [
+      'Second',
+      'second',
+      '1',
+      '1',
+    ])
     await change({ 'rules/b.yml': rule('Typo', 'up =='), 'a.tmpl': '{{' }, 'reload', ['Second', 'second', '0', '0'])
     await change({}, 'restart', ['Second', 'second', '0', '0'])
     await change({ 'prometheus.yml': 'typo:', 'alertmanager.yml': 'typo:' }, 'restart', ['Second', 'second', '0', '0'])

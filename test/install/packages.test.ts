@@ -1,5 +1,5 @@
-// `npm run test:install`: each way to install Promhive gives a server that works. Installs from git use the last commit.
-// test/e2e/package.test.ts repeats some of them with pnpm and other versions of Node.
+// `npm run test:install`: each way to install Promhive gives a server that works. Installs from git use the last
+// commit. test/e2e/package.test.ts repeats some of them with pnpm and other versions of Node.
 import { execFile } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,7 +12,8 @@ import { skipReason } from './skip-reason.ts'
 
 let directory
 const options = { timeout: 900_000, concurrent: true }
-const run = async (cwd, command, ...args) => (await promisify(execFile)(command, args, { cwd, maxBuffer: 1 << 26 })).stdout
+const run = async (cwd, command, ...args) =>
+  (await promisify(execFile)(command, args, { cwd, maxBuffer: 1 << 26 })).stdout
 
 function newFolder(name) {
   mkdirSync(join(directory.path, name))
@@ -27,7 +28,11 @@ async function expectServer(promhive, folder, env = {}, flags = []) {
   const jobs = [{ job_name: 'a', static_configs: [{ targets: [address] }] }]
   writeFileSync(
     config,
-    JSON.stringify({ global: { scrape_interval: '1s', evaluation_interval: '1s' }, rule_files: ['rules.yml'], scrape_configs: jobs }),
+    JSON.stringify({
+      global: { scrape_interval: '1s', evaluation_interval: '1s' },
+      rule_files: ['rules.yml'],
+      scrape_configs: jobs,
+    }),
   )
   writeFileSync(
     join(folder, 'rules.yml'),
@@ -48,7 +53,11 @@ async function expectServer(promhive, folder, env = {}, flags = []) {
   )
   const get = async (path) => (await fetch(`http://${address}${path}`)).text()
   try {
-    await until('it has scraped itself', async () => server.ended || (await get('/api/v1/query?query=up')).includes(',"1"]'), 120_000)
+    await until(
+      'it has scraped itself',
+      async () => server.ended || (await get('/api/v1/query?query=up')).includes(',"1"]'),
+      120_000,
+    )
     expect(server.ended, server.log).toBe(false)
     expect(await until('it has notified', () => pager.at('/')[0], 120_000)).toMatchObject({
       status: 'firing',
@@ -66,7 +75,9 @@ async function expectServer(promhive, folder, env = {}, flags = []) {
 function expectLicences(dist) {
   const read = (path) => readFileSync(join(dist, path), 'latin1')
   const bundled = new Set(
-    globSync('**/*.places', { cwd: dist }).flatMap((path) => read(path).match(/(?<=node_modules\/)(@[\w.-]+\/)?[\w.-]+/g) ?? []),
+    globSync('**/*.places', { cwd: dist }).flatMap(
+      (path) => read(path).match(/(?<=node_modules\/)(@[\w.-]+\/)?[\w.-]+/g) ?? [],
+    ),
   )
   const licences = read('THIRD-PARTY-LICENSES')
   expect(bundled).toContain('find-my-way')
@@ -100,7 +111,9 @@ const missing = skipReason('npm', 'git', 'dpkg-deb', 'nats-server')
 describe.skipIf(missing)(`packages ${missing}`, () => {
   beforeAll(() => (directory = temporaryDirectory()).remove)
 
-  it.each(['global', 'local'])('npm installs from git: %s', options, (scope) => expectInstall('git', `git+file://${root}`, scope))
+  it.each(['global', 'local'])('npm installs from git: %s', options, (scope) =>
+    expectInstall('git', `git+file://${root}`, scope),
+  )
 
   it('npm installs the packed file, globally and locally', options, async () => {
     // Without scripts, because a build would replace dist/ while other tests read it
@@ -117,7 +130,11 @@ describe.skipIf(missing)(`packages ${missing}`, () => {
     const bin = newFolder('bin')
     for (const tool of ['dirname', 'readlink']) symlinkSync((await run(root, 'which', tool)).trim(), join(bin, tool))
     symlinkSync(find('promhive-*/promhive'), join(bin, 'promhive'))
-    const asHive = ['--cluster.init', `--cluster.secret-file=${folder}/secret`, '--cluster.listen-address=127.0.0.1:7190']
+    const asHive = [
+      '--cluster.init',
+      `--cluster.secret-file=${folder}/secret`,
+      '--cluster.listen-address=127.0.0.1:7190',
+    ]
     expect(await expectServer(join(bin, 'promhive'), folder, { PATH: bin }, asHive)).toMatchObject({
       revision: expect.stringMatching(/^[\da-f]{40}$/),
     })

@@ -26,10 +26,21 @@ const cases = [
   [{ ...good, ...expiry(3, 'x28 7776000 7776000') }, {}],
   [{ up: '1+0x20 stale', ...expiry(3, 'x20 stale') }, {}],
   [{ ...good, probe_success: '1+0x27 0 0 0' }, {}],
-  [{ ...good, probe_success: '0+0x30', probe_http_status_code: '503+0x30' }, { SiteDown: 'shop is down: HTTP status 503' }],
   [
-    { ...good, probe_success: '1 0+0x30', probe_http_status_code: '200 0+0x30', probe_ssl_earliest_cert_expiry: '30 stale' },
-    { SiteDown: 'shop is down: no response, or an invalid certificate', CertificateExpiresSoon: 'The certificate of shop has expired' },
+    { ...good, probe_success: '0+0x30', probe_http_status_code: '503+0x30' },
+    { SiteDown: 'shop is down: HTTP status 503' },
+  ],
+  [
+    {
+      ...good,
+      probe_success: '1 0+0x30',
+      probe_http_status_code: '200 0+0x30',
+      probe_ssl_earliest_cert_expiry: '30 stale',
+    },
+    {
+      SiteDown: 'shop is down: no response, or an invalid certificate',
+      CertificateExpiresSoon: 'The certificate of shop has expired',
+    },
   ],
   [{ up: '0+0x30' }, { SitesNotProbed: 'The blackbox exporter cannot be scraped, so web sites are not checked' }],
 ]
@@ -44,7 +55,10 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
   writeFileSync(join(path, 'sites.yml'), siteRules(thresholds))
   const tests = cases.map(([series, summaries]) => ({
     interval: '1m',
-    input_series: Object.entries(series).map(([name, values]) => ({ series: `${name}{job="sites", instance="shop"}`, values })),
+    input_series: Object.entries(series).map(([name, values]) => ({
+      series: `${name}{job="sites", instance="shop"}`,
+      values,
+    })),
     alert_rule_test: Object.entries(labels).map(([alertname, exp_labels]) => ({
       eval_time: '30m',
       alertname,
@@ -53,7 +67,10 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
   }))
   writeFileSync(join(path, 'test.yml'), JSON.stringify({ rule_files: ['machines.yml', 'sites.yml'], tests }))
   for (const [command, ...args] of [['promtool'], [node, program, 'tool']]) {
-    const { status, stdout, stderr } = spawnSync(command, [...args, 'test', 'rules', 'test.yml'], { cwd: path, encoding: 'utf8' })
+    const { status, stdout, stderr } = spawnSync(command, [...args, 'test', 'rules', 'test.yml'], {
+      cwd: path,
+      encoding: 'utf8',
+    })
     expect(status, stdout + stderr).toBe(0)
   }
 })
@@ -61,17 +78,32 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
 it('the alert for a vanished metric names it and its rule, and outlasts a restart', () => {
   const { path, remove } = temporaryDirectory()
   onTestFinished(remove)
-  writeFileSync(join(path, 'machines.yml'), machineRules({ diskPercent: 90, downAfterMs: 300_000 }, 'promhive tool backtest'))
+  writeFileSync(
+    join(path, 'machines.yml'),
+    machineRules({ diskPercent: 90, downAfterMs: 300_000 }, 'promhive tool backtest'),
+  )
   const input_series = [
-    { series: 'promhive_rule_metric_vanished{rule_group="f;g", rule="Busy", metric="load"}', values: '1+0x15 stale _x2 1+0x5' },
+    {
+      series: 'promhive_rule_metric_vanished{rule_group="f;g", rule="Busy", metric="load"}',
+      values: '1+0x15 stale _x2 1+0x5',
+    },
   ]
   const summary = 'load has vanished, so the rule Busy has no result: the page Rules says more'
-  const exp_alerts = [{ exp_labels: { rule: 'Busy', metric: 'load', severity: 'warning' }, exp_annotations: { summary } }]
-  const alert_rule_test = ['11m', '18m', '20m'].map((eval_time) => ({ eval_time, alertname: 'MetricVanished', exp_alerts }))
+  const exp_alerts = [
+    { exp_labels: { rule: 'Busy', metric: 'load', severity: 'warning' }, exp_annotations: { summary } },
+  ]
+  const alert_rule_test = ['11m', '18m', '20m'].map((eval_time) => ({
+    eval_time,
+    alertname: 'MetricVanished',
+    exp_alerts,
+  }))
   writeFileSync(
     join(path, 'test.yml'),
     JSON.stringify({ rule_files: ['machines.yml'], tests: [{ interval: '1m', input_series, alert_rule_test }] }),
   )
-  const { status, stdout, stderr } = spawnSync(node, [program, 'tool', 'test', 'rules', 'test.yml'], { cwd: path, encoding: 'utf8' })
+  const { status, stdout, stderr } = spawnSync(node, [program, 'tool', 'test', 'rules', 'test.yml'], {
+    cwd: path,
+    encoding: 'utf8',
+  })
   expect(status, stdout + stderr).toBe(0)
 })

@@ -22,7 +22,10 @@ const { values: options, positionals } = parseArgs({
     jobs: { type: 'string', default: String(Math.min(8, availableParallelism())) },
   },
 })
-/** The time that the tests of one mutant may take in each round. Most mutants are caught in the first. Only guards get the last. */
+/**
+ * The time that the tests of one mutant may take in each round. Most mutants are caught in the first. Only guards get
+ * the last.
+ */
 const roundsMs = [300, 2_000, 20_000]
 const jobs = [...Array(Number(options.jobs)).keys()]
 const read = (path) => readFileSync(join(root, path), 'utf8')
@@ -40,14 +43,21 @@ function draw(paths: readonly string[], size: number) {
     const isDrawn = isSampled || (isGuard(mutant) && !options['only-sample'])
     return isDrawn ? mutants.push({ ...mutant, id: mutants.length, isSampled }) - 1 : -1
   }
-  const sources = Object.fromEntries(paths.map((path) => [pathToFileURL(join(root, path)).href, instrument(path, read(path), register)]))
+  const sources = Object.fromEntries(
+    paths.map((path) => [pathToFileURL(join(root, path)).href, instrument(path, read(path), register)]),
+  )
   return { total, mutants, program: { sources, mutants: mutants.length } }
 }
 
 const imports = new Map<string, string[]>()
 function importsOf(path: string): string[] {
   if (!imports.has(path))
-    imports.set(path, Array.from(read(path).matchAll(/^(?:import|export) (?!type\b)[^;'(]*'(\.[^']+\.ts)'/gm), ([, to]) => join(dirname(path), to))) // prettier-ignore
+    imports.set(
+      path,
+      Array.from(read(path).matchAll(/^(?:import|export) (?!type\b)[^;'(]*'(\.[^']+\.ts)'/gm), ([, to]) =>
+        join(dirname(path), to),
+      ),
+    )
   return imports.get(path)
 }
 
@@ -57,9 +67,12 @@ function loadsAny(file: string, paths: readonly string[]): boolean {
   return paths.some((path) => loaded.has(path))
 }
 
-/** Divides a mutant's tests into rounds: first those that import its file or a helper that does, and the quickest first. */
+/**
+ * Divides a mutant's tests into rounds: first those that import its file or a helper that does, and the quickest first.
+ */
 function roundsOf(mutant: Mutant, tests: readonly Test[]): Test[][] {
-  const isImported = (file) => importsOf(file).some((path) => path === mutant.path || (path.startsWith('test/') && isImported(path)))
+  const isImported = (file) =>
+    importsOf(file).some((path) => path === mutant.path || (path.startsWith('test/') && isImported(path)))
   const rank = ({ file, ms }) => (isImported(file) ? ms / 100 : ms)
   const rounds = roundsMs.map(() => [])
   let spentMs = 0
@@ -73,12 +86,16 @@ function roundsOf(mutant: Mutant, tests: readonly Test[]): Test[][] {
 }
 
 function report(mutants, caught, reaching): boolean {
-  const survivors = mutants.filter(({ id }) => !caught.has(id)).sort((a, b) => a.path.localeCompare(b.path) || a.line - b.line)
+  const survivors = mutants
+    .filter(({ id }) => !caught.has(id))
+    .sort((a, b) => a.path.localeCompare(b.path) || a.line - b.line)
   for (const { id, path, line, kind, change } of survivors)
     console.log(`${path}:${line} ${kind}${reaching.has(id) ? '' : ' (not reached)'}, ${change}`)
   const scoreOf = (some) => some.filter(({ id }) => caught.has(id)).length / some.length
   const row = (name, some) =>
-    console.log(`${name.padEnd(48)} ${(100 * scoreOf(some)).toFixed(1).padStart(5)} % of ${String(some.length).padStart(4)}`)
+    console.log(
+      `${name.padEnd(48)} ${(100 * scoreOf(some)).toFixed(1).padStart(5)} % of ${String(some.length).padStart(4)}`,
+    )
   const sampled = mutants.filter(({ isSampled }) => isSampled)
   console.log()
   for (const group of Map.groupBy(sampled, ({ path }) => (positionals.length > 0 ? path : dirname(path)))) row(...group)
@@ -90,7 +107,9 @@ function report(mutants, caught, reaching): boolean {
 const excepted = find(options.except)
 const paths = find(positionals.length > 0 ? positionals : mutatedFiles).filter((path) => !excepted.includes(path))
 const { total, mutants, program } = draw(paths, Number(options.sample ?? Infinity))
-const files = find(options.tests ?? testFiles).filter((file) => ['quick', 'system'].includes(tierOf(file)) && loadsAny(file, paths))
+const files = find(options.tests ?? testFiles).filter(
+  (file) => ['quick', 'system'].includes(tierOf(file)) && loadsAny(file, paths),
+)
 console.log(`${mutants.length} of ${total} mutants in ${paths.length} files; ${files.length} files of tests`)
 
 const shareOf = (job) => files.filter((_, i) => i % jobs.length === job)
@@ -100,7 +119,9 @@ for (const test of tests) for (const id of test.mutants) (reaching.get(id) ?? re
 const rounds = mutants.map((mutant) => roundsOf(mutant, reaching.get(mutant.id) ?? []))
 const caught = new Set<number>()
 for (const round of roundsMs.keys()) {
-  console.log(`round ${round + 1} begins after ${Math.round(process.uptime())} s, with ${reaching.size - caught.size} mutants`)
+  console.log(
+    `round ${round + 1} begins after ${Math.round(process.uptime())} s, with ${reaching.size - caught.size} mutants`,
+  )
   const plans = jobs.map(() => new Map<Test, number[]>())
   for (const { id } of mutants) {
     const plan = plans[id % jobs.length]

@@ -1,4 +1,5 @@
-// Finds the mutants of a source file, and rewrites the file so that each of them can be switched on while the program runs.
+// Finds the mutants of a source file, and rewrites the file so that each of them can be switched on while the program
+// runs.
 //
 //   if (a < b) await save()     becomes     if ($m.condition(0, 1, $m.binary(2, '<', a, b))) $m.removed(3) || ...
 //
@@ -39,7 +40,9 @@ export function instrument(path: string, text: string, register: (mutant: Omit<M
   /** Forces a condition to each of the given values. */
   function condition(node, code, values) {
     const kind = fenceCheck.test(textOf(node)) && node.type !== 'LogicalExpression' ? 'fence' : 'condition'
-    const [whenTrue, whenFalse] = [true, false].map((value) => (values.includes(value) ? mutant(node, kind, `always ${value}`) : -1))
+    const [whenTrue, whenFalse] = [true, false].map((value) =>
+      values.includes(value) ? mutant(node, kind, `always ${value}`) : -1,
+    )
     return whenTrue < 0 && whenFalse < 0 ? code : `$m.condition(${whenTrue}, ${whenFalse}, (${code}))`
   }
 
@@ -62,7 +65,11 @@ export function instrument(path: string, text: string, register: (mutant: Omit<M
       wrap('operator', `${otherOperator[node.operator]} for ${node.operator}`, (id) => `$m.binary(${id}, '${node.operator}', ${partsOf(node.operator).join(',')})`) // prettier-ignore
     if (/^Math\.(min|max)$/.test(textOf(node)) && parent.callee === node)
       wrap('operator', 'the opposite of', (id) => `$m.extreme(${id}, '${node.property.name}')`)
-    if (parent.type === 'CallExpression' && /^(slice|splice|subarray)$/.test(nameOf(parent)) && parent.arguments.slice(0, 2).includes(node))
+    if (
+      parent.type === 'CallExpression' &&
+      /^(slice|splice|subarray)$/.test(nameOf(parent)) &&
+      parent.arguments.slice(0, 2).includes(node)
+    )
       wrap('index', `one more in ${nameOf(parent)}`, (id) => `$m.index(${id}, ${code})`)
     if (node.type === 'AwaitExpression' && isStatement)
       wrap('await', 'not awaited', (id) => `($m.dropped(${id}, ${code.slice('await'.length)}) || (await $m.promise))`)
@@ -77,7 +84,8 @@ export function instrument(path: string, text: string, register: (mutant: Omit<M
 
   function visit(node, parent, isInFunction) {
     const call = node.type === 'ChainExpression' ? node.expression : node
-    const isIgnored = call.type === 'CallExpression' && ignoredCall.test(textOf(call.callee)) && !invariantsFile.test(path)
+    const isIgnored =
+      call.type === 'CallExpression' && ignoredCall.test(textOf(call.callee)) && !invariantsFile.test(path)
     if (isType(node) || isIgnored) return textOf(node)
     const children = Object.values(node)
       .flat()
@@ -94,7 +102,10 @@ export function instrument(path: string, text: string, register: (mutant: Omit<M
     pieces.push(text.slice(at, node.end))
     const partsOf = (operator) => {
       const gap = pieces[2].indexOf(operator)
-      return [pieces[0] + pieces[1] + pieces[2].slice(0, gap), pieces[2].slice(gap + operator.length) + pieces[3] + pieces[4]]
+      return [
+        pieces[0] + pieces[1] + pieces[2].slice(0, gap),
+        pieces[2].slice(gap + operator.length) + pieces[3] + pieces[4],
+      ]
     }
     // Code outside of functions has run before a mutant can be switched on
     return isInFunction ? mutate(node, parent, pieces.join(''), partsOf) : pieces.join('')

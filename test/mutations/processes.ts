@@ -60,16 +60,25 @@ export async function findReached(program: Program, files: readonly string[]): P
 }
 
 /** Tries each test with its mutants, and adds those that a test catches to `caught`. */
-export async function tryMutants(program: Program, planned: ReadonlyMap<Test, readonly number[]>, caught: Set<number>): Promise<void> {
+export async function tryMutants(
+  program: Program,
+  planned: ReadonlyMap<Test, readonly number[]>,
+  caught: Set<number>,
+): Promise<void> {
   const done = new Set<string>()
   for (;;) {
     const left = [...planned]
-      .map(([test, ids]) => ({ ...test, mutants: ids.filter((id) => !caught.has(id) && !done.has(`${test.test} ${id}`)) }))
+      .map(([test, ids]) => ({
+        ...test,
+        mutants: ids.filter((id) => !caught.has(id) && !done.has(`${test.test} ${id}`)),
+      }))
       .filter(({ test, mutants }) => mutants.length > 0 && !done.has(test))
     if (left.length === 0) return
     // Files with quick tests go first, so that slow tests get only the mutants that have survived them
     const meanMs = (tests) => tests.reduce((sum, { ms }) => sum + ms, 0) / tests.length
-    const files = [...Map.groupBy(left, ({ file }) => file)].sort((a, b) => meanMs(a[1]) - meanMs(b[1])).map(([file]) => file)
+    const files = [...Map.groupBy(left, ({ file }) => file)]
+      .sort((a, b) => meanMs(a[1]) - meanMs(b[1]))
+      .map(([file]) => file)
     const entries = await runVitest(program, files, Object.fromEntries(left.map((test) => [test.test, test])))
     for (const entry of entries) {
       done.add(entry.kind === 'unusable' ? entry.test : `${entry.test} ${entry.mutant}`)

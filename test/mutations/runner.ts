@@ -1,8 +1,10 @@
-// Runs each test many times in one process, once with each of its mutants. A new process for each mutant would take a hundred times longer.
+// Runs each test many times in one process, once with each of its mutants. A new process for each mutant would take a
+// hundred times longer.
 //
 //   control, control, mutant, mutant (fails), control, mutant, ...
 //
-// A failure counts only if the test passes again without the mutant. Results go to a journal, which survives a crash of this process.
+// A failure counts only if the test passes again without the mutant. Results go to a journal, which survives a crash of
+// this process.
 import { appendFileSync, readFileSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
@@ -30,7 +32,8 @@ const { setTimeout, clearTimeout } = globalThis
 const write = (entry: JournalEntry) => appendFileSync(job.journal, `${JSON.stringify(entry)}\n`)
 
 registerHooks({
-  load: (url, context, next) => (url in job.sources ? { ...next(url, context), source: job.sources[url] } : next(url, context)),
+  load: (url, context, next) =>
+    url in job.sources ? { ...next(url, context), source: job.sources[url] } : next(url, context),
 })
 
 /** The time that this thread has computed or waited. Unlike wall time, it hardly depends on the load of the machine. */
@@ -113,7 +116,8 @@ export default class MutationRunner extends TestRunner {
     await setImmediate()
     switches.active = null
     switches.deadlineMs = Infinity
-    if (this.#attempt !== undefined) this.#attempt = this.#attempts.next(!hasFailed && test.result.state === 'pass').value
+    if (this.#attempt !== undefined)
+      this.#attempt = this.#attempts.next(!hasFailed && test.result.state === 'pass').value
     Object.assign(test.result, { state: 'pass', errors: undefined, attempts: [] })
   }
 }

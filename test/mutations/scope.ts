@@ -1,4 +1,5 @@
-// The code on which durability and paging depend. A new file that syncs, or in one of these folders, is in scope without being named.
+// The code on which durability and paging depend. A new file that syncs, or in one of these folders, is in scope
+// without being named.
 import { sourceFiles } from '../tidy/source.ts'
 
 const syncs = /\.(sync\(\)|(syncNow|syncDirectory|syncNames|writeSynced)\()|\breplaceFileAsync\(/

@@ -15,7 +15,10 @@ const operations = {
 export class Switches {
   /** The id of the mutant that is switched on. */
   active: number | null = null
-  /** Marks the mutants that would have changed a value or an effect. A test that reaches no such place cannot catch the mutant. */
+  /**
+   * Marks the mutants that would have changed a value or an effect. A test that reaches no such place cannot catch the
+   * mutant.
+   */
   readonly reached: Uint8Array
   /** Rewritten code throws after this time, which ends most endless loops. */
   deadlineMs = Infinity

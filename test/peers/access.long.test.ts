@@ -1,5 +1,6 @@
 // LONG=1: the example of docs/access.md, with a real Prometheus as the team's agent, and the tools as its clients.
-// PROMETHEUS names the program. It must be version 3, because Debian's build of 2.42 does not send the `headers` of `remote_write`.
+// PROMETHEUS names the program. It must be version 3, because Debian's build of 2.42 does not send the `headers` of
+// `remote_write`.
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -40,7 +41,11 @@ describe.skipIf(!process.env.LONG || !isVersion3).each(shapes)('%s, with Prometh
     const config = {
       scrape_configs: [{ job_name: 'app', scrape_interval: '1s', static_configs: [{ targets: [exporter.address] }] }],
       remote_write: [
-        { ...remote, url: guarded.nodes[0].server + new URL(remote.url).pathname, queue_config: { batch_send_deadline: '100ms' } },
+        {
+          ...remote,
+          url: guarded.nodes[0].server + new URL(remote.url).pathname,
+          queue_config: { batch_send_deadline: '100ms' },
+        },
       ],
     }
     const agent = new Process(process.env.PROMETHEUS ?? 'prometheus', [
@@ -49,7 +54,9 @@ describe.skipIf(!process.env.LONG || !isVersion3).each(shapes)('%s, with Prometh
       `--web.listen-address=127.0.0.1:${await freePort()}`,
     ])
     onTestFinished(() => agent.stop('SIGKILL'))
-    const headers = { Authorization: `Bearer ${readFileSync(join(directory.path, 'shop-grafana.token'), 'utf8').trim()}` }
+    const headers = {
+      Authorization: `Bearer ${readFileSync(join(directory.path, 'shop-grafana.token'), 'utf8').trim()}`,
+    }
     const hasOrders = async () => {
       expect(await (await fetch(`${server}/api/v1/query?query=orders`, { headers })).text(), agent.log).toContain('"7"')
       return true
@@ -61,12 +68,17 @@ describe.skipIf(!process.env.LONG || !isVersion3).each(shapes)('%s, with Prometh
     await expect(promhive('tool', 'query', clientOf['shop-agent'], 'instant', server, 'orders')).rejects.toThrow(
       'does not have the right "read"',
     )
-    const amtool = (...args) => promhive('amtool', `--alertmanager.url=${alertmanager}`, clientOf['shop-grafana'], ...args)
+    const amtool = (...args) =>
+      promhive('amtool', `--alertmanager.url=${alertmanager}`, clientOf['shop-grafana'], ...args)
     await amtool('silence', 'add', '--author=somebody', '--comment=test', 'alertname=Down')
-    expect(JSON.parse((await amtool('silence', 'query', '-o', 'json')).stdout)).toMatchObject([{ createdBy: 'shop-grafana' }])
+    expect(JSON.parse((await amtool('silence', 'query', '-o', 'json')).stdout)).toMatchObject([
+      { createdBy: 'shop-grafana' },
+    ])
     if (count > 1) {
       expect((await promhive('cluster', `--url=${server}`, clientOf['self'], 'status')).stdout).toContain('n1')
-      await expect(promhive('cluster', `--url=${server}`, clientOf['self'], 'rebalance')).rejects.toThrow('does not have the right "admin"')
+      await expect(promhive('cluster', `--url=${server}`, clientOf['self'], 'rebalance')).rejects.toThrow(
+        'does not have the right "admin"',
+      )
     }
   })
 })

@@ -1,4 +1,5 @@
-// An Alertmanager among real programs: a real Prometheus pages through it, a stock Alertmanager is its peer, and takes over its files.
+// An Alertmanager among real programs: a real Prometheus pages through it, a stock Alertmanager is its peer, and takes
+// over its files.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -31,10 +32,19 @@ describe.skipIf(missing !== '')(`alertmanager among real programs${missing === '
         response.end()
       })
     })
-    const route = { receiver: 'hook', group_by: ['alertname'], group_wait: '500ms', group_interval: '1s', repeat_interval: '1h' }
+    const route = {
+      receiver: 'hook',
+      group_by: ['alertname'],
+      group_wait: '500ms',
+      group_interval: '1s',
+      repeat_interval: '1h',
+    }
     writeFileSync(
       join(root, 'am.yml'),
-      JSON.stringify({ route, receivers: [{ name: 'hook', webhook_configs: [{ url: `http://${webhook.address}/` }] }] }),
+      JSON.stringify({
+        route,
+        receivers: [{ name: 'hook', webhook_configs: [{ url: `http://${webhook.address}/` }] }],
+      }),
     )
   })
   afterAll(async () => {
@@ -48,31 +58,49 @@ describe.skipIf(missing !== '')(`alertmanager among real programs${missing === '
     running.push(child)
     return child
   }
-  async function start(command: readonly string[], data: string, ...cluster: string[]): Promise<{ url: string; process: Process }> {
+  async function start(
+    command: readonly string[],
+    data: string,
+    ...cluster: string[]
+  ): Promise<{ url: string; process: Process }> {
     const port = await freePort()
-    const flags = [`--config.file=${join(root, 'am.yml')}`, `--storage.path=${join(root, data)}`, `--web.listen-address=127.0.0.1:${port}`]
+    const flags = [
+      `--config.file=${join(root, 'am.yml')}`,
+      `--storage.path=${join(root, data)}`,
+      `--web.listen-address=127.0.0.1:${port}`,
+    ]
     const process = run(command, ...flags, ...(cluster.length === 0 ? ['--cluster.listen-address='] : cluster))
     const url = `http://127.0.0.1:${port}`
     await until('it is ready', async () => (await fetch(`${url}/-/ready`)).ok, 20_000)
     return { url, process }
   }
   const post = async (url: string, path: string, body: unknown): Promise<unknown> => {
-    const answer = await fetch(url + path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })
+    const answer = await fetch(url + path, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    })
     expect(answer.status).toBe(200)
     return answer.json().catch(() => null)
   }
-  const alert = (alertname: string): object => ({ labels: { alertname }, endsAt: new Date(Date.now() + 600_000).toISOString() })
+  const alert = (alertname: string): object => ({
+    labels: { alertname },
+    endsAt: new Date(Date.now() + 600_000).toISOString(),
+  })
   const silence = async (url: string, alertname: string): Promise<string> => {
     const times = { startsAt: new Date().toISOString(), endsAt: new Date(Date.now() + 3_600_000).toISOString() }
     const matchers = [{ name: 'alertname', value: alertname, isRegex: false }]
     const made = await post(url, '/api/v2/silences', { matchers, ...times, createdBy: 'test', comment: 'test' })
     return (made as { silenceID: string }).silenceID
   }
-  const told = (alertname: string): number => notices.filter(({ groupLabels }) => groupLabels['alertname'] === alertname).length
+  const told = (alertname: string): number =>
+    notices.filter(({ groupLabels }) => groupLabels['alertname'] === alertname).length
 
   it.concurrent('a real Prometheus pages through it', { timeout: 60_000 }, async () => {
     const { url } = await start(own, 'alone')
-    const rules = [{ name: 'g', rules: [{ alert: 'Always', expr: 'vector(1)', annotations: { summary: 'it is {{ $value }}' } }] }]
+    const rules = [
+      { name: 'g', rules: [{ alert: 'Always', expr: 'vector(1)', annotations: { summary: 'it is {{ $value }}' } }] },
+    ]
     writeFileSync(join(root, 'rules.yml'), JSON.stringify({ groups: rules }))
     const targets = [{ targets: [url.slice('http://'.length)] }]
     const alerting = { alertmanagers: [{ static_configs: targets }] }
@@ -100,7 +128,8 @@ describe.skipIf(missing !== '')(`alertmanager among real programs${missing === '
     ] // prettier-ignore
     const peers = await Promise.all([start(own, 'ours', ...flags(a, b)), start([stock], 'theirs', ...flags(b, a))])
     const cluster = async (url: string): Promise<{ status: string; peers: unknown[] }> =>
-      ((await (await fetch(`${url}/api/v2/status`)).json()) as { cluster: { status: string; peers: unknown[] } }).cluster
+      ((await (await fetch(`${url}/api/v2/status`)).json()) as { cluster: { status: string; peers: unknown[] } })
+        .cluster
     for (const { url } of peers) {
       await until('both are members', async () => (await cluster(url)).peers.length === 2, 20_000)
       await until('it has settled', async () => (await cluster(url)).status === 'ready', 20_000)

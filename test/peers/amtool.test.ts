@@ -25,13 +25,20 @@ describe.skipIf(missing !== '')(`amtool beside the real one${missing === '' ? ''
   const ours = (...words: string[]): Promise<Result> => run([node, program, 'amtool'], words)
 
   beforeAll(async () => {
-    const routes = [{ matchers: ['severity="page"'], receiver: 'b', continue: true, routes: [{ matchers: ['team=~"x|y"'] }] }, { receiver: 'c', match: { severity: 'page' } }] // prettier-ignore
+    const routes = [
+      { matchers: ['severity="page"'], receiver: 'b', continue: true, routes: [{ matchers: ['team=~"x|y"'] }] },
+      { receiver: 'c', match: { severity: 'page' } },
+    ]
     writeFileSync(
       configuration,
       JSON.stringify({ route: { receiver: 'a', routes }, receivers: [{ name: 'a' }, { name: 'b' }, { name: 'c' }] }),
     )
     const port = await freePort()
-    const flags = [`--config.file=${configuration}`, `--storage.path=${root}/data`, `--web.listen-address=127.0.0.1:${port}`]
+    const flags = [
+      `--config.file=${configuration}`,
+      `--storage.path=${root}/data`,
+      `--web.listen-address=127.0.0.1:${port}`,
+    ]
     server = new Process(node, [program, 'alertmanager', ...flags, '--cluster.listen-address='])
     url = `http://127.0.0.1:${port}`
     await until('it is ready', async () => (await fetch(`${url}/-/ready`)).ok, 20_000)

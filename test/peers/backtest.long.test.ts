@@ -1,5 +1,5 @@
-// Rules run live on real servers, with a real Alertmanager and a webhook. Then they are backtested over the same samples, and the result
-// must equal the stored ALERTS and the notifications that arrived.
+// Rules run live on real servers, with a real Alertmanager and a webhook. Then they are backtested over the same
+// samples, and the result must equal the stored ALERTS and the notifications that arrived.
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,7 +13,10 @@ import { Exporter } from '../support/exporter.ts'
 import { freePort, missingPrograms, Process, until } from '../support/processes.ts'
 import { node, program, Server, ServerHome } from '../support/server.ts'
 
-/** When the series are 1, in seconds. Changes lie between the flushes of the groups, so that a delay of a second changes nothing. */
+/**
+ * When the series are 1, in seconds. Changes lie between the flushes of the groups, so that a delay of a second changes
+ * nothing.
+ */
 const script = {
   'load{host="a"}': [[0, 44], [48, 64]], // the gap is shorter than keep_firing_for
   'load{host="b"}': [[8, 12], [20, 40]], // only pending at first
@@ -40,7 +43,16 @@ function startProgram(command, flags) {
   onTestFinished(() => child.stop('SIGKILL'))
   return child
 }
-const ready = (url) => until(`${url} is ready`, () => fetch(`${url}/-/ready`).then(({ ok }) => ok, () => false), 60_000) // prettier-ignore
+const ready = (url) =>
+  until(
+    `${url} is ready`,
+    () =>
+      fetch(`${url}/-/ready`).then(
+        ({ ok }) => ok,
+        () => false,
+      ),
+    60_000,
+  )
 
 /** @param prometheus the command of a real Prometheus; '' for Promhive. */
 async function prove({ prometheus, isEmbedded }) {
@@ -56,7 +68,8 @@ async function prove({ prometheus, isEmbedded }) {
   const receive = async (request, response) => {
     const { alerts } = await json(request)
     const count = (wanted) => alerts?.filter(({ status }) => status === wanted).length
-    if (request.url === '/secret-path') received.push({ atMs: Date.now(), firing: count('firing'), resolved: count('resolved') })
+    if (request.url === '/secret-path')
+      received.push({ atMs: Date.now(), firing: count('firing'), resolved: count('resolved') })
     response.end('ok')
   }
   const webhook = await Exporter.start((request, response) => void receive(request, response))
@@ -64,37 +77,76 @@ async function prove({ prometheus, isEmbedded }) {
   const alertmanager = `127.0.0.1:${await freePort()}`
   const config = {
     // With the offset, a rule never runs before the samples of its time have been stored
-    global: { scrape_interval: '500ms', evaluation_interval: '1s', rule_query_offset: '1s', external_labels: { region: 'north' } },
+    global: {
+      scrape_interval: '500ms',
+      evaluation_interval: '1s',
+      rule_query_offset: '1s',
+      external_labels: { region: 'north' },
+    },
     rule_files: Object.keys(rules),
     scrape_configs: [{ job_name: 'app', static_configs: [{ targets: [exporter.address] }] }],
     ...(!isEmbedded && { alerting: { alertmanagers: [{ static_configs: [{ targets: [alertmanager] }] }] } }),
   }
-  const home = new ServerHome({ config: JSON.stringify(config), listen: address, files: { ...rules, 'am.yml': routesTo(webhook.address) } })
+  const home = new ServerHome({
+    config: JSON.stringify(config),
+    listen: address,
+    files: { ...rules, 'am.yml': routesTo(webhook.address) },
+  })
   onTestFinished(async () => (await Promise.all([exporter.stop(), webhook.stop()]), home.remove()))
   const at = (name) => join(home.path, name)
-  const own = isEmbedded ? [`--alertmanager.config.file=${at('am.yml')}`, `--alertmanager.web.listen-address=${alertmanager}`] : []
+  const own = isEmbedded
+    ? [`--alertmanager.config.file=${at('am.yml')}`, `--alertmanager.web.listen-address=${alertmanager}`]
+    : []
   if (!isEmbedded) {
-    const flags = [`--config.file=${at('am.yml')}`, `--storage.path=${at('am')}`, `--web.listen-address=${alertmanager}`]
+    const flags = [
+      `--config.file=${at('am.yml')}`,
+      `--storage.path=${at('am')}`,
+      `--web.listen-address=${alertmanager}`,
+    ]
     startProgram('prometheus-alertmanager', [...flags, '--cluster.listen-address='])
   }
-  const flags = [`--config.file=${at('prometheus.yml')}`, `--storage.tsdb.path=${at('data')}`, `--web.listen-address=${address}`]
-  const child = prometheus === '' ? startProgram(node, [program, ...flags, '--storage.workers=1', ...own]) : startProgram(prometheus, flags)
+  const flags = [
+    `--config.file=${at('prometheus.yml')}`,
+    `--storage.tsdb.path=${at('data')}`,
+    `--web.listen-address=${address}`,
+  ]
+  const child =
+    prometheus === ''
+      ? startProgram(node, [program, ...flags, '--storage.workers=1', ...own])
+      : startProgram(prometheus, flags)
   const server = new Server(child, `http://${address}`)
   await Promise.all([ready(server.url), ready(`http://${alertmanager}`)])
-  await until('the target is scraped', async () => (await server.query('count_over_time(up[1m]) > 8')).length > 0, 60_000, 500)
+  await until(
+    'the target is scraped',
+    async () => (await server.query('count_over_time(up[1m]) > 8')).length > 0,
+    60_000,
+    500,
+  )
   beganMs = Date.now()
   await sleep(durationMs)
 
   const endMs = Date.now()
   const range = [`--url=${server.url}`, `--last=${durationMs + 2000}ms`, `--end=${endMs / 1000}`]
   const routes = isEmbedded ? [] : [`--alertmanager.url=http://${alertmanager}`]
-  const { stdout } = await promisify(execFile)(node, [program, 'tool', 'backtest', at('draft.yml'), ...range, ...routes, '-o', 'json'])
+  const { stdout } = await promisify(execFile)(node, [
+    program,
+    'tool',
+    'backtest',
+    at('draft.yml'),
+    ...range,
+    ...routes,
+    '-o',
+    'json',
+  ])
   const results = [JSON.parse(stdout)]
   if (prometheus === '') {
     const form = new URLSearchParams({ rules: rules['draft.yml'], start: results[0].startMs / 1000, end: endMs / 1000 })
     results.push((await (await fetch(`${server.url}/api/promhive/backtest?${form}`)).json()).data)
   }
-  const stored = storedAlertSamples(decodeSeries(await server.api('query', { query: 'ALERTS{alertname="Load"}[10m]' })), 1_000)
+  const stored = storedAlertSamples(
+    decodeSeries(await server.api('query', { query: 'ALERTS{alertname="Load"}[10m]' })),
+    1_000,
+  )
   expect(stored.length).toBeGreaterThan(130)
   const counts = (all) => all.map(({ firing, resolved }) => `${firing} firing, ${resolved} resolved`)
   console.log(`${stored.length} samples of ALERTS; notifications: ${counts(received).join('; ')}`)
@@ -105,7 +157,8 @@ async function prove({ prometheus, isEmbedded }) {
     expect(alertSamples(result, 'Load')).toEqual(stored)
     expect(counts(result.notifications.first)).toEqual(counts(received))
     expect(result.notifications.first.map(({ reason }) => reason)).toContain('repeat interval elapsed')
-    for (const [i, { atMs }] of result.notifications.first.entries()) expect(Math.abs(atMs - received[i].atMs)).toBeLessThan(2_000)
+    for (const [i, { atMs }] of result.notifications.first.entries())
+      expect(Math.abs(atMs - received[i].atMs)).toBeLessThan(2_000)
   }
 }
 
@@ -114,8 +167,15 @@ const long = process.env.LONG ? '' : 'skipped: needs LONG=1'
 const noAlertmanager = long || missingPrograms('prometheus-alertmanager')
 /** Prometheus 2 has no rule_query_offset, and schedules groups by another hash. */
 const prometheus = process.env.PROMETHEUS_3 ?? ''
-const noPrometheus = noAlertmanager || (existsSync(prometheus) ? '' : 'skipped: needs PROMETHEUS_3=‹path of the program›')
+const noPrometheus =
+  noAlertmanager || (existsSync(prometheus) ? '' : 'skipped: needs PROMETHEUS_3=‹path of the program›')
 
-it.skipIf(long)(`on Promhive with its own Alertmanager ${long}`, options, () => prove({ prometheus: '', isEmbedded: true }))
-it.skipIf(noAlertmanager)(`on Promhive with a real Alertmanager ${noAlertmanager}`, options, () => prove({ prometheus: '' }))
-it.skipIf(noPrometheus)(`on a real Prometheus with a real Alertmanager ${noPrometheus}`, options, () => prove({ prometheus }))
+it.skipIf(long)(`on Promhive with its own Alertmanager ${long}`, options, () =>
+  prove({ prometheus: '', isEmbedded: true }),
+)
+it.skipIf(noAlertmanager)(`on Promhive with a real Alertmanager ${noAlertmanager}`, options, () =>
+  prove({ prometheus: '' }),
+)
+it.skipIf(noPrometheus)(`on a real Prometheus with a real Alertmanager ${noPrometheus}`, options, () =>
+  prove({ prometheus }),
+)

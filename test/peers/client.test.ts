@@ -17,7 +17,13 @@ describe.skipIf(missing !== '')(`the client's expositions${missing === '' ? '' :
   })
   const stopMetrics = collectDefaultMetrics(registry)
   registry.counter({ name: 'jobs', help: 'Jobs.', labels: ['name'] }).inc({ name: 'a "b"\n\\' }, 3)
-  const both = registry.histogram({ name: 'both_seconds', help: 'Both.', unit: 'seconds', native: true, buckets: [0.1, 1] })
+  const both = registry.histogram({
+    name: 'both_seconds',
+    help: 'Both.',
+    unit: 'seconds',
+    native: true,
+    buckets: [0.1, 1],
+  })
   const native = registry.histogram({ name: 'native_seconds', help: 'Native.', unit: 'seconds', native: true })
   for (let i = 1; i <= 100; i++) for (const histogram of [both, native]) histogram.observe(i / 50)
   registry.summary({ name: 'sizes', help: 'Sizes.', objectives: { 0.5: 0.05 } }).observe(4)
@@ -26,16 +32,26 @@ describe.skipIf(missing !== '')(`the client's expositions${missing === '' ? '' :
   afterAll(stopMetrics)
 
   it('promtool finds no fault', async () => {
-    const { status, stdout, stderr } = spawnSync('promtool', ['check', 'metrics'], { input: await registry.text(), encoding: 'utf8' })
+    const { status, stdout, stderr } = spawnSync('promtool', ['check', 'metrics'], {
+      input: await registry.text(),
+      encoding: 'utf8',
+    })
     expect([status, stdout, stderr]).toEqual([0, '', ''])
   })
 
   it('a stock Prometheus scrapes each format', async () => {
-    const formats: Readonly<Record<string, readonly Format[]>> = { text: [], openmetrics: ['openmetrics'], protobuf: ['protobuf'] }
+    const formats: Readonly<Record<string, readonly Format[]>> = {
+      text: [],
+      openmetrics: ['openmetrics'],
+      protobuf: ['protobuf'],
+    }
     const sent = new Map<string, string>()
     const server = createServer((request, response) => {
       const path = request.url!.slice(1)
-      const writeHead = response.writeHead.bind(response) as (status: number, headers: Record<string, string>) => typeof response
+      const writeHead = response.writeHead.bind(response) as (
+        status: number,
+        headers: Record<string, string>,
+      ) => typeof response
       response.writeHead = ((status: number, headers: Record<string, string>) => {
         // whoever else asks has the port from a server that was here before
         if (path in formats) sent.set(path, headers['Content-Type']!.split(';')[0]!)
@@ -50,7 +66,10 @@ describe.skipIf(missing !== '')(`the client's expositions${missing === '' ? '' :
     const jobs = Object.keys(formats).map(
       (path) => `{job_name: ${path}, metrics_path: /${path}, static_configs: [{targets: ['${target}']}]}`,
     )
-    writeFileSync(`${directory.path}/prometheus.yml`, `global: {scrape_interval: 1s}\nscrape_configs: [${jobs.join(', ')}]\n`)
+    writeFileSync(
+      `${directory.path}/prometheus.yml`,
+      `global: {scrape_interval: 1s}\nscrape_configs: [${jobs.join(', ')}]\n`,
+    )
     const flags = [
       `--config.file=${directory.path}/prometheus.yml`,
       `--storage.tsdb.path=${directory.path}/data`,
@@ -59,7 +78,9 @@ describe.skipIf(missing !== '')(`the client's expositions${missing === '' ? '' :
     const prometheus = new Process('prometheus', [...flags, '--enable-feature=native-histograms,exemplar-storage'])
     const query = async (text: string): Promise<Record<string, string>> => {
       const answer = await fetch(`http://127.0.0.1:${port}/api/v1/query?query=${encodeURIComponent(text)}`)
-      const { data } = (await answer.json()) as { data: { result: { metric: { job: string }; value: [number, string] }[] } }
+      const { data } = (await answer.json()) as {
+        data: { result: { metric: { job: string }; value: [number, string] }[] }
+      }
       return Object.fromEntries(data.result.map(({ metric, value }) => [metric.job, value[1]]))
     }
     try {
@@ -73,7 +94,11 @@ describe.skipIf(missing !== '')(`the client's expositions${missing === '' ? '' :
         openmetrics: 'application/openmetrics-text',
         protobuf: 'application/vnd.google.protobuf',
       })
-      const everywhere = (value: string): Record<string, string> => ({ text: value, openmetrics: value, protobuf: value })
+      const everywhere = (value: string): Record<string, string> => ({
+        text: value,
+        openmetrics: value,
+        protobuf: value,
+      })
       expect(await query('jobs_total{name="a \\"b\\"\\n\\\\"}')).toEqual(everywhere('3'))
       expect(await query('sizes{quantile="0.5"}')).toEqual(everywhere('4'))
       expect(await query('build_info{version="1"}')).toEqual(everywhere('1'))

@@ -14,9 +14,10 @@ function whyNot() {
   const missing = missingPrograms(promtool)
   if (missing !== '') return missing
   if (!existsSync(folder)) return `skipped: no conformance data at ${folder}`
-  const isNew = execFileSync(promtool, ['--help-long'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).includes(
-    'remote-write.path',
-  )
+  const isNew = execFileSync(promtool, ['--help-long'], {
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'pipe'],
+  }).includes('remote-write.path')
   return isNew ? '' : 'skipped: this promtool is too old'
 }
 const reason = whyNot()
@@ -25,7 +26,11 @@ it.skipIf(reason !== '')(
   `takes and refuses what promtool does${reason === '' ? '' : ` (${reason})`}`,
   () => {
     const said = (isTaken) => (isTaken ? 'taken' : 'refused')
-    const files = { readFile: (path) => readFileSync(path), glob: (pattern) => globSync(pattern).sort(), env: () => undefined }
+    const files = {
+      readFile: (path) => readFileSync(path),
+      glob: (pattern) => globSync(pattern).sort(),
+      env: () => undefined,
+    }
     // a few of them, or all with BENCH=1: each starts the program
     const all = readdirSync(folder).filter((file) => /\.ya?ml$/.test(file))
     for (const name of all.filter((_, i) => process.env['BENCH'] === '1' || i % 25 === 0)) {

@@ -1,4 +1,5 @@
-// One table of addresses, certificates and credential files, run through every client of Promhive, and through the Go programs.
+// One table of addresses, certificates and credential files, run through every client of Promhive, and through the Go
+// programs.
 import { writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { parseNatsAddresses } from '../../cluster/nats/address.ts'
@@ -43,12 +44,21 @@ const stream: Connect = async (address, tls) => {
   opened.close()
 }
 const kafka: Connect = async (address, tls) => {
-  const producer = nodeKafkaProducer({ brokers: [address], topic: 't', clientId: 'c', acks: 'leader', compression: 'none', tls })
+  const producer = nodeKafkaProducer({
+    brokers: [address],
+    topic: 't',
+    clientId: 'c',
+    acks: 'leader',
+    compression: 'none',
+    tls,
+  })
   onTestFinished(() => producer.close())
   return (await producer.send(Uint8Array.of(1), []))?.message
 }
 const nats: Connect = (address, { caFile: ca, certFile: cert, keyFile: key }) =>
-  NatsLink.open(natsOptions({ addresses: parseNatsAddresses(`tls://${address}`).servers }, 'h', { tls: { ca, cert, key } }))
+  NatsLink.open(
+    natsOptions({ addresses: parseNatsAddresses(`tls://${address}`).servers }, 'h', { tls: { ca, cert, key } }),
+  )
 
 it('refuses an address that would be read as octal', () => {
   expect(() => parseNatsAddresses('127.0.0.010')).toThrow('without leading zeros')
@@ -82,22 +92,37 @@ describe.skipIf(missingPrograms('openssl') !== '')('connections', { timeout: 60_
   })
 
   type Target = Readonly<{ address: string; tls_config: object }>
-  async function compare(all: readonly Row[], greeting: Greeting, start: (targets: Target[]) => Promise<unknown>): Promise<void> {
+  async function compare(
+    all: readonly Row[],
+    greeting: Greeting,
+    start: (targets: Target[]) => Promise<unknown>,
+  ): Promise<void> {
     const readable = all.filter(({ go }) => go !== 'unreadable')
     const servers = await Promise.all(readable.map((row) => serveRow(directory, row, greeting)))
     await start(
       servers.map(({ address, tls }) => ({
         address,
-        tls_config: { ca_file: tls.caFile, cert_file: tls.certFile, key_file: tls.keyFile, server_name: tls.serverName },
+        tls_config: {
+          ca_file: tls.caFile,
+          cert_file: tls.certFile,
+          key_file: tls.keyFile,
+          server_name: tls.serverName,
+        },
       })),
     )
     await until('all servers were tried', () => servers.every(({ seen }) => seen.hasEnded || seen.isAccepted), 50_000)
-    expect(readable.filter(({ go, error }, i) => servers[i]!.seen.isAccepted !== (go ?? error === undefined))).toEqual([])
+    expect(readable.filter(({ go, error }, i) => servers[i]!.seen.isAccepted !== (go ?? error === undefined))).toEqual(
+      [],
+    )
   }
   async function run(program: string, config: object, ...flags: string[]): Promise<string> {
     writeFileSync(`${directory}/config.yml`, JSON.stringify(config))
     const address = `127.0.0.1:${await freePort()}`
-    const child = new Process(program, [`--config.file=${directory}/config.yml`, `--web.listen-address=${address}`, ...flags])
+    const child = new Process(program, [
+      `--config.file=${directory}/config.yml`,
+      `--web.listen-address=${address}`,
+      ...flags,
+    ])
     onTestFinished(async () => void (await child.stop('SIGKILL')))
     return address
   }
@@ -111,7 +136,11 @@ describe.skipIf(missingPrograms('openssl') !== '')('connections', { timeout: 60_
         tls_config,
         static_configs: [{ targets: [address] }],
       }))
-      return run(prometheus, { global: { scrape_interval: '3s' }, scrape_configs }, `--storage.tsdb.path=${directory}/data`)
+      return run(
+        prometheus,
+        { global: { scrape_interval: '3s' }, scrape_configs },
+        `--storage.tsdb.path=${directory}/data`,
+      )
     }),
   )
 
@@ -126,9 +155,22 @@ describe.skipIf(missingPrograms('openssl') !== '')('connections', { timeout: 60_
         tls_config,
       }))
       const config = { route: { receiver: 'mail', group_wait: '0s' }, receivers: [{ name: 'mail', email_configs }] }
-      const address = await run('prometheus-alertmanager', config, `--storage.path=${directory}/alerts`, '--cluster.listen-address=')
-      const alert = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '[{"labels":{"alertname":"A"}}]' }
-      await until('the alert is accepted', async () => (await fetch(`http://${address}/api/v2/alerts`, alert)).ok, 30_000)
+      const address = await run(
+        'prometheus-alertmanager',
+        config,
+        `--storage.path=${directory}/alerts`,
+        '--cluster.listen-address=',
+      )
+      const alert = {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: '[{"labels":{"alertname":"A"}}]',
+      }
+      await until(
+        'the alert is accepted',
+        async () => (await fetch(`http://${address}/api/v2/alerts`, alert)).ok,
+        30_000,
+      )
     }),
   )
 })

@@ -1,4 +1,5 @@
-// A data directory changes hands: what a real Prometheus stored, in blocks and in its write-ahead log, is answered the same after a move.
+// A data directory changes hands: what a real Prometheus stored, in blocks and in its write-ahead log, is answered the
+// same after a move.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -34,16 +35,27 @@ describe.skipIf(missing !== '')(`a Prometheus' data directory${missing === '' ? 
 
   it('blocks and head are read', { timeout: 60_000 }, async () => {
     let scrapes = 0
-    const exporter = await Exporter.text(() => `# TYPE requests_total counter\nrequests_total{code="200"} ${scrapes++ * 3}\nrequests_total{code="500"} ${scrapes}\ntemperature ${Math.sin(scrapes)}\n`) // prettier-ignore
+    const exporter = await Exporter.text(
+      () =>
+        `# TYPE requests_total counter\nrequests_total{code="200"} ${scrapes++ * 3}\nrequests_total{code="500"} ${scrapes}\ntemperature ${Math.sin(scrapes)}\n`,
+    )
     exporters.push(exporter)
-    const home = new ServerHome({ config: `scrape_configs: [{ job_name: j, scrape_interval: 250ms, scrape_timeout: 200ms, static_configs: [{ targets: ['${exporter.address}'] }] }]\n` }) // prettier-ignore
+    const home = new ServerHome({
+      config: `scrape_configs: [{ job_name: j, scrape_interval: 250ms, scrape_timeout: 200ms, static_configs: [{ targets: ['${exporter.address}'] }] }]\n`,
+    })
     homes.push(home)
     mkdirSync(home.dataDirectory)
     const openMetrics = ['# TYPE old gauge']
     for (let i = 0; i < 1000; i++)
       openMetrics.push(`old{n="${i % 4}"} ${Math.round(Math.cos(i) * 1e6) / 7} ${(dayAgo + i * 15_000) / 1000}`)
     writeFileSync(join(home.path, 'old.om'), `${openMetrics.join('\n')}\n# EOF\n`)
-    execFileSync('promtool', ['tsdb', 'create-blocks-from', 'openmetrics', join(home.path, 'old.om'), home.dataDirectory])
+    execFileSync('promtool', [
+      'tsdb',
+      'create-blocks-from',
+      'openmetrics',
+      join(home.path, 'old.om'),
+      home.dataDirectory,
+    ])
 
     const port = await freePort()
     const prometheus = new Process('prometheus', [
@@ -53,7 +65,11 @@ describe.skipIf(missing !== '')(`a Prometheus' data directory${missing === '' ? 
     ])
     children.push(prometheus)
     const theirs = new Server(prometheus, `http://127.0.0.1:${port}`)
-    await until('Prometheus has scraped', async () => ((await theirs.value('min(count_over_time(requests_total[1m]))')) ?? 0) >= 12, 20_000)
+    await until(
+      'Prometheus has scraped',
+      async () => ((await theirs.value('min(count_over_time(requests_total[1m]))')) ?? 0) >= 12,
+      20_000,
+    )
     const time = Date.now() - 500
     const queries: [query: string, timeMs: number][] = [
       ['{job="j"}[1h]', time],

@@ -5,7 +5,8 @@ import { DockerEngine, missingDocker, programs } from '../support/discovery/dock
 import { until } from '../support/processes.ts'
 import { ServerHome, type Server } from '../support/server.ts'
 
-const skipped = missingDocker !== '' ? missingDocker : process.env['LONG'] === '1' ? '' : 'skipped: LONG=1 starts an engine'
+const skipped =
+  missingDocker !== '' ? missingDocker : process.env['LONG'] === '1' ? '' : 'skipped: LONG=1 starts an engine'
 
 type Labels = Readonly<Record<string, string>>
 
@@ -37,14 +38,22 @@ scrape_configs:
 
   /** Labels that discovery gave the targets of a job, by address. */
   const found = async (job: string): Promise<Record<string, Labels>> => {
-    const { activeTargets } = await server.api<{ activeTargets: { discoveredLabels: Labels }[] }>('targets', { scrapePool: job })
-    return Object.fromEntries(activeTargets.map(({ discoveredLabels }) => [discoveredLabels['__address__'], discoveredLabels]))
+    const { activeTargets } = await server.api<{ activeTargets: { discoveredLabels: Labels }[] }>('targets', {
+      scrapePool: job,
+    })
+    return Object.fromEntries(
+      activeTargets.map(({ discoveredLabels }) => [discoveredLabels['__address__'], discoveredLabels]),
+    )
   }
   const see = (job: string, ...addresses: string[]): Promise<Record<string, Labels>> =>
-    until(`${job}: ${addresses.join()}`, async () => {
-      const all = await found(job)
-      return Object.keys(all).sort().join() === addresses.join() ? all : null
-    }, 30_000) // prettier-ignore
+    until(
+      `${job}: ${addresses.join()}`,
+      async () => {
+        const all = await found(job)
+        return Object.keys(all).sort().join() === addresses.join() ? all : null
+      },
+      30_000,
+    )
   const volumes = programs.flatMap((path) => ['--volume', `${path}:${path}:ro`])
 
   it('containers with labels and ports come and go', async () => {
@@ -52,7 +61,11 @@ scrape_configs:
     const start = (name: string, ip: string, ...more: string[]): Promise<string> =>
       engine.docker('run', '--detach', `--name=${name}`, '--network=app', `--ip=172.30.99.${ip}`, ...more, ...volumes, 'empty:1', '/usr/bin/sleep', '600') // prettier-ignore
     const id = await start('web', '10', '--publish=127.0.0.1::80', '--expose=9100', '--label=com.example/tier=front')
-    const { '172.30.99.10:80': web, '172.30.99.10:9100': metrics } = await see('containers', '172.30.99.10:80', '172.30.99.10:9100')
+    const { '172.30.99.10:80': web, '172.30.99.10:9100': metrics } = await see(
+      'containers',
+      '172.30.99.10:80',
+      '172.30.99.10:9100',
+    )
     expect(web).toMatchObject({
       __meta_docker_container_id: id,
       __meta_docker_container_name: '/web',
@@ -85,15 +98,37 @@ scrape_configs:
     })
     await engine.docker('network', 'create', '--driver=overlay', '--subnet=172.30.98.0/24', 'wide')
     const mounts = programs.map((path) => `--mount=type=bind,src=${path},dst=${path},readonly`)
-    const about = ['--name=api', '--network=wide', '--label=team=b', '--container-label=kind=x', '--no-resolve-image', '--detach']
+    const about = [
+      '--name=api',
+      '--network=wide',
+      '--label=team=b',
+      '--container-label=kind=x',
+      '--no-resolve-image',
+      '--detach',
+    ]
     const service = await engine.docker('service', 'create', ...about, ...mounts, 'empty:1', '/usr/bin/sleep', '600')
-    const labels = { __meta_dockerswarm_service_id: service, __meta_dockerswarm_service_name: 'api', __meta_dockerswarm_service_label_team: 'b', __meta_dockerswarm_network_name: 'wide' } // prettier-ignore
-    const [own] = Object.values(await until('the service', async () => (Object.keys(await found('services')).length === 1 ? found('services') : null), 60_000)) // prettier-ignore
+    const labels = {
+      __meta_dockerswarm_service_id: service,
+      __meta_dockerswarm_service_name: 'api',
+      __meta_dockerswarm_service_label_team: 'b',
+      __meta_dockerswarm_network_name: 'wide',
+    }
+    const [own] = Object.values(
+      await until(
+        'the service',
+        async () => (Object.keys(await found('services')).length === 1 ? found('services') : null),
+        60_000,
+      ),
+    )
     expect(own).toMatchObject({ ...labels, __meta_dockerswarm_service_mode: 'replicated' })
     const running = async (): Promise<Labels[]> =>
       Object.values(await found('tasks')).filter((task) => task['__meta_dockerswarm_task_state'] === 'running')
     const [task] = await until('the task runs', async () => ((await running()).length === 1 ? running() : null), 60_000)
-    expect(task).toMatchObject({ ...labels, __meta_dockerswarm_container_label_kind: 'x', __meta_dockerswarm_task_slot: '1' })
+    expect(task).toMatchObject({
+      ...labels,
+      __meta_dockerswarm_container_label_kind: 'x',
+      __meta_dockerswarm_task_slot: '1',
+    })
     await engine.docker('service', 'scale', '--detach', 'api=2')
     await until('another one', async () => (await running()).length === 2, 30_000)
     await engine.docker('service', 'rm', 'api')

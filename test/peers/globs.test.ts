@@ -8,7 +8,16 @@ import { missingPrograms, temporaryDirectory } from '../support/processes.ts'
 
 const { path, remove } = temporaryDirectory()
 afterAll(remove)
-const foreign = ['._a.yml', '.#a.yml', '.a.yml.swp', '.DS_Store', '.gitkeep', '..data/a.yml', 'lost+found/1', '@eaDir/a.yml']
+const foreign = [
+  '._a.yml',
+  '.#a.yml',
+  '.a.yml.swp',
+  '.DS_Store',
+  '.gitkeep',
+  '..data/a.yml',
+  'lost+found/1',
+  '@eaDir/a.yml',
+]
 for (const file of [
   'r/a.yml',
   'r/b.yml',
@@ -56,5 +65,7 @@ it.each<[string, string[]]>([
 it.skipIf(missingPrograms('promtool') !== '')('promtool finds the same files', () => {
   writeFileSync(`${path}/config.yml`, JSON.stringify({ rule_files: asInGo.map(([pattern]) => pattern) }))
   const { stdout, stderr } = spawnSync('promtool', ['check', 'config', `${path}/config.yml`], { encoding: 'utf8' })
-  expect(stdout.match(/(?<=^Checking ).*/gm), stderr).toEqual(inPath(['config.yml', ...asInGo.flatMap(([, files]) => files)]))
+  expect(stdout.match(/(?<=^Checking ).*/gm), stderr).toEqual(
+    inPath(['config.yml', ...asInGo.flatMap(([, files]) => files)]),
+  )
 })

@@ -1,4 +1,5 @@
-// Our peer beside a stock Alertmanager: they find each other, and each has what the other was told. Files change hands both ways.
+// Our peer beside a stock Alertmanager: they find each other, and each has what the other was told. Files change hands
+// both ways.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -37,17 +38,29 @@ describe.skipIf(missing !== '')(`a stock Alertmanager${missing === '' ? '' : ` (
     cluster: readonly string[],
   ): Promise<{ process: Process; api: <T>(path: string, body?: object) => Promise<T> }> {
     const port = await freePort()
-    const flags = [`--config.file=${join(directory, 'am.yml')}`, `--storage.path=${data}`, `--web.listen-address=127.0.0.1:${port}`]
+    const flags = [
+      `--config.file=${join(directory, 'am.yml')}`,
+      `--storage.path=${data}`,
+      `--web.listen-address=127.0.0.1:${port}`,
+    ]
     const process = new Process(program, [...flags, ...cluster])
     running.push(process)
     const api = async <T>(path: string, body?: object): Promise<T> => {
       const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }
-      return (await fetch(`http://127.0.0.1:${port}/api/v2/${path}`, body === undefined ? {} : post)).json() as Promise<T>
+      return (
+        await fetch(`http://127.0.0.1:${port}/api/v2/${path}`, body === undefined ? {} : post)
+      ).json() as Promise<T>
     }
     await until('it answers', () => api('status'), 20_000)
     return { process, api }
   }
-  const theirDraft = { matchers: [{ name: 'a', value: 'b', isRegex: false, isEqual: true }], startsAt: new Date().toISOString(), endsAt: '2100-01-01T00:00:00Z', createdBy: 'them', comment: 'theirs' } // prettier-ignore
+  const theirDraft = {
+    matchers: [{ name: 'a', value: 'b', isRegex: false, isEqual: true }],
+    startsAt: new Date().toISOString(),
+    endsAt: '2100-01-01T00:00:00Z',
+    createdBy: 'them',
+    comment: 'theirs',
+  }
 
   it('shares silences with our peer, small and large', { timeout: 60_000 }, async () => {
     const gossipPort = await freePort()
@@ -72,20 +85,35 @@ describe.skipIf(missing !== '')(`a stock Alertmanager${missing === '' ? '' : ` (
     )
     await peer.settled
     expect(silences.get(before.silenceID)).toMatchObject({ comment: 'theirs', matcherSets: [[equals('a', 'b')]] })
-    expect((await stock.api<{ cluster: { peers: { name: string }[] } }>('status')).cluster.peers.map(({ name }) => name)).toEqual(
-      peer.members().map(({ name }) => name),
-    )
-    const ours = [await silences.set(draft(clock, { comment: 'ours' })), await silences.set(draft(clock, { comment: 'x'.repeat(5000) }))]
+    expect(
+      (await stock.api<{ cluster: { peers: { name: string }[] } }>('status')).cluster.peers.map(({ name }) => name),
+    ).toEqual(peer.members().map(({ name }) => name))
+    const ours = [
+      await silences.set(draft(clock, { comment: 'ours' })),
+      await silences.set(draft(clock, { comment: 'x'.repeat(5000) })),
+    ]
     const after = await stock.api<{ silenceID: string }>('silences', { ...theirDraft, comment: 'y'.repeat(5000) })
-    await until('all is everywhere', async () => silences.get(after.silenceID) !== null && (await stock.api<StockSilence[]>('silences')).length === 4, 5000) // prettier-ignore
+    await until(
+      'all is everywhere',
+      async () => silences.get(after.silenceID) !== null && (await stock.api<StockSilence[]>('silences')).length === 4,
+      5000,
+    )
     await silences.expire(ours[0]!)
-    await until('an end is everywhere', async () => (await stock.api<StockSilence>(`silence/${ours[0]}`)).status.state === 'expired', 5000)
+    await until(
+      'an end is everywhere',
+      async () => (await stock.api<StockSilence>(`silence/${ours[0]}`)).status.state === 'expired',
+      5000,
+    )
     // it has answered pings meanwhile, and nobody was suspected
     await clock.sleep(1000)
     expect(peer.members()).toHaveLength(2)
     expect(peer.missing()).toEqual([])
     await peer.close()
-    await until('it has left', async () => (await stock.api<{ cluster: { peers: object[] } }>('status')).cluster.peers.length === 1, 5000)
+    await until(
+      'it has left',
+      async () => (await stock.api<{ cluster: { peers: object[] } }>('status')).cluster.peers.length === 1,
+      5000,
+    )
     expect(await stock.process.stop()).toBe(0)
     expect(stock.process.log).not.toMatch(/level=(warn|error)(?!.*join)/)
   })
@@ -109,9 +137,31 @@ tls_client_config: { cert_file: cert.pem, key_file: key.pem, ca_file: ca.pem }\n
     const random = nodeRandom()
     const silences = openSilences(clock, { random })
     const metrics = new MetricsRegistry()
-    const serving = { cert: serverCertificate, key: serverKey, ca: caCertificate, requestCert: true, rejectUnauthorized: true }
-    const client = { ca: caCertificate, caFile: '', cert: serverCertificate, certFile: '', key: serverKey, keyFile: '', serverName: '', insecureSkipVerify: false, minVersion: '', maxVersion: '' } as const // prettier-ignore
-    const cluster = { listenAddress: `127.0.0.1:${ourPort}`, peers: [`127.0.0.1:${theirPort}`], probeIntervalMs: 200, settleTimeoutMs: 0 }
+    const serving = {
+      cert: serverCertificate,
+      key: serverKey,
+      ca: caCertificate,
+      requestCert: true,
+      rejectUnauthorized: true,
+    }
+    const client = {
+      ca: caCertificate,
+      caFile: '',
+      cert: serverCertificate,
+      certFile: '',
+      key: serverKey,
+      keyFile: '',
+      serverName: '',
+      insecureSkipVerify: false,
+      minVersion: '',
+      maxVersion: '',
+    } as const
+    const cluster = {
+      listenAddress: `127.0.0.1:${ourPort}`,
+      peers: [`127.0.0.1:${theirPort}`],
+      probeIntervalMs: 200,
+      settleTimeoutMs: 0,
+    }
     const peer = await openPeer(
       { ...defaultGossipOptions, ...cluster, tls: { server: () => serving, client } },
       { sockets: nodeSockets(), clock, random, logger: silentLogger, metrics, states: [silences] },
@@ -124,7 +174,12 @@ tls_client_config: { cert_file: cert.pem, key_file: key.pem, ca_file: ca.pem }\n
       await silences.set(draft(clock, { comment: 'x'.repeat(5000) })),
     ]
     const { silenceID } = await stock.api<{ silenceID: string }>('silences', theirDraft)
-    await until('all is everywhere', async () => silences.get(silenceID) !== null && (await stock.api<StockSilence[]>('silences')).length === ours.length + 1, 5000) // prettier-ignore
+    await until(
+      'all is everywhere',
+      async () =>
+        silences.get(silenceID) !== null && (await stock.api<StockSilence[]>('silences')).length === ours.length + 1,
+      5000,
+    )
     await clock.sleep(2000)
     expect(peer.members()).toHaveLength(2)
     await peer.close()
@@ -142,7 +197,10 @@ tls_client_config: { cert_file: cert.pem, key_file: key.pem, ca_file: ca.pem }\n
     // as after kill -9: changes were appended, nothing was written anew
     const stock = await start(data, ['--cluster.listen-address='])
     const listed = await stock.api<StockSilence[]>('silences')
-    expect(Object.fromEntries(listed.map(({ id, status }) => [id, status.state]))).toEqual({ [ids[0]!]: 'active', [ids[1]!]: 'expired' })
+    expect(Object.fromEntries(listed.map(({ id, status }) => [id, status.state]))).toEqual({
+      [ids[0]!]: 'active',
+      [ids[1]!]: 'expired',
+    })
     const { silenceID } = await stock.api<{ silenceID: string }>('silences', theirDraft)
     expect(await stock.process.stop()).toBe(0)
     const again = openSilences(clock, { file: { disk, path: join(data, 'silences') }, random: nodeRandom() })

@@ -22,7 +22,12 @@ describe.skipIf(natsMissing !== '')(`members of a hive${natsMissing === '' ? '' 
     directory.remove()
   })
   const join = async (name, ...more) => {
-    const argv = [`--cluster.nats=${nats.url}`, `--cluster.name=${name}`, ...more, '--web.listen-address=127.0.0.1:9091']
+    const argv = [
+      `--cluster.nats=${nats.url}`,
+      `--cluster.name=${name}`,
+      ...more,
+      '--web.listen-address=127.0.0.1:9091',
+    ]
     const { flags } = parseServeFlags(argv, { program: 'promhive serve', version: '' })
     checkHiveFlags(flags)
     const options = {
@@ -57,14 +62,23 @@ describe.skipIf(natsMissing !== '')(`members of a hive${natsMissing === '' ? '' 
   it('say what is in the way', async () => {
     await join('a')
     await expect(join('a', '--cluster.hive=other')).rejects.toThrow(/belongs to hive/)
-    await expect(join('c', '--cluster.shards=12')).rejects.toThrow('cannot use --cluster.shards=12: it must be a power of two up to 256')
-    await expect(join('c', '--cluster.nats-credentials=/nowhere')).rejects.toThrow('cannot read NATS credentials from /nowhere')
+    await expect(join('c', '--cluster.shards=12')).rejects.toThrow(
+      'cannot use --cluster.shards=12: it must be a power of two up to 256',
+    )
+    await expect(join('c', '--cluster.nats-credentials=/nowhere')).rejects.toThrow(
+      'cannot read NATS credentials from /nowhere',
+    )
   })
 
   it('warn of port 0, which the others cannot reach', async () => {
     const aboutPort = () => warnings.filter((message) => message.includes('--web.listen-address has port 0'))
     await join('fixed', '--cluster.hive=fixed')
-    await join('named', '--cluster.hive=named', '--web.listen-address=127.0.0.1:0', '--cluster.address=http://127.0.0.1:1')
+    await join(
+      'named',
+      '--cluster.hive=named',
+      '--web.listen-address=127.0.0.1:0',
+      '--cluster.address=http://127.0.0.1:1',
+    )
     expect(aboutPort()).toEqual([])
     await join('any', '--cluster.hive=any', '--web.listen-address=127.0.0.1:0')
     expect(aboutPort()).toHaveLength(1)

@@ -1,5 +1,6 @@
-// The main job with real peers: a node exporter and an instrumented program are scraped, promtool asks, an alert reaches the real
-// Alertmanager, which calls a webhook when it fires and when it is over. LONG=1 runs it for ten minutes.
+// The main job with real peers: a node exporter and an instrumented program are scraped, promtool asks, an alert
+// reaches the real Alertmanager, which calls a webhook when it fires and when it is over. LONG=1 runs it for ten
+// minutes.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -30,7 +31,12 @@ groups:
 type Notice = Readonly<{
   receiver: string
   status: string
-  alerts: readonly Readonly<{ status: string; labels: Record<string, string>; annotations: Record<string, string>; generatorURL: string }>[]
+  alerts: readonly Readonly<{
+    status: string
+    labels: Record<string, string>
+    annotations: Record<string, string>
+    generatorURL: string
+  }>[]
 }>
 
 describe.skipIf(missing !== '')(`the main job with real peers${missing === '' ? '' : ` (${missing})`}`, () => {
@@ -93,7 +99,11 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
       `--web.listen-address=127.0.0.1:${alertmanagerPort}`,
       '--cluster.listen-address=',
     )
-    await until('the Alertmanager runs', async () => (await fetch(`http://127.0.0.1:${alertmanagerPort}/-/ready`)).ok, 20_000)
+    await until(
+      'the Alertmanager runs',
+      async () => (await fetch(`http://127.0.0.1:${alertmanagerPort}/-/ready`)).ok,
+      20_000,
+    )
     await until('the exporter runs', async () => (await fetch(`http://${exporterAddress}/`)).ok, 20_000)
     server = await home.start()
   })
@@ -104,7 +114,8 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
     for (const home of homes) home.remove()
   })
 
-  const order = async (path: string): Promise<void> => void (await (await fetch(`http://${workerAddress}${path}`)).text())
+  const order = async (path: string): Promise<void> =>
+    void (await (await fetch(`http://${workerAddress}${path}`)).text())
   const promtool = (...args: string[]): string => execFileSync('promtool', args, { encoding: 'utf8' }).trimEnd()
   const lines = (text: string): string[] => text.split('\n')
 
@@ -135,30 +146,43 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
 
   it('promtool query instant gives what the program counted', () => {
     const instance = `instance="${workerAddress}", job="worker"`
-    const instant = (query: string): string => promtool('query', 'instant', `--time=${steadySeconds}`, server.url, query)
+    const instant = (query: string): string =>
+      promtool('query', 'instant', `--time=${steadySeconds}`, server.url, query)
     const strip = (text: string): string[] => lines(text).map((line) => line.replace(/ @\[[\d.]+\]$/, ''))
     expect(strip(instant('jobs_total')).sort()).toEqual([
       `jobs_total{${instance}, outcome="failed", service="worker"} => 12`,
       `jobs_total{${instance}, outcome="ok", service="worker"} => 30`,
     ])
-    expect(strip(instant('sum by (outcome) (jobs_total) / ignoring(outcome) group_left sum(jobs_total) > 0.5'))) // prettier-ignore
-      .toEqual([`{outcome="ok"} => ${30 / 42}`])
-    expect(strip(instant('histogram_quantile(0.5, job_duration_seconds_bucket)'))).toEqual([`{${instance}, service="worker"} => 0.175`])
+    expect(
+      strip(instant('sum by (outcome) (jobs_total) / ignoring(outcome) group_left sum(jobs_total) > 0.5')),
+    ).toEqual([`{outcome="ok"} => ${30 / 42}`])
+    expect(strip(instant('histogram_quantile(0.5, job_duration_seconds_bucket)'))).toEqual([
+      `{${instance}, service="worker"} => 0.175`,
+    ])
     expect(strip(instant('count(job_size_bytes{quantile=~"0.5|0.9"})'))).toEqual(['{} => 2'])
     expect(strip(instant('1 + 1'))).toEqual(['scalar: 2'])
-    expect(JSON.parse(promtool('query', '-o', 'json', 'instant', `--time=${steadySeconds}`, server.url, 'count(up)'))).toMatchObject([{ metric: {}, value: [expect.any(Number), '2'] }]) // prettier-ignore
+    expect(
+      JSON.parse(promtool('query', '-o', 'json', 'instant', `--time=${steadySeconds}`, server.url, 'count(up)')),
+    ).toMatchObject([{ metric: {}, value: [expect.any(Number), '2'] }])
   })
 
   it('promtool query range, series and labels', () => {
     const now = steadySeconds
-    const range = lines(promtool('query', 'range', `--start=${now - 2}`, `--end=${now - 1}`, '--step=1s', server.url, 'sum(jobs_total)'))
+    const range = lines(
+      promtool('query', 'range', `--start=${now - 2}`, `--end=${now - 1}`, '--step=1s', server.url, 'sum(jobs_total)'),
+    )
     expect(range).toEqual(['{} =>', ...[2, 1].map((ago) => `42 @[${now - ago}]`)])
     expect(lines(promtool('query', 'series', '--match=up', server.url)).sort()).toEqual(
-      [`{__name__="up", instance="${exporterAddress}", job="node"}`, `{__name__="up", instance="${workerAddress}", job="worker"}`].sort(),
+      [
+        `{__name__="up", instance="${exporterAddress}", job="node"}`,
+        `{__name__="up", instance="${workerAddress}", job="worker"}`,
+      ].sort(),
     )
     expect(lines(promtool('query', 'labels', server.url, 'job'))).toEqual(['node', 'worker'])
     expect(lines(promtool('query', 'labels', '--match=jobs_total', server.url, 'outcome'))).toEqual(['failed', 'ok'])
-    expect(() => execFileSync('promtool', ['query', 'instant', server.url, 'up{'], { stdio: 'pipe' })).toThrow(/parse error/)
+    expect(() => execFileSync('promtool', ['query', 'instant', server.url, 'up{'], { stdio: 'pipe' })).toThrow(
+      /parse error/,
+    )
   })
 
   it('promhive tool query prints what promtool prints', () => {
@@ -184,7 +208,12 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
         const args = ['query', '-o', format, ...command.slice(1)]
         const theirs = spawnSync('promtool', args, { encoding: 'utf8' })
         const ours = spawnSync(node, [program, 'tool', ...args], { encoding: 'utf8' })
-        expect([args, ours.status, ours.stdout, ours.stderr]).toEqual([args, theirs.status, theirs.stdout, theirs.stderr])
+        expect([args, ours.status, ours.stdout, ours.stderr]).toEqual([
+          args,
+          theirs.status,
+          theirs.stdout,
+          theirs.stderr,
+        ])
       }
     }
   })
@@ -203,21 +232,35 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
     await until('the alert is pending', () =>
       server.value(`count_over_time(ALERTS{alertname="QueueLong",alertstate="pending"}[${Date.now() - sinceMs}ms])`),
     )
-    await until('the alert fires', async () => (await server.value('ALERTS{alertname="QueueLong",alertstate="firing"}')) === 1)
-    const fired = await until('the webhook is told that it fires', () => notices.find(({ status }) => status === 'firing'))
+    await until(
+      'the alert fires',
+      async () => (await server.value('ALERTS{alertname="QueueLong",alertstate="firing"}')) === 1,
+    )
+    const fired = await until('the webhook is told that it fires', () =>
+      notices.find(({ status }) => status === 'firing'),
+    )
     expect(fired).toMatchObject({
       receiver: 'hook',
       alerts: [
         {
           status: 'firing',
-          labels: { alertname: 'QueueLong', instance: workerAddress, job: 'worker', service: 'worker', severity: 'page', site: 'test' },
+          labels: {
+            alertname: 'QueueLong',
+            instance: workerAddress,
+            job: 'worker',
+            service: 'worker',
+            severity: 'page',
+            site: 'test',
+          },
           annotations: { summary: `queue of ${workerAddress} is 12` },
         },
       ],
     })
     expect(fired.alerts[0]!.generatorURL).toContain('/graph?g0.expr=queue_length+%3E+10&g0.tab=1')
     await order('/queue?length=0')
-    const over = await until('the webhook is told that it is over', () => notices.find(({ status }) => status === 'resolved'))
+    const over = await until('the webhook is told that it is over', () =>
+      notices.find(({ status }) => status === 'resolved'),
+    )
     expect(over.alerts).toMatchObject([{ status: 'resolved', labels: { alertname: 'QueueLong' } }])
     await until('no alert is left', async () => (await server.query('ALERTS')).length === 0)
   }
@@ -247,7 +290,11 @@ receivers: [{ name: hook, webhook_configs: [{ url: 'http://${webhook.address}/',
       const slots = await server.query(`count_over_time(up[${seconds}s])`)
       expect(slots.length).toBe(2)
       for (const { metric, value } of slots) {
-        expect([metric['job'], value >= seconds * 0.98 && value <= seconds + 1, value]).toEqual([metric['job'], true, value])
+        expect([metric['job'], value >= seconds * 0.98 && value <= seconds + 1, value]).toEqual([
+          metric['job'],
+          true,
+          value,
+        ])
       }
       expect(await server.value(`sum(count_over_time((up == 0)[${seconds}s:1s]))`)).toBeNull()
       expect(alerts).toBeGreaterThanOrEqual(9)

@@ -10,11 +10,16 @@ import { program } from '../support/server.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const rights = ['ListBucket', 'GetObject', 'PutObject', 'DeleteObject']
-/** By missing right: the metrics that the server reaches, and whether a server with an empty disk then gets its samples. */
+/**
+ * By missing right: the metrics that the server reaches, and whether a server with an empty disk then gets its samples.
+ */
 const outcomes = {
   DeleteObject: [['uploads_total 4', 'compactions_total 1', 'task_failing{task="cleanup"} 1', 'bucket_up 1'], true],
   nothing: [['uploads_total 4', 'removals_total{reason="marked"} 2', 'task_failing{task="cleanup"} 0'], true],
-  PutObject: [['task_failing{task="upload"} 1', 'task_failing{task="claim"} 1', 'uploads_total 0', 'bucket_up 1'], false],
+  PutObject: [
+    ['task_failing{task="upload"} 1', 'task_failing{task="claim"} 1', 'uploads_total 0', 'bucket_up 1'],
+    false,
+  ],
   GetObject: [['task_failing{task="upload"} 1', 'bucket_up 0'], false],
 }
 
@@ -22,7 +27,12 @@ describe.skipIf(minioMissing)('minio', { timeout: 400_000 }, () => {
   let minio
   beforeAll(async () => {
     minio = await startMinio()
-    await administer(minio, 'PUT', '/blocks?versioning=', '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>')
+    await administer(
+      minio,
+      'PUT',
+      '/blocks?versioning=',
+      '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>',
+    )
   })
   afterAll(() => minio?.close())
 
@@ -31,7 +41,10 @@ describe.skipIf(minioMissing)('minio', { timeout: 400_000 }, () => {
       minio,
       rights.filter((one) => one !== right),
     )
-    return nodeOf(program, [`--objstore.config=${JSON.stringify({ type: 'S3', prefix: right, config })}`, '--delete-delay=0s'])
+    return nodeOf(program, [
+      `--objstore.config=${JSON.stringify({ type: 'S3', prefix: right, config })}`,
+      '--delete-delay=0s',
+    ])
   }
 
   it('without ListBucket, the first start fails', async () => {
@@ -52,7 +65,8 @@ describe.skipIf(minioMissing)('minio', { timeout: 400_000 }, () => {
     await node.start()
     expect(await node.write(Date.now())).toBe(true)
     const metrics = async () => (await fetch(`${node.server.url}/metrics`)).text()
-    for (const line of expected) await until(line, async () => (await metrics()).includes(`promhive_history_${line}`), waitMs)
+    for (const line of expected)
+      await until(line, async () => (await metrics()).includes(`promhive_history_${line}`), waitMs)
     expect(await node.ids()).toBe('abcdef')
     if (!isUploaded) return
     await node.delete('a')

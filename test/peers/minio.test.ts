@@ -33,58 +33,72 @@ describe.skipIf(minioMissing !== '')(`minio${minioMissing === '' ? '' : ` (${min
   })
 })
 
-describe.skipIf(minioMissing !== '')(`minio in another region, with TLS${minioMissing === '' ? '' : ` (${minioMissing})`}`, () => {
-  let minio: Minio
-  let buckets = 0
-  beforeAll(async () => void (minio = await startMinio({ region: 'eu-central-1', tls: true })))
-  afterAll(() => minio?.close())
+describe.skipIf(minioMissing !== '')(
+  `minio in another region, with TLS${minioMissing === '' ? '' : ` (${minioMissing})`}`,
+  () => {
+    let minio: Minio
+    let buckets = 0
+    beforeAll(async () => void (minio = await startMinio({ region: 'eu-central-1', tls: true })))
+    afterAll(() => minio?.close())
 
-  const open = (settings = '', { environment = {}, endpoint = minio.endpoint, prefix = `of/${buckets++}` } = {}): Bucket => {
-    const more = `http_config: { insecure_skip_verify: true }${settings === '' ? '' : `, ${settings}`}`
-    const yaml = s3Yaml(endpoint, minio.key, minio.secret, prefix).replace('insecure: true', more)
-    const disk = simulatedDisk(seededRng(1))
-    disk.write('/key', new Uint8Array(32).fill(7))
-    return bucketOf(yaml, { ...testPorts(nodeClock(), disk, nodeHttp({ environment: {}, userAgent: 'test' })), environment })
-  }
-  const encrypted = 'sse_config: { type: SSE-C, encryption_key: /key }'
-  for (const settings of ['', 'send_content_md5: false', 'signature_version2: true', encrypted])
-    bucketConformance(`minio with { ${settings} }`, async () => open(settings), 3)
+    const open = (
+      settings = '',
+      { environment = {}, endpoint = minio.endpoint, prefix = `of/${buckets++}` } = {},
+    ): Bucket => {
+      const more = `http_config: { insecure_skip_verify: true }${settings === '' ? '' : `, ${settings}`}`
+      const yaml = s3Yaml(endpoint, minio.key, minio.secret, prefix).replace('insecure: true', more)
+      const disk = simulatedDisk(seededRng(1))
+      disk.write('/key', new Uint8Array(32).fill(7))
+      return bucketOf(yaml, {
+        ...testPorts(nodeClock(), disk, nodeHttp({ environment: {}, userAgent: 'test' })),
+        environment,
+      })
+    }
+    const encrypted = 'sse_config: { type: SSE-C, encryption_key: /key }'
+    for (const settings of ['', 'send_content_md5: false', 'signature_version2: true', encrypted])
+      bucketConformance(`minio with { ${settings} }`, async () => open(settings), 3)
 
-  it.each(['eu-central-1', 'us-west-2'])('lists with AWS_REGION=%s', async (AWS_REGION) => {
-    expect(await Array.fromAsync(open('', { environment: { AWS_REGION } }).list(''))).toEqual([[]])
-  })
-
-  it('names the right region if the configured one is wrong', async () => {
-    await expect(open('region: us-west-2').get('x')).rejects.toMatchObject({
-      code: 'CONFIG_INVALID',
-      message: expect.stringContaining('eu-central-1'),
+    it.each(['eu-central-1', 'us-west-2'])('lists with AWS_REGION=%s', async (AWS_REGION) => {
+      expect(await Array.fromAsync(open('', { environment: { AWS_REGION } }).list(''))).toEqual([[]])
     })
-  })
 
-  it('an object with SSE-C cannot be read without its key', async () => {
-    await open(encrypted, { prefix: 'secret' }).put('x', uploadOf(Uint8Array.of(1)))
-    await expect(open('', { prefix: 'secret' }).get('x')).rejects.toThrow('Server Side Encryption')
-  })
-
-  it('uploads and reads through connections that are reset', async () => {
-    // every other connection breaks after a megabyte in either direction
-    let connections = 0
-    let resets = 0
-    const proxy = createServer((client) => {
-      const server = connect(Number(minio.endpoint.split(':')[1]), '127.0.0.1')
-      let left = connections++ % 2 === 0 ? 1 << 20 : 7 << 20
-      for (const [from, to] of [[client, server], [server, client]]) {
-        from.pipe(to)
-        from.on('error', () => {}).on('close', () => to.destroy())
-        from.on('data', ({ length }) => left > 0 && (left -= length) <= 0 && (resets++, client.resetAndDestroy()))
-      } // prettier-ignore
+    it('names the right region if the configured one is wrong', async () => {
+      await expect(open('region: us-west-2').get('x')).rejects.toMatchObject({
+        code: 'CONFIG_INVALID',
+        message: expect.stringContaining('eu-central-1'),
+      })
     })
-    await once(proxy.listen(0, '127.0.0.1'), 'listening')
-    const bucket = open('', { endpoint: `127.0.0.1:${proxy.address().port}` })
-    onTestFinished(async () => void (await bucket.close(), proxy.close()))
-    const large = new Uint8Array(11 << 20).map((_, i) => (i * 2654435761) >>> 24)
-    await bucket.put('large', uploadOf(large))
-    expect(Buffer.compare(await bucket.get('large', { offset: 9, length: 6 << 20 }), large.subarray(9, 9 + (6 << 20)))).toBe(0)
-    expect(resets).toBeGreaterThanOrEqual(4)
-  })
-})
+
+    it('an object with SSE-C cannot be read without its key', async () => {
+      await open(encrypted, { prefix: 'secret' }).put('x', uploadOf(Uint8Array.of(1)))
+      await expect(open('', { prefix: 'secret' }).get('x')).rejects.toThrow('Server Side Encryption')
+    })
+
+    it('uploads and reads through connections that are reset', async () => {
+      // every other connection breaks after a megabyte in either direction
+      let connections = 0
+      let resets = 0
+      const proxy = createServer((client) => {
+        const server = connect(Number(minio.endpoint.split(':')[1]), '127.0.0.1')
+        let left = connections++ % 2 === 0 ? 1 << 20 : 7 << 20
+        for (const [from, to] of [
+          [client, server],
+          [server, client],
+        ]) {
+          from.pipe(to)
+          from.on('error', () => {}).on('close', () => to.destroy())
+          from.on('data', ({ length }) => left > 0 && (left -= length) <= 0 && (resets++, client.resetAndDestroy()))
+        }
+      })
+      await once(proxy.listen(0, '127.0.0.1'), 'listening')
+      const bucket = open('', { endpoint: `127.0.0.1:${proxy.address().port}` })
+      onTestFinished(async () => void (await bucket.close(), proxy.close()))
+      const large = new Uint8Array(11 << 20).map((_, i) => (i * 2654435761) >>> 24)
+      await bucket.put('large', uploadOf(large))
+      expect(
+        Buffer.compare(await bucket.get('large', { offset: 9, length: 6 << 20 }), large.subarray(9, 9 + (6 << 20))),
+      ).toBe(0)
+      expect(resets).toBeGreaterThanOrEqual(4)
+    })
+  },
+)

@@ -1,5 +1,5 @@
-// Promhive and the Prometheus 3 in $PROMETHEUS scrape the same seeded native histograms. Every bucket must be equal: in queries, at a
-// receiver of remote write, after kill -9, and in the last release when it reads the same log.
+// Promhive and the Prometheus 3 in $PROMETHEUS scrape the same seeded native histograms. Every bucket must be equal: in
+// queries, at a receiver of remote write, after kill -9, and in the last release when it reads the same log.
 import { once } from 'node:events'
 import { cpSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -20,11 +20,18 @@ const deltasOf = (counts) => counts.map((count, i) => count - (counts[i - 1] ?? 
 function messageOf(kind, counts, schema) {
   const count = total(counts)
   const sum = count / 7
-  if (kind === 'custom') return { count, sum, buckets: counts.map((_, i) => ({ upperBound: i / 4, count: total(counts.slice(0, i + 1)) })) }
+  if (kind === 'custom')
+    return { count, sum, buckets: counts.map((_, i) => ({ upperBound: i / 4, count: total(counts.slice(0, i + 1)) })) }
   const shape = { sum, schema, zeroThreshold: 2 ** -128, positiveSpans: [[-5, counts.length]] }
   if (kind === 'float') return { ...shape, countFloat: count / 4, positiveCounts: counts.map((one) => one / 4) }
   const negative = { negativeSpans: [[70, 1]], negativeDeltas: [counts[0]] }
-  return { ...shape, ...negative, count: count + counts[0] + counts[1], zeroCount: counts[1], positiveDeltas: deltasOf(counts) }
+  return {
+    ...shape,
+    ...negative,
+    count: count + counts[0] + counts[1],
+    zeroCount: counts[1],
+    positiveDeltas: deltasOf(counts),
+  }
 }
 
 /** Buckets appear and grow. Now and then, the counter is reset and gets another schema. */
@@ -53,8 +60,15 @@ async function startExporter() {
   const server = createServer(({ url }, response) => {
     const step = (served[url] = Math.min(steps - 1, (served[url] ?? -1) + 1))
     const typeOf = (name) => (name === 'gauge' ? protoTypes.gaugehistogram : protoTypes.histogram)
-    response.setHeader('content-type', 'application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited')
-    response.end(encodeFamilies(kinds.map((name, i) => ({ name, type: typeOf(name), metrics: series[i].map((one) => one[step]) }))))
+    response.setHeader(
+      'content-type',
+      'application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited',
+    )
+    response.end(
+      encodeFamilies(
+        kinds.map((name, i) => ({ name, type: typeOf(name), metrics: series[i].map((one) => one[step]) })),
+      ),
+    )
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   onTestFinished(() => server.close().closeAllConnections())
@@ -76,7 +90,10 @@ async function resultsOf(server, job) {
   const results = {}
   for (const kind of kinds) {
     for (const func of ['', 'increase', 'resets']) {
-      const { result } = await server.api('query', { query: `${func}(${kind}{job="${job}"}[5m])`, time: String(endMs / 1000) })
+      const { result } = await server.api('query', {
+        query: `${func}(${kind}{job="${job}"}[5m])`,
+        time: String(endMs / 1000),
+      })
       expect(result).toHaveLength(6)
       for (const { metric, ...samples } of result) results[`${func} ${kind} ${metric.n}`] = JSON.stringify(samples)
     }
@@ -97,11 +114,22 @@ it.skipIf(prometheus === undefined)('equal histograms (skipped without PROMETHEU
     onTestFinished(() => server.process.ended || server.stop('SIGKILL'))
     return server
   }
-  const flags = [`--config.file=${home.path}/theirs.yml`, `--storage.tsdb.path=${home.path}/theirs`, `--web.listen-address=${listen}`]
-  const theirs = stoppedAtEnd(new Server(new Process(prometheus, [...flags, '--web.enable-remote-write-receiver']), `http://${listen}`))
+  const flags = [
+    `--config.file=${home.path}/theirs.yml`,
+    `--storage.tsdb.path=${home.path}/theirs`,
+    `--web.listen-address=${listen}`,
+  ]
+  const theirs = stoppedAtEnd(
+    new Server(new Process(prometheus, [...flags, '--web.enable-remote-write-receiver']), `http://${listen}`),
+  )
   const ours = stoppedAtEnd(await home.start())
   const ended = `count(last_over_time({n!=""}[1500ms]))`
-  await until('all steps were scraped and sent', async () => (await theirs.value(ended, endMs)) === kinds.length * 12, 200_000, 1000)
+  await until(
+    'all steps were scraped and sent',
+    async () => (await theirs.value(ended, endMs)) === kinds.length * 12,
+    200_000,
+    1000,
+  )
   const expected = await resultsOf(theirs, 'theirs')
   expect(await resultsOf(ours, 'ours')).toEqual(expected)
   expect(await resultsOf(theirs, 'ours')).toEqual(expected)

@@ -1,4 +1,5 @@
-// How a node gets to a real nats-server: credentials of all kinds, TLS, a server that comes later, and what it says where it cannot.
+// How a node gets to a real nats-server: credentials of all kinds, TLS, a server that comes later, and what it says
+// where it cannot.
 import type { NatsHive } from '../../cluster/nats/hive.ts'
 import type { NatsOptions } from '../../cluster/nats/options.ts'
 import { writeFileSync } from 'node:fs'
@@ -27,7 +28,10 @@ async function tried(addresses: readonly string[], more: Partial<NatsOptions>): 
   try {
     const node = await natsNode({ addresses }, newHive(), more)
     try {
-      expect(await node.log.append(0, Uint8Array.of(1), { publisher: 1, sequence: 1 })).toEqual({ kind: 'ok', offset: 1 })
+      expect(await node.log.append(0, Uint8Array.of(1), { publisher: 1, sequence: 1 })).toEqual({
+        kind: 'ok',
+        offset: 1,
+      })
     } finally {
       await node.close()
     }
@@ -111,31 +115,37 @@ describe.skipIf(natsMissing !== '')(
       }
     })
 
-    it('a user who may not move the leader of a stream keeps writing', { concurrent: false, timeout: 120_000 }, async () => {
-      const config = `authorization { users: [{ user: free, password: hidden },
+    it(
+      'a user who may not move the leader of a stream keeps writing',
+      { concurrent: false, timeout: 120_000 },
+      async () => {
+        const config = `authorization { users: [{ user: free, password: hidden },
         { user: limited, password: hidden, permissions: { publish: { deny: ["$JS.API.STREAM.LEADER.>"] } } }] }`
-      const nats = await startNats({ servers: 3, config })
-      const hive = newHive()
-      const connect = (user) => natsNode(nats, hive, { credentials: { kind: 'password', user, password: secret('hidden') } })
-      const free = await connect('free')
-      const limited = await connect('limited')
-      const writes = async () => (await limited.log.append(0, Uint8Array.of(1), { publisher: 1, sequence: 1 })).kind === 'ok'
-      try {
-        await until('the stream takes records', writes, 30_000)
-        await expect(limited.log.stepDown(0)).rejects.toThrow(/permissions violation/i)
-        const leaders = new Set()
-        const hasMoved = async () => {
-          const leader = await free.log.leaderOf(0)
-          if (leader !== null && leaders.add(leader).size === 1) await free.log.stepDown(0).catch(() => {})
-          return leaders.size > 1
+        const nats = await startNats({ servers: 3, config })
+        const hive = newHive()
+        const connect = (user) =>
+          natsNode(nats, hive, { credentials: { kind: 'password', user, password: secret('hidden') } })
+        const free = await connect('free')
+        const limited = await connect('limited')
+        const writes = async () =>
+          (await limited.log.append(0, Uint8Array.of(1), { publisher: 1, sequence: 1 })).kind === 'ok'
+        try {
+          await until('the stream takes records', writes, 30_000)
+          await expect(limited.log.stepDown(0)).rejects.toThrow(/permissions violation/i)
+          const leaders = new Set()
+          const hasMoved = async () => {
+            const leader = await free.log.leaderOf(0)
+            if (leader !== null && leaders.add(leader).size === 1) await free.log.stepDown(0).catch(() => {})
+            return leaders.size > 1
+          }
+          await until('another user has moved the leader', hasMoved, 30_000)
+          await until('the stream takes records again', writes, 30_000)
+        } finally {
+          await Promise.all([free.close(), limited.close()])
+          await nats.close()
         }
-        await until('another user has moved the leader', hasMoved, 30_000)
-        await until('the stream takes records again', writes, 30_000)
-      } finally {
-        await Promise.all([free.close(), limited.close()])
-        await nats.close()
-      }
-    })
+      },
+    )
 
     it('servers that take more than a follower bears: a record has its own limit', async () => {
       const nats = await startNats({ config: 'max_payload: 8MB' })
@@ -166,7 +176,11 @@ describe.skipIf(natsMissing !== '')(
     })
 
     it('accounts and servers with limits: what can be read is read, and the rest is named', async () => {
-      const accounts = { demanding: 'max_bytes_required: true, max_store: 1GB', small: 'max_store: 50KB', alone: 'max_consumers: 1' }
+      const accounts = {
+        demanding: 'max_bytes_required: true, max_store: 1GB',
+        small: 'max_store: 50KB',
+        alone: 'max_consumers: 1',
+      }
       const lines = Object.entries(accounts).map(
         ([name, limits]) => `${name}: { users: [{ user: ${name}, password: p }], jetstream: { ${limits} } }`,
       )
@@ -186,7 +200,10 @@ describe.skipIf(natsMissing !== '')(
         for (const [i, { log }] of [demanding, first].entries()) {
           log.follow(1, 1, () => seen[i]!++, expect.fail)
           for (let sequence = 1; sequence <= 25; sequence++)
-            expect(await log.append(1, new Uint8Array(9), { publisher: 1, sequence })).toEqual({ kind: 'ok', offset: sequence })
+            expect(await log.append(1, new Uint8Array(9), { publisher: 1, sequence })).toEqual({
+              kind: 'ok',
+              offset: sequence,
+            })
         }
         await until('both have read everything', () => seen.join() === '25,25')
         const outcomes = []
@@ -195,7 +212,9 @@ describe.skipIf(natsMissing !== '')(
         expect(new Set(outcomes)).toEqual(new Set(['ok', 'full']))
         second.log.follow(1, 1, () => {}, expect.fail)
         await until('what cannot be read is told', () => errors.length > 0)
-        expect(errors).toEqual([expect.stringMatching(/^maximum consumers limit reached: allow the account as many consumers/)])
+        expect(errors).toEqual([
+          expect.stringMatching(/^maximum consumers limit reached: allow the account as many consumers/),
+        ])
         const unread = second.metrics().find(({ name }) => name === 'promhive_cluster_streams_unread')
         expect(unread!.samples[0]!.value).toBe(1)
       } finally {
@@ -214,8 +233,14 @@ describe.skipIf(natsMissing !== '')(
       const known = nkeys.createUser()
       const unknown = nkeys.createUser()
       await check({ config: `authorization { users: [{ nkey: ${known.getPublicKey()} }] }` }, [
-        [{ credentials: { kind: 'nkey', file: file('known.nk', `${Buffer.from(known.getSeed()).toString()}\n`) } }, null],
-        [{ credentials: { kind: 'nkey', file: file('unknown.nk', unknown.getSeed()) } }, 'the server refuses the NKey of'],
+        [
+          { credentials: { kind: 'nkey', file: file('known.nk', `${Buffer.from(known.getSeed()).toString()}\n`) } },
+          null,
+        ],
+        [
+          { credentials: { kind: 'nkey', file: file('unknown.nk', unknown.getSeed()) } },
+          'the server refuses the NKey of',
+        ],
         [{ credentials: { kind: 'nkey', file: file('empty.nk', '') } }, 'cannot read an NKey seed from'],
         [{ credentials: { kind: 'nkey', file: `${directory}/missing.nk` } }, 'ENOENT'],
       ])
@@ -238,7 +263,10 @@ describe.skipIf(natsMissing !== '')(
         const turns: boolean[] = []
         node.link.onConnectionChange((connected) => turns.push(connected))
         await until('the node is back with the new token', () => turns.join() === 'false,true')
-        expect(await node.log.append(0, Uint8Array.of(1), { publisher: 1, sequence: 1 })).toEqual({ kind: 'ok', offset: 1 })
+        expect(await node.log.append(0, Uint8Array.of(1), { publisher: 1, sequence: 1 })).toEqual({
+          kind: 'ok',
+          offset: 1,
+        })
         await node.close()
       } finally {
         await nats.close()
@@ -248,10 +276,16 @@ describe.skipIf(natsMissing !== '')(
     // a handshake that takes the server more than its timeout, two seconds by default, ends without a message:
     // no other test of this file may delay it
     it('TLS with certificates of both sides', { concurrent: false }, () => {
-      const server = { cert: file('server.pem', serverCertificate), key: file('server.key', serverKey), ca: file('ca.pem', caCertificate) }
+      const server = {
+        cert: file('server.pem', serverCertificate),
+        key: file('server.key', serverKey),
+        ca: file('ca.pem', caCertificate),
+      }
       const client = { cert: file('client.pem', clientCertificate), key: file('client.key', clientKey) }
       return check(
-        { config: `tls { cert_file: "${server.cert}", key_file: "${server.key}", ca_file: "${server.ca}", verify: true, timeout: 10 }` },
+        {
+          config: `tls { cert_file: "${server.cert}", key_file: "${server.key}", ca_file: "${server.ca}", verify: true, timeout: 10 }`,
+        },
         [
           [{ tls: { ca: server.ca, ...client } }, null],
           [{ tls: { ca: server.ca } }, 'a client certificate'],
@@ -261,12 +295,16 @@ describe.skipIf(natsMissing !== '')(
       )
     })
 
-    it('TLS that the server does not have', () => check({}, [[{ tls: {} }, 'the server has no TLS, but TLS is asked for']]))
+    it('TLS that the server does not have', () =>
+      check({}, [[{ tls: {} }, 'the server has no TLS, but TLS is asked for']]))
 
     it('no JetStream, on the server or for the account', async () => {
       await check({ jetstream: false }, [[{}, 'CONFIG_INVALID: cannot use NATS at']])
       await check({ config: 'accounts { A { users: [{ user: ann, password: hidden }] } }' }, [
-        [{ credentials: { kind: 'password', user: 'ann', password: secret('hidden') } }, 'JetStream is not enabled for this account'],
+        [
+          { credentials: { kind: 'password', user: 'ann', password: secret('hidden') } },
+          'JetStream is not enabled for this account',
+        ],
       ])
     })
 
@@ -285,7 +323,9 @@ describe.skipIf(natsMissing !== '')(
         ({ offset }) => heard.push(`record ${offset}`),
         (why) => expect.fail(JSON.stringify(why)),
       )
-      expect(await node.log.append(3, Uint8Array.of(1), { publisher: 1, sequence: 1 })).toMatchObject({ kind: 'unavailable' })
+      expect(await node.log.append(3, Uint8Array.of(1), { publisher: 1, sequence: 1 })).toMatchObject({
+        kind: 'unavailable',
+      })
       await expect(node.bus.request('early', { body: 0 }, 1000)).rejects.toMatchObject({ code: 'UNAVAILABLE' })
       await expect(node.table.read()).rejects.toMatchObject({ code: 'UNAVAILABLE' })
       const nats = await startNats({ port })

@@ -1,5 +1,5 @@
-// A hive's log, table and bus while nats-servers die, hang and come back: what was acknowledged is read by every node, in one order.
-// LONG=1 leaves the cluster without a majority for two minutes.
+// A hive's log, table and bus while nats-servers die, hang and come back: what was acknowledged is read by every node,
+// in one order. LONG=1 leaves the cluster without a majority for two minutes.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
 import type { NatsHive } from '../../cluster/nats/hive.ts'
@@ -59,7 +59,11 @@ function traffic(nodes: readonly NatsHive[], from = 1) {
       going = false
       await publishing
       const { end } = await nodes[0]!.log.refresh(shard)
-      await until('the followers are level', () => followed.every((records) => records.length === end + 1 - from), 20_000)
+      await until(
+        'the followers are level',
+        () => followed.every((records) => records.length === end + 1 - from),
+        20_000,
+      )
       expect(failures).toEqual([])
       const first = followed[0]!.map(name)
       for (const records of followed) expect(records.map(name)).toEqual(first)
@@ -95,11 +99,15 @@ describe.skipIf(natsMissing !== '')(`nats-servers that fail${natsMissing === '' 
       const counted = new Map(
         nodes[0]!
           .metrics()
-          .flatMap(({ name: family, samples }) => samples.map(({ labels, value }) => [[family, ...labels].join(' '), value])),
+          .flatMap(({ name: family, samples }) =>
+            samples.map(({ labels, value }) => [[family, ...labels].join(' '), value]),
+          ),
       )
       expect(counted.get('promhive_cluster_nats_connected')).toBe(1)
       expect(counted.get('promhive_cluster_nats_connections_lost_total')).toBe(1)
-      expect(counted.get('promhive_cluster_log_appends_total outcome ok')).toBe(acknowledged.filter((one) => one.startsWith('0/')).length)
+      expect(counted.get('promhive_cluster_log_appends_total outcome ok')).toBe(
+        acknowledged.filter((one) => one.startsWith('0/')).length,
+      )
       expect(outcomes).toContain('ambiguous')
       expect(outcomes).toContain('unavailable')
     } finally {
@@ -118,7 +126,9 @@ describe.skipIf(natsMissing !== '')(`nats-servers that fail${natsMissing === '' 
       const records = 13
       const record = new Uint8Array(500_000)
       for (let sequence = 1; sequence <= records; sequence++)
-        await Promise.all(Array.from({ length: shards }, (_, i) => writer.log.append(i, record, { publisher: 1, sequence })))
+        await Promise.all(
+          Array.from({ length: shards }, (_, i) => writer.log.append(i, record, { publisher: 1, sequence })),
+        )
       let turns = 0
       reader.link.onConnectionChange(() => turns++)
       const seen = new Array<number>(shards).fill(0)
@@ -147,7 +157,10 @@ describe.skipIf(natsMissing !== '')(`nats-servers that fail${natsMissing === '' 
     // A stream that was made with one replica gets the others from the first node that wants three.
     const frugal = await natsNode(nats, hive, { replicas: 1 })
     expect((await frugal.log.refresh(shard)).end).toBe(0)
-    expect(await frugal.log.append(shard, new Uint8Array(1), { publisher: 0, sequence: 0 })).toEqual({ kind: 'ok', offset: 1 })
+    expect(await frugal.log.append(shard, new Uint8Array(1), { publisher: 0, sequence: 0 })).toEqual({
+      kind: 'ok',
+      offset: 1,
+    })
     await frugal.log.trim(shard, 2)
     await frugal.close()
     const nodes = [await natsNode(nats, hive), await natsNode(nats, hive), await natsNode(nats, hive)]
@@ -155,12 +168,15 @@ describe.skipIf(natsMissing !== '')(`nats-servers that fail${natsMissing === '' 
       const { flows, finish, acknowledged } = traffic(nodes, 2)
       await flows(10_000)
       expect((await nodes[0]!.link.manager.streams.info(stream)).config.num_replicas).toBe(3)
-      // NATS changes the configuration at once, but the stream survives its leader only when the new replicas have caught up
+      // NATS changes the configuration at once, but the stream survives its leader only when the new replicas have
+      // caught up
       await until('the stream has two current followers', async () => {
         const { cluster } = await nodes[0]!.link.manager.streams.info(stream)
         return cluster?.desired === undefined && cluster?.replicas?.filter(({ current }) => current).length === 2
       })
-      const leader = await nats.leaderOf(async () => (await nodes[0]!.link.manager.streams.info(stream)).cluster?.leader)
+      const leader = await nats.leaderOf(
+        async () => (await nodes[0]!.link.manager.streams.info(stream)).cluster?.leader,
+      )
       await nats.kill(leader)
       expect(await flows(20_000)).toBeLessThan(15_000)
       const other = (leader + 1) % 3

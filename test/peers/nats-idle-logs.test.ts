@@ -21,7 +21,13 @@ it.skipIf(natsMissing).each(['alive', 'dead'])(
     const subscribe = vi.spyOn(reader.link.connection, 'subscribe')
     const offsets = []
     const skipPause = async () => void (skippedMs = idleMs + 1)
-    reader.log.follow(0, 1, ({ offset }) => offsets.push(offset), (why) => offsets.push(why), skipPause) // prettier-ignore
+    reader.log.follow(
+      0,
+      1,
+      ({ offset }) => offsets.push(offset),
+      (why) => offsets.push(why),
+      skipPause,
+    )
     await until('the consumer exists', () => skippedMs > 0)
     const inbox = subscribe.mock.results.at(-1).value
     await sleep(2_500)

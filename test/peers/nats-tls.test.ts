@@ -1,4 +1,5 @@
-// Which names a node accepts in the certificates of real nats-servers, and what it reports when a cluster of them rejects it.
+// Which names a node accepts in the certificates of real nats-servers, and what it reports when a cluster of them
+// rejects it.
 import { execFileSync } from 'node:child_process'
 import { copyFileSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
@@ -46,19 +47,20 @@ describe.skipIf(missing !== '')(`TLS and rejections of nats-server${missing === 
     const own = certificate('ip', 'IP:127.0.0.1')
     const { addresses } = await servers(1, tlsConfig(own))
     expect((await open(addresses, { tls: { ca: own.cert } })).connected).toBe(true)
-    await expect(open(addresses.map(byName), { tls: { ca: own.cert } })).rejects.toThrow(/certificate is not good|nothing listens/)
+    await expect(open(addresses.map(byName), { tls: { ca: own.cert } })).rejects.toThrow(
+      /certificate is not good|nothing listens/,
+    )
   })
 
   // Servers before 2.10.4 lack the setting
-  it.skipIf(missing !== '' || /v2\.9\./.test(String(execFileSync(process.env['NATS_SERVER'] ?? 'nats-server', ['-v']))))(
-    'connects to a server that expects TLS first',
-    async () => {
-      const own = certificate('first', 'IP:127.0.0.1')
-      const { addresses } = await servers(1, tlsConfig(own, ', handshake_first: true'))
-      expect((await open(addresses, { tls: { ca: own.cert } })).connected).toBe(true)
-      await expect(open(addresses, { tls: {} })).rejects.toThrow('certificate is not good')
-    },
-  )
+  it.skipIf(
+    missing !== '' || /v2\.9\./.test(String(execFileSync(process.env['NATS_SERVER'] ?? 'nats-server', ['-v']))),
+  )('connects to a server that expects TLS first', async () => {
+    const own = certificate('first', 'IP:127.0.0.1')
+    const { addresses } = await servers(1, tlsConfig(own, ', handshake_first: true'))
+    expect((await open(addresses, { tls: { ca: own.cert } })).connected).toBe(true)
+    await expect(open(addresses, { tls: {} })).rejects.toThrow('certificate is not good')
+  })
 
   it('connects to a server whose greeting is late', async () => {
     const own = certificate('late', 'IP:127.0.0.1')
@@ -102,7 +104,11 @@ describe.skipIf(missing !== '')(`TLS and rejections of nats-server${missing === 
     const link = await open([byName(nats.addresses[0]!)], { tls: { ca: own.cert } })
     await until('the others are announced', () => link.connection!.getServers().length > 2)
     await nats.kill(0)
-    await until('the node uses another server', () => link.connected && link.connection!.info!.server_name !== 'n0', 30_000)
+    await until(
+      'the node uses another server',
+      () => link.connected && link.connection!.info!.server_name !== 'n0',
+      30_000,
+    )
   })
 
   it('reports a wrong NKey, and a missing or wrong client certificate, to three servers', async () => {
@@ -122,7 +128,9 @@ describe.skipIf(missing !== '')(`TLS and rejections of nats-server${missing === 
       await expect(open(addresses, { ...good, credentials: nkey('unknown.nk', unknown.getSeed()) })).rejects.toThrow(
         'the server refuses the NKey',
       )
-      await expect(open(addresses, { ...good, tls: { ca: own.cert } })).rejects.toThrow('the server wants a client certificate')
+      await expect(open(addresses, { ...good, tls: { ca: own.cert } })).rejects.toThrow(
+        'the server wants a client certificate',
+      )
       await expect(open(addresses, { ...good, tls: { ca: own.cert, ...stranger } })).rejects.toThrow(
         'the server refuses the client certificate',
       )

@@ -20,7 +20,9 @@ it.each([
   ['JSON', JsonExporter],
 ])('%s', async (format, Exporter) => {
   const exporter = new Exporter({ url: `${server.url}/api/v1/otlp/v1/metrics` })
-  const provider = new MeterProvider({ readers: [new PeriodicExportingMetricReader({ exporter, exportIntervalMillis: 3_600_000 })] })
+  const provider = new MeterProvider({
+    readers: [new PeriodicExportingMetricReader({ exporter, exportIntervalMillis: 3_600_000 })],
+  })
   const meter = provider.getMeter('shop')
   meter.createCounter('orders', { unit: 'By' }).add(3, { format, country: '日本' })
   meter.createHistogram('wait', { unit: 's' }).record(0.7, { format })

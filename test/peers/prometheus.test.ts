@@ -25,7 +25,9 @@ describe.skipIf(missing !== '')(`beside a real Prometheus${missing === '' ? '' :
     const child = new Process('prometheus', [
       `--config.file=${join(file.path, 'prometheus.yml')}`,
       `--web.listen-address=127.0.0.1:${port}`,
-      ...(flags.some((flag) => flag.startsWith('--storage.tsdb.path')) ? [] : [`--storage.tsdb.path=${directory.path}/data`]),
+      ...(flags.some((flag) => flag.startsWith('--storage.tsdb.path'))
+        ? []
+        : [`--storage.tsdb.path=${directory.path}/data`]),
       ...flags,
     ])
     prometheuses.push(child)
@@ -41,14 +43,21 @@ describe.skipIf(missing !== '')(`beside a real Prometheus${missing === '' ? '' :
       const buckets = [0.1, 1, '+Inf'].map((le, i) => `latency_bucket{le="${le}"} ${scrapes * (i + 1)}\n`).join('')
       return `# TYPE hits_total counter\nhits_total{path="/a\\"b"} ${scrapes * 7}\n# TYPE latency histogram\n${buckets}latency_sum ${scrapes / 3}\nlatency_count ${scrapes * 3}\nodd NaN\n`
     })
-    home = new ServerHome({ config: 'global: {}\n', flags: ['--web.enable-remote-write-receiver', '--web.enable-admin-api'] })
+    home = new ServerHome({
+      config: 'global: {}\n',
+      flags: ['--web.enable-remote-write-receiver', '--web.enable-admin-api'],
+    })
     ours = await home.start()
     theirs = await prometheus(`
 global: { scrape_interval: 500ms, scrape_timeout: 400ms }
 scrape_configs: [{ job_name: app, static_configs: [{ targets: ['${exporter.address}'] }] }]
 remote_write: [{ url: '${ours.url}/api/v1/write', queue_config: { batch_send_deadline: 100ms } }]
 `)
-    await until('Prometheus has scraped', async () => ((await theirs.value('min(count_over_time(up[1m]))')) ?? 0) >= 8, 20_000)
+    await until(
+      'Prometheus has scraped',
+      async () => ((await theirs.value('min(count_over_time(up[1m]))')) ?? 0) >= 8,
+      20_000,
+    )
   })
   afterAll(async () => {
     for (const child of prometheuses) if (!child.ended) await child.stop('SIGKILL')
@@ -59,7 +68,12 @@ remote_write: [{ url: '${ours.url}/api/v1/write', queue_config: { batch_send_dea
   })
 
   const lines = (series: readonly MatrixSeries[]): string[] =>
-    series.map(({ metric, values }) => `${printLabels(labelsFromObject(metric))} ${values.map((pair) => pair.join('@')).join(' ')}`).sort()
+    series
+      .map(
+        ({ metric, values }) =>
+          `${printLabels(labelsFromObject(metric))} ${values.map((pair) => pair.join('@')).join(' ')}`,
+      )
+      .sort()
 
   it('what it writes is what it has', async () => {
     const time = Date.now()
@@ -88,7 +102,9 @@ remote_write: [{ url: '${ours.url}/api/v1/write', queue_config: { batch_send_dea
 remote_read: [{ url: '${ours.url}/api/v1/read', read_recent: true }]
 `)
     const time = Date.now() - 500
-    expect(lines(await reader.samples('{job="app"}[1m]', time))).toEqual(lines(await ours.samples('{job="app"}[1m]', time)))
+    expect(lines(await reader.samples('{job="app"}[1m]', time))).toEqual(
+      lines(await ours.samples('{job="app"}[1m]', time)),
+    )
     await reader.stop()
   })
 

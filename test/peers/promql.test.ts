@@ -1,5 +1,5 @@
-// Random queries over random series, native histograms among them, answered by Promhive and by a real Prometheus 3 over HTTP.
-// Prometheus 2 has other range selectors (closed at their start), so that its answers are no measure.
+// Random queries over random series, native histograms among them, answered by Promhive and by a real Prometheus 3 over
+// HTTP. Prometheus 2 has other range selectors (closed at their start), so that its answers are no measure.
 // PROMETHEUS names the program; BENCH=1 asks 20,000 queries.
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -16,21 +16,26 @@ import { Server, ServerHome } from '../support/server.ts'
 
 const isBench = process.env['BENCH'] === '1'
 const prometheus = process.env['PROMETHEUS'] ?? 'prometheus'
-const features = '--enable-feature=promql-experimental-functions,promql-binop-fill-modifiers,promql-unquoted-utf8-names,query-cost'
+const features =
+  '--enable-feature=promql-experimental-functions,promql-binop-fill-modifiers,promql-unquoted-utf8-names,query-cost'
 
 function whyNot(): string {
   const missing = missingPrograms(prometheus)
   if (missing !== '') return missing
-  const said = (flag: string): string => execFileSync(prometheus, [flag], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] })
+  const said = (flag: string): string =>
+    execFileSync(prometheus, [flag], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] })
   const version = /version (\d+)\.\d+/.exec(said('--version'))
   // a build that does not know its version has a flag that came with 3
   const isNew = version === null ? /--(\[no-\])?auto-gomaxprocs/.test(said('--help')) : Number(version[1]) >= 3
-  return isNew ? '' : `skipped: the Prometheus installed is ${version?.[0] ?? 'of no known version'}, 3 or newer is wanted`
+  return isNew
+    ? ''
+    : `skipped: the Prometheus installed is ${version?.[0] ?? 'of no known version'}, 3 or newer is wanted`
 }
 const reason = whyNot()
 /** A feature that came with 3.16. */
 const isNewest =
-  reason === '' && execFileSync(prometheus, ['--help'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).includes('query-cost')
+  reason === '' &&
+  execFileSync(prometheus, ['--help'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).includes('query-cost')
 
 describe.skipIf(reason !== '')(`answers like a real Prometheus${reason === '' ? '' : ` (${reason})`}`, () => {
   const directory = temporaryDirectory()
@@ -53,7 +58,11 @@ describe.skipIf(reason !== '')(`answers like a real Prometheus${reason === '' ? 
       }))
       const response = await fetch(`${server.url}/api/v1/write`, {
         method: 'POST',
-        headers: { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy', 'X-Prometheus-Remote-Write-Version': '0.1.0' },
+        headers: {
+          'Content-Type': 'application/x-protobuf',
+          'Content-Encoding': 'snappy',
+          'X-Prometheus-Remote-Write-Version': '0.1.0',
+        },
         body: compressed(withStaleMarkers(encodeV1(part))) as Uint8Array<ArrayBuffer>,
       })
       if (!response.ok) throw new Error(`${server.url}: ${response.status} ${await response.text()}`)
@@ -90,7 +99,9 @@ describe.skipIf(reason !== '')(`answers like a real Prometheus${reason === '' ? 
   })
 
   const ask = async (server: Server, path: string, form: Readonly<Record<string, string>>): Promise<QueryResponse> =>
-    (await (await fetch(`${server.url}/api/v1/${path}`, { method: 'POST', body: new URLSearchParams(form) })).json()) as QueryResponse
+    (await (
+      await fetch(`${server.url}/api/v1/${path}`, { method: 'POST', body: new URLSearchParams(form) })
+    ).json()) as QueryResponse
 
   /** An answer with its status, members in order, without what differs from run to run. */
   async function whole(server: Server, path: string, form?: Readonly<Record<string, string>>): Promise<unknown> {

@@ -40,7 +40,10 @@ describe.skipIf(missing !== '')(`pushgateway${missing === '' ? '' : ` (${missing
   const metrics = async ({ url }) => {
     const lines = (await (await fetch(`${url}/metrics`)).text()).split('\n')
     return lines
-      .filter((line) => line !== '' && !/^(# \w+ )?(go_|process_|promhttp_|pushgateway_|promhive_|nodejs_|push_\w*time_)/.test(line))
+      .filter(
+        (line) =>
+          line !== '' && !/^(# \w+ )?(go_|process_|promhttp_|pushgateway_|promhive_|nodejs_|push_\w*time_)/.test(line),
+      )
       .sort()
   }
 
@@ -67,7 +70,9 @@ describe.skipIf(missing !== '')(`pushgateway${missing === '' ? '' : ` (${missing
     const stock = await start(false, 'stock')
     let ours = await start(true, 'ours')
     for (const [method, path, body, headers = {}] of pushes) {
-      const [theirs, own] = await Promise.all([stock, ours].map(({ url }) => fetch(url + path, { method, body, headers })))
+      const [theirs, own] = await Promise.all(
+        [stock, ours].map(({ url }) => fetch(url + path, { method, body, headers })),
+      )
       expect([method, path, body, own.status]).toEqual([method, path, body, theirs.status])
     }
     // many jobs at the same time, some of them in one group

@@ -1,5 +1,6 @@
-// A real Prometheus ends up with exactly the stored samples, from a backlog and live, although one target has old timestamps and another
-// exceeds a series limit. The backlog is left by a kill -9, or by release 0.3.0, which stored its position under the unredacted URL.
+// A real Prometheus ends up with exactly the stored samples, from a backlog and live, although one target has old
+// timestamps and another exceeds a series limit. The backlog is left by a kill -9, or by release 0.3.0, which stored
+// its position under the unredacted URL.
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
 import { natsMissing, startNats } from '../support/nats/server.ts'
@@ -26,7 +27,10 @@ async function check(nodes: number, release: string | null, skip: () => never): 
   const address = `127.0.0.1:${await freePort()}`
   const config = JSON.stringify({
     global: { scrape_interval: '1s' },
-    scrape_configs: Object.entries(exporters).map(([job, one]) => ({ job_name: job, static_configs: [{ targets: [one.address] }] })),
+    scrape_configs: Object.entries(exporters).map(([job, one]) => ({
+      job_name: job,
+      static_configs: [{ targets: [one.address] }],
+    })),
     remote_write: [{ url: `http://me@corp:pw@${address}/api/v1/write`, queue_config: { batch_send_deadline: '1s' } }],
   })
   const files = { 'limits.yml': 'limits: [{ by: job, max_series: 400 }]', 'receiver.yml': 'global: {}' }
@@ -38,12 +42,19 @@ async function check(nodes: number, release: string | null, skip: () => never): 
     await Promise.all([...Object.values(exporters).map((one) => one.stop()), nats?.close()])
     for (const home of homes) home.remove()
   })
-  const start = async (i: number) => (servers[i] = await homes[i].start(`--storage.limits.file=${homes[i].path}/limits.yml`))
+  const start = async (i: number) =>
+    (servers[i] = await homes[i].start(`--storage.limits.file=${homes[i].path}/limits.yml`))
   for (let i = 0; i < nodes; i++) {
     const listen = `127.0.0.1:${await freePort()}`
     const hive = [`--cluster.nats=${nats?.addresses[0]}`, `--cluster.name=n${i}`, `--cluster.address=http://${listen}`]
     homes.push(
-      new ServerHome({ config, files, listen, launcher, flags: nats === null ? ['--storage.shards=4', '--storage.workers=2'] : hive }),
+      new ServerHome({
+        config,
+        files,
+        listen,
+        launcher,
+        flags: nats === null ? ['--storage.shards=4', '--storage.workers=2'] : hive,
+      }),
     )
     await start(i)
   }
@@ -79,17 +90,25 @@ async function check(nodes: number, release: string | null, skip: () => never): 
   const timeMs = Date.now()
   await scrapes()
 
-  const held = async (server: Server) => (await server.samples('{job=~".+"}[3h]', timeMs)).map((one) => JSON.stringify(one)).sort()
-  await wait('the backlog is sent', async () => (await receiver.value('min(timestamp(healthy))')) * 1000 > timeMs + 2_000)
+  const held = async (server: Server) =>
+    (await server.samples('{job=~".+"}[3h]', timeMs)).map((one) => JSON.stringify(one)).sort()
+  await wait(
+    'the backlog is sent',
+    async () => (await receiver.value('min(timestamp(healthy))')) * 1000 > timeMs + 2_000,
+  )
   await expect.poll(() => held(receiver), { timeout: 30_000, interval: 2_000 }).toEqual(await held(servers[0]))
   expect(await receiver.value('count(last_over_time(flood[1h]))')).toSatisfy((count) => count > 0 && count < 2_000)
   expect(await receiver.samples('old[3h]')).toEqual([])
   if (release === null) expect(servers.map(({ log }) => log).join()).not.toContain('non-recoverable')
 }
 
-describe.skipIf(missingPrograms('prometheus') || natsMissing)('a backlog with rejected samples', { timeout: 400_000 }, () => {
-  it('of one server that is killed', ({ skip }) => check(1, null, skip))
-  it('of one server that is upgraded', ({ skip }) => check(1, '69c792d5', skip))
-  it('of a hive whose nodes are killed', ({ skip }) => check(3, null, skip))
-  it('of a hive whose nodes are upgraded', ({ skip }) => check(3, '69c792d5', skip))
-})
+describe.skipIf(missingPrograms('prometheus') || natsMissing)(
+  'a backlog with rejected samples',
+  { timeout: 400_000 },
+  () => {
+    it('of one server that is killed', ({ skip }) => check(1, null, skip))
+    it('of one server that is upgraded', ({ skip }) => check(1, '69c792d5', skip))
+    it('of a hive whose nodes are killed', ({ skip }) => check(3, null, skip))
+    it('of a hive whose nodes are upgraded', ({ skip }) => check(3, '69c792d5', skip))
+  },
+)

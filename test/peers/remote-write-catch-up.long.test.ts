@@ -1,5 +1,5 @@
-// A real Prometheus, which refuses samples that are an hour behind its newest one, receives a backlog of six hours whole.
-// LAUNCHER selects the program of another checkout.
+// A real Prometheus, which refuses samples that are an hour behind its newest one, receives a backlog of six hours
+// whole. LAUNCHER selects the program of another checkout.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { hourMs, launcher, realHive, waitMs, write } from '../support/hive/real-hive.ts'
@@ -32,15 +32,27 @@ async function receiverWith(queue: object) {
     async writeBacklog(servers: Server[]) {
       for (let i = 0, fromMs = endMs - hours * hourMs; fromMs < endMs; i++, fromMs += requestMs) {
         const samples = Array.from({ length: requestMs / intervalMs }, (_, k) => [k, fromMs + k * intervalMs])
-        const series = Array.from({ length: seriesCount }, (_, id) => ({ labels: Object.entries({ __name__: 'backlog', id: `${id}` }), samples })) // prettier-ignore
-        await until('a write is accepted', async () => (await write(servers[i % servers.length], series)) === 204, waitMs)
-        // As in a real outage, the first request is made before hours of samples are there. Release 0.4 would put them all into it.
+        const series = Array.from({ length: seriesCount }, (_, id) => ({
+          labels: Object.entries({ __name__: 'backlog', id: `${id}` }),
+          samples,
+        }))
+        await until(
+          'a write is accepted',
+          async () => (await write(servers[i % servers.length], series)) === 204,
+          waitMs,
+        )
+        // As in a real outage, the first request is made before hours of samples are there. Release 0.4 would put them
+        // all into it.
         if (i === 0) await sleep(7_000)
       }
       expect(await servers[0].value('sum(count_over_time(backlog[1d]))', endMs)).toBe(written)
     },
     start() {
-      const flags = ['--config.file=/dev/null', `--storage.tsdb.path=${directory.path}`, `--web.listen-address=${address}`]
+      const flags = [
+        '--config.file=/dev/null',
+        `--storage.tsdb.path=${directory.path}`,
+        `--web.listen-address=${address}`,
+      ]
       const program = process.env['PROMETHEUS'] ?? 'prometheus'
       server = new Server(new Process(program, [...flags, '--web.enable-remote-write-receiver']), `http://${address}`)
     },
@@ -54,7 +66,9 @@ async function receiverWith(queue: object) {
       const startMs = Date.now()
       const isOver = async () => {
         const arrived = await count()
-        return arrived === written || ((await total('samples_failed_total')) > 0 && (await total('samples_pending')) === 0)
+        return (
+          arrived === written || ((await total('samples_failed_total')) > 0 && (await total('samples_pending')) === 0)
+        )
       }
       await until('the backlog is sent', isOver, waitMs, 500)
       console.log(`${await count()} of ${written} samples after ${Math.round((Date.now() - startMs) / 1000)} s`)

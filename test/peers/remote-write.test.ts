@@ -1,4 +1,5 @@
-// Remote write to a real Prometheus: through an outage of the receiver, a kill -9 and an end in order, it has in the end what we have.
+// Remote write to a real Prometheus: through an outage of the receiver, a kill -9 and an end in order, it has in the
+// end what we have.
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Exporter } from '../support/exporter.ts'
@@ -72,14 +73,25 @@ remote_write:
     const time = Date.now() // what comes from now on is on its way while they are compared
     ours = await start(home)
     const lines = async (server, query) =>
-      (await server.samples(query, time)).map(({ metric, values }) => `${JSON.stringify({ ...metric, site: '' })} ${values.map((pair) => pair.join('@')).join(' ')}`).sort() // prettier-ignore
+      (await server.samples(query, time))
+        .map(
+          ({ metric, values }) =>
+            `${JSON.stringify({ ...metric, site: '' })} ${values.map((pair) => pair.join('@')).join(' ')}`,
+        )
+        .sort()
     const expected = await lines(ours, '{__name__=~".+",__name__!="unwanted"}[10m]')
     expect(expected.length).toBe(8)
-    await until('all of it has come', async () => (await lines(theirs, '{site="here"}[10m]')).join('\n').length >= expected.join('\n').length, 20_000) // prettier-ignore
+    await until(
+      'all of it has come',
+      async () => (await lines(theirs, '{site="here"}[10m]')).join('\n').length >= expected.join('\n').length,
+      20_000,
+    )
     expect(await lines(theirs, '{site="here"}[10m]')).toEqual(expected)
     expect(await lines(theirs, 'unwanted[10m]')).toEqual([])
     // one that has nothing of its own reads all of it back
-    const reading = new ServerHome({ config: `remote_read: [{ url: 'http://127.0.0.1:${port}/api/v1/read', read_recent: true }]\n` })
+    const reading = new ServerHome({
+      config: `remote_read: [{ url: 'http://127.0.0.1:${port}/api/v1/read', read_recent: true }]\n`,
+    })
     const reader = await start(reading)
     expect(await lines(reader, '{site="here"}[10m]')).toEqual(expected)
     expect(await reader.value('count(hits_total)', time)).toBe(1)
@@ -90,15 +102,20 @@ remote_write:
   }, 90_000)
 })
 
-describe.skipIf(missingVictoria !== '')(`remote write to VictoriaMetrics${missingVictoria === '' ? '' : ` (${missingVictoria})`}`, () => {
-  it('has what we have', async () => {
-    const directory = temporaryDirectory()
-    const port = await freePort()
-    const exporter = await Exporter.text(() => 'load{host="a"} 1.5\n')
-    const receiver = new Process('victoria-metrics', [`-storageDataPath=${directory.path}/data`, `-httpListenAddr=127.0.0.1:${port}`])
-    const theirs = new Server(receiver, `http://127.0.0.1:${port}`)
-    const home = new ServerHome({
-      config: `
+describe.skipIf(missingVictoria !== '')(
+  `remote write to VictoriaMetrics${missingVictoria === '' ? '' : ` (${missingVictoria})`}`,
+  () => {
+    it('has what we have', async () => {
+      const directory = temporaryDirectory()
+      const port = await freePort()
+      const exporter = await Exporter.text(() => 'load{host="a"} 1.5\n')
+      const receiver = new Process('victoria-metrics', [
+        `-storageDataPath=${directory.path}/data`,
+        `-httpListenAddr=127.0.0.1:${port}`,
+      ])
+      const theirs = new Server(receiver, `http://127.0.0.1:${port}`)
+      const home = new ServerHome({
+        config: `
 global: { scrape_interval: 250ms, scrape_timeout: 200ms }
 scrape_configs:
 - { job_name: app, static_configs: [{ targets: ['${exporter.address}'] }] }
@@ -109,28 +126,37 @@ remote_write:
   queue_config: { batch_send_deadline: 100ms }
   write_relabel_configs: [{ source_labels: [from], regex: victoria, action: drop }]
 `,
-    })
-    try {
-      await until('it listens', async () => (await fetch(`${theirs.url}/health`)).ok, 20_000)
-      const ours = await home.start()
-      await until('samples have come', async () => {
-        const found = await fetch(`${theirs.url}/api/v1/export?match[]=load`)
-        const text = await found.text()
-        return text !== '' && (JSON.parse(text.split('\n')[0]!) as { values: number[] }).values.length > 4
-      }, 20_000) // prettier-ignore
-      const text = await (await fetch(`${theirs.url}/api/v1/export?match[]=load`)).text()
-      const { metric, values, timestamps } = JSON.parse(text.split('\n')[0]!) as { metric: object; values: number[]; timestamps: number[] }
-      const [own] = await ours.samples('load{from=""}[1m]')
-      expect(metric).toEqual(own!.metric)
-      expect(timestamps.map((time, i) => [time, values[i]])).toEqual(own!.values.slice(0, values.length))
-      const back = await until('it is read back', async () => (await ours.query('load{from="victoria"}'))[0], 20_000)
-      expect(back).toMatchObject({ metric: { ...own!.metric, from: 'victoria' }, value: 1.5 })
-      await ours.stop()
-    } finally {
-      await receiver.stop('SIGKILL')
-      await exporter.stop()
-      home.remove()
-      directory.remove()
-    }
-  }, 60_000)
-})
+      })
+      try {
+        await until('it listens', async () => (await fetch(`${theirs.url}/health`)).ok, 20_000)
+        const ours = await home.start()
+        await until(
+          'samples have come',
+          async () => {
+            const found = await fetch(`${theirs.url}/api/v1/export?match[]=load`)
+            const text = await found.text()
+            return text !== '' && (JSON.parse(text.split('\n')[0]!) as { values: number[] }).values.length > 4
+          },
+          20_000,
+        )
+        const text = await (await fetch(`${theirs.url}/api/v1/export?match[]=load`)).text()
+        const { metric, values, timestamps } = JSON.parse(text.split('\n')[0]!) as {
+          metric: object
+          values: number[]
+          timestamps: number[]
+        }
+        const [own] = await ours.samples('load{from=""}[1m]')
+        expect(metric).toEqual(own!.metric)
+        expect(timestamps.map((time, i) => [time, values[i]])).toEqual(own!.values.slice(0, values.length))
+        const back = await until('it is read back', async () => (await ours.query('load{from="victoria"}'))[0], 20_000)
+        expect(back).toMatchObject({ metric: { ...own!.metric, from: 'victoria' }, value: 1.5 })
+        await ours.stop()
+      } finally {
+        await receiver.stop('SIGKILL')
+        await exporter.stop()
+        home.remove()
+        directory.remove()
+      }
+    }, 60_000)
+  },
+)

@@ -1,5 +1,5 @@
-// The head of a real Prometheus that was killed, one of its files damaged, taken over: nothing comes that was never written, the file is
-// named, and what a Prometheus keeps of such a directory is there.
+// The head of a real Prometheus that was killed, one of its files damaged, taken over: nothing comes that was never
+// written, the file is named, and what a Prometheus keeps of such a directory is there.
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
@@ -59,7 +59,10 @@ describe.skipIf(missing !== '')(`the damaged directory of a Prometheus${missing 
   }
 
   async function write(server: Server, name: string, times: readonly number[]): Promise<void> {
-    const labels: WireSeries['labels'] = [['__name__', name], ['job', 'test']] // prettier-ignore
+    const labels: WireSeries['labels'] = [
+      ['__name__', name],
+      ['job', 'test'],
+    ]
     const samples = times.map((timeMs) => [StorageModel.value(name, timeMs), timeMs] as const)
     const response = await fetch(`${server.url}/api/v1/write`, {
       method: 'POST',
@@ -73,11 +76,17 @@ describe.skipIf(missing !== '')(`the damaged directory of a Prometheus${missing 
   }
 
   async function kept(server: Server): Promise<Found> {
-    type Matrix = readonly Readonly<{ metric: Readonly<Record<string, string>>; values: readonly (readonly [number, string])[] }>[]
+    type Matrix = readonly Readonly<{
+      metric: Readonly<Record<string, string>>
+      values: readonly (readonly [number, string])[]
+    }>[]
     const time = String((endMs + windowMs) / 1000)
     const { result } = await server.api<{ result: Matrix }>('query', { query: '{__name__=~".+"}[4h]', time })
     return new Map(
-      result.map(({ metric, values }) => [metric['__name__']!, new Map(values.map(([s, value]) => [Math.round(s * 1000), Number(value)]))]),
+      result.map(({ metric, values }) => [
+        metric['__name__']!,
+        new Map(values.map(([s, value]) => [Math.round(s * 1000), Number(value)])),
+      ]),
     )
   }
 
@@ -92,14 +101,18 @@ describe.skipIf(missing !== '')(`the damaged directory of a Prometheus${missing 
       .map((name) => join(home.dataDirectory, name, 'meta.json'))
       .filter((path) => !path.includes('.tmp') && existsSync(path))
       .map((path) => JSON.parse(readFileSync(path, 'utf8')))
-    return Math.max(0, ...metas.filter(({ compaction }) => (compaction.hints !== undefined) === late).map(({ maxTime }) => maxTime))
+    return Math.max(
+      0,
+      ...metas.filter(({ compaction }) => (compaction.hints !== undefined) === late).map(({ maxTime }) => maxTime),
+    )
   }
 
   function read(directory: string, below = ''): void {
     for (const name of readdirSync(join(directory, below))) {
       const path = below === '' ? name : `${below}/${name}`
       if (statSync(join(directory, path)).isDirectory()) read(directory, path)
-      else if (!/^(lock|queries\.active)$/.test(path)) files.set(path, new Uint8Array(readFileSync(join(directory, path))))
+      else if (!/^(lock|queries\.active)$/.test(path))
+        files.set(path, new Uint8Array(readFileSync(join(directory, path))))
     }
   }
 
@@ -121,11 +134,19 @@ describe.skipIf(missing !== '')(`the damaged directory of a Prometheus${missing 
       // earlier would extend the running compaction instead of starting another
       const cut = Math.floor((reached - windowMs / 2 - startMs) / windowMs)
       if (cut > 0)
-        await untilCompacted('a segment', async () => (await server.metric('prometheus_tsdb_wal_segment_current'))! >= cut, server)
+        await untilCompacted(
+          'a segment',
+          async () => (await server.metric('prometheus_tsdb_wal_segment_current'))! >= cut,
+          server,
+        )
     }
     const log = join(home.dataDirectory, 'wal')
     await untilCompacted('a checkpoint', () => readdirSync(log).some((name) => /^checkpoint\.\d+$/.test(name)), server)
-    await untilCompacted('a block of late samples that reaches further than the others', () => newestOf(true) > endMs, server)
+    await untilCompacted(
+      'a block of late samples that reaches further than the others',
+      () => newestOf(true) > endMs,
+      server,
+    )
     // what came late before a cut is in blocks by now: this is in the log of late samples
     await write(
       server,
@@ -159,7 +180,11 @@ describe.skipIf(missing !== '')(`the damaged directory of a Prometheus${missing 
     return { bytes: out, what: `bit ${bit} of byte ${at} of ${bytes.length} (${content})` }
   }
 
-  async function takenOver(instead: string, bytes: Uint8Array, rng: Rng): Promise<{ found: Found; warnings: string[] }> {
+  async function takenOver(
+    instead: string,
+    bytes: Uint8Array,
+    rng: Rng,
+  ): Promise<{ found: Found; warnings: string[] }> {
     const world = new StorageWorld(simulatedDisk(rng), endMs, { ...smallWorld, chunkRangeMs: 7_200_000 })
     for (const [path, whole] of files) {
       const parts = `/data/${path}`.split('/')
@@ -185,45 +210,59 @@ describe.skipIf(missing !== '')(`the damaged directory of a Prometheus${missing 
     expect(warnings).toEqual([])
   })
 
-  it.each(kinds)('%s: named, nothing invented, and no less than a Prometheus keeps', { timeout: 600_000 }, async (kind, pattern) => {
-    const rng = seededRng(kind.length)
-    const paths = [...files].filter(([path, bytes]) => pattern.test(path) && bytes.some((byte) => byte !== 0)).map(([path]) => path)
-    expect(paths.length).toBeGreaterThan(0)
-    let told = 0
-    let compared = 0
-    for (let round = 0; round < (long ? 400 : 16); round++) {
-      const path = paths[round % paths.length]!
-      const isCut = rng.chance(0.4)
-      const { bytes, what } = damaged(files.get(path)!, isCut, rng)
-      const context = `${path}: ${what}`
-      const { found, warnings } = await takenOver(path, bytes, rng.fork())
-      const wrong = model.differences(found)
-      const lost = wrong.filter((line) => line.endsWith(': lost'))
-      expect(wrong.filter((line) => !line.endsWith(': lost')), context).toEqual([]) // prettier-ignore
-      const named = warnings.filter((line) => line.includes(`/data/${path} `))
-      // what one file has lost makes samples of another one worthless, or late
-      const follows = /of series that its log does not name|^Samples of the head were refused/
-      expect(warnings.filter((line) => !named.includes(line) && !follows.test(line)), context).toEqual([]) // prettier-ignore
-      told += named.length
-      if (lost.length > 0 && !isCut) expect(named.length, `${context}: ${lost.length} samples lost`).toBeGreaterThan(0)
-      // a few beside the real thing, and those that were cut without a word
-      if (round % (long ? 40 : 16) !== 0 && (lost.length === 0 || named.length > 0)) continue
-      compared++
-      const copy = join(home.path, `copy-${kind.replace(' ', '-')}-${round}`)
-      cpSync(home.dataDirectory, copy, { recursive: true })
-      mkdirSync(dirname(join(copy, path)), { recursive: true })
-      writeFileSync(join(copy, path), bytes)
-      const theirs = await prometheus(copy)
-      if (theirs === null) continue // it gives up where a checkpoint is damaged
-      const less: string[] = []
-      for (const [name, samples] of await kept(theirs))
-        for (const [timeMs, value] of samples) if (found.get(name)?.get(timeMs) !== value) less.push(`${name} at ${timeMs}`)
-      expect(less, `${context}\n${warnings.join('\n')}`).toEqual([])
-      // what it says nothing about nobody can see
-      if (lost.length > 0 && named.length === 0) expect(theirs.process.log, context).not.toMatch(/corrupt/i)
-      await theirs.process.stop('SIGKILL')
-    }
-    expect(told).toBeGreaterThan(4)
-    expect(compared).toBeGreaterThan(0)
-  })
+  it.each(kinds)(
+    '%s: named, nothing invented, and no less than a Prometheus keeps',
+    { timeout: 600_000 },
+    async (kind, pattern) => {
+      const rng = seededRng(kind.length)
+      const paths = [...files]
+        .filter(([path, bytes]) => pattern.test(path) && bytes.some((byte) => byte !== 0))
+        .map(([path]) => path)
+      expect(paths.length).toBeGreaterThan(0)
+      let told = 0
+      let compared = 0
+      for (let round = 0; round < (long ? 400 : 16); round++) {
+        const path = paths[round % paths.length]!
+        const isCut = rng.chance(0.4)
+        const { bytes, what } = damaged(files.get(path)!, isCut, rng)
+        const context = `${path}: ${what}`
+        const { found, warnings } = await takenOver(path, bytes, rng.fork())
+        const wrong = model.differences(found)
+        const lost = wrong.filter((line) => line.endsWith(': lost'))
+        expect(
+          wrong.filter((line) => !line.endsWith(': lost')),
+          context,
+        ).toEqual([])
+        const named = warnings.filter((line) => line.includes(`/data/${path} `))
+        // what one file has lost makes samples of another one worthless, or late
+        const follows = /of series that its log does not name|^Samples of the head were refused/
+        expect(
+          warnings.filter((line) => !named.includes(line) && !follows.test(line)),
+          context,
+        ).toEqual([])
+        told += named.length
+        if (lost.length > 0 && !isCut)
+          expect(named.length, `${context}: ${lost.length} samples lost`).toBeGreaterThan(0)
+        // a few beside the real thing, and those that were cut without a word
+        if (round % (long ? 40 : 16) !== 0 && (lost.length === 0 || named.length > 0)) continue
+        compared++
+        const copy = join(home.path, `copy-${kind.replace(' ', '-')}-${round}`)
+        cpSync(home.dataDirectory, copy, { recursive: true })
+        mkdirSync(dirname(join(copy, path)), { recursive: true })
+        writeFileSync(join(copy, path), bytes)
+        const theirs = await prometheus(copy)
+        if (theirs === null) continue // it gives up where a checkpoint is damaged
+        const less: string[] = []
+        for (const [name, samples] of await kept(theirs))
+          for (const [timeMs, value] of samples)
+            if (found.get(name)?.get(timeMs) !== value) less.push(`${name} at ${timeMs}`)
+        expect(less, `${context}\n${warnings.join('\n')}`).toEqual([])
+        // what it says nothing about nobody can see
+        if (lost.length > 0 && named.length === 0) expect(theirs.process.log, context).not.toMatch(/corrupt/i)
+        await theirs.process.stop('SIGKILL')
+      }
+      expect(told).toBeGreaterThan(4)
+      expect(compared).toBeGreaterThan(0)
+    },
+  )
 })

@@ -47,9 +47,15 @@ async function fill(bucket: Bucket): Promise<void> {
     const times = Array.from({ length: 720 }, (_, i) => minTime + i * 120_000 + 7_000)
     const rows = counters.map((_, host) => ({
       labels: { __name__: 'requests_total', instance: `host-${host}` },
-      samples: times.map((time): Sample => [time, (counters[host] = rng.chance(0.001) ? 1 : counters[host]! + rng.below(9))]),
+      samples: times.map((time): Sample => [
+        time,
+        (counters[host] = rng.chance(0.001) ? 1 : counters[host]! + rng.below(9)),
+      ]),
     }))
-    const gauge = { labels: { __name__: 'temperature' }, samples: times.map((time): Sample => [time, rng.below(400) / 4]) }
+    const gauge = {
+      labels: { __name__: 'temperature' },
+      samples: times.map((time): Sample => [time, rng.below(400) / 4]),
+    }
     const latency = new SampleColumns()
     for (const time of times) latency.push(time, 0, histogramOf((observed += rng.below(5))))
     const histogram = { labels: { __name__: 'latency' }, samples: [], chunks: encodeChunks(latency) }
@@ -60,8 +66,19 @@ async function fill(bucket: Bucket): Promise<void> {
 /** Merges and downsamples all blocks as far as they can be. */
 async function compact(bucket: Bucket): Promise<void> {
   const identity = { externalLabels: ['cluster', 'eu'], replicaLabels: [] }
-  const options = { directory: '/history', cacheBytes: 1e9, listEveryMs: 1e9, identity, maintenance: { compacts: 'on' as const } }
-  const history = new History(options, { bucket, disk: simulatedDisk(seededRng(9)), clock: nodeClock(), logger: silentLogger })
+  const options = {
+    directory: '/history',
+    cacheBytes: 1e9,
+    listEveryMs: 1e9,
+    identity,
+    maintenance: { compacts: 'on' as const },
+  }
+  const history = new History(options, {
+    bucket,
+    disk: simulatedDisk(seededRng(9)),
+    clock: nodeClock(),
+    logger: silentLogger,
+  })
   await history.list()
   while (await history.compact());
   await history.close()
@@ -72,7 +89,9 @@ async function blocksIn(bucket: Bucket): Promise<string[]> {
   const { blocks, problems } = await new CatalogReader(bucket, nodeClock()).read()
   expect(problems).toEqual([])
   const dayOf = (time: number): number => (time - startMs) / day
-  return blocks.map(({ resolutionMs, minTime, maxTime }) => `${resolutionMs / 60_000}m ${dayOf(minTime)}-${dayOf(maxTime)}`).sort()
+  return blocks
+    .map(({ resolutionMs, minTime, maxTime }) => `${resolutionMs / 60_000}m ${dayOf(minTime)}-${dayOf(maxTime)}`)
+    .sort()
 }
 
 describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${thanosMissing})`}`, () => {
@@ -134,9 +153,15 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     const { bucket, config } = newBucket('marks')
     await fill(bucket)
     const flag = `--objstore.config-file=${config}`
-    const ownTool = (...args: string[]) => execFileSync(node, [program, 'tool', 'bucket', ...args, flag], { encoding: 'utf8' })
+    const ownTool = (...args: string[]) =>
+      execFileSync(node, [program, 'tool', 'bucket', ...args, flag], { encoding: 'utf8' })
     const names = ownTool('ls').trim().split('\n')
-    const mark = (day: number, marker: string) => ['mark', `--id=${names[day]}`, `--marker=${marker}-mark.json`, '--details=a test']
+    const mark = (day: number, marker: string) => [
+      'mark',
+      `--id=${names[day]}`,
+      `--marker=${marker}-mark.json`,
+      '--details=a test',
+    ]
     ownTool(...mark(31, 'deletion'))
     await runThanos('tools', 'bucket', 'cleanup', flag)
     expect(ownTool('ls')).toContain(names[31])
@@ -146,7 +171,11 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     expect(ownTool('cleanup')).toContain(`${names[30]}: marked for deletion, stays until`)
     expect(ownTool('cleanup', '--delete-delay=0s')).toContain(`${names[30]}: marked for deletion, removed`)
 
-    const compactFlags = [flag, `--data-dir=${join(path, 'compact marks')}`, `--http-address=127.0.0.1:${await freePort()}`]
+    const compactFlags = [
+      flag,
+      `--data-dir=${join(path, 'compact marks')}`,
+      `--http-address=127.0.0.1:${await freePort()}`,
+    ]
     ownTool(...mark(0, 'no-compact'))
     await runThanos('compact', ...compactFlags, '--downsampling.disable', '--delete-delay=0s')
     expect(await blocksIn(bucket)).toEqual(expect.arrayContaining(['0m 0-1', '0m 1-14', '0m 14-28']))
@@ -159,8 +188,13 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     const { bucket, config } = newBucket('changed')
     await fill(bucket)
     const flag = `--objstore.config-file=${config}`
-    const ownTool = (...args: string[]) => execFileSync(node, [program, 'tool', 'bucket', ...args, flag], { encoding: 'utf8' })
-    const compactFlags = [flag, `--data-dir=${join(path, 'compact changed')}`, `--http-address=127.0.0.1:${await freePort()}`]
+    const ownTool = (...args: string[]) =>
+      execFileSync(node, [program, 'tool', 'bucket', ...args, flag], { encoding: 'utf8' })
+    const compactFlags = [
+      flag,
+      `--data-dir=${join(path, 'compact changed')}`,
+      `--http-address=127.0.0.1:${await freePort()}`,
+    ]
     const old = join(path, 'old')
     nodeDisk().makeDirectory(old)
     writeBlock(nodeDisk(), old, [{ labels: { __name__: 'late' }, samples: [[startMs + 2.5 * day, 1]] }])
@@ -183,7 +217,9 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
     onTestFinished(() => reader.close())
     for (const resolution of ['0s', '5m', '1h']) {
       const days = async (query) =>
-        Object.values(await ask(reader.url, query, day, { max_source_resolution: resolution }))[0].filter((_, i) => i % 2 === 1)
+        Object.values(await ask(reader.url, query, day, { max_source_resolution: resolution }))[0].filter(
+          (_, i) => i % 2 === 1,
+        )
       expect(await days('max_over_time(late[1d])')).toEqual([1])
       const steps = (host) => days(`max_over_time(requests_total{instance="${host}"}[10h] offset 13h)`)
       expect(await steps('host-1')).toHaveLength((await steps('host-0')).length - 1)
@@ -212,8 +248,12 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
       const config = join(path, 'minio.yml')
       const yaml = s3Yaml(minio.endpoint, minio.key, minio.secret, 'renamed')
       writeFileSync(config, yaml)
-      const bucket = bucketOf(yaml, testPorts(nodeClock(), nodeDisk(), nodeHttp({ environment: {}, userAgent: 'test' })))
-      for await (const page of written.list('')) for (const { key } of page) await bucket.put(key, uploadOf(await written.get(key)))
+      const bucket = bucketOf(
+        yaml,
+        testPorts(nodeClock(), nodeDisk(), nodeHttp({ environment: {}, userAgent: 'test' })),
+      )
+      for await (const page of written.list(''))
+        for (const { key } of page) await bucket.put(key, uploadOf(await written.get(key)))
       const flags = [
         `--data-dir=${join(path, 'compact renamed')}`,
         `--http-address=127.0.0.1:${await freePort()}`,
@@ -222,10 +262,15 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
       await runThanos('compact', `--objstore.config-file=${config}`, ...flags)
       const { entries, claims } = await new CatalogReader(bucket, nodeClock()).read()
       await bucket.close()
-      expect([claims.length, entries.some(({ block }) => ulidTimeMs(block.ulid) > Date.now() - hour)]).toEqual([2, true])
+      expect([claims.length, entries.some(({ block }) => ulidTimeMs(block.ulid) > Date.now() - hour)]).toEqual([
+        2,
+        true,
+      ])
       const reader = await startThanos(config, join(path, 'store renamed'))
       onTestFinished(() => reader.close())
-      const counts = await ask(reader.url, 'sum by (env) (count_over_time(a[1d] offset 10m))', day, { max_source_resolution: '0s' })
+      const counts = await ask(reader.url, 'sum by (env) (count_over_time(a[1d] offset 10m))', day, {
+        max_source_resolution: '0s',
+      })
       const [before, after] = Object.values(counts).map((points) => points[1])
       expect(before + after).toBe(48 + 1)
     },
@@ -250,10 +295,14 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
       ]),
     )
   }
-  // Thanos extrapolates downsampled counters to the ends of a range, and Promhive interpolates them. So these are compared with Thanos'
-  // answer from raw samples. A point has the value of up to one scrape interval before its time. And even in raw samples, Thanos adds up
-  // resets before it extrapolates, which changes the result right after a reset.
-  const increases = new Set(['sum by (cluster) (increase(requests_total[12h]))', 'histogram_count(increase(latency[12h]))'])
+  // Thanos extrapolates downsampled counters to the ends of a range, and Promhive interpolates them. So these are
+  // compared with Thanos' answer from raw samples. A point has the value of up to one scrape interval before its time.
+  // And even in raw samples, Thanos adds up resets before it extrapolates, which changes the result right after a
+  // reset.
+  const increases = new Set([
+    'sum by (cluster) (increase(requests_total[12h]))',
+    'histogram_count(increase(latency[12h]))',
+  ])
   const queries = [
     'temperature',
     'requests_total',
@@ -278,7 +327,8 @@ describe.skipIf(thanosMissing !== '')(`thanos${thanosMissing === '' ? '' : ` (${
       for (const [name, values] of Object.entries(theirs)) {
         const own = mine[name]!
         const off = values.findIndex((value, i) => !(Math.abs(own[i]! - value) <= tolerance * Math.abs(value)))
-        if (off >= 0 || own.length !== values.length) different.push([query, name, off, own[off], values[off], own.length, values.length])
+        if (off >= 0 || own.length !== values.length)
+          different.push([query, name, off, own[off], values[off], own.length, values.length])
       }
     }
     expect(different).toEqual([])

@@ -1,4 +1,5 @@
-// A trial beside a real Prometheus 2, with a target or rule for the changes of version 3, first without and then with their remedies.
+// A trial beside a real Prometheus 2, with a target or rule for the changes of version 3, first without and then with
+// their remedies.
 import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
@@ -15,16 +16,24 @@ const family = protoFile(`
   message Family { string name = 1; int32 type = 3; repeated Metric metric = 4; }
   message Metric { Histogram histogram = 7; }
   message Histogram { uint64 count = 1; double sum = 2; double zero_threshold = 6; uint64 zero_count = 7; }
-`)('Family').encode({ name: 'latency', type: 4, metric: [{ histogram: { count: 2, sum: 1, zeroThreshold: 1, zeroCount: 2 } }] })
+`)('Family').encode({
+  name: 'latency',
+  type: 4,
+  metric: [{ histogram: { count: 2, sum: 1, zeroThreshold: 1, zeroCount: 2 } }],
+})
 const protobufType = 'application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited'
 
 /** By job, given the Accept header. */
 const pages = {
   plain: () => 'plain 1\nnote{text="a\\nb"} 1\nnote{text="ab"} 1\n',
   dots: (accept) =>
-    accept.includes('allow-utf-8') ? '{"queue.length"} 3\ncalls{"http.method"="GET"} 1\n' : 'queue_length 3\ncalls{http_method="GET"} 1\n',
+    accept.includes('allow-utf-8')
+      ? '{"queue.length"} 3\ncalls{"http.method"="GET"} 1\n'
+      : 'queue_length 3\ncalls{http_method="GET"} 1\n',
   honored: (accept) =>
-    accept.includes('allow-utf-8') ? '{"last.run",job="batch",instance=""} 1\n' : 'last_run{job="batch",instance=""} 1\n',
+    accept.includes('allow-utf-8')
+      ? '{"last.run",job="batch",instance=""} 1\n'
+      : 'last_run{job="batch",instance=""} 1\n',
   bounds: () => '# TYPE size histogram\nsize_bucket{le="1"} 1\nsize_bucket{le="+Inf"} 2\nsize_sum 3\nsize_count 2\n',
   native: () => '# TYPE latency histogram\nlatency_bucket{le="+Inf"} 2\nlatency_sum 1\nlatency_count 2\n',
   untyped: () => 'untyped 1\n',
@@ -61,7 +70,8 @@ describe.skipIf(skipped !== '')(`a trial beside Prometheus 2 ${skipped}`, { time
     response.end(pages[job](headers.accept))
   }
 
-  const writeRules = (all) => writeFileSync(`${home.path}/rules.yml`, JSON.stringify({ groups: [{ name: 'g', rules: all }] }))
+  const writeRules = (all) =>
+    writeFileSync(`${home.path}/rules.yml`, JSON.stringify({ groups: [{ name: 'g', rules: all }] }))
 
   function writeConfig(name, { global = {}, job = {} } = {}) {
     const static_configs = [{ targets: [exporter.address] }]
@@ -81,7 +91,9 @@ describe.skipIf(skipped !== '')(`a trial beside Prometheus 2 ${skipped}`, { time
   }
 
   function launch(...flags) {
-    const child = new Process(node, [program, 'try', theirUrl, writeConfig('copy.yml'), ...flags], { TMPDIR: home.path })
+    const child = new Process(node, [program, 'try', theirUrl, writeConfig('copy.yml'), ...flags], {
+      TMPDIR: home.path,
+    })
     onTestFinished(() => child.stop('SIGKILL'))
     return child
   }
@@ -94,7 +106,11 @@ describe.skipIf(skipped !== '')(`a trial beside Prometheus 2 ${skipped}`, { time
     const address = `127.0.0.1:${await freePort()}`
     theirUrl = `http://${address}`
     const flags = [`--storage.tsdb.path=${home.path}/data`, `--web.listen-address=${address}`, '--web.enable-lifecycle']
-    prometheus = new Process('prometheus', [writeConfig('prometheus.yml'), '--enable-feature=native-histograms', ...flags])
+    prometheus = new Process('prometheus', [
+      writeConfig('prometheus.yml'),
+      '--enable-feature=native-histograms',
+      ...flags,
+    ])
     await until(
       'it has samples',
       async () => (await data(`${theirUrl}/api/v1/query?query=queue:max offset 3s`)).result.length > 0,
@@ -113,7 +129,9 @@ describe.skipIf(skipped !== '')(`a trial beside Prometheus 2 ${skipped}`, { time
     const child = launch(`--web.listen-address=${address}`, '--skip-job=resetting')
     const comparisons = async () => {
       const report = await data(`http://${address}/api/promhive/trial`)
-      return Object.fromEntries(report.comparisons.map((one) => [`${one.subject} ${one.name.replace(/^g › | › 127.*/, '')}`, one]))
+      return Object.fromEntries(
+        report.comparisons.map((one) => [`${one.subject} ${one.name.replace(/^g › | › 127.*/, '')}`, one]),
+      )
     }
     const eventually = (read) => expect.poll(read, { timeout: 75_000, interval: 300 })
     const equal = { verdict: 'equal', atMs: expect.any(Number), series: expect.any(Number) }

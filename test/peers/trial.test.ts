@@ -38,7 +38,9 @@ describe.skipIf(skipped !== '')(`a trial ${skipped}`, { timeout: 120_000 }, () =
   const job = (name, path) => ({ job_name: name, metrics_path: path, static_configs: [{ targets: [peers.address] }] })
   const global = { scrape_interval: '1s', evaluation_interval: '1s', external_labels: { site: 'a', replica: 'one' } }
 
-  /** Exporter, Grafana and proxy. The exporter gives the trial another value, which no comparison of engines may see. */
+  /**
+   * Exporter, Grafana and proxy. The exporter gives the trial another value, which no comparison of engines may see.
+   */
   async function respond(request, response) {
     const [, prefix, path] = /^\/([^/]*)(.*)/.exec(request.url)
     if (prefix === 'metrics')
@@ -51,7 +53,10 @@ describe.skipIf(skipped !== '')(`a trial ${skipped}`, { timeout: 120_000 }, () =
     }
     if (request.headers.authorization !== `Basic ${btoa('me:hunter2')}`) return response.writeHead(401).end()
     if (prefix === 'no-read' && path === '/api/v1/read') return response.writeHead(404).end()
-    const answer = await fetch(theirUrl + path, request.method === 'POST' ? { method: 'POST', body: await buffer(request) } : {})
+    const answer = await fetch(
+      theirUrl + path,
+      request.method === 'POST' ? { method: 'POST', body: await buffer(request) } : {},
+    )
     response.writeHead(answer.status, { 'content-type': answer.headers.get('content-type') ?? '' })
     response.end(path.includes('falsified') ? (await answer.text()).replace(/"(41|82)"/, '"40"') : await answer.bytes())
   }
@@ -66,7 +71,11 @@ describe.skipIf(skipped !== '')(`a trial ${skipped}`, { timeout: 120_000 }, () =
     })
     const address = `127.0.0.1:${await freePort()}`
     theirUrl = `http://${address}`
-    const flags = [`--config.file=${config}`, `--storage.tsdb.path=${home.path}/theirs`, `--web.listen-address=${address}`]
+    const flags = [
+      `--config.file=${config}`,
+      `--storage.tsdb.path=${home.path}/theirs`,
+      `--web.listen-address=${address}`,
+    ]
     prometheus = new Process('prometheus', flags)
     await until(
       'it has samples',
@@ -180,13 +189,21 @@ describe.skipIf(skipped !== '')(`a trial ${skipped}`, { timeout: 120_000 }, () =
       [`series shop › ${peers.address}`]: 'equal',
       'alert Always {}': 'equal',
     })
-    await eventually(async () => (await report()).notified.map(({ name }) => name).sort()).toEqual(['pager › email', 'pager › webhook'])
+    await eventually(async () => (await report()).notified.map(({ name }) => name).sort()).toEqual([
+      'pager › email',
+      'pager › webhook',
+    ])
     const valueOf = async (path, query) =>
       (await data(`${url}/api/${path}?time=${Date.now() / 1000}&query=${query}{job="shop"}`)).result[0].value[1]
     await eventually(() => valueOf('v1/query', 'by:agent')).toBe('2')
-    expect([await valueOf('v1/query', 'lowest:agent'), await valueOf('promhive/trial/query', 'agent')]).toEqual(['1', '1'])
+    expect([await valueOf('v1/query', 'lowest:agent'), await valueOf('promhive/trial/query', 'agent')]).toEqual([
+      '1',
+      '1',
+    ])
     const waiting = (await data(`${url}/api/v1/alerts`)).alerts.find(({ labels }) => labels.alertname === 'Waiting')
-    expect(Date.parse(waiting.activeAt)).toBeLessThan(Date.parse((await data(`${url}/api/v1/status/runtimeinfo`)).startTime))
+    expect(Date.parse(waiting.activeAt)).toBeLessThan(
+      Date.parse((await data(`${url}/api/v1/status/runtimeinfo`)).startTime),
+    )
     expect(leftovers()).toHaveLength(1)
     expect(await child.stop('SIGINT')).toBe(0)
     expect([connections, readdirSync(production), leftovers()]).toEqual([0, [], []])

@@ -50,10 +50,17 @@ function histogramChunks(list: readonly Histogram[]): ChunkData[] {
   list.forEach((histogram, i) => {
     const open = chunks.at(-1)
     const next =
-      open === undefined ? OpenHistogramChunk.start(start + i * 15_000, histogram, null) : open.append(start + i * 15_000, histogram)
+      open === undefined
+        ? OpenHistogramChunk.start(start + i * 15_000, histogram, null)
+        : open.append(start + i * 15_000, histogram)
     if (next !== open) chunks.push(next)
   })
-  return chunks.map((chunk) => ({ encoding: chunk.encoding, minTime: chunk.minTime, maxTime: chunk.maxTime, bytes: chunk.bytes() }))
+  return chunks.map((chunk) => ({
+    encoding: chunk.encoding,
+    minTime: chunk.minTime,
+    maxTime: chunk.maxTime,
+    bytes: chunk.bytes(),
+  }))
 }
 
 /** One line per sample, sorted, values as the shortest text that reads back. */
@@ -128,15 +135,20 @@ describe.skipIf(missingPrograms(promtool))('blocks and promtool (skipped where i
   }
 
   it('floats written here are listed and dumped there', () => {
-    const odd: Sample[] = [1, -0, Infinity, -Infinity, NaN, staleNaN, 5e-324, 1.7976931348623157e308, 0.1 + 0.2].map((v, i) => [
-      start + i * 15_000,
-      v,
+    const odd: Sample[] = [1, -0, Infinity, -Infinity, NaN, staleNaN, 5e-324, 1.7976931348623157e308, 0.1 + 0.2].map(
+      (v, i) => [start + i * 15_000, v],
+    )
+    const many: Sample[] = Array.from({ length: 400 }, (_, i) => [
+      start + i * 15_000 + (i % 7),
+      i % 90 === 0 ? 0 : Math.round(i * 1.7),
     ])
-    const many: Sample[] = Array.from({ length: 400 }, (_, i) => [start + i * 15_000 + (i % 7), i % 90 === 0 ? 0 : Math.round(i * 1.7)])
     const { path, ulid } = write('floats', [
       [['__name__', 'm', 'a', 'ünï"\\'], xorChunks(odd)],
       [['__name__', 'n'], xorChunks(many)],
-      ...Array.from({ length: 200 }, (_, i) => [['__name__', 'o', 'i', String(1000 + i)], xorChunks(many.slice(i, i + 3))] as const),
+      ...Array.from(
+        { length: 200 },
+        (_, i) => [['__name__', 'o', 'i', String(1000 + i)], xorChunks(many.slice(i, i + 3))] as const,
+      ),
     ])
     expect(run('tsdb', 'list', path)).toContain(ulid)
     expect(run('tsdb', 'list', path)).toMatch(/1009 +/)
@@ -153,7 +165,9 @@ describe.skipIf(missingPrograms(promtool))('blocks and promtool (skipped where i
       (i) => (i % 50 === 0 ? NaN : i / 3),
       () => 7,
     ]
-    const list = kinds.map((value): Sample[] => Array.from({ length: 700 }, (_, i) => [start + i * 10_000 + (i % 3), value(i)]))
+    const list = kinds.map((value): Sample[] =>
+      Array.from({ length: 700 }, (_, i) => [start + i * 10_000 + (i % 3), value(i)]),
+    )
     const series = (name: string, chunks: (samples: Sample[]) => ChunkData[]): [Labels, ChunkData[]][] =>
       list.map((samples, i) => [['__name__', name, 'i', String(i)], chunks(samples)])
     const plain = write('plain', series('m', xorChunks))
@@ -181,27 +195,40 @@ describe.skipIf(missingPrograms(promtool))('blocks and promtool (skipped where i
     expect(dump).toEqual(ourDump(path, ulid))
   })
 
-  it.each([1, 2, 3, 4, 500])('a block of %i series that was created there passes the check in a bucket', async (series) => {
-    const input = join(directory, 'checked.om')
-    const path = join(directory, `checked-${series}`)
-    const lines = Array.from({ length: series }, (_, i) => `m{a="${'x'.repeat(series % 7)}${i}",b="${i % 3}"} ${i} ${start / 1000}\n`)
-    writeFileSync(input, `${lines.join('')}# EOF\n`)
-    run('tsdb', 'create-blocks-from', 'openmetrics', input, path)
-    const disk = nodeDisk()
-    const { bucket } = new HistoryWorld()
-    const block = join(
-      path,
-      disk.list(path).find((name) => name.length === 26),
-    )
-    await uploadBlock(bucket, disk, block, readMeta(disk, block), { labels: ['a', 'b'], source: 'sidecar', resolutionMs: 0, nowMs: 0 })
-    const { blocks } = await new CatalogReader(bucket, { nowMs: () => 0 }).read()
-    expect(await findDamage(bucket, blocks[0])).toBeNull()
-  })
+  it.each([1, 2, 3, 4, 500])(
+    'a block of %i series that was created there passes the check in a bucket',
+    async (series) => {
+      const input = join(directory, 'checked.om')
+      const path = join(directory, `checked-${series}`)
+      const lines = Array.from(
+        { length: series },
+        (_, i) => `m{a="${'x'.repeat(series % 7)}${i}",b="${i % 3}"} ${i} ${start / 1000}\n`,
+      )
+      writeFileSync(input, `${lines.join('')}# EOF\n`)
+      run('tsdb', 'create-blocks-from', 'openmetrics', input, path)
+      const disk = nodeDisk()
+      const { bucket } = new HistoryWorld()
+      const block = join(
+        path,
+        disk.list(path).find((name) => name.length === 26),
+      )
+      await uploadBlock(bucket, disk, block, readMeta(disk, block), {
+        labels: ['a', 'b'],
+        source: 'sidecar',
+        resolutionMs: 0,
+        nowMs: 0,
+      })
+      const { blocks } = await new CatalogReader(bucket, { nowMs: () => 0 }).read()
+      expect(await findDamage(bucket, blocks[0])).toBeNull()
+    },
+  )
 
   it('blocks created there read equal here', () => {
     const lines = ['# TYPE m gauge']
     for (let i = 0; i < 500; i++) {
-      lines.push(`m{a="${i % 5}"} ${i % 11 === 0 ? 'NaN' : Math.sqrt(i)} ${start / 1000 + Math.floor(i / 5) * 15}.${100 + (i % 3)}`)
+      lines.push(
+        `m{a="${i % 5}"} ${i % 11 === 0 ? 'NaN' : Math.sqrt(i)} ${start / 1000 + Math.floor(i / 5) * 15}.${100 + (i % 3)}`,
+      )
     }
     const input = join(directory, 'in.om')
     writeFileSync(input, `${lines.join('\n')}\n# EOF\n`)

@@ -48,7 +48,8 @@ describe.skipIf(missingPrograms(promtool))('tsdb tools and promtool (skipped whe
     mkdirSync(join(directory, 'wal'))
     const start = 1_699_999_200
     const lines = ['# TYPE m gauge']
-    for (let i = 0; i < 1000; i++) lines.push(`m{a="${i % 7}",b="${i % 3}"} ${(i * 37) % 101} ${start + i * 15}.${i % 10}`)
+    for (let i = 0; i < 1000; i++)
+      lines.push(`m{a="${i % 7}",b="${i % 3}"} ${(i * 37) % 101} ${start + i * 15}.${i % 10}`)
     lines.push('# TYPE n counter', `n_total{b="ünï",c="a\\"b"} 1e6 ${start}`, '# EOF', '')
     const input = join(directory, 'in.om')
     writeFileSync(input, lines.join('\n'))
@@ -64,9 +65,13 @@ describe.skipIf(missingPrograms(promtool))('tsdb tools and promtool (skipped whe
   it('list the same', () => {
     for (const humanReadable of [false, true]) {
       const flags = humanReadable ? ['-r'] : []
-      expect(ours((print) => listBlocks(disk, directory, { humanReadable }, print))).toEqual(theirs('tsdb', 'list', ...flags, directory))
+      expect(ours((print) => listBlocks(disk, directory, { humanReadable }, print))).toEqual(
+        theirs('tsdb', 'list', ...flags, directory),
+      )
       const path = join(directory, 'theirs')
-      expect(ours((print) => listBlocks(disk, path, { humanReadable }, print))).toEqual(theirs('tsdb', 'list', ...flags, path))
+      expect(ours((print) => listBlocks(disk, path, { humanReadable }, print))).toEqual(
+        theirs('tsdb', 'list', ...flags, path),
+      )
     }
   })
 
@@ -90,7 +95,9 @@ describe.skipIf(missingPrograms(promtool))('tsdb tools and promtool (skipped whe
     const modern = theirs('tsdb', '--help').join('\n').includes('dump-openmetrics')
     for (const extended of modern ? [false, true] : [false]) {
       const flags = extended ? ['--extended'] : []
-      const got = ours((print) => analyzeTsdb(disk, directory, { blockId: '', limit: 1000, extended, match: '' }, print))
+      const got = ours((print) =>
+        analyzeTsdb(disk, directory, { blockId: '', limit: 1000, extended, match: '' }, print),
+      )
       expect(sections(got)).toEqual(sections(theirs('tsdb', 'analyze', '--limit=1000', ...flags, directory)))
     }
   })

@@ -19,7 +19,10 @@ describe.skipIf(missingZookeeper !== '')(`ZooKeeper ${missingZookeeper}`, () => 
     const bench = discoveryBench()
     const groups = new Map<string, TargetGroup>()
     const servers = [`127.0.0.1:${port}`]
-    const mechanism = openMechanism({ kind, servers, paths, timeoutMs: 1_000 }, 'j', { ...bench.ports, clock: nodeClock() })
+    const mechanism = openMechanism({ kind, servers, paths, timeoutMs: 1_000 }, 'j', {
+      ...bench.ports,
+      clock: nodeClock(),
+    })
     mechanism.start((changed) => {
       for (const group of changed) groups.set(group.source, group)
     })

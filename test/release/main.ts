@@ -1,5 +1,6 @@
-// `npm run release:check`: runs steps on a clean clone of HEAD, and prints the results of all steps. See CONTRIBUTING.md.
-// Each invocation has its own clone, and each run its own files, so several invocations can work at the same time.
+// `npm run release:check`: runs steps on a clean clone of HEAD, and prints the results of all steps. See
+// CONTRIBUTING.md. Each invocation has its own clone, and each run its own files, so several invocations can work at
+// the same time.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { chmodSync, closeSync, globSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
@@ -16,14 +17,19 @@ program
   .addArgument(new Argument('[steps...]', 'by default all').choices(steps.map(({ name }) => name)))
   .option('--table', 'only print the results')
   .option('--results <directory>', 'where results and logs are kept, by commit', join(root, 'dist-release'))
-  .option('--wrap <program>', 'runs the command of each step, which it gets as arguments; for example in a network namespace')
+  .option(
+    '--wrap <program>',
+    'runs the command of each step, which it gets as arguments; for example in a network namespace',
+  )
   .parse()
 const { table, results, wrap } = program.opts()
-const selected = program.args.length === 0 ? steps : program.args.map((name) => steps.find((step) => step.name === name)!)
+const selected =
+  program.args.length === 0 ? steps : program.args.map((name) => steps.find((step) => step.name === name)!)
 
 const git = (...args: string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim()
 const commit = git('rev-parse', 'HEAD')
-const readRuns = (): Run[] => globSync('*/*.json', { cwd: results }).map((file) => JSON.parse(readFileSync(join(results, file), 'utf8')))
+const readRuns = (): Run[] =>
+  globSync('*/*.json', { cwd: results }).map((file) => JSON.parse(readFileSync(join(results, file), 'utf8')))
 
 /** With the programs that .ci/run installs, and without those of this checkout, which npm has added. */
 const searchPath = [
@@ -33,7 +39,10 @@ const searchPath = [
 ].join(delimiter)
 /** With these variables, tests would run another program, do less, or rewrite the records that they check. */
 const ignoredVariables = /^(TWIN.*|LAUNCHER|PROMHIVE_IMAGE|RECORD|RELEASE)$/
-const env = { ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !ignoredVariables.test(name))), PATH: searchPath }
+const env = {
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !ignoredVariables.test(name))),
+  PATH: searchPath,
+}
 const wrapper = wrap === undefined ? [] : [wrap.includes('/') ? resolve(wrap) : wrap]
 
 function succeeds(command: string, clone: string, logFile: string, prefix = wrapper): boolean {

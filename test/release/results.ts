@@ -1,10 +1,16 @@
 // Judges the runs of the release check, and makes a table of them.
 import type { Step } from './steps.ts'
 
-export type Verdict = Readonly<{ outcome: 'passed' | 'failed' | 'incomplete' | 'could not run' | 'unfinished'; detail: string }>
+export type Verdict = Readonly<{
+  outcome: 'passed' | 'failed' | 'incomplete' | 'could not run' | 'unfinished'
+  detail: string
+}>
 export type Run = Verdict & Readonly<{ step: string; commit: string; command: string; startMs: number; endMs: number }>
 
-/** Adds up the lines of support/runner/summary-reporter.ts. The exit code alone would let a run pass whose tests were skipped. */
+/**
+ * Adds up the lines of support/runner/summary-reporter.ts. The exit code alone would let a run pass whose tests were
+ * skipped.
+ */
 export function verdictOf(isSuccess: boolean, log: string, maySkip: boolean): Verdict {
   const lines = [...log.matchAll(/^(\d+) passed, (\d+) failed, (\d+) skipped$/gm)]
   const [passed, failed, skipped] = [1, 2, 3].map((group) => lines.reduce((sum, line) => sum + Number(line[group]), 0))
@@ -15,7 +21,11 @@ export function verdictOf(isSuccess: boolean, log: string, maySkip: boolean): Ve
 }
 
 /** The latest run of a step on this commit, or else on any other. */
-export function latestRun({ name, partOf }: Pick<Step, 'name' | 'partOf'>, runs: readonly Run[], commit: string): Run | undefined {
+export function latestRun(
+  { name, partOf }: Pick<Step, 'name' | 'partOf'>,
+  runs: readonly Run[],
+  commit: string,
+): Run | undefined {
   // If the including step has failed since its pass, this step may be the cause
   const whole = partOf === undefined ? undefined : latestRun({ name: partOf }, runs, commit)
   const own = runs.filter((run) => run.step === name || (run === whole && run.outcome === 'passed'))
@@ -34,7 +44,9 @@ function cellsOf(step: Step, runs: readonly Run[], commit: string): string[] {
   const first = [step.name, run.outcome, run.commit.slice(0, 8) + (run.commit === commit ? '' : ' (other)')]
   // Repeating a step until it passes must not hide its failures, or a hang
   const earlier = ['failed', 'unfinished'].flatMap((outcome) => {
-    const { length } = runs.filter((one) => one !== run && one.step === step.name && one.commit === run.commit && one.outcome === outcome)
+    const { length } = runs.filter(
+      (one) => one !== run && one.step === step.name && one.commit === run.commit && one.outcome === outcome,
+    )
     return length === 0 ? [] : [`earlier ${outcome} runs: ${length}`]
   })
   if (run.step !== step.name) return [...first, '', [`as part of ${run.step}`, ...earlier].join('; ')]

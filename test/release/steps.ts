@@ -5,7 +5,10 @@ export type Step = Readonly<{
   name: string
   /** For a shell in the root of the clone. */
   command: string
-  /** Shell commands that must succeed first, by what they look for. Tests that skip themselves without a program need none. */
+  /**
+   * Shell commands that must succeed first, by what they look for. Tests that skip themselves without a program need
+   * none.
+   */
   needs?: Readonly<Record<string, string>>
   /** A step that includes this one, so that its pass counts for both. */
   partOf?: string
@@ -29,7 +32,14 @@ export const steps: readonly Step[] = [
   {
     name: 'containers',
     command: 'npm run test:containers',
-    needs: { Compose: 'docker compose version || docker-compose version', 'a container engine': 'docker version || podman version' },
+    needs: {
+      Compose: 'docker compose version || docker-compose version',
+      'a container engine': 'docker version || podman version',
+    },
   },
-  { name: 'debian', command: 'npm run test:debian', needs: { root: 'test "$(id -u)" = 0', debootstrap: 'command -v debootstrap' } },
+  {
+    name: 'debian',
+    command: 'npm run test:debian',
+    needs: { root: 'test "$(id -u)" = 0', debootstrap: 'command -v debootstrap' },
+  },
 ]

@@ -30,7 +30,11 @@ scrape_configs: [{job_name: app, static_configs: [{targets: ['app:80']}]}]
   const { clock, disk } = world
   const network = simulatedNetwork(clock, seededRng(2))
   const body = new TextEncoder().encode('# TYPE c counter\nc_total 5 # {trace_id="abc"} 1\n# EOF\n')
-  network.serve('app', () => ({ status: 200, headers: { 'content-type': 'application/openmetrics-text; version=1.0.0' }, body }))
+  network.serve('app', () => ({
+    status: 200,
+    headers: { 'content-type': 'application/openmetrics-text; version=1.0.0' },
+    body,
+  }))
   const { receiver, appender } = openReceiver()
   const received: Promise<unknown>[] = []
   network.serve('central', (request) => {
@@ -38,12 +42,21 @@ scrape_configs: [{job_name: app, static_configs: [{targets: ['app:80']}]}]
     return { status: 204 }
   })
   const roles = new Roles(settings, storage, loaded, {
-    clock, disk, random: simulatedRandom(1), http: network.http('agent'), hostname: 'agent', hive: null, ownAlertmanager: null, metrics: new MetricsRegistry(), logger: silentLogger,
+    clock,
+    disk,
+    random: simulatedRandom(1),
+    http: network.http('agent'),
+    hostname: 'agent',
+    hive: null,
+    ownAlertmanager: null,
+    metrics: new MetricsRegistry(),
+    logger: silentLogger,
     resolver: { resolve: async () => [] },
     watcher: { watch: () => ({ close: () => {} }) },
-    environment: {}, programs: { run: async () => Promise.reject(new Error('no programs here')) },
+    environment: {},
+    programs: { run: async () => Promise.reject(new Error('no programs here')) },
     openLineFile: () => ({ write: () => {}, close: async () => {} }),
-  }) // prettier-ignore
+  })
   await world.run(roles.apply(loaded))
   roles.start()
   await clock.advance(30_000)

@@ -1,5 +1,5 @@
-// A backtest equals what really happened. Rules run live in virtual time with the rule manager, the notifier's relabelling and an
-// Alertmanager that posts to webhooks. Afterwards some of them are backtested over the same storage.
+// A backtest equals what really happened. Rules run live in virtual time with the rule manager, the notifier's
+// relabelling and an Alertmanager that posts to webhooks. Afterwards some of them are backtested over the same storage.
 import { expect, it } from 'vitest'
 import { memoryRuleStore } from '../support/rules.ts'
 import { RuleManager } from '../../actors/rule-group/manager.ts'
@@ -79,7 +79,8 @@ receivers:
 function fill(storage, random) {
   const zones = { a: 'x', b: 'x', c: 'y', d: 'y' }
   const walks = Object.entries(zones).flatMap(([host, zone]) => [['__name__', 'load', 'host', host, 'zone', zone]])
-  for (const zone of ['x', 'y']) walks.push(['__name__', 'maintenance', 'zone', zone], ['__name__', 'noise', 'zone', zone])
+  for (const zone of ['x', 'y'])
+    walks.push(['__name__', 'maintenance', 'zone', zone], ['__name__', 'noise', 'zone', zone])
   const times = Array.from({ length: 1000 }, (_, i) => startMs - 5 * minuteMs + i * 10_000 + 3)
   for (const labels of walks) {
     let value = 5
@@ -114,7 +115,14 @@ async function live(server, storage, random) {
     })),
   ]
   const alertmanager = new Alertmanager(
-    { matcherMode: 'fallback', externalUrl: '', peerTimeoutMs: 0, startDelayMs: 0, sweepIntervalMs: 30 * minuteMs, alertsPerNameMax: 0 },
+    {
+      matcherMode: 'fallback',
+      externalUrl: '',
+      peerTimeoutMs: 0,
+      startDelayMs: 0,
+      sweepIntervalMs: 30 * minuteMs,
+      alertsPerNameMax: 0,
+    },
     {
       clock,
       random,
@@ -181,11 +189,20 @@ const seeds = Array.from({ length: process.env.LONG ? 20 : 1 }, (_, i) => firstS
 it.each(seeds)('a backtest equals the live alerts and notifications, seed %i', async (seed) => {
   const random = seededRng(seed)
   const { server: bare, storage } = memoryServer(config)
-  const server = { ...bare, groups: [...groupsOf(drafts, `/${seed}/drafts.yml`), ...groupsOf(others, `/${seed}/others.yml`)] }
+  const server = {
+    ...bare,
+    groups: [...groupsOf(drafts, `/${seed}/drafts.yml`), ...groupsOf(others, `/${seed}/others.yml`)],
+  }
   fill(storage, random)
   const real = await live(server, storage, random)
 
-  const options = { groups: groupsOf(drafts), startMs, endMs, routing: { config: routesOf(routes), origin: '' }, evaluationsMax: 10_000 }
+  const options = {
+    groups: groupsOf(drafts),
+    startMs,
+    endMs,
+    routing: { config: routesOf(routes), origin: '' },
+    evaluationsMax: 10_000,
+  }
   const result = await backtest(options, server, new Allowance(60_000, () => performance.now(), new Cancel()))
   expect(result.warnings).toEqual([])
   expect(real.failures).toBeGreaterThan(3)
@@ -206,7 +223,15 @@ it.each(seeds)('a backtest equals the live alerts and notifications, seed %i', a
     .map(({ nowMs: atMs, receiver, reason, groupLabels, alerts }) => {
       const firing = alerts.filter(({ status }) => status === 'firing').length
       const resolved = alerts.length - firing
-      return { atMs, receiver, integration: 'webhook[0]', reason, groupLabels: labelsToObject(groupLabels), firing, resolved }
+      return {
+        atMs,
+        receiver,
+        integration: 'webhook[0]',
+        reason,
+        groupLabels: labelsToObject(groupLabels),
+        firing,
+        resolved,
+      }
     })
   const lines = (all) => all.map((one) => JSON.stringify(one)).sort()
   expect(expected.length).toBeGreaterThan(20)

@@ -1,4 +1,5 @@
-// A byte changes in the bucket's copy of a block, while the storage still has the samples. Each case runs beside a control without damage.
+// A byte changes in the bucket's copy of a block, while the storage still has the samples. Each case runs beside a
+// control without damage.
 import { describe, expect, it } from 'vitest'
 import { verifyBucket } from '../../src/cli/tool/bucket.ts'
 import { markForDeletion } from '../../src/history/blocks/marks.ts'
@@ -20,7 +21,11 @@ const systems = {
 }
 const rawBlocks = async (server) => (await server.catalog()).blocks.filter(({ resolutionMs }) => resolutionMs === 0)
 const localFromMs = ({ system }) =>
-  Math.min(...system.nodes.flatMap(({ disk }) => blockNames(disk, '/data').map((name) => readMeta(disk, `/data/${name}`).minTime)))
+  Math.min(
+    ...system.nodes.flatMap(({ disk }) =>
+      blockNames(disk, '/data').map((name) => readMeta(disk, `/data/${name}`).minTime),
+    ),
+  )
 
 /** With the oldest block of the bucket, which the storage has too. */
 async function uploaded(kind) {
@@ -47,7 +52,8 @@ async function verify({ system }) {
 
 async function expectAllInBucket(server, block) {
   expect(localFromMs(server)).toBeGreaterThanOrEqual(block.maxTime)
-  for (const node of server.system.nodes) for (const name of 'ab') expect(await server.count(name, node)).toEqual([server.written])
+  for (const node of server.system.nodes)
+    for (const name of 'ab') expect(await server.count(name, node)).toEqual([server.written])
   // The first chunk of a hive belongs to one of the simulator's own series, so all chunks are read
   const catalog = await server.catalog()
   const lines = []
@@ -62,7 +68,8 @@ function countReads({ store: { disk } }) {
   const reads = new Map()
   const open = disk.open.bind(disk)
   disk.open = (path, mode, ...more) => {
-    if (mode === 'read' && path.endsWith('/chunks/000001')) reads.set(path.split('/')[2], (reads.get(path.split('/')[2]) ?? 0) + 1)
+    if (mode === 'read' && path.endsWith('/chunks/000001'))
+      reads.set(path.split('/')[2], (reads.get(path.split('/')[2]) ?? 0) + 1)
     return open(path, mode, ...more)
   }
   return reads
@@ -84,7 +91,9 @@ describe.each(['server', 'hive'])('a %s', (kind) => {
     const { server, block } = await uploaded(kind)
     expect(await verify(server)).toBe('')
     flip(server, block, file)
-    expect(await verify(server)).toEqual(file === null ? '' : expect.stringContaining(`block ${block.ulid} in the bucket is damaged`))
+    expect(await verify(server)).toEqual(
+      file === null ? '' : expect.stringContaining(`block ${block.ulid} in the bucket is damaged`),
+    )
     await server.system.restart()
     await server.scrape(10)
     await expectAllInBucket(server, block)
@@ -165,20 +174,25 @@ describe('downsampled points', () => {
     const server = await Scraped.server(newStore(), { retentionMs: 12 * hour, maxBlockMs: 2 * hour })
     await server.scrape(4)
     const { blocks } = await server.catalog()
-    const [raw, points] = [false, true].map((isCoarse) => blocks.find(({ resolutionMs }) => resolutionMs > 0 === isCoarse))
+    const [raw, points] = [false, true].map((isCoarse) =>
+      blocks.find(({ resolutionMs }) => resolutionMs > 0 === isCoarse),
+    )
     return { server, raw, points }
   }
 
-  it.each([null, 'chunks/000001'])('are checked if the bucket has no raw samples any more; damaged: %s', async (file) => {
-    const { server, raw, points } = await downsampled()
-    await markForDeletion(server.store.bucket, raw.ulid, 'older than its resolution is kept', server.nowMs)
-    await server.scrape(0.5)
-    server.store.disk.remove(`/bucket/${raw.ulid}`)
-    flip(server, points, file)
-    await server.scrape(6)
-    expect(localFromMs(server)).toBeGreaterThanOrEqual(raw.maxTime)
-    expect((await rawBlocks(server)).some(({ minTime }) => minTime === raw.minTime)).toBe(file !== null)
-  })
+  it.each([null, 'chunks/000001'])(
+    'are checked if the bucket has no raw samples any more; damaged: %s',
+    async (file) => {
+      const { server, raw, points } = await downsampled()
+      await markForDeletion(server.store.bucket, raw.ulid, 'older than its resolution is kept', server.nowMs)
+      await server.scrape(0.5)
+      server.store.disk.remove(`/bucket/${raw.ulid}`)
+      flip(server, points, file)
+      await server.scrape(6)
+      expect(localFromMs(server)).toBeGreaterThanOrEqual(raw.maxTime)
+      expect((await rawBlocks(server)).some(({ minTime }) => minTime === raw.minTime)).toBe(file !== null)
+    },
+  )
 
   it('are made again, once, if they are marked as damaged', async () => {
     const { server, points } = await downsampled()

@@ -1,4 +1,5 @@
-// Copies, backups and servers that move in: each storage's deletions stay its own, and no sample is counted twice without a warning.
+// Copies, backups and servers that move in: each storage's deletions stay its own, and no sample is counted twice
+// without a warning.
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { purgeBucket } from '../../src/cli/tool/bucket-purge.ts'
@@ -17,7 +18,8 @@ const owners = async (server) => (await server.catalog()).deletions.map(({ owner
 /** Long enough for the samples of the start to be only in the bucket. */
 const expiry = 6
 
-const filesOf = (server, source) => (source === 'backup' ? server.system.snapshot() : server.node.disk.copy(seededRng(1)))
+const filesOf = (server, source) =>
+  source === 'backup' ? server.system.snapshot() : server.node.disk.copy(seededRng(1))
 
 /** Starts a server with other labels, or the same, on a backup of the original or on a copy of its disk. */
 async function copyOf(original, source, labels, { hasBucket = true } = {}) {
@@ -64,7 +66,11 @@ describe('a server that moves into the bucket of another one', () => {
     await moveIn(moved, resident, eu)
     await moved.scrape(2)
     await together([moved, resident], 0.5)
-    expect([await resident.count('b'), await resident.problems(), await moved.problems()]).toEqual([[resident.written], [], [refused]])
+    expect([await resident.count('b'), await resident.problems(), await moved.problems()]).toEqual([
+      [resident.written],
+      [],
+      [refused],
+    ])
   })
 })
 
@@ -80,7 +86,8 @@ describe.each(['backup', 'disk'])('a copy from a %s', (source) => {
     expect([await original.ruleCount('b'), await copy.ruleCount('b')]).toEqual([[original.written], [4 * expiry]])
     expect(await copy.ruleCount('a')).toEqual([copy.written])
     const past = `a[30d] @ ${original.startMs / 1000 + shared * 1800 - 900}`
-    for (const server of [original, copy]) expect([await server.countOf(past), await server.problems()]).toEqual([[shared], []])
+    for (const server of [original, copy])
+      expect([await server.countOf(past), await server.problems()]).toEqual([[shared], []])
     await original.delete('a')
     await together([copy, original], 0.5)
     expect(await copy.ruleCount('a')).toEqual([copy.written])
@@ -98,17 +105,22 @@ describe.each(['backup', 'disk'])('a copy from a %s', (source) => {
     expect(copy.store.notices.size).toBe(source === 'backup' ? 0 : 1)
   })
 
-  it.each(['the same labels', 'no bucket'])('that has started with %s does not repeat later deletions', async (start) => {
-    const original = await aged()
-    const copy = await copyOf(original, source, start === 'no bucket' ? staging : eu, { hasBucket: start !== 'no bucket' })
-    await together([copy, original], 0.5)
-    await original.delete('b')
-    await together([copy, original], 0.25)
-    Object.assign(copy.system, { hasBucket: true }).store.labels = staging
-    await copy.system.crash()
-    await together([copy, original], 0.5)
-    expect(await copy.ruleCount('b')).toEqual([copy.written])
-  })
+  it.each(['the same labels', 'no bucket'])(
+    'that has started with %s does not repeat later deletions',
+    async (start) => {
+      const original = await aged()
+      const copy = await copyOf(original, source, start === 'no bucket' ? staging : eu, {
+        hasBucket: start !== 'no bucket',
+      })
+      await together([copy, original], 0.5)
+      await original.delete('b')
+      await together([copy, original], 0.25)
+      Object.assign(copy.system, { hasBucket: true }).store.labels = staging
+      await copy.system.crash()
+      await together([copy, original], 0.5)
+      expect(await copy.ruleCount('b')).toEqual([copy.written])
+    },
+  )
 
   it('with the same labels writes nothing, also while the original is down, until it gets others', async () => {
     const original = await aged()
@@ -118,8 +130,15 @@ describe.each(['backup', 'disk'])('a copy from a %s', (source) => {
     const { entries } = await original.catalog()
     await copy.system.crash()
     await copy.scrape(2)
-    expect([(await original.catalog()).entries, await owners(copy), await copy.problems()]).toEqual([entries, [], [refused]])
-    expect(await copy.count()).toEqual([copy.written, expect.stringContaining('another server has the same external labels')])
+    expect([(await original.catalog()).entries, await owners(copy), await copy.problems()]).toEqual([
+      entries,
+      [],
+      [refused],
+    ])
+    expect(await copy.count()).toEqual([
+      copy.written,
+      expect.stringContaining('another server has the same external labels'),
+    ])
     await reloadLabels(copy.system, staging)
     await together([copy, original], 1)
     expect([await original.ruleCount('b'), await original.problems()]).toEqual([[original.written], []])
@@ -130,7 +149,9 @@ describe.each(['backup', 'disk'])('a copy from a %s', (source) => {
     const original = await aged()
     const copy = await copyOf(original, source, eu)
     await together([copy, original], 0.5)
-    await expect(copy.runTool(releaseLabels, { label: eu })).rejects.toThrow('Stop it, and wait three minutes or add --force')
+    await expect(copy.runTool(releaseLabels, { label: eu })).rejects.toThrow(
+      'Stop it, and wait three minutes or add --force',
+    )
     await expect(copy.runTool(releaseLabels, { label: us })).rejects.toThrow('no server has had exactly these labels')
     original.system.end()
     await copy.scrape(0.25)
@@ -162,7 +183,11 @@ describe.each(['backup', 'disk'])('a copy from a %s', (source) => {
     await copy.runTool(renameServer, { from: eu, to: staging })
     expect(await copy.runTool(purgeBucket, {})).not.toContain('purged only')
     await copy.scrape(expiry)
-    expect([await copy.count(), await copy.count('b'), await copy.problems()]).toEqual([[copy.written], [4 * expiry], []])
+    expect([await copy.count(), await copy.count('b'), await copy.problems()]).toEqual([
+      [copy.written],
+      [4 * expiry],
+      [],
+    ])
   })
 
   it('that has replaced a stopped original deletes nothing of it when it returns', async () => {
@@ -177,7 +202,9 @@ describe.each(['backup', 'disk'])('a copy from a %s', (source) => {
     await original.scrape(1)
     const [{ id }] = (await original.catalog()).deletions
     expect(await original.localCount('b')).toBe(await original.localCount('a'))
-    expect(await original.problems()).toEqual([expect.stringContaining(`unless you remove them: promhive/deletions/${id}.json`)])
+    expect(await original.problems()).toEqual([
+      expect.stringContaining(`unless you remove them: promhive/deletions/${id}.json`),
+    ])
     await original.store.bucket.remove(`promhive/deletions/${id}.json`)
     await original.scrape(0.5)
     expect([await original.count('b'), await original.problems()]).toEqual([[original.written], []])
@@ -237,7 +264,9 @@ it('a rename takes no blocks from a server that is running, or from an unrelated
   await original.system.crash()
   while ((await original.catalog()).claims.find(({ labels }) => labels[1] === 'eu').renewedMs < original.nowMs - 60_000)
     await original.system.world.clock.advance(30_000)
-  await expect(original.runTool(renameServer, { from: eu, to: staging })).rejects.toThrow('{cluster="eu"} was running at')
+  await expect(original.runTool(renameServer, { from: eu, to: staging })).rejects.toThrow(
+    '{cluster="eu"} was running at',
+  )
   await original.delete('b')
   await original.system.stop()
   await expect(other.runTool(renameServer, { from: eu, to: us })).rejects.toThrow('add --force')
@@ -253,7 +282,11 @@ it('a server that has run without a bucket does not replace a stopped one with i
   await added.delete('b')
   await Object.assign(added.system, { hasBucket: true }).crash()
   await added.scrape(1)
-  expect([await added.localCount('a'), await owners(added), await added.problems()]).toEqual([added.written, ['cluster=eu'], [refused]])
+  expect([await added.localCount('a'), await owners(added), await added.problems()]).toEqual([
+    added.written,
+    ['cluster=eu'],
+    [refused],
+  ])
 })
 
 it('an original takes its labels back when a new server that had them by mistake gets others', async () => {
@@ -287,7 +320,10 @@ it.each(['a newer backup of a copy', 'a backup from before the bucket'])('%s sha
   const copy = await new Scraped(original.system.on(original.store.sharedWith(staging))).startOn(backup)
   await together([copy, original], 3)
   for (const server of [copy, original])
-    expect([await server.countOf(`a[30d] @ ${original.startMs / 1000 + 11.75 * 3600}`), await server.problems()]).toEqual([[24], []])
+    expect([
+      await server.countOf(`a[30d] @ ${original.startMs / 1000 + 11.75 * 3600}`),
+      await server.problems(),
+    ]).toEqual([[24], []])
 })
 
 it('a change of labels in a hive becomes final although a node stops instead of following', async () => {
@@ -318,20 +354,24 @@ it('a copy of one server of a pair counts the past of the pair once', async () =
   const copy = new Scraped(pair[0].system.on(store.sharedWith({ ...staging, replica: 'a' }, flags)))
   await copy.startOn(await pair[0].system.snapshot())
   await together([copy, ...pair], 3)
-  for (const server of [copy, ...pair]) expect(await server.countOf(`a[30d] @ ${pair[0].startMs / 1000 + 11.75 * 3600}`)).toEqual([24])
+  for (const server of [copy, ...pair])
+    expect(await server.countOf(`a[30d] @ ${pair[0].startMs / 1000 + 11.75 * 3600}`)).toEqual([24])
 })
 
-it.each(['crash', 'stop'])('a backup continues by itself after a %s of the original, with the deletions since', async (end) => {
-  const server = await aged()
-  const backup = await server.system.snapshot()
-  await server.delete('b')
-  if (end === 'stop') await server.system.stop()
-  await server.system.restore(backup)
-  expect([await server.count('b'), (await server.problems()).length]).toEqual([[0], end === 'stop' ? 0 : 1])
-  await server.scrape(expiry)
-  expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
-  expect((await server.catalog()).blocks.at(-1).maxTime).toBeGreaterThan(server.nowMs - 5 * hour)
-})
+it.each(['crash', 'stop'])(
+  'a backup continues by itself after a %s of the original, with the deletions since',
+  async (end) => {
+    const server = await aged()
+    const backup = await server.system.snapshot()
+    await server.delete('b')
+    if (end === 'stop') await server.system.stop()
+    await server.system.restore(backup)
+    expect([await server.count('b'), (await server.problems()).length]).toEqual([[0], end === 'stop' ? 0 : 1])
+    await server.scrape(expiry)
+    expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
+    expect((await server.catalog()).blocks.at(-1).maxTime).toBeGreaterThan(server.nowMs - 5 * hour)
+  },
+)
 
 it('an old backup with the old labels does not take the blocks of a server that has changed its labels', async () => {
   const server = await aged()
@@ -339,22 +379,29 @@ it('an old backup with the old labels does not take the blocks of a server that 
   await reloadLabels(server.system, us)
   const copy = await new Scraped(server.system.on(server.store.sharedWith(eu))).startOn(backup)
   await together([copy, server], 1)
-  expect([await copy.problems(), await server.problems(), await server.count()]).toEqual([[refused], [], [server.written]])
+  expect([await copy.problems(), await server.problems(), await server.count()]).toEqual([
+    [refused],
+    [],
+    [server.written],
+  ])
 })
 
-it.each(['server', 'hive'])('a %s that is renamed before the bucket has its deletion keeps it, also without its disks', async (kind) => {
-  const server = await Scraped[kind]()
-  await server.scrape(4)
-  await deleteWhileAway(server)
-  await reloadLabels(server.system, us)
-  server.store.isAway = false
-  await server.system.world.clock.advance(3 * server.store.everyMs)
-  expect([await server.count('b'), await owners(server)]).toEqual([[0], ['cluster=us']])
-  await server.system.restore([])
-  await server.system.world.clock.advance(3 * server.store.everyMs)
-  expect((await server.count())[0]).toBeGreaterThan(0)
-  expect(await server.count('b')).toEqual([0])
-})
+it.each(['server', 'hive'])(
+  'a %s that is renamed before the bucket has its deletion keeps it, also without its disks',
+  async (kind) => {
+    const server = await Scraped[kind]()
+    await server.scrape(4)
+    await deleteWhileAway(server)
+    await reloadLabels(server.system, us)
+    server.store.isAway = false
+    await server.system.world.clock.advance(3 * server.store.everyMs)
+    expect([await server.count('b'), await owners(server)]).toEqual([[0], ['cluster=us']])
+    await server.system.restore([])
+    await server.system.world.clock.advance(3 * server.store.everyMs)
+    expect((await server.count())[0]).toBeGreaterThan(0)
+    expect(await server.count('b')).toEqual([0])
+  },
+)
 
 it('a rename does not store a deletion again', async () => {
   const server = await aged()
@@ -366,18 +413,23 @@ it('a rename does not store a deletion again', async () => {
   expect([await server.count('b'), await owners(server)]).toEqual([[4], ['cluster=eu']])
 })
 
-it.each(['copy', 'same'])('a restored hive beside its original with %s labels changes nothing of it', async (labels) => {
-  const original = await Scraped.hive()
-  await original.scrape(3)
-  const copy = new Scraped(original.system.on(original.store.sharedWith(labels === 'same' ? eu : staging)))
-  await copy.startOn(await original.system.snapshot(), original)
-  await together([copy, original], 1)
-  await copy.delete('b').catch(({ message }) => expect([labels, message]).toEqual(['same', expect.stringContaining('holds its labels')]))
-  await together([copy, original], 3)
-  expect([await original.ruleCount('b'), await original.problems()]).toEqual([[original.written], []])
-  expect(await copy.problems()).toEqual(labels === 'same' ? [refused] : [])
-  expect(await original.countOf(`a[30d] @ ${original.startMs / 1000 + 170}`)).toEqual([12])
-})
+it.each(['copy', 'same'])(
+  'a restored hive beside its original with %s labels changes nothing of it',
+  async (labels) => {
+    const original = await Scraped.hive()
+    await original.scrape(3)
+    const copy = new Scraped(original.system.on(original.store.sharedWith(labels === 'same' ? eu : staging)))
+    await copy.startOn(await original.system.snapshot(), original)
+    await together([copy, original], 1)
+    await copy
+      .delete('b')
+      .catch(({ message }) => expect([labels, message]).toEqual(['same', expect.stringContaining('holds its labels')]))
+    await together([copy, original], 3)
+    expect([await original.ruleCount('b'), await original.problems()]).toEqual([[original.written], []])
+    expect(await copy.problems()).toEqual(labels === 'same' ? [refused] : [])
+    expect(await original.countOf(`a[30d] @ ${original.startMs / 1000 + 170}`)).toEqual([12])
+  },
+)
 
 it('a start that fails after it has taken the claim gives it up', async () => {
   const server = await Scraped.server()
@@ -385,7 +437,8 @@ it('a start that fails after it has taken the claim gives it up', async () => {
   await server.system.stop()
   const { exists } = server.system.world.disk
   server.system.world.disk.exists = (path) => {
-    if (path.endsWith('/history/coverage.json')) throw Object.assign(new Error('too many open files'), { code: 'EMFILE' })
+    if (path.endsWith('/history/coverage.json'))
+      throw Object.assign(new Error('too many open files'), { code: 'EMFILE' })
     return exists.call(disk, path)
   }
   await expect(server.system.start()).rejects.toThrow('too many open files')

@@ -53,23 +53,28 @@ describe('a block in the bucket', () => {
     return { server, block: (await server.catalog()).blocks.find(({ resolutionMs }) => resolutionMs === 0) }
   }
 
-  it.each([['server', '/chunks/000001'], ['server', '/meta.json'], ['server', ''], ...(isLong ? [['hive', '/index']] : [])])(
-    'is uploaded again by a %s if ULID%s is removed',
-    async (kind, path) => {
-      const { server, block } = await uploaded(kind)
-      const [local] = blockNames(server.node.disk, '/data')
-      server.store.disk.remove(`/bucket/${block.ulid}${path}`)
-      const verification = new StorageVerification(server.node.storage.workers, null, server.node.history.repair)
-      for (verification.handle('start'); verification.handle('status').isRunning;) await server.system.world.clock.advance(100)
-      expect(verification.handle('status').losses.join()).toContain('the bucket has lost samples')
-      await server.scrape(8)
-      expect(blockNames(server.node.disk, '/data')).not.toContain(local)
-      expect(await server.count()).toEqual([server.written])
-      expect(await server.run(server.node.history.repair())).toEqual([])
-      // Thanos would not see a patch
-      expect((await server.catalog()).blocks.filter(({ ulid, resolutionMs }) => resolutionMs === 0 && isPatch(ulid))).toEqual([])
-    },
-  )
+  it.each([
+    ['server', '/chunks/000001'],
+    ['server', '/meta.json'],
+    ['server', ''],
+    ...(isLong ? [['hive', '/index']] : []),
+  ])('is uploaded again by a %s if ULID%s is removed', async (kind, path) => {
+    const { server, block } = await uploaded(kind)
+    const [local] = blockNames(server.node.disk, '/data')
+    server.store.disk.remove(`/bucket/${block.ulid}${path}`)
+    const verification = new StorageVerification(server.node.storage.workers, null, server.node.history.repair)
+    for (verification.handle('start'); verification.handle('status').isRunning;)
+      await server.system.world.clock.advance(100)
+    expect(verification.handle('status').losses.join()).toContain('the bucket has lost samples')
+    await server.scrape(8)
+    expect(blockNames(server.node.disk, '/data')).not.toContain(local)
+    expect(await server.count()).toEqual([server.written])
+    expect(await server.run(server.node.history.repair())).toEqual([])
+    // Thanos would not see a patch
+    expect(
+      (await server.catalog()).blocks.filter(({ ulid, resolutionMs }) => resolutionMs === 0 && isPatch(ulid)),
+    ).toEqual([])
+  })
 
   it('is uploaded again if it is lost during an outage that outlasts the retention', async () => {
     const { server, block } = await uploaded('server')

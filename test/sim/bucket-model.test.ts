@@ -1,5 +1,6 @@
-// Random lives of a server and of a hive with a bucket, against a Map of their samples. Each response is exact, or says what it lacks.
-// In the end, the bucket alone has every sample. RUNS=50 runs more seeds, and SEED=7 begins with another one.
+// Random lives of a server and of a hive with a bucket, against a Map of their samples. Each response is exact, or says
+// what it lacks. In the end, the bucket alone has every sample. RUNS=50 runs more seeds, and SEED=7 begins with another
+// one.
 import { isDeepStrictEqual } from 'node:util'
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
@@ -20,7 +21,8 @@ import { HiveBucket } from '../support/hive/bucket.ts'
 import { openSeries } from '../support/storage/model.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 
-const seeds = (runs) => Array.from({ length: Number(process.env['RUNS'] ?? runs) }, (_, i) => Number(process.env['SEED'] ?? 1) + i)
+const seeds = (runs) =>
+  Array.from({ length: Number(process.env['RUNS'] ?? runs) }, (_, i) => Number(process.env['SEED'] ?? 1) + i)
 const scraped = Array.from({ length: 12 }, (_, i) => `m${i}`)
 const changed = ['m0', 'm1', 'm2', 'mrule']
 const selector = { name: '__name__', kind: '=~', value: 'm[0-9]+|mrule' }
@@ -74,7 +76,9 @@ class Life {
     if (fresh.length === 0) return
     const handles = Uint32Array.from(fresh, (name) => this.handles.get(storage).get(name))
     const values = Float64Array.from(fresh, (name) => this.add(name, timeMs))
-    const result = await this.run(storage.appender.append({ length: fresh.length, handles, values, times: null, timeMs }))
+    const result = await this.run(
+      storage.appender.append({ length: fresh.length, handles, values, times: null, timeMs }),
+    )
     expect(result.appended).toBe(fresh.length)
   }
 
@@ -95,14 +99,18 @@ class Life {
     )
     const { series } = await readText(reader, { matchers: [selector, equals('cluster', '')] })
     const entry = (name, [time, value]) => [`${name.split('{')[0]} ${time}`, Number(value)]
-    return new Map(Object.entries(series).flatMap(([name, text]) => text.split(' ').map((one) => entry(name, one.split(':')))))
+    return new Map(
+      Object.entries(series).flatMap(([name, text]) => text.split(' ').map((one) => entry(name, one.split(':')))),
+    )
   }
 
   /** The raw blocks in the bucket of which the storage has all samples. */
   async alsoLocal() {
     const fromMs = Math.max(this.restoredMs, this.retainedFromMs())
     const { blocks } = await this.catalog()
-    return blocks.filter(({ labels, minTime, resolutionMs }) => labels[1] !== 'us' && minTime > fromMs && resolutionMs === 0)
+    return blocks.filter(
+      ({ labels, minTime, resolutionMs }) => labels[1] !== 'us' && minTime > fromMs && resolutionMs === 0,
+    )
   }
 
   /** Runs `cluster verify`. Without it, a changed byte is found only when the local samples are about to expire. */
@@ -127,7 +135,8 @@ class Life {
     this.isUnsettled = false
     if (this.hasChangedByte) await this.verify()
     const uploaded = await this.inBucket()
-    for (const [key, value] of this.samples) if (!uploaded.has(key) && isLost(Number(key.split(' ')[1]), value)) this.optional.add(value)
+    for (const [key, value] of this.samples)
+      if (!uploaded.has(key) && isLost(Number(key.split(' ')[1]), value)) this.optional.add(value)
   }
 
   events = {
@@ -138,10 +147,15 @@ class Life {
     backfill: async () => {
       const name = this.pick(changed)
       const endMs = this.anyTime() - 2 * this.rangeMs
-      const times = [3, 2, 1, 0].map((i) => endMs - (i * this.rangeMs) / 2).filter((time) => !this.samples.has(`${name} ${time}`))
-      const rows = [{ labels: { __name__: name, job: 'test' }, samples: times.map((time) => [time, this.add(name, time)]) }]
+      const times = [3, 2, 1, 0]
+        .map((i) => endMs - (i * this.rangeMs) / 2)
+        .filter((time) => !this.samples.has(`${name} ${time}`))
+      const rows = [
+        { labels: { __name__: name, job: 'test' }, samples: times.map((time) => [time, this.add(name, time)]) },
+      ]
       const ulid = ulidFrom(this.nowMs, 'backfill')
-      for (const { disk } of this.system.nodes) writeBlock(disk, '/data', rows, { ulid, compaction: newCompaction(ulid) })
+      for (const { disk } of this.system.nodes)
+        writeBlock(disk, '/data', rows, { ulid, compaction: newCompaction(ulid) })
       for (const { storage } of this.system.nodes) await this.run(storage.maintain())
     },
     delete: async () => {
@@ -149,11 +163,13 @@ class Life {
       const startMs = this.anyTime()
       const endMs = this.rng.chance(0.2) ? Number.MAX_SAFE_INTEGER : startMs + this.rng.below(3 * this.rangeMs)
       const matchers = [names.length > 1 ? selector : equals('__name__', names[0])]
-      await deleteSeries(this.system.world, this.pick(this.system.nodes), matchers, startMs, endMs).catch(async (thrown) => {
-        expect(thrown.message).toContain('the bucket learns of it only when it is back')
-        this.store.isAway = false
-        await this.system.world.clock.advance(2 * this.store.everyMs)
-      })
+      await deleteSeries(this.system.world, this.pick(this.system.nodes), matchers, startMs, endMs).catch(
+        async (thrown) => {
+          expect(thrown.message).toContain('the bucket learns of it only when it is back')
+          this.store.isAway = false
+          await this.system.world.clock.advance(2 * this.store.everyMs)
+        },
+      )
       const untilMs = Math.min(endMs, this.nowMs + 1)
       const matches = ([name, time]) => names.includes(name) && time >= startMs && time <= untilMs
       this.deletionBounds.push(startMs, untilMs)
@@ -166,7 +182,8 @@ class Life {
       }
     },
     clean: async () => {
-      for (const { storage } of this.system.nodes) await this.run(storage.workers.requestAll(operations.cleanTombstones, null))
+      for (const { storage } of this.system.nodes)
+        await this.run(storage.workers.requestAll(operations.cleanTombstones, null))
     },
     // Shards whose series have ended cut no blocks
     churn: () => (this.scraped = this.rng.chance(0.6) ? scraped.slice(-1) : scraped),
@@ -184,8 +201,14 @@ class Life {
     },
     neighbour: async () => {
       const ulid = ulidFrom(this.nowMs, 'neighbour')
-      const rows = [{ labels: { __name__: this.pick(changed), job: 'test' }, samples: [[this.nowMs - this.rangeMs, -1]] }]
-      await new HistoryWorld(undefined, this.store.bucket).put(rows, { cluster: 'us' }, { ulid, compaction: newCompaction(ulid) })
+      const rows = [
+        { labels: { __name__: this.pick(changed), job: 'test' }, samples: [[this.nowMs - this.rangeMs, -1]] },
+      ]
+      await new HistoryWorld(undefined, this.store.bucket).put(
+        rows,
+        { cluster: 'us' },
+        { ulid, compaction: newCompaction(ulid) },
+      )
       this.ofNeighbour++
     },
     damage: async () => {
@@ -193,7 +216,8 @@ class Life {
       if (stored.length === 0) return
       const { ulid } = this.pick(stored)
       const files = ['index', 'chunks/000001', 'meta.json']
-      for (const file of this.rng.chance(0.3) ? files : [this.pick(files)]) await withPatches(this.store.bucket).remove(`${ulid}/${file}`)
+      for (const file of this.rng.chance(0.3) ? files : [this.pick(files)])
+        await withPatches(this.store.bucket).remove(`${ulid}/${file}`)
       this.isUnsettled = true
     },
     changedByte: async () => {
@@ -261,27 +285,41 @@ class Life {
   }
 
   compare(found, startMs, endMs, mayLack) {
-    const isDue = ([key, value]) => key.split(' ')[1] > startMs && key.split(' ')[1] <= endMs && !this.optional.has(value)
+    const isDue = ([key, value]) =>
+      key.split(' ')[1] > startMs && key.split(' ')[1] <= endMs && !this.optional.has(value)
     const missing = mayLack ? [] : [...this.samples].filter((sample) => isDue(sample) && !found.has(sample[0]))
-    const wrong = [...found].filter(([key, value]) => this.samples.get(key) !== value && this.returned.get(value) !== key)
+    const wrong = [...found].filter(
+      ([key, value]) => this.samples.get(key) !== value && this.returned.get(value) !== key,
+    )
     expect(
       { missing: missing.slice(0, 6).map(String), wrong: wrong.slice(0, 6).map(String) },
       [...this.story, `${this.nowMs} now`, ...this.system.log.slice(-8)].join('\n'),
     ).toEqual({ missing: [], wrong: [] })
   }
 
-  /** Reads raw samples, and then sums at steps, of which storage and bucket evaluate some each. Returns the warnings. */
+  /**
+   * Reads raw samples, and then sums at steps, of which storage and bucket evaluate some each. Returns the warnings.
+   */
   async check(startMs) {
     const { nowMs } = this
-    const { result, warnings } = await this.query(`{__name__=~"${selector.value}",cluster!="us"}[${nowMs - startMs}ms]`, { timeMs: nowMs })
+    const { result, warnings } = await this.query(
+      `{__name__=~"${selector.value}",cluster!="us"}[${nowMs - startMs}ms]`,
+      { timeMs: nowMs },
+    )
     expect(
       result.filter(({ metric }) => 'cluster' in metric),
       this.story.join('\n'),
     ).toEqual([])
     const points = ({ values }) => values.map(([seconds, value]) => [Math.round(seconds * 1000), Number(value)])
-    const found = new Map(result.flatMap((series) => points(series).map(([time, value]) => [`${series.metric.__name__} ${time}`, value])))
-    // An old copy of the disk waits for the claim to expire before it repeats deletions, because it might be the original
-    if (warnings.some((text) => text.startsWith('deleted samples may be shown')) && this.story.at(-1).includes('restore'))
+    const found = new Map(
+      result.flatMap((series) => points(series).map(([time, value]) => [`${series.metric.__name__} ${time}`, value])),
+    )
+    // An old copy of the disk waits for the claim to expire before it repeats deletions, because it might be the
+    // original
+    if (
+      warnings.some((text) => text.startsWith('deleted samples may be shown')) &&
+      this.story.at(-1).includes('restore')
+    )
       for (const [key, value] of found) if (this.deletedValues.has(value)) found.delete(key)
     this.compare(found, startMs, nowMs, warnings.length > 0)
     const name = this.pick(changed)
@@ -299,22 +337,34 @@ class Life {
     })
     if (graph.warnings.length === 0) expect(graph.result.flatMap(points), this.story.join('\n')).toEqual([...sums])
     const rule = await this.run(
-      this.pick(this.system.nodes).queries.ruleQuery(`sum(sum_over_time(${name}[${nowMs - startMs}ms]))`, nowMs, new Cancel()),
+      this.pick(this.system.nodes).queries.ruleQuery(
+        `sum(sum_over_time(${name}[${nowMs - startMs}ms]))`,
+        nowMs,
+        new Cancel(),
+      ),
     )
-    if (rule.warnings.length === 0) expect(rule.values[0] ?? 0, this.story.join('\n')).toBe(sumOf(samplesOf(name, found)))
+    if (rule.warnings.length === 0)
+      expect(rule.values[0] ?? 0, this.story.join('\n')).toBe(sumOf(samplesOf(name, found)))
     this.exact++
     return graph.warnings
   }
 
-  /** Downsampled points have all samples, except perhaps those that share a point with another one or with the bound of a deletion. */
+  /**
+   * Downsampled points have all samples, except perhaps those that share a point with another one or with the bound of
+   * a deletion.
+   */
   async checkPoints() {
     for (const name of changed) {
       const samples = samplesOf(name, this.samples)
       const times = [...samples.map(([time]) => time), ...this.deletionBounds]
       const certain = samples.filter(
-        ([time, value]) => !this.optional.has(value) && times.filter((one) => Math.abs(one - time) < pointMs).length === 1,
+        ([time, value]) =>
+          !this.optional.has(value) && times.filter((one) => Math.abs(one - time) < pointMs).length === 1,
       )
-      const { result } = await this.query(`${name}{cluster=""}[30d]`, { timeMs: this.nowMs, bucket: { resolution: pointMs } })
+      const { result } = await this.query(`${name}{cluster=""}[30d]`, {
+        timeMs: this.nowMs,
+        bucket: { resolution: pointMs },
+      })
       const points = result.flatMap(({ values }) => values.map(([seconds, value]) => [seconds * 1000, Number(value)]))
       const missing = certain.filter(([, value]) => !points.some((point) => point[1] === value))
       const wrong = points.filter(([time]) => !samples.some((sample) => Math.abs(sample[0] - time) <= pointMs))
@@ -341,8 +391,10 @@ class Life {
     const endMs = this.nowMs
     for (let round = 0; round < 18; round++) await this.scrape()
     if (this.hasChangedByte) await this.verify()
-    // The server leaves a damaged block to the operator if it cannot prove that it has replaced all its samples, or that it owns it
-    for (const { block } of (await this.catalog()).damaged) await markForDeletion(withPatches(store.bucket), block.ulid, '', this.nowMs)
+    // The server leaves a damaged block to the operator if it cannot prove that it has replaced all its samples, or
+    // that it owns it
+    for (const { block } of (await this.catalog()).damaged)
+      await markForDeletion(withPatches(store.bucket), block.ulid, '', this.nowMs)
     await this.system.world.clock.advance(2 * store.everyMs)
     expect(await this.check(this.startMs - 7 * this.rangeMs)).toEqual([])
     this.compare(await this.inBucket(), 0, endMs, false)

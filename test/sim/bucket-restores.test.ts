@@ -1,4 +1,5 @@
-// A storage that has missed a deletion loses only restored samples, and one that has all samples of its bucket does without the bucket.
+// A storage that has missed a deletion loses only restored samples, and one that has all samples of its bucket does
+// without the bucket.
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { releaseLabels } from '../../src/cli/tool/bucket-release.ts'

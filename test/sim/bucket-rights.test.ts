@@ -16,7 +16,9 @@ const refusing = (refuses, flags = []) => Object.assign(newStore(flags), { refus
 const createOnly = (right) => right === 'overwrite' || right === 'delete'
 
 async function failingTasks(server) {
-  const { samples } = (await server.run(server.store.metrics.gather())).find(({ name }) => name === 'promhive_history_task_failing')
+  const { samples } = (await server.run(server.store.metrics.gather())).find(
+    ({ name }) => name === 'promhive_history_task_failing',
+  )
   return samples.flatMap(({ labels, value }) => (value === 1 ? [labels[1]] : []))
 }
 
@@ -31,7 +33,11 @@ describe('uploads, expiry and compaction continue', () => {
     ['without overwrites', createOnly, ['claim', 'cleanup']],
     ['without deletes', (right) => right === 'delete', ['cleanup']],
     ['if claims cannot be read', (right, path) => right === 'read' && path.includes('/claims/'), ['claim', 'cleanup']],
-    ['if claims cannot be written', (right, path) => right !== 'read' && path.includes('/claims/'), ['claim', 'cleanup']],
+    [
+      'if claims cannot be written',
+      (right, path) => right !== 'read' && path.includes('/claims/'),
+      ['claim', 'cleanup'],
+    ],
   ])('%s', async (_, refuses, failing) => {
     const server = await start(refusing(refuses, ['--delete-delay=1h']))
     await server.scrape(2)
@@ -93,24 +99,27 @@ it('a server with an empty disk starts while its bucket is down', async () => {
   await expectUploads(server)
 })
 
-it.each(['is up', 'is down'])('a deletion on a trial spares the blocks of a Prometheus that starts while the bucket %s', async (state) => {
-  const real = await start()
-  const trial = await start()
-  await together([real, trial], 1)
-  const blocks = (await real.system.snapshot()).filter(([path]) => !path.includes('/origin/'))
-  await trial.delete('b')
-  await trial.system.stop()
-  trial.store.isAway = state === 'is down'
-  await trial.system.restore(blocks)
-  await trial.system.crash()
-  trial.store.isAway = false
-  await trial.scrape(1)
-  await trial.system.crash()
-  await trial.scrape(5)
-  expect(await trial.localCount('b')).toBeLessThanOrEqual(trial.written - 4)
-  expect([await trial.count('b'), await trial.problems()]).toEqual([[trial.written], []])
-  expect(trial.system.log.join()).toContain('send delete_series again')
-})
+it.each(['is up', 'is down'])(
+  'a deletion on a trial spares the blocks of a Prometheus that starts while the bucket %s',
+  async (state) => {
+    const real = await start()
+    const trial = await start()
+    await together([real, trial], 1)
+    const blocks = (await real.system.snapshot()).filter(([path]) => !path.includes('/origin/'))
+    await trial.delete('b')
+    await trial.system.stop()
+    trial.store.isAway = state === 'is down'
+    await trial.system.restore(blocks)
+    await trial.system.crash()
+    trial.store.isAway = false
+    await trial.scrape(1)
+    await trial.system.crash()
+    await trial.scrape(5)
+    expect(await trial.localCount('b')).toBeLessThanOrEqual(trial.written - 4)
+    expect([await trial.count('b'), await trial.problems()]).toEqual([[trial.written], []])
+    expect(trial.system.log.join()).toContain('send delete_series again')
+  },
+)
 
 it('a restore does not repeat a deletion that a later one under other labels covers', async () => {
   const server = await start()
@@ -157,7 +166,11 @@ it('labels that a running server has given up can be released for a new one', as
   await second.delete('b')
   await together([first, second], 3)
   for (const server of [first, second]) await expectUploads(server)
-  expect([await first.ruleCount('b'), await first.problems(), await second.problems()]).toEqual([[first.written], [], []])
+  expect([await first.ruleCount('b'), await first.problems(), await second.problems()]).toEqual([
+    [first.written],
+    [],
+    [],
+  ])
 })
 
 it('a server that moves to released labels keeps the samples that their last owner has deleted', async () => {
@@ -209,7 +222,9 @@ it('a backup that joins a hive repeats only the deletions since it was made, als
   await reloadLabels(server.system, us)
   await server.scrape(0.25)
   await server.delete('b')
-  const origin = await server.run(originOf({ disk: server.node.disk, dataDirectory: '/data', clock }, server.node.storage.holders))
+  const origin = await server.run(
+    originOf({ disk: server.node.disk, dataDirectory: '/data', clock }, server.node.storage.holders),
+  )
   await server.delete('a')
   const { settings, disk } = server.store
   const missed = await missedDeletions(origin, origin.labels, settings, { disk, clock, logger: silentLogger })
@@ -218,7 +233,9 @@ it('a backup that joins a hive repeats only the deletions since it was made, als
 
 it('a deletion on a trial spares the samples of a server without a bucket that becomes a hive', async () => {
   const trial = await Scraped.hive()
-  const real = new Scraped(Object.assign(new BucketServer(newStore(), trial.nowMs - hour, { shards: 2 }), { hasBucket: false }))
+  const real = new Scraped(
+    Object.assign(new BucketServer(newStore(), trial.nowMs - hour, { shards: 2 }), { hasBucket: false }),
+  )
   await real.startOn([])
   await real.append()
   await trial.delete('b')

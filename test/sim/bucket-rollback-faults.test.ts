@@ -10,7 +10,11 @@ import { openSeries } from '../support/storage/model.ts'
 const startMs = 1_700_006_400_000
 
 async function started() {
-  const server = new BucketServer(new HiveBucket([], hour / 2), startMs, { shards: 1, workers: 1, chunkRangeMs: 2 * hour })
+  const server = new BucketServer(new HiveBucket([], hour / 2), startMs, {
+    shards: 1,
+    workers: 1,
+    chunkRangeMs: 2 * hour,
+  })
   await server.start()
   await scrape(server, 6)
   return server
@@ -26,8 +30,17 @@ async function scrape({ world, nodes: [{ storage }] }, hours) {
 }
 
 async function count({ world, nodes: [{ queries }] }) {
-  const input = { query: 'count_over_time(a[1d])', timeMs: world.clock.nowMs(), timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none' }
-  const { data, warnings } = await world.run(queries.instant({ ...input, cost: null, origin: {}, useStartTimestamps: null }, new Cancel()))
+  const input = {
+    query: 'count_over_time(a[1d])',
+    timeMs: world.clock.nowMs(),
+    timeoutMs: null,
+    limit: 0,
+    lookbackMs: null,
+    stats: 'none',
+  }
+  const { data, warnings } = await world.run(
+    queries.instant({ ...input, cost: null, origin: {}, useStartTimestamps: null }, new Cancel()),
+  )
   return { samples: Number(JSON.parse(Buffer.concat(data).toString()).result[0]?.value[1]), warnings }
 }
 
@@ -41,7 +54,11 @@ it('an old copy of the disk warns until the bucket is listed, and a restart does
       nodes: [{ history }],
     } = server
     return world.run(
-      history.queries.series({ matchers: [[{ name: '__name__', kind: '=', value: 'a' }]], startMs: startMs + 5 * hour, endMs: Infinity }),
+      history.queries.series({
+        matchers: [[{ name: '__name__', kind: '=', value: 'a' }]],
+        startMs: startMs + 5 * hour,
+        endMs: Infinity,
+      }),
     )
   }
   server.store.isAway = true

@@ -89,7 +89,11 @@ describe('new external labels', () => {
       await server.scrape(13)
       await server.append(server.nowMs - 7.1 * hour)
       await server.scrape(3)
-      expect([await server.count(), await server.ruleCount(), await server.problems()]).toEqual([[server.written], [server.written], []])
+      expect([await server.count(), await server.ruleCount(), await server.problems()]).toEqual([
+        [server.written],
+        [server.written],
+        [],
+      ])
     }
     const blocks = await rawBlocks(server)
     const uploaded = blocks.reduce((sum, { samples }) => sum + samples / 2, 0)
@@ -100,18 +104,21 @@ describe('new external labels', () => {
     expect([await server.ruleCount(), await server.count('b')]).toEqual([[uploaded], [0]])
   })
 
-  it.each(['reload', 'start'])('at a %s need no command, and the old blocks are purged a day after the start', async (event) => {
-    const server = await aged()
-    await (event === 'start' ? restart(server, to) : reloadLabels(server.system, to))
-    await server.delete('b')
-    expect([await server.count(), await server.count('b'), await server.problems()]).toEqual([[24], [0], []])
-    expect(await runTool(server, purgeBucket, {})).toContain('purged only a day after')
-    expect((await rawBlocks(server))[0]).toMatchObject({ series: 2 })
-    await server.scrape(event === 'start' ? 12 : 6)
-    expect(await runTool(server, purgeBucket, {})).not.toContain('purged only')
-    expect((await rawBlocks(server))[0]).toMatchObject({ series: 1, labels: ['cluster', 'eu'] })
-    expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
-  })
+  it.each(['reload', 'start'])(
+    'at a %s need no command, and the old blocks are purged a day after the start',
+    async (event) => {
+      const server = await aged()
+      await (event === 'start' ? restart(server, to) : reloadLabels(server.system, to))
+      await server.delete('b')
+      expect([await server.count(), await server.count('b'), await server.problems()]).toEqual([[24], [0], []])
+      expect(await runTool(server, purgeBucket, {})).toContain('purged only a day after')
+      expect((await rawBlocks(server))[0]).toMatchObject({ series: 2 })
+      await server.scrape(event === 'start' ? 12 : 6)
+      expect(await runTool(server, purgeBucket, {})).not.toContain('purged only')
+      expect((await rawBlocks(server))[0]).toMatchObject({ series: 1, labels: ['cluster', 'eu'] })
+      expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
+    },
+  )
 
   it('at the first start after release 0.3 leave the old blocks alone until the operator confirms', async () => {
     const server = await aged()
@@ -129,46 +136,72 @@ describe('new external labels', () => {
     expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
   })
 
-  it.each([from, to])('that belong to another server are refused, and the old ones stay in use until %j', async (corrected) => {
-    const us = await aged(Object.assign(newStore(), { labels: { cluster: 'us' } }))
-    const eu = await aged(us.store.sharedWith(from))
-    await reloadLabels(eu.system, us.store.labels)
-    await eu.delete('b')
-    await together([eu, us], 4)
-    expect(await eu.problems()).toEqual([expect.stringContaining('Meanwhile this server keeps the labels {cluster="eu"}')])
-    await reloadLabels(eu.system, corrected)
-    await together([eu, us], 0.25)
-    expect([await us.ruleCount('b'), await eu.ruleCount('b'), await eu.problems()]).toEqual([[us.written], [17], []])
-    expect([await us.ruleCount(), await eu.ruleCount()]).toEqual([[us.written], [eu.written]])
-  })
+  it.each([from, to])(
+    'that belong to another server are refused, and the old ones stay in use until %j',
+    async (corrected) => {
+      const us = await aged(Object.assign(newStore(), { labels: { cluster: 'us' } }))
+      const eu = await aged(us.store.sharedWith(from))
+      await reloadLabels(eu.system, us.store.labels)
+      await eu.delete('b')
+      await together([eu, us], 4)
+      expect(await eu.problems()).toEqual([
+        expect.stringContaining('Meanwhile this server keeps the labels {cluster="eu"}'),
+      ])
+      await reloadLabels(eu.system, corrected)
+      await together([eu, us], 0.25)
+      expect([await us.ruleCount('b'), await eu.ruleCount('b'), await eu.problems()]).toEqual([[us.written], [17], []])
+      expect([await us.ruleCount(), await eu.ruleCount()]).toEqual([[us.written], [eu.written]])
+    },
+  )
 
-  it.each([0.25, 3])('of a new server that had those of another for %d windows leave its blocks alone', async (windows) => {
-    const original = await aged()
-    const added = await Scraped.server(original.store.sharedWith(from), {}, original.nowMs)
-    await together([added, original], windows)
-    await reloadLabels(added.system, to)
-    await added.delete('b')
-    await added.runTool(purgeBucket, {})
-    await together([added, original], 0.25)
-    expect([await added.ruleCount(), await added.problems()]).toEqual([[added.written], []])
-    expect([await original.ruleCount('b'), await original.problems()]).toEqual([[original.written], []])
-  })
+  it.each([0.25, 3])(
+    'of a new server that had those of another for %d windows leave its blocks alone',
+    async (windows) => {
+      const original = await aged()
+      const added = await Scraped.server(original.store.sharedWith(from), {}, original.nowMs)
+      await together([added, original], windows)
+      await reloadLabels(added.system, to)
+      await added.delete('b')
+      await added.runTool(purgeBucket, {})
+      await together([added, original], 0.25)
+      expect([await added.ruleCount(), await added.problems()]).toEqual([[added.written], []])
+      expect([await original.ruleCount('b'), await original.problems()]).toEqual([[original.written], []])
+    },
+  )
 
   it('are checked by the tool, which changes nothing if they are wrong or in a dry run', async () => {
     const us = await aged(Object.assign(newStore(), { labels: { cluster: 'us' } }))
     const server = await aged(us.store.sharedWith(from))
     await server.delete('b')
     await reloadLabels(server.system, to)
-    const wrong = [{ from, to: { env: 'prod' } }, { from, to: { env: 'prod' }, copy: true }, { from: to, to: from }, { from, to: us.store.labels }, { from: us.store.labels, to }, { from: us.store.labels, to: { cluster: 'us', env: 'prod' } }] // prettier-ignore
-    for (const flags of wrong) await expect(runTool(server, renameServer, flags)).rejects.toThrow(/no server has .* add --force/)
-    await expect(runTool(server, renameServer, wrong[0])).rejects.toThrow('--from=cluster=eu --to=cluster=eu --to=env=prod')
+    const wrong = [
+      { from, to: { env: 'prod' } },
+      { from, to: { env: 'prod' }, copy: true },
+      { from: to, to: from },
+      { from, to: us.store.labels },
+      { from: us.store.labels, to },
+      { from: us.store.labels, to: { cluster: 'us', env: 'prod' } },
+    ]
+    for (const flags of wrong)
+      await expect(runTool(server, renameServer, flags)).rejects.toThrow(/no server has .* add --force/)
+    await expect(runTool(server, renameServer, wrong[0])).rejects.toThrow(
+      '--from=cluster=eu --to=cluster=eu --to=env=prod',
+    )
     expect(await runTool(server, renameServer, { from, to, dryRun: true })).toMatch(
       /would apply to the samples of both\n\d+ blocks of .* would belong to/,
     )
-    expect([await server.ruleCount(), await server.ruleCount('b'), await server.problems()]).toEqual([[server.written], [2], []])
+    expect([await server.ruleCount(), await server.ruleCount('b'), await server.problems()]).toEqual([
+      [server.written],
+      [2],
+      [],
+    ])
     await runTool(server, renameServer, { ...wrong[0], force: true })
     await runTool(server, renameServer, { from, to })
-    expect([await server.ruleCount(), await server.ruleCount('b'), await server.problems()]).toEqual([[server.written], [6], []])
+    expect([await server.ruleCount(), await server.ruleCount('b'), await server.problems()]).toEqual([
+      [server.written],
+      [6],
+      [],
+    ])
   })
 
   it('of a hive need no command', async () => {
@@ -178,7 +211,10 @@ describe('new external labels', () => {
     await reloadLabels(hive.system, to)
     await hive.scrape(1)
     for (const node of hive.system.nodes)
-      expect([await hive.count('a', node), (await hive.run(node.history.overview([]))).problems]).toEqual([[hive.written], []])
+      expect([await hive.count('a', node), (await hive.run(node.history.overview([]))).problems]).toEqual([
+        [hive.written],
+        [],
+      ])
   })
 
   it.each([
@@ -196,9 +232,13 @@ describe('new external labels', () => {
     await server.scrape(3)
     await restart(server, to)
     await server.scrape(0.5)
-    expect(await server.problems()).toEqual([expect.stringContaining('bucket release --label=cluster=eu --label=env=prod')])
+    expect(await server.problems()).toEqual([
+      expect.stringContaining('bucket release --label=cluster=eu --label=env=prod'),
+    ])
     expect(await server.ruleCount()).toEqual([server.written])
-    await (verb === 'release' ? runTool(server, releaseLabels, { label: to }) : runTool(server, renameServer, { from, to, force: true }))
+    await (verb === 'release'
+      ? runTool(server, releaseLabels, { label: to })
+      : runTool(server, renameServer, { from, to, force: true }))
     expect([await server.ruleCount(), await server.problems()]).toEqual([[server.written + ofRetired], []])
   })
 
@@ -214,25 +254,29 @@ describe('new external labels', () => {
     expect(await pair[1].count()).toEqual([28])
   })
 
-  it.each(['follows', 'is retired', 'stays apart'])('of one server of a pair are reported until the other one %s', async (outcome) => {
-    const store = newStore()
-    const flags = ['--query.replica-label=replica']
-    const pair = []
-    for (const replica of ['a', 'b']) pair.push(await aged(store.sharedWith({ ...from, replica }, flags)))
-    const [a, b] = pair
-    await reloadLabels(a.system, { ...to, replica: 'a' })
-    for (const server of pair) {
-      await server.scrape(1)
-      expect(await server.count()).toEqual([expect.any(Number), doubled])
-    }
-    expect((await a.problems()).join()).toContain('--from=replica=b --to=cluster=eu --to=env=prod --to=replica=b')
-    const copy = outcome === 'stays apart'
-    if (outcome === 'follows') await reloadLabels(b.system, { ...to, replica: 'b' }).then(() => b.scrape(0.5))
-    else await b.runTool(renameServer, { from: b.store.labels, to: { ...to, replica: 'b' }, copy, force: !copy })
-    if (copy) await b.scrape(0.5)
-    await a.scrape(0.5)
-    for (const server of outcome === 'is retired' ? [a] : pair) expect(await server.count()).toEqual([copy ? expect.any(Number) : 30])
-  })
+  it.each(['follows', 'is retired', 'stays apart'])(
+    'of one server of a pair are reported until the other one %s',
+    async (outcome) => {
+      const store = newStore()
+      const flags = ['--query.replica-label=replica']
+      const pair = []
+      for (const replica of ['a', 'b']) pair.push(await aged(store.sharedWith({ ...from, replica }, flags)))
+      const [a, b] = pair
+      await reloadLabels(a.system, { ...to, replica: 'a' })
+      for (const server of pair) {
+        await server.scrape(1)
+        expect(await server.count()).toEqual([expect.any(Number), doubled])
+      }
+      expect((await a.problems()).join()).toContain('--from=replica=b --to=cluster=eu --to=env=prod --to=replica=b')
+      const copy = outcome === 'stays apart'
+      if (outcome === 'follows') await reloadLabels(b.system, { ...to, replica: 'b' }).then(() => b.scrape(0.5))
+      else await b.runTool(renameServer, { from: b.store.labels, to: { ...to, replica: 'b' }, copy, force: !copy })
+      if (copy) await b.scrape(0.5)
+      await a.scrape(0.5)
+      for (const server of outcome === 'is retired' ? [a] : pair)
+        expect(await server.count()).toEqual([copy ? expect.any(Number) : 30])
+    },
+  )
 
   it.each([0, 1])('of node %d alone give exact results or a warning, until the hive follows', async (first) => {
     const hive = await Scraped.hive()
@@ -247,7 +291,8 @@ describe('new external labels', () => {
     }
     await reloadLabels(hive.system, to)
     await hive.scrape(1)
-    for (const node of nodes) expect([await hive.count('a', node), await hive.count('b', node)]).toEqual([[hive.written], [16]])
+    for (const node of nodes)
+      expect([await hive.count('a', node), await hive.count('b', node)]).toEqual([[hive.written], [16]])
   })
 
   it.each(variants([1, 0]))('of node %d alone give rules all samples, or say that they lack some', async (first) => {
@@ -259,7 +304,9 @@ describe('new external labels', () => {
     const counts = async (range) => {
       const query = ({ queries }) => queries.ruleQuery(`count_over_time(a[${range}])`, hive.nowMs, new Cancel())
       const results = await hive.run(Promise.all(nodes.map(query)))
-      return new Set(results.map(({ values, lacks = [] }) => [...values, ...lacks].join().replace(/^partial response.*: /, '')))
+      return new Set(
+        results.map(({ values, lacks = [] }) => [...values, ...lacks].join().replace(/^partial response.*: /, '')),
+      )
     }
     expect(await counts('1d')).toEqual(
       new Set([`${hive.written}`, 'another node of the hive has uploaded them with other external labels']),
@@ -299,16 +346,19 @@ describe('new external labels', () => {
     expect([(await rawBlocks(server))[0].series, await server.problems()]).toEqual([1, []])
   })
 
-  it.each([true, false])('of a server that brings old blocks are reported only if its neighbour has stopped: %s', async (hasStopped) => {
-    const us = await aged(Object.assign(newStore(), { labels: { cluster: 'us' } }))
-    const eu = await Scraped.server(us.store.sharedWith(from), {}, us.nowMs)
-    await eu.system.restore((await us.system.snapshot()).filter(([path]) => !path.includes('origin')))
-    for (let window = 0; window < 5; window++) {
-      await eu.scrape(1)
-      if (!hasStopped) await us.scrape(1).then(async () => expect(await eu.problems()).toEqual([]))
-    }
-    expect((await eu.count()).slice(1)).toEqual(hasStopped ? [doubled] : [])
-  })
+  it.each([true, false])(
+    'of a server that brings old blocks are reported only if its neighbour has stopped: %s',
+    async (hasStopped) => {
+      const us = await aged(Object.assign(newStore(), { labels: { cluster: 'us' } }))
+      const eu = await Scraped.server(us.store.sharedWith(from), {}, us.nowMs)
+      await eu.system.restore((await us.system.snapshot()).filter(([path]) => !path.includes('origin')))
+      for (let window = 0; window < 5; window++) {
+        await eu.scrape(1)
+        if (!hasStopped) await us.scrape(1).then(async () => expect(await eu.problems()).toEqual([]))
+      }
+      expect((await eu.count()).slice(1)).toEqual(hasStopped ? [doubled] : [])
+    },
+  )
 
   it.each(['server', 'hive'])('of a restored %s keep one history', async (kind) => {
     const restored = await Scraped[kind]()
@@ -333,7 +383,9 @@ describe('new external labels', () => {
     expect((await server.count()).slice(1)).toEqual([doubled])
     expect(await server.problems()).toEqual([question])
     expect(server.system.log).toContainEqual(question)
-    await expect(runTool(server, renameServer, { from: { cluster: 'ue' }, to })).rejects.toThrow('no block has exactly these labels')
+    await expect(runTool(server, renameServer, { from: { cluster: 'ue' }, to })).rejects.toThrow(
+      'no block has exactly these labels',
+    )
     await runTool(server, renameServer, { from, to })
     expect([await server.count(), await server.problems()]).toEqual([[server.written], []])
   })

@@ -1,5 +1,6 @@
-// Random lives of up to four storages in two buckets, with changes of labels, copies, restores and an operator, against a Map for each.
-// It judges by docs/history.md alone. RUNS=50 runs more seeds, SEED=7 begins with another one, and SHRINK=1 shortens a story that fails.
+// Random lives of up to four storages in two buckets, with changes of labels, copies, restores and an operator, against
+// a Map for each. It judges by docs/history.md alone. RUNS=50 runs more seeds, SEED=7 begins with another one, and
+// SHRINK=1 shortens a story that fails.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { purgeBucket } from '../../src/cli/tool/bucket-purge.ts'
@@ -12,7 +13,14 @@ import { labelsOf, ModelStorage, names, retentionMs, SharedBucket } from '../sup
 
 const seeds = Array.from({ length: Number(process.env['RUNS'] ?? 2) }, (_, i) => Number(process.env['SEED'] ?? 1) + i)
 const startMs = 1_699_999_200_000
-const emptyDisk = { kind: 'an empty disk', files: () => [], samples: new Map(), optional: new Map(), local: new Set(), deletions: [] }
+const emptyDisk = {
+  kind: 'an empty disk',
+  files: () => [],
+  samples: new Map(),
+  optional: new Map(),
+  local: new Set(),
+  deletions: [],
+}
 
 class Life {
   /** Deleted samples that a copied disk has brought back. */
@@ -38,9 +46,11 @@ class Life {
   timeText = (ms) => `${((ms - startMs) / hour).toFixed(1)}h`
   tell = (text) => this.story.push(`${this.timeText(this.nowMs)} ${text}`)
   freeCluster = () => `c${++this.clusters}`
-  clustersOf = (storage) => [...storage.bucket.owners].flatMap(([cluster, owner]) => (owner === storage ? [cluster] : []))
+  clustersOf = (storage) =>
+    [...storage.bucket.owners].flatMap(([cluster, owner]) => (owner === storage ? [cluster] : []))
   holds = (storage) => storage.isRunning && storage.hasBucket && !storage.clashes
-  isReplaceable = async (storage) => this.holds(storage) && !(await storage.problems()).some((text) => text.includes('bucket release'))
+  isReplaceable = async (storage) =>
+    this.holds(storage) && !(await storage.problems()).some((text) => text.includes('bucket release'))
   advance = (ms) =>
     advanceTogether(
       this.storages.map(({ system }) => system),
@@ -59,7 +69,9 @@ class Life {
 
   async scrape() {
     for (const storage of this.running) {
-      const values = names.map((name) => this.written.push(`${name} of ${storage.name} at ${this.timeText(this.nowMs)}`) - 1)
+      const values = names.map(
+        (name) => this.written.push(`${name} of ${storage.name} at ${this.timeText(this.nowMs)}`) - 1,
+      )
       await storage.append(values, this.nowMs - this.storages.indexOf(storage))
     }
   }
@@ -67,7 +79,8 @@ class Life {
   async wait() {
     await this.advance(hour / 2)
     for (const storage of this.answered.splice(0)) storage.awaitsRename = false
-    for (const storage of this.storages.filter(this.holds)) for (const { buckets } of storage.deletions) buckets.add(storage.bucket)
+    for (const storage of this.storages.filter(this.holds))
+      for (const { buckets } of storage.deletions) buckets.add(storage.bucket)
     await this.check()
   }
 
@@ -89,20 +102,29 @@ class Life {
     }
   }
 
-  /** Sets the oracle of a storage that starts on a backup of `original`. It repeats the deletions that have reached the bucket. */
+  /**
+   * Sets the oracle of a storage that starts on a backup of `original`. It repeats the deletions that have reached the
+   * bucket.
+   */
   async inherit(storage, original, backup, sources) {
     const isKept = (deletion) => backup.deletions.includes(deletion) || deletion.buckets.has(storage.bucket)
-    const { kept = [], lost = [] } = Object.groupBy(original.deletions, (deletion) => (isKept(deletion) ? 'kept' : 'lost'))
+    const { kept = [], lost = [] } = Object.groupBy(original.deletions, (deletion) =>
+      isKept(deletion) ? 'kept' : 'lost',
+    )
     const uploaded = await storage.bucket.valuesOf([original, ...original.ancestors], this.nowMs)
     storage.samples = new Map(sources.flatMap(({ samples }) => [...samples]))
-    storage.optional = new Map([...sources.flatMap(({ optional }) => [...optional]), ...lost.flatMap(({ removed }) => removed)])
+    storage.optional = new Map([
+      ...sources.flatMap(({ optional }) => [...optional]),
+      ...lost.flatMap(({ removed }) => removed),
+    ])
     storage.risk((value) => !backup.local.has(value) && (!uploaded.has(value) || storage.optional.has(value)))
     storage.deletions = [...new Set([...backup.deletions, ...kept])]
     for (const deletion of storage.deletions) storage.forget(deletion)
 
     // Only `restore-backup` records which samples are older than a deletion
     const missed = backup.isDiskCopy ? kept.filter((deletion) => !backup.deletions.includes(deletion)) : []
-    for (const [value] of missed.flatMap(({ removed }) => removed)) if (backup.local.has(value)) this.returned.add(value)
+    for (const [value] of missed.flatMap(({ removed }) => removed))
+      if (backup.local.has(value)) this.returned.add(value)
   }
 
   async restore(storage, backup, cluster) {
@@ -128,10 +150,15 @@ class Life {
   /** Runs a right command once or twice. Before that, a dry run and wrong labels must change nothing. */
   async command({ bucket }, tool, clusters, more = {}) {
     const clock = { nowMs: () => this.nowMs, sleep: this.advance }
-    const flags = { ...Object.fromEntries(Object.entries(clusters).map(([name, cluster]) => [name, labelsOf(cluster)])), ...more }
+    const flags = {
+      ...Object.fromEntries(Object.entries(clusters).map(([name, cluster]) => [name, labelsOf(cluster)])),
+      ...more,
+    }
     const name = this.pick(Object.keys(clusters))
     const times = 1 + this.rng.below(2)
-    this.tell(`${tool.name} ${JSON.stringify({ ...clusters, ...more })} in ${bucket.name}, ${times === 1 ? 'once' : 'twice'}`)
+    this.tell(
+      `${tool.name} ${JSON.stringify({ ...clusters, ...more })} in ${bucket.name}, ${times === 1 ? 'once' : 'twice'}`,
+    )
     const before = await bucket.records()
     for (const wrong of [{ cluster: clusters[name] }, { ...flags[name], env: 'prdo' }])
       expect(await bucket.runTool(tool, { ...flags, [name]: wrong }, clock), 'wrong labels').toContain('cannot')
@@ -147,17 +174,24 @@ class Life {
     this.answered.push(storage)
     for (const problem of await storage.problems()) {
       const [, from, to] = /bucket rename --from=cluster=(\w+) .* --to=cluster=(\w+)/.exec(problem) ?? []
-      if (from !== undefined) await this.command(storage, renameServer, { from, to }, { copy: owners.get(from) !== owners.get(to) })
-      else if (problem.includes('bucket release')) await this.command(storage, releaseLabels, { label: storage.cluster })
+      if (from !== undefined)
+        await this.command(storage, renameServer, { from, to }, { copy: owners.get(from) !== owners.get(to) })
+      else if (problem.includes('bucket release'))
+        await this.command(storage, releaseLabels, { label: storage.cluster })
     }
   }
 
   /** Each gets a running storage. */
   events = {
     delete: async (storage) => {
-      const range = { startMs: this.rng.chance(0.5) ? 0 : this.nowMs - this.rng.below(12 * hour), endMs: this.nowMs - 1 }
+      const range = {
+        startMs: this.rng.chance(0.5) ? 0 : this.nowMs - this.rng.below(12 * hour),
+        endMs: this.nowMs - 1,
+      }
       const deletion = { name: this.pick(names), ...range, buckets: new Set() }
-      this.tell(`${storage} deletes ${deletion.name}${range.startMs === 0 ? '' : ` from ${this.timeText(range.startMs)}`}`)
+      this.tell(
+        `${storage} deletes ${deletion.name}${range.startMs === 0 ? '' : ` from ${this.timeText(range.startMs)}`}`,
+      )
       let outcome
       void storage.deleting(deletion).then(
         () => (outcome = 'done'),
@@ -173,7 +207,9 @@ class Life {
       // "The original's retention and purges also remove the past of its copies"
       for (const copy of this.storages) {
         const purged = new Map(
-          copy.ancestors.flatMap(({ deletions }) => deletions.flatMap((one) => (one.buckets.has(bucket) ? one.removed : []))),
+          copy.ancestors.flatMap(({ deletions }) =>
+            deletions.flatMap((one) => (one.buckets.has(bucket) ? one.removed : [])),
+          ),
         )
         for (const holder of [copy, ...copy.backups])
           for (const [value, sample] of purged) if (holder.samples.delete(value)) holder.optional.set(value, sample)
@@ -182,9 +218,12 @@ class Life {
     crash: (storage) => (this.tell(`${storage} crashes and starts`), this.start(storage)),
     stop: (storage) => (this.tell(`${storage} stops`), storage.end(true)),
     relabel: (storage) => this.relabel(storage, this.freeCluster()),
-    relabelBack: (storage) => this.clustersOf(storage).length > 0 && this.relabel(storage, this.pick(this.clustersOf(storage))),
+    relabelBack: (storage) =>
+      this.clustersOf(storage).length > 0 && this.relabel(storage, this.pick(this.clustersOf(storage))),
     relabelToTaken: (storage) => {
-      const other = this.pick(this.storages.filter((one) => one !== storage && one.bucket === storage.bucket && this.holds(one)))
+      const other = this.pick(
+        this.storages.filter((one) => one !== storage && one.bucket === storage.bucket && this.holds(one)),
+      )
       return other !== undefined && this.holds(storage) && this.relabel(storage, other.cluster)
     },
     backup: async (storage) => {
@@ -197,7 +236,8 @@ class Life {
       const former = this.clustersOf(storage).filter((cluster) => cluster === backup.cluster)
       await this.restore(storage, backup, this.pick([storage.cluster, this.freeCluster(), ...former]))
     },
-    loseDisk: async (storage) => (await this.isReplaceable(storage)) && this.restore(storage, emptyDisk, storage.cluster),
+    loseDisk: async (storage) =>
+      (await this.isReplaceable(storage)) && this.restore(storage, emptyDisk, storage.cluster),
     copy: async (original) => {
       if (this.storages.length === 4 || !(await this.isReplaceable(original))) return
       const hasOwnLabels = this.rng.chance(0.6)
@@ -207,7 +247,10 @@ class Life {
       const cluster = hasOwnLabels ? this.freeCluster() : this.pick(taken)
       const copy = new ModelStorage(String.fromCharCode(67 + this.copies++), original.bucket, cluster, this.nowMs)
       // With the same labels, it would replace an original that is down when it first sees the bucket
-      Object.assign(copy, { ancestors: [original, ...original.ancestors], hasBucket: copy.clashes || this.rng.chance(0.8) })
+      Object.assign(copy, {
+        ancestors: [original, ...original.ancestors],
+        hasBucket: copy.clashes || this.rng.chance(0.8),
+      })
       this.tell(`${copy} starts beside ${original}, on ${backup.kind}`)
       await this.inherit(copy, original, backup, [backup])
       copy.deletions = copy.deletions.map((one) => ({ ...one, buckets: new Set(one.buckets) }))
@@ -215,10 +258,14 @@ class Life {
       await this.start(copy, backup.files())
     },
     takeOver: async () => {
-      const copy = this.running.find((one) => one.hasBucket && one.clashes && !this.clustersOf(one).length && one.ancestors.length > 0)
+      const copy = this.running.find(
+        (one) => one.hasBucket && one.clashes && !this.clustersOf(one).length && one.ancestors.length > 0,
+      )
       const original = copy?.ancestors[0]
-      if (copy === undefined || copy.bucket.owners.get(copy.cluster) !== original || original.bucket !== copy.bucket) return
-      if (!(await this.isReplaceable(original)) || this.storages.some(({ ancestors }) => ancestors.includes(copy))) return
+      if (copy === undefined || copy.bucket.owners.get(copy.cluster) !== original || original.bucket !== copy.bucket)
+        return
+      if (!(await this.isReplaceable(original)) || this.storages.some(({ ancestors }) => ancestors.includes(copy)))
+        return
       this.tell(`${original} stops for good, and ${copy} continues as ${original.name}`)
       const backup = await this.backUp(copy)
       await original.end(this.rng.chance(0.5))
@@ -244,7 +291,8 @@ class Life {
       const owner = bucket.owners.get(cluster) ?? storage
       // It would replace a relative that is down
       if (owner !== storage && !this.holds(owner)) return
-      // A copy and its original that meet in another bucket have their common past twice there (docs/internals/bucket.md)
+      // A copy and its original that meet in another bucket have their common past twice there
+      // (docs/internals/bucket.md)
       const familyOf = (one) => one.ancestors.at(-1) ?? one
       if ([...bucket.owners.values()].some((one) => one !== storage && familyOf(one) === familyOf(storage))) return
       this.tell(`${storage} moves to ${bucket.name} with ${cluster}`)
@@ -260,7 +308,9 @@ class Life {
 
   expectNone(storage, what, values) {
     if (values.length === 0) return
-    const examples = [...new Set([...values.sort((a, b) => a - b).slice(0, 3), values.at(-1)])].map((value) => this.written[value])
+    const examples = [...new Set([...values.sort((a, b) => a - b).slice(0, 3), values.at(-1)])].map(
+      (value) => this.written[value],
+    )
     throw new Error(`${what}: ${values.length} samples on ${storage}, such as ${examples.join(', ')}`)
   }
 
@@ -279,7 +329,8 @@ class Life {
       const own = new Set(found.flatMap(({ value, cluster }) => (cluster === undefined ? [value] : [])))
       // Until the operator has answered, a copy reads all that an original which it has not seen running has uploaded
       const isUndecided = (await storage.problems()).some((problem) => /as its past|may still be running/.test(problem))
-      const isBorrowed = (value) => isUndecided && storage.ancestors.some((one) => one.samples.has(value) || one.optional.has(value))
+      const isBorrowed = (value) =>
+        isUndecided && storage.ancestors.some((one) => one.samples.has(value) || one.optional.has(value))
       const deleted = new Map(storage.deletions.flatMap(({ removed }) => removed))
       const extra = [...own].filter((value) => !samples.has(value) && !optional.has(value) && !this.returned.has(value))
       this.expectNone(
@@ -363,7 +414,11 @@ async function failureOf(steps) {
     return null
   } catch (thrown) {
     const text = [...life.story, `${life.timeText(life.nowMs)} ${thrown.message}`].join('\n')
-    return { kind: thrown.message.split(':')[0], steps: steps.slice(0, life.step + 1), error: new Error(`\n${text}`, { cause: thrown }) }
+    return {
+      kind: thrown.message.split(':')[0],
+      steps: steps.slice(0, life.step + 1),
+      error: new Error(`\n${text}`, { cause: thrown }),
+    }
   } finally {
     for (const { system } of life.storages) system.end()
   }

@@ -26,7 +26,13 @@ it.each([1, 2])('%i workers', async (workers) => {
     const labels = (i) => labelsFromObject({ __name__: name, job, user_id: `${i}`, code: `${i % 3}` })
     const handles = Uint32Array.from({ length }, (_, i) => storage.appender.open(labels(i)))
     return world.run(
-      storage.appender.append({ length, handles, values: new Float64Array(length), times: null, timeMs: world.clock.nowMs() }),
+      storage.appender.append({
+        length,
+        handles,
+        values: new Float64Array(length),
+        times: null,
+        timeMs: world.clock.nowMs(),
+      }),
     )
   }
   await append('large', 'node', 500)
@@ -39,9 +45,16 @@ it.each([1, 2])('%i workers', async (workers) => {
 
   const all = { limit: 10, matchers: [], focusLabel: 'job' }
   const source = shardsQueryable(storage)
-  const growth = (fromMs, scope) => world.run(seriesGrowth(source, { ...all, scope }, { fromMs, settlingMs: 20_000 }, new Cancel()))
+  const growth = (fromMs, scope) =>
+    world.run(seriesGrowth(source, { ...all, scope }, { fromMs, settlingMs: 20_000 }, new Cancel()))
   const status = (selector, scope) =>
-    world.run(tsdbStatus(source, { limit: 1, matchers: [language.selector(selector)], focusLabel: 'code', scope }, new Cancel()))
+    world.run(
+      tsdbStatus(
+        source,
+        { limit: 1, matchers: [language.selector(selector)], focusLabel: 'code', scope },
+        new Cancel(),
+      ),
+    )
   expect(await growth(startMs - 3_600_000)).toMatchObject({
     sinceMs: startMs + 20_000,
     addedSeries: 305,
@@ -59,26 +72,54 @@ it.each([1, 2])('%i workers', async (workers) => {
 
   const tenant = language.selector('{job="node"}')
   expect(await growth(0, tenant)).toMatchObject({ sinceMs: 0, addedSeries: 10, cause: { metric: 'small' } })
-  expect(await status('small', tenant)).toMatchObject({ numSeries: 510, totalSeries: 10, numLabelPairs: 0, chunkCount: 0, minTimeMs: 0 })
+  expect(await status('small', tenant)).toMatchObject({
+    numSeries: 510,
+    totalSeries: 10,
+    numLabelPairs: 0,
+    chunkCount: 0,
+    minTimeMs: 0,
+  })
   expect(await status('requests', tenant)).toMatchObject({ totalSeries: 0, seriesCountByMetricName: [] })
 
   const rules = [
     { kind: 'alerting', name: 'Slow', query: 'rate({__name__=~"req.*"}[5m]) > 1' },
     { kind: 'recording', name: 'all:count', query: 'count({__name__=~".+"})' },
   ]
-  const deps = { holders: storage.holders, language, ruleGroups: async () => [{ rules }], dashboards: async (names) => names.map(() => []) }
+  const deps = {
+    holders: storage.holders,
+    language,
+    ruleGroups: async () => [{ rules }],
+    dashboards: async (names) => names.map(() => []),
+  }
   const uses = async () => (await world.run(metricUse(deps, ['requests', 'large', 'small', 'all:count']))).metrics
   const queried = async () => (await uses()).filter(({ queriedMs }) => queriedMs !== null).map(({ name }) => name)
   const query = (text) => {
-    const { leaves } = plan(parsed(text, stableFeatures), { startMs, endMs: startMs, stepMs: 0, lookbackMs: 1, features: stableFeatures })
+    const { leaves } = plan(parsed(text, stableFeatures), {
+      startMs,
+      endMs: startMs,
+      stepMs: 0,
+      lookbackMs: 1,
+      features: stableFeatures,
+    })
     const request = { leaves: leaves.map(({ leaf }) => leaf), request: { samplesMax: 1e6, timeoutMs: 1000 } }
     return world.run(storage.holders.requestAll(operations.runLeaves, request))
   }
-  expect((await uses()).map(({ rules, isGenerated }) => [rules, isGenerated])).toEqual([[['Slow'], false], [[], false], [[], false], [[], true]]) // prettier-ignore
+  expect((await uses()).map(({ rules, isGenerated }) => [rules, isGenerated])).toEqual([
+    [['Slow'], false],
+    [[], false],
+    [[], false],
+    [[], true],
+  ])
   await query('count({job="node"}) + count({__name__=~".+"})')
   expect(await queried()).toEqual([])
   await query('sum(small)')
-  await world.run(storage.holders.requestAll(operations.latest, { matchers: [language.selector('{job="shop"}')], startMs, endMs: startMs }))
+  await world.run(
+    storage.holders.requestAll(operations.latest, {
+      matchers: [language.selector('{job="shop"}')],
+      startMs,
+      endMs: startMs,
+    }),
+  )
   expect(await queried()).toEqual(['requests', 'small'])
   await world.run(storage.close())
 })

@@ -1,4 +1,5 @@
-// A wall clock that was wrong and is put right: what comes afterwards is stored beside what was written ahead of its time.
+// A wall clock that was wrong and is put right: what comes afterwards is stored beside what was written ahead of its
+// time.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
@@ -22,7 +23,10 @@ it.each([
   const append = async (samples: number): Promise<void> => {
     for (let i = 0; i < samples; i++) {
       // never twice at one time: what is there already stays
-      if (!(await model.append(world, storage, handles, world.clock.nowMs() + Math.floor(world.clock.monotonicMs() % 97)))) refused++
+      if (
+        !(await model.append(world, storage, handles, world.clock.nowMs() + Math.floor(world.clock.monotonicMs() % 97)))
+      )
+        refused++
       await world.clock.advance(30_000 + i)
     }
   }
@@ -45,7 +49,13 @@ it('samples that are late are refused as before, also while others are ahead of 
   const storage = (await world.open())!
   const handles = openSeries(storage, ['a'])
   const put = async (timeMs: number) => {
-    const batch = { length: 1, handles: Uint32Array.from(handles.values()), values: Float64Array.of(timeMs), times: null, timeMs }
+    const batch = {
+      length: 1,
+      handles: Uint32Array.from(handles.values()),
+      values: Float64Array.of(timeMs),
+      times: null,
+      timeMs,
+    }
     return (await world.run(storage.appender.append(batch)))!.firstError
   }
   expect([await put(startMs), await put(startMs - 1000)]).toEqual(['', 'out of order sample'])

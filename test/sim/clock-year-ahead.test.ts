@@ -1,4 +1,5 @@
-// A wall clock that is wrong by more than a day and is then corrected: no sample is rejected or lost, and retention deletes nothing early.
+// A wall clock that is wrong by more than a day and is then corrected: no sample is rejected or lost, and retention
+// deletes nothing early.
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { countsLength } from '../../src/storage/shared/counts.ts'
@@ -82,7 +83,8 @@ it.each([
   // windows are cut as usual again, so that the head does not grow
   await one.scrape(40)
   const [{ heads }] = await world.run(one.storage().workers.requestAll(operations.maintain, null))
-  for (const { fromMs } of heads) expect(Math.abs(world.clock.nowMs() - fromMs)).toBeLessThan(3 * smallWorld.chunkRangeMs)
+  for (const { fromMs } of heads)
+    expect(Math.abs(world.clock.nowMs() - fromMs)).toBeLessThan(3 * smallWorld.chunkRangeMs)
   await one.restart('crash')
   await one.check()
 })
@@ -95,7 +97,9 @@ it('a backup has the samples of both times', { timeout }, async () => {
   await one.scrape(2)
   world.disk.makeDirectory('/backup')
   await world.run(one.storage().workers.requestAll(operations.snapshotTo, { directory: '/backup', skipHead: false }))
-  const [{ stats, minTime, maxTime }] = blockNames(world.disk, '/backup').map((ulid) => readMeta(world.disk, `/backup/${ulid}`))
+  const [{ stats, minTime, maxTime }] = blockNames(world.disk, '/backup').map((ulid) =>
+    readMeta(world.disk, `/backup/${ulid}`),
+  )
   expect([stats.numSamples, minTime < startMs + day, maxTime > startMs + year]).toEqual([12, true, true])
 })
 
@@ -111,26 +115,33 @@ it('cuts a window again when its time really comes', { timeout }, async () => {
 })
 
 const seeds = process.env['LONG'] === '1' ? [1, 2, 3, 4, 5, 6] : [1]
-it.each(seeds)('loses nothing when jumps meet unfinished cuts, deletions and crashes: seed %i', { timeout }, async (seed) => {
-  const rng = seededRng(seed)
-  const pick = (list) => list[Math.floor(rng.next() * list.length)]
-  const { world, ...one } = await server(seed)
-  let errorMs = 0
-  for (let round = 0; round < 12; round++) {
-    await one.scrape(pick([1, 2, 20]), pick([0, 20_000]))
-    if (rng.chance(0.3)) await one.delete('bb', world.clock.nowMs() - 100_000, world.clock.nowMs() - 1)
-    if (rng.chance(0.3)) await one.restart(pick(['crash', 'close']))
-    const nextMs = pick([0, year, 2 * year, -year].filter((ms) => ms !== errorMs))
-    world.clock.jumpWall(nextMs - errorMs)
-    errorMs = nextMs
-  }
-  await one.check()
-  await one.restart('crash')
-  await one.check()
-})
+it.each(seeds)(
+  'loses nothing when jumps meet unfinished cuts, deletions and crashes: seed %i',
+  { timeout },
+  async (seed) => {
+    const rng = seededRng(seed)
+    const pick = (list) => list[Math.floor(rng.next() * list.length)]
+    const { world, ...one } = await server(seed)
+    let errorMs = 0
+    for (let round = 0; round < 12; round++) {
+      await one.scrape(pick([1, 2, 20]), pick([0, 20_000]))
+      if (rng.chance(0.3)) await one.delete('bb', world.clock.nowMs() - 100_000, world.clock.nowMs() - 1)
+      if (rng.chance(0.3)) await one.restart(pick(['crash', 'close']))
+      const nextMs = pick([0, year, 2 * year, -year].filter((ms) => ms !== errorMs))
+      world.clock.jumpWall(nextMs - errorMs)
+      errorMs = nextMs
+    }
+    await one.check()
+    await one.restart('crash')
+    await one.check()
+  },
+)
 
 it('pauses retention and copies while the clock is ahead, and resumes if the new time lasts', { timeout }, async () => {
-  const { world, ...one } = await server(1, { blocks: { ...smallWorld.blocks, retentionMs: 15 * day }, wholeBlocksDirectory: '/whole' })
+  const { world, ...one } = await server(1, {
+    blocks: { ...smallWorld.blocks, retentionMs: 15 * day },
+    wholeBlocksDirectory: '/whole',
+  })
   await one.scrape(30)
   const copies = blockNames(world.disk, '/whole')
   world.clock.jumpWall(year)
@@ -222,7 +233,11 @@ it.each(
 
 it('a bucket keeps its blocks, and gets every window after the clock is corrected', { timeout }, async () => {
   const rng = seededRng(1)
-  const store = new HiveBucket(['--retention.resolution-raw=30d', '--retention.resolution-5m=30d', '--retention.resolution-1h=30d'])
+  const store = new HiveBucket([
+    '--retention.resolution-raw=30d',
+    '--retention.resolution-5m=30d',
+    '--retention.resolution-1h=30d',
+  ])
   const world = new HiveWorld(rng.fork(), { shards: 1, chunkRangeMs: 40_000, openHistory: store.open })
   calm(world)
   new Workload(world, rng.fork(), [])

@@ -1,5 +1,5 @@
-// A replay finds blocks by their names, and drops their samples from the head. It cuts at other moments than the first run, and may repeat
-// deletions. Whichever step of the cuts a crash follows, the samples must be those of a plain Set.
+// A replay finds blocks by their names, and drops their samples from the head. It cuts at other moments than the first
+// run, and may repeat deletions. Whichever step of the cuts a crash follows, the samples must be those of a plain Set.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { isLong } from '../support/long-tests.ts'
@@ -132,5 +132,6 @@ async function expectRight(events, what) {
 }
 
 it('keeps the right samples through random records, steps and crashes', { timeout: 600_000 }, async () => {
-  for (let seed = 1; seed <= (isLong ? 3000 : 200); seed++) await expectRight(randomEvents(seededRng(seed)), `seed ${seed}`)
+  for (let seed = 1; seed <= (isLong ? 3000 : 200); seed++)
+    await expectRight(randomEvents(seededRng(seed)), `seed ${seed}`)
 })

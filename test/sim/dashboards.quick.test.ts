@@ -1,4 +1,5 @@
-// Saved dashboards on simulated disks and NATS: a lone node, and hives through crashes, partitions and concurrent saves.
+// Saved dashboards on simulated disks and NATS: a lone node, and hives through crashes, partitions and concurrent
+// saves.
 import { describe, expect, it } from 'vitest'
 import { DocumentReplication } from '../../src/replication/documents.ts'
 import { simulatedNats } from '../../cluster/simulated/nats.ts'
@@ -33,14 +34,17 @@ function startWorld(count, seed = 1) {
       list: () =>
         disk
           .list('/d')
-          .flatMap((path) => (path.endsWith('.json') ? [{ path, sizeBytes: 1, version: hashOf(disk.read(`/d/${path}`)) }] : [])),
+          .flatMap((path) =>
+            path.endsWith('.json') ? [{ path, sizeBytes: 1, version: hashOf(disk.read(`/d/${path}`)) }] : [],
+          ),
       read: (path) => (disk.exists(`/d/${path}`) ? utf8Text(disk.read(`/d/${path}`)) : null),
       whyReadOnly: () => '',
     }
     const library = new DashboardLibrary([files], [], noJobs, clock)
     const connection = nats.connect(`n${number}`)
     const membership = { number, table, isAlive: (other) => !down.has(other), onChange: () => () => {} }
-    const sharing = count === 1 ? null : new DocumentReplication({ folder, bus: connection.bus, membership, clock, random, logger })
+    const sharing =
+      count === 1 ? null : new DocumentReplication({ folder, bus: connection.bus, membership, clock, random, logger })
     nodes.set(number, {
       disk,
       folder,
@@ -86,18 +90,23 @@ function startWorld(count, seed = 1) {
 describe('a lone node', () => {
   it('lets one of two saves win, accepts a repeated one, and keeps the last versions', async () => {
     const { save, finish, nodes } = startWorld(1)
-    expect(await finish(save(1, null, '0'), save(1, null, 'x'), save(1, '0', '1'), save(1, '0', 'y'), save(1, '0', '1'))).toEqual([
-      'saved',
-      'CONFLICT',
-      'saved',
-      'CONFLICT',
-      'saved',
-    ])
+    expect(
+      await finish(save(1, null, '0'), save(1, null, 'x'), save(1, '0', '1'), save(1, '0', 'y'), save(1, '0', '1')),
+    ).toEqual(['saved', 'CONFLICT', 'saved', 'CONFLICT', 'saved'])
     for (let i = 1; i < 25; i++) await finish(save(1, `${i}`, `${i + 1}`))
     const { store, disk } = nodes.get(1)
     const kept = store.versions('a').map(({ version }) => JSON.parse(store.text('a', version)).title)
-    expect([kept.length, kept[0], kept.at(-1), disk.list('/d/.versions/a').length]).toEqual([versionsKept, '25', '6', versionsKept + 2])
-    expect(await finish(save(1, '24', null), save(1, '25', null), save(1, '25', 'z'))).toEqual(['CONFLICT', 'saved', 'CONFLICT'])
+    expect([kept.length, kept[0], kept.at(-1), disk.list('/d/.versions/a').length]).toEqual([
+      versionsKept,
+      '25',
+      '6',
+      versionsKept + 2,
+    ])
+    expect(await finish(save(1, '24', null), save(1, '25', null), save(1, '25', 'z'))).toEqual([
+      'CONFLICT',
+      'saved',
+      'CONFLICT',
+    ])
   })
 
   it('has the old or the new text after a crash at any step', async () => {
@@ -179,7 +188,10 @@ describe('a hive', () => {
     expect(conflicts()).toEqual(Array(4).fill(expect.stringContaining('shows a save by lee, but not a save by kim')))
     expect(nodes.get(4).store.text('a', versionOf(textOf('left')))).toBe(textOf('left'))
     expect(await finish(save(2, 'right', 'unaware'))).toEqual(['CONFLICT'])
-    expect([await finish(save(2, 'right', 'right', 'kim', true)), conflicts()]).toEqual([['saved'], Array(4).fill(undefined)])
+    expect([await finish(save(2, 'right', 'right', 'kim', true)), conflicts()]).toEqual([
+      ['saved'],
+      Array(4).fill(undefined),
+    ])
   })
 
   it('loses no confirmed save without a report, while messages are lost and nodes crash', async () => {
@@ -205,7 +217,11 @@ describe('a hive', () => {
       const { folder, store } = nodes.get(1)
       // Several heads are reported as a conflict
       const heads = folder.history.heads('a').map(({ hash }) => store.text('a', hash))
-      expect([seed, new Set(titles()).size, confirmed.filter((mark) => !heads.some((text) => text.includes(mark)))]).toEqual([seed, 1, []])
+      expect([
+        seed,
+        new Set(titles()).size,
+        confirmed.filter((mark) => !heads.some((text) => text.includes(mark))),
+      ]).toEqual([seed, 1, []])
       confirmations += confirmed.length
     }
     expect(confirmations).toBeGreaterThan(20)

@@ -100,30 +100,33 @@ it('a replica that returns after the loss of the log brings its own deletions, a
   expect(await hive.readReplicas()).toMatchObject(equal)
 })
 
-it.each([false, true])('it reaches samples that are being handed over (their node then crashes: %s)', async (crashes) => {
-  const hive = await hiveOf('abc')
-  const { world } = hive
-  await loseLogs(hive, 'ab', () => hive.write(1))
-  world.startNode('a')
-  while (world.node('a') === null) await world.clock.step()
-  // Holds back a reading of the ledgers until it is out of date
-  const { holders, appender } = world.node('a').storage
-  const requestAll = holders.requestAll.bind(holders)
-  const isRead = Promise.withResolvers()
-  const isDeleted = Promise.withResolvers()
-  holders.requestAll = (...request) => requestAll(...request).finally(() => (isRead.resolve(), isDeleted.promise))
-  await world.run(isRead.promise)
-  await hive.delete('3', 0, Infinity, world.node('b'))
-  isDeleted.resolve()
-  if (crashes) {
-    await world.clock.settle()
-    await world.run(appender.drain())
-    world.crash('a')
+it.each([false, true])(
+  'it reaches samples that are being handed over (their node then crashes: %s)',
+  async (crashes) => {
+    const hive = await hiveOf('abc')
+    const { world } = hive
+    await loseLogs(hive, 'ab', () => hive.write(1))
     world.startNode('a')
-  }
-  await hive.wait(40)
-  expect(await hive.readReplicas()).toMatchObject(equal)
-})
+    while (world.node('a') === null) await world.clock.step()
+    // Holds back a reading of the ledgers until it is out of date
+    const { holders, appender } = world.node('a').storage
+    const requestAll = holders.requestAll.bind(holders)
+    const isRead = Promise.withResolvers()
+    const isDeleted = Promise.withResolvers()
+    holders.requestAll = (...request) => requestAll(...request).finally(() => (isRead.resolve(), isDeleted.promise))
+    await world.run(isRead.promise)
+    await hive.delete('3', 0, Infinity, world.node('b'))
+    isDeleted.resolve()
+    if (crashes) {
+      await world.clock.settle()
+      await world.run(appender.drain())
+      world.crash('a')
+      world.startNode('a')
+    }
+    await hive.wait(40)
+    expect(await hive.readReplicas()).toMatchObject(equal)
+  },
+)
 
 it('a shard gets it from another one if its log is lost with the only replica that had it, and gets it once', async () => {
   const hive = await hiveOf('abcd', { shards: 2 })
@@ -162,33 +165,39 @@ it('it reaches the bucket through two restores without one', async () => {
   expect(await server.count('b')).toEqual([1])
 })
 
-it.each(['eu', 'us'])('that of a server of %s which joins a hive reaches its own blocks in the bucket', async (cluster) => {
-  const store = new HiveBucket()
-  const alone = Object.assign(store.sharedWith({ cluster }), { everyMs: hour / 3 })
-  const server = await Scraped.server(alone, {}, 1_700_000_000_000 - (cluster === 'eu' ? 9 : 7) * hour)
-  const { disk, storage } = (await deletedWithoutBucket(server)).node
-  const files = { disk, dataDirectory: '/data', random: simulatedRandom(1) }
-  await server.run(
-    seal({ ...files, origin: () => originOf({ ...files, clock: server.system.world.clock }, storage.workers) }, (to) =>
-      storage.workers.snapshotTo(to, false),
-    ),
-  )
-  const hive = await Scraped.hive(store)
-  await hive.scrape(3)
-  const { world } = hive.system
-  world.startNode('d')
-  world.crash('d')
-  for (const path of filesBelow(disk, '/data/promhive/sealed')) {
-    makeDurableDirectory(world.disk('d'), directoryOf(path))
-    replaceFile(world.disk('d'), path, disk.read(path))
-  }
-  world.startNode('d')
-  await hive.scrape(2)
-  for (const node of hive.system.nodes) expect((await hive.count('b', node))[0]).toBe(hive.written + 1)
-  // The hive does not have the labels `us`, so it must not delete on behalf of whoever has them now
-  expect((await hive.catalog()).deletions).toMatchObject(cluster === 'eu' ? [{ owner: ['cluster', 'eu'] }] : [])
-  expect((await hive.problems()).join().includes('bucket rename --from=cluster=us --to=cluster=eu')).toBe(cluster === 'us')
-})
+it.each(['eu', 'us'])(
+  'that of a server of %s which joins a hive reaches its own blocks in the bucket',
+  async (cluster) => {
+    const store = new HiveBucket()
+    const alone = Object.assign(store.sharedWith({ cluster }), { everyMs: hour / 3 })
+    const server = await Scraped.server(alone, {}, 1_700_000_000_000 - (cluster === 'eu' ? 9 : 7) * hour)
+    const { disk, storage } = (await deletedWithoutBucket(server)).node
+    const files = { disk, dataDirectory: '/data', random: simulatedRandom(1) }
+    await server.run(
+      seal(
+        { ...files, origin: () => originOf({ ...files, clock: server.system.world.clock }, storage.workers) },
+        (to) => storage.workers.snapshotTo(to, false),
+      ),
+    )
+    const hive = await Scraped.hive(store)
+    await hive.scrape(3)
+    const { world } = hive.system
+    world.startNode('d')
+    world.crash('d')
+    for (const path of filesBelow(disk, '/data/promhive/sealed')) {
+      makeDurableDirectory(world.disk('d'), directoryOf(path))
+      replaceFile(world.disk('d'), path, disk.read(path))
+    }
+    world.startNode('d')
+    await hive.scrape(2)
+    for (const node of hive.system.nodes) expect((await hive.count('b', node))[0]).toBe(hive.written + 1)
+    // The hive does not have the labels `us`, so it must not delete on behalf of whoever has them now
+    expect((await hive.catalog()).deletions).toMatchObject(cluster === 'eu' ? [{ owner: ['cluster', 'eu'] }] : [])
+    expect((await hive.problems()).join().includes('bucket rename --from=cluster=us --to=cluster=eu')).toBe(
+      cluster === 'us',
+    )
+  },
+)
 
 it('a request that is sent again and again takes one entry of the ledger, and a start repeats none', async () => {
   const server = await Scraped.server()

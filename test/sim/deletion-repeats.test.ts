@@ -1,4 +1,5 @@
-// Samples that are written into a deleted time after the deletion, while the shard's log is lost and the deletion is repeated.
+// Samples that are written into a deleted time after the deletion, while the shard's log is lost and the deletion is
+// repeated.
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { shardOfHash } from '../../protocols/bus/shard-numbers.ts'
 import { hashOfLabels } from '../../src/storage/worker/foreign-blocks.ts'
@@ -20,7 +21,9 @@ async function outcome(steps: string, { shards, isLate, hasBucket }) {
   await hive.write(2)
   await hive.wait(20)
   const { rows, nodes } = world.node('a').membership.table
-  const [behind, ahead] = rows[shardOfHash(hashOfLabels(labels), shards)].ready.map((n) => nodes.find(({ number }) => number === n).name)
+  const [behind, ahead] = rows[shardOfHash(hashOfLabels(labels), shards)].ready.map(
+    (n) => nodes.find(({ number }) => number === n).name,
+  )
   const third = world.node(world.names.find((name) => name !== behind && name !== ahead))
   const actions = {
     'stop ahead': () => world.crash(ahead),
@@ -52,7 +55,9 @@ async function write(hive, { storage: { appender } }, afterMs: number) {
   const times = Float64Array.of(afterMs + 1_000, afterMs + 2_000, afterMs + 3_000)
   const handles = new Uint32Array(times.length).fill(appender.open(labels))
   const values = times.map((timeMs) => 3 + ((timeMs / 1000) % 997))
-  const { appended } = await hive.world.run(appender.append({ length: times.length, handles, times, values, timeMs: 0 }))
+  const { appended } = await hive.world.run(
+    appender.append({ length: times.length, handles, times, values, timeMs: 0 }),
+  )
   if (appended !== times.length) throw new Error(`only ${appended} samples are accepted`)
   for (const timeMs of times) hive.samples.set(`3,${timeMs}`, 'stored')
 }
@@ -72,13 +77,16 @@ describe.each([inOrder, late])('with %j', (options) => {
   })
 })
 
-// The new log continues from a replica that lacks the deletion, and gets the samples before the repeat. The repeat ends before them, so
-// after late samples it also spares the deleted ones of the following window.
+// The new log continues from a replica that lacks the deletion, and gets the samples before the repeat. The repeat ends
+// before them, so after late samples it also spares the deleted ones of the following window.
 it.each([
   ['stop ahead, lose the log, start behind, write, wait, start ahead', inOrder, 0],
   ['stop ahead, lose the log, start behind, write, wait, start ahead', late, 24],
   ['write, stop ahead, lose the log, start behind, wait, start ahead', inOrder, 0],
   ['write, stop ahead, lose the log, start behind, wait, start ahead', late, 24],
-])('a repeat deletes no later sample, and warns of the deleted ones that it spares: %s, with %j', async (steps, options, spared) => {
-  expect(await outcome(steps, options)).toEqual([0, spared, 0, spared])
-})
+])(
+  'a repeat deletes no later sample, and warns of the deleted ones that it spares: %s, with %j',
+  async (steps, options, spared) => {
+    expect(await outcome(steps, options)).toEqual([0, spared, 0, spared])
+  },
+)

@@ -1,4 +1,5 @@
-// What `tsdb dump` reads of a directory while a storage works on it, after a crash, and where the directory changes in the middle of it.
+// What `tsdb dump` reads of a directory while a storage works on it, after a crash, and where the directory changes in
+// the middle of it.
 //
 //   life ─▶ copies of the disk before some of its operations:   as it is │ after a crash │ as it is, and a later one from some call on
 import { expect, it } from 'vitest'
@@ -48,13 +49,16 @@ async function points(options: WorldOptions, seed: number, rng: Rng): Promise<Po
   const model = new StorageModel()
   const out: Point[] = []
   world.disk.onOperation = () => {
-    if (rng.chance(0.12)) out.push({ disk: world.disk.copy(rng.fork()), model: model.copy(), operation: world.disk.operations })
+    if (rng.chance(0.12))
+      out.push({ disk: world.disk.copy(rng.fork()), model: model.copy(), operation: world.disk.operations })
   }
   const storage = (await world.open())!
   await live(world, storage, model, seededRng(seed), 26)
   await world.run(storage.close())
   world.disk.onOperation = null
-  return [...out, { disk: world.disk, model, operation: world.disk.operations }].filter(({ disk }) => disk.exists('/data'))
+  return [...out, { disk: world.disk, model, operation: world.disk.operations }].filter(({ disk }) =>
+    disk.exists('/data'),
+  )
 }
 
 /** Another disk from the call `after` on. */
@@ -71,52 +75,59 @@ class ChangingDisk {
   }
 }
 
-it.for(worlds)('a dump has what the storage has acknowledged, %s', { timeout: 300_000 }, async ([name, options, seed]) => {
-  const rng = seededRng(seed)
-  const found = await points(options, seed, rng)
-  expect(found.length).toBeGreaterThan(100)
-  let switched = 0
-  let refused = 0
-  for (const [i, { disk, model, operation }] of found.entries()) {
-    if (i % stride !== 0) continue
-    const context = `${name}, operation ${operation}`
-    const before = disk.operations
-    const counting = new ChangingDisk(disk, disk, 0)
-    const living = await read(counting.disk)
-    expect(disk.operations, context).toBe(before)
-    expect(model.differences(living.samples), context).toEqual([])
-    expect(living.damages, context).toEqual([])
-    // the server goes on meanwhile
-    const later = found[Math.min(found.length - 1, i + 1 + rng.below(30))]!
-    const changing = new ChangingDisk(disk, later.disk, rng.below(counting.calls))
-    const changed = await read(changing.disk).catch((thrown: unknown) => {
-      if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
-      refused++
-      return null
-    })
-    if (changed !== null) {
-      switched++
-      const mayBe = new Set(model.differences(changed.samples).filter((line) => !line.endsWith(': invented')))
-      const wrong = later.model
-        .differences(changed.samples, -Infinity, model)
-        .filter((line) => mayBe.has(line) || !/: (lost|was deleted)$/.test(line))
-      expect(wrong, `${context}, then ${later.operation}`).toEqual([])
-      expect(changed.damages, `${context}, then ${later.operation}`).toEqual([])
+it.for(worlds)(
+  'a dump has what the storage has acknowledged, %s',
+  { timeout: 300_000 },
+  async ([name, options, seed]) => {
+    const rng = seededRng(seed)
+    const found = await points(options, seed, rng)
+    expect(found.length).toBeGreaterThan(100)
+    let switched = 0
+    let refused = 0
+    for (const [i, { disk, model, operation }] of found.entries()) {
+      if (i % stride !== 0) continue
+      const context = `${name}, operation ${operation}`
+      const before = disk.operations
+      const counting = new ChangingDisk(disk, disk, 0)
+      const living = await read(counting.disk)
+      expect(disk.operations, context).toBe(before)
+      expect(model.differences(living.samples), context).toEqual([])
+      expect(living.damages, context).toEqual([])
+      // the server goes on meanwhile
+      const later = found[Math.min(found.length - 1, i + 1 + rng.below(30))]!
+      const changing = new ChangingDisk(disk, later.disk, rng.below(counting.calls))
+      const changed = await read(changing.disk).catch((thrown: unknown) => {
+        if (!(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
+        refused++
+        return null
+      })
+      if (changed !== null) {
+        switched++
+        const mayBe = new Set(model.differences(changed.samples).filter((line) => !line.endsWith(': invented')))
+        const wrong = later.model
+          .differences(changed.samples, -Infinity, model)
+          .filter((line) => mayBe.has(line) || !/: (lost|was deleted)$/.test(line))
+        expect(wrong, `${context}, then ${later.operation}`).toEqual([])
+        expect(changed.damages, `${context}, then ${later.operation}`).toEqual([])
+      }
+      const copy = disk.copy(rng.fork())
+      copy.crash()
+      const crashed = await read(copy)
+      expect(model.differences(crashed.samples), `${context}, crashed`).toEqual([])
+      expect(crashed.damages, `${context}, crashed`).toEqual([])
     }
-    const copy = disk.copy(rng.fork())
-    copy.crash()
-    const crashed = await read(copy)
-    expect(model.differences(crashed.samples), `${context}, crashed`).toEqual([])
-    expect(crashed.damages, `${context}, crashed`).toEqual([])
-  }
-  expect(refused).toBe(0) // it changes once, and there is a second attempt
-  expect(switched).toBe(Math.ceil(found.length / stride))
-})
+    expect(refused).toBe(0) // it changes once, and there is a second attempt
+    expect(switched).toBe(Math.ceil(found.length / stride))
+  },
+)
 
 it('gives up where files come and go all the time', async () => {
   const found = await points(small, 4, seededRng(4))
   const { disk } = found.at(-1)!
-  const [newest] = disk.list('/data/promhive/shards/0').filter((name) => name.startsWith('snapshot-')).reverse() // prettier-ignore
+  const [newest] = disk
+    .list('/data/promhive/shards/0')
+    .filter((name) => name.startsWith('snapshot-'))
+    .reverse()
   let lists = 0
   const restless: Disk = new Proxy(disk, {
     get: (_, name: keyof Disk) => {
@@ -141,7 +152,9 @@ it.for(variants(worlds))('damage is named and passed over, %s', { timeout: 300_0
   for (const { disk, model, operation } of found) {
     const copy = disk.copy(rng.fork())
     copy.crash()
-    const paths = filesBelow(copy, '/data/promhive').filter((path) => /snapshot-\d+$|\/chunks\/\d+$|\.log$|\/deletions$/.test(path))
+    const paths = filesBelow(copy, '/data/promhive').filter((path) =>
+      /snapshot-\d+$|\/chunks\/\d+$|\.log$|\/deletions$/.test(path),
+    )
     if (paths.length === 0) continue
     const path = paths[rng.below(paths.length)]!
     const size = copy.stat(path).sizeBytes
@@ -158,10 +171,17 @@ it.for(variants(worlds))('damage is named and passed over, %s', { timeout: 300_0
     const mayLose = /\/chunks\/|\.log$/.test(path)
     // with a record may be lost: samples, a deletion, the time by which a late sample was too old
     const allowed = path.endsWith('.log') ? /: (lost|was deleted|was refused)$|survive a deletion$/ : /: lost$/
-    expect(wrong.filter((line) => !(mayLose && allowed.test(line))), context).toEqual([]) // prettier-ignore
+    expect(
+      wrong.filter((line) => !(mayLose && allowed.test(line))),
+      context,
+    ).toEqual([])
     if (wrong.length > 0 && !isTorn) expect(damages.length, context).toBeGreaterThan(0)
     const ofLog = /of a ref|in records that are (damaged|gone)/
-    for (const line of damages) expect(line.includes(path) || (path.endsWith('.log') && (line.includes('/promhive/log') || ofLog.test(line))), `${context}: ${line}`).toBe(true) // prettier-ignore
+    for (const line of damages)
+      expect(
+        line.includes(path) || (path.endsWith('.log') && (line.includes('/promhive/log') || ofLog.test(line))),
+        `${context}: ${line}`,
+      ).toBe(true)
   }
   expect(told).toBeGreaterThan(20)
 })

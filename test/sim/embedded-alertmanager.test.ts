@@ -53,17 +53,20 @@ describe.each([[['a']], [['a', 'b', 'c']]])('nodes %j', (names) => {
     }
   })
 
-  it.each(['stored', 'only in series'])('resolve alerts that ended while they were down and are %s, and page again', async (where) => {
-    const { world, host, pagesWithin, start, crash } = await paged(names)
-    crash()
-    if (where !== 'stored') for (const name of names) world.disk(name).remove('/alertmanager/alerts')
-    host.broken = 0
-    await pagesWithin(600)
-    start()
-    expect(await pagesWithin(200)).toEqual(all('resolved'))
-    host.broken = 1
-    expect(await pagesWithin(140)).toEqual(all('firing'))
-  })
+  it.each(['stored', 'only in series'])(
+    'resolve alerts that ended while they were down and are %s, and page again',
+    async (where) => {
+      const { world, host, pagesWithin, start, crash } = await paged(names)
+      crash()
+      if (where !== 'stored') for (const name of names) world.disk(name).remove('/alertmanager/alerts')
+      host.broken = 0
+      await pagesWithin(600)
+      start()
+      expect(await pagesWithin(200)).toEqual(all('resolved'))
+      host.broken = 1
+      expect(await pagesWithin(140)).toEqual(all('firing'))
+    },
+  )
 })
 
 it('a node that missed a resolution does not page again, even if it starts first', async () => {

@@ -194,10 +194,9 @@ describe('a disk in trouble', () => {
       kind: 'full',
       why: expect.stringContaining('no space left') as string,
     })
-    expect(await Promise.all([log.append(1, new Uint8Array(1000), id), log.append(2, new Uint8Array(9000), id)])).toMatchObject([
-      { kind: 'full' },
-      { kind: 'full' },
-    ])
+    expect(
+      await Promise.all([log.append(1, new Uint8Array(1000), id), log.append(2, new Uint8Array(9000), id)]),
+    ).toMatchObject([{ kind: 'full' }, { kind: 'full' }])
     expect([log.end(1), log.end(2)]).toEqual([30, 0])
     disk.setFree(1 << 20)
     expect(await log.append(1, new Uint8Array(1000), id)).toEqual({ kind: 'ok', offset: 31 })
@@ -217,25 +216,28 @@ describe('a disk in trouble', () => {
     expect(disk.list('/wal').length).toBe(2)
   })
 
-  it.each(['write', 'sync'] as const)('a failing %s: unavailable, ambiguous where it cannot be undone, and back', async (verb) => {
-    const disk = simulatedDisk(seededRng(1))
-    const log = await open(disk)
-    await log.append(1, new Uint8Array(10), id)
-    let failures = 1
-    disk.failing = (on) => (on === verb && failures-- > 0 ? 'input/output error' : null)
-    expect(await log.append(1, new Uint8Array(1000), id)).toMatchObject({
-      kind: 'unavailable',
-      why: expect.stringContaining('input/output error') as string,
-    })
-    failures = Infinity
-    expect(await log.append(1, new Uint8Array(1000), id)).toMatchObject({ kind: 'ambiguous' })
-    expect(await log.append(1, new Uint8Array(1000), id)).toMatchObject({ kind: 'unavailable' })
-    disk.failing = null
-    expect(await log.append(1, new Uint8Array(1000), id)).toEqual({ kind: 'ok', offset: 2 })
-    disk.crash()
-    const again = await open(disk)
-    expect([again.end(1), again.damage]).toEqual([2, []])
-  })
+  it.each(['write', 'sync'] as const)(
+    'a failing %s: unavailable, ambiguous where it cannot be undone, and back',
+    async (verb) => {
+      const disk = simulatedDisk(seededRng(1))
+      const log = await open(disk)
+      await log.append(1, new Uint8Array(10), id)
+      let failures = 1
+      disk.failing = (on) => (on === verb && failures-- > 0 ? 'input/output error' : null)
+      expect(await log.append(1, new Uint8Array(1000), id)).toMatchObject({
+        kind: 'unavailable',
+        why: expect.stringContaining('input/output error') as string,
+      })
+      failures = Infinity
+      expect(await log.append(1, new Uint8Array(1000), id)).toMatchObject({ kind: 'ambiguous' })
+      expect(await log.append(1, new Uint8Array(1000), id)).toMatchObject({ kind: 'unavailable' })
+      disk.failing = null
+      expect(await log.append(1, new Uint8Array(1000), id)).toEqual({ kind: 'ok', offset: 2 })
+      disk.crash()
+      const again = await open(disk)
+      expect([again.end(1), again.damage]).toEqual([2, []])
+    },
+  )
 
   it('an unreadable place is reported, not skipped', async () => {
     const disk = simulatedDisk(seededRng(1))
@@ -277,6 +279,11 @@ it('tells how far opening is', async () => {
   expect([firstSegment, lastSegment > 3, bytes > 100_000]).toEqual([1, true, true])
   await log.close()
   const seen: number[] = []
-  await openEmbeddedLog({ disk, directory: '/wal', segmentBytes, onProgress: (p) => seen.push(p.currentSegment, p.lastSegment) })
+  await openEmbeddedLog({
+    disk,
+    directory: '/wal',
+    segmentBytes,
+    onProgress: (p) => seen.push(p.currentSegment, p.lastSegment),
+  })
   expect(seen).toEqual(Array.from({ length: lastSegment }, (_, i) => [i + 1, lastSegment]).flat())
 })

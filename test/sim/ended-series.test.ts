@@ -52,9 +52,15 @@ class Sender {
   /** Returns the status for a sample of the pods [from, to). */
   async send(from, to, value = 1, timeMs = Math.round(this.world.clock.nowMs())) {
     const names = Array.from({ length: (to - from) * 20 }, (_, i) => `m${from * 20 + i}`)
-    const series = names.map((name) => ({ labels: Object.entries({ __name__: name, job: 'app' }), samples: [[value, timeMs]] }))
-    const outcome = await this.world.run(this.receiver.receive('prometheus.WriteRequest', compressed(encodeV1(series)), this.scope))
-    if (outcome?.status === 204) for (const name of names) this.sent.set(name, (this.sent.get(name) ?? new Map()).set(timeMs, value))
+    const series = names.map((name) => ({
+      labels: Object.entries({ __name__: name, job: 'app' }),
+      samples: [[value, timeMs]],
+    }))
+    const outcome = await this.world.run(
+      this.receiver.receive('prometheus.WriteRequest', compressed(encodeV1(series)), this.scope),
+    )
+    if (outcome?.status === 204)
+      for (const name of names) this.sent.set(name, (this.sent.get(name) ?? new Map()).set(timeMs, value))
     return outcome?.status
   }
   /** Ends the oldest of seven pods, and starts another. */
@@ -80,7 +86,8 @@ it.each([
       sender.receiver.sweep()
       expect(await sender.send(pod + 1, pod + 8)).toBe(204)
     } else expect(await sender.replace(pod)).toEqual([204, 204])
-    if (kind === 'late samples') expect(await sender.send(pod + 1, pod + 8, 2, Math.round(world.clock.nowMs()) - 500)).toBe(204)
+    if (kind === 'late samples')
+      expect(await sender.send(pod + 1, pod + 8, 2, Math.round(world.clock.nowMs()) - 500)).toBe(204)
     expect(storage.workers.headBytes).toBeLessThan(memory.headBytes * 1.05)
   }
   await world.clock.advance(1000)
@@ -136,23 +143,26 @@ it('a replay that is interrupted does not revive deleted series', async () => {
   }
 })
 
-it.each(['in order', 'late'])('a retired sample wins over a later one with its time that is %s, also after a cut', async (kind) => {
-  const world = worldOf({ shards: 1, outOfOrderTimeWindowMs: 60_000 })
-  const storage = await world.open()
-  const sender = new Sender(world, storage)
-  const timeMs = Math.round(world.clock.nowMs())
-  await sender.send(0, 7, 1, timeMs)
-  for (let pod = 0; pod < 7; pod++) await sender.replace(pod)
-  if (kind === 'late') await sender.send(0, 1)
-  await sender.send(0, 1, 2, timeMs)
-  const value = async () => (await world.run(readAll(storage))).get('m0').get(timeMs)
-  expect(await value()).toBe(1)
-  await sender.send(0, 1)
-  await world.clock.advance(2 * chunkRangeMs)
-  await sender.send(0, 1)
-  await world.clock.advance(1000)
-  expect(await value()).toBe(1)
-})
+it.each(['in order', 'late'])(
+  'a retired sample wins over a later one with its time that is %s, also after a cut',
+  async (kind) => {
+    const world = worldOf({ shards: 1, outOfOrderTimeWindowMs: 60_000 })
+    const storage = await world.open()
+    const sender = new Sender(world, storage)
+    const timeMs = Math.round(world.clock.nowMs())
+    await sender.send(0, 7, 1, timeMs)
+    for (let pod = 0; pod < 7; pod++) await sender.replace(pod)
+    if (kind === 'late') await sender.send(0, 1)
+    await sender.send(0, 1, 2, timeMs)
+    const value = async () => (await world.run(readAll(storage))).get('m0').get(timeMs)
+    expect(await value()).toBe(1)
+    await sender.send(0, 1)
+    await world.clock.advance(2 * chunkRangeMs)
+    await sender.send(0, 1)
+    await world.clock.advance(1000)
+    expect(await value()).toBe(1)
+  },
+)
 
 it('a flood whose series end at once is refused after ten to twenty times the memory, until some minutes have passed', async () => {
   const world = worldOf({ shards: 1 })
@@ -172,21 +182,24 @@ it.each([
   [2, 1000, 204],
   [1, 240_000, 400],
   [2, 240_000, 204],
-])('when series end after %i samples %i ms apart, their successors get %i, and room later', async (samples, intervalMs, status) => {
-  const world = worldOf({ shards: 1 })
-  const sender = new Sender(world, await world.open())
-  for (let i = 0; i <= samples; i++) {
-    expect(await sender.send(0, 8, i < samples ? 1 : staleNaN)).toBe(204)
+])(
+  'when series end after %i samples %i ms apart, their successors get %i, and room later',
+  async (samples, intervalMs, status) => {
+    const world = worldOf({ shards: 1 })
+    const sender = new Sender(world, await world.open())
+    for (let i = 0; i <= samples; i++) {
+      expect(await sender.send(0, 8, i < samples ? 1 : staleNaN)).toBe(204)
+      await sender.send(100, 101)
+      await world.clock.advance(i < samples ? intervalMs : 1000)
+    }
+    expect(await sender.send(8, 14)).toBe(status)
+    await world.clock.advance(301_000)
     await sender.send(100, 101)
-    await world.clock.advance(i < samples ? intervalMs : 1000)
-  }
-  expect(await sender.send(8, 14)).toBe(status)
-  await world.clock.advance(301_000)
-  await sender.send(100, 101)
-  sender.receiver.sweep()
-  await sender.send(101, 102)
-  expect(await sender.send(8, 14)).toBe(204)
-})
+    sender.receiver.sweep()
+    await sender.send(101, 102)
+    expect(await sender.send(8, 14)).toBe(204)
+  },
+)
 
 it('series that have only late samples leave the head when they have ended', async () => {
   const world = worldOf({ outOfOrderTimeWindowMs: 2 * chunkRangeMs })

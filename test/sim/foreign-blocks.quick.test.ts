@@ -1,4 +1,5 @@
-// Blocks that a Prometheus wrote have series of all shards: each worker reads its own of them, so that no series comes twice.
+// Blocks that a Prometheus wrote have series of all shards: each worker reads its own of them, so that no series comes
+// twice.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
@@ -28,7 +29,8 @@ it.each(variants([3, 1]))('series of a Prometheus go on as the same ones, with %
   // blocks as a Prometheus leaves them
   const blocks = blockNames(world.disk, '/data')
   expect(blocks.length).toBe(8)
-  for (const ulid of blocks) writeMeta(world.disk, `/data/${ulid}`, { ...readMeta(world.disk, `/data/${ulid}`), shard: null })
+  for (const ulid of blocks)
+    writeMeta(world.disk, `/data/${ulid}`, { ...readMeta(world.disk, `/data/${ulid}`), shard: null })
   storage = (await world.open())!
   await fill()
   const check = async () => expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])

@@ -1,4 +1,5 @@
-// Both servers of an HA pair send a backlog to a node with little memory, which writes the first one to blocks before the second arrives.
+// Both servers of an HA pair send a backlog to a node with little memory, which writes the first one to blocks before
+// the second arrives.
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
@@ -36,9 +37,13 @@ it('the second backlog fills only what the first one lacks', async () => {
   const send = async (replica: number, scrapes: number[]) => {
     const series = range(0, seriesCount).map((i) => ({
       labels: Object.entries({ __name__: 'm', __replica__: `${replica}`, i: `${i}` }),
-      samples: scrapes.filter((k) => replica + i > 0 || k < 20 || k >= 30).map((k) => [replica, startMs + k * stepMs + replica * 20_000]),
+      samples: scrapes
+        .filter((k) => replica + i > 0 || k < 20 || k >= 30)
+        .map((k) => [replica, startMs + k * stepMs + replica * 20_000]),
     }))
-    expect(await world.run(receiver.receive('prometheus.WriteRequest', compressed(encodeV1(series))))).toMatchObject({ status: 204 })
+    expect(await world.run(receiver.receive('prometheus.WriteRequest', compressed(encodeV1(series))))).toMatchObject({
+      status: 204,
+    })
     await world.clock.advance(1_000)
   }
   await send(0, range(0, 10))

@@ -1,14 +1,24 @@
-// A small case for each rule of docs/internals/pairs.md that the random fleets of ha-pair-model.test.ts rarely need. Times are in seconds.
+// A small case for each rule of docs/internals/pairs.md that the random fleets of ha-pair-model.test.ts rarely need.
+// Times are in seconds.
 import { describe, expect, it } from 'vitest'
 import { stored } from '../support/storage/pair-receivers.ts'
 
-/** A request for each scrape of a closed range. They arrive `late` after their time, or all `at` once. A null `value` is a marker. */
+/**
+ * A request for each scrape of a closed range. They arrive `late` after their time, or all `at` once. A null `value` is
+ * a marker.
+ */
 const server =
   (replica: number) =>
   (from: number, to = from, { series = 'x p0', value = replica, step = 15, late = 0, at = null, ...more } = {}) =>
     Array.from({ length: (to - from) / step + 1 }, (_, i) => {
       const time = from + i * step
-      return { atMs: (at ?? time + late) * 1000, replica, node: 0, samples: [{ series, timeMs: time * 1000, value }], ...more }
+      return {
+        atMs: (at ?? time + late) * 1000,
+        replica,
+        node: 0,
+        samples: [{ series, timeMs: time * 1000, value }],
+        ...more,
+      }
     })
 const a = server(1)
 const b = server(2)
@@ -37,7 +47,13 @@ async function play(events, { step = 15, ...options } = {}): Promise<string> {
 
 describe('failover', () => {
   it('goes to a standby that has stopped too, so a later backlog does not interrupt it', async () => {
-    const events = [a(0, 60, up), b(10, 70, up), b(70), a(75, 75, { ...up, at: 200 }), a(75, 75, { ...marker, at: 200 })]
+    const events = [
+      a(0, 60, up),
+      b(10, 70, up),
+      b(70),
+      a(75, 75, { ...up, at: 200 }),
+      a(75, 75, { ...marker, at: 200 }),
+    ]
     expect(await play([...events, b(85, 85, { ...up, at: 201 }), b(85, 85, { at: 201 })], atOnce)).toBe('b70-85')
   })
 
@@ -50,7 +66,15 @@ describe('failover', () => {
   })
 
   it('begins with the scrapes that another node holds', async () => {
-    const events = [a(0, 60, up), a(0, 60), b(5, 65, up), b(5, 50), b(65, 65, marker), b(80, 80, { ...up, node: 1 }), b(95, 125, up)]
+    const events = [
+      a(0, 60, up),
+      a(0, 60),
+      b(5, 65, up),
+      b(5, 50),
+      b(65, 65, marker),
+      b(80, 80, { ...up, node: 1 }),
+      b(95, 125, up),
+    ]
     expect(await play(events, { nodes: 2 })).toBe('a0-60 end79.999')
   })
 
@@ -140,13 +164,21 @@ describe('markers', () => {
 
   it('that were dropped leave no held sample behind', async () => {
     const second = [b(8, 53, up), b(83, 83, { node: 1 }), b(98, 98, marker)]
-    expect(await play([a(0, 60, up), a(0, 60), a(75, 75, marker), a(75, 210, down), ...second], { nodes: 2 })).toBe('a0-60 end75')
+    expect(await play([a(0, 60, up), a(0, 60), a(75, 75, marker), a(75, 210, down), ...second], { nodes: 2 })).toBe(
+      'a0-60 end75',
+    )
   })
 })
 
 describe('a backlog', () => {
   it('keeps its distance from the next scrape of the partner', async () => {
-    const events = [a(0, 60, up), b(5, 50, up), b(170, 200, up), a(75, 165, { ...up, at: 201 }), a(165, 165, { at: 201 })]
+    const events = [
+      a(0, 60, up),
+      b(5, 50, up),
+      b(170, 200, up),
+      a(75, 165, { ...up, at: 201 }),
+      a(165, 165, { at: 201 }),
+    ]
     expect(await play(events)).toBe('')
   })
 

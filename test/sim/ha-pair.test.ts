@@ -1,5 +1,5 @@
-// An HA pair writes to a simulated hive, each request to any node. Whatever fails, every node stores each series once, without a false
-// counter reset, and the hive's own remote write passes on the same samples.
+// An HA pair writes to a simulated hive, each request to any node. Whatever fails, every node stores each series once,
+// without a false counter reset, and the hive's own remote write passes on the same samples.
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { WriteReceiver } from '../../src/write-receiver/remote-write.ts'
@@ -21,12 +21,25 @@ const endMs = 240_000
 const seriesCount = 3
 const isLong = process.env['LONG'] === '1'
 const seeds = Array.from({ length: isLong ? 8 : 1 }, (_, seed) => seed)
-const question = { matchers: [{ name: '__name__', kind: '=', value: 'read_ms' }], startMs: 0, endMs: 2e12, samplesMax: 1e6 }
+const question = {
+  matchers: [{ name: '__name__', kind: '=', value: 'read_ms' }],
+  startMs: 0,
+  endMs: 2e12,
+  samplesMax: 1e6,
+}
 
-/** `trouble` runs while the pair sends. Returns the stored samples by series, and the times that remote write has passed on. */
+/**
+ * `trouble` runs while the pair sends. Returns the stored samples by series, and the times that remote write has passed
+ * on.
+ */
 async function live(seed, names, trouble, { failing = true } = {}) {
   const rng = seededRng(seed)
-  const world = new HiveWorld(rng.fork(), { shards: 2, chunkRangeMs: 7_200_000, isSending: true, snapshotEveryMs: 40_000 })
+  const world = new HiveWorld(rng.fork(), {
+    shards: 2,
+    chunkRangeMs: 7_200_000,
+    isSending: true,
+    snapshotEveryMs: 40_000,
+  })
   const { clock } = world
   calm(world)
   const downstream = new Receiver(() => clock.nowMs())
@@ -55,26 +68,34 @@ async function live(seed, names, trouble, { failing = true } = {}) {
     for (const { atMs, replica, series, timeMs, value } of queue) {
       await clock.sleep(Math.max(0, startMs + atMs - clock.nowMs()))
       const labels = [['__name__', 'read_ms'], ['__replica__', `r${replica}`], ['i', `${series}`]] // prettier-ignore
-      const [message, encode] = replica === 1 ? ['prometheus.WriteRequest', encodeV1] : ['io.prometheus.write.v2.Request', encodeV2]
+      const [message, encode] =
+        replica === 1 ? ['prometheus.WriteRequest', encodeV1] : ['io.prometheus.write.v2.Request', encodeV2]
       const body = compressed(withStaleMarkers(encode([{ labels, samples: [[value ?? staleNaN, startMs + timeMs]] }])))
       for (;;) {
         const node = world.node(names[rng.below(names.length)])
-        const outcome = node && (await Promise.race([receiverOf(node).then((one) => one.receive(message, body)), clock.sleep(3_000)]))
-        if (outcome?.status === 400 || outcome?.written?.samples === 0) refused.push(outcome.status < 500 && outcome.message)
+        const outcome =
+          node && (await Promise.race([receiverOf(node).then((one) => one.receive(message, body)), clock.sleep(3_000)]))
+        if (outcome?.status === 400 || outcome?.written?.samples === 0)
+          refused.push(outcome.status < 500 && outcome.message)
         if (outcome?.status < 500) break
         await clock.sleep(100)
       }
     }
   }
   const faults = failing ? pairFaults(rng, stepMs, endMs) : []
-  const queues = Map.groupBy(pairSamples(rng, { stepMs, endMs, series: seriesCount, faults }), (one) => `${one.replica} ${one.series}`)
+  const queues = Map.groupBy(
+    pairSamples(rng, { stepMs, endMs, series: seriesCount, faults }),
+    (one) => `${one.replica} ${one.series}`,
+  )
   await world.run(Promise.all([...[...queues.values()].map(send), trouble(world, rng)]), 2 * endMs)
   // The last held samples are stored after 25 s, and reach second replicas 10 s later
   await clock.advance(45_000)
 
   const copies = new Map<string, unknown[]>()
   for (const node of world.nodes)
-    for (const { labels, times, values } of (await world.run(node.storage.workers.requestAll(operations.samples, question))).flat()) {
+    for (const { labels, times, values } of (
+      await world.run(node.storage.workers.requestAll(operations.samples, question))
+    ).flat()) {
       const samples = Array.from(times, (timeMs, i) => ({ timeMs, value: Number.isNaN(values[i]) ? null : values[i] }))
       expect(samples, 'replicas of a shard agree').toEqual(copies.get(printLabels(labels)) ?? samples)
       copies.set(printLabels(labels), samples)

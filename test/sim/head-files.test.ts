@@ -1,4 +1,5 @@
-// What a start makes of the files of the head: those nobody names any more go, and how far a shard's blocks reach is known after it.
+// What a start makes of the files of the head: those nobody names any more go, and how far a shard's blocks reach is
+// known after it.
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
@@ -19,7 +20,8 @@ function chunkFiles(world: StorageWorld): { there: string[]; named: string[] } {
     if (directory === undefined) continue
     const bytes = world.disk.read(path)
     expect(checkSnapshot(bytes), path).toBeNull()
-    for (const { file } of partsOf(bytes).meta.segments) named.add(`${directory}/chunks/${String(file).padStart(8, '0')}`)
+    for (const { file } of partsOf(bytes).meta.segments)
+      named.add(`${directory}/chunks/${String(file).padStart(8, '0')}`)
   }
   return { there: paths.filter((path) => path.includes('/chunks/')).sort(), named: [...named].sort() }
 }
@@ -81,7 +83,10 @@ it('a second snapshot of the same offset leaves the one before whole, with its c
   await world.run(storage.close())
   // starts that write nothing take one each as they end
   for (let n = 0; n < 3; n++) await world.run((await world.open())!.close())
-  const paths = world.files('/data/promhive/shards').filter((path) => path.includes('/snapshot-')).sort() // prettier-ignore
+  const paths = world
+    .files('/data/promhive/shards')
+    .filter((path) => path.includes('/snapshot-'))
+    .sort()
   expect(paths.length).toBe(2)
   world.disk.damage(paths[1]!, 100, Uint8Array.of(~world.disk.read(paths[1]!)[100]! & 0xff))
   storage = (await world.open())!
@@ -96,7 +101,11 @@ describe('a shard that has lost its own state and has its blocks', () => {
   it.each([0, 600_000])(
     'takes nothing into a window that is a block, after a second start either; late window %i',
     async (outOfOrderTimeWindowMs) => {
-      const world = new StorageWorld(simulatedDisk(seededRng(3)), baseMs, { ...smallWorld, shards: 1, outOfOrderTimeWindowMs })
+      const world = new StorageWorld(simulatedDisk(seededRng(3)), baseMs, {
+        ...smallWorld,
+        shards: 1,
+        outOfOrderTimeWindowMs,
+      })
       const model = new StorageModel()
       let storage = (await world.open())!
       let handles = openSeries(storage, names)
@@ -111,13 +120,16 @@ describe('a shard that has lost its own state and has its blocks', () => {
       world.disk.syncDirectory('/data')
       world.crash()
       // all that was in the head is gone with it
-      for (const samples of model.series.values()) for (const timeMs of samples.keys()) if (timeMs >= endMs) samples.delete(timeMs)
+      for (const samples of model.series.values())
+        for (const timeMs of samples.keys()) if (timeMs >= endMs) samples.delete(timeMs)
 
       storage = (await world.open())!
       const one = async (name: string, timeMs: number): Promise<unknown> => {
         const value = Float64Array.of(StorageModel.value(name, timeMs))
         const handle = openSeries(storage, [name]).get(name)!
-        return await world.run(storage.appender.append({ length: 1, handles: Uint32Array.of(handle), values: value, times: null, timeMs }))
+        return await world.run(
+          storage.appender.append({ length: 1, handles: Uint32Array.of(handle), values: value, times: null, timeMs }),
+        )
       }
       // a little behind the blocks: half a window before it is in them
       for (const name of names) {

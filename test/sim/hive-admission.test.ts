@@ -1,4 +1,5 @@
-// A node joins while no member has contact. The members may be alive behind a split, and take themselves for the whole hive.
+// A node joins while no member has contact. The members may be alive behind a split, and take themselves for the whole
+// hive.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { calm } from '../../src/simulation/faults.ts'
@@ -14,31 +15,37 @@ async function hiveOf(names) {
   const write = (name) => {
     const { appender } = world.node(name).storage
     const handles = Uint32Array.of(appender.open(['__name__', 'probe']))
-    return world.run(appender.append({ length: 1, handles, values: Float64Array.of(1), times: null, timeMs: world.clock.nowMs() }))
+    return world.run(
+      appender.append({ length: 1, handles, values: Float64Array.of(1), times: null, timeMs: world.clock.nowMs() }),
+    )
   }
   return { world, workload, write }
 }
 
-it.each(variants([[['a']], [['a', 'b']]]))('takes no writes while the members %j are behind a split', { timeout }, async (members) => {
-  const { world, workload, write } = await hiveOf(members)
-  const split = (isCut) => {
-    for (const name of members) {
-      world.nats.cut(name, isCut)
-      world.network.partition(name, 'c', isCut)
-      world.network.partition('c', name, isCut)
+it.each(variants([[['a']], [['a', 'b']]]))(
+  'takes no writes while the members %j are behind a split',
+  { timeout },
+  async (members) => {
+    const { world, workload, write } = await hiveOf(members)
+    const split = (isCut) => {
+      for (const name of members) {
+        world.nats.cut(name, isCut)
+        world.network.partition(name, 'c', isCut)
+        world.network.partition('c', name, isCut)
+      }
     }
-  }
-  split(true)
-  world.startNode('c')
-  await world.clock.advance(90_000)
-  await expect(write('c')).rejects.toThrow('this node has joined the hive, and no member knows of it yet')
-  expect(world.log.filter((line) => line.includes('this node takes no writes until'))).toHaveLength(1)
-  split(false)
-  await world.clock.advance(20_000)
-  expect(await write('c')).toMatchObject({ appended: 1, pending: false })
-  expect(workload.broken).toEqual([])
-  world.end()
-})
+    split(true)
+    world.startNode('c')
+    await world.clock.advance(90_000)
+    await expect(write('c')).rejects.toThrow('this node has joined the hive, and no member knows of it yet')
+    expect(world.log.filter((line) => line.includes('this node takes no writes until'))).toHaveLength(1)
+    split(false)
+    await world.clock.advance(20_000)
+    expect(await write('c')).toMatchObject({ appended: 1, pending: false })
+    expect(workload.broken).toEqual([])
+    world.end()
+  },
+)
 
 it('goes on alone when the members are dead and drained', { timeout }, async () => {
   const { world, write } = await hiveOf(['a'])

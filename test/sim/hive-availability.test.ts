@@ -1,5 +1,5 @@
-// While every shard has an intact replica, no query fails. The queries follow each other closely, because a hive passes through some
-// states in less than a second. RUNS=… runs each event with that many seeds.
+// While every shard has an intact replica, no query fails. The queries follow each other closely, because a hive passes
+// through some states in less than a second. RUNS=… runs each event with that many seeds.
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
@@ -9,7 +9,12 @@ import { Workload } from '../../src/simulation/workload.ts'
 import { isLong } from '../support/long-tests.ts'
 
 const runs = Number(process.env['RUNS'] ?? (isLong ? 5 : 1))
-const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], startMs: 0, endMs: Infinity, samplesMax: 1e6 }
+const question = {
+  matchers: [{ name: '__name__', kind: '=', value: 'written' }],
+  startMs: 0,
+  endMs: Infinity,
+  samplesMax: 1e6,
+}
 const rounds = 100
 const roundMs = 200
 

@@ -1,4 +1,5 @@
-// The runbook's repair of a damaged block in a hive: the node copies its replica again (docs/runbook.md#a-block-is-damaged).
+// The runbook's repair of a damaged block in a hive: the node copies its replica again
+// (docs/runbook.md#a-block-is-damaged).
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { isBlockOf } from '../../src/storage/shared/shard-files.ts'
@@ -18,9 +19,15 @@ it.each(['meta.json', 'index'])('a replica that is copied again replaces a block
     await world.clock.advance(2_000)
   }
   await world.clock.advance(80_000)
-  const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], startMs: 0, endMs: world.clock.nowMs() - 10_000 }
+  const question = {
+    matchers: [{ name: '__name__', kind: '=', value: 'written' }],
+    startMs: 0,
+    endMs: world.clock.nowMs() - 10_000,
+  }
   const timesOn = async (name) => {
-    const found = await world.run(world.node(name).storage.workers.requestAbout([0], operations.samples, { ...question, samplesMax: 1e6 }))
+    const found = await world.run(
+      world.node(name).storage.workers.requestAbout([0], operations.samples, { ...question, samplesMax: 1e6 }),
+    )
     return found.flat().map(({ labels, times }) => [labels, [...times]])
   }
   const before = await timesOn('b')

@@ -8,7 +8,8 @@ const setRetention = (world, name, retention) => {
   const { storage } = world.node(name)
   return world.run(storage.configure({ ...storage.settings, blocks: { ...storage.settings.blocks, ...retention } }))
 }
-const replicasOf = (world, number) => world.node('b').membership.table.rows.filter(({ ready }) => ready.includes(number)).length
+const replicasOf = (world, number) =>
+  world.node('b').membership.table.rows.filter(({ ready }) => ready.includes(number)).length
 
 it('lets the other replica lead a shard whose leader runs out of space during its split', async () => {
   const { world } = await runningHive(1, ['a', 'b'])

@@ -1,5 +1,6 @@
 // A node ends its scrapes and rules first.
-// The rest of a shutdown may take long, for requests, receivers and snapshots, and the node sends heartbeats until then.
+// The rest of a shutdown may take long, for requests, receivers and snapshots, and the node sends heartbeats until
+// then.
 import { expect, it } from 'vitest'
 import { Gaps } from '../../src/storage/shared/gaps.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
@@ -29,9 +30,16 @@ it.each(process.env['LONG'] === '1' ? cases : few)(
       const times = scrapes.map(({ atMs }) => atMs).filter((atMs) => atMs > sinceMs)
       expect(Math.max(...stepsOf(times))).toBeLessThan(intervalMs + 7_000)
     }
-    const question = { matchers: [{ name: '__name__', kind: '=~', value: '.+:.+' }], startMs, endMs: clock.nowMs(), samplesMax: 1e6 }
+    const question = {
+      matchers: [{ name: '__name__', kind: '=~', value: '.+:.+' }],
+      startMs,
+      endMs: clock.nowMs(),
+      samplesMax: 1e6,
+    }
     const { holders } = world.nodes[0].storage
-    const recorded = (await world.run(holders.requestAll(operations.samples, question, undefined, new Gaps({ startMs })))).flat()
+    const recorded = (
+      await world.run(holders.requestAll(operations.samples, question, undefined, new Gaps({ startMs })))
+    ).flat()
     expect(new Set(recorded.flatMap(({ times }) => stepsOf([...times])))).toEqual(new Set([evaluationMs]))
     world.end()
   },

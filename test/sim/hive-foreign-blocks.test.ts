@@ -1,4 +1,5 @@
-// Every node of a hive has the blocks that Prometheus has left, whichever shards it has. Deletions and retention must reach all of them.
+// Every node of a hive has the blocks that Prometheus has left, whichever shards it has. Deletions and retention must
+// reach all of them.
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
@@ -23,7 +24,10 @@ async function hiveWith(workers) {
   const maintain = async () => {
     for (const { storage } of world.nodes) await world.run(storage.maintain())
   }
-  const rows = Array.from({ length: 20 }, (_, i) => ({ labels: { __name__: 'old', i: `${i}` }, samples: [[clock.nowMs() - 1e6, 1]] }))
+  const rows = Array.from({ length: 20 }, (_, i) => ({
+    labels: { __name__: 'old', i: `${i}` },
+    samples: [[clock.nowMs() - 1e6, 1]],
+  }))
   const [block] = names.map((name) => writeBlock(world.disk(name), '/data', rows).ulid)
   await maintain()
   /** The series that all replicas have together. With two replicas of each shard, each series counts twice. */
@@ -37,7 +41,8 @@ async function hiveWith(workers) {
     return sum
   }
   expect(await count()).toBe(40)
-  const deleteHalf = () => world.run(world.node('a').storage.appender.deleteSeries([old, { name: 'i', kind: '=~', value: '1.' }], 0, 2e12))
+  const deleteHalf = () =>
+    world.run(world.node('a').storage.appender.deleteSeries([old, { name: 'i', kind: '=~', value: '1.' }], 0, 2e12))
   const restartAll = async () => {
     for (const name of names) {
       await world.run(world.restartNode(name, () => {}))
@@ -76,7 +81,9 @@ it.each([
   if (seconds > 60) world.disk('d').remove('/data/promhive/shards')
   world.startNode('d')
   await clock.advance(60_000)
-  expect(world.node('d').membership.table.rows.some(({ ready }) => ready.includes(world.node('d').membership.number))).toBe(true)
+  expect(
+    world.node('d').membership.table.rows.some(({ ready }) => ready.includes(world.node('d').membership.number)),
+  ).toBe(true)
   expect(await count()).toBe(20)
   await restartAll()
   expect(await count()).toBe(20)

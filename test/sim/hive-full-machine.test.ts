@@ -15,7 +15,13 @@ const faultMs = 150_000
 async function twoMachines() {
   const state = { broken: 0 }
   const hosts = Object.fromEntries(hostNames.map((host) => [host, () => `broken ${state.broken}`]))
-  const site = started({ isHive: true, names: ['a', 'b'], hosts, rules: { '/rules.yml': groups }, world: { shards: 1 } })
+  const site = started({
+    isHive: true,
+    names: ['a', 'b'],
+    hosts,
+    rules: { '/rules.yml': groups },
+    world: { shards: 1 },
+  })
   await site.pagesWithin(60)
 
   const takesWork = () => site.world.node('b').membership.configurationOf(site.world.node('a').membership.number) !== ''

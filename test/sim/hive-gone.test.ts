@@ -1,5 +1,6 @@
-// All nodes that have a replica of a shard lose power before they have taken a snapshot, and the NATS servers lose what they stored.
-// What had come for the replicas is on the disks of the nodes; where that is lost as well, it is gone for good, and is told.
+// All nodes that have a replica of a shard lose power before they have taken a snapshot, and the NATS servers lose what
+// they stored. What had come for the replicas is on the disks of the nodes; where that is lost as well, it is gone for
+// good, and is told.
 import { expect, it } from 'vitest'
 import { goneStatus } from '../../src/replication/replicas/data-loss-logger.ts'
 import { writeEveryMs } from '../../src/replication/writing/received-records.ts'
@@ -50,13 +51,21 @@ it.each(
       expect(Date.parse(gone.until) - lostMs).toBeLessThan(20_000)
       expect(told[0]).toContain(JSON.stringify(gone))
     }
-    // what is missing was written before that, or just before all nodes ended at once: it takes some time to reach a replica, and its disk
+    // what is missing was written before that, or just before all nodes ended at once: it takes some time to reach a
+    // replica, and its disk
     const [fromMs, untilMs] = gone === null ? [lostMs - writeEveryMs - 50, lostMs] : [0, Date.parse(gone.until)]
-    const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], startMs: 0, endMs: Infinity, samplesMax: 1e6 }
+    const question = {
+      matchers: [{ name: '__name__', kind: '=', value: 'written' }],
+      startMs: 0,
+      endMs: Infinity,
+      samplesMax: 1e6,
+    }
     const series = (await world.run(storage.holders.requestAll(operations.samples, question))).flat()
     for (const [client, samples] of workload.written) {
       const times = new Set(series.find(({ labels }) => labelValue(labels, 'client') === client)?.times)
-      const missing = samples.filter(({ timeMs, ackedMs }) => ackedMs < world.clock.monotonicMs() - 5_000 && !times.has(timeMs))
+      const missing = samples.filter(
+        ({ timeMs, ackedMs }) => ackedMs < world.clock.monotonicMs() - 5_000 && !times.has(timeMs),
+      )
       expect(missing.filter(({ timeMs }) => timeMs < fromMs || timeMs > untilMs)).toEqual([])
     }
   }

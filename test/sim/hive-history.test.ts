@@ -1,5 +1,5 @@
-// A hive with a bucket in virtual time. Its nodes keep samples for a few minutes only: whatever happens to nodes and bucket,
-// every sample is answered, once.
+// A hive with a bucket in virtual time. Its nodes keep samples for a few minutes only: whatever happens to nodes and
+// bucket, every sample is answered, once.
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { Cancel } from '../../src/base/cancel.ts'
@@ -61,7 +61,11 @@ it('answers every sample once', { timeout: 120_000 * seeds }, async () => {
       const node = nodes[rng.below(nodes.length)]
       const nowMs = clock.nowMs()
       const beganMs = clock.monotonicMs()
-      const query = node.roles.queries.ruleQuery(`count_over_time(written[1h] offset ${delayMs}ms)`, nowMs, new Cancel())
+      const query = node.roles.queries.ruleQuery(
+        `count_over_time(written[1h] offset ${delayMs}ms)`,
+        nowMs,
+        new Cancel(),
+      )
       const counts = await world.run(query.catch(() => null))
       if (counts === null) continue
       const isPartial = counts.lacks !== undefined
@@ -85,7 +89,9 @@ it('answers every sample once', { timeout: 120_000 * seeds }, async () => {
     expect(raw.at(-1).maxTime).toBeGreaterThan(clock.nowMs() - 5 * rangeMs)
     // Not on every node: one that has merged its oldest block with newer ones keeps it for longer
     const statuses = await world.run(world.nodes[0].storage.holders.requestAll(operations.status, null))
-    expect(Math.max(...statuses.map(({ minTime, blocksFromMs }) => Math.min(minTime, blocksFromMs)))).toBeGreaterThan(raw[0].minTime)
+    expect(Math.max(...statuses.map(({ minTime, blocksFromMs }) => Math.min(minTime, blocksFromMs)))).toBeGreaterThan(
+      raw[0].minTime,
+    )
     world.end()
   }
 })

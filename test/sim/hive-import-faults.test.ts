@@ -56,7 +56,9 @@ it.each([
   await hive.wait(21)
   await hive.settle()
   expect(await hive.readReplicas()).toMatchObject(equal)
-  expect(metasOn(hive.world.disk('c')).filter(({ shard }) => shard?.hive !== hive.world.node('c').member.id)).toEqual([])
+  expect(metasOn(hive.world.disk('c')).filter(({ shard }) => shard?.hive !== hive.world.node('c').member.id)).toEqual(
+    [],
+  )
 })
 
 it('a block that overwrites one of the same name is imported, and the other is repaired', async () => {
@@ -66,7 +68,11 @@ it('a block that overwrites one of the same name is imported, and the other is r
   const disk = hive.world.disk('a')
   const [own] = hive.blocks('a')
   const other = hive.backfill('a')
-  writeMeta(disk, other, { ...readMeta(disk, other), ulid: readMeta(disk, own).ulid, shard: { shard: 0, generation: 1 } })
+  writeMeta(disk, other, {
+    ...readMeta(disk, other),
+    ulid: readMeta(disk, own).ulid,
+    shard: { shard: 0, generation: 1 },
+  })
   copy(disk, other, disk, own)
   disk.remove(other)
   await hive.wait(21)
@@ -111,68 +117,83 @@ it('an upgrade imports neither the remains of a replica nor a foreign block that
   expect(world.log.join()).not.toContain('another Promhive')
 })
 
-it.each([{ shard: 0, generation: 1 }, null])('backups of two servers get different names for blocks with equal counts: %j', (shard) => {
-  const nameOf = (site, value) => {
-    const disk = simulatedDisk(seededRng(1))
-    writeBlock(disk, '/snapshot', [{ labels: { site }, samples: [[1, value]] }], { shard })
-    finishSteps(makeForeign(disk, '/snapshot', '/data'))
-    return blockNames(disk, '/snapshot')[0]
-  }
-  expect(new Set([nameOf('a', 1), nameOf('b', 1), nameOf('a', 2), nameOf('a', 1)]).size).toBe(3)
-})
-
-it.each(['a', 'b'])('a deletion on %s holds although the block’s node is down, and a replica has not heard of the block', async (name) => {
-  const hive = await hiveOf('abc')
-  const { world } = hive
-  world.crash('b')
-  const path = hive.backfill('c')
-  await world.run(world.restartNode('c', () => {}))
-  await hive.wait(15)
-  expect(await hive.read('a')).toMatchObject(equal[0])
-  world.crash('c')
-  if (name === 'b') world.startNode('b')
-  await hive.wait(10)
-  await hive.delete('3', 0, hive.nextMs, world.node(name))
-  world.startNode('c')
-  if (name === 'a') {
-    await hive.wait(10)
-    // A backup takes the block from there
-    expect(readMeta(world.disk('c'), path).stats.numTombstones).toBe(1)
-    world.startNode('b')
-  }
-  await hive.wait(5)
-  await hive.settle()
-  expect(await hive.readReplicas()).toMatchObject(equal)
-})
-
-it.each(['the other nodes', 'an operator'])('a restore that does not fit waits for %s, however long that takes', async (whom) => {
-  const blocks = { retentionBytes: 0 }
-  const hive = await hiveOf('a', { shards: 4, storage: { blocks } })
-  const { world } = hive
-  const rng = seededRng(1)
-  for (let i = 0; i < 8; i++) {
-    const samples = () => Array.from({ length: 50 }, (_, k) => [hive.startMs + i * windowMs + k, rng.next()])
-    const rows = Array.from({ length: 200 }, (_, id) => ({ labels: { __name__: 'old', id: `${id}` }, samples: samples() }))
-    const { ulid } = writeBlock(world.disk('a'), '/data', rows, { minTime: hive.startMs + i * windowMs })
-    for (const path of filesBelow(world.disk('a'), `/data/${ulid}`)) blocks.retentionBytes += 0.7 * world.disk('a').stat(path).sizeBytes
-  }
-  hive.backfill('a')
-  await world.run(world.restartNode('a', () => {}))
-  await hive.wait(20 * 60)
-  const { storage, member } = world.node('a')
-  expect(member.unsettled().join()).toMatch(/no room to import 9 blocks: add a node.*--accept-losses/)
-  if (whom === 'an operator') new StorageVerification(storage.workers, member.repair).handle('acceptLosses')
-  else
-    for (const name of 'bcd') {
-      world.startNode(name)
-      await hive.wait(20)
-      expect(await hive.read(name)).toSatisfy(({ missing, warnings }) => missing === 0 || warnings.length > 0)
+it.each([{ shard: 0, generation: 1 }, null])(
+  'backups of two servers get different names for blocks with equal counts: %j',
+  (shard) => {
+    const nameOf = (site, value) => {
+      const disk = simulatedDisk(seededRng(1))
+      writeBlock(disk, '/snapshot', [{ labels: { site }, samples: [[1, value]] }], { shard })
+      finishSteps(makeForeign(disk, '/snapshot', '/data'))
+      return blockNames(disk, '/snapshot')[0]
     }
-  await hive.settle()
-  await hive.maintain()
-  const stored = world.names.flatMap((name) => metasOn(world.disk(name))).reduce((sum, { stats }) => sum + stats.numSamples, 0)
-  expect(stored).toBe(whom === 'an operator' ? 50_000 : 2 * (80_000 + hive.samples.size))
-})
+    expect(new Set([nameOf('a', 1), nameOf('b', 1), nameOf('a', 2), nameOf('a', 1)]).size).toBe(3)
+  },
+)
+
+it.each(['a', 'b'])(
+  'a deletion on %s holds although the block’s node is down, and a replica has not heard of the block',
+  async (name) => {
+    const hive = await hiveOf('abc')
+    const { world } = hive
+    world.crash('b')
+    const path = hive.backfill('c')
+    await world.run(world.restartNode('c', () => {}))
+    await hive.wait(15)
+    expect(await hive.read('a')).toMatchObject(equal[0])
+    world.crash('c')
+    if (name === 'b') world.startNode('b')
+    await hive.wait(10)
+    await hive.delete('3', 0, hive.nextMs, world.node(name))
+    world.startNode('c')
+    if (name === 'a') {
+      await hive.wait(10)
+      // A backup takes the block from there
+      expect(readMeta(world.disk('c'), path).stats.numTombstones).toBe(1)
+      world.startNode('b')
+    }
+    await hive.wait(5)
+    await hive.settle()
+    expect(await hive.readReplicas()).toMatchObject(equal)
+  },
+)
+
+it.each(['the other nodes', 'an operator'])(
+  'a restore that does not fit waits for %s, however long that takes',
+  async (whom) => {
+    const blocks = { retentionBytes: 0 }
+    const hive = await hiveOf('a', { shards: 4, storage: { blocks } })
+    const { world } = hive
+    const rng = seededRng(1)
+    for (let i = 0; i < 8; i++) {
+      const samples = () => Array.from({ length: 50 }, (_, k) => [hive.startMs + i * windowMs + k, rng.next()])
+      const rows = Array.from({ length: 200 }, (_, id) => ({
+        labels: { __name__: 'old', id: `${id}` },
+        samples: samples(),
+      }))
+      const { ulid } = writeBlock(world.disk('a'), '/data', rows, { minTime: hive.startMs + i * windowMs })
+      for (const path of filesBelow(world.disk('a'), `/data/${ulid}`))
+        blocks.retentionBytes += 0.7 * world.disk('a').stat(path).sizeBytes
+    }
+    hive.backfill('a')
+    await world.run(world.restartNode('a', () => {}))
+    await hive.wait(20 * 60)
+    const { storage, member } = world.node('a')
+    expect(member.unsettled().join()).toMatch(/no room to import 9 blocks: add a node.*--accept-losses/)
+    if (whom === 'an operator') new StorageVerification(storage.workers, member.repair).handle('acceptLosses')
+    else
+      for (const name of 'bcd') {
+        world.startNode(name)
+        await hive.wait(20)
+        expect(await hive.read(name)).toSatisfy(({ missing, warnings }) => missing === 0 || warnings.length > 0)
+      }
+    await hive.settle()
+    await hive.maintain()
+    const stored = world.names
+      .flatMap((name) => metasOn(world.disk(name)))
+      .reduce((sum, { stats }) => sum + stats.numSamples, 0)
+    expect(stored).toBe(whom === 'an operator' ? 50_000 : 2 * (80_000 + hive.samples.size))
+  },
+)
 
 it.each([
   ['is lost', 1],
@@ -227,7 +248,10 @@ it.each([
   const { world } = hive
   const rng = seededRng(1)
   const samples = () => Array.from({ length: 50 }, (_, k) => [hive.startMs + k, rng.next()])
-  const rows = Array.from({ length: 300 }, (_, id) => ({ labels: { __name__: 'old', id: `${id}` }, samples: samples() }))
+  const rows = Array.from({ length: 300 }, (_, id) => ({
+    labels: { __name__: 'old', id: `${id}` },
+    samples: samples(),
+  }))
   await world.run(world.restartNode(name, () => writeBlock(world.disk(name), '/data', rows, { minTime: hive.startMs })))
   await hive.wait(10)
   const { membership } = world.node(name)
@@ -251,8 +275,12 @@ it.each([
 it('the conversion of a snapshot pauses after each block', () => {
   const disk = simulatedDisk(seededRng(1))
   for (let minTime = 0; minTime < 3; minTime++)
-    writeBlock(disk, '/snapshot', [{ labels: { a: 'b' }, samples: [[minTime, 1]] }], { minTime, shard: { shard: 0, generation: 1 } })
-  const converted = () => blockNames(disk, '/snapshot').filter((name) => readMeta(disk, `/snapshot/${name}`).shard === null).length
+    writeBlock(disk, '/snapshot', [{ labels: { a: 'b' }, samples: [[minTime, 1]] }], {
+      minTime,
+      shard: { shard: 0, generation: 1 },
+    })
+  const converted = () =>
+    blockNames(disk, '/snapshot').filter((name) => readMeta(disk, `/snapshot/${name}`).shard === null).length
   expect(Array.from(makeForeign(disk, '/snapshot', '/data'), converted)).toEqual([1, 2, 3])
 })
 

@@ -49,7 +49,8 @@ async function backUp(shards: number) {
   for (let window = 0; window < windows; window++) backfill(old, window)
   await old.maintain()
   await old.settle()
-  for (let shard = 0; shard < shards; shard++) for (const block of old.blocks('a', shard)) old.flip('a', `${block}/chunks/000001`)
+  for (let shard = 0; shard < shards; shard++)
+    for (const block of old.blocks('a', shard)) old.flip('a', `${block}/chunks/000001`)
   await old.scrub()
   await old.settle()
   const files = new Map()
@@ -81,12 +82,19 @@ async function retain(hive, seconds: number) {
 
 async function raiseLimit(hive) {
   for (const { storage } of hive.world.nodes)
-    await hive.world.run(storage.configure({ ...storage.settings, blocks: { ...storage.settings.blocks, retentionBytes: 1e6 } }))
+    await hive.world.run(
+      storage.configure({ ...storage.settings, blocks: { ...storage.settings.blocks, retentionBytes: 1e6 } }),
+    )
   await hive.settle()
 }
 
 async function count({ world }) {
-  const request = { matchers: [{ name: '__name__', kind: '=', value: 'old' }], startMs: 0, endMs: 2e12, samplesMax: Infinity }
+  const request = {
+    matchers: [{ name: '__name__', kind: '=', value: 'old' }],
+    startMs: 0,
+    endMs: 2e12,
+    samplesMax: Infinity,
+  }
   const found = (await world.run(world.node('d').storage.holders.requestAll(operations.samples, request))).flat()
   return found.reduce((sum, { times }) => sum + times.length, 0)
 }
@@ -94,26 +102,32 @@ async function count({ world }) {
 const warnings = ({ world }) => world.log.filter((line) => line.includes('may not fit'))
 const status = ({ world }) => world.node('a').member.unsettled().join()
 
-it.each([0.6, 0.9, 0.97])('the backup of four nodes at %d of retention.size fits into four equal nodes at once', async (share) => {
-  const hive = await restored('abcd', share)
-  await retain(hive, 20)
-  expect([warnings(hive), status(hive), hive.losses]).toEqual([[], '', []])
-  expect(await count(hive)).toBe(samples)
-})
+it.each([0.6, 0.9, 0.97])(
+  'the backup of four nodes at %d of retention.size fits into four equal nodes at once',
+  async (share) => {
+    const hive = await restored('abcd', share)
+    await retain(hive, 20)
+    expect([warnings(hive), status(hive), hive.losses]).toEqual([[], '', []])
+    expect(await count(hive)).toBe(samples)
+  },
+)
 
 // Nodes that join one by one get other pairs of shards, and with so few series these differ by several percent
-it.each([0.6, 0.9])('the backup of four nodes at %d of retention.size waits only until its nodes have joined', async (share) => {
-  const hive = await restored('a', share)
-  await retain(hive, 5)
-  expect(status(hive)).toContain('a has no room to import')
-  for (const name of 'bcd') {
-    hive.world.startNode(name)
+it.each([0.6, 0.9])(
+  'the backup of four nodes at %d of retention.size waits only until its nodes have joined',
+  async (share) => {
+    const hive = await restored('a', share)
     await retain(hive, 5)
-  }
-  await retain(hive, 40)
-  expect([status(hive), hive.losses]).toEqual(['', []])
-  expect(await count(hive)).toBe(samples)
-})
+    expect(status(hive)).toContain('a has no room to import')
+    for (const name of 'bcd') {
+      hive.world.startNode(name)
+      await retain(hive, 5)
+    }
+    await retain(hive, 40)
+    expect([status(hive), hive.losses]).toEqual(['', []])
+    expect(await count(hive)).toBe(samples)
+  },
+)
 
 it('the replicas of 8 shards even out among nodes that join one by one', { timeout: 300_000 }, async () => {
   const hive = await restored('a', 0.9, 8)
@@ -131,18 +145,27 @@ it('the replicas of 8 shards even out among nodes that join one by one', { timeo
 it.each([
   [1, /no room to import .* within 1\d min/],
   [1.07, /no room to import .*--accept-losses/],
-])('the backup of four nodes at %d of retention.size does not fit: it waits, and loses nothing', async (share, message) => {
-  const hive = await restored('abcd', share)
-  await retain(hive, 20)
-  expect(status(hive)).toMatch(message)
-  expect(warnings(hive)).not.toEqual([])
-  await raiseLimit(hive)
-  expect(await count(hive)).toBe(samples)
-})
+])(
+  'the backup of four nodes at %d of retention.size does not fit: it waits, and loses nothing',
+  async (share, message) => {
+    const hive = await restored('abcd', share)
+    await retain(hive, 20)
+    expect(status(hive)).toMatch(message)
+    expect(warnings(hive)).not.toEqual([])
+    await raiseLimit(hive)
+    expect(await count(hive)).toBe(samples)
+  },
+)
 
 it.each([
   ['all shards', ids.slice(0, 100), false],
-  ['one shard', Array.from({ length: 1_000 }, (_, id) => `${id}`).filter(isOfFirstShard).slice(0, 100), true], // prettier-ignore
+  [
+    'one shard',
+    Array.from({ length: 1_000 }, (_, id) => `${id}`)
+      .filter(isOfFirstShard)
+      .slice(0, 100),
+    true,
+  ],
 ])('a block with series of %s displaces no older samples', async (_, series, waits) => {
   const hive = await hiveOf('abcd', 87_000)
   backfill(hive, 0)
@@ -157,9 +180,12 @@ it.each([
 it('a node that has imported its share gives no replica to one that is slower', async () => {
   const hive = await restored('abcd', 0.97)
   const { membership } = hive.world.node('a')
-  const placement = () => membership.table.rows.map(({ ready, learning }) => [...ready, ...learning].sort((a, b) => a - b))
+  const placement = () =>
+    membership.table.rows.map(({ ready, learning }) => [...ready, ...learning].sort((a, b) => a - b))
   const before = placement()
-  const slow = ['b', 'd'].map((name) => vi.spyOn(hive.world.node(name).member.repair.imports, 'awaitsRoom').mockResolvedValue(true))
+  const slow = ['b', 'd'].map((name) =>
+    vi.spyOn(hive.world.node(name).member.repair.imports, 'awaitsRoom').mockResolvedValue(true),
+  )
   await retain(hive, 40)
   expect(placement()).toEqual(before)
   for (const spy of slow) spy.mockRestore()
@@ -172,7 +198,9 @@ it('blocks that cannot be measured wait, and are measured again', async () => {
   const { workers } = hive.world.node('a').storage
   const request = workers.request.bind(workers)
   workers.request = (worker, operation, ...rest) =>
-    operation === repairOperations.importSizes ? Promise.reject(new Error('the disk is full')) : request(worker, operation, ...rest)
+    operation === repairOperations.importSizes
+      ? Promise.reject(new Error('the disk is full'))
+      : request(worker, operation, ...rest)
   await retain(hive, 10)
   expect([warnings(hive), hive.blocks('a', 0), hive.blocks('a', 2)]).toEqual([[], [], []])
   expect(hive.world.log.filter((line) => line.includes('Cannot measure'))).toHaveLength(1)

@@ -1,5 +1,5 @@
-// Each node of a hive appends a scrape every second, in which all series have the same value. Rules on all nodes must never find two
-// values, whatever happens to NATS and the network, and must keep seeing new scrapes.
+// Each node of a hive appends a scrape every second, in which all series have the same value. Rules on all nodes must
+// never find two values, whatever happens to NATS and the network, and must keep seeing new scrapes.
 import { expect, it, onTestFinished } from 'vitest'
 import { Cancel } from '../../src/base/cancel.ts'
 import { seededRng } from '../../src/base/rng.ts'
@@ -22,10 +22,18 @@ async function scrapingHive(replicas = 2) {
   for (const { name, storage } of world.nodes) {
     const appender = storage.appender.lingering()
     const { clock } = world.machine(name)
-    const handles = Uint32Array.from({ length: series }, (_, i) => appender.open(['__name__', 'scraped', 'i', `${i}`, 'node', name]))
+    const handles = Uint32Array.from({ length: series }, (_, i) =>
+      appender.open(['__name__', 'scraped', 'i', `${i}`, 'node', name]),
+    )
     const scrape = () => {
       const timeMs = Math.floor(clock.nowMs())
-      void appender.append({ length: series, handles, values: new Float64Array(series).fill(timeMs), times: null, timeMs })
+      void appender.append({
+        length: series,
+        handles,
+        values: new Float64Array(series).fill(timeMs),
+        times: null,
+        timeMs,
+      })
       clock.after(1_000, scrape)
     }
     scrape()
@@ -53,22 +61,28 @@ const cases = [
   ['NATS is down, and hints arrive late', [natsDown, distant(900)]],
 ].flatMap((row) => [2, 3].map((replicas) => [replicas, ...row]))
 
-it.each(cases)('with %i replicas, rules see whole scrapes while %s', { timeout: 120_000 }, async (replicas, _, events) => {
-  const world = await scrapingHive(replicas)
-  const rng = seededRng(seed)
-  const pending = []
-  for (const isOn of [true, false]) {
-    for (const event of events) event(world, isOn)
-    for (let i = 0; i < (isOn ? 100 : 50); i++) {
-      pending.push(evaluate(world, world.names[i % 3], 'count_values by (node) ("value", scraped)'))
-      await world.clock.advance(rng.below(400))
+it.each(cases)(
+  'with %i replicas, rules see whole scrapes while %s',
+  { timeout: 120_000 },
+  async (replicas, _, events) => {
+    const world = await scrapingHive(replicas)
+    const rng = seededRng(seed)
+    const pending = []
+    for (const isOn of [true, false]) {
+      for (const event of events) event(world, isOn)
+      for (let i = 0; i < (isOn ? 100 : 50); i++) {
+        pending.push(evaluate(world, world.names[i % 3], 'count_values by (node) ("value", scraped)'))
+        await world.clock.advance(rng.below(400))
+      }
+      const { values, startMs } = await world.run(evaluate(world, 'a', 'min(scraped)'))
+      expect(startMs - values[0]).toBeLessThan(6_000)
     }
-    const { values, startMs } = await world.run(evaluate(world, 'a', 'min(scraped)'))
-    expect(startMs - values[0]).toBeLessThan(6_000)
-  }
-  const torn = (await world.run(Promise.all(pending))).filter(({ values }) => values.join() !== `${series},${series},${series}`)
-  expect(torn).toEqual([])
-})
+    const torn = (await world.run(Promise.all(pending))).filter(
+      ({ values }) => values.join() !== `${series},${series},${series}`,
+    )
+    expect(torn).toEqual([])
+  },
+)
 
 it('rules wait only once for a node that stands still', { timeout: 120_000 }, async () => {
   const world = await scrapingHive()
@@ -83,19 +97,26 @@ it('rules wait only once for a node that stands still', { timeout: 120_000 }, as
   expect(Math.max(...durations.slice(1))).toBeLessThan(500)
 })
 
-it.each([400, 1_000])('the rules of a group wait only once for a node that is %i ms away', { timeout: 120_000 }, async (distanceMs) => {
-  const world = await scrapingHive()
-  world.network.faults.latencyMs = [1, 5]
-  world.machine('c').distanceMs = distanceMs
-  await world.clock.advance(30_000)
-  const newest = []
-  for (let evaluation = 0; evaluation < 2; evaluation++) {
-    const timeMs = Math.floor(world.clock.nowMs())
-    const rule = async (query) => [...(await world.run(world.node('a').roles.queries.ruleQuery(query, timeMs, new Cancel()))).values]
-    for (let i = 0; i < 30; i++) expect(await rule('count_values by (node) ("value", scraped)')).toEqual([series, series, series])
-    newest.push(...(await rule('max(scraped{node="c"})')))
-    expect(world.clock.nowMs() - timeMs).toBeLessThan(4_000)
-    await world.clock.advance(3_000)
-  }
-  expect(newest[1]).toBeGreaterThan(newest[0])
-})
+it.each([400, 1_000])(
+  'the rules of a group wait only once for a node that is %i ms away',
+  { timeout: 120_000 },
+  async (distanceMs) => {
+    const world = await scrapingHive()
+    world.network.faults.latencyMs = [1, 5]
+    world.machine('c').distanceMs = distanceMs
+    await world.clock.advance(30_000)
+    const newest = []
+    for (let evaluation = 0; evaluation < 2; evaluation++) {
+      const timeMs = Math.floor(world.clock.nowMs())
+      const rule = async (query) => [
+        ...(await world.run(world.node('a').roles.queries.ruleQuery(query, timeMs, new Cancel()))).values,
+      ]
+      for (let i = 0; i < 30; i++)
+        expect(await rule('count_values by (node) ("value", scraped)')).toEqual([series, series, series])
+      newest.push(...(await rule('max(scraped{node="c"})')))
+      expect(world.clock.nowMs() - timeMs).toBeLessThan(4_000)
+      await world.clock.advance(3_000)
+    }
+    expect(newest[1]).toBeGreaterThan(newest[0])
+  },
+)

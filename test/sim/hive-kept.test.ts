@@ -1,5 +1,5 @@
-// A second fault while the NATS servers are down. A replica that has missed spooled records gets them later, and says so until then.
-// The work of a dead node goes on.
+// A second fault while the NATS servers are down. A replica that has missed spooled records gets them later, and says
+// so until then. The work of a dead node goes on.
 import { expect, it } from 'vitest'
 import { Gaps } from '../../src/storage/shared/gaps.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
@@ -35,8 +35,12 @@ it.each(variants(Object.keys(troubles)))(
       const question = { matchers: [{ name: '__name__', kind: '=', value: 'written' }], ...range, samplesMax: 1e6 }
       const series = (await world.run(storage.holders.requestAll(operations.samples, question, undefined, gaps))).flat()
       const missing = [...workload.written].flatMap(([client, samples]) => {
-        const times = new Set(series.flatMap((one) => (labelValue(one.labels, 'client') === client ? [...one.times] : [])))
-        return samples.filter(({ ackedMs, timeMs }) => ackedMs <= beganMs && !times.has(timeMs)).map(({ value }) => `${client}:${value}`)
+        const times = new Set(
+          series.flatMap((one) => (labelValue(one.labels, 'client') === client ? [...one.times] : [])),
+        )
+        return samples
+          .filter(({ ackedMs, timeMs }) => ackedMs <= beganMs && !times.has(timeMs))
+          .map(({ value }) => `${client}:${value}`)
       })
       return { missing, warnings: gaps.warnings() }
     }
@@ -84,29 +88,41 @@ it.each(variants(names))(
 )
 
 // The shards that only b and c hold continue from b after a timeout, and b has never seen the announcements.
-it('keeps spooled samples whose series neither their restarted writer nor the continuing replica knows', { timeout: 120_000 }, async () => {
-  const { world, workload } = await runningHive(5, ['a', 'b', 'c'])
-  const { clock, nats } = world
-  workload.stop()
-  await clock.advance(8_000)
-  nats.cut('b', true)
-  await clock.advance(7_000)
-  const { appender } = world.node('a').storage
-  const handles = Uint32Array.from({ length: 16 }, (_, i) => appender.open(['__name__', 'm', 'i', `${i}`]))
-  const write = () => world.run(appender.append({ length: 16, handles, values: new Float64Array(16), times: null, timeMs: clock.nowMs() }))
-  await write()
-  nats.setDown(true)
-  nats.loseAll()
-  await write()
-  for (const name of ['a', 'c']) world.crash(name)
-  nats.setDown(false)
-  nats.cut('b', false)
-  world.startNode('a')
-  await clock.advance(25_000)
-  world.startNode('c')
-  await clock.advance(15_000)
-  const request = { matchers: [{ name: '__name__', kind: '=', value: 'm' }], startMs: 0, endMs: Infinity, samplesMax: 1e6 }
-  const series = (await world.run(world.node('a').storage.holders.requestAll(operations.samples, request))).flat()
-  expect(series.map(({ times }) => times.length)).toEqual(new Array(16).fill(2))
-  world.end()
-})
+it(
+  'keeps spooled samples whose series neither their restarted writer nor the continuing replica knows',
+  { timeout: 120_000 },
+  async () => {
+    const { world, workload } = await runningHive(5, ['a', 'b', 'c'])
+    const { clock, nats } = world
+    workload.stop()
+    await clock.advance(8_000)
+    nats.cut('b', true)
+    await clock.advance(7_000)
+    const { appender } = world.node('a').storage
+    const handles = Uint32Array.from({ length: 16 }, (_, i) => appender.open(['__name__', 'm', 'i', `${i}`]))
+    const write = () =>
+      world.run(
+        appender.append({ length: 16, handles, values: new Float64Array(16), times: null, timeMs: clock.nowMs() }),
+      )
+    await write()
+    nats.setDown(true)
+    nats.loseAll()
+    await write()
+    for (const name of ['a', 'c']) world.crash(name)
+    nats.setDown(false)
+    nats.cut('b', false)
+    world.startNode('a')
+    await clock.advance(25_000)
+    world.startNode('c')
+    await clock.advance(15_000)
+    const request = {
+      matchers: [{ name: '__name__', kind: '=', value: 'm' }],
+      startMs: 0,
+      endMs: Infinity,
+      samplesMax: 1e6,
+    }
+    const series = (await world.run(world.node('a').storage.holders.requestAll(operations.samples, request))).flat()
+    expect(series.map(({ times }) => times.length)).toEqual(new Array(16).fill(2))
+    world.end()
+  },
+)

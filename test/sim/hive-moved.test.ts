@@ -28,7 +28,9 @@ it.each(variants([40_000, 0]))(
       for (const { name, storage } of world.nodes) {
         const gaps = new Gaps({ startMs: 0 })
         const question = { matchers: written, startMs: 0, endMs: clock.nowMs(), samplesMax: 1e6 }
-        const found = await world.run(storage.holders.requestAll(operations.samples, question, undefined, gaps).catch(() => null))
+        const found = await world.run(
+          storage.holders.requestAll(operations.samples, question, undefined, gaps).catch(() => null),
+        )
         if (found === null) continue
         seen[gaps.isEmpty ? 'whole' : 'partial']++
         if (!gaps.isEmpty) continue
@@ -62,7 +64,9 @@ it('moves back to the old servers, which still have a table of the hive', { time
     const times = new Set(found.flat().flatMap((series) => [...series.times]))
     expect([
       gaps.warnings(),
-      [...workload.written.values()].flat().filter((one) => one.ackedMs < clock.monotonicMs() - 2_000 && !times.has(one.timeMs)),
+      [...workload.written.values()]
+        .flat()
+        .filter((one) => one.ackedMs < clock.monotonicMs() - 2_000 && !times.has(one.timeMs)),
     ]).toEqual([[], []])
   }
   expect(workload.broken).toEqual([])

@@ -11,7 +11,10 @@ import { variants } from '../support/long-tests.ts'
 
 const timeout = 120_000
 
-/** Three nodes whose logs lack their first records: `trimmed` in the course of time, or `replaced` after the servers have lost them. */
+/**
+ * Three nodes whose logs lack their first records: `trimmed` in the course of time, or `replaced` after the servers
+ * have lost them.
+ */
 async function hiveWithShortLogs(logs) {
   const rng = seededRng(7)
   const world = new HiveWorld(rng.fork(), { shards: 4, chunkRangeMs: 40_000, snapshotEveryMs: 15_000 })
@@ -29,8 +32,15 @@ async function hiveWithShortLogs(logs) {
   /** The number of samples in a range that node a reads, and its warnings. */
   const read = async (startMs, endMs) => {
     const gaps = new Gaps({ startMs })
-    const question = { matchers: [{ name: '__name__', kind: '=~', value: 'up|mark|written' }], startMs, endMs, samplesMax: 1e6 }
-    const series = (await world.run(world.node('a').storage.holders.requestAll(operations.samples, question, undefined, gaps))).flat()
+    const question = {
+      matchers: [{ name: '__name__', kind: '=~', value: 'up|mark|written' }],
+      startMs,
+      endMs,
+      samplesMax: 1e6,
+    }
+    const series = (
+      await world.run(world.node('a').storage.holders.requestAll(operations.samples, question, undefined, gaps))
+    ).flat()
     return { samples: series.reduce((sum, { times }) => sum + times.length, 0), warnings: gaps.warnings() }
   }
   const untilMs = world.clock.nowMs() - 5_000
@@ -53,39 +63,47 @@ it.each(
     ],
     2,
   ),
-)('with %s logs, and %i ms between two crashes, old samples come back with one node', { timeout }, async (logs, betweenMs) => {
-  const { world, workload, read, whole, readOld } = await hiveWithShortLogs(logs)
-  world.crash('b')
-  await world.clock.advance(betweenMs)
-  world.crash('c')
-  await world.clock.advance(40_000)
-  expect((await readOld()).warnings).toEqual(lacksOld)
-  const nowMs = world.clock.nowMs()
-  expect((await read(nowMs - 15_000, nowMs)).warnings).toEqual([])
-  await world.clock.advance(30_000)
-  world.startNode('c')
-  await world.clock.advance(30_000)
-  expect(world.node('a').membership.table.rows.map(({ ready, partial }) => [ready.toSorted((a, b) => a - b), partial])).toEqual(
-    Array.from({ length: 4 }, () => [[1, 3], undefined]),
-  )
-  // the replicas that node a has now are in-sync
-  world.crash('c')
-  await world.clock.advance(10_000)
-  expect(await readOld()).toEqual(whole)
-  expect(workload.broken).toEqual([])
-  world.end()
-})
+)(
+  'with %s logs, and %i ms between two crashes, old samples come back with one node',
+  { timeout },
+  async (logs, betweenMs) => {
+    const { world, workload, read, whole, readOld } = await hiveWithShortLogs(logs)
+    world.crash('b')
+    await world.clock.advance(betweenMs)
+    world.crash('c')
+    await world.clock.advance(40_000)
+    expect((await readOld()).warnings).toEqual(lacksOld)
+    const nowMs = world.clock.nowMs()
+    expect((await read(nowMs - 15_000, nowMs)).warnings).toEqual([])
+    await world.clock.advance(30_000)
+    world.startNode('c')
+    await world.clock.advance(30_000)
+    expect(
+      world.node('a').membership.table.rows.map(({ ready, partial }) => [ready.toSorted((a, b) => a - b), partial]),
+    ).toEqual(Array.from({ length: 4 }, () => [[1, 3], undefined]))
+    // the replicas that node a has now are in-sync
+    world.crash('c')
+    await world.clock.advance(10_000)
+    expect(await readOld()).toEqual(whole)
+    expect(workload.broken).toEqual([])
+    world.end()
+  },
+)
 
-it('after all nodes were stopped, one that starts alone does not report dropped samples, and none is missing', { timeout }, async () => {
-  const { world, workload, whole, readOld } = await hiveWithShortLogs('trimmed')
-  for (const name of ['c', 'b', 'a']) await world.run(world.stopNode(name))
-  world.startNode('a')
-  await world.clock.advance(30_000)
-  for (const name of ['b', 'c']) world.startNode(name)
-  await world.clock.advance(30_000)
-  const logged = (text) => world.log.filter((line) => line.includes(text))
-  expect(logged('has created a partial replica')).not.toEqual([])
-  expect(logged('samples are dropped')).toEqual([])
-  expect([await readOld(), workload.broken]).toEqual([whole, []])
-  world.end()
-})
+it(
+  'after all nodes were stopped, one that starts alone does not report dropped samples, and none is missing',
+  { timeout },
+  async () => {
+    const { world, workload, whole, readOld } = await hiveWithShortLogs('trimmed')
+    for (const name of ['c', 'b', 'a']) await world.run(world.stopNode(name))
+    world.startNode('a')
+    await world.clock.advance(30_000)
+    for (const name of ['b', 'c']) world.startNode(name)
+    await world.clock.advance(30_000)
+    const logged = (text) => world.log.filter((line) => line.includes(text))
+    expect(logged('has created a partial replica')).not.toEqual([])
+    expect(logged('samples are dropped')).toEqual([])
+    expect([await readOld(), workload.broken]).toEqual([whole, []])
+    world.end()
+  },
+)

@@ -1,5 +1,6 @@
-// The files of one node are damaged while the hive takes writes, deletions and backfills, and nodes crash, join, leave and split shards.
-// RUNS=… runs as many seeds as it says, from SEED=… on; LONG=1 a thousand. EVENTS=1 prints the log of a seed that fails.
+// The files of one node are damaged while the hive takes writes, deletions and backfills, and nodes crash, join, leave
+// and split shards. RUNS=… runs as many seeds as it says, from SEED=… on; LONG=1 a thousand. EVENTS=1 prints the log of
+// a seed that fails.
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
@@ -26,7 +27,12 @@ async function live(hive: StoredHive, rng) {
     write: () => hive.write(1 + rng.below(2), pick(members())),
     delete() {
       const startMs = hive.startMs + (rng.below(8) - 2) * 0.7 * windowMs
-      return hive.delete(`${rng.below(8)}`, startMs, Math.min(hive.nextMs - 1, startMs + rng.below(6 * windowMs)), pick(members()))
+      return hive.delete(
+        `${rng.below(8)}`,
+        startMs,
+        Math.min(hive.nextMs - 1, startMs + rng.below(6 * windowMs)),
+        pick(members()),
+      )
     },
     async backfill() {
       const { name, storage } = pick(members())
@@ -55,7 +61,8 @@ async function live(hive: StoredHive, rng) {
       world.disk(victim).setFree(2 ** 40)
     },
     maintain: () => hive.maintain(),
-    clean: () => world.run(pick(world.nodes).storage.workers.requestAll(operations.cleanTombstones, null)).catch(() => {}),
+    clean: () =>
+      world.run(pick(world.nodes).storage.workers.requestAll(operations.cleanTombstones, null)).catch(() => {}),
     join: () => world.startNode('d'),
     drain: () => world.run(world.nodes[0].membership.drain(pick(members()).membership.number)).catch(() => {}),
     split: () => world.run(world.nodes[0].membership.reshard(4)).catch(() => {}),
@@ -73,7 +80,8 @@ async function live(hive: StoredHive, rng) {
       expect(thrown.code, thrown.message).toBe('UNAVAILABLE')
       return null
     })
-    if (result?.warnings.length === 0 && retained() === fromMs) expect(result).toEqual({ missing: 0, wrong: 0, warnings: [] })
+    if (result?.warnings.length === 0 && retained() === fromMs)
+      expect(result).toEqual({ missing: 0, wrong: 0, warnings: [] })
   }
   for (let step = 0; step < 8; step++) {
     for (let n = rng.below(3); n > 0; n--) damageReplica(world, victim, rng.below(table().rows.length), rng)
@@ -87,7 +95,9 @@ async function live(hive: StoredHive, rng) {
   while (world.nodes.length < world.names.length) await hive.wait(1)
   retained()
   for (const { storage } of world.nodes)
-    await world.run(storage.configure({ ...storage.settings, blocks: { ...storage.settings.blocks, retentionBytes: 0 } }))
+    await world.run(
+      storage.configure({ ...storage.settings, blocks: { ...storage.settings.blocks, retentionBytes: 0 } }),
+    )
   await hive.settle()
   await hive.scrub()
   for (const { member } of world.nodes) await world.run(member.repair.now()).catch(() => {})
@@ -98,20 +108,27 @@ async function live(hive: StoredHive, rng) {
   expect(world.log.filter((line) => /BUG|Actor failed|worker ended/.test(line))).toEqual([])
 }
 
-it('gives no short answer without a warning, and has equal replicas in the end', { timeout: 60_000 + seeds * 10_000 }, async () => {
-  const failed = []
-  let repairs = 0
-  for (let seed = first; seed < first + seeds; seed++) {
-    const rng = seededRng(seed)
-    const retentionBytes = rng.chance(0.2) ? 20_000 : 0
-    const hive = new StoredHive(seed, { snapshotEveryMs: 5_000, storage: { blocks: { retentionBytes }, workers: 1 + rng.below(2) } })
-    await live(hive, rng).catch((thrown) => {
-      failed.push(`SEED=${seed}: ${thrown.message} ${JSON.stringify(thrown.actual ?? '')}`)
-      if (process.env['EVENTS'] === '1') console.log(hive.world.log.join('\n'), thrown.stack)
-    })
-    repairs += hive.world.log.filter((line) => line.includes('A replica is repaired')).length
-    hive.world.end()
-  }
-  expect(failed).toEqual([])
-  expect(repairs).toBeGreaterThan(seeds / 2)
-})
+it(
+  'gives no short answer without a warning, and has equal replicas in the end',
+  { timeout: 60_000 + seeds * 10_000 },
+  async () => {
+    const failed = []
+    let repairs = 0
+    for (let seed = first; seed < first + seeds; seed++) {
+      const rng = seededRng(seed)
+      const retentionBytes = rng.chance(0.2) ? 20_000 : 0
+      const hive = new StoredHive(seed, {
+        snapshotEveryMs: 5_000,
+        storage: { blocks: { retentionBytes }, workers: 1 + rng.below(2) },
+      })
+      await live(hive, rng).catch((thrown) => {
+        failed.push(`SEED=${seed}: ${thrown.message} ${JSON.stringify(thrown.actual ?? '')}`)
+        if (process.env['EVENTS'] === '1') console.log(hive.world.log.join('\n'), thrown.stack)
+      })
+      repairs += hive.world.log.filter((line) => line.includes('A replica is repaired')).length
+      hive.world.end()
+    }
+    expect(failed).toEqual([])
+    expect(repairs).toBeGreaterThan(seeds / 2)
+  },
+)

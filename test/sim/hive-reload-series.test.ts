@@ -1,4 +1,5 @@
-// The nodes of a hive load a changed job, together or one by one. Series that the change keeps must have no gap, and the others must end.
+// The nodes of a hive load a changed job, together or one by one. Series that the change keeps must have no gap, and
+// the others must end.
 import { describe, expect, it } from 'vitest'
 import { utf8Bytes } from '../../src/base/bytes.ts'
 import { Cancel } from '../../src/base/cancel.ts'
@@ -16,14 +17,23 @@ const changes = {
   'a longer interval': { change: { scrape_interval: '30s' }, kept: 'up' },
   'histogram options': { change: { convert_classic_histograms_to_nhcb: true }, kept: 'up', ended: 'h_sum', begun: 'h' },
   'another path': { change: { metrics_path: '/other' }, kept: 'up' },
-  'a new label': { change: { relabel_configs: [{ target_label: 'team', replacement: 'x' }] }, ended: 'up{team=""}', begun: 'up{team="x"}' },
+  'a new label': {
+    change: { relabel_configs: [{ target_label: 'team', replacement: 'x' }] },
+    ended: 'up{team=""}',
+    begun: 'up{team="x"}',
+  },
   'another name': { change: { job_name: 'k' }, ended: 'up{job="j"}', begun: 'up{job="k"}' },
 }
 
 async function hiveOf(versions) {
-  const world = new HiveWorld(seededRng(1), { shards: 2, chunkRangeMs: 7_200_000, configuration: (version) => versions[version] })
+  const world = new HiveWorld(seededRng(1), {
+    shards: 2,
+    chunkRangeMs: 7_200_000,
+    configuration: (version) => versions[version],
+  })
   calm(world)
-  for (const host of hosts) world.network.serve(host, () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body: page }))
+  for (const host of hosts)
+    world.network.serve(host, () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body: page }))
   for (const name of 'abc') {
     world.startNode(name)
     await world.clock.advance(2_000)
@@ -32,29 +42,37 @@ async function hiveOf(versions) {
   return world
 }
 
-const countAt = async (world, expr, ms) => (await world.run(world.node('a').roles.queries.ruleQuery(expr, ms, new Cancel()))).labels.length
+const countAt = async (world, expr, ms) =>
+  (await world.run(world.node('a').roles.queries.ruleQuery(expr, ms, new Cancel()))).labels.length
 
-const longRollouts = ['abc', 'bac', 'cba'].flatMap((order) => [0, 700, 2_000, 4_500, 12_000].map((apartMs) => [order, apartMs]))
-describe.each(process.env['LONG'] === '1' ? longRollouts : [['bac', 12_000]])('%s reload %i ms apart', (order, apartMs) => {
-  it.each(Object.entries(changes))('%s', async (_, { change, kept, ended, begun }) => {
-    const versions = [job, { ...job, ...change }].map((one) =>
-      configurationOf({ '/prometheus.yml': JSON.stringify({ scrape_configs: [one] }), '/rules.yml': 'groups: []' }),
-    )
-    const world = await hiveOf(versions)
-    const { clock } = world
-    const startMs = clock.nowMs()
-    for (const name of order) {
-      world.reload(name, 1)
-      await clock.advance(apartMs)
-    }
-    await clock.advance(35_000)
-    const endMs = clock.nowMs()
-    const count = (expr, ms) => countAt(world, expr, ms)
-    if (ended) expect([await count(ended, endMs), await count(begun, endMs)]).toEqual([0, hosts.length])
-    if (kept) for (let ms = startMs; ms < endMs; ms += 500) expect(await count(kept, ms), `after ${ms - startMs} ms`).toBe(hosts.length)
-    world.end()
-  })
-})
+const longRollouts = ['abc', 'bac', 'cba'].flatMap((order) =>
+  [0, 700, 2_000, 4_500, 12_000].map((apartMs) => [order, apartMs]),
+)
+describe.each(process.env['LONG'] === '1' ? longRollouts : [['bac', 12_000]])(
+  '%s reload %i ms apart',
+  (order, apartMs) => {
+    it.each(Object.entries(changes))('%s', async (_, { change, kept, ended, begun }) => {
+      const versions = [job, { ...job, ...change }].map((one) =>
+        configurationOf({ '/prometheus.yml': JSON.stringify({ scrape_configs: [one] }), '/rules.yml': 'groups: []' }),
+      )
+      const world = await hiveOf(versions)
+      const { clock } = world
+      const startMs = clock.nowMs()
+      for (const name of order) {
+        world.reload(name, 1)
+        await clock.advance(apartMs)
+      }
+      await clock.advance(35_000)
+      const endMs = clock.nowMs()
+      const count = (expr, ms) => countAt(world, expr, ms)
+      if (ended) expect([await count(ended, endMs), await count(begun, endMs)]).toEqual([0, hosts.length])
+      if (kept)
+        for (let ms = startMs; ms < endMs; ms += 500)
+          expect(await count(kept, ms), `after ${ms - startMs} ms`).toBe(hosts.length)
+      world.end()
+    })
+  },
+)
 
 /** Each host has a target for each letter. The target `k` is kept. */
 it.each([

@@ -57,7 +57,10 @@ it.each([
   world.network.partition('a', 'b', false)
   await hive.wait(10)
   adminsOf(hive)
-  expect((await world.run(admin.snapshot(false))).warnings).toEqual([warnings[0], expect.stringMatching(/^b: .* may lack samples/)])
+  expect((await world.run(admin.snapshot(false))).warnings).toEqual([
+    warnings[0],
+    expect.stringMatching(/^b: .* may lack samples/),
+  ])
   await expect(world.run(admin.startBackup())).rejects.toThrow('may lack samples')
 })
 
@@ -143,21 +146,24 @@ it('an import that does not fit says so before retention deletes anything', asyn
   expect(member.unsettled().join()).not.toContain('import')
 })
 
-it.each(['another', 'the same'])('imports a block with the sources and times of the previous one, and %s name', async (name) => {
-  const hive = await hiveOf('a')
-  const disk = hive.world.disk('a')
-  const path = hive.backfill('a')
-  const meta = readMeta(disk, path)
-  await hive.maintain()
-  await hive.settle()
-  expect(disk.exists(path)).toBe(false)
-  const rows = [{ labels: { __name__: 'm', id: '8' }, samples: [[meta.minTime, 8 + ((meta.minTime / 1000) % 997)]] }]
-  writeBlock(disk, '/data', rows, { ...meta, ulid: name === 'another' ? derivedUlid(meta.ulid, '') : meta.ulid })
-  hive.samples.set(`8,${meta.minTime}`, 'stored')
-  await hive.maintain()
-  await hive.settle()
-  expect(await hive.readReplicas()).toMatchObject(equal)
-})
+it.each(['another', 'the same'])(
+  'imports a block with the sources and times of the previous one, and %s name',
+  async (name) => {
+    const hive = await hiveOf('a')
+    const disk = hive.world.disk('a')
+    const path = hive.backfill('a')
+    const meta = readMeta(disk, path)
+    await hive.maintain()
+    await hive.settle()
+    expect(disk.exists(path)).toBe(false)
+    const rows = [{ labels: { __name__: 'm', id: '8' }, samples: [[meta.minTime, 8 + ((meta.minTime / 1000) % 997)]] }]
+    writeBlock(disk, '/data', rows, { ...meta, ulid: name === 'another' ? derivedUlid(meta.ulid, '') : meta.ulid })
+    hive.samples.set(`8,${meta.minTime}`, 'stored')
+    await hive.maintain()
+    await hive.settle()
+    expect(await hive.readReplicas()).toMatchObject(equal)
+  },
+)
 
 it('cleaning tombstones leaves a pending import its block', async () => {
   const hive = await hiveOf('a')

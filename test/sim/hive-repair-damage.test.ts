@@ -71,7 +71,8 @@ it('without a good copy, responses for that time warn, and no replica is dropped
 it('a window is collected for the bucket only after its repair', async () => {
   const hive = await hiveOf('ab')
   const { world, startMs } = hive
-  const collect = () => world.run(world.node('a').member.collectWindow({ startMs, endMs: startMs + windowMs }, '/window'))
+  const collect = () =>
+    world.run(world.node('a').member.collectWindow({ startMs, endMs: startMs + windowMs }, '/window'))
   world.network.partition('a', 'b', true)
   world.disk('a').remove(hive.blocks('a')[0])
   await hive.maintain()
@@ -183,30 +184,37 @@ it('a node that was down during an import gets its series', async () => {
   expect(foreignOn(hive)).toEqual([])
 })
 
-it.each([0.5, 3])('a restore keeps all samples under retention by size, with nodes that start %f s apart', async (seconds) => {
-  const blocks = { retentionBytes: 0 }
-  const hive = new StoredHive(1, { shards: 4, storage: { blocks } })
-  const { world } = hive
-  onTestFinished(() => world.end())
-  world.startNode('a')
-  await hive.wait(1)
-  const rng = seededRng(1)
-  for (let i = 0; i < 8; i++) {
-    const samples = () => Array.from({ length: 50 }, (_, k) => [hive.startMs + i * windowMs + k, rng.next()])
-    const rows = Array.from({ length: 200 }, (_, id) => ({ labels: { __name__: 'old', id: `${id}` }, samples: samples() }))
-    const { ulid } = writeBlock(world.disk('a'), '/data', rows, { minTime: hive.startMs + i * windowMs })
-    // A node has half of the samples in the end
-    for (const path of filesBelow(world.disk('a'), `/data/${ulid}`)) blocks.retentionBytes += 0.7 * world.disk('a').stat(path).sizeBytes
-  }
-  await world.run(world.restartNode('a', () => {}))
-  every(world.clock, 500, () => world.nodes.forEach(({ storage }) => void storage.maintain()))
-  for (const name of 'bcd') {
-    await hive.wait(seconds)
-    world.startNode(name)
-  }
-  await hive.settle()
-  const stored = world.names.flatMap((name) =>
-    blockNames(world.disk(name), '/data').map((block) => readMeta(world.disk(name), `/data/${block}`)),
-  )
-  expect(stored.reduce((sum, { stats }) => sum + stats.numSamples, 0)).toBe(2 * 8 * 200 * 50)
-})
+it.each([0.5, 3])(
+  'a restore keeps all samples under retention by size, with nodes that start %f s apart',
+  async (seconds) => {
+    const blocks = { retentionBytes: 0 }
+    const hive = new StoredHive(1, { shards: 4, storage: { blocks } })
+    const { world } = hive
+    onTestFinished(() => world.end())
+    world.startNode('a')
+    await hive.wait(1)
+    const rng = seededRng(1)
+    for (let i = 0; i < 8; i++) {
+      const samples = () => Array.from({ length: 50 }, (_, k) => [hive.startMs + i * windowMs + k, rng.next()])
+      const rows = Array.from({ length: 200 }, (_, id) => ({
+        labels: { __name__: 'old', id: `${id}` },
+        samples: samples(),
+      }))
+      const { ulid } = writeBlock(world.disk('a'), '/data', rows, { minTime: hive.startMs + i * windowMs })
+      // A node has half of the samples in the end
+      for (const path of filesBelow(world.disk('a'), `/data/${ulid}`))
+        blocks.retentionBytes += 0.7 * world.disk('a').stat(path).sizeBytes
+    }
+    await world.run(world.restartNode('a', () => {}))
+    every(world.clock, 500, () => world.nodes.forEach(({ storage }) => void storage.maintain()))
+    for (const name of 'bcd') {
+      await hive.wait(seconds)
+      world.startNode(name)
+    }
+    await hive.settle()
+    const stored = world.names.flatMap((name) =>
+      blockNames(world.disk(name), '/data').map((block) => readMeta(world.disk(name), `/data/${block}`)),
+    )
+    expect(stored.reduce((sum, { stats }) => sum + stats.numSamples, 0)).toBe(2 * 8 * 200 * 50)
+  },
+)

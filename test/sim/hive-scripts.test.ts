@@ -1,5 +1,5 @@
-// Situations that once broke a promise, as scripts (test/README.md#scripts). RUNS=… runs each with that many seeds; LONG=1 with ten.
-// Without either, only every fourth script of a file is run.
+// Situations that once broke a promise, as scripts (test/README.md#scripts). RUNS=… runs each with that many seeds;
+// LONG=1 with ten. Without either, only every fourth script of a file is run.
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { liveHive } from '../../src/simulation/hive-life.ts'
@@ -42,7 +42,9 @@ describe('the language', () => {
   })
 
   it('checks the promises without being asked', async () => {
-    expect(await brokenBy(parseScript('start a b c; advance 10s'), mistakes['queries read both copies'])).not.toEqual([])
+    expect(await brokenBy(parseScript('start a b c; advance 10s'), mistakes['queries read both copies'])).not.toEqual(
+      [],
+    )
   })
 
   it('reads the plans that it prints', () => {
@@ -51,7 +53,8 @@ describe('the language', () => {
       outages.toSorted((a, b) => a.fromMs - b.fromMs),
       endMs,
     ]
-    for (let seed = 1; seed <= 200; seed++) expect(timesOf(parseScript(printScript(planOf(seed))))).toEqual(timesOf(planOf(seed)))
+    for (let seed = 1; seed <= 200; seed++)
+      expect(timesOf(parseScript(printScript(planOf(seed))))).toEqual(timesOf(planOf(seed)))
   })
 
   it.each([

@@ -1,4 +1,5 @@
-// A backlog with rejected samples is sent by nodes that never applied its records, because they copied their replicas later.
+// A backlog with rejected samples is sent by nodes that never applied its records, because they copied their replicas
+// later.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { configurationOf } from '../../src/simulation/configuration.ts'
@@ -7,12 +8,19 @@ import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { Receiver } from '../../src/simulation/receiver.ts'
 
 it('new replicas send exactly the accepted samples of a backlog, and all remove its decisions with the log', async () => {
-  const world = new HiveWorld(seededRng(1), { shards: 1, chunkRangeMs: 7_200_000, isSending: true, snapshotEveryMs: 20_000 })
+  const world = new HiveWorld(seededRng(1), {
+    shards: 1,
+    chunkRangeMs: 7_200_000,
+    isSending: true,
+    snapshotEveryMs: 20_000,
+  })
   const { clock } = world
   calm(world)
   const receiver = new Receiver(() => clock.nowMs())
   let isDown = true
-  world.network.serve('receiver', async ({ body, from }) => ({ status: isDown ? 503 : await receiver.take(body, from) }))
+  world.network.serve('receiver', async ({ body, from }) => ({
+    status: isDown ? 503 : await receiver.take(body, from),
+  }))
   world.startNode('a')
   await clock.advance(15_000)
   const { appender } = world.node('a').storage
@@ -64,12 +72,16 @@ it.each([
   calm(world)
   const receiver = new Receiver(() => clock.nowMs())
   let isDown = true
-  world.network.serve('receiver', async ({ body, from }) => ({ status: isDown ? 503 : await receiver.take(body, from) }))
+  world.network.serve('receiver', async ({ body, from }) => ({
+    status: isDown ? 503 : await receiver.take(body, from),
+  }))
   for (const node of 'ab') world.startNode(node)
   await clock.advance(20_000)
   const { appender } = world.node('a').storage
   const handles = Uint32Array.from('012345', (id) => appender.open(['__name__', 'm', 'id', id]))
-  await world.run(appender.append({ handles, values: new Float64Array(6), times: null, timeMs: clock.nowMs(), length: 6 }))
+  await world.run(
+    appender.append({ handles, values: new Float64Array(6), times: null, timeMs: clock.nowMs(), length: 6 }),
+  )
   await clock.advance(10_000)
   name = after
   for (const node of 'ab') {

@@ -1,4 +1,5 @@
-// A part that is slow but alive must not slow down the clients of the other nodes, and the protection against that must do no harm.
+// A part that is slow but alive must not slow down the clients of the other nodes, and the protection against that must
+// do no harm.
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { Cancel } from '../../src/base/cancel.ts'
 import { seededRng } from '../../src/base/rng.ts'
@@ -26,7 +27,13 @@ async function hiveOf(names = ['a', 'b', 'c'], mistake = honest, shards = 4) {
   const handles = Uint32Array.from({ length: series }, (_, i) => appender.open(['__name__', 'written', 'i', `${i}`]))
   const request = async () => {
     const timeMs = Math.floor(clock.nowMs())
-    await appender.append({ length: series, handles, values: new Float64Array(series).fill(timeMs), times: null, timeMs })
+    await appender.append({
+      length: series,
+      handles,
+      values: new Float64Array(series).fill(timeMs),
+      times: null,
+      timeMs,
+    })
     const writtenMs = clock.nowMs()
     const { values } = await roles.queries.ruleQuery('min(written)', timeMs, new Cancel(), { httpRequest: {} })
     expect(values[0]).toBe(timeMs)
@@ -66,7 +73,9 @@ it.each([
   expect(status().shards.map(({ ready }) => ready[0])).not.toContain(name)
   expect(replicas()).toEqual(replicasBefore)
   expect(status()).toMatchObject({ settled: true, warnings: [expect.stringMatching(`${part}.* of ${name} is slow`)] })
-  expect(clusterMetrics(membership).at(-1).samples).toMatchObject([{ labels: ['member', name, 'part', part], value: 1 }])
+  expect(clusterMetrics(membership).at(-1).samples).toMatchObject([
+    { labels: ['member', name, 'part', part], value: 1 },
+  ])
 })
 
 it.each([
@@ -90,7 +99,10 @@ it('a slow node that cannot read the table from NATS still hands over', async ()
   let stuck = ''
   const connection = ({ table, ...rest }, name) => {
     const read = () => (name === stuck ? new Promise(() => {}) : table.read())
-    return { ...rest, table: { ...table, read, watch: (handler) => table.watch((value) => name === stuck || handler(value)) } }
+    return {
+      ...rest,
+      table: { ...table, read, watch: (handler) => table.watch((value) => name === stuck || handler(value)) },
+    }
   }
   const { world, membership, serve, idle } = await hiveOf(undefined, { ...honest, connection })
   const before = await serve(10)
@@ -136,28 +148,35 @@ it('a node that is slow on and off returns once, and later after a relapse', asy
 
 const stepDowns = (world) => [0, 1, 2, 3].map((shard) => world.nats.stream(shard).stepDowns)
 
-it.each([300, 4_000])('a NATS server whose syncs take %i ms loses its streams, and no second one does', async (syncMs) => {
-  const { world, serve, idle } = await hiveOf()
-  const before = await serve(10)
-  world.nats.servers.syncMs[0] = syncMs
-  await serve(26)
-  expectQuick(await serve(10), before)
-  expect([stepDowns(world), idle()]).toEqual([[1, 0, 0, 1], []])
-  for (const { member } of world.nodes) {
-    expect([member.recordsSpooled, member.warnings()]).toEqual([0, [expect.stringContaining('server s0 was slow')]])
-    expect(member.metrics().at(-1).samples).toMatchObject([{ labels: ['server', 's0'] }])
-  }
-  world.nats.servers.syncMs[2] = syncMs
-  await serve(30)
-  expect(stepDowns(world)).toEqual([1, 0, 0, 1])
-})
+it.each([300, 4_000])(
+  'a NATS server whose syncs take %i ms loses its streams, and no second one does',
+  async (syncMs) => {
+    const { world, serve, idle } = await hiveOf()
+    const before = await serve(10)
+    world.nats.servers.syncMs[0] = syncMs
+    await serve(26)
+    expectQuick(await serve(10), before)
+    expect([stepDowns(world), idle()]).toEqual([[1, 0, 0, 1], []])
+    for (const { member } of world.nodes) {
+      expect([member.recordsSpooled, member.warnings()]).toEqual([0, [expect.stringContaining('server s0 was slow')]])
+      expect(member.metrics().at(-1).samples).toMatchObject([{ labels: ['server', 's0'] }])
+    }
+    world.nats.servers.syncMs[2] = syncMs
+    await serve(30)
+    expect(stepDowns(world)).toEqual([1, 0, 0, 1])
+  },
+)
 
 it.each([
   ['all NATS servers are slow', ({ nats }) => nats.servers.syncMs.fill(400), 0],
   ['most NATS servers are slow', ({ nats }) => nats.servers.syncMs.fill(400, 1), 0],
   ['the writer is far away', (world) => (world.machine('b').distanceMs = 400), 0],
   ['a stream elects a leader', ({ nats }) => nats.loseLeader(1, 7_000), 0],
-  ['the account may not move them', ({ nats }) => Object.assign(nats.servers, { allowsStepDown: false }).syncMs.fill(4_000, 2), 1],
+  [
+    'the account may not move them',
+    ({ nats }) => Object.assign(nats.servers, { allowsStepDown: false }).syncMs.fill(4_000, 2),
+    1,
+  ],
 ])('streams stay, and writes work, if %s', async (_, event, warnings) => {
   const { world, serve } = await hiveOf()
   await serve(10)
@@ -184,15 +203,19 @@ it.each([
 
   await serve(80)
   expect(world.nats.stream(0).stepDowns).toBe(moves)
-  for (const { member } of world.nodes) expect(member.warnings()).toEqual(named.map((name) => expect.stringContaining(`${name} was slow`)))
+  for (const { member } of world.nodes)
+    expect(member.warnings()).toEqual(named.map((name) => expect.stringContaining(`${name} was slow`)))
 })
 
-it.each([1, 4])('with %i shards, a server that becomes slow after another has recovered hands over too', async (shards) => {
-  const { world, serve } = await hiveOf(undefined, honest, shards)
-  const before = await serve(10)
-  for (const server of [0, 1]) {
-    world.nats.servers.syncMs.fill(0)[server] = 4_000
-    await serve(60)
-    expectQuick(await serve(10), before)
-  }
-})
+it.each([1, 4])(
+  'with %i shards, a server that becomes slow after another has recovered hands over too',
+  async (shards) => {
+    const { world, serve } = await hiveOf(undefined, honest, shards)
+    const before = await serve(10)
+    for (const server of [0, 1]) {
+      world.nats.servers.syncMs.fill(0)[server] = 4_000
+      await serve(60)
+      expectQuick(await serve(10), before)
+    }
+  },
+)

@@ -1,5 +1,5 @@
-// A shard splits within some milliseconds, which the faults of a seed rarely hit. Here they begin right then, while all nodes write and
-// read many times a second. RUNS=… runs that many seeds, from SEED=… on.
+// A shard splits within some milliseconds, which the faults of a seed rarely hit. Here they begin right then, while all
+// nodes write and read many times a second. RUNS=… runs that many seeds, from SEED=… on.
 import { writeFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { writeEveryMs } from '../../src/replication/writing/received-records.ts'
@@ -28,7 +28,12 @@ const kinds = [
   'a node is cloned',
   'a node is drained',
 ]
-const everything = { matchers: [{ name: '__name__', kind: '=', value: 'm' }], startMs: 0, endMs: Infinity, samplesMax: Infinity }
+const everything = {
+  matchers: [{ name: '__name__', kind: '=', value: 'm' }],
+  startMs: 0,
+  endMs: Infinity,
+  samplesMax: Infinity,
+}
 
 /** Returns the broken promises. */
 async function race(seed) {
@@ -44,11 +49,22 @@ async function race(seed) {
   let pauseMs = 40
 
   const write = async (name) => {
-    for (let node = null, handles = null; pauseMs < Infinity; await clock.sleep(1 + rng.below(Math.min(pauseMs, 5_000)))) {
+    for (
+      let node = null, handles = null;
+      pauseMs < Infinity;
+      await clock.sleep(1 + rng.below(Math.min(pauseMs, 5_000)))
+    ) {
       if (world.node(name) === null) continue
       const open = (_, id) => node.storage.appender.open(['__name__', 'm', 'id', `${id}`, 'writer', name])
-      if (node !== world.node(name)) handles = ((node = world.node(name)), Uint32Array.from({ length: seriesPerWriter }, open))
-      const batch = { length: handles.length, handles, values: new Float64Array(handles.length), times: null, timeMs: Math.floor(clock.nowMs()) } // prettier-ignore
+      if (node !== world.node(name))
+        handles = ((node = world.node(name)), Uint32Array.from({ length: seriesPerWriter }, open))
+      const batch = {
+        length: handles.length,
+        handles,
+        values: new Float64Array(handles.length),
+        times: null,
+        timeMs: Math.floor(clock.nowMs()),
+      }
       const noteAck = ({ appended, pending }) => {
         if (appended === handles.length) acked.get(name).all.push(batch.timeMs)
         if (appended === handles.length && !pending) acked.get(name).readable.push(batch.timeMs)
@@ -64,7 +80,9 @@ async function race(seed) {
         const stored = new Set(found[0]?.times)
         const lacking = times.filter((timeMs) => !stored.has(timeMs))
         if (found.length > 1 || lacking.length > 0)
-          broken.push(`${what} has ${name}${id} ${found.length} times, without ${lacking.length} samples from ${lacking[0] % 1e6}`)
+          broken.push(
+            `${what} has ${name}${id} ${found.length} times, without ${lacking.length} samples from ${lacking[0] % 1e6}`,
+          )
       }
   }
   const read = async (name) => {
@@ -75,7 +93,10 @@ async function race(seed) {
       const node = world.node(name)
       world.machine(name).pass(() => {
         const response = node?.storage.holders.requestAll(operations.samples, everything, undefined, gaps)
-        void response?.then((parts) => gaps.isEmpty && check(parts.flat(), wanted, `${name} at ${atMs}`), () => {}) // prettier-ignore
+        void response?.then(
+          (parts) => gaps.isEmpty && check(parts.flat(), wanted, `${name} at ${atMs}`),
+          () => {},
+        )
       })
     }
   }
@@ -85,7 +106,10 @@ async function race(seed) {
   // The child's stream is created just before the marker is appended
   const child = 1 + rng.below(2)
   while (world.nats.stream(child).isMissing) await clock.advance(2)
-  const faults = drawFaults(rng, 1 + rng.below(2), 0, 20_000, 1, kinds).map((fault) => ({ ...fault, atMs: rng.below(50) }))
+  const faults = drawFaults(rng, 1 + rng.below(2), 0, 20_000, 1, kinds).map((fault) => ({
+    ...fault,
+    atMs: rng.below(50),
+  }))
   // The exception of docs/reliability.md: the writer and both replicas lose power, and NATS loses its storage
   const crash = faults.find(({ kind }) => kind === 'more nodes crash than there are copies')
   if (crash !== undefined && faults.some(({ kind }) => kind === 'NATS loses its storage')) {
@@ -101,7 +125,14 @@ async function race(seed) {
   pauseMs = 1_500
   await clock.advance(25_000)
   pauseMs = Infinity
-  const isSettled = () => world.nodes.length === 3 && world.nodes.every(({ member, membership: { table } }) => member.unsettled().length === 0 && table.rows.length === 4 && table.rows.every(({ ready, learning }) => ready.length <= 2 && learning.length === 0)) // prettier-ignore
+  const isSettled = () =>
+    world.nodes.length === 3 &&
+    world.nodes.every(
+      ({ member, membership: { table } }) =>
+        member.unsettled().length === 0 &&
+        table.rows.length === 4 &&
+        table.rows.every(({ ready, learning }) => ready.length <= 2 && learning.length === 0),
+    )
   for (let polls = 0; polls === 0 || (polls < 20 && !isSettled()); polls++) await clock.advance(8_000)
   if (!isSettled()) broken.push(`the hive has not settled: ${JSON.stringify(world.nodes[0]?.membership.table.rows)}`)
   else {
@@ -118,7 +149,9 @@ async function race(seed) {
   broken.push(...world.log.filter((line) => /BUG|Actor failed/.test(line)))
   if (process.env['EVENTS'] !== undefined) writeFileSync(process.env['EVENTS'], [...world.log, ...broken].join('\n'))
   world.end()
-  return broken.length === 0 ? [] : [`seed ${seed}, ${faults.map(printFault).join(' and ')}: ${broken[0]} (${broken.length})`]
+  return broken.length === 0
+    ? []
+    : [`seed ${seed}, ${faults.map(printFault).join(' and ')}: ${broken[0]} (${broken.length})`]
 }
 
 it('loses no sample and gives no wrong answer', { timeout: 60_000 * runs }, async () => {

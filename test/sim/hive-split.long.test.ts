@@ -37,7 +37,14 @@ async function startHive(names, options) {
 function writer({ appender }, open = (labels) => appender.open(labels)) {
   const handles = Uint32Array.from(ids, (id) => open(['__name__', 'm', 'id', `${id}`]))
   const write = (timeMs, value, more = {}) =>
-    appender.append({ length: ids.length, handles, values: new Float64Array(ids.length).fill(value), times: null, timeMs, ...more })
+    appender.append({
+      length: ids.length,
+      handles,
+      values: new Float64Array(ids.length).fill(value),
+      times: null,
+      timeMs,
+      ...more,
+    })
   return Object.assign(write, { handles })
 }
 
@@ -57,11 +64,18 @@ it('keeps blocks, late samples, exemplars and deletions, with several workers', 
     await world.run(write(startMs + value * 5_000, value))
     await world.clock.advance(5_000)
   }
-  const exemplars = Array.from(write.handles, (handle) => ({ handle, labels: ['trace', 'x'], value: 1, timeMs: startMs, hasTime: true }))
+  const exemplars = Array.from(write.handles, (handle) => ({
+    handle,
+    labels: ['trace', 'x'],
+    value: 1,
+    timeMs: startMs,
+    hasTime: true,
+  }))
   await world.run(write(startMs + 52_000, 10.5, { lateMs: 60_000, exemplars }))
   const remove = (value) => storage.appender.deleteSeries(all, startMs + value * 5_000, startMs + value * 5_000)
   await world.run(remove(1))
-  const blocksOf = (name) => blockNames(world.disk(name), '/data').map((ulid) => readMeta(world.disk(name), `/data/${ulid}`))
+  const blocksOf = (name) =>
+    blockNames(world.disk(name), '/data').map((ulid) => readMeta(world.disk(name), `/data/${ulid}`))
   const samplesInBlocks = (name) => blocksOf(name).reduce((sum, { stats }) => sum + stats.numSamples, 0)
   const before = samplesInBlocks('a')
   expect(before).toBeGreaterThan(0)
@@ -100,7 +114,8 @@ it('reports the rejected samples of records that are in flight', { timeout }, as
     results.push(write(timeMs, value))
     await world.clock.advance(7)
   }
-  for (const result of await world.run(Promise.all(results))) expect(result).toMatchObject({ duplicate: ids.length, pending: false })
+  for (const result of await world.run(Promise.all(results)))
+    expect(result).toMatchObject({ duplicate: ids.length, pending: false })
   world.end()
 })
 
@@ -127,54 +142,80 @@ it('keeps the active server of an HA pair, and the counts of series limits', { t
   await world.run(storage.configure({ ...storage.settings, seriesLimits: { seriesMax: 400, labels: [] } }))
   const limited = storage.appender.receiving()
   const handles = Uint32Array.from({ length: 1_000 }, (_, i) => limited.open(['__name__', 'new', 'id', `${i}`]))
-  const batch = { length: handles.length, handles, values: new Float64Array(handles.length), times: null, timeMs: timeMs + 8_000 }
+  const batch = {
+    length: handles.length,
+    handles,
+    values: new Float64Array(handles.length),
+    times: null,
+    timeMs: timeMs + 8_000,
+  }
   expect(await world.run(limited.append(batch))).toMatchObject({ appended: 2 * 257 - ids.length })
   world.end()
 })
 
-it("gives each half its parent's part of a series limit only for the records that are in flight", { timeout }, async () => {
-  const { world, first, split, shards } = await startHive(['a', 'b'], { shards: 1 })
-  const { storage } = first()
-  await world.run(storage.configure({ ...storage.settings, seriesLimits: { seriesMax: 200, labels: [] } }))
-  const flood = async (name) => {
-    const limited = storage.appender.receiving()
-    const handles = Uint32Array.from({ length: 1_000 }, (_, i) => limited.open(['__name__', 'm', 'id', `${name}${i}`]))
-    await world.run(limited.append({ length: 1_000, handles, values: new Float64Array(1_000), times: null, timeMs: world.clock.nowMs() }))
-    await world.clock.advance(5_000)
-    return (await stored(world, first())).length
-  }
-  await split(2, 0)
-  while (!world.disk('a').exists(shardDirectory('/data', 1))) await world.clock.advance(1)
-  expect(shards()).toBe(1)
-  expect([await flood('during'), await flood('after')]).toEqual([2 * 200, 2 * 200])
-  world.end()
-})
+it(
+  "gives each half its parent's part of a series limit only for the records that are in flight",
+  { timeout },
+  async () => {
+    const { world, first, split, shards } = await startHive(['a', 'b'], { shards: 1 })
+    const { storage } = first()
+    await world.run(storage.configure({ ...storage.settings, seriesLimits: { seriesMax: 200, labels: [] } }))
+    const flood = async (name) => {
+      const limited = storage.appender.receiving()
+      const handles = Uint32Array.from({ length: 1_000 }, (_, i) =>
+        limited.open(['__name__', 'm', 'id', `${name}${i}`]),
+      )
+      await world.run(
+        limited.append({
+          length: 1_000,
+          handles,
+          values: new Float64Array(1_000),
+          times: null,
+          timeMs: world.clock.nowMs(),
+        }),
+      )
+      await world.clock.advance(5_000)
+      return (await stored(world, first())).length
+    }
+    await split(2, 0)
+    while (!world.disk('a').exists(shardDirectory('/data', 1))) await world.clock.advance(1)
+    expect(shards()).toBe(1)
+    expect([await flood('during'), await flood('after')]).toEqual([2 * 200, 2 * 200])
+    world.end()
+  },
+)
 
-it('waits for a member that is down, which returns with spooled records after it was drained', { timeout }, async () => {
-  const { world, first, split, shards } = await startHive(['a', 'b', 'c'], { shards: 2 })
-  await world.clock.advance(5_000)
-  const write = writer(world.node('c').storage)
-  const timeMs = world.clock.nowMs()
-  await world.run(write(timeMs, 1))
-  world.nats.cut('c', true)
-  expect(await world.run(write(timeMs + 1, 2))).toMatchObject({ pending: true })
-  world.crash('c')
-  world.nats.cut('c', false)
-  await split(8, 10_000)
-  expect(first().member.unsettled()).toEqual(['shards are splitting: 2 of 8 exist (waiting until c responds or is drained)'])
-  await world.run(first().membership.drain(3))
-  await world.clock.advance(30_000)
-  expect(shards()).toBe(8)
-  world.startNode('c')
-  await world.clock.advance(30_000)
-  for (const name of ['a', 'b']) {
-    await world.run(world.restartNode(name, () => {}))
+it(
+  'waits for a member that is down, which returns with spooled records after it was drained',
+  { timeout },
+  async () => {
+    const { world, first, split, shards } = await startHive(['a', 'b', 'c'], { shards: 2 })
     await world.clock.advance(5_000)
-  }
-  expect(await stored(world, world.node('c'))).toEqual(ids.map((id) => [id, '1,2']))
-  expect(world.log.filter((line) => / error /.test(line))).toEqual([])
-  world.end()
-})
+    const write = writer(world.node('c').storage)
+    const timeMs = world.clock.nowMs()
+    await world.run(write(timeMs, 1))
+    world.nats.cut('c', true)
+    expect(await world.run(write(timeMs + 1, 2))).toMatchObject({ pending: true })
+    world.crash('c')
+    world.nats.cut('c', false)
+    await split(8, 10_000)
+    expect(first().member.unsettled()).toEqual([
+      'shards are splitting: 2 of 8 exist (waiting until c responds or is drained)',
+    ])
+    await world.run(first().membership.drain(3))
+    await world.clock.advance(30_000)
+    expect(shards()).toBe(8)
+    world.startNode('c')
+    await world.clock.advance(30_000)
+    for (const name of ['a', 'b']) {
+      await world.run(world.restartNode(name, () => {}))
+      await world.clock.advance(5_000)
+    }
+    expect(await stored(world, world.node('c'))).toEqual(ids.map((id) => [id, '1,2']))
+    expect(world.log.filter((line) => / error /.test(line))).toEqual([])
+    world.end()
+  },
+)
 
 it('50 nodes settle with 256 shards', { timeout: 3_600_000 }, async () => {
   const names = Array.from({ length: 50 }, (_, i) => `n${i}`)
@@ -189,8 +230,12 @@ it('50 nodes settle with 256 shards', { timeout: 3_600_000 }, async () => {
     revision = first().membership.table.revision
   }
   const { rows, nodes } = first().membership.table
-  console.log(`settled after ${(world.clock.monotonicMs() - startMs) / 1000} s, with ${workload.partialReads} partial responses`)
-  expect(rows.map(({ ready, learning }) => [ready.length, learning.length])).toEqual(Array.from({ length: 256 }, () => [2, 0]))
+  console.log(
+    `settled after ${(world.clock.monotonicMs() - startMs) / 1000} s, with ${workload.partialReads} partial responses`,
+  )
+  expect(rows.map(({ ready, learning }) => [ready.length, learning.length])).toEqual(
+    Array.from({ length: 256 }, () => [2, 0]),
+  )
   const held = nodes.map(({ number }) => rows.filter(({ ready }) => ready.includes(number)).length)
   expect(new Set(held)).toEqual(new Set([10, 11]))
   expect(await stored(world, first())).toEqual(ids.map((id) => [id, '1']))

@@ -1,4 +1,5 @@
-// A node that is left without NATS and the other machines pages like the survivor of a pair. Flags have their defaults, intervals are 15 s.
+// A node that is left without NATS and the other machines pages like the survivor of a pair. Flags have their defaults,
+// intervals are 15 s.
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { Cancel } from '../../src/base/cancel.ts'
 import { Peers } from '../../src/replication/peers/peers.ts'
@@ -20,13 +21,20 @@ const groups = [
   { name: 'down', rules: [{ alert: 'Down', expr: 'up == 0' }] },
   { name: 'heartbeat', rules: [heartbeatRule] },
 ]
-const pagesOf = (...events) => events.flatMap((event) => ['Plain', 'Recorded', 'Summed'].map((name) => `${name} ${event}`)).sort()
+const pagesOf = (...events) =>
+  events.flatMap((event) => ['Plain', 'Recorded', 'Summed'].map((name) => `${name} ${event}`)).sort()
 
 /** A hive with all series on every node, in which h0 has paged. */
 async function pagingHive(names, world = {}) {
   const failing = new Set(['h0'])
   const hosts = Object.fromEntries(hostNames.map((host) => [host, () => `errors ${Number(failing.has(host))}`]))
-  const site = started({ isHive: true, names, hosts, rules: { '/rules.yml': groups }, world: { replicas: names.length, ...world } })
+  const site = started({
+    isHive: true,
+    names,
+    hosts,
+    rules: { '/rules.yml': groups },
+    world: { replicas: names.length, ...world },
+  })
   expect(await site.pagesWithin(90)).toEqual(pagesOf('h0 firing'))
 
   /** Begins one outage and ends the previous one. */
@@ -58,7 +66,9 @@ function powerOn(site, names) {
 
 async function queryAt({ world }, name, text, timeMs = world.clock.nowMs()) {
   const startMs = world.clock.monotonicMs()
-  const { data, warnings } = await world.run(world.node(name).roles.queries.instant(instantQuery(text, Math.floor(timeMs)), new Cancel()))
+  const { data, warnings } = await world.run(
+    world.node(name).roles.queries.instant(instantQuery(text, Math.floor(timeMs)), new Cancel()),
+  )
   const { result } = JSON.parse(Buffer.concat(data).toString())
   return { value: Number(result[0]?.value[1]), warnings, durationMs: world.clock.monotonicMs() - startMs }
 }
@@ -66,7 +76,11 @@ async function queryAt({ world }, name, text, timeMs = world.clock.nowMs()) {
 describe.each([
   { name: 'of two machines', names: ['a', 'b'], loseNats: (nats, isLost) => nats.setDown(isLost) },
   { name: 'of three machines', names: ['a', 'b', 'c'], loseNats: (nats, isLost) => nats.setDown(isLost) },
-  { name: 'whose NATS server has no quorum', names: ['a', 'b', 'c'], loseNats: (nats, isLost) => nats.cutServer('b', isLost) },
+  {
+    name: 'whose NATS server has no quorum',
+    names: ['a', 'b', 'c'],
+    loseNats: (nats, isLost) => nats.cutServer('b', isLost),
+  },
 ])('the survivor $name', ({ names, loseNats }) => {
   const dead = names.filter((name) => name !== 'b')
 
@@ -83,7 +97,10 @@ describe.each([
     for (let i = 0; i < 30; i++) {
       expect(await site.pagesWithin(11)).toEqual([])
       const { value, warnings, durationMs } = await queryAt(site, 'b', 'sum(up)')
-      expect({ value, warnings }).toEqual({ value: hostNames.length, warnings: [expect.stringContaining('partial response')] })
+      expect({ value, warnings }).toEqual({
+        value: hostNames.length,
+        warnings: [expect.stringContaining('partial response')],
+      })
       expect(durationMs).toBeLessThan(600)
       expect(site.nowMs - site.heartbeatsMs.at(-1)).toBeLessThan(1.5 * heartbeatRepeatMs)
     }
@@ -135,7 +152,10 @@ it.each([
   site.world.nats.setDown(true)
   expect(await site.pagesWithin(45)).toEqual([])
   const { value, warnings } = await queryAt(site, 'b', 'count(timestamp(up) > time() - 20)')
-  expect({ value, warnings }).toEqual({ value: hostNames.length, warnings: [expect.stringContaining('partial response')] })
+  expect({ value, warnings }).toEqual({
+    value: hostNames.length,
+    warnings: [expect.stringContaining('partial response')],
+  })
   await expectPaging('h1')
 
   site.world.nats.setDown(false)
@@ -167,22 +187,25 @@ it.each([
   for (const host of ['h1', 'h2', 'h3']) await expectPaging(host)
 })
 
-it.each([40, 100, 400])('leaves only the real alerts at the pager after a cable was pulled for %i s', async (seconds) => {
-  const { site } = await pagingHive(['a', 'b'])
-  cut(site, 'b', ['a', ...hostNames], true)
-  site.world.nats.cut('b', true)
-  expect(await site.pagesWithin(seconds)).toContain('Down h3 firing')
+it.each([40, 100, 400])(
+  'leaves only the real alerts at the pager after a cable was pulled for %i s',
+  async (seconds) => {
+    const { site } = await pagingHive(['a', 'b'])
+    cut(site, 'b', ['a', ...hostNames], true)
+    site.world.nats.cut('b', true)
+    expect(await site.pagesWithin(seconds)).toContain('Down h3 firing')
 
-  // The rules stop on one side before the nodes can exchange their records
-  site.world.nats.cut('b', false)
-  cut(site, 'b', hostNames, false)
-  await site.pagesWithin(20)
-  cut(site, 'b', ['a'], false)
-  await site.pagesWithin(90)
+    // The rules stop on one side before the nodes can exchange their records
+    site.world.nats.cut('b', false)
+    cut(site, 'b', hostNames, false)
+    await site.pagesWithin(20)
+    cut(site, 'b', ['a'], false)
+    await site.pagesWithin(90)
 
-  const last = new Map(site.pages.map(({ alert, status }) => [alert, `${alert} ${status}`]))
-  expect([...last.values()].filter((page) => page.endsWith('firing')).sort()).toEqual(pagesOf('h0 firing'))
-})
+    const last = new Map(site.pages.map(({ alert, status }) => [alert, `${alert} ${status}`]))
+    expect([...last.values()].filter((page) => page.endsWith('firing')).sort()).toEqual(pagesOf('h0 firing'))
+  },
+)
 
 it('keeps paging and all samples when its hints have moved to blocks, through a restart and the return of the other machine', async () => {
   const { site, expectPaging } = await pagingHive(['a', 'b'], { shards: 1, chunkRangeMs: 120_000 })
@@ -205,7 +228,9 @@ it('keeps paging and all samples when its hints have moved to blocks, through a 
   // The returning node gets no hints, and its log takes no records yet: it must read the survivor's replica
   const { request } = Peers.prototype
   const withoutHints = vi.spyOn(Peers.prototype, 'request').mockImplementation(function (node, message, ...rest) {
-    return node === 1 && message.records?.length > 0 ? Promise.reject(new Error('lost')) : request.call(this, node, message, ...rest)
+    return node === 1 && message.records?.length > 0
+      ? Promise.reject(new Error('lost'))
+      : request.call(this, node, message, ...rest)
   })
   onTestFinished(() => withoutHints.mockRestore())
   world.nats.limit(0, 1)

@@ -29,7 +29,11 @@ async function hiveOf(names, nearby = [], ofOtherJob = []) {
   for (const target of targets)
     world.network.serve(target, ({ from }) => {
       lastClients.set(target, from)
-      return { status: down.has(target) ? 503 : 200, headers: { 'content-type': 'text/plain' }, body: utf8Bytes('works 1\n') }
+      return {
+        status: down.has(target) ? 503 : 200,
+        headers: { 'content-type': 'text/plain' },
+        body: utf8Bytes('works 1\n'),
+      }
     })
 
   const wait = (seconds) => world.clock.advance(seconds * 1000)
@@ -40,7 +44,9 @@ async function hiveOf(names, nearby = [], ofOtherJob = []) {
   await wait(70)
 
   const downCount = async (node = 'b') => {
-    const query = world.node(node).roles.queries.ruleQuery('sum(up and timestamp(up) > time() - 30)', world.clock.nowMs(), new Cancel())
+    const query = world
+      .node(node)
+      .roles.queries.ruleQuery('sum(up and timestamp(up) > time() - 30)', world.clock.nowMs(), new Cancel())
     return targets.length - (await world.run(query)).values[0]
   }
   return {

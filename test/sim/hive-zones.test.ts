@@ -30,23 +30,32 @@ async function hiveIn(zones) {
   return { world, rng, readBy }
 }
 
-it('reads in its own zone, from leaders while NATS confirms nothing, and misses no sample', { timeout: 120_000 }, async () => {
-  const { world, rng, readBy } = await hiveIn({ a: 'east', b: 'west', c: 'east', d: 'west' })
-  expect([await readBy('a'), await readBy('d')]).toEqual([['a', 'c'], ['b', 'd']]) // prettier-ignore
+it(
+  'reads in its own zone, from leaders while NATS confirms nothing, and misses no sample',
+  { timeout: 120_000 },
+  async () => {
+    const { world, rng, readBy } = await hiveIn({ a: 'east', b: 'west', c: 'east', d: 'west' })
+    expect([await readBy('a'), await readBy('d')]).toEqual([
+      ['a', 'c'],
+      ['b', 'd'],
+    ])
 
-  const lookup = vi.spyOn(LogStatus.prototype, 'endOf').mockRejectedValue(new PromhiveError('UNAVAILABLE', 'NATS does not respond'))
-  expect(await readBy('a')).toEqual(names)
-  lookup.mockRestore()
-  await world.clock.advance(11_000)
-  expect(await readBy('a')).toEqual(['a', 'c'])
+    const lookup = vi
+      .spyOn(LogStatus.prototype, 'endOf')
+      .mockRejectedValue(new PromhiveError('UNAVAILABLE', 'NATS does not respond'))
+    expect(await readBy('a')).toEqual(names)
+    lookup.mockRestore()
+    await world.clock.advance(11_000)
+    expect(await readBy('a')).toEqual(['a', 'c'])
 
-  const workload = new Workload(world, rng.fork(), [])
-  await world.clock.advance(15_000)
-  world.crash('c')
-  await world.clock.advance(15_000)
-  expect(workload.broken).toEqual([])
-  world.end()
-})
+    const workload = new Workload(world, rng.fork(), [])
+    await world.clock.advance(15_000)
+    world.crash('c')
+    await world.clock.advance(15_000)
+    expect(workload.broken).toEqual([])
+    world.end()
+  },
+)
 
 it('reads from the leaders without zones', { timeout: 120_000 }, async () => {
   const { world, readBy } = await hiveIn({})

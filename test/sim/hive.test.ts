@@ -1,6 +1,6 @@
-// Whole hives by seed: nodes join, crash, are partitioned and come back while hosts are scraped, rules evaluated and people told.
-// `promhive sim` runs them too.
-// RUNS=… runs as many seeds as it says, from SEED=… on; LONG=1 a thousand, and it looks for every planted mistake.
+// Whole hives by seed: nodes join, crash, are partitioned and come back while hosts are scraped, rules evaluated and
+// people told. `promhive sim` runs them too. RUNS=… runs as many seeds as it says, from SEED=… on; LONG=1 a thousand,
+// and it looks for every planted mistake.
 import { expect, it } from 'vitest'
 import { liveHive } from '../../src/simulation/hive-life.ts'
 import { mistakes, type MistakeName } from '../../src/simulation/mistakes.ts'
@@ -17,7 +17,8 @@ it('keeps its promises whatever goes wrong', { timeout }, async () => {
   for (let seed = first; seed < first + seeds; seed++) {
     const life = await liveHive(planOf(seed))
     written += life.written
-    if (life.broken.length > 0) failed.push(`promhive sim --seed ${seed}\n  ${life.broken.map(({ promise }) => promise).join('\n  ')}`)
+    if (life.broken.length > 0)
+      failed.push(`promhive sim --seed ${seed}\n  ${life.broken.map(({ promise }) => promise).join('\n  ')}`)
   }
   expect(failed.join('\n')).toBe('')
   expect(written).toBeGreaterThan(seeds * 60)
@@ -47,7 +48,10 @@ it('keeps them while the number of storage workers changes', { timeout }, async 
 })
 
 it('selects and sums thousands of series and native histograms, also after restarts', { timeout }, async () => {
-  const { broken, bulkReads } = await liveHive({ ...planOfLength(2), sizes: { series: 1_200, histograms: 20, buckets: 5 } })
+  const { broken, bulkReads } = await liveHive({
+    ...planOfLength(2),
+    sizes: { series: 1_200, histograms: 20, buckets: 5 },
+  })
   expect(broken).toEqual([])
   expect(bulkReads).toBeGreaterThan(50)
 })
@@ -63,7 +67,11 @@ const quick: readonly MistakeName[] = [
   'every node does all the work',
   'queries read both copies',
 ]
-it.each(isLong ? (Object.keys(mistakes) as MistakeName[]) : quick)('finds the mistake that %s', { timeout: 3_600_000 }, async (name) => {
-  for (let seed = 1; seed <= 200; seed++) if ((await liveHive(planOf(seed), mistakes[name])).broken.length > 0) return
-  throw new Error('no seed finds it')
-})
+it.each(isLong ? (Object.keys(mistakes) as MistakeName[]) : quick)(
+  'finds the mistake that %s',
+  { timeout: 3_600_000 },
+  async (name) => {
+    for (let seed = 1; seed <= 200; seed++) if ((await liveHive(planOf(seed), mistakes[name])).broken.length > 0) return
+    throw new Error('no seed finds it')
+  },
+)

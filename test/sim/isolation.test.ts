@@ -1,5 +1,5 @@
-// Writers keep replacing the series of some pods, while queries run at random moments. Each query must find every pod exactly once, all
-// from one write, and from no older one than was acknowledged.
+// Writers keep replacing the series of some pods, while queries run at random moments. Each query must find every pod
+// exactly once, all from one write, and from no older one than was acknowledged.
 import { describe, expect, it } from 'vitest'
 import { isolationSource } from '../../src/replication/reading/isolation-source.ts'
 import { QueryService } from '../../src/query/query-service.ts'
@@ -18,7 +18,8 @@ import { HiveWorld } from '../../src/simulation/hive-world.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const pods = 8
-const labelsOf = (version, length = pods) => Array.from({ length }, (_, i) => ['__name__', 'info', 'pod', `${i}`, 'version', `${version}`])
+const labelsOf = (version, length = pods) =>
+  Array.from({ length }, (_, i) => ['__name__', 'info', 'pod', `${i}`, 'version', `${version}`])
 const batchOf = (handles, timeMs, valueOf) => ({
   length: handles.length,
   handles: Uint32Array.from(handles),
@@ -40,24 +41,45 @@ const writers = {
   'a scrape, followed by a sample for one shard': (appender) => {
     const scrape = replacing(appender.lingering())
     const other = appender.open(['__name__', 'other'])
-    return (version, timeMs) => Promise.all([scrape(version, timeMs), appender.append(batchOf([other], timeMs, () => 1))])
+    return (version, timeMs) =>
+      Promise.all([scrape(version, timeMs), appender.append(batchOf([other], timeMs, () => 1))])
   },
   'a recording rule': (appender) => {
     const written = new WrittenSeriesSet()
-    return (version, timeMs) => written.write({ labels: labelsOf(version), values: new Float64Array(pods).fill(version) }, timeMs, appender)
+    return (version, timeMs) =>
+      written.write({ labels: labelsOf(version), values: new Float64Array(pods).fill(version) }, timeMs, appender)
   },
 }
 
 async function loneNode(workers: number, scaling?) {
-  const options = { ...smallWorld, chunkRangeMs: 7_200_000, walSegmentBytes: 1 << 24, snapshotTailUs: 1e9, shards: 4, workers, scaling }
+  const options = {
+    ...smallWorld,
+    chunkRangeMs: 7_200_000,
+    walSegmentBytes: 1 << 24,
+    snapshotTailUs: 1e9,
+    shards: 4,
+    workers,
+    scaling,
+  }
   const world = new StorageWorld(simulatedDisk(seededRng(1)), 1_800_000_000_000, options)
   const storage = await world.open()
   const queries = new QueryService({
-    workers: storage.workers, queryable: shardsQueryable(storage), isolation: isolationSource(storage.appender.hidden, world.clock, null),
-    clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: allFeatures,
-    log: { isOn: false }, active: { insert: () => 0, remove: () => {} },
-    timeoutMs: 60_000, concurrencyMax: 4, samplesMax: 1e6, lookbackMs: 300_000, evaluationIntervalMs: () => 60_000, costLimits: () => null,
-  }) // prettier-ignore
+    workers: storage.workers,
+    queryable: shardsQueryable(storage),
+    isolation: isolationSource(storage.appender.hidden, world.clock, null),
+    clock: world.clock,
+    logger: silentLogger,
+    metrics: new MetricsRegistry(),
+    promql: allFeatures,
+    log: { isOn: false },
+    active: { insert: () => 0, remove: () => {} },
+    timeoutMs: 60_000,
+    concurrencyMax: 4,
+    samplesMax: 1e6,
+    lookbackMs: 300_000,
+    evaluationIntervalMs: () => 60_000,
+    costLimits: () => null,
+  })
   storage.startScaling(isolationSource(storage.appender.hidden, world.clock, null))
   // Nothing takes time here, so the moments are counted in microtasks
   const pause = async (rng) => {
@@ -76,7 +98,12 @@ async function hive(storage?) {
   await world.clock.advance(20_000)
   world.nats.faults.delayMs = [1, 40]
   const pause = (rng) => world.clock.sleep(rng.below(100))
-  return { world, appender: world.node('b').storage.appender, readers: world.nodes.map(({ roles }) => roles.queries), pause }
+  return {
+    world,
+    appender: world.node('b').storage.appender,
+    readers: world.nodes.map(({ roles }) => roles.queries),
+    pause,
+  }
 }
 
 describe.each([
@@ -99,7 +126,9 @@ describe.each([
       const read = async (queries) => Math.sqrt((await queries.ruleQuery(query, timeMs, new Cancel())).values[0] / pods)
       const writing = pause(rng).then(() => write(version, timeMs))
       const reads = readers.map((queries) => pause(rng).then(() => read(queries)))
-      const [after, ...during] = await world.run(Promise.all([writing.then(() => read(readers[version % 3])), ...reads]))
+      const [after, ...during] = await world.run(
+        Promise.all([writing.then(() => read(readers[version % 3])), ...reads]),
+      )
       expect(after).toBe(version)
       for (const seen of during) expect([version - 1, version]).toContain(seen)
     }
@@ -108,12 +137,18 @@ describe.each([
 
 it('a scrape that is appended in steps appears with its last step', async () => {
   const { world, appender, readers } = await loneNode(2)
-  const batch = batchOf(labelsOf(1, 33_000).map((labels) => appender.open(labels)), world.clock.nowMs(), () => 1) // prettier-ignore
+  const batch = batchOf(
+    labelsOf(1, 33_000).map((labels) => appender.open(labels)),
+    world.clock.nowMs(),
+    () => 1,
+  )
   const appends = []
   const steps = appendSteps(appender.lingering(), batch, appends)
   for (const expected of [0, 2]) {
     steps.next()
     await world.run(Promise.all(appends))
-    expect((await world.run(readers[0].ruleQuery('info{pod=~"0|32999"}', batch.timeMs, new Cancel()))).labels).toHaveLength(expected)
+    expect(
+      (await world.run(readers[0].ruleQuery('info{pod=~"0|32999"}', batch.timeMs, new Cancel()))).labels,
+    ).toHaveLength(expected)
   }
 })

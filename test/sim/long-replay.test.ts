@@ -33,8 +33,12 @@ it.each(['none', 'snappy'])('reads the log only as fast as it is applied, compre
   const appends = 100
   const length = 150
   for (let n = 0; n < appends; n++) {
-    const handles = Uint32Array.from({ length }, (_, i) => appender.open(['__name__', `m${n}_${i}`, 'path', ''.padEnd(2_000, `${i}/`)]))
-    await world.run(appender.append({ length, handles, values: new Float64Array(length), times: null, timeMs: 1_700_000_000_000 }))
+    const handles = Uint32Array.from({ length }, (_, i) =>
+      appender.open(['__name__', `m${n}_${i}`, 'path', ''.padEnd(2_000, `${i}/`)]),
+    )
+    await world.run(
+      appender.append({ length, handles, values: new Float64Array(length), times: null, timeMs: 1_700_000_000_000 }),
+    )
   }
   world.crash()
   const port = { total: 0, waiting: 0, peak: 0 }

@@ -1,4 +1,5 @@
-// A node that restarts within seconds is never unresponsive. The scrapes that were due meanwhile must still be made up for.
+// A node that restarts within seconds is never unresponsive. The scrapes that were due meanwhile must still be made up
+// for.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -21,7 +22,16 @@ it.each([
   const disks = { a: simulatedDisk(rng.fork(), () => clock.nowMs()), b: simulatedDisk(rng.fork(), () => clock.nowMs()) }
   const start = async (name) => {
     const connection = nats.connect(name)
-    const options = { directory: 'data', hive: 'h', name, zone: '', address: `http://${name}`, shards: 1, copies: 2, setDataAside: null }
+    const options = {
+      directory: 'data',
+      hive: 'h',
+      name,
+      zone: '',
+      address: `http://${name}`,
+      shards: 1,
+      copies: 2,
+      setDataAside: null,
+    }
     const { table, bus } = connection
     const deps = { table, bus, clock, random: simulatedRandom(rng.below(1e9)), disk: disks[name], logger: silentLogger }
     let node = null

@@ -1,5 +1,6 @@
-// Several nodes' membership over simulated servers in virtual time: whoever joins, dies, is partitioned or drained, the table becomes even
-// again, every shard keeps an in-sync replica, and every slot of work is exactly one node's in the end.
+// Several nodes' membership over simulated servers in virtual time: whoever joins, dies, is partitioned or drained, the
+// table becomes even again, every shard keeps an in-sync replica, and every slot of work is exactly one node's in the
+// end.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -90,7 +91,8 @@ function hive(seed) {
       expect(ready).toHaveLength(Math.min(2, there.length))
       expect(learning).toEqual([])
     }
-    for (const keyHash of table.work.keys()) expect(live().filter(({ work }) => work.isOwn({ ...taskItem(''), keyHash }))).toHaveLength(1)
+    for (const keyHash of table.work.keys())
+      expect(live().filter(({ work }) => work.isOwn({ ...taskItem(''), keyHash }))).toHaveLength(1)
   }
   const replaceServers = () => void (nats = simulatedNats(clock, rng.fork()))
   return { clock, nats, rng, replaceServers, start, kill, nodes, live, check }
@@ -157,7 +159,8 @@ it(`${runs} seeds: whatever happens, the hive becomes even again`, { timeout: 60
         clock.after(rng.below(30_000), () => nats.setDown(false))
       }
       await clock.advance(rng.below(100_000))
-      for (const { node } of nodes.values()) for (const { ready } of node.table.rows) expect(ready.length).toBeGreaterThan(0)
+      for (const { node } of nodes.values())
+        for (const { ready } of node.table.rows) expect(ready.length).toBeGreaterThan(0)
     }
     nats.setDown(false)
     for (const name of names) {

@@ -1,5 +1,5 @@
-// Series whose samples change between floats, native histograms and staleness markers: however they are divided into appends,
-// all of them are there.
+// Series whose samples change between floats, native histograms and staleness markers: however they are divided into
+// appends, all of them are there.
 import { describe, expect, it } from 'vitest'
 import { silentLogger, type Logger } from '../../src/base/logger.ts'
 import { seededRng } from '../../src/base/rng.ts'
@@ -41,7 +41,10 @@ async function open(): Promise<{ world: StorageWorld; storage: Storage }> {
   return { world, storage: (await world.open())! }
 }
 
-async function append({ world, storage }: Awaited<ReturnType<typeof open>>, samples: readonly (Sample & { handle: number })[]) {
+async function append(
+  { world, storage }: Awaited<ReturnType<typeof open>>,
+  samples: readonly (Sample & { handle: number })[],
+) {
   const floats = samples.filter(({ kind }) => kind !== 'histogram')
   const histograms = samples.filter(({ kind }) => kind === 'histogram')
   return await world.run(
@@ -76,7 +79,9 @@ describe('floats, histograms and staleness markers of one series', () => {
     const rig = await open()
     const handles = series.map((_, i) => rig.storage.appender.open(named(`s${i}`)))
     for (let from = 0; from < 60; from += perAppend) {
-      const part = series.flatMap((list, i) => list.slice(from, from + perAppend).map((sample) => ({ ...sample, handle: handles[i]! })))
+      const part = series.flatMap((list, i) =>
+        list.slice(from, from + perAppend).map((sample) => ({ ...sample, handle: handles[i]! })),
+      )
       expect(await append(rig, part)).toMatchObject({ appended: part.length, firstError: '' })
     }
     expect(await readAll(rig)).toEqual(Object.fromEntries(series.map((list, i) => [`s${i}`, texts(list)])))
@@ -130,7 +135,12 @@ describe('floats, histograms and staleness markers of one series', () => {
     expect(await readAll(rig)).toEqual({
       ended,
       marked: ended,
-      back: [...said(0, 50, 'histogram'), ...said(50, 51, 'float'), ...said(51, 52, 'end'), ...said(60, 70, 'histogram')],
+      back: [
+        ...said(0, 50, 'histogram'),
+        ...said(50, 51, 'float'),
+        ...said(51, 52, 'end'),
+        ...said(60, 70, 'histogram'),
+      ],
       float: [...said(0, 1, 'float'), ...said(50, 51, 'end')],
     })
     await rig.world.run(rig.storage.close())

@@ -9,7 +9,8 @@ async function storm(
   { groups, peers = 1, peerTimeoutMs = 15_000, lastsMs }: Storm,
   prepare: (cluster: AlertmanagerCluster) => void,
 ): Promise<{ calls: string[]; atMs: number[]; letters: number[] }> {
-  const config = 'route: { receiver: telephone, group_by: [alertname], group_wait: 1s }\nreceivers: [{ name: telephone }]'
+  const config =
+    'route: { receiver: telephone, group_by: [alertname], group_wait: 1s }\nreceivers: [{ name: telephone }]'
   const cluster = new AlertmanagerCluster(Number(process.env['SIM_SEED'] ?? 7), {
     count: peers,
     config,
@@ -30,7 +31,11 @@ async function storm(
   await cluster.clock.advance(lastsMs)
   for (const member of cluster.members) cluster.crash(member)
   const since = ({ atMs }: { atMs: number }): number => atMs - startsAtMs
-  return { calls: cluster.calls.map(({ group }) => group), atMs: cluster.calls.map(since), letters: cluster.letters.map(since) }
+  return {
+    calls: cluster.calls.map(({ group }) => group),
+    atMs: cluster.calls.map(since),
+    letters: cluster.letters.map(since),
+  }
 }
 
 const each = (groups: number): string[] => Array.from({ length: groups }, (_, i) => `Down${i}`).sort()
@@ -59,12 +64,18 @@ function oneEachSecond(cluster: AlertmanagerCluster): { refused: () => number } 
   return { refused: () => refused }
 }
 
-it.each([1, 3])('a receiver takes one call a second of %i peers: 60 groups are told once, with few attempts in vain', async (peers) => {
-  let refused = (): number => 0
-  const { calls } = await storm({ groups: 60, peers, lastsMs: 200_000 }, (cluster) => ({ refused } = oneEachSecond(cluster)))
-  expect(calls.toSorted()).toEqual(each(60))
-  expect(refused()).toBeLessThan(4 * 60 + 64 * peers)
-})
+it.each([1, 3])(
+  'a receiver takes one call a second of %i peers: 60 groups are told once, with few attempts in vain',
+  async (peers) => {
+    let refused = (): number => 0
+    const { calls } = await storm(
+      { groups: 60, peers, lastsMs: 200_000 },
+      (cluster) => ({ refused } = oneEachSecond(cluster)),
+    )
+    expect(calls.toSorted()).toEqual(each(60))
+    expect(refused()).toBeLessThan(4 * 60 + 64 * peers)
+  },
+)
 
 it('three peers and a receiver that takes three seconds for an answer: 100 groups are told once', async () => {
   const { calls } = await storm(

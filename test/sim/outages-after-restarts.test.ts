@@ -51,7 +51,8 @@ describe('an outage pages in time', () => {
     { expr: 'broken == 1 and changes(version[10m]) == 0', forSeconds: 180 },
     { expr: 'time() - seen_seconds > 20', forSeconds: 30 },
   ])('by $expr, after a downtime of 70 s', async ({ expr, forSeconds }) => {
-    const expose = (seconds, failed) => `broken ${Number(failed > 0)}\nversion 1\nseen_seconds ${firstSeconds + seconds - failed}`
+    const expose = (seconds, failed) =>
+      `broken ${Number(failed > 0)}\nversion 1\nseen_seconds ${firstSeconds + seconds - failed}`
     const { site, fail } = failing(expose, [{ alert: 'Broken', expr, for: `${forSeconds}s` }])
     const firstSeconds = site.world.clock.nowMs() / 1000
     await site.pagesWithin(200)

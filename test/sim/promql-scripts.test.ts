@@ -16,7 +16,13 @@ const chunkRangeMs = 7_200_000
 const usual = { samplesPerChunk: 120, startTimes: true }
 
 const restarted = (how: 'stop' | 'crash', workers: number) => async (write: Write) => {
-  const world = new StorageWorld(simulatedDisk(seededRng(1)), 0, { ...smallWorld, ...usual, chunkRangeMs, shards: 2, workers })
+  const world = new StorageWorld(simulatedDisk(seededRng(1)), 0, {
+    ...smallWorld,
+    ...usual,
+    chunkRangeMs,
+    shards: 2,
+    workers,
+  })
   const first = await world.open()
   await world.run(write(first))
   if (how === 'stop') await world.run(first.close())
@@ -26,7 +32,10 @@ const restarted = (how: 'stop' | 'crash', workers: number) => async (write: Writ
 }
 
 const { settings } = nodeConfiguration(false)
-const idle = { settings, loaded: loadConfiguration(settings, { readFile: () => Buffer.from('global: {}\n'), glob: () => [] }) }
+const idle = {
+  settings,
+  loaded: loadConfiguration(settings, { readFile: () => Buffer.from('global: {}\n'), glob: () => [] }),
+}
 
 async function hive(write: Write) {
   const world = new HiveWorld(seededRng(1), { shards: 4, chunkRangeMs, configuration: idle, storage: usual })
@@ -38,7 +47,12 @@ async function hive(write: Write) {
   const leaders = () => new Set(world.node('a')?.membership.table.rows.map(({ ready }) => ready[0]))
   while (world.nodes.length < 3 || leaders().size < 3) await world.clock.advance(1_000)
   await world.run(write(world.node('a').storage))
-  return { storage: world.node('b').storage, clock: world.machine('b').clock, run: (promise) => world.run(promise), end: () => world.end() }
+  return {
+    storage: world.node('b').storage,
+    clock: world.machine('b').clock,
+    run: (promise) => world.run(promise),
+    end: () => world.end(),
+  }
 }
 
 const pods = Array.from({ length: 300 }, (_, i) => `  cpu{pod="${i}"} _x${i + 1} ${i}+30x5`)

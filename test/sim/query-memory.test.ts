@@ -28,21 +28,39 @@ describe.each(variants([3, 1]))('%i workers', (workers) => {
   beforeAll(async () => {
     storage = await world.open()
     const append = (name, timeMs, every) => {
-      const handles = Uint32Array.from({ length: series }, (_, i) => storage.appender.open(labelsFromObject({ __name__: name, n: `${i}` })))
+      const handles = Uint32Array.from({ length: series }, (_, i) =>
+        storage.appender.open(labelsFromObject({ __name__: name, n: `${i}` })),
+      )
       const some = handles.filter((_, i) => i % every === 0)
       return world.run(
-        storage.appender.append({ length: some.length, handles: some, values: Float64Array.from(some), times: null, timeMs }),
+        storage.appender.append({
+          length: some.length,
+          handles: some,
+          values: Float64Array.from(some),
+          times: null,
+          timeMs,
+        }),
       )
     }
     await append('ended', startMs - 600_000, 1)
     await append('ended', startMs, 20)
     await append('load', startMs, 1)
     service = new QueryService({
-      workers: storage.workers, queryable: shardsQueryable(storage),
-      clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(),
-      promql: stableFeatures, log: { isOn: false }, active: { insert: () => 0, remove: () => {} }, timeoutMs: 60_000, concurrencyMax: 1,
-      samplesMax: 5e7, lookbackMs: 300_000, evaluationIntervalMs: () => 60_000, costLimits: () => null,
-    }) // prettier-ignore
+      workers: storage.workers,
+      queryable: shardsQueryable(storage),
+      clock: world.clock,
+      logger: silentLogger,
+      metrics: new MetricsRegistry(),
+      promql: stableFeatures,
+      log: { isOn: false },
+      active: { insert: () => 0, remove: () => {} },
+      timeoutMs: 60_000,
+      concurrencyMax: 1,
+      samplesMax: 5e7,
+      lookbackMs: 300_000,
+      evaluationIntervalMs: () => 60_000,
+      costLimits: () => null,
+    })
     return () => world.run(storage.close())
   })
   afterEach(async () => {
@@ -50,9 +68,20 @@ describe.each(variants([3, 1]))('%i workers', (workers) => {
     expect(storage.workers.queryMemory.status()).toMatchObject({ reservedBytes: 0, waiting: 0 })
   })
 
-  const input = { timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null, origin: {} }
+  const input = {
+    timeoutMs: null,
+    limit: 0,
+    lookbackMs: null,
+    stats: 'none',
+    useStartTimestamps: null,
+    cost: null,
+    origin: {},
+  }
   const range = (query, steps, isStreamed = true) =>
-    service.range({ ...input, query, startMs, endMs: startMs + (steps - 1) * 10, stepMs: 10, asColumns: false, isStreamed }, new Cancel())
+    service.range(
+      { ...input, query, startMs, endMs: startMs + (steps - 1) * 10, stepMs: 10, asColumns: false, isStreamed },
+      new Cancel(),
+    )
   const digest = async (responding) => {
     const { data, rest = [], hold } = await responding
     const hash = createHash('sha1')
@@ -94,7 +123,9 @@ describe.each(variants([3, 1]))('%i workers', (workers) => {
   ])('large query %# is refused with its size and advice', async (query, steps) => {
     await expect(world.run(range(query, steps))).rejects.toMatchObject({
       code: 'QUERY_LIMIT',
-      message: expect.stringMatching(/needs at least \d+ MiB of memory, and one query may use 19 MiB. Either select fewer series/),
+      message: expect.stringMatching(
+        /needs at least \d+ MiB of memory, and one query may use 19 MiB. Either select fewer series/,
+      ),
     })
   })
 
@@ -113,10 +144,16 @@ describe.each(variants([3, 1]))('%i workers', (workers) => {
     ['chunks', { matchers: [], bytesMax: 0 }],
   ])('%s reserves memory too', async (method, query) => {
     const read = (usedBytes) =>
-      storage.workers.queryMemory.run({ priority: priorities.client, signal: new Cancel(), timeoutMs: 1000, advice: '' }, (reservation) => {
-        reservation.reserve(usedBytes)
-        return seriesBackend(shardsQueryable(storage), world.clock)[method]({ ...query, startMs: 0, endMs: startMs }, reservation)
-      })
+      storage.workers.queryMemory.run(
+        { priority: priorities.client, signal: new Cancel(), timeoutMs: 1000, advice: '' },
+        (reservation) => {
+          reservation.reserve(usedBytes)
+          return seriesBackend(shardsQueryable(storage), world.clock)[method](
+            { ...query, startMs: 0, endMs: startMs },
+            reservation,
+          )
+        },
+      )
     await world.run(read(0))
     await expect(world.run(read(19 << 20))).rejects.toMatchObject({ code: 'QUERY_LIMIT' })
   })

@@ -1,4 +1,5 @@
-// With promql-native-histograms-as-classic, selectors for classic series also find the native histograms of other servers.
+// With promql-native-histograms-as-classic, selectors for classic series also find the native histograms of other
+// servers.
 import { expect, it } from 'vitest'
 import { QueryService } from '../../src/query/query-service.ts'
 import { Cancel } from '../../src/base/cancel.ts'
@@ -18,8 +19,18 @@ const nowMs = 1_699_999_920_000
 const { histogram } = parseTestHistogram('{{schema:-53 custom_values:[1 5] count:6 sum:20 buckets:[1 2 3]}}')
 const times = Float64Array.of(nowMs)
 const theirs = [
-  { labels: labelsFromObject({ __name__: 'wait', job: 'native' }), times, values: Float64Array.of(20), histograms: [histogram] },
-  { labels: labelsFromObject({ __name__: 'wait_count', job: 'classic' }), times, values: Float64Array.of(7), histograms: null },
+  {
+    labels: labelsFromObject({ __name__: 'wait', job: 'native' }),
+    times,
+    values: Float64Array.of(20),
+    histograms: [histogram],
+  },
+  {
+    labels: labelsFromObject({ __name__: 'wait_count', job: 'classic' }),
+    times,
+    values: Float64Array.of(7),
+    histograms: null,
+  },
 ]
 const matching = ({ matchers }) =>
   theirs.filter(({ labels }) => compileMatchers(matchers).every((one) => one.matches(labelValue(labels, one.name))))
@@ -34,13 +45,21 @@ it.each([
   const world = new StorageWorld(simulatedDisk(seededRng(1)), nowMs, { ...smallWorld, shards: 4, workers: 2 })
   const storage = (await world.open())!
   const service = new QueryService({
-    workers: storage.workers, queryable: withRemoteRead(shardsQueryable(storage), remote),
-      clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(),
+    workers: storage.workers,
+    queryable: withRemoteRead(shardsQueryable(storage), remote),
+    clock: world.clock,
+    logger: silentLogger,
+    metrics: new MetricsRegistry(),
     promql: { ...allFeatures, nativeAsClassic },
-    log: { isOn: false } as never, active: { insert: () => 0, remove: () => {} } as never,
-    timeoutMs: 60_000, concurrencyMax: 1, samplesMax: 1e6, lookbackMs: 300_000,
-    evaluationIntervalMs: () => 60_000, costLimits: () => null,
-  }) // prettier-ignore
+    log: { isOn: false } as never,
+    active: { insert: () => 0, remove: () => {} } as never,
+    timeoutMs: 60_000,
+    concurrencyMax: 1,
+    samplesMax: 1e6,
+    lookbackMs: 300_000,
+    evaluationIntervalMs: () => 60_000,
+    costLimits: () => null,
+  })
   const { labels, values } = (await world.run(service.ruleQuery(query, nowMs, new Cancel())))!
   await world.run(storage.close())
   expect(labels.map((one, i) => `${printLabels(one)} ${values[i]}`).sort()).toEqual(expected)

@@ -1,5 +1,5 @@
-// A receiver that refuses what is an hour behind its newest sample gets a backlog of hours whole, from all senders in step
-// (src/remote-write/pace.ts). A sender that cannot keep step delays the others only for a while.
+// A receiver that refuses what is an hour behind its newest sample gets a backlog of hours whole, from all senders in
+// step (src/remote-write/pace.ts). A sender that cannot keep step delays the others only for a while.
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { scopeOf } from '../../protocols/bus/cluster-table.ts'
 import { ByteWriter } from '../../src/base/bytes.ts'
@@ -26,7 +26,13 @@ async function start(nodes: string, { series = 24, queue = '' } = {}) {
   const isLone = nodes.length === 1
   const files = { '/prometheus.yml': `remote_write: [{url: 'http://receiver/', queue_config: {${queue}}}]` }
   const configuration = isLone ? configurationOf(files, []) : configurationOf(files)
-  const world = new HiveWorld(seededRng(seed), { shards: 4, chunkRangeMs: 2 * hourMs, work: 'writes', isLone, configuration })
+  const world = new HiveWorld(seededRng(seed), {
+    shards: 4,
+    chunkRangeMs: 2 * hourMs,
+    work: 'writes',
+    isLone,
+    configuration,
+  })
   onTestFinished(() => world.end())
   const { clock } = world
   calm(world)
@@ -72,7 +78,8 @@ async function start(nodes: string, { series = 24, queue = '' } = {}) {
       await clock.advance(20_000)
     },
     async until(isDone: () => boolean, limitMs: number) {
-      for (const endMs = clock.monotonicMs() + limitMs; !isDone() && clock.monotonicMs() < endMs;) await clock.advance(100)
+      for (const endMs = clock.monotonicMs() + limitMs; !isDone() && clock.monotonicMs() < endMs;)
+        await clock.advance(100)
     },
     /** Lets the receiver take a third of the backlog. */
     async beginCatchUp() {
@@ -91,14 +98,19 @@ async function start(nodes: string, { series = 24, queue = '' } = {}) {
       const { sent } = world.nats.connect('test').streamsOf(scope)
       for (const shard of shards) {
         const { value, version } = await world.run(sent(shard).read())
-        const older = JSON.stringify(JSON.parse(Buffer.from(value).toString()), (key, one) => (key === 'unsent' ? undefined : one))
+        const older = JSON.stringify(JSON.parse(Buffer.from(value).toString()), (key, one) =>
+          key === 'unsent' ? undefined : one,
+        )
         await world.run(sent(shard).write(Buffer.from(older), version))
       }
     },
     /** Plans the faults of a script (test/README.md#scripts) from now on. */
     plan(script: string) {
       const { faults } = parseScript(`start a b c; ${script}; advance 1s`)
-      scheduleFaults(world, faults.map((fault) => ({ ...fault, atMs: fault.atMs - 15_000 }))) // prettier-ignore
+      scheduleFaults(
+        world,
+        faults.map((fault) => ({ ...fault, atMs: fault.atMs - 15_000 })),
+      )
     },
   }
   for (const node of nodes) {
@@ -214,23 +226,26 @@ describe('a hive', { timeout: 300_000 }, () => {
     expect(life.world.log.join()).not.toContain('no longer waits')
   })
 
-  it.each([null, 500])('leaves only the shards without progress behind, also after a restart (empty requests: %s)', async (status) => {
-    const life = await start('abc')
-    life.emptyStatus = status
-    await life.writeBacklog()
-    life.isDown = (from) => from === 'b'
-    await life.clock.advance(6 * minuteMs)
-    const { table, number } = life.world.node('b').membership
-    const stuck = [...table.rows.keys()].filter((shard) => table.rows[shard].ready[0] === number)
-    const healthy = Array.from({ length: 24 }, (_, id) => id).filter((id) => !stuck.includes(placementOf(id) % 4))
-    expect(healthy.map((id) => life.receiver.times.get(`__name__,m,id,${id}`)?.size)).toEqual(healthy.map(() => 360))
-    for (const node of 'ac') await life.world.run(life.world.restartNode(node, () => {}))
-    await life.clock.advance(30_000)
-    const timeMs = Math.floor(life.clock.nowMs())
-    await life.write(() => timeMs)
-    await life.clock.advance(15_000)
-    expect(life.receiver.newestMs).toBe(timeMs)
-  })
+  it.each([null, 500])(
+    'leaves only the shards without progress behind, also after a restart (empty requests: %s)',
+    async (status) => {
+      const life = await start('abc')
+      life.emptyStatus = status
+      await life.writeBacklog()
+      life.isDown = (from) => from === 'b'
+      await life.clock.advance(6 * minuteMs)
+      const { table, number } = life.world.node('b').membership
+      const stuck = [...table.rows.keys()].filter((shard) => table.rows[shard].ready[0] === number)
+      const healthy = Array.from({ length: 24 }, (_, id) => id).filter((id) => !stuck.includes(placementOf(id) % 4))
+      expect(healthy.map((id) => life.receiver.times.get(`__name__,m,id,${id}`)?.size)).toEqual(healthy.map(() => 360))
+      for (const node of 'ac') await life.world.run(life.world.restartNode(node, () => {}))
+      await life.clock.advance(30_000)
+      const timeMs = Math.floor(life.clock.nowMs())
+      await life.write(() => timeMs)
+      await life.clock.advance(15_000)
+      expect(life.receiver.newestMs).toBe(timeMs)
+    },
+  )
 
   it('delivers a backlog that release 0.4 has left with requests in flight', async () => {
     const life = await start('abc')

@@ -1,5 +1,5 @@
-// Remote write from a storage on a simulated disk to a receiver on a simulated network, in virtual time: whatever the receiver does and
-// wherever the program ends, every sample comes, in order, and none twice where it was answered.
+// Remote write from a storage on a simulated disk to a receiver on a simulated network, in virtual time: whatever the
+// receiver does and wherever the program ends, every sample comes, in order, and none twice where it was answered.
 import { describe, expect, it } from 'vitest'
 import { RemoteWrite } from '../../src/remote-write/manager.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
@@ -17,13 +17,22 @@ import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const receiverOf = (appender: RecordingAppender, nowMs: () => number): WriteReceiver =>
   new WriteReceiver({
-    appender, accepted: ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'], metrics: new MetricsRegistry(),
-    nowMs, logger: silentLogger, seed: 1, typeAndUnitLabels: false, startTimestampZeros: false,
-  }) // prettier-ignore
+    appender,
+    accepted: ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'],
+    metrics: new MetricsRegistry(),
+    nowMs,
+    logger: silentLogger,
+    seed: 1,
+    typeAndUnitLabels: false,
+    startTimestampZeros: false,
+  })
 
 const timeOf = (line: string): [string, number] => [line.slice(0, line.indexOf('}')), Number(line.split('@')[1])]
 
-/** A machine that appends one sample of each of twenty series every second, and a receiver that keeps what it answered with 2xx. */
+/**
+ * A machine that appends one sample of each of twenty series every second, and a receiver that keeps what it answered
+ * with 2xx.
+ */
 class Life {
   readonly world: StorageWorld
   readonly received = new RecordingAppender()
@@ -34,7 +43,11 @@ class Life {
   /** As Prometheus does, the receiver refuses all of a request that has a sample it has, or an older one. */
   isStrict = false
   addsRejected = false
-  answer: (headers: Readonly<Record<string, string>>) => { status: number; headers?: Record<string, string>; delayMs?: number } = () => ({
+  answer: (headers: Readonly<Record<string, string>>) => {
+    status: number
+    headers?: Record<string, string>
+    delayMs?: number
+  } = () => ({
     status: 204,
   })
   metrics = new MetricsRegistry()
@@ -71,21 +84,38 @@ class Life {
       const outcome = await this.#receiver.receive(message, body)
       if (outcome.status >= 300) return { status: outcome.status }
       // version 2 asks for it
-      return { ...answer, headers: { 'x-prometheus-remote-write-samples-written': String(outcome.written?.samples ?? 0) } }
+      return {
+        ...answer,
+        headers: { 'x-prometheus-remote-write-samples-written': String(outcome.written?.samples ?? 0) },
+      }
     })
     this.#receiver = receiverOf(this.received, () => clock.nowMs())
     this.metrics = new MetricsRegistry()
-    const logger = { ...silentLogger, warn: (_, message) => void this.warnings.push(message), error: (fields, message) => void this.errors.push(`${message} ${JSON.stringify(fields)}`), child: () => logger } // prettier-ignore
+    const logger = {
+      ...silentLogger,
+      warn: (_, message) => void this.warnings.push(message),
+      error: (fields, message) => void this.errors.push(`${message} ${JSON.stringify(fields)}`),
+      child: () => logger,
+    }
     this.#remote = new RemoteWrite({
       log: this.#storage.log,
       metadata: async () => [{ family: 'load', type: 'gauge', help: 'How much.' }],
       announced: (shard) => this.#storage.workers.requestOwner(shard, operations.announced, { shard }),
       decisions: this.#storage.workers.decisions,
-      dataDirectory: '/data', disk, clock, http: this.#network.http('sender'), metrics: this.metrics, logger, userAgent: 'test', flushDeadlineMs: 60_000,
+      dataDirectory: '/data',
+      disk,
+      clock,
+      http: this.#network.http('sender'),
+      metrics: this.metrics,
+      logger,
+      userAgent: 'test',
+      flushDeadlineMs: 60_000,
       ...(this.bounds !== undefined && { bounds: this.bounds }),
-    }) // prettier-ignore
+    })
     await this.apply(text)
-    this.#handles = Array.from({ length: 20 }, (_, i) => this.#storage.appender.open(['__name__', 'load', 'host', `h${i}`]))
+    this.#handles = Array.from({ length: 20 }, (_, i) =>
+      this.#storage.appender.open(['__name__', 'load', 'host', `h${i}`]),
+    )
   }
 
   #isNews(body: Uint8Array): boolean {
@@ -110,7 +140,13 @@ class Life {
     for (let i = 0; i < seconds; i++) {
       const timeMs = clock.nowMs() - lateMs
       const values = Float64Array.from(this.#handles, (_, series) => (series === 3 ? Math.sin(timeMs) : i + series))
-      const batch = { handles: Uint32Array.from(this.#handles), values, times: null, timeMs, length: this.#handles.length }
+      const batch = {
+        handles: Uint32Array.from(this.#handles),
+        values,
+        times: null,
+        timeMs,
+        length: this.#handles.length,
+      }
       await this.world.run(this.#storage.appender.append(batch))
       this.#handles.forEach((_, series) =>
         this.appended.push(`{__name__="load", host="h${series}", site="x"} ${values[series]} @${timeMs}`),
@@ -125,7 +161,9 @@ class Life {
     const { appender } = this.#storage
     const handles = Uint32Array.of(this.#handles[0]!, this.#handles[1]!, appender.open(['__name__', 'old']))
     const times = Float64Array.of(timeMs, timeMs - 1, timeMs - 7_200_000)
-    const result = await this.world.run(appender.append({ handles, values: new Float64Array(3).fill(-1), times, timeMs, length: 3 }))
+    const result = await this.world.run(
+      appender.append({ handles, values: new Float64Array(3).fill(-1), times, timeMs, length: 3 }),
+    )
     expect(result).toMatchObject({ duplicate: 1, outOfOrder: 1, outOfBounds: 1 })
     appender.release(handles[2]!)
   }
@@ -142,8 +180,12 @@ class Life {
 
   /** By reason, without zeros. */
   async droppedBacklogs(): Promise<Record<string, number>> {
-    const family = (await this.metrics.gather()).find(({ name }) => name === 'promhive_remote_write_dropped_backlogs_total')
-    return Object.fromEntries((family?.samples ?? []).flatMap(({ labels, value }) => (value > 0 ? [[labels[1], value]] : [])))
+    const family = (await this.metrics.gather()).find(
+      ({ name }) => name === 'promhive_remote_write_dropped_backlogs_total',
+    )
+    return Object.fromEntries(
+      (family?.samples ?? []).flatMap(({ labels, value }) => (value > 0 ? [[labels[1], value]] : [])),
+    )
   }
 
   get logFirst(): number {
@@ -178,10 +220,18 @@ describe('remote write', () => {
   const minute = 60_000
   const troubles: [what: string, options: string, answer: (nth: number, sinceMs: number) => object][] = [
     ['every other answer is a 500', '', (nth) => ({ status: nth % 2 === 0 ? 500 : 204 })],
-    ['429 with Retry-After', ', queue_config: {retry_on_http_429: true}', (_, sinceMs) => (sinceMs < minute ? { status: 429, headers: { 'retry-after': '20' } } : { status: 204 })], // prettier-ignore
+    [
+      '429 with Retry-After',
+      ', queue_config: {retry_on_http_429: true}',
+      (_, sinceMs) => (sinceMs < minute ? { status: 429, headers: { 'retry-after': '20' } } : { status: 204 }),
+    ],
     ['half a minute for an answer', ', remote_timeout: 1m', () => ({ status: 204, delayMs: minute / 2 })],
     ['away for ten minutes', '', (_, sinceMs) => ({ status: sinceMs < 10 * minute ? 503 : 204 })],
-    ['version 2', ', protobuf_message: io.prometheus.write.v2.Request', (nth) => ({ status: nth % 3 === 0 ? 500 : 204 })],
+    [
+      'version 2',
+      ', protobuf_message: io.prometheus.write.v2.Request',
+      (nth) => ({ status: nth % 3 === 0 ? 500 : 204 }),
+    ],
     [
       'many lanes',
       ', queue_config: {min_shards: 7, max_samples_per_send: 3, capacity: 20}',
@@ -262,26 +312,29 @@ describe('remote write', () => {
     await life.stop()
   })
 
-  it.each(variants([1, 2, 3, 4, 5, 6], 2))('the power fails again and again, seed %i: nothing is lost', async (seed) => {
-    const rng = seededRng(seed)
-    const life = new Life(seed)
-    life.isStrict = life.addsRejected = true
-    const options = `, queue_config: {min_shards: ${1 + rng.below(4)}, max_samples_per_send: ${5 + rng.below(40)}, batch_send_deadline: 2s}`
-    for (let lives = 0; lives < 5; lives++) {
+  it.each(variants([1, 2, 3, 4, 5, 6], 2))(
+    'the power fails again and again, seed %i: nothing is lost',
+    async (seed) => {
+      const rng = seededRng(seed)
+      const life = new Life(seed)
+      life.isStrict = life.addsRejected = true
+      const options = `, queue_config: {min_shards: ${1 + rng.below(4)}, max_samples_per_send: ${5 + rng.below(40)}, batch_send_deadline: 2s}`
+      for (let lives = 0; lives < 5; lives++) {
+        await life.start(options)
+        const isAway = rng.chance(0.3)
+        life.answer = () => ({ status: isAway || rng.chance(0.2) ? 503 : 204, delayMs: rng.below(1_500) })
+        await life.live(3 + rng.below(12))
+        await life.world.clock.advance(rng.below(3_000))
+        life.world.crash()
+      }
+      life.answer = () => ({ status: 204 })
       await life.start(options)
-      const isAway = rng.chance(0.3)
-      life.answer = () => ({ status: isAway || rng.chance(0.2) ? 503 : 204, delayMs: rng.below(1_500) })
-      await life.live(3 + rng.below(12))
-      await life.world.clock.advance(rng.below(3_000))
-      life.world.crash()
-    }
-    life.answer = () => ({ status: 204 })
-    await life.start(options)
-    await life.world.clock.advance(60_000)
-    expect(life.errors).toEqual([])
-    expect(life.bySeries(life.received.samples)).toEqual(life.bySeries(life.appended))
-    await life.stop()
-  })
+      await life.world.clock.advance(60_000)
+      expect(life.errors).toEqual([])
+      expect(life.bySeries(life.received.samples)).toEqual(life.bySeries(life.appended))
+      await life.stop()
+    },
+  )
 
   it('a backlog that outlasts snapshots and restarts has no rejected sample, and its decisions go with the log', async () => {
     const life = new Life(1, { holdLog: true })
@@ -306,7 +359,8 @@ describe('remote write', () => {
 
   it('a disk that takes nothing more: what is in the log is sent', async () => {
     const life = new Life()
-    life.world.disk.failing = (verb, path) => (verb !== 'read' && path.includes('remote-write') ? 'no space left on device' : null)
+    life.world.disk.failing = (verb, path) =>
+      verb !== 'read' && path.includes('remote-write') ? 'no space left on device' : null
     await life.start()
     await life.live(20)
     await life.world.clock.advance(10_000)
@@ -329,10 +383,15 @@ describe('remote write', () => {
 
   it('metadata goes out by itself', async () => {
     const life = new Life()
-    await life.start(', metadata_config: {send_interval: 10s, max_samples_per_send: 1}, queue_config: {capacity: 1, min_backoff: 0s}')
+    await life.start(
+      ', metadata_config: {send_interval: 10s, max_samples_per_send: 1}, queue_config: {capacity: 1, min_backoff: 0s}',
+    )
     life.answer = () => ({ status: life.requests < 3 ? 500 : 204 })
     await life.live(35)
-    expect([await life.metric('metadata_total'), await life.metric('metadata_retried_total')]).toEqual([3, expect.any(Number)])
+    expect([await life.metric('metadata_total'), await life.metric('metadata_retried_total')]).toEqual([
+      3,
+      expect.any(Number),
+    ])
     await life.stop()
     expect(life.received.samples.length).toBe(700)
   })

@@ -1,5 +1,5 @@
-// Generated rule groups must give the same samples, alerts, errors and query log as their rules do when each is a group of its own, and
-// these run one after the other. RUNS=… sets the number of seeds, from SEED=… on.
+// Generated rule groups must give the same samples, alerts, errors and query log as their rules do when each is a group
+// of its own, and these run one after the other. RUNS=… sets the number of seeds, from SEED=… on.
 import { expect, it, vi } from 'vitest'
 import { isolationSource } from '../../src/replication/reading/isolation-source.ts'
 import { silentLogger } from '../../src/base/logger.ts'
@@ -32,13 +32,19 @@ const intervalMs = 6_000
 const hourMs = 3_600_000
 
 async function lone(options = {}) {
-  const world = new StorageWorld(simulatedDisk(seededRng(1)), 1.7e12, { ...smallWorld, chunkRangeMs: 2 * hourMs, ...options })
+  const world = new StorageWorld(simulatedDisk(seededRng(1)), 1.7e12, {
+    ...smallWorld,
+    chunkRangeMs: 2 * hourMs,
+    ...options,
+  })
   const system = { world, syncMs: 0 }
   const open = world.disk.open.bind(world.disk)
   world.disk.open = (...given) => {
     const file = open(...given)
     const write = file.writeSynced.bind(file)
-    return Object.assign(file, { writeSynced: (...parts) => world.clock.sleep(system.syncMs).then(() => write(...parts)) })
+    return Object.assign(file, {
+      writeSynced: (...parts) => world.clock.sleep(system.syncMs).then(() => write(...parts)),
+    })
   }
   return Object.assign(system, { storage: await world.open() })
 }
@@ -61,20 +67,31 @@ const systems = {
   'one worker': lone,
   'two workers': () => lone({ workers: 2 }),
   'concurrent rules': async () => ({ ...(await lone()), concurrentEvals: true }),
-  'too little memory for some batches': () => lone({ memory: { ...memoryBudget(Infinity), queryBytes: 384 << 10, headBytes: 0 } }),
+  'too little memory for some batches': () =>
+    lone({ memory: { ...memoryBudget(Infinity), queryBytes: 384 << 10, headBytes: 0 } }),
   'a hive': () => hive(),
   'two workers, with a gap in the past': async () => {
     const system = await lone({ workers: 2 })
     const loss = { shard: 1, id: 'x', startMs: 0, endMs: 1.7e12 - hourMs / 2, cause: 'test' }
-    return { ...system, before: (round) => system.storage.workers.losses.set(1, round === 2 || round === 3 ? [loss] : []) }
+    return {
+      ...system,
+      before: (round) => system.storage.workers.losses.set(1, round === 2 || round === 3 ? [loss] : []),
+    }
   },
   'remote read that fails for a while': async () => {
     const system = await lone()
-    const far = { labels: ['__name__', 'far', 'team', 't0'], times: Float64Array.of(1.7e12), values: Float64Array.of(7), histograms: null }
+    const far = {
+      labels: ['__name__', 'far', 'team', 't0'],
+      times: Float64Array.of(1.7e12),
+      values: Float64Array.of(7),
+      histograms: null,
+    }
     let isDown = false
     const read = async (selectors) => {
       const series = selectors.map(({ matchers }) => (new Scope(matchers).includes(far.labels) ? [far] : []))
-      return isDown && series.flat().length > 0 ? { series: series.map(() => []), warnings: ['down'] } : { series, warnings: [] }
+      return isDown && series.flat().length > 0
+        ? { series: series.map(() => []), warnings: ['down'] }
+        : { series, warnings: [] }
     }
     const queryable = withRemoteRead(shardsQueryable(system.storage), { isOn: true, read })
     return { ...system, queryable, more: ['far', 'sum(far) + sum(load)'], before: (round) => (isDown = round === 3) }
@@ -96,18 +113,36 @@ const systems = {
 
 /** Evaluates some rounds, and returns all that can be seen of them. @param syncMs of the disk, while rules run. */
 async function outcomeOf(system, seed, isSequential, { syncMs = 0, hasConflicts = true } = {}) {
-  const { world, storage, writer = storage, queryable = shardsQueryable(storage), hive = null, concurrentEvals = false } = system
+  const {
+    world,
+    storage,
+    writer = storage,
+    queryable = shardsQueryable(storage),
+    hive = null,
+    concurrentEvals = false,
+  } = system
   const { clock } = world
   const rng = seededRng(seed)
   const seen = { log: [] as string[], sent: [], health: [], warnings: [] as string[], late: 0 }
   const log = ({ query, startMs, error, samples, origin }) =>
     seen.log.push(JSON.stringify([query, startMs, error, samples, origin.ruleGroup]))
   const queries = new QueryService({
-    workers: storage.workers, queryable, isolation: isolationSource(storage.appender.hidden, clock, hive),
-    clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: allFeatures, log: { isOn: true, write: log },
-    active: { insert: () => 0, remove: () => {} }, timeoutMs: 60_000, concurrencyMax: 1, samplesMax: hasConflicts && rng.chance(0.4) ? 110 : 1e6,
-    lookbackMs: 300_000, evaluationIntervalMs: () => intervalMs, costLimits: () => null,
-  }) // prettier-ignore
+    workers: storage.workers,
+    queryable,
+    isolation: isolationSource(storage.appender.hidden, clock, hive),
+    clock,
+    logger: silentLogger,
+    metrics: new MetricsRegistry(),
+    promql: allFeatures,
+    log: { isOn: true, write: log },
+    active: { insert: () => 0, remove: () => {} },
+    timeoutMs: 60_000,
+    concurrencyMax: 1,
+    samplesMax: hasConflicts && rng.chance(0.4) ? 110 : 1e6,
+    lookbackMs: 300_000,
+    evaluationIntervalMs: () => intervalMs,
+    costLimits: () => null,
+  })
   const batch = vi.fn((...request) => queries.ruleBatch(...request))
   const environment = {
     query: (...request) => queries.ruleQuery(...request),
@@ -123,9 +158,17 @@ async function outcomeOf(system, seed, isSequential, { syncMs = 0, hasConflicts 
     settings: ruleSettings([], 0),
     places: new EvaluationPlaces(2),
   }
-  const rules = (system.rules ?? generatedRules(rng, { more: system.more, hasConflicts })).map(({ record, alert, expr, annotations = {} }) => ({
-    kind: record ? 'record' : 'alert', name: record ?? alert, expr, labels: [], annotations: labelsFromObject(annotations), forMs: 0, keepFiringForMs: 0,
-  })) // prettier-ignore
+  const rules = (system.rules ?? generatedRules(rng, { more: system.more, hasConflicts })).map(
+    ({ record, alert, expr, annotations = {} }) => ({
+      kind: record ? 'record' : 'alert',
+      name: record ?? alert,
+      expr,
+      labels: [],
+      annotations: labelsFromObject(annotations),
+      forMs: 0,
+      keepFiringForMs: 0,
+    }),
+  )
   const options = {
     name: 'g',
     file: 'f',
@@ -144,7 +187,8 @@ async function outcomeOf(system, seed, isSequential, { syncMs = 0, hasConflicts 
     const values = Float64Array.from(handles, () => rng.below(10))
     return world.run(writer.appender.append({ length: handles.length, handles, values, times: null, timeMs }))
   }
-  // In a hive, another node writes just before each round, so that a follower that has yet to apply the samples would be noticed
+  // In a hive, another node writes just before each round, so that a follower that has yet to apply the samples would
+  // be noticed
   for (const slotMs of hive === null ? slots : []) await append(slotMs)
   system.syncMs = syncMs
   for (const [round, slotMs] of slots.entries()) {
@@ -153,13 +197,24 @@ async function outcomeOf(system, seed, isSequential, { syncMs = 0, hasConflicts 
     system.before?.(round)
     if (hive !== null) await append(slotMs)
     for (const group of groups) await world.run(group.evaluate(slotMs))
-    seen.health.push(groups.flatMap((group) => group.status().rules.map(({ health, lastError }) => `${health} ${lastError}`)))
+    seen.health.push(
+      groups.flatMap((group) => group.status().rules.map(({ health, lastError }) => `${health} ${lastError}`)),
+    )
   }
   await clock.advance(3 * syncMs)
-  const request = { matchers: [{ name: '__name__', kind: '=~', value: 'r.*|ALERTS.*' }], startMs, endMs: 2e12, samplesMax: Infinity }
-  const stored = (await world.run(storage.holders.requestAll(operations.samples, request, undefined, new Gaps(request)))).flat()
+  const request = {
+    matchers: [{ name: '__name__', kind: '=~', value: 'r.*|ALERTS.*' }],
+    startMs,
+    endMs: 2e12,
+    samplesMax: Infinity,
+  }
+  const stored = (
+    await world.run(storage.holders.requestAll(operations.samples, request, undefined, new Gaps(request)))
+  ).flat()
   world.end?.()
-  const samples = stored.map(({ labels, times, values }) => `${labels} ${times} ${new BigUint64Array(values.slice().buffer)}`).sort()
+  const samples = stored
+    .map(({ labels, times, values }) => `${labels} ${times} ${new BigUint64Array(values.slice().buffer)}`)
+    .sort()
   const batched = batch.mock.settledResults.flatMap(({ value }) => value).length
   return [{ ...seen, samples, log: seen.log.sort(), warnings: seen.warnings.sort() }, batched]
 }

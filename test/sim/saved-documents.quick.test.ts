@@ -1,4 +1,5 @@
-// Documents with owners, on simulated disks and NATS. dashboards.test.ts has crashes and partitions of the same replication.
+// Documents with owners, on simulated disks and NATS. dashboards.test.ts has crashes and partitions of the same
+// replication.
 import { expect, it } from 'vitest'
 import { simulatedNats } from '../../cluster/simulated/nats.ts'
 import { utf8Bytes, utf8Text } from '../../src/base/bytes.ts'
@@ -34,7 +35,8 @@ function world() {
   }
   return { rng, clock, disk, open, maintain }
 }
-const save = (store, owner, name, text, expected) => store.change({ owner, name, author: 'ann', expected, edit: () => text })
+const save = (store, owner, name, text, expected) =>
+  store.change({ owner, name, author: 'ann', expected, edit: () => text })
 const texts = (store) => store.list().map(({ text }) => text)
 
 it('keeps documents of any owner and name apart, through a crash', async () => {
@@ -65,7 +67,10 @@ it('refuses a change of an older version, and adds no version for an unchanged t
 it('reads the file if the history is damaged, and takes over a file that was edited on disk', async () => {
   const { disk, open } = world()
   const version = await save(await open(), 'shop', 'a', 'saved')
-  disk.write(`/d/saved/rules/.versions/${disk.list('/d/saved/rules/.versions')[0]}/${version}.json`, utf8Bytes('damaged'))
+  disk.write(
+    `/d/saved/rules/.versions/${disk.list('/d/saved/rules/.versions')[0]}/${version}.json`,
+    utf8Bytes('damaged'),
+  )
   expect(texts(await open())).toEqual(['saved'])
   disk.write('/d/saved/rules/shop/a.yml', utf8Bytes('edited'))
   expect(texts(await open())).toEqual(['edited'])
@@ -92,7 +97,13 @@ it("in a hive, a change sees all earlier changes of its owner's documents, and a
     })
   const stores = [await join(1), await join(2)]
   const saves = [...stores, ...stores].map((store, i) =>
-    store.change({ owner: 'shop', name: `d${i}`, author: '', expected: null, edit: () => String(store.list('shop').length) }),
+    store.change({
+      owner: 'shop',
+      name: `d${i}`,
+      author: '',
+      expected: null,
+      edit: () => String(store.list('shop').length),
+    }),
   )
   await clock.advance(5_000)
   await Promise.all(saves)
@@ -124,7 +135,8 @@ it.each(['history', 'text'])('reports a document whose %s is lost, until it is s
   const { disk, open, maintain } = world()
   const version = await save(await open(), 'shop', 'a', 'saved')
   const file = '/d/saved/rules/shop/a.yml'
-  for (const path of lost === 'history' ? [historyOf('/d')] : [file, `${historyOf('/d')}/${version}.json`]) disk.remove(path)
+  for (const path of lost === 'history' ? [historyOf('/d')] : [file, `${historyOf('/d')}/${version}.json`])
+    disk.remove(path)
   const store = await open()
   expect(maintain()).toEqual([file])
   await save(store, 'shop', 'a', 'saved')
@@ -150,7 +162,10 @@ it('removes the history of a deleted document after 30 days', async () => {
 it("keeps the history of only the newest of an owner's deleted documents", async () => {
   const { clock, open, maintain } = world()
   const store = await open()
-  const keys = Array.from({ length: limits.savedDocumentsMax + 2 }, (_, i) => ({ owner: i === 0 ? 'bank' : 'shop', name: `d${i}` }))
+  const keys = Array.from({ length: limits.savedDocumentsMax + 2 }, (_, i) => ({
+    owner: i === 0 ? 'bank' : 'shop',
+    name: `d${i}`,
+  }))
   for (const [i, { owner, name }] of keys.entries()) {
     for (const text of ['1', null]) await save(store, owner, name, text)
     if (i < 3) await clock.advance(1)
@@ -190,7 +205,12 @@ it('neither a returning node nor a backup brings back a deleted document whose t
 it.each([true, false])('a drained node acknowledges no save; it knows of the drain: %s', async (knows) => {
   const { rng, clock, open } = world()
   const nats = simulatedNats(clock, rng)
-  const tableWith = (state) => ({ nodes: [{ number: 1, state: 'member' }, { number: 2, state }] }) // prettier-ignore
+  const tableWith = (state) => ({
+    nodes: [
+      { number: 1, state: 'member' },
+      { number: 2, state },
+    ],
+  })
   // The member seems to be down to the node that knows, which used to save on its own disk alone
   const join = (number, table) =>
     open(`/${number}`, {

@@ -1,5 +1,6 @@
-// A marker in each secret, and as the password of each URL, appears in no printed configuration, problem, status, metric or log.
-// All ports are simulated, because many services have default addresses. test/e2e/secrets.test.ts has flags and the real HTTP client.
+// A marker in each secret, and as the password of each URL, appears in no printed configuration, problem, status,
+// metric or log. All ports are simulated, because many services have default addresses. test/e2e/secrets.test.ts has
+// flags and the real HTTP client.
 import { expect, it } from 'vitest'
 import { channels } from '../../protocols/bus/control.ts'
 import { WebhookOutput } from '../../src/alerting/events/webhook-output.ts'
@@ -33,7 +34,11 @@ import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const options = { timeout: 300_000 }
 const host = 'service.invalid:8080'
-const respond = (status, text) => () => ({ status, headers: { 'Content-Type': 'application/json' }, body: utf8Bytes(text) })
+const respond = (status, text) => () => ({
+  status,
+  headers: { 'Content-Type': 'application/json' },
+  body: utf8Bytes(text),
+})
 const refuse = async () => Promise.reject(new Error('refused'))
 const behaviours = [refuse, respond(401, 'no'), respond(500, 'broken'), respond(200, '<html>'), respond(200, '{}')]
 
@@ -76,12 +81,15 @@ function simulation(behaviour) {
 }
 
 /**
- * Checks printed configurations and problems. Returns the valid files, except for settings that the simulated HTTP client ignores.
+ * Checks printed configurations and problems. Returns the valid files, except for settings that the simulated HTTP
+ * client ignores.
  * @param invalid matches the settings that no file may have. All others need their requirements in secret-settings.ts.
  */
 function parseAll(settings, parse, invalid = /^$/) {
   const all = settings.flatMap(({ name, values }) => values.map((file) => ({ name, file, ...parse(file, name) })))
-  expect.soft(leaksIn(JSON.stringify(all.map(({ config, problems }) => [config?.yaml, config?.warnings, problems])))).toEqual([])
+  expect
+    .soft(leaksIn(JSON.stringify(all.map(({ config, problems }) => [config?.yaml, config?.warnings, problems]))))
+    .toEqual([])
   const valid = all.filter(({ config }) => config !== null)
   const covered = new Set(valid.map(({ name }) => name))
   const uncovered = all.filter(({ name }) => !covered.has(name) && !invalid.test(name))
@@ -92,13 +100,20 @@ function parseAll(settings, parse, invalid = /^$/) {
 it('prometheus.yml', options, async () => {
   // Alertmanagers are discovered by the same sections as targets
   const all = secretSettings(prometheusConfig, 'prometheus', host).filter(({ name }) => !/alerting.*_sd_/.test(name))
-  const valid = parseAll(all, (file) => parseConfig(JSON.stringify(file), '/p.yml', { ...memoryFiles({}), env: () => undefined }))
-  const settings = settingsOf(parseServeFlags(['--config.file=/p.yml', '--storage.tsdb.path=/data'], { program: 'p', version: 'v' }))
+  const valid = parseAll(all, (file) =>
+    parseConfig(JSON.stringify(file), '/p.yml', { ...memoryFiles({}), env: () => undefined }),
+  )
+  const settings = settingsOf(
+    parseServeFlags(['--config.file=/p.yml', '--storage.tsdb.path=/data'], { program: 'p', version: 'v' }),
+  )
   const config = joinedConfig(
     valid.map(({ file }) => file),
     '10s',
   )
-  const loaded = loadConfiguration(settings, memoryFiles({ '/p.yml': JSON.stringify(config), '/rules.yml': firingRules }))
+  const loaded = loadConfiguration(
+    settings,
+    memoryFiles({ '/p.yml': JSON.stringify(config), '/rules.yml': firingRules }),
+  )
   for (const behaviour of behaviours) {
     const { world, ports, show, expectNoLeaks } = simulation(behaviour)
     const storage = await world.open()
@@ -125,7 +140,9 @@ it('alertmanager.yml', options, async () => {
     const { templates } = openTemplates([], world.clock)
     const receivers = valid.flatMap(({ config }) => openReceivers(config.receivers[0], { ...ports, templates }))
     show(await world.run(Promise.all(receivers.map((receiver) => receiver.send(notification(), new Cancel())))))
-    const outputs = valid.flatMap(({ config }) => config.eventOutputs.webhooks.map((one) => new WebhookOutput(one, ports, show)))
+    const outputs = valid.flatMap(({ config }) =>
+      config.eventOutputs.webhooks.map((one) => new WebhookOutput(one, ports, show)),
+    )
     for (const output of outputs) show(output.name, output.write('{}'))
     await world.run(Promise.all(outputs.map((output) => output.close())))
     expectNoLeaks(50)

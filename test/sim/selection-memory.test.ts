@@ -26,9 +26,12 @@ async function start(workers, queryBytes) {
   const options = { ...smallWorld, chunkRangeMs: 10_000, walSegmentBytes: 8 << 20, shards: 2, workers, memory }
   const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, options)
   const storage = await world.open()
-  const handles = Uint32Array.from({ length }, (_, i) => storage.appender.open(['__name__', 'load', 'n', `${i}`.padEnd(200, '-')]))
+  const handles = Uint32Array.from({ length }, (_, i) =>
+    storage.appender.open(['__name__', 'load', 'n', `${i}`.padEnd(200, '-')]),
+  )
   const values = new Float64Array(length).fill(1)
-  const append = () => world.run(storage.appender.append({ length, handles, values, times: null, timeMs: world.clock.nowMs() }))
+  const append = () =>
+    world.run(storage.appender.append({ length, handles, values, times: null, timeMs: world.clock.nowMs() }))
   await append()
   const cut = async () => {
     await world.clock.advance(20_000)
@@ -65,13 +68,28 @@ it.each([1, 2].flatMap((workers) => ['free', 'busy', 'tiny'].map((pool) => [work
   async (workers, pool) => {
     const { world, storage, cut, queue } = await start(workers, pool === 'tiny' ? 512 << 10 : 8 << 20)
     const service = new QueryService({
-      workers: storage.workers, queryable: shardsQueryable(storage), clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(),
-      promql: stableFeatures, log: { isOn: false }, active: { insert: () => 0, remove: () => {} }, timeoutMs: 600_000, concurrencyMax: 1,
-      samplesMax: 5e7, lookbackMs: 300_000, evaluationIntervalMs: () => 60_000, costLimits: () => null,
-    }) // prettier-ignore
-    if (pool === 'busy') void queue.run(demand(priorities.rule), (other) => (other.reserve(7.5 * 2 ** 20), world.clock.sleep(35_000)))
+      workers: storage.workers,
+      queryable: shardsQueryable(storage),
+      clock: world.clock,
+      logger: silentLogger,
+      metrics: new MetricsRegistry(),
+      promql: stableFeatures,
+      log: { isOn: false },
+      active: { insert: () => 0, remove: () => {} },
+      timeoutMs: 600_000,
+      concurrencyMax: 1,
+      samplesMax: 5e7,
+      lookbackMs: 300_000,
+      evaluationIntervalMs: () => 60_000,
+      costLimits: () => null,
+    })
+    if (pool === 'busy')
+      void queue.run(demand(priorities.rule), (other) => (other.reserve(7.5 * 2 ** 20), world.clock.sleep(35_000)))
     const parked = parkTasks()
-    const result = service.ruleQuery('sum(load)', world.clock.nowMs(), new Cancel()).then(({ values }) => values[0], ({ code }) => code) // prettier-ignore
+    const result = service.ruleQuery('sum(load)', world.clock.nowMs(), new Cancel()).then(
+      ({ values }) => values[0],
+      ({ code }) => code,
+    )
     await world.clock.advance(100)
     vi.restoreAllMocks()
     expect(parked).toHaveLength(workers)
@@ -91,7 +109,9 @@ it('federation holds the labels of one selector at a time', async () => {
   for (const selectors of [1, 20]) {
     const matchers = Array.from({ length: selectors }, (_, i) => [{ name: 'n', kind: '!=', value: `${i}` }])
     const query = { matchers, limit: 0, startMs, endMs: world.clock.nowMs() }
-    const found = await world.run(queue.run(demand(priorities.client), (reservation) => backend.latest(query, reservation)))
+    const found = await world.run(
+      queue.run(demand(priorities.client), (reservation) => backend.latest(query, reservation)),
+    )
     expect(found.labels).toHaveLength(length)
   }
 })

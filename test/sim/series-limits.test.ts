@@ -13,10 +13,18 @@ import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
 const startMs = 1_700_000_000_000
 const names = (prefix, count, from = 0) => Array.from({ length: count }, (_, i) => `${prefix}${from + i}`)
-const byJob = (seriesMax, isEnforced = true) => ({ seriesMax: 0, labels: [{ by: 'job', seriesMax, except: [], isEnforced }] })
+const byJob = (seriesMax, isEnforced = true) => ({
+  seriesMax: 0,
+  labels: [{ by: 'job', seriesMax, except: [], isEnforced }],
+})
 const withHead = (headBytes) => ({ ...memoryBudget(2 ** 30), headBytes, scrapeBytes: 1e5, queryBytes: 0 })
 const worldOf = (options, seed = 1) =>
-  new StorageWorld(simulatedDisk(seededRng(seed)), startMs, { ...smallWorld, walSegmentBytes: 1 << 20, snapshotTailUs: 1e5, ...options })
+  new StorageWorld(simulatedDisk(seededRng(seed)), startMs, {
+    ...smallWorld,
+    walSegmentBytes: 1 << 20,
+    snapshotTailUs: 1e5,
+    ...options,
+  })
 
 /** Writes one sample for each name, like a sender that keeps no series open. */
 async function write(appender, job, metrics, timeMs, value = 1) {
@@ -35,7 +43,8 @@ async function write(appender, job, metrics, timeMs, value = 1) {
 it('refuses only new series, also after a crash, until old ones are deleted', async () => {
   const world = worldOf({ shards: 1, seriesLimits: byJob(10) })
   let storage = await world.open()
-  const send = (job, metrics, appender = storage.appender.receiving()) => world.run(write(appender, job, metrics, world.clock.nowMs()))
+  const send = (job, metrics, appender = storage.appender.receiving()) =>
+    world.run(write(appender, job, metrics, world.clock.nowMs()))
   expect(await send('a', names('m', 10))).toMatchObject({ appended: 10, overLimit: 0 })
   await world.clock.advance(1000)
   expect(await send('a', names('m', 11))).toMatchObject({
@@ -48,7 +57,10 @@ it('refuses only new series, also after a crash, until old ones are deleted', as
   expect(await send('a', names('m', 15).reverse())).toMatchObject({ appended: 10, overLimit: 5 })
   // Rules are exempt, and so are scrapes of the metrics that report refusals
   expect(await send('a', ['rule'], storage.appender)).toMatchObject({ appended: 1 })
-  expect(await send('a', ['promhive_x', 'promhivex'], storage.appender.lingering())).toMatchObject({ appended: 1, overLimit: 1 })
+  expect(await send('a', ['promhive_x', 'promhivex'], storage.appender.lingering())).toMatchObject({
+    appended: 1,
+    overLimit: 1,
+  })
   expect(await send('a', ['promhive_y'])).toMatchObject({ overLimit: 1 })
   expect((await world.run(limitStatus(storage, memoryBudget(Infinity)))).limits).toEqual([
     { by: 'job', value: 'a', limit: 10, used: 12, enforced: true },
@@ -81,7 +93,9 @@ it('the head levels off while series are invented for six windows, and known ser
   let peak = 0
   let admitted = 0
   for (let step = 0; step < 72; step++) {
-    expect(await world.run(write(appender, 'good', names('good', 30), world.clock.nowMs()))).toMatchObject({ appended: 30 })
+    expect(await world.run(write(appender, 'good', names('good', 30), world.clock.nowMs()))).toMatchObject({
+      appended: 30,
+    })
     admitted += (await world.run(write(appender, 'bad', names('bad', 100, step * 100), world.clock.nowMs()))).appended
     // A failed scrape opens series without samples
     for (const name of names('failed', 50, step * 50)) appender.release(appender.open(['__name__', name]))
@@ -97,28 +111,33 @@ it.each([
   ['in the snapshots', true, false],
   ['in the log', false, false],
   ['and have ended', true, true],
-])('a start writes series to blocks that are too many %s, and a crash meanwhile loses nothing', async (_, isClosed, haveEnded) => {
-  const world = worldOf({ snapshotTailUs: 1e9, snapshotEveryMs: 1e9 })
-  let storage = await world.open()
-  await world.run(write(storage.appender, 'good', names('good', 10), startMs))
-  // Each shard alone has too many, because a start after a crash loads the remaining shard if it fits
-  await world.run(write(storage.appender, 'bad', names('bad', 800), startMs))
-  await world.run(write(storage.appender, 'bad', names('bad', 800), startMs + 1, haveEnded ? staleNaN : 2))
-  const expected = await world.run(readAll(storage))
-  if (isClosed) await world.run(storage.close())
-  world.options.memory = withHead(20_000)
-  for (let operations = 0; ; operations += 17) {
+])(
+  'a start writes series to blocks that are too many %s, and a crash meanwhile loses nothing',
+  async (_, isClosed, haveEnded) => {
+    const world = worldOf({ snapshotTailUs: 1e9, snapshotEveryMs: 1e9 })
+    let storage = await world.open()
+    await world.run(write(storage.appender, 'good', names('good', 10), startMs))
+    // Each shard alone has too many, because a start after a crash loads the remaining shard if it fits
+    await world.run(write(storage.appender, 'bad', names('bad', 800), startMs))
+    await world.run(write(storage.appender, 'bad', names('bad', 800), startMs + 1, haveEnded ? staleNaN : 2))
+    const expected = await world.run(readAll(storage))
+    if (isClosed) await world.run(storage.close())
+    world.options.memory = withHead(20_000)
+    for (let operations = 0; ; operations += 17) {
+      world.crash()
+      world.stopAfter(operations)
+      if ((storage = await world.open()) !== null) break
+    }
     world.crash()
-    world.stopAfter(operations)
-    if ((storage = await world.open()) !== null) break
-  }
-  world.crash()
-  storage = await world.open()
-  expect((await world.run(storage.workers.request(0, operations.status, null))).series).toBe(haveEnded ? 10 : 0)
-  expect(await world.run(readAll(storage))).toEqual(expected)
-  expect(await world.run(write(storage.appender.receiving(), 'good', names('good', 10), startMs + 2))).toMatchObject({ appended: 10 })
-  expect([...(await world.run(readAll(storage))).get('good0').keys()]).toEqual([startMs, startMs + 2])
-})
+    storage = await world.open()
+    expect((await world.run(storage.workers.request(0, operations.status, null))).series).toBe(haveEnded ? 10 : 0)
+    expect(await world.run(readAll(storage))).toEqual(expected)
+    expect(await world.run(write(storage.appender.receiving(), 'good', names('good', 10), startMs + 2))).toMatchObject({
+      appended: 10,
+    })
+    expect([...(await world.run(readAll(storage))).get('good0').keys()]).toEqual([startMs, startMs + 2])
+  },
+)
 
 it('a start loads heads that exceed their share but fit into the memory', async () => {
   const world = worldOf({})
@@ -127,11 +146,17 @@ it('a start loads heads that exceed their share but fit into the memory', async 
   await world.run(before.close())
   world.options.memory = withHead(20_000)
   const storage = await world.open()
-  expect(await world.run(write(storage.appender.receiving(), 'a', names('m', 251), startMs + 1))).toMatchObject({ appended: 250 })
+  expect(await world.run(write(storage.appender.receiving(), 'a', names('m', 251), startMs + 1))).toMatchObject({
+    appended: 250,
+  })
 })
 
 it('a writer in a hive forgets the labels of series that it has released', async () => {
-  const world = new HiveWorld(seededRng(1), { shards: 1, chunkRangeMs: 7_200_000, storage: { seriesLimits: byJob(10) } })
+  const world = new HiveWorld(seededRng(1), {
+    shards: 1,
+    chunkRangeMs: 7_200_000,
+    storage: { seriesLimits: byJob(10) },
+  })
   calm(world)
   world.startNode('a')
   await world.clock.advance(10_000)
@@ -141,7 +166,9 @@ it('a writer in a hive forgets the labels of series that it has released', async
     await world.run(write(appender.receiving(), 'flood', metrics, world.clock.nowMs()))
     await world.clock.advance(6000)
   }
-  expect(appender.openSeries(0).entries.reduce((bytes, { announced }) => bytes + announced.length, 0)).toBeLessThan(200_000)
+  expect(appender.openSeries(0).entries.reduce((bytes, { announced }) => bytes + announced.length, 0)).toBeLessThan(
+    200_000,
+  )
   world.end()
 })
 
@@ -172,12 +199,23 @@ it.each([
 })
 
 it('the replicas of a hive hold the same series, although nodes have different limits and crash', async () => {
-  const world = new HiveWorld(seededRng(1), { shards: 4, chunkRangeMs: 7_200_000, storage: { seriesLimits: byJob(200) } })
+  const world = new HiveWorld(seededRng(1), {
+    shards: 4,
+    chunkRangeMs: 7_200_000,
+    storage: { seriesLimits: byJob(200) },
+  })
   calm(world)
   const nodes = ['a', 'b', 'c']
   let invented = 0
   const send = (name, job, count) =>
-    world.run(write(world.node(name).storage.appender.receiving(), job, names('m', count, (invented += count)), world.clock.nowMs()))
+    world.run(
+      write(
+        world.node(name).storage.appender.receiving(),
+        job,
+        names('m', count, (invented += count)),
+        world.clock.nowMs(),
+      ),
+    )
   for (const name of nodes) {
     world.startNode(name)
     await world.clock.advance(10_000)
@@ -197,7 +235,12 @@ it('the replicas of a hive hold the same series, although nodes have different l
     const held = await world.run(
       Promise.all(replicas.map((node) => node.storage.workers.requestAbout([shard], operations.samples, everything))),
     )
-    const [first, second] = held.map((parts) => parts.flat().map(({ labels }) => labels.join()).sort()) // prettier-ignore
+    const [first, second] = held.map((parts) =>
+      parts
+        .flat()
+        .map(({ labels }) => labels.join())
+        .sort(),
+    )
     expect(second).toEqual(first)
     stored += first.filter((labels) => labels.endsWith('flood')).length
   }

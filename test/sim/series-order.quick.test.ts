@@ -1,4 +1,5 @@
-// Instant queries answer series in the order in which they were created, whatever the number of shards and workers, over restarts as well.
+// Instant queries answer series in the order in which they were created, whatever the number of shards and workers,
+// over restarts as well.
 import { expect, it } from 'vitest'
 import { QueryService } from '../../src/query/query-service.ts'
 import { Cancel } from '../../src/base/cancel.ts'
@@ -15,7 +16,12 @@ import { shardsQueryable } from '../../src/query/shards-queryable.ts'
 const startMs = 1_699_999_920_000
 
 it.each([1, 3])('series come in the order of their creation, with %i workers', async (workers) => {
-  const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, { ...smallWorld, chunkRangeMs: 7_200_000, shards: 8, workers })
+  const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, {
+    ...smallWorld,
+    chunkRangeMs: 7_200_000,
+    shards: 8,
+    workers,
+  })
   let storage = (await world.open())!
   const append = async (names: readonly string[], of: readonly string[]) => {
     const handles = names.flatMap((name) =>
@@ -24,17 +30,34 @@ it.each([1, 3])('series come in the order of their creation, with %i workers', a
     const values = new Float64Array(handles.length).fill(1)
     const timeMs = world.clock.nowMs()
     expect(
-      await world.run(storage.appender.append({ length: handles.length, handles: Uint32Array.from(handles), values, times: null, timeMs })),
+      await world.run(
+        storage.appender.append({
+          length: handles.length,
+          handles: Uint32Array.from(handles),
+          values,
+          times: null,
+          timeMs,
+        }),
+      ),
     ).toMatchObject({ firstError: '' })
   }
   const ask = async (opened: Storage, query: string) => {
     const service = new QueryService({
-      workers: opened.workers, queryable: shardsQueryable(opened),
-      clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: allFeatures,
-      log: { isOn: false } as never, active: { insert: () => 0, remove: () => {} } as never,
-      timeoutMs: 60_000, concurrencyMax: 1, samplesMax: 1e6, lookbackMs: 300_000,
-      evaluationIntervalMs: () => 60_000, costLimits: () => null,
-    }) // prettier-ignore
+      workers: opened.workers,
+      queryable: shardsQueryable(opened),
+      clock: world.clock,
+      logger: silentLogger,
+      metrics: new MetricsRegistry(),
+      promql: allFeatures,
+      log: { isOn: false } as never,
+      active: { insert: () => 0, remove: () => {} } as never,
+      timeoutMs: 60_000,
+      concurrencyMax: 1,
+      samplesMax: 1e6,
+      lookbackMs: 300_000,
+      evaluationIntervalMs: () => 60_000,
+      costLimits: () => null,
+    })
     const { labels } = (await world.run(service.ruleQuery(query, world.clock.nowMs(), new Cancel())))!
     return labels.map((each) => labelValue(each, 'x') || labelValue(each, 'group'))
   }

@@ -1,5 +1,6 @@
-// A small whole server on simulated ports: it scrapes two hosts, one of which comes and goes, evaluates an alert on them and sends it to an
-// Alertmanager that fails now and then; it crashes once on the way. Everything it did, to the millisecond, is a function of the seed.
+// A small whole server on simulated ports: it scrapes two hosts, one of which comes and goes, evaluates an alert on
+// them and sends it to an Alertmanager that fails now and then; it crashes once on the way. Everything it did, to the
+// millisecond, is a function of the seed.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -16,7 +17,10 @@ import { memoryFiles } from '../support/config-files.ts'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 
-const parsed = parseServeFlags(['--config.file=/prometheus.yml', '--storage.tsdb.path=/data'], { program: 'p', version: 'v' })
+const parsed = parseServeFlags(['--config.file=/prometheus.yml', '--storage.tsdb.path=/data'], {
+  program: 'p',
+  version: 'v',
+})
 if (parsed.kind !== 'flags') throw new Error('flags')
 const settings = settingsOf(parsed)
 
@@ -79,14 +83,24 @@ async function life(seed: number): Promise<Trace> {
       network.serve(host, ({ url }) => {
         say(`scrape ${url.host}`)
         if (host === 'shaky' && !shakyUp) return { status: 503 }
-        return { status: 200, headers: { 'content-type': 'text/plain' }, body: new TextEncoder().encode(`load ${rng.below(100)}\n`) }
+        return {
+          status: 200,
+          headers: { 'content-type': 'text/plain' },
+          body: new TextEncoder().encode(`load ${rng.below(100)}\n`),
+        }
       })
     }
     network.serve('am:9093', ({ body }) => {
-      const sent = JSON.parse(new TextDecoder().decode(body)) as { labels: Record<string, string>; endsAt: string; startsAt: string }[]
+      const sent = JSON.parse(new TextDecoder().decode(body)) as {
+        labels: Record<string, string>
+        endsAt: string
+        startsAt: string
+      }[]
       for (const { labels, startsAt, endsAt } of sent) {
         const isResolved = Date.parse(endsAt) <= now()
-        alerts.push(`${labels['alertname']} ${labels['instance']} ${isResolved ? 'resolved' : 'firing'} since ${startsAt}`)
+        alerts.push(
+          `${labels['alertname']} ${labels['instance']} ${isResolved ? 'resolved' : 'firing'} since ${startsAt}`,
+        )
         say(alerts.at(-1)!)
       }
       return { status: rng.chance(0.1) ? 500 : 200 }
@@ -95,12 +109,21 @@ async function life(seed: number): Promise<Trace> {
     const metrics = new MetricsRegistry()
     const loaded = configuration('30s')
     const roles = new Roles(settings, storage, loaded, {
-      clock, disk, random, http: network.http('server'), hostname: 'server', hive: null, ownAlertmanager: null, metrics, logger,
+      clock,
+      disk,
+      random,
+      http: network.http('server'),
+      hostname: 'server',
+      hive: null,
+      ownAlertmanager: null,
+      metrics,
+      logger,
       resolver: { resolve: async () => [] },
       watcher: { watch: () => ({ close: () => {} }) },
-      environment: {}, programs: { run: async () => Promise.reject(new Error('no programs here')) },
+      environment: {},
+      programs: { run: async () => Promise.reject(new Error('no programs here')) },
       openLineFile: () => ({ write: () => {}, close: async () => {} }),
-    }) // prettier-ignore
+    })
     await world.run(roles.apply(loaded))
     roles.start()
     return { storage, roles, metrics }
@@ -125,9 +148,15 @@ async function life(seed: number): Promise<Trace> {
   lines.push(JSON.stringify(await ask(channels.ruleGroups)), JSON.stringify(await ask(channels.activeTargets)))
   for (const { name, samples } of (await metrics.gather()).filter((family) => family.kind === 'counter'))
     lines.push(`${name} ${samples.map(({ labels, value }) => `${labels.join()} ${value}`).join('; ')}`)
-  const all = { matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }], startMs: 0, endMs: 2e12, samplesMax: 1e6 }
+  const all = {
+    matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }],
+    startMs: 0,
+    endMs: 2e12,
+    samplesMax: 1e6,
+  }
   const stored = await world.run(storage.workers.requestAll(operations.samples, all))
-  for (const { labels, times, values } of stored!.flat()) lines.push(`${labels.join()} ${times.join()} ${values.join()}`)
+  for (const { labels, times, values } of stored!.flat())
+    lines.push(`${labels.join()} ${times.join()} ${values.join()}`)
   await world.run(roles.stop())
   expect(roles.runtime.list()).toEqual([])
   await world.run(storage.close())

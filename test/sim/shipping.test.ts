@@ -23,7 +23,12 @@ const windows = 12
 /** A storage that keeps two windows, and the history that uploads its blocks. */
 async function open(options: Partial<WorldOptions> = {}) {
   const blocks = { ...smallWorld.blocks, maxBlockMs: rangeMs, retentionMs: 2 * rangeMs }
-  const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, { ...smallWorld, chunkRangeMs: rangeMs, blocks, ...options })
+  const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, {
+    ...smallWorld,
+    chunkRangeMs: rangeMs,
+    blocks,
+    ...options,
+  })
   const storage = (await world.open())!
   const bucketDisk = simulatedDisk(seededRng(2))
   bucketDisk.makeDirectory('/bucket')
@@ -44,7 +49,8 @@ async function open(options: Partial<WorldOptions> = {}) {
 
 it('retention removes nothing that is not in the bucket', async () => {
   const { world, storage, bucketDisk, bucket, history, upload } = await open()
-  const isAway = (): boolean => world.clock.nowMs() > startMs + 3 * rangeMs && world.clock.nowMs() < startMs + 8 * rangeMs
+  const isAway = (): boolean =>
+    world.clock.nowMs() > startMs + 3 * rangeMs && world.clock.nowMs() < startMs + 8 * rangeMs
   const put = bucket.put.bind(bucket)
   bucket.put = async (...args) => {
     if (isAway()) throw new PromhiveError('UNAVAILABLE', 'the bucket is away')
@@ -67,7 +73,8 @@ it('retention removes nothing that is not in the bucket', async () => {
     await world.run(upload().catch(() => {}))
     const oldest = oldestOf(world.disk, '/data')
     // what is not here any more is there
-    if (oldest < Infinity && oldest > startMs + rangeMs) expect(history.status().uploadedUntilMs).toBeGreaterThanOrEqual(oldest)
+    if (oldest < Infinity && oldest > startMs + rangeMs)
+      expect(history.status().uploadedUntilMs).toBeGreaterThanOrEqual(oldest)
     if (isAway()) kept = Math.max(kept, (world.clock.nowMs() - oldest) / rangeMs)
   }
   expect(kept).toBeGreaterThan(4)
@@ -85,7 +92,11 @@ it('retention removes nothing that is not in the bucket', async () => {
 
 it.each([1, 3])('a shard whose series have ended does not hold up the others, with %i workers', async (workers) => {
   const shards = 8
-  const { world, storage, bucketDisk, history, upload } = await open({ shards, workers, wholeBlocksDirectory: '/whole' })
+  const { world, storage, bucketDisk, history, upload } = await open({
+    shards,
+    workers,
+    wholeBlocksDirectory: '/whole',
+  })
   const model = new StorageModel()
   const names = Array.from({ length: 60 }, (_, i) => `s${i}`)
   const all = [...openSeries(storage, names)]
@@ -155,17 +166,25 @@ async function appendUntil({ world, storage, upload }, model: StorageModel, unti
 function firstWindow({ bucketDisk }, model: StorageModel) {
   const metas = blockNames(bucketDisk, '/bucket').map((ulid) => readMeta(bucketDisk, `/bucket/${ulid}`))
   const times = [...model.series.values()].flatMap((samples) => [...samples.keys()])
-  return [metas.find(({ minTime }) => minTime === startMs)?.stats.numSamples, times.filter((time) => time < startMs + rangeMs).length]
+  return [
+    metas.find(({ minTime }) => minTime === startMs)?.stats.numSamples,
+    times.filter((time) => time < startMs + rangeMs).length,
+  ]
 }
 
-it.each([1, rangeMs])('a window that begins with a restored block of %i ms is uploaded when it is complete', async (spanMs) => {
-  const opened = await open()
-  writeBlock(opened.world.disk, '/data', [{ labels: { __name__: 'restored' }, samples: [[startMs, 1]] }], { maxTime: startMs + spanMs })
-  const model = new StorageModel()
-  await appendUntil(opened, model, startMs + 3 * rangeMs)
-  const [uploaded, sent] = firstWindow(opened, model)
-  expect(uploaded).toBe(sent + 1)
-})
+it.each([1, rangeMs])(
+  'a window that begins with a restored block of %i ms is uploaded when it is complete',
+  async (spanMs) => {
+    const opened = await open()
+    writeBlock(opened.world.disk, '/data', [{ labels: { __name__: 'restored' }, samples: [[startMs, 1]] }], {
+      maxTime: startMs + spanMs,
+    })
+    const model = new StorageModel()
+    await appendUntil(opened, model, startMs + 3 * rangeMs)
+    const [uploaded, sent] = firstWindow(opened, model)
+    expect(uploaded).toBe(sent + 1)
+  },
+)
 
 it('late samples that arrive before their window is uploaded are in the bucket', async () => {
   const opened = await open({ outOfOrderTimeWindowMs: 3 * rangeMs })
@@ -187,5 +206,8 @@ it('late samples reach the bucket even if their shard never cuts a block', async
   for (const timeMs of [startMs + 2 * rangeMs, startMs + 7]) await model.appendLate(world, storage, idle, timeMs)
   await appendUntil(opened, model, startMs + 5 * rangeMs)
   const { blocks } = await new CatalogReader(withPatches(bucket), world.clock).read()
-  expect(blocks.filter(({ samples }) => samples === 1).map(({ minTime }) => minTime - startMs)).toEqual([7, 2 * rangeMs])
+  expect(blocks.filter(({ samples }) => samples === 1).map(({ minTime }) => minTime - startMs)).toEqual([
+    7,
+    2 * rangeMs,
+  ])
 })

@@ -1,4 +1,5 @@
-// A node of a hive may drop a replica while it writes a snapshot. New series of other shards then get the numbers of the replica's series.
+// A node of a hive may drop a replica while it writes a snapshot. New series of other shards then get the numbers of
+// the replica's series.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'
@@ -28,7 +29,14 @@ it('a snapshot succeeds although a shard is dropped meanwhile', async () => {
   written.catch(() => {})
   while (world.disk.list('/snapshot').length === 0) await world.clock.step()
   await world.run(storage.workers.drop(1))
-  expect(await model.append(world, storage, openSeries(storage, named('a', 2_000).filter(isOfFirstShard)), world.clock.nowMs())).toBe(true)
+  expect(
+    await model.append(
+      world,
+      storage,
+      openSeries(storage, named('a', 2_000).filter(isOfFirstShard)),
+      world.clock.nowMs(),
+    ),
+  ).toBe(true)
   expect(blockNames(world.disk, '/snapshot')).toEqual([])
   await world.run(written)
   expect(blockNames(world.disk, '/snapshot')).toHaveLength(1)

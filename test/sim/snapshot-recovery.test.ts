@@ -1,4 +1,5 @@
-// Snapshots that an older version has renamed to `damaged-snapshot-…`. test/e2e/upgrade.test.ts does the same with the real older programs.
+// Snapshots that an older version has renamed to `damaged-snapshot-…`. test/e2e/upgrade.test.ts does the same with the
+// real older programs.
 import { expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { OwnHead } from '../../src/cli/tool/tsdb/head.ts'
@@ -19,21 +20,33 @@ const expected = (steps, series = range(0, seriesCount)) =>
   series.flatMap((i) => steps.map((step) => sampleText(i, step))).sort(compareText)
 
 function newWorld(options = {}) {
-  return new StorageWorld(simulatedDisk(simulatedRandom(1)), startMs, { ...smallWorld, walSegmentBytes: 2 << 10, ...options })
+  return new StorageWorld(simulatedDisk(simulatedRandom(1)), startMs, {
+    ...smallWorld,
+    walSegmentBytes: 2 << 10,
+    ...options,
+  })
 }
 
 /** Opens the storage, appends a sample to each series for each step, and returns all samples. */
 async function run(world, steps = [], { deletes = null, crashes = false } = {}) {
   const storage = await world.open()
-  const handles = Uint32Array.from(range(0, seriesCount), (i) => storage.appender.open(labelsFromObject({ __name__: 'm', i: `${i}` })))
-  if (deletes !== null) await world.run(storage.appender.deleteSeries([{ name: 'i', kind: '=', value: `${deletes}` }], 0, timeOf(99)))
+  const handles = Uint32Array.from(range(0, seriesCount), (i) =>
+    storage.appender.open(labelsFromObject({ __name__: 'm', i: `${i}` })),
+  )
+  if (deletes !== null)
+    await world.run(storage.appender.deleteSeries([{ name: 'i', kind: '=', value: `${deletes}` }], 0, timeOf(99)))
   for (const step of steps) {
     const values = Float64Array.from(handles, (_, i) => i * 1000 + step)
-    await world.run(storage.appender.append({ length: seriesCount, handles, values, times: null, timeMs: timeOf(step) }))
+    await world.run(
+      storage.appender.append({ length: seriesCount, handles, values, times: null, timeMs: timeOf(step) }),
+    )
     // The log is trimmed after each snapshot
-    if (step % 20 === 10) for (const shard of [0, 1]) await world.run(storage.workers.requestOwner(shard, operations.save, { shard }))
+    if (step % 20 === 10)
+      for (const shard of [0, 1]) await world.run(storage.workers.requestOwner(shard, operations.save, { shard }))
   }
-  const found = await world.run(storage.workers.requestAll(operations.samples, { matchers: all, startMs: 0, endMs: 1e15, samplesMax: 1e9 }))
+  const found = await world.run(
+    storage.workers.requestAll(operations.samples, { matchers: all, startMs: 0, endMs: 1e15, samplesMax: 1e9 }),
+  )
   if (crashes) world.crash()
   else await world.run(storage.close())
   return found
@@ -108,15 +121,18 @@ it('tools read the renamed snapshots and change nothing', async () => {
   expect(world.files()).toEqual(before)
 })
 
-it.each([false, true])('recovers the samples as blocks after a server has run on, crash before the downgrade: %s', async (crashes) => {
-  const world = await downgraded({}, { crashes })
-  expect(await runWithoutRecovery(world, [100])).toEqual(expected([100]))
-  expect(await run(world, [101])).toEqual(expected(range(0, 102)))
-  expect(filesNamed(world, /damaged/)).toEqual([])
-  // Windows that the recovered blocks overlap are cut and compacted as usual
-  expect(await run(world, range(102, 400))).toEqual(expected(range(0, 400)))
-  expect(world.errors).toEqual([])
-})
+it.each([false, true])(
+  'recovers the samples as blocks after a server has run on, crash before the downgrade: %s',
+  async (crashes) => {
+    const world = await downgraded({}, { crashes })
+    expect(await runWithoutRecovery(world, [100])).toEqual(expected([100]))
+    expect(await run(world, [101])).toEqual(expected(range(0, 102)))
+    expect(filesNamed(world, /damaged/)).toEqual([])
+    // Windows that the recovered blocks overlap are cut and compacted as usual
+    expect(await run(world, range(102, 400))).toEqual(expected(range(0, 400)))
+    expect(world.errors).toEqual([])
+  },
+)
 
 it('writes no blocks if the log was complete', async () => {
   const world = await downgraded({ walSegmentBytes: 1 << 20 })
@@ -152,7 +168,8 @@ it('does not serve recovered samples if the log no longer says what was deleted 
   const before = await runWithoutRecovery(world, range(100, 170), { deletes: 3 })
   expect(await run(world)).toEqual(before)
   expect(world.warnings[0]).toContain('move these blocks to the data directory')
-  for (const ulid of world.disk.list('/data/promhive/recovered')) world.disk.rename(`/data/promhive/recovered/${ulid}`, `/data/${ulid}`)
+  for (const ulid of world.disk.list('/data/promhive/recovered'))
+    world.disk.rename(`/data/promhive/recovered/${ulid}`, `/data/${ulid}`)
   expect(await run(world)).toEqual(expect.arrayContaining(expected(range(99, 170))))
 })
 

@@ -1,5 +1,5 @@
-// A day of samples on the virtual clock, with cuts, late samples, compaction and retention: memory stays flat, every answer
-// over the whole range is right: samples one by one, and PromQL beside values from the generator alone.
+// A day of samples on the virtual clock, with cuts, late samples, compaction and retention: memory stays flat, every
+// answer over the whole range is right: samples one by one, and PromQL beside values from the generator alone.
 import { runInNewContext } from 'node:vm'
 import { setFlagsFromString } from 'node:v8'
 import { expect, it } from 'vitest'
@@ -52,13 +52,21 @@ function valueOf(series: number, timeMs: number): number {
 }
 
 type Late = ReadonlyMap<number, ReadonlySet<number>>
-type Matrix = readonly Readonly<{ metric: Readonly<Record<string, string>>; values: readonly (readonly [number, string])[] }>[]
+type Matrix = readonly Readonly<{
+  metric: Readonly<Record<string, string>>
+  values: readonly (readonly [number, string])[]
+}>[]
 
 /** A range query as the API asks a worker for it: values by `by` and time. */
 async function rangeQuery(
   world: StorageWorld,
   storage: Storage,
-  { query, startMs: fromMs, endMs, stepMs: everyMs }: Readonly<{ query: string; startMs: number; endMs: number; stepMs: number }>,
+  {
+    query,
+    startMs: fromMs,
+    endMs,
+    stepMs: everyMs,
+  }: Readonly<{ query: string; startMs: number; endMs: number; stepMs: number }>,
 ): Promise<Map<string, number>> {
   const request: QueryRequest = {
     query,
@@ -82,14 +90,16 @@ async function rangeQuery(
   const { result } = JSON.parse(text) as { result: Matrix }
   const out = new Map<string, number>()
   for (const { metric, values } of result)
-    for (const [seconds, value] of values) out.set(`${metric['job'] ?? ''} ${Math.round(seconds * 1000)}`, Number(value))
+    for (const [seconds, value] of values)
+      out.set(`${metric['job'] ?? ''} ${Math.round(seconds * 1000)}`, Number(value))
   return out
 }
 
 /** Times of a series in a window that is open on the left, late ones among them. */
 function timesIn(series: number, afterMs: number, untilMs: number, late: Late): number[] {
   const times: number[] = []
-  for (let time = Math.floor((afterMs - startMs) / stepMs) * stepMs + startMs + stepMs; time <= untilMs; time += stepMs) times.push(time)
+  for (let time = Math.floor((afterMs - startMs) / stepMs) * stepMs + startMs + stepMs; time <= untilMs; time += stepMs)
+    times.push(time)
   const extra = [...(late.get(series) ?? [])].filter((time) => time > afterMs && time <= untilMs)
   return extra.length === 0 ? times : [...times, ...extra].sort((a, b) => a - b)
 }
@@ -122,7 +132,12 @@ const add = (a: number, b: number): number => a + b
 /** What is asked over the whole range, and the same from the generator alone. */
 const questions: readonly Question[] = [
   { query: 'sum by (job) (rate(soak[5m]))', windowMs: 300_000, each: rateOf, fold: add },
-  { query: 'sum by (job) (count_over_time(soak[1h]))', windowMs: hourMs, each: (_, times) => times.length || NaN, fold: add },
+  {
+    query: 'sum by (job) (count_over_time(soak[1h]))',
+    windowMs: hourMs,
+    each: (_, times) => times.length || NaN,
+    fold: add,
+  },
   {
     query: 'max by (job) (max_over_time(soak[30m]))',
     windowMs: 1_800_000,
@@ -198,7 +213,8 @@ async function check(
     for (let i = 0; i < times.length; i++) {
       const time = times[i]!
       if (i > 0 && !(time > times[i - 1]!)) throw new Error(`series ${series}: ${time} behind ${times[i - 1]}`)
-      if (values[i] !== valueOf(series, time)) throw new Error(`series ${series} at ${time}: ${values[i]}, not ${valueOf(series, time)}`)
+      if (values[i] !== valueOf(series, time))
+        throw new Error(`series ${series} at ${time}: ${values[i]}, not ${valueOf(series, time)}`)
       if ((time - startMs) % stepMs === 0) regular += time >= sinceMs ? 1 : 0
       else if (own?.has(time) === true) extra += time >= sinceMs ? 1 : 0
       else throw new Error(`series ${series} at ${time}: invented`)
@@ -206,7 +222,8 @@ async function check(
     oldest = Math.min(oldest, times[0] ?? Infinity)
     const first = Math.max(startMs, Math.ceil((sinceMs - startMs) / stepMs) * stepMs + startMs)
     const wantedExtra = own === undefined ? 0 : [...own].filter((time) => time >= sinceMs && time <= endMs).length
-    if (regular !== Math.floor((endMs - first) / stepMs) + 1) throw new Error(`series ${series}: ${regular} samples since ${sinceMs}`)
+    if (regular !== Math.floor((endMs - first) / stepMs) + 1)
+      throw new Error(`series ${series}: ${regular} samples since ${sinceMs}`)
     if (extra !== wantedExtra) throw new Error(`series ${series}: ${extra} of ${wantedExtra} late samples`)
   }
   return oldest
@@ -229,7 +246,9 @@ it(`${hours} hours of ${seriesCount} series`, { timeout: 3_600_000 }, async () =
   let time = startMs
   for (let step = 0; step < (hours * hourMs) / stepMs; step++, time += stepMs) {
     for (let n = 0; n < seriesCount; n++) values[n] = valueOf(n, time)
-    const result = await world.run(storage.appender.append({ length: seriesCount, handles, values, times: null, timeMs: time }))
+    const result = await world.run(
+      storage.appender.append({ length: seriesCount, handles, values, times: null, timeMs: time }),
+    )
     if (result!.appended !== seriesCount) throw new Error(`at step ${step} ${JSON.stringify(result)}`)
     if (step % 20 === 7) {
       const n = rng.below(Math.min(seriesCount, 50))
@@ -237,7 +256,13 @@ it(`${hours} hours of ${seriesCount} series`, { timeout: 3_600_000 }, async () =
       const value = Float64Array.of(valueOf(n, at))
       const taken = late.get(n)?.has(at) === true
       const one = await world.run(
-        storage.appender.append({ length: 1, handles: Uint32Array.of(handles[n]!), values: value, times: null, timeMs: at }),
+        storage.appender.append({
+          length: 1,
+          handles: Uint32Array.of(handles[n]!),
+          values: value,
+          times: null,
+          timeMs: at,
+        }),
       )
       if (one!.appended === 1) late.set(n, (late.get(n) ?? new Set()).add(at))
       else if (!taken && at > time - lateWindowMs) throw new Error(`late sample refused: ${JSON.stringify(one)}`)
@@ -254,8 +279,12 @@ it(`${hours} hours of ${seriesCount} series`, { timeout: 3_600_000 }, async () =
       // A tenth of the series at a time: a copy of all samples takes a gigabyte, which the allocator would keep
       let oldest = Infinity
       for (const digit of hour % 8 === 0 ? '0123456789' : [hour % 10])
-        oldest = Math.min(oldest, await check(world, storage, { late, sinceMs: since, endMs: time, matcher: `.*${digit}` }))
-      if (hour % (long ? 4 : 6) === 0 || hour === hours - 1) await checkQueries(world, storage, { late, sinceMs: since, endMs: time })
+        oldest = Math.min(
+          oldest,
+          await check(world, storage, { late, sinceMs: since, endMs: time, matcher: `.*${digit}` }),
+        )
+      if (hour % (long ? 4 : 6) === 0 || hour === hours - 1)
+        await checkQueries(world, storage, { late, sinceMs: since, endMs: time })
       // a block goes when all of it is too old
       if (hour > 22) expect(oldest).toBeGreaterThan(time - retentionMs - 8 * hourMs)
       const status = (await world.run(storage.workers.requestAll(operations.status, null)))![0]!
@@ -291,7 +320,9 @@ it(`${hours} hours of ${seriesCount} series`, { timeout: 3_600_000 }, async () =
     const most = (kind: keyof (typeof memories)[number], from: number, to: number): number =>
       Math.max(...memories.slice(from, to).map((one) => one[kind]))
     for (const kind of ['usedBytes', 'rssBytes'] as const)
-      expect(most(kind, 20, 24), kind).toBeLessThan(most(kind, 12, 16) * 1.1 + (kind === 'rssBytes' ? 64 << 20 : 8 << 20))
+      expect(most(kind, 20, 24), kind).toBeLessThan(
+        most(kind, 12, 16) * 1.1 + (kind === 'rssBytes' ? 64 << 20 : 8 << 20),
+      )
   }
   await world.run(storage.close())
 })

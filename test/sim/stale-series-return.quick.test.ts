@@ -1,4 +1,5 @@
-// A stale series may return while it is being cut into blocks. A replay drops it from the head at once, and relies on these blocks.
+// A stale series may return while it is being cut into blocks. A replay drops it from the head at once, and relies on
+// these blocks.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'

@@ -1,4 +1,5 @@
-// Start times of samples (st-storage) from the append to PromQL: in the head, over crashes and restarts, in blocks and compacted ones.
+// Start times of samples (st-storage) from the append to PromQL: in the head, over crashes and restarts, in blocks and
+// compacted ones.
 import { expect, it } from 'vitest'
 import { QueryService } from '../../src/query/query-service.ts'
 import { Cancel } from '../../src/base/cancel.ts'
@@ -19,11 +20,16 @@ it.each([
   [false, 0],
   [true, 365 * 86_400_000],
 ])('st-storage %s, after a clock that was %i ms ahead', async (startTimes, aheadMs) => {
-  const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, { ...smallWorld, outOfOrderTimeWindowMs: 600_000, startTimes })
+  const world = new StorageWorld(simulatedDisk(seededRng(1)), startMs, {
+    ...smallWorld,
+    outOfOrderTimeWindowMs: 600_000,
+    startTimes,
+  })
   let storage = (await world.open())!
   /** By series and time. */
   const written = new Map<string, number>()
-  const open = () => new Map(['c', 'g', 'h'].map((name) => [name, storage.appender.open(labelsFromObject({ __name__: name }))]))
+  const open = () =>
+    new Map(['c', 'g', 'h'].map((name) => [name, storage.appender.open(labelsFromObject({ __name__: name }))]))
   let handles = open()
   const append = async (timeMs: number, began: number) => {
     const c = handles.get('c')!
@@ -40,12 +46,21 @@ it.each([
   }
   const check = async () => {
     const service = new QueryService({
-      workers: storage.workers, queryable: shardsQueryable(storage),
-      clock: world.clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: { ...allFeatures, useStartTimestamps: true },
-      log: { isOn: false } as never, active: { insert: () => 0, remove: () => {} } as never,
-      timeoutMs: 60_000, concurrencyMax: 1, samplesMax: 1e6, lookbackMs: 300_000,
-      evaluationIntervalMs: () => 60_000, costLimits: () => null,
-    }) // prettier-ignore
+      workers: storage.workers,
+      queryable: shardsQueryable(storage),
+      clock: world.clock,
+      logger: silentLogger,
+      metrics: new MetricsRegistry(),
+      promql: { ...allFeatures, useStartTimestamps: true },
+      log: { isOn: false } as never,
+      active: { insert: () => 0, remove: () => {} } as never,
+      timeoutMs: 60_000,
+      concurrencyMax: 1,
+      samplesMax: 1e6,
+      lookbackMs: 300_000,
+      evaluationIntervalMs: () => 60_000,
+      costLimits: () => null,
+    })
     const found = new Map<string, number>()
     for (const key of written.keys()) {
       const [name, timeMs] = key.split(' ')
@@ -79,7 +94,10 @@ it.each([
     handles = open()
   }
   expect(world.errors).toEqual([])
-  const versions = world.files().filter((path) => path.endsWith('.log')).map((path) => world.disk.read(path)[4]) // prettier-ignore
+  const versions = world
+    .files()
+    .filter((path) => path.endsWith('.log'))
+    .map((path) => world.disk.read(path)[4])
   // older releases refuse this version, and do not take its records for damaged ones
   expect(new Set(versions)).toEqual(new Set([2]))
   await world.run(storage.close())

@@ -1,4 +1,5 @@
-// Zeros at start times in a storage that accepts late samples. Among older samples, a zero would count as a counter reset.
+// Zeros at start times in a storage that accepts late samples. Among older samples, a zero would count as a counter
+// reset.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import { origin } from '../../src/model/senders/sample-origin.ts'

@@ -1,4 +1,5 @@
-// The whole storage of a machine that stops at any operation of its disk: what was acknowledged is there again, nothing else is.
+// The whole storage of a machine that stops at any operation of its disk: what was acknowledged is there again, nothing
+// else is.
 import { expect, it } from 'vitest'
 import { crashEverywhere, crashPointsMin, livesAndCrashes } from '../support/storage/lives.ts'
 
@@ -20,7 +21,13 @@ livesAndCrashes('keeps what was acknowledged and invents nothing', seeds, {
 })
 
 // found by the hundred seeds: a replay cuts at once what the life before had not cut yet when the deletion came
-const regressions = process.env['LONG'] === '1' ? [[103, 2], [99, 18]] : [[103, 2]] // prettier-ignore
+const regressions =
+  process.env['LONG'] === '1'
+    ? [
+        [103, 2],
+        [99, 18],
+      ]
+    : [[103, 2]]
 it.each(regressions)('a deletion meets the cut of series that have ended, seed %i', { timeout: 600_000 }, async (seed, rounds) => {
   const done = await crashEverywhere(seed, { rounds, shards: 2 })
   expect(done['cuts of stale series']).toBeGreaterThan(0)
@@ -31,7 +38,12 @@ it.each(process.env['LONG'] === '1' ? [1, 2, 3, 4, 5, 6] : [2])(
   'the number of workers changes, seed %i',
   { timeout: 600_000 },
   async (seed) => {
-    const done = await crashEverywhere(seed, { shards: 4, workers: 4, rounds: 14, stride: process.env['LONG'] === '1' ? 3 : 41 })
+    const done = await crashEverywhere(seed, {
+      shards: 4,
+      workers: 4,
+      rounds: 14,
+      stride: process.env['LONG'] === '1' ? 3 : 41,
+    })
     expect(done['crash points']).toBeGreaterThan(20)
     expect(done.windows).toBeGreaterThan(0)
   },

@@ -1,5 +1,5 @@
-// Files of the storage that bad sectors or people have changed: never a wrong answer; what is damaged is named and set aside,
-// the rest is served.
+// Files of the storage that bad sectors or people have changed: never a wrong answer; what is damaged is named and set
+// aside, the rest is served.
 import { describe, expect, it } from 'vitest'
 import { seededRng, type Rng } from '../../src/base/rng.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
@@ -12,11 +12,21 @@ import { operations } from '../../src/storage/shared/operations.ts'
 
 const baseMs = 1_699_999_920_000
 const names = ['a', 'bb', 'ccc', 'dddd']
-const options = { ...smallWorld, outOfOrderTimeWindowMs: 300_000, chunkRangeMs: 960_000, walSegmentBytes: 4 << 10, headSegmentBytes: 512 }
+const options = {
+  ...smallWorld,
+  outOfOrderTimeWindowMs: 300_000,
+  chunkRangeMs: 960_000,
+  walSegmentBytes: 4 << 10,
+  headSegmentBytes: 512,
+}
 
 type Ending = 'closed' | 'crashed'
 /** A storage with blocks, snapshots, full chunks, late samples and a log, that has ended. */
-async function filled(rng: Rng, ending: Ending, deletes = false): Promise<{ world: StorageWorld; model: StorageModel }> {
+async function filled(
+  rng: Rng,
+  ending: Ending,
+  deletes = false,
+): Promise<{ world: StorageWorld; model: StorageModel }> {
   const world = new StorageWorld(simulatedDisk(rng), baseMs, options)
   const model = new StorageModel()
   const storage = (await world.open())!
@@ -24,7 +34,12 @@ async function filled(rng: Rng, ending: Ending, deletes = false): Promise<{ worl
   for (let round = 0; round < 60; round++) {
     expect(await model.append(world, storage, handles, world.clock.nowMs())).toBe(true)
     if (round % 3 === 2)
-      await model.appendLate(world, storage, ['a', handles.get('a')!], Math.floor(world.clock.nowMs() / 1000) * 1000 - 100_500)
+      await model.appendLate(
+        world,
+        storage,
+        ['a', handles.get('a')!],
+        Math.floor(world.clock.nowMs() / 1000) * 1000 - 100_500,
+      )
     await world.clock.advance(30_000)
   }
   if (deletes) await model.delete(world, storage, 'bb', baseMs + 200_000, baseMs + 700_000)
@@ -64,7 +79,14 @@ async function counted(world: StorageWorld, storage: Storage): Promise<number> {
 
 async function warnings(world: StorageWorld, storage: Storage): Promise<string[]> {
   const gaps = new Gaps({ startMs: 0 })
-  await world.run(storage.holders.requestAll(operations.labelNames, { matchers: [], startMs: 0, endMs: 2e12, limit: 0 }, undefined, gaps))
+  await world.run(
+    storage.holders.requestAll(
+      operations.labelNames,
+      { matchers: [], startMs: 0, endMs: 2e12, limit: 0 },
+      undefined,
+      gaps,
+    ),
+  )
   return gaps.warnings()
 }
 
@@ -123,7 +145,8 @@ describe.each(kinds)('damaged $kind', ({ path: pattern, ending, mayLose }) => {
         world.errors.filter((line) => !line.includes(damaged) && !(ofLog.test(line) && damaged.includes('/log/'))),
         what,
       ).toEqual([])
-      if (world.errors.some((line) => line.includes(damaged))) expect(await counted(world, storage), what).toBeGreaterThan(0)
+      if (world.errors.some((line) => line.includes(damaged)))
+        expect(await counted(world, storage), what).toBeGreaterThan(0)
       // and not everything goes with it
       expect(
         [...found.values()].reduce((sum, samples) => sum + samples.size, 0),

@@ -1,4 +1,5 @@
-// Deletions go through the log: they hold for blocks as for the head, after a crash as well, and never for what was appended after them.
+// Deletions go through the log: they hold for blocks as for the head, after a crash as well, and never for what was
+// appended after them.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
 import type { Storage } from '../../src/server/storage/storage.ts'
@@ -43,7 +44,8 @@ it('acknowledged while tombstones cannot be written, it hides at once and outliv
   const model = new StorageModel()
   const storage = (await world.open())!
   await append(world, storage, model, 40)
-  world.disk.failing = (verb, path) => (verb !== 'read' && /[0-9A-Z]{26}\/tombstones/.test(path) ? 'no space left on device' : null)
+  world.disk.failing = (verb, path) =>
+    verb !== 'read' && /[0-9A-Z]{26}\/tombstones/.test(path) ? 'no space left on device' : null
   await model.delete(world, storage, 'ccc', baseMs, baseMs + 900_000)
   await model.delete(world, storage, 'a', baseMs + 100_000, baseMs + 200_000)
   expect([...model.series.get('ccc')!.values()]).toContain('deleted')
@@ -68,7 +70,8 @@ it('a later try makes the tombstones durable without a start', async () => {
   const model = new StorageModel()
   const storage = (await world.open())!
   await append(world, storage, model, 40)
-  world.disk.failing = (verb, path) => (verb !== 'read' && /[0-9A-Z]{26}\/(tombstones|meta)/.test(path) ? 'broken' : null)
+  world.disk.failing = (verb, path) =>
+    verb !== 'read' && /[0-9A-Z]{26}\/(tombstones|meta)/.test(path) ? 'broken' : null
   await model.delete(world, storage, 'dddd', baseMs, 1e15)
   world.disk.failing = null
   await world.run(storage.maintain())
@@ -85,7 +88,11 @@ it('a later try makes the tombstones durable without a start', async () => {
 const many = Array.from({ length: 150 }, (_, n) => `s${n}`)
 
 /** A life of some rounds, closed, and the machine off. */
-async function filled(seed: number, rounds: number, options: WorldOptions): Promise<{ world: StorageWorld; model: StorageModel }> {
+async function filled(
+  seed: number,
+  rounds: number,
+  options: WorldOptions,
+): Promise<{ world: StorageWorld; model: StorageModel }> {
   const world = new StorageWorld(simulatedDisk(seededRng(seed)), baseMs, options)
   const model = new StorageModel()
   const storage = (await world.open())!

@@ -13,7 +13,13 @@ const baseMs = 1_699_999_920_000
 const names = ['a', 'bb', 'ccc', 'dddd']
 
 function sample(handle: number, timeMs: number) {
-  return { length: 1, handles: Uint32Array.of(handle), values: Float64Array.of(StorageModel.value('a', timeMs)), times: null, timeMs }
+  return {
+    length: 1,
+    handles: Uint32Array.of(handle),
+    values: Float64Array.of(StorageModel.value('a', timeMs)),
+    times: null,
+    timeMs,
+  }
 }
 
 async function fill(
@@ -35,7 +41,10 @@ async function fill(
 it('refuses with STORAGE_FULL, loses nothing and goes on when there is room', { timeout: 60_000 }, async () => {
   for (let seed = 1; seed <= 12; seed++) {
     const disk = simulatedDisk(seededRng(seed))
-    const world = new StorageWorld(disk, baseMs, { ...smallWorld, outOfOrderTimeWindowMs: seed % 2 === 0 ? 500_000 : 0 })
+    const world = new StorageWorld(disk, baseMs, {
+      ...smallWorld,
+      outOfOrderTimeWindowMs: seed % 2 === 0 ? 500_000 : 0,
+    })
     const model = new StorageModel()
     const storage = (await world.open())!
     const handles = openSeries(storage, names)
@@ -45,8 +54,14 @@ it('refuses with STORAGE_FULL, loses nothing and goes on when there is room', { 
     expect(await fill(world, storage, model, handles, 30)).toBeGreaterThan(0)
     // a record of one sample may fit where one of four did not
     let refusal: unknown = null
-    for (let timeMs = world.clock.nowMs() - 1000; timeMs < world.clock.nowMs() && !(refusal instanceof PromhiveError); timeMs += 50) {
-      refusal = await world.run(storage.appender.append(sample(handles.get('a')!, timeMs)).catch((thrown: unknown) => thrown))
+    for (
+      let timeMs = world.clock.nowMs() - 1000;
+      timeMs < world.clock.nowMs() && !(refusal instanceof PromhiveError);
+      timeMs += 50
+    ) {
+      refusal = await world.run(
+        storage.appender.append(sample(handles.get('a')!, timeMs)).catch((thrown: unknown) => thrown),
+      )
       if (!(refusal instanceof PromhiveError)) model.series.get('a')!.set(timeMs, 'kept')
     }
     expect(refusal).toBeInstanceOf(PromhiveError)
@@ -87,26 +102,31 @@ it('starts again on a full disk, so that rules and an embedded Alertmanager keep
   expect(model.differences((await world.run(readAll((await world.open())!)))!)).toEqual([])
 })
 
-it('keeps taking samples while only snapshots, blocks and head chunks cannot be written', { timeout: 60_000 }, async () => {
-  const disk = simulatedDisk(seededRng(9))
-  const world = new StorageWorld(disk, baseMs, smallWorld)
-  const model = new StorageModel()
-  const storage = (await world.open())!
-  const handles = openSeries(storage, names)
-  await fill(world, storage, model, handles, 5)
-  disk.failing = (verb, path) => (verb !== 'read' && !path.includes('/promhive/log') ? 'no space left on device' : null)
-  expect(await fill(world, storage, model, handles, 40)).toBe(0)
-  expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])
-  const told = (text: string): number => world.errors.filter((line) => line.includes(text)).length
-  expect(told('cannot cut a block')).toBeGreaterThan(0)
-  expect(told('cannot write a head snapshot')).toBeGreaterThan(0)
-  // tried again in a minute, not with every record
-  expect(told('cannot cut a block')).toBeLessThan(60)
-  disk.failing = null
-  expect(await fill(world, storage, model, handles, 10)).toBe(0)
-  await world.run(storage.close())
-  world.crash()
-  const again = (await world.open())!
-  expect(model.differences((await world.run(readAll(again)))!)).toEqual([])
-  await world.run(again.close())
-})
+it(
+  'keeps taking samples while only snapshots, blocks and head chunks cannot be written',
+  { timeout: 60_000 },
+  async () => {
+    const disk = simulatedDisk(seededRng(9))
+    const world = new StorageWorld(disk, baseMs, smallWorld)
+    const model = new StorageModel()
+    const storage = (await world.open())!
+    const handles = openSeries(storage, names)
+    await fill(world, storage, model, handles, 5)
+    disk.failing = (verb, path) =>
+      verb !== 'read' && !path.includes('/promhive/log') ? 'no space left on device' : null
+    expect(await fill(world, storage, model, handles, 40)).toBe(0)
+    expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])
+    const told = (text: string): number => world.errors.filter((line) => line.includes(text)).length
+    expect(told('cannot cut a block')).toBeGreaterThan(0)
+    expect(told('cannot write a head snapshot')).toBeGreaterThan(0)
+    // tried again in a minute, not with every record
+    expect(told('cannot cut a block')).toBeLessThan(60)
+    disk.failing = null
+    expect(await fill(world, storage, model, handles, 10)).toBe(0)
+    await world.run(storage.close())
+    world.crash()
+    const again = (await world.open())!
+    expect(model.differences((await world.run(readAll(again)))!)).toEqual([])
+    await world.run(again.close())
+  },
+)

@@ -51,7 +51,12 @@ it('a worker that dies is started again and has everything', async () => {
 })
 
 it('has a snapshot before the newest, and the log behind it, also where nothing has come between snapshots', async () => {
-  const setting = await begin({ chunkRangeMs: 7_200_000, snapshotTailUs: 1e9, walSegmentBytes: 1 << 10, headSegmentBytes: 256 })
+  const setting = await begin({
+    chunkRangeMs: 7_200_000,
+    snapshotTailUs: 1e9,
+    walSegmentBytes: 1 << 10,
+    headSegmentBytes: 256,
+  })
   const { world, model } = setting
   await append(setting, 60)
   await world.clock.advance(1_000_000)
@@ -62,7 +67,10 @@ it('has a snapshot before the newest, and the log behind it, also where nothing 
     if (path === `${shard}/${newest}`) world.disk.damage(path, 40, Uint8Array.of(world.disk.read(path)[40]! ^ 1))
   }
   const again = (await world.open())!
-  expect(world.errors.map((line) => line.slice(0, line.indexOf(' is damaged')))).toEqual(['a head snapshot', 'a head snapshot'])
+  expect(world.errors.map((line) => line.slice(0, line.indexOf(' is damaged')))).toEqual([
+    'a head snapshot',
+    'a head snapshot',
+  ])
   expect(model.differences((await world.run(readAll(again)))!)).toEqual([])
   await world.run(again.close())
 })
@@ -73,7 +81,8 @@ it('compacts blocks, vertically where late samples overlap', async () => {
   for (let n = 0; n < 12; n++) {
     await append(setting, 8)
     const now = Math.floor(world.clock.nowMs() / 1000) * 1000
-    for (let k = 2; k <= 41; k++) await model.appendLate(world, storage, ['a', handles.get('a')!], now - k * 20_000 - 500 - n)
+    for (let k = 2; k <= 41; k++)
+      await model.appendLate(world, storage, ['a', handles.get('a')!], now - k * 20_000 - 500 - n)
     await world.run(storage.maintain())
   }
   expect(model.late).toBeGreaterThan(300)
@@ -81,7 +90,9 @@ it('compacts blocks, vertically where late samples overlap', async () => {
   expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])
   expect(await metric(setting, 'prometheus_tsdb_vertical_compactions_total')).toBeGreaterThan(1)
   expect(await metric(setting, 'prometheus_tsdb_head_out_of_order_samples_appended_total')).toBe(model.late)
-  expect(await metric(setting, 'prometheus_tsdb_lowest_timestamp')).toBeLessThan(await metric(setting, 'prometheus_tsdb_head_min_time'))
+  expect(await metric(setting, 'prometheus_tsdb_lowest_timestamp')).toBeLessThan(
+    await metric(setting, 'prometheus_tsdb_head_min_time'),
+  )
   expect((await blocks(setting)).some(({ maxTime, minTime }) => maxTime - minTime === 720_000)).toBe(true)
   // what is too far behind is refused by name
   const handle = handles.get('bb')!
@@ -92,10 +103,16 @@ it('compacts blocks, vertically where late samples overlap', async () => {
     times: null,
     timeMs: world.clock.nowMs() - 2_000_000,
   }
-  expect(await world.run(storage.appender.append(old))).toMatchObject({ appended: 0, tooOld: 1, firstError: 'too old sample' })
+  expect(await world.run(storage.appender.append(old))).toMatchObject({
+    appended: 0,
+    tooOld: 1,
+    firstError: 'too old sample',
+  })
   expect(await metric(setting, 'prometheus_tsdb_too_old_samples_total')).toBe(1)
   // every late one is in the histogram of how late they were, taken or not
-  const delta = (await world.run(storageMetrics(storage)))!.find(({ name }) => name === 'prometheus_tsdb_sample_ooo_delta')!
+  const delta = (await world.run(storageMetrics(storage)))!.find(
+    ({ name }) => name === 'prometheus_tsdb_sample_ooo_delta',
+  )!
   const number = (suffix: string, le = ''): number =>
     delta.samples.find((one) => one.suffix === suffix && (le === '' || one.labels[1] === le))!.value
   expect(number('_count')).toBeGreaterThan(model.late)
@@ -121,7 +138,8 @@ it('clean tombstones writes blocks anew without what was deleted', async () => {
   await model.delete(world, storage, 'bb', baseMs, baseMs + 700_000)
   await world.run(storage.workers.requestAll(operations.cleanTombstones, null))
   expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])
-  for (const path of world.files().filter((one) => one.endsWith('/tombstones'))) expect(world.disk.stat(path).sizeBytes, path).toBe(9)
+  for (const path of world.files().filter((one) => one.endsWith('/tombstones')))
+    expect(world.disk.stat(path).sizeBytes, path).toBe(9)
   expect(await metric(setting, 'prometheus_tsdb_tombstone_cleanup_seconds')).toBeGreaterThan(0)
   await world.run(storage.close())
 })
@@ -150,7 +168,8 @@ it('cuts series that have ended into blocks of their own where they are many', a
   expect(cut.length).toBeGreaterThan(0)
   for (const { compaction } of cut) expect(compaction['hints']).toEqual(['from-stale-series'])
   expect(model.differences((await world.run(readAll(storage)))!)).toEqual([])
-  // a series that comes back is a series of the head again; the windows that pass later stand beside the blocks of stale series
+  // a series that comes back is a series of the head again; the windows that pass later stand beside the blocks of
+  // stale series
   handles.set('ccc', openSeries(storage, ['ccc']).get('ccc')!)
   await append(setting, 150)
   await world.run(storage.maintain())
@@ -168,7 +187,8 @@ it('stale series whose blocks cannot be written stay in the head', async () => {
   await append(setting, 20)
   await model.end(world, storage, ['a', handles.get('a')!], world.clock.nowMs())
   handles.delete('a')
-  world.disk.failing = (verb, path) => (verb !== 'read' && path.includes('.tmp-for-creation') ? 'no space left on device' : null)
+  world.disk.failing = (verb, path) =>
+    verb !== 'read' && path.includes('.tmp-for-creation') ? 'no space left on device' : null
   await world.run(storage.maintain())
   await world.clock.advance(1_000)
   expect(await metric(setting, 'prometheus_tsdb_stale_series_compactions_failed_total')).toBe(1)
@@ -189,15 +209,24 @@ it('keeps blocks by time, by size and by percentage of the disk', async () => {
   await world.clock.advance(5_000)
   const all = await blocks(setting)
   const newest = Math.max(...all.map(({ maxTime }) => maxTime))
-  await world.run(storage.configure({ ...storage.settings, blocks: { ...storage.settings.blocks, retentionMs: 1_500_000 } }))
+  await world.run(
+    storage.configure({ ...storage.settings, blocks: { ...storage.settings.blocks, retentionMs: 1_500_000 } }),
+  )
   await world.run(storage.maintain())
   const kept = await blocks(setting)
   expect(kept.length).toBeLessThan(all.length)
-  expect(kept.map(({ ulid }) => ulid)).toEqual(all.filter(({ maxTime }) => newest - maxTime < 1_500_000).map(({ ulid }) => ulid))
+  expect(kept.map(({ ulid }) => ulid)).toEqual(
+    all.filter(({ maxTime }) => newest - maxTime < 1_500_000).map(({ ulid }) => ulid),
+  )
   expect(await metric(setting, 'prometheus_tsdb_time_retentions_total')).toBe(all.length - kept.length)
   // a percentage wins over a size; of 2^40 bytes this one leaves no room
   const { blocks: before } = storage.settings
-  await world.run(storage.configure({ ...storage.settings, blocks: { ...before, retentionBytes: 2 ** 40, retentionPercentage: 1e-8 } }))
+  await world.run(
+    storage.configure({
+      ...storage.settings,
+      blocks: { ...before, retentionBytes: 2 ** 40, retentionPercentage: 1e-8 },
+    }),
+  )
   await world.run(storage.maintain())
   expect(await blocks(setting)).toEqual([])
   expect(await metric(setting, 'prometheus_tsdb_size_retentions_total')).toBe(kept.length)

@@ -10,7 +10,8 @@ import { storageMetrics } from '../../src/server/storage/storage-metrics.ts'
 import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 import { counterOf } from '../support/tsdb/histograms.ts'
 
-const worldOf = (options = {}) => new StorageWorld(simulatedDisk(seededRng(1)), 1_700_000_000_000, { ...smallWorld, ...options })
+const worldOf = (options = {}) =>
+  new StorageWorld(simulatedDisk(seededRng(1)), 1_700_000_000_000, { ...smallWorld, ...options })
 const metric = async (world, storage, name) =>
   (await world.run(storageMetrics(storage))).find((family) => family.name === name).samples.map(({ value }) => value)
 const appended = 'prometheus_tsdb_head_samples_appended_total'
@@ -18,8 +19,21 @@ const appended = 'prometheus_tsdb_head_samples_appended_total'
 function appendHistograms(world, { appender }, count) {
   const timeMs = Math.round(world.clock.nowMs())
   const histogram = counterOf(Float64Array.of(1))
-  const histograms = Array.from({ length: count }, (_, i) => ({ handle: appender.open(['__name__', `h${i}`]), timeMs, histogram }))
-  return world.run(appender.append({ length: 0, handles: new Uint32Array(), values: new Float64Array(), times: null, timeMs, histograms }))
+  const histograms = Array.from({ length: count }, (_, i) => ({
+    handle: appender.open(['__name__', `h${i}`]),
+    timeMs,
+    histogram,
+  }))
+  return world.run(
+    appender.append({
+      length: 0,
+      handles: new Uint32Array(),
+      values: new Float64Array(),
+      times: null,
+      timeMs,
+      histograms,
+    }),
+  )
 }
 
 it('keeps as many exemplars as configured, although there are fewer shards than workers', async () => {

@@ -1,5 +1,6 @@
-// A Prometheus' log, checkpoint, late log and head chunks that bad sectors or people have changed, when the directory is taken over: what
-// is damaged is named, no sample comes that was never written, and what stands before the damage is there.
+// A Prometheus' log, checkpoint, late log and head chunks that bad sectors or people have changed, when the directory
+// is taken over: what is damaged is named, no sample comes that was never written, and what stands before the damage is
+// there.
 import { expect, it, describe } from 'vitest'
 import { silentLogger, type Logger } from '../../src/base/logger.ts'
 import { seededRng, type Rng } from '../../src/base/rng.ts'
@@ -49,38 +50,48 @@ it('a sound directory is taken over whole, without a warning', async () => {
 })
 
 describe.each(directory.paths)('damaged %s', (path) => {
-  it.each(['changed', 'cut'])('%s: named, nothing invented, and what stands before it is there', { timeout: 600_000 }, async (how) => {
-    const rng = seededRng(path.length * 131 + path.charCodeAt(path.length - 1) + how.length)
-    let told = 0
-    for (let round = 0; round < perFile; round++) {
-      const { bytes, damage } = directory.damaged(path, how === 'cut', rng)
-      const { world, warnings, take } = rig(rng.fork(), { path, bytes })
-      const storage = (await world.open())!
-      const taken = await take(storage)
-      const { wrong, lost } = directory.differences((await world.run(readAll(storage)))!, damage)
-      expect(wrong, damage.what).toEqual([])
-      const named = warnings.filter((line) => line.includes(`/data/${path} `))
-      const context = `${damage.what}\n${warnings.join('\n')}`
-      if (lost > 0 && !directory.looksWhole(damage)) expect(named.length, `${context}\n${lost} samples are missing`).toBeGreaterThan(0)
-      if (how === 'cut' && !directory.looksWhole(damage)) expect(named.length, context).toBeGreaterThan(0)
-      // no other file is blamed
-      const orphaned = /of series that its log does not name/
-      expect(warnings.filter((line) => !named.includes(line) && !orphaned.test(line)), context).toEqual([]) // prettier-ignore
-      expect(taken?.damages ?? 0, context).toBe(named.length)
-      told += named.length
-      // it goes on from there, and takes over once
-      const model = new StorageModel()
-      expect(await model.append(world, storage, openSeries(storage, ['a', 'bb', 'new']), directory.endMs + 60_000)).toBe(true)
-      const before = (await world.run(readAll(storage)))!
-      await world.run(storage.close())
-      world.crash()
-      const again = (await world.open())!
-      expect(await take(again), context).toBeNull()
-      expect((await world.run(readAll(again)))!, context).toEqual(before)
-      await world.run(again.close())
-    }
-    expect(told).toBeGreaterThan(perFile / 4)
-  })
+  it.each(['changed', 'cut'])(
+    '%s: named, nothing invented, and what stands before it is there',
+    { timeout: 600_000 },
+    async (how) => {
+      const rng = seededRng(path.length * 131 + path.charCodeAt(path.length - 1) + how.length)
+      let told = 0
+      for (let round = 0; round < perFile; round++) {
+        const { bytes, damage } = directory.damaged(path, how === 'cut', rng)
+        const { world, warnings, take } = rig(rng.fork(), { path, bytes })
+        const storage = (await world.open())!
+        const taken = await take(storage)
+        const { wrong, lost } = directory.differences((await world.run(readAll(storage)))!, damage)
+        expect(wrong, damage.what).toEqual([])
+        const named = warnings.filter((line) => line.includes(`/data/${path} `))
+        const context = `${damage.what}\n${warnings.join('\n')}`
+        if (lost > 0 && !directory.looksWhole(damage))
+          expect(named.length, `${context}\n${lost} samples are missing`).toBeGreaterThan(0)
+        if (how === 'cut' && !directory.looksWhole(damage)) expect(named.length, context).toBeGreaterThan(0)
+        // no other file is blamed
+        const orphaned = /of series that its log does not name/
+        expect(
+          warnings.filter((line) => !named.includes(line) && !orphaned.test(line)),
+          context,
+        ).toEqual([])
+        expect(taken?.damages ?? 0, context).toBe(named.length)
+        told += named.length
+        // it goes on from there, and takes over once
+        const model = new StorageModel()
+        expect(
+          await model.append(world, storage, openSeries(storage, ['a', 'bb', 'new']), directory.endMs + 60_000),
+        ).toBe(true)
+        const before = (await world.run(readAll(storage)))!
+        await world.run(storage.close())
+        world.crash()
+        const again = (await world.open())!
+        expect(await take(again), context).toBeNull()
+        expect((await world.run(readAll(again)))!, context).toEqual(before)
+        await world.run(again.close())
+      }
+      expect(told).toBeGreaterThan(perFile / 4)
+    },
+  )
 })
 
 describe('a damaged record of the takeover', () => {
@@ -89,7 +100,9 @@ describe('a damaged record of the takeover', () => {
     const origin = rig(rng.fork())
     const storage = (await origin.world.open())!
     await origin.take(storage)
-    await origin.world.run(storage.appender.deleteSeries([{ name: '__name__', kind: '=', value: 'a' }], 0, directory.endMs))
+    await origin.world.run(
+      storage.appender.deleteSeries([{ name: '__name__', kind: '=', value: 'a' }], 0, directory.endMs),
+    )
     const left = (await origin.world.run(readAll(storage)))!
     expect(left.has('a')).toBe(false)
     await origin.world.run(storage.close())
@@ -107,7 +120,10 @@ describe('a damaged record of the takeover', () => {
       const damaged = new TextDecoder().decode(world.disk.read(path))
       // The checksum does not cover the version, so this looks like the file of a newer release
       if (/^\{"version":[3-9],/.test(damaged)) {
-        await expect(async () => world.open()).rejects.toMatchObject({ code: 'STORAGE_NEWER', message: expect.stringContaining(path) })
+        await expect(async () => world.open()).rejects.toMatchObject({
+          code: 'STORAGE_NEWER',
+          message: expect.stringContaining(path),
+        })
         continue
       }
       const again = (await world.open())!

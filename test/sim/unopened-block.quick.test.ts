@@ -1,5 +1,5 @@
-// A block may be written and then fail to open, for example when the process has too many open files. Its samples must stay readable, and
-// it must not appear later without the deletions that it has missed.
+// A block may be written and then fail to open, for example when the process has too many open files. Its samples must
+// stay readable, and it must not appear later without the deletions that it has missed.
 import { describe, expect, it } from 'vitest'
 import { operations } from '../../src/storage/shared/operations.ts'
 import { seededRng } from '../../src/base/rng.ts'
@@ -11,7 +11,8 @@ import { smallWorld, StorageWorld } from '../support/storage/world.ts'
 import { writeBlock } from '../support/tsdb/blocks.ts'
 
 const faults = {
-  'cannot be opened': (verb, path, known) => verb === 'read' && /\/\w{26}\/index$/.test(path) && !known.some((ulid) => path.includes(ulid)),
+  'cannot be opened': (verb, path, known) =>
+    verb === 'read' && /\/\w{26}\/index$/.test(path) && !known.some((ulid) => path.includes(ulid)),
   'cannot be made durable': (verb, path) => verb === 'sync' && path === '/data',
 }
 

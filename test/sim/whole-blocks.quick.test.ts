@@ -70,7 +70,13 @@ describe('whole blocks', () => {
     disk.makeDirectory('/whole/01HF0000000000000000000000')
     disk.makeDirectory('/whole/thanos')
     const block = (from: number, to: number, shard: BlockMeta['shard'] = { shard: 1, generation: 1 }) =>
-      ({ ulid: `${from}`, minTime: from * rangeMs, maxTime: to * rangeMs, shard, compaction: newCompaction(`${from}`) }) as BlockMeta
+      ({
+        ulid: `${from}`,
+        minTime: from * rangeMs,
+        maxTime: to * rangeMs,
+        shard,
+        compaction: newCompaction(`${from}`),
+      }) as BlockMeta
     const plan = (blocks: BlockMeta[], present: readonly string[], head = 10, owner = '') =>
       planWholeBlocks(blocks, {
         rangeMs,
@@ -79,14 +85,19 @@ describe('whole blocks', () => {
         owner,
       })
     const { missing } = plan([block(0, 1), block(1, 2), block(1, 2)], [])
-    expect(missing.map(({ startMs: from, parts }) => [from / rangeMs, parts])).toEqual([[0, ['0']], [1, ['1', '1']]]) // prettier-ignore
+    expect(missing.map(({ startMs: from, parts }) => [from / rangeMs, parts])).toEqual([
+      [0, ['0']],
+      [1, ['1', '1']],
+    ])
     const names = missing.map(({ ulid }) => ulid)
     expect(plan([block(0, 1), block(1, 2)], names)).toEqual({ missing: [], obsolete: [] })
     expect(plan([block(1, 2)], names).obsolete).toEqual([names[0]])
     expect(plan([], names)).toEqual({ missing: [], obsolete: [] })
     // what a shard has still in its head is to come, and a Prometheus has shown its own blocks
     expect(plan([block(0, 1), block(1, 2)], [], 1).missing).toHaveLength(1)
-    expect(plan([block(0, 1, null), block(0, 1), block(1, 2)], []).missing.map(({ startMs: from }) => from / rangeMs)).toEqual([1])
+    expect(
+      plan([block(0, 1, null), block(0, 1), block(1, 2)], []).missing.map(({ startMs: from }) => from / rangeMs),
+    ).toEqual([1])
     // servers with other labels ship blocks of other names; what an older version has named stays
     const ofA = plan([block(0, 1), block(1, 2)], names.slice(0, 1), 10, '{cluster="a"}').missing.map(({ ulid }) => ulid)
     const ofB = plan([block(1, 2)], [], 10, '{cluster="b"}').missing.map(({ ulid }) => ulid)

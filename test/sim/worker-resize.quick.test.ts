@@ -1,4 +1,5 @@
-// The number of storage workers changes while the storage runs: what must carry over, and what must make the change wait.
+// The number of storage workers changes while the storage runs: what must carry over, and what must make the change
+// wait.
 import { expect, it } from 'vitest'
 import { Cancel } from '../../src/base/cancel.ts'
 import { priorities } from '../../src/base/query-memory/pool.ts'
@@ -28,11 +29,21 @@ async function begin(more = {}) {
       control.starts++
       const worker = await inner.start(control.onStart(entry), ...rest)
       const send = (...message) =>
-        control.delayMs === 0 ? worker.send(...message) : world.clock.after(control.delayMs, () => worker.send(...message))
+        control.delayMs === 0
+          ? worker.send(...message)
+          : world.clock.after(control.delayMs, () => worker.send(...message))
       return { ...worker, send }
     },
   }
-  const options = { ...smallWorld, chunkRangeMs: 7_200_000, snapshotTailUs: 1e9, shards: 8, workers: 8, scaling: {}, compute }
+  const options = {
+    ...smallWorld,
+    chunkRangeMs: 7_200_000,
+    snapshotTailUs: 1e9,
+    shards: 8,
+    workers: 8,
+    scaling: {},
+    compute,
+  }
   const world = new StorageWorld(simulatedDisk(seededRng(1)), 1_800_000_000_000, { ...options, ...more })
   const storage = await world.open()
   const model = new StorageModel()
@@ -48,7 +59,8 @@ async function begin(more = {}) {
 
 it('keeps all samples, and counters go on', async () => {
   const { world, storage, workers, append, expectWhole } = await begin()
-  const metric = async (name) => (await world.run(storageMetrics(storage))).find((one) => one.name === name).samples[0].value
+  const metric = async (name) =>
+    (await world.run(storageMetrics(storage))).find((one) => one.name === name).samples[0].value
   for (const [round, count] of [4, 8, 2, 1].entries()) {
     const resizing = resize(world, storage, count)
     await append()
@@ -64,8 +76,15 @@ it('keeps all samples, and counters go on', async () => {
 
 it('keeps losses without finding them again, and which metrics were read', async () => {
   const { world, storage, workers } = await begin()
-  await world.run(workers.requestOwner(5, repairOperations.addLoss, { shard: 5, span: { startMs: 0, endMs: 1 }, cause: 'a test' }))
-  await world.run(workers.requestAll(operations.samples, { ...everything, matchers: [{ name: '__name__', kind: '=', value: names[0] }] }))
+  await world.run(
+    workers.requestOwner(5, repairOperations.addLoss, { shard: 5, span: { startMs: 0, endMs: 1 }, cause: 'a test' }),
+  )
+  await world.run(
+    workers.requestAll(operations.samples, {
+      ...everything,
+      matchers: [{ name: '__name__', kind: '=', value: names[0] }],
+    }),
+  )
   const { all, found } = workers.losses
   const [queried] = await world.run(workers.requestAll(operations.queriedMetrics, names))
   expect([all.length, queried.lastMs[0]]).toEqual([1, world.clock.nowMs()])
@@ -85,7 +104,11 @@ it('a full store of exemplars goes on dropping the oldest', async () => {
       const timeMs = world.clock.nowMs()
       timesMs.push(timeMs)
       const exemplars = handles.map((handle) => ({ handle, labels: ['id', 'a'], value: 1, timeMs, hasTime: true }))
-      const columns = { length: handles.length, handles: Uint32Array.from(handles), values: new Float64Array(handles.length) }
+      const columns = {
+        length: handles.length,
+        handles: Uint32Array.from(handles),
+        values: new Float64Array(handles.length),
+      }
       await world.run(storage.appender.append({ ...columns, times: null, timeMs, exemplars }))
     }
   }
@@ -93,7 +116,12 @@ it('a full store of exemplars goes on dropping the oldest', async () => {
   for (const count of [4, 1]) {
     expect(await world.run(resize(world, storage, count))).toBeNull()
     await addRounds(2)
-    const query = { matchers: [[{ name: 'job', kind: '=', value: 'test' }]], startMs: timesMs.at(-4), endMs: Infinity, limit: 0 }
+    const query = {
+      matchers: [[{ name: 'job', kind: '=', value: 'test' }]],
+      startMs: timesMs.at(-4),
+      endMs: Infinity,
+      limit: 0,
+    }
     const found = (await world.run(workers.requestAll(operations.exemplars, query))).flat()
     expect(found.map(({ exemplars }) => exemplars.length)).toEqual(names.map(() => 4))
   }
@@ -117,7 +145,8 @@ it('a running query starts again with the new workers', async () => {
   const attempts = []
   const query = workers.queryMemory.run(demand, async (reservation) => {
     attempts.push(workers.count)
-    if (attempts.length === 1) await new Promise((_, reject) => reservation.addEventListener('abort', () => reject(new Error('canceled'))))
+    if (attempts.length === 1)
+      await new Promise((_, reject) => reservation.addEventListener('abort', () => reject(new Error('canceled'))))
     return (await workers.requestAll(operations.samples, everything, reservation)).flat().length
   })
   expect(await world.run(Promise.all([resize(world, storage, 4), query]))).toEqual([null, names.length])
@@ -126,7 +155,9 @@ it('a running query starts again with the new workers', async () => {
 
 it('a request for the only worker gets no response from one of several', async () => {
   const { world, workers } = await begin()
-  const [, response] = await world.run(Promise.all([workers.replace(2), workers.requestOnly(operations.samples, everything, new Cancel())]))
+  const [, response] = await world.run(
+    Promise.all([workers.replace(2), workers.requestOnly(operations.samples, everything, new Cancel())]),
+  )
   expect(response).toBeNull()
 })
 
@@ -178,7 +209,8 @@ it('a slow query does not start again and again while snapshots cannot be writte
 
 it('a new worker that fails to start is restarted', async () => {
   const { world, storage, workers, control, append, expectWhole } = await begin()
-  control.onStart = (entry) => (control.starts === 3 ? { ...entry, inline: () => Promise.reject(new Error('out of memory')) } : entry)
+  control.onStart = (entry) =>
+    control.starts === 3 ? { ...entry, inline: () => Promise.reject(new Error('out of memory')) } : entry
   await world.run(resize(world, storage, 4))
   await append()
   await expectWhole()
@@ -203,7 +235,11 @@ it('a shard whose new snapshot is unreadable replays its log', async () => {
   control.onStart = (entry) => {
     control.onStart = (same) => same
     for (let shard = 0; shard < 8; shard++) {
-      const newest = world.files(`/data/promhive/shards/${shard}`).filter((path) => path.includes('snapshot-')).sort().at(-1) // prettier-ignore
+      const newest = world
+        .files(`/data/promhive/shards/${shard}`)
+        .filter((path) => path.includes('snapshot-'))
+        .sort()
+        .at(-1)
       world.disk.remove(newest)
     }
     return entry
@@ -219,7 +255,9 @@ it.each(['within minutes', 'at a restart'])('adds workers for a slow query, and 
   const { world, storage, workers, control } = await begin()
   startScaling(storage)
   control.delayMs = 1_600
-  const query = workers.queryMemory.run(demand, (reservation) => workers.requestAll(operations.samples, everything, reservation))
+  const query = workers.queryMemory.run(demand, (reservation) =>
+    workers.requestAll(operations.samples, everything, reservation),
+  )
   control.delayMs = 0
   await world.run(query)
   await world.clock.advance(1_000)
@@ -242,11 +280,15 @@ it('adds workers for repeated backlogs, starts with them next time, and gives th
   } // prettier-ignore
 
   const { first } = idleMs.ingestion
-  for (const [waitMs, count] of [[first - 120_000, 8], [first + 120_000, 1], [0, 1]]) {
+  for (const [waitMs, count] of [
+    [first - 120_000, 8],
+    [first + 120_000, 1],
+    [0, 1],
+  ]) {
     world.crash()
     const opened = await world.open()
     startScaling(opened)
     await world.clock.advance(waitMs)
     expect(opened.workers.count).toBe(count)
-  } // prettier-ignore
+  }
 })

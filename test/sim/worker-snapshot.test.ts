@@ -1,5 +1,5 @@
-// Snapshots that are written in steps while records go on being applied, in a storage worker that stops at any operation of its disk: with
-// what its snapshots hold and the log behind them it is the same as one that never stopped.
+// Snapshots that are written in steps while records go on being applied, in a storage worker that stops at any
+// operation of its disk: with what its snapshots hold and the log behind them it is the same as one that never stopped.
 import { expect, it } from 'vitest'
 import { seededRng, type Rng } from '../../src/base/rng.ts'
 import { labelBytes } from '../../src/model/label-bytes.ts'
@@ -44,7 +44,14 @@ function records(rng: Rng, count: number): WorkerRecord[] {
       if (ref % 4 === 3) {
         const buckets = Float64Array.of(i, i * 2)
         const positiveSpans = [{ offset: 0, length: 2 }]
-        const histogram = { ...staleHistogram, isFloat: false, count: i * 3, sum: i, positiveSpans, positiveBuckets: buckets }
+        const histogram = {
+          ...staleHistogram,
+          isFloat: false,
+          count: i * 3,
+          sum: i,
+          positiveSpans,
+          positiveBuckets: buckets,
+        }
         builder.addHistogram({ ref, timeMs: time + ref, startTimeMs: 0, histogram })
       } else builder.add(ref, time + ref, ref % 4 === 0 ? 7 : rng.below(1_000))
       if (ref % 4 === 1 && rng.chance(0.2)) builder.add(ref, time - 20_000 - ref, 5)
@@ -53,7 +60,13 @@ function records(rng: Rng, count: number): WorkerRecord[] {
       const matchers = [{ name: '__name__', kind: '=' as const, value: `s${shard}_1` }]
       builder.addDeletion({ matchers, startMs: time - 30_000, endMs: time - 10_000 })
     }
-    return { shard, offset: ++offsets[shard]!, publisher: 1, sequence: offsets[shard]!, bytes: builder.encode(time, 60_000) }
+    return {
+      shard,
+      offset: ++offsets[shard]!,
+      publisher: 1,
+      sequence: offsets[shard]!,
+      bytes: builder.encode(time, 60_000),
+    }
   })
 }
 
@@ -101,7 +114,9 @@ class Life {
     else if (message.kind === 'answer') this.#answer = message.body
     else if (message.kind === 'snapshot') {
       this.trimmed[message.shard] = Math.max(this.trimmed[message.shard]!, message.trimBefore)
-      const names = this.#disk.list(`/data/promhive/shards/${message.shard}`).filter((name) => name.startsWith('snapshot-'))
+      const names = this.#disk
+        .list(`/data/promhive/shards/${message.shard}`)
+        .filter((name) => name.startsWith('snapshot-'))
       if (Number(names.at(-1)!.slice('snapshot-'.length)) < this.given[message.shard]!) this.overtaken++
     }
   }
@@ -117,7 +132,11 @@ class Life {
 
   samples(): unknown {
     this.tell({ kind: 'request', id: 1, slot: 0, op: 'samples', body: everything, shards: null })
-    const answer = this.#answer as readonly Readonly<{ labels: readonly string[]; times: Float64Array; values: Float64Array }>[]
+    const answer = this.#answer as readonly Readonly<{
+      labels: readonly string[]
+      times: Float64Array
+      values: Float64Array
+    }>[]
     const lines = answer.map(({ labels, times, values }) => `${labels.join()} ${[...times, ...values].join()}`)
     return lines.sort()
   }
@@ -184,7 +203,8 @@ it('ends instead of answering if a shard fails to open while a query pauses', as
   disk.list = (path) => (path === '/data' ? [disk.stat('/missing')] : list(path))
   life.tell({ kind: 'records', records: records(seededRng(1), 4) })
   life.queued.push({ kind: 'adopt', shard: 2, modulus: 4 })
-  for (const id of [1, 2]) life.tell({ kind: 'request', id, slot: 0, op: 'chunks', body: { ...everything, bytesMax: 0 }, shards: null })
+  for (const id of [1, 2])
+    life.tell({ kind: 'request', id, slot: 0, op: 'chunks', body: { ...everything, bytesMax: 0 }, shards: null })
   expect(life.queued).toEqual([])
   expect(life.responses).toBe(0)
   await expect(life.clock.advance(1)).rejects.toThrow('/missing')

@@ -1,4 +1,5 @@
-// Requests to Prometheus' API, good and bad, whose answers are compared with those of the real program. They read and change nothing.
+// Requests to Prometheus' API, good and bad, whose answers are compared with those of the real program. They read and
+// change nothing.
 
 /** Paths below /api/v1. */
 export const apiRequests: readonly string[] = [

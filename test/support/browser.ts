@@ -33,7 +33,9 @@ export async function expectAccessible(page) {
   })) {
     await page.emulateMedia({ colorScheme })
     const violations = async () => {
-      const found = await page.evaluate(`axe.run(document, ${JSON.stringify({ runOnly, resultTypes: ['violations'] })})`)
+      const found = await page.evaluate(
+        `axe.run(document, ${JSON.stringify({ runOnly, resultTypes: ['violations'] })})`,
+      )
       return found.violations.map(({ id, nodes }) => [id, nodes[0].html, nodes[0].failureSummary])
     }
     // The colours of values follow the theme a moment later
@@ -56,5 +58,8 @@ export async function panelsSettled(page) {
   const countInView = (panels) =>
     panels.map((one) => one.getBoundingClientRect()).filter(({ top, bottom }) => bottom > 0 && top < innerHeight).length
   await eventually(() => page.locator('[data-panel][data-away]').evaluateAll(countInView)).toBe(0)
-  await page.locator('[data-panel][aria-busy="true"], [data-panel] .late:not(:empty)').first().waitFor({ state: 'detached' })
+  await page
+    .locator('[data-panel][aria-busy="true"], [data-panel] .late:not(:empty)')
+    .first()
+    .waitFor({ state: 'detached' })
 }

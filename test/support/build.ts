@@ -7,7 +7,8 @@ import { isBuilt } from '../../src/cli/build/inputs.js'
 import { root } from './server.ts'
 
 const changedMs = (path: string): number => statSync(join(root, path), { throwIfNoEntry: false })?.mtimeMs ?? 0
-const below = (folder: string): string[] => readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, name))
+const below = (folder: string): string[] =>
+  readdirSync(join(root, folder), { recursive: true }).map((name) => join(folder, name))
 
 /** For tests in a browser. The build does not record the inputs of the web application, so times are compared. */
 export async function buildUiIfStale(): Promise<void> {

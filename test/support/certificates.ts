@@ -1,5 +1,5 @@
-// A certificate authority made for the tests, with a server certificate (localhost, promhive.test, 127.0.0.1) and a client certificate.
-// Not secrets.
+// A certificate authority made for the tests, with a server certificate (localhost, promhive.test, 127.0.0.1) and a
+// client certificate. Not secrets.
 export const caCertificate = `-----BEGIN CERTIFICATE-----
 MIIBjDCCATOgAwIBAgIUT21cWpaMoEYqzjfSNptjQitrlYUwCgYIKoZIzj0EAwIw
 GzEZMBcGA1UEAwwQUHJvbWhpdmUgdGVzdCBDQTAgFw0yNjExMjMwNjA3MzVaGA8y

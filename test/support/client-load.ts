@@ -27,7 +27,11 @@ const libraries: Readonly<Record<string, () => Library>> = {
     const register = new client.Registry()
     const counter = new client.Counter({ name: 'requests_total', help: 'R.', labelNames, registers: [register] })
     const histogram = new client.Histogram({ name: 'seconds', help: 'S.', labelNames, registers: [] })
-    return { inc: (l, by) => counter.inc(l, by), observe: (l, value) => histogram.observe(l, value), expose: () => register.metrics() }
+    return {
+      inc: (l, by) => counter.inc(l, by),
+      observe: (l, value) => histogram.observe(l, value),
+      expose: () => register.metrics(),
+    }
   },
   promhive() {
     const registry = new Registry()

@@ -12,7 +12,9 @@ export function memoryFiles(files: Record<string, string>, env: Record<string, s
     glob(pattern) {
       const [head, tail] = pattern.split('*')
       const fits = (path: string): boolean =>
-        tail === undefined ? path === pattern : path.startsWith(head!) && path.endsWith(tail) && !path.slice(head!.length).includes('/')
+        tail === undefined
+          ? path === pattern
+          : path.startsWith(head!) && path.endsWith(tail) && !path.slice(head!.length).includes('/')
       return Object.keys(files).filter(fits).sort()
     },
     env: (name) => env[name],

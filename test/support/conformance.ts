@@ -1,4 +1,5 @@
-// Where the data of the upstream projects' own tests lies: CONFORMANCE names the folder, which is else beside the project.
+// Where the data of the upstream projects' own tests lies: CONFORMANCE names the folder, which is else beside the
+// project.
 import { resolve } from 'node:path'
 
 const root = resolve(process.env['CONFORMANCE'] ?? resolve(import.meta.dirname, '../../../shared/conformance'))

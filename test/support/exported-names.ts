@@ -1,4 +1,5 @@
-// The names that a TypeScript module exports, with the public members of its classes and types, also inherited ones: `Gauge`, `Gauge.set`.
+// The names that a TypeScript module exports, with the public members of its classes and types, also inherited ones:
+// `Gauge`, `Gauge.set`.
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parseAst } from 'rolldown/parseAst'
@@ -15,7 +16,8 @@ function moduleOf(path) {
     if (statement.type === 'ExportAllDeclaration' && from !== null) module.stars.push(from)
     for (const { local, imported, exported } of statement.specifiers ?? []) {
       if (exported !== undefined) module.exported.set(exported.name, { path: from ?? path, name: local.name })
-      else if (imported !== undefined && from !== null) module.imported.set(local.name, { path: from, name: imported.name })
+      else if (imported !== undefined && from !== null)
+        module.imported.set(local.name, { path: from, name: imported.name })
     }
     const declaration = statement.declaration ?? statement
     for (const node of declaration.declarations ?? [declaration]) {
@@ -37,13 +39,19 @@ function membersOfName(module, name) {
 function membersOf(module, node) {
   const named = (members) =>
     members
-      .filter(({ key, kind, accessibility = null }) => key?.type === 'Identifier' && kind !== 'constructor' && accessibility === null)
+      .filter(
+        ({ key, kind, accessibility = null }) =>
+          key?.type === 'Identifier' && kind !== 'constructor' && accessibility === null,
+      )
       .map(({ key }) => key.name)
   switch (node.type) {
     case 'ClassDeclaration':
       return [...named(node.body.body), ...membersOfName(module, node.superClass?.name)]
     case 'TSInterfaceDeclaration':
-      return [...named(node.body.body), ...node.extends.flatMap(({ expression }) => membersOfName(module, expression.name))]
+      return [
+        ...named(node.body.body),
+        ...node.extends.flatMap(({ expression }) => membersOfName(module, expression.name)),
+      ]
     case 'TSModuleDeclaration':
       return node.body.body.map((statement) => (statement.declaration ?? statement).id.name)
     case 'TSTypeAliasDeclaration':

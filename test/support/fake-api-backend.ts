@@ -24,7 +24,8 @@ export const fakeNowMs = 1_767_361_020_500
 /** `name{a="b",c!~"d"}` well enough for tests. */
 export function parseFakeSelector(text: string): Matcher[] {
   const found = /^([a-zA-Z_:][\w:]*)?(?:\{(.*)\})?$/.exec(text)
-  if (found === null || text === '') throw new PromhiveError('PROMQL_PARSE', '1:1: parse error: unexpected end of input')
+  if (found === null || text === '')
+    throw new PromhiveError('PROMQL_PARSE', '1:1: parse error: unexpected end of input')
   const matchers: Matcher[] = found[1] === undefined ? [] : [{ name: '__name__', kind: '=', value: found[1] }]
   for (const [, name, kind, value] of (found[2] ?? '').matchAll(/(\w+)(=~|!~|!=|=)"([^"]*)"/g)) {
     matchers.push({ name: name!, kind: kind as MatchKind, value: value! })
@@ -123,7 +124,8 @@ export class FakeBackend implements ApiBackend {
     selector: parseFakeSelector,
     selectorsOf: (query) => (query === '1' ? [] : [parseFakeSelector(query)]),
     format: (query) => {
-      if (query === '') throw new PromhiveError('PROMQL_PARSE', 'unknown position: parse error: no expression found in input')
+      if (query === '')
+        throw new PromhiveError('PROMQL_PARSE', 'unknown position: parse error: no expression found in input')
       return `formatted ${query}`
     },
     tree: (query) => ({ type: 'vectorSelector', name: query }),
@@ -131,11 +133,15 @@ export class FakeBackend implements ApiBackend {
   }
   readonly queries: ApiBackend['queries'] = {
     lookbackMs: 300_000,
-    known: () => ({ running: [{ id: 7, query: 'up', startedMs: fakeNowMs - 1500, tookMs: 1500, client: '::1' }], slowest: [] }),
+    known: () => ({
+      running: [{ id: 7, query: 'up', startedMs: fakeNowMs - 1500, tookMs: 1500, client: '::1' }],
+      slowest: [],
+    }),
     stop: (id) => id === 7,
     query: (query, signal) => this.#hangable('query', query, signal),
     queryRange: (query, signal) => this.#hangable('queryRange', query, signal),
-    cost: (query, range) => this.#ask('cost', { ...query, ...range }, { estimate: { seriesTouched: 3, samplesRead: 12 }, warnings: [] }),
+    cost: (query, range) =>
+      this.#ask('cost', { ...query, ...range }, { estimate: { seriesTouched: 3, samplesRead: 12 }, warnings: [] }),
     exemplars: (query) =>
       this.#ask('exemplars', query, {
         values: [
@@ -147,15 +153,22 @@ export class FakeBackend implements ApiBackend {
         warnings: [],
       }),
   }
-  readonly memory = new MemoryQueue(new ThreadMemory(new MemoryPool(newPoolSetup({ queryBytes: 1 << 30, headBytes: 0 }, 1))), nodeClock())
+  readonly memory = new MemoryQueue(
+    new ThreadMemory(new MemoryPool(newPoolSetup({ queryBytes: 1 << 30, headBytes: 0 }, 1))),
+    nodeClock(),
+  )
   readonly series: ApiBackend['series'] = {
-    reserving: (signal, advice, work) => this.memory.run({ priority: priorities.client, signal, advice, timeoutMs: 60_000 }, work),
+    reserving: (signal, advice, work) =>
+      this.memory.run({ priority: priorities.client, signal, advice, timeoutMs: 60_000 }, work),
     labelNames: (query) => this.#ask('labelNames', query, { values: this.names, warnings: [] }),
-    labelValues: (name, query) => this.#ask('labelValues', { name, ...query }, { values: this.values, warnings: ['a shard is missing'] }),
+    labelValues: (name, query) =>
+      this.#ask('labelValues', { name, ...query }, { values: this.values, warnings: ['a shard is missing'] }),
     listed: (query) => {
       const sets = ['{"__name__":"up","job":"a","quote":"\\"\\\\"}', '{"__name__":"up","job":"b"}']
       const all =
-        query.kind === 'series' ? sets : (query.kind === 'labelNames' ? this.names : this.values).map((text) => JSON.stringify(text))
+        query.kind === 'series'
+          ? sets
+          : (query.kind === 'labelNames' ? this.names : this.values).map((text) => JSON.stringify(text))
       const shown = query.limit > 0 ? all.slice(0, query.limit) : all
       return this.#ask(query.kind, query, {
         data: [utf8Bytes(`[${shown.join(',')}]`)],
@@ -166,7 +179,10 @@ export class FakeBackend implements ApiBackend {
     },
     latest: (query) =>
       this.#ask('latest', query, {
-        labels: [labelsFromObject({ __name__: 'up', job: 'b', instance: 'i' }), labelsFromObject({ __name__: 'a_total', job: 'x' })],
+        labels: [
+          labelsFromObject({ __name__: 'up', job: 'b', instance: 'i' }),
+          labelsFromObject({ __name__: 'a_total', job: 'x' }),
+        ],
         times: Float64Array.of(1000, 2000),
         values: Float64Array.of(1, 2.5),
         histograms: null,
@@ -174,18 +190,30 @@ export class FakeBackend implements ApiBackend {
       }),
     samples: (query) =>
       this.#ask('samples', query, [
-        { labels: labelsFromObject({ __name__: 'up' }), times: Float64Array.of(1, 2), values: Float64Array.of(0, 1), histograms: null },
+        {
+          labels: labelsFromObject({ __name__: 'up' }),
+          times: Float64Array.of(1, 2),
+          values: Float64Array.of(0, 1),
+          histograms: null,
+        },
       ]),
     chunks: (query) =>
       this.#ask('chunks', query, [
-        { labels: labelsFromObject({ __name__: 'up' }), chunks: [{ minTime: 1, maxTime: 2, encoding: 1, bytes: Uint8Array.of(7) }] },
+        {
+          labels: labelsFromObject({ __name__: 'up' }),
+          chunks: [{ minTime: 1, maxTime: 2, encoding: 1, bytes: Uint8Array.of(7) }],
+        },
       ]),
   }
   readonly targets: ApiBackend['targets'] = {
     scrapeNow: async ({ scrapePool, scrapeUrl }) =>
-      (await this.targets.active()).filter((one) => one.scrapePool === scrapePool && (scrapeUrl === '' || one.scrapeUrl === scrapeUrl)),
+      (await this.targets.active()).filter(
+        (one) => one.scrapePool === scrapePool && (scrapeUrl === '' || one.scrapeUrl === scrapeUrl),
+      ),
     pause: async (address, forMs) =>
-      (await this.targets.scrapeNow(address)).map((one) => (forMs > 0 ? { ...one, pausedUntilMs: 1_767_361_000_000 + forMs } : one)),
+      (await this.targets.scrapeNow(address)).map((one) =>
+        forMs > 0 ? { ...one, pausedUntilMs: 1_767_361_000_000 + forMs } : one,
+      ),
     counts: async (filter) => countTargets(await this.targets.active(), filter),
     writtenMetadata: async () => [],
     jobMetadata: (metric) => this.targets.metadata(metric),
@@ -220,18 +248,28 @@ export class FakeBackend implements ApiBackend {
         selection,
       ),
     dropped: async (pool = '') =>
-      ['', 'node'].includes(pool) ? [{ scrapePool: 'node', discoveredLabels: labelsFromObject({ __address__: 'gone:1' }) }] : [],
+      ['', 'node'].includes(pool)
+        ? [{ scrapePool: 'node', discoveredLabels: labelsFromObject({ __address__: 'gone:1' }) }]
+        : [],
     droppedCounts: async () => ({ alertmanager: 0, node: 1 }),
     scrapePools: async () => ['node', 'alertmanager'],
     scrapePoolConfig: (pool) => {
-      if (pool !== 'node') throw new PromhiveError('NOT_FOUND', `unable to find a scrape config for job ${JSON.stringify(pool)}`)
+      if (pool !== 'node')
+        throw new PromhiveError('NOT_FOUND', `unable to find a scrape config for job ${JSON.stringify(pool)}`)
       return 'job_name: node\n'
     },
     relabelSteps: async (pool, labels) => {
-      if (pool !== 'node') throw new PromhiveError('NOT_FOUND', `unable to find a scrape config for job ${JSON.stringify(pool)}`)
+      if (pool !== 'node')
+        throw new PromhiveError('NOT_FOUND', `unable to find a scrape config for job ${JSON.stringify(pool)}`)
       return [
         {
-          rule: { action: 'replace', source_labels: ['__address__'], target_label: 'instance', regex: '(.*)', replacement: '$1' },
+          rule: {
+            action: 'replace',
+            source_labels: ['__address__'],
+            target_label: 'instance',
+            regex: '(.*)',
+            replacement: '$1',
+          },
           output: labels,
           keep: true,
         },
@@ -310,14 +348,23 @@ export class FakeBackend implements ApiBackend {
     ],
     evaluateNow: async ({ name }) => (await this.rules.groups()).filter((group) => group.name === name),
     pause: async (address, forMs) =>
-      (await this.rules.evaluateNow(address)).map((one) => (forMs > 0 ? { ...one, pausedUntilMs: 1_767_361_000_000 + forMs } : one)),
+      (await this.rules.evaluateNow(address)).map((one) =>
+        forMs > 0 ? { ...one, pausedUntilMs: 1_767_361_000_000 + forMs } : one,
+      ),
   }
   readonly status: ApiBackend['status'] = {
     configYaml: () => 'global:\n  scrape_interval: 15s\n',
     flags: () => ({ 'web.enable-lifecycle': 'false' }),
     history: async () => null,
     flagDefaults: () => ({ 'web.enable-lifecycle': 'false' }),
-    buildInfo: () => ({ version: '3.14.0', revision: 'r', branch: 'b', buildUser: 'u', buildDate: 'd', goVersion: 'none' }),
+    buildInfo: () => ({
+      version: '3.14.0',
+      revision: 'r',
+      branch: 'b',
+      buildUser: 'u',
+      buildDate: 'd',
+      goVersion: 'none',
+    }),
     runtimeInfo: () => ({
       startTimeMs: 1_767_300_000_000,
       workingDirectory: '/',
@@ -366,7 +413,8 @@ export class FakeBackend implements ApiBackend {
   readonly admin: ApiBackend['admin'] = {
     deleteSeries: (selectors, startMs, endMs) => this.#ask('deleteSeries', { selectors, startMs, endMs }, undefined),
     cleanTombstones: () => this.#ask('cleanTombstones', null, undefined),
-    snapshot: (skipHead) => this.#ask('snapshot', skipHead, { name: '20260102T133700Z-0123456789abcdef', warnings: [] }),
+    snapshot: (skipHead) =>
+      this.#ask('snapshot', skipHead, { name: '20260102T133700Z-0123456789abcdef', warnings: [] }),
   }
 }
 
@@ -391,7 +439,13 @@ export async function startRig(
   prepare(backend)
   const notifications = new Notifications(() => fakeNowMs, options.notificationSubscribersMax ?? 16, backend.registry)
   const api = await startApi(
-    { ...defaultApiOptions, listenAddresses: ['127.0.0.1:0'], externalUrl: 'http://prom.example:9090', seed: 1, ...options },
+    {
+      ...defaultApiOptions,
+      listenAddresses: ['127.0.0.1:0'],
+      externalUrl: 'http://prom.example:9090',
+      seed: 1,
+      ...options,
+    },
     backend,
     {
       clock: {
@@ -411,7 +465,10 @@ export async function startRig(
   return { api, backend, notifications, url: `http://${api.addresses[0]}` }
 }
 
-export async function withRig(options: Parameters<typeof startRig>[0], run: (rig: Rig) => Promise<void>): Promise<void> {
+export async function withRig(
+  options: Parameters<typeof startRig>[0],
+  run: (rig: Rig) => Promise<void>,
+): Promise<void> {
   const rig = await startRig(options)
   try {
     await run(rig)

@@ -43,7 +43,10 @@ export function fuzz(name: string, rounds: number, round: (rng: Rng) => void | P
   })
 }
 
-/** What `read` gives, or null where it refuses the input by an error of the project. Everything else is a fault, and thrown on. */
+/**
+ * What `read` gives, or null where it refuses the input by an error of the project. Everything else is a fault, and
+ * thrown on.
+ */
 export function readOrRefuse<T>(read: () => T): T | null {
   try {
     return read()

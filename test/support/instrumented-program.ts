@@ -15,7 +15,12 @@ const duration = new Histogram({
   buckets: [0.1, 0.25, 1],
   registers: [registry],
 })
-const size = new Summary({ name: 'job_size_bytes', help: 'How large jobs were.', percentiles: [0.5, 0.9], registers: [registry] })
+const size = new Summary({
+  name: 'job_size_bytes',
+  help: 'How large jobs were.',
+  percentiles: [0.5, 0.9],
+  registers: [registry],
+})
 const queue = new Gauge({ name: 'queue_length', help: 'Jobs waiting.', registers: [registry] })
 
 const server = createServer((request, response) => {

@@ -1,5 +1,6 @@
-// Loaded by `node --import` before a Promhive of any release: prints its flags and routes as lines `interface: …` when it defines them.
-// The programs have no such output of their own, so a call is inserted into the functions that receive the tables.
+// Loaded by `node --import` before a Promhive of any release: prints its flags and routes as lines `interface: …` when
+// it defines them. The programs have no such output of their own, so a call is inserted into the functions that receive
+// the tables.
 import { writeSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import { Command } from 'commander'
@@ -12,11 +13,15 @@ globalThis.interfaceProbe = {
     print(
       table
         .flatMap((spec) => (spec.alias === undefined ? [spec] : [spec, { ...spec, name: spec.alias }]))
-        .flatMap(({ name, values = [] }) => ['', ...values.map((v) => `=${v}`)].map((value) => `flag ${program} --${name}${value}`)),
+        .flatMap(({ name, values = [] }) =>
+          ['', ...values.map((v) => `=${v}`)].map((value) => `flag ${program} --${name}${value}`),
+        ),
     ),
   routes: (routes) =>
     print(
-      routes.flatMap(({ methods, path }) => methods.map((method) => `route ${program} ${method} ${path.replaceAll(/:\w+/g, ':name')}`)),
+      routes.flatMap(({ methods, path }) =>
+        methods.map((method) => `route ${program} ${method} ${path.replaceAll(/:\w+/g, ':name')}`),
+      ),
     ),
 }
 
@@ -35,8 +40,11 @@ const insertions = [
 registerHooks({
   load(url, context, next) {
     const loaded = next(url, context)
-    const [, place, replacement] = insertions.find(([ending]) => url.endsWith(ending) && !url.includes('/node_modules/')) ?? []
-    return place === undefined ? loaded : { ...loaded, source: Buffer.from(loaded.source).toString().replace(place, replacement) }
+    const [, place, replacement] =
+      insertions.find(([ending]) => url.endsWith(ending) && !url.includes('/node_modules/')) ?? []
+    return place === undefined
+      ? loaded
+      : { ...loaded, source: Buffer.from(loaded.source).toString().replace(place, replacement) }
   },
 })
 
@@ -49,7 +57,9 @@ function linesOf(command, path) {
   return [
     `command ${path}`,
     ...flags.filter((flag) => flag !== undefined).map((flag) => `flag ${path} ${flag}`),
-    ...command.commands.flatMap((inner) => [inner.name(), ...inner.aliases()].flatMap((name) => linesOf(inner, `${path} ${name}`))),
+    ...command.commands.flatMap((inner) =>
+      [inner.name(), ...inner.aliases()].flatMap((name) => linesOf(inner, `${path} ${name}`)),
+    ),
   ]
 }
 Command.prototype.parse = Command.prototype.parseAsync = function () {

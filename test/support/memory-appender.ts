@@ -23,7 +23,14 @@ export const appended: AppendResult = {
 export class MemoryAppender implements Appender {
   readonly open_ = new Map<SeriesHandle, Labels>()
   readonly batches: Stored[][] = []
-  readonly histograms: { series: string; timeMs: number; sum: number; count: number; stale: boolean; startTimeMs: number }[] = []
+  readonly histograms: {
+    series: string
+    timeMs: number
+    sum: number
+    count: number
+    stale: boolean
+    startTimeMs: number
+  }[] = []
   readonly exemplars: { series: string; labels: Labels; value: number; timeMs: number; hasTime: boolean }[] = []
   opened = 0
   released = 0
@@ -72,7 +79,8 @@ export class MemoryAppender implements Appender {
         startTimeMs: startTimeMs ?? 0,
       })
     }
-    for (const { handle, ...exemplar } of batch.exemplars ?? []) this.exemplars.push({ series: this.#series(handle), ...exemplar })
+    for (const { handle, ...exemplar } of batch.exemplars ?? [])
+      this.exemplars.push({ series: this.#series(handle), ...exemplar })
     const answer = this.answer(batch)
     return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer)
   }

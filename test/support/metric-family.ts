@@ -40,7 +40,8 @@ function message(out: Writer, field: number, fill: (inner: Writer) => void): voi
 }
 
 function pairs(out: Writer, labels: Pairs): void {
-  for (const [name, value] of Object.entries(labels)) message(out, 1, () => void out.uint32(10).string(name).uint32(18).string(value))
+  for (const [name, value] of Object.entries(labels))
+    message(out, 1, () => void out.uint32(10).string(name).uint32(18).string(value))
 }
 
 function timestamp(out: Writer, field: number, ms: number): void {
@@ -78,9 +79,11 @@ function histogramFields(out: Writer, h: ProtoHistogram): void {
   if (h.zeroThreshold !== undefined) out.uint32(49).double(h.zeroThreshold)
   if (h.zeroCount !== undefined) out.uint32(56).uint64(h.zeroCount)
   if (h.zeroCountFloat !== undefined) out.uint32(65).double(h.zeroCountFloat)
-  for (const [offset, length] of h.negativeSpans ?? []) message(out, 9, () => void out.uint32(8).sint32(offset).uint32(16).uint32(length))
+  for (const [offset, length] of h.negativeSpans ?? [])
+    message(out, 9, () => void out.uint32(8).sint32(offset).uint32(16).uint32(length))
   if (h.negativeDeltas !== undefined) message(out, 10, () => h.negativeDeltas!.forEach((delta) => out.sint64(delta)))
-  for (const [offset, length] of h.positiveSpans ?? []) message(out, 12, () => void out.uint32(8).sint32(offset).uint32(16).uint32(length))
+  for (const [offset, length] of h.positiveSpans ?? [])
+    message(out, 12, () => void out.uint32(8).sint32(offset).uint32(16).uint32(length))
   for (const delta of h.positiveDeltas ?? []) out.uint32(104).sint64(delta) // not packed: both forms must be read
   if (h.positiveCounts !== undefined) message(out, 14, () => h.positiveCounts!.forEach((count) => out.double(count)))
   if (h.startMs !== undefined) timestamp(out, 15, h.startMs)
@@ -111,7 +114,8 @@ export function encodeFamilies(families: readonly ProtoFamily[]): Uint8Array {
           const { count, sum, quantiles } = metric.summary
           message(out, 4, () => {
             out.uint32(8).uint64(count).uint32(17).double(sum)
-            for (const [quantile, value] of quantiles) message(out, 3, () => void out.uint32(9).double(quantile).uint32(17).double(value))
+            for (const [quantile, value] of quantiles)
+              message(out, 3, () => void out.uint32(9).double(quantile).uint32(17).double(value))
             if (metric.startMs !== undefined) timestamp(out, 4, metric.startMs)
           })
         }

@@ -1,5 +1,5 @@
-// Certificates of other kinds than those of certificates.ts: one that an intermediate authority signed, and one whose key is short.
-// Not secrets.
+// Certificates of other kinds than those of certificates.ts: one that an intermediate authority signed, and one whose
+// key is short. Not secrets.
 /** Its own authority, a root, is nowhere to be had. */
 export const intermediateCertificate = `-----BEGIN CERTIFICATE-----
 MIIBozCCAUmgAwIBAgIUUvdWvktareh408PHeu6F+G82504wCgYIKoZIzj0EAwIw

@@ -29,7 +29,9 @@ export type Operation = Readonly<{
   responses: Readonly<
     Record<
       string,
-      Readonly<{ content?: Readonly<Record<string, { schema?: Schema; examples?: Readonly<Record<string, { value: unknown }>> }>> }>
+      Readonly<{
+        content?: Readonly<Record<string, { schema?: Schema; examples?: Readonly<Record<string, { value: unknown }>> }>>
+      }>
     >
   >
 }>
@@ -65,7 +67,8 @@ export function schemaProblems(document: OpenApi, schema: Schema, value: unknown
     })
   } else if (typeof value === 'object' && value !== null) {
     const object = value as Record<string, unknown>
-    for (const name of schema.required ?? []) if (!Object.hasOwn(object, name)) problems.push(`${path}: ${name} is missing`)
+    for (const name of schema.required ?? [])
+      if (!Object.hasOwn(object, name)) problems.push(`${path}: ${name} is missing`)
     for (const [name, item] of Object.entries(object)) {
       const own = schema.properties?.[name]
       if (own !== undefined) problems.push(...schemaProblems(document, own, item, `${path}.${name}`))

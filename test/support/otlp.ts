@@ -23,5 +23,7 @@ export function requestOf(
   scope: unknown = { name: 'lib', version: '1', attributes: attributes({ lang: 'ts' }) },
 ): Uint8Array {
   const scopeMetrics = [{ scope, metrics, schemaUrl: 'https://schema' }]
-  return new TextEncoder().encode(JSON.stringify({ resourceMetrics: [{ resource: { attributes: attributes(resource) }, scopeMetrics }] }))
+  return new TextEncoder().encode(
+    JSON.stringify({ resourceMetrics: [{ resource: { attributes: attributes(resource) }, scopeMetrics }] }),
+  )
 }

@@ -28,7 +28,10 @@ export class Page {
           this.#add(`${name}_count{${labels}} `, 1)
           made += bounds.length + 2
         } else {
-          this.#add(`${name}${counter ? '_total' : ''}{${labels}} `, counter ? 1 + (family % 2) : family % 5 === 1 ? 3 : 0)
+          this.#add(
+            `${name}${counter ? '_total' : ''}{${labels}} `,
+            counter ? 1 + (family % 2) : family % 5 === 1 ? 3 : 0,
+          )
           made++
         }
       }
@@ -57,7 +60,12 @@ export class Page {
         continue
       }
       if (this.#rng.chance(0.5))
-        line.value += line.kind === 2 ? this.#rng.below(1000) / 100 : line.kind === 3 ? this.#rng.below(4096) * 4096 : this.#rng.below(500)
+        line.value +=
+          line.kind === 2
+            ? this.#rng.below(1000) / 100
+            : line.kind === 3
+              ? this.#rng.below(4096) * 4096
+              : this.#rng.below(500)
       out += `${line.prefix}${line.kind === 2 ? line.value.toFixed(2) : line.kind === 3 && line.value > 1e8 ? line.value.toExponential().replace(/e\+(\d)$/, 'e+0$1') : line.value}\n`
     }
     return new TextEncoder().encode(out)

@@ -1,5 +1,5 @@
-// A process of its own: serves a small target, asks a server for its health every 100 ms, and a thread that does nothing else at the same
-// moment, for what the machine itself makes of a request.
+// A process of its own: serves a small target, asks a server for its health every 100 ms, and a thread that does
+// nothing else at the same moment, for what the machine itself makes of a request.
 // A line of JSON each: [time, ms of the server, ms of the idle thread]; first the port of the target.
 import { createServer, get } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -1,4 +1,5 @@
-// Child processes for tests: their output is kept, and each is ended by its own process id, at the latest when the test process ends.
+// Child processes for tests: their output is kept, and each is ended by its own process id, at the latest when the test
+// process ends.
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -22,7 +23,8 @@ export class Process {
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, ...env } })
     this.#child = child
     running.add(child)
-    for (const stream of [child.stdout!, child.stderr!]) stream.setEncoding('utf8').on('data', (text: string) => (this.log += text))
+    for (const stream of [child.stdout!, child.stderr!])
+      stream.setEncoding('utf8').on('data', (text: string) => (this.log += text))
     this.exited = new Promise((resolve) => {
       const end = (how: number | string): void => {
         running.delete(child)
@@ -58,7 +60,12 @@ export class Process {
 }
 
 /** Calls until it gives something other than null, undefined or false; a throw counts as not yet. */
-export async function until<T>(what: string, check: () => Promise<T> | T, timeoutMs = 30_000, everyMs = 50): Promise<NonNullable<T>> {
+export async function until<T>(
+  what: string,
+  check: () => Promise<T> | T,
+  timeoutMs = 30_000,
+  everyMs = 50,
+): Promise<NonNullable<T>> {
   const deadline = performance.now() + timeoutMs
   let last: unknown = null
   for (;;) {
@@ -70,19 +77,24 @@ export async function until<T>(what: string, check: () => Promise<T> | T, timeou
       last = thrown
     }
     if (performance.now() > deadline) {
-      throw new Error(`${what}: not within ${timeoutMs} ms, last: ${last instanceof Error ? last.message : JSON.stringify(last)}`)
+      throw new Error(
+        `${what}: not within ${timeoutMs} ms, last: ${last instanceof Error ? last.message : JSON.stringify(last)}`,
+      )
     }
     await sleep(everyMs)
   }
 }
 
-/** Each worker of Vitest has its own ports, below those of `promhive chaos`, and above 10080, to which `fetch` does not connect. */
+/**
+ * Each worker of Vitest has its own ports, below those of `promhive chaos`, and above 10080, to which `fetch` does not
+ * connect.
+ */
 const portsOfWorker = 300
 const lowestPort = 10_100 + (Number(process.env['VITEST_POOL_ID'] ?? 0) % 6) * portsOfWorker
 
 /**
- * A port for a program that is yet to start. The system's own choice for port 0 would not do: until the program listens, any client or any
- * other test may get the same port.
+ * A port for a program that is yet to start. The system's own choice for port 0 would not do: until the program
+ * listens, any client or any other test may get the same port.
  */
 export function freePort(): Promise<number> {
   return freePortBetween(lowestPort, lowestPort + portsOfWorker)

@@ -1,5 +1,5 @@
-// What users of a Promhive can depend on, one item a line: commands, flags, routes, metric names, exports and npm scripts.
-// Works on the sources of any release.
+// What users of a Promhive can depend on, one item a line: commands, flags, routes, metric names, exports and npm
+// scripts. Works on the sources of any release.
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { exportedNames } from './exported-names.ts'
@@ -22,13 +22,18 @@ function packageItems(root) {
   ]
 }
 
-/** Also finds metrics that only a hive, a bucket or a mechanism of discovery has. Code that defines no metrics is left out. */
+/**
+ * Also finds metrics that only a hive, a bucket or a mechanism of discovery has. Code that defines no metrics is left
+ * out.
+ */
 function metricsInSources(root) {
   const files = ['src', 'actors', 'cluster'].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true }).map((file) => `${folder}/${file}`),
   )
   return files
-    .filter((file) => file.endsWith('.ts') && !/^src\/(ui|config|dashboards|server\/simulation|cli\/(?!serve))/.test(file))
+    .filter(
+      (file) => file.endsWith('.ts') && !/^src\/(ui|config|dashboards|server\/simulation|cli\/(?!serve))/.test(file),
+    )
     .flatMap((file) => [
       ...readFileSync(join(root, file), 'utf8').matchAll(
         /'((?:prometheus|promhive|alertmanager|pushgateway|thanos|process|nodejs|go|net_conntrack)_\w+[a-z\d])'/g,
@@ -43,7 +48,10 @@ async function commandItems(root, command) {
   return printed(child)
 }
 
-/** Arguments for each server. `serve` scrapes itself, evaluates a rule and writes to itself, so that the metrics of these parts exist. */
+/**
+ * Arguments for each server. `serve` scrapes itself, evaluates a rule and writes to itself, so that the metrics of
+ * these parts exist.
+ */
 function serverFlags(directory, address) {
   const file = (name, content) => (writeFileSync(join(directory, name), JSON.stringify(content)), join(directory, name))
   return {
@@ -56,7 +64,9 @@ function serverFlags(directory, address) {
         global: { scrape_interval: '1s', evaluation_interval: '1s' },
         scrape_configs: [{ job_name: 'self', static_configs: [{ targets: [address] }] }],
         rule_files: [file('rules.yml', { groups: [{ name: 'g', rules: [{ record: 'r', expr: 'up' }] }] })],
-        ...(['actors/remote-write', 'src/remote-write'].some(has) && { remote_write: [{ url: `http://${address}/api/v1/write` }] }),
+        ...(['actors/remote-write', 'src/remote-write'].some(has) && {
+          remote_write: [{ url: `http://${address}/api/v1/write` }],
+        }),
       })}`,
       '--scrape.discovery-reload-interval=100ms',
     ],
@@ -78,7 +88,11 @@ async function serverItems(root, command, has) {
     await until(`${command} is ready`, async () => child.ended || (await get('/-/ready')).ok, 50_000)
     if (child.ended) throw new Error(child.log)
     if (command === 'serve')
-      await until('a rule has a result', async () => (await (await get('/api/v1/query?query=r')).json()).data.result.length > 0, 30_000)
+      await until(
+        'a rule has a result',
+        async () => (await (await get('/api/v1/query?query=r')).json()).data.result.length > 0,
+        30_000,
+      )
     const text = await (await get('/metrics')).text()
     return [...printed(child), ...Array.from(text.matchAll(/^# TYPE (\S+)/gm), ([, name]) => `metric ${name}`)]
   } finally {
@@ -91,8 +105,8 @@ async function serverItems(root, command, has) {
 export async function publicInterface(root) {
   const has = (path) => existsSync(join(root, path))
   const servers = ['serve', 'alertmanager', 'pushgateway'].filter((command) => has(`src/cli/${command}`))
-  const commands = ['tool', 'amtool', 'sim', 'chaos', 'init', 'add', 'completion', 'try', 'migrate', 'join'].filter((command) =>
-    has(`src/cli/${command}`),
+  const commands = ['tool', 'amtool', 'sim', 'chaos', 'init', 'add', 'completion', 'try', 'migrate', 'join'].filter(
+    (command) => has(`src/cli/${command}`),
   )
   if (has('src/cli/tool/cluster.ts')) commands.push('cluster')
   if (has('src/cli/add')) commands.push('remove')

@@ -195,7 +195,11 @@ export class RecordingAppender implements Appender {
   }
   append(batch: SampleBatch): Promise<AppendResult> {
     if (this.result instanceof Error) return Promise.reject(this.result)
-    this.batches.push({ ...batch, handles: batch.handles.slice(0, batch.length), values: batch.values.slice(0, batch.length) })
+    this.batches.push({
+      ...batch,
+      handles: batch.handles.slice(0, batch.length),
+      values: batch.values.slice(0, batch.length),
+    })
     for (let i = 0; i < batch.length; i++) {
       const handle = batch.handles[i]!
       if (this.released.includes(handle)) throw new Error(`BUG: handle ${handle} used after release`)

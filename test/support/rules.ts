@@ -12,7 +12,15 @@ import { DurableRuleStore } from '../../src/ruler/rule-store.ts'
 
 /** The store of a lone server that has just started. */
 export function startedRuleStore(clock: Clock, disk: Disk): DurableRuleStore {
-  const deps = { clock, disk, logger: silentLogger, dataDirectory: '/data', hive: null, hasReceivers: false, hasTargets: () => true }
+  const deps = {
+    clock,
+    disk,
+    logger: silentLogger,
+    dataDirectory: '/data',
+    hive: null,
+    hasReceivers: false,
+    hasTargets: () => true,
+  }
   const store = new DurableRuleStore(deps)
   store.start()
   return store
@@ -90,7 +98,9 @@ export class RecordingAppender implements Appender {
 }
 
 /** A vector from label objects and values. */
-export function vectorOf(...samples: readonly (readonly [labels: Record<string, string>, value: number])[]): QueryVector {
+export function vectorOf(
+  ...samples: readonly (readonly [labels: Record<string, string>, value: number])[]
+): QueryVector {
   return {
     labels: samples.map(([labels]) => labelsFromObject(labels)),
     values: Float64Array.from(samples, ([, value]) => value),

@@ -47,7 +47,16 @@ export class ServerHome {
   /** May be changed between runs, for an upgrade. */
   launcher: string
 
-  constructor({ config, flags = [], listen = '127.0.0.1:0', files = {}, web, scheme = 'http', wrap, launcher = program }: ServerOptions) {
+  constructor({
+    config,
+    flags = [],
+    listen = '127.0.0.1:0',
+    files = {},
+    web,
+    scheme = 'http',
+    wrap,
+    launcher = program,
+  }: ServerOptions) {
     const { path, remove } = temporaryDirectory()
     this.path = path
     this.#remove = remove
@@ -130,7 +139,11 @@ export class Server {
   }
 
   /** `/api/v1/<path>`; throws with the API's message where it answers with an error. */
-  async api<T>(path: string, parameters: Readonly<Record<string, string | readonly string[]>> = {}, init: RequestInit = {}): Promise<T> {
+  async api<T>(
+    path: string,
+    parameters: Readonly<Record<string, string | readonly string[]>> = {},
+    init: RequestInit = {},
+  ): Promise<T> {
     const form = new URLSearchParams()
     for (const [name, value] of Object.entries(parameters)) {
       for (const one of typeof value === 'string' ? [value] : value) form.append(name, one)
@@ -143,8 +156,15 @@ export class Server {
 
   async query(query: string, timeMs?: number): Promise<VectorSample[]> {
     const time = timeMs === undefined ? {} : { time: String(timeMs / 1000) }
-    const data = await this.api<{ result: { metric: Record<string, string>; value: [number, string] }[] }>('query', { query, ...time })
-    return data.result.map(({ metric, value }) => ({ metric, value: Number(value[1]), timeMs: Math.round(value[0] * 1000) }))
+    const data = await this.api<{ result: { metric: Record<string, string>; value: [number, string] }[] }>('query', {
+      query,
+      ...time,
+    })
+    return data.result.map(({ metric, value }) => ({
+      metric,
+      value: Number(value[1]),
+      timeMs: Math.round(value[0] * 1000),
+    }))
   }
 
   /** The only sample's value, null where there is none. */
@@ -157,7 +177,10 @@ export class Server {
   /** Raw samples: `selector[range]`. */
   async samples(query: string, timeMs?: number): Promise<MatrixSeries[]> {
     const time = timeMs === undefined ? {} : { time: String(timeMs / 1000) }
-    const data = await this.api<{ result: { metric: Record<string, string>; values: [number, string][] }[] }>('query', { query, ...time })
+    const data = await this.api<{ result: { metric: Record<string, string>; values: [number, string][] }[] }>('query', {
+      query,
+      ...time,
+    })
     return data.result.map(({ metric, values }) => ({
       metric,
       values: values.map(([seconds, text]) => [Math.round(seconds * 1000), Number(text)] as const),

@@ -1,4 +1,5 @@
-// A collector of traces, by HTTP or by gRPC without TLS; messages are read with the public schema's fields and protobufjs.
+// A collector of traces, by HTTP or by gRPC without TLS; messages are read with the public schema's fields and
+// protobufjs.
 import { createServer as createHttp, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createHttp2, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2'
 import type { AddressInfo } from 'node:net'
@@ -111,7 +112,10 @@ export async function traceCollector(kind: 'http' | 'grpc'): Promise<Collector> 
       const refusal = refusals.shift()
       // an answer without a message has its status in front
       if (refusal !== undefined) {
-        return stream.respond({ ':status': 200, 'content-type': 'application/grpc', 'grpc-status': refusal, 'grpc-message': 'not%20now' }, { endStream: true }) // prettier-ignore
+        return stream.respond(
+          { ':status': 200, 'content-type': 'application/grpc', 'grpc-status': refusal, 'grpc-message': 'not%20now' },
+          { endStream: true },
+        )
       }
       const body = message.subarray(5)
       if (message.readUInt32BE(1) !== body.length) throw new Error('the length of the message is wrong')

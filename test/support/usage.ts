@@ -18,8 +18,8 @@ export function cpuByThread(pid: number): Map<string, number> {
 }
 
 /**
- * Returns a function that gives the CPU time of a process since now, in ms. The ticks of `cpuOf` are longer than many queries, so it asks
- * the scheduler, unless a thread has ended, whose time is then only in the ticks.
+ * Returns a function that gives the CPU time of a process since now, in ms. The ticks of `cpuOf` are longer than many
+ * queries, so it asks the scheduler, unless a thread has ended, whose time is then only in the ticks.
  */
 export function cpuStopwatch(pid: number): () => number {
   const msOf = (thread: string): number => parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8')) / 1e6
@@ -42,5 +42,8 @@ export function mebibytesOf(pid: number, field: 'VmRSS' | 'VmHWM' | 'RssAnon'): 
 function cpuIn(path: string): { name: string; seconds: number } {
   const text = readFileSync(path, 'utf8')
   const words = text.slice(text.lastIndexOf(') ') + 2).split(' ')
-  return { name: text.slice(text.indexOf('(') + 1, text.lastIndexOf(')')), seconds: (Number(words[11]) + Number(words[12])) / 100 }
+  return {
+    name: text.slice(text.indexOf('(') + 1, text.lastIndexOf(')')),
+    seconds: (Number(words[11]) + Number(words[12])) / 100,
+  }
 }

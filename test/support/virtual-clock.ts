@@ -1,4 +1,5 @@
-// A clock that stands still until a test moves it. Timers run in order of time, then of making; promises settle in between.
+// A clock that stands still until a test moves it. Timers run in order of time, then of making; promises settle in
+// between.
 import type { Clock, Timer } from '../../src/ports/clock.ts'
 
 export class VirtualClock implements Clock {
@@ -27,7 +28,9 @@ export class VirtualClock implements Clock {
     const endMs = this.#nowMs + byMs
     for (;;) {
       await settle()
-      const due = this.#timers.filter((timer) => timer.atMs <= endMs).sort((a, b) => a.atMs - b.atMs || a.order - b.order)[0]
+      const due = this.#timers
+        .filter((timer) => timer.atMs <= endMs)
+        .sort((a, b) => a.atMs - b.atMs || a.order - b.order)[0]
       if (due === undefined) break
       this.#timers = this.#timers.filter((timer) => timer !== due)
       this.#nowMs = Math.max(this.#nowMs, due.atMs)
@@ -43,7 +46,10 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 30; i++) await Promise.resolve()
 }
 
-/** A clock on which each reading takes a millisecond, so that a slice has a few steps. It counts the pauses between slices. */
+/**
+ * A clock on which each reading takes a millisecond, so that a slice has a few steps. It counts the pauses between
+ * slices.
+ */
 export function slicingClock() {
   let timeMs = 0
   const clock = {

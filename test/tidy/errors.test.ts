@@ -1,4 +1,5 @@
-// docs/errors.md says for every code what the program does: the same codes, statuses and error types, in the same order.
+// docs/errors.md says for every code what the program does: the same codes, statuses and error types, in the same
+// order.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'

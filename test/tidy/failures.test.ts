@@ -4,7 +4,8 @@ import { sourceFiles } from './source.ts'
 
 /** The programs that keep running. A tool ends after its first failure. */
 const servers = sourceFiles().filter(
-  ({ path }) => /^(actors|cluster|src)\//.test(path) && !/^src\/(ui|cli\/(?!serve|alertmanager|pushgateway))|\/simulat/.test(path),
+  ({ path }) =>
+    /^(actors|cluster|src)\//.test(path) && !/^src\/(ui|cli\/(?!serve|alertmanager|pushgateway))|\/simulat/.test(path),
 )
 
 /** Promises that outlive a call, although they may be rejected. */
@@ -26,7 +27,10 @@ const readsFile =
 /** Code that takes any error of the file system for an absent file. */
 function ignoredErrors(text: string): string[] {
   const blind = Array.from(text.matchAll(/^( *)try \{\n((?:\1 .*\n|\n)*)\1\} catch \{/gm), ([, , body]) => body)
-  return [...blind.flatMap((body) => readsFile.exec(body)?.[0] ?? []), ...(text.match(/\b(existsSync|globSync)\(/g) ?? [])]
+  return [
+    ...blind.flatMap((body) => readsFile.exec(body)?.[0] ?? []),
+    ...(text.match(/\b(existsSync|globSync)\(/g) ?? []),
+  ]
 }
 
 it.each([

@@ -1,5 +1,5 @@
-// Checks that all files are formatted. Prettier needs more than a minute for this tree, so oxfmt, which needs a second, goes first.
-// The two differ in a few constructs, so Prettier decides on the files that oxfmt would change.
+// Checks that all files are formatted. Prettier needs more than a minute for this tree, so oxfmt, which needs a second,
+// goes first. The two differ in a few constructs, so Prettier decides on the files that oxfmt would change.
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 

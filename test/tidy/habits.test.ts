@@ -36,7 +36,9 @@ it('clock, randomness, timers, network, files and environment stay in adapters',
 
 it('a start does not load cryptography, which takes ten milliseconds: the bundler reads all properties of a module that is imported as a whole', () => {
   const broken = sourceFiles().filter(
-    ({ path, text }) => !/^(test|src\/(library|cli|ui))\//.test(path) && /^import (\* as )?\w+ from 'node:(crypto|https|tls)'/m.test(text),
+    ({ path, text }) =>
+      !/^(test|src\/(library|cli|ui))\//.test(path) &&
+      /^import (\* as )?\w+ from 'node:(crypto|https|tls)'/m.test(text),
   )
   expect(broken.map(({ path }) => path)).toEqual([])
 })
@@ -47,7 +49,9 @@ const long: Readonly<Record<string, string>> = {
 }
 
 it('files are small', () => {
-  const broken = sourceFiles().filter(({ path, text }) => text.split('\n').length > 600 && !(path in long) && !path.startsWith('test/'))
+  const broken = sourceFiles().filter(
+    ({ path, text }) => text.split('\n').length > 600 && !(path in long) && !path.startsWith('test/'),
+  )
   expect(broken.map(({ path, text }) => `${path}: ${text.split('\n').length} lines`)).toEqual([])
 })
 
@@ -61,8 +65,8 @@ it('functions are small', () => {
   const linesOfCode = (text) => text.split('\n').filter((line) => !/^\s*(\/\/|\/?\*|$)/.test(line))
   // In formatted code, a declaration ends with a lone brace in the first column, and a method with one in the third
   const functionsOf = (text) =>
-    Array.from(text.matchAll(/^(?:export )?(?:default )?(?:async )?(function|class)\b[^]*?^\}$/gm)).flatMap(([whole, kind]) =>
-      kind === 'class' ? whole.split(/^ {2}\}$/m) : [whole],
+    Array.from(text.matchAll(/^(?:export )?(?:default )?(?:async )?(function|class)\b[^]*?^\}$/gm)).flatMap(
+      ([whole, kind]) => (kind === 'class' ? whole.split(/^ {2}\}$/m) : [whole]),
     )
   const broken = sourceFiles()
     .filter(({ path }) => !path.startsWith('test/') && !(path in longFunctions))
@@ -82,7 +86,8 @@ it('folders are small, except for lists of plugins', () => {
 
 it('names say what is inside', () => {
   const broken = sourceFiles().filter(
-    ({ path }) => /(^|\/)(utils?|helpers?|types|index|common)\.tsx?$/.test(path) || /[A-Z_]/.test(path.split('/').at(-1)!),
+    ({ path }) =>
+      /(^|\/)(utils?|helpers?|types|index|common)\.tsx?$/.test(path) || /[A-Z_]/.test(path.split('/').at(-1)!),
   )
   expect(broken.map(({ path }) => path)).toEqual([])
 })
@@ -91,7 +96,9 @@ it('no unfinished work on main', () => {
   const broken = sourceFiles().filter(
     ({ path, text }) =>
       !path.startsWith('test/tidy/') &&
-      (/\b(TODO|FIXME|XXX)\b/.test(text) || /\.(only|todo)\(/.test(code(text)) || /@ts-(ignore|expect-error)|\bas any\b/.test(text)),
+      (/\b(TODO|FIXME|XXX)\b/.test(text) ||
+        /\.(only|todo)\(/.test(code(text)) ||
+        /@ts-(ignore|expect-error)|\bas any\b/.test(text)),
   )
   expect(broken.map(({ path }) => path)).toEqual([])
 })

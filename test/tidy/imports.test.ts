@@ -22,7 +22,14 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/cloud': ['src/base', 'src/model', 'src/ports'],
   'src/promql': ['src/base', 'src/model', 'src/kernels'],
   'src/pairs': ['src/base', 'src/model', 'protocols'],
-  'src/tsdb': ['src/base', 'src/pairs/series-state.ts', 'src/model', 'src/kernels', 'src/ports', 'protocols/msgpack.ts'],
+  'src/tsdb': [
+    'src/base',
+    'src/pairs/series-state.ts',
+    'src/model',
+    'src/kernels',
+    'src/ports',
+    'protocols/msgpack.ts',
+  ],
   'src/history': [
     'src/base',
     'src/model',
@@ -76,8 +83,26 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'src/notifier': ['src/base', 'src/model', 'src/ports', 'src/template'],
   'src/alerting': ['src/base', 'src/model', 'src/ports', 'src/template', 'protocols'],
   // what is configured is what they send with
-  'src/alerting/receivers': ['src/base', 'src/model', 'src/yaml', 'src/ports', 'src/template', 'src/schema', 'src/cloud', 'src/alerting'],
-  'src/incidents': ['src/base', 'src/model', 'src/ports', 'src/template', 'src/rules', 'src/alerting', 'protocols', 'cluster/shared-state'],
+  'src/alerting/receivers': [
+    'src/base',
+    'src/model',
+    'src/yaml',
+    'src/ports',
+    'src/template',
+    'src/schema',
+    'src/cloud',
+    'src/alerting',
+  ],
+  'src/incidents': [
+    'src/base',
+    'src/model',
+    'src/ports',
+    'src/template',
+    'src/rules',
+    'src/alerting',
+    'protocols',
+    'cluster/shared-state',
+  ],
   'src/dashboards': ['src/base', 'src/ports', 'src/documents', 'src/yaml', 'protocols/http'],
   'src/tracing': ['src/base', 'src/model', 'src/ports', 'src/config', 'protocols/otlp'],
   'src/pushgateway': [
@@ -104,7 +129,16 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   ],
   // libraries for other programs: the metrics, and what is exported of them
   'src/library/client': ['src/base', 'src/model', 'protocols'],
-  'src/library': ['src/base', 'src/model', 'src/ports', 'src/yaml', 'src/schema', 'src/config', 'src/api/edge', 'protocols'],
+  'src/library': [
+    'src/base',
+    'src/model',
+    'src/ports',
+    'src/yaml',
+    'src/schema',
+    'src/config',
+    'src/api/edge',
+    'protocols',
+  ],
   'src/monitors': [
     'src/base',
     'src/model',
@@ -117,7 +151,14 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
     'protocols/http',
   ],
   'src/api/edge': ['src/base', 'src/model', 'src/ports/node/net/listen.ts', 'protocols/pprof', 'protocols/http'],
-  'src/api/prometheus': ['src/base', 'src/pairs/election', 'src/write-receiver', 'src/model', 'src/api/edge', 'protocols'],
+  'src/api/prometheus': [
+    'src/base',
+    'src/pairs/election',
+    'src/write-receiver',
+    'src/model',
+    'src/api/edge',
+    'protocols',
+  ],
   'src/api/alertmanager': ['src/base', 'src/model', 'src/alerting', 'src/api/edge', 'protocols'],
   'src/api/pushgateway': ['src/base', 'src/model', 'src/api/edge', 'protocols'],
   'src/server': [
@@ -171,7 +212,9 @@ it('the two threads of the storage import only what is in its shared folder from
 
 it('no import points to a higher layer, in the order of the code map in ARCHITECTURE.md', () => {
   const map = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8').split('## Code map')[1].split('\n## ')[0]
-  const layers = Array.from(map.matchAll(/^- \*\*(`[^*]+`)\*\*/gm), ([, names]) => names.match(/[\w/-]+(?=\/`)/g)).flat()
+  const layers = Array.from(map.matchAll(/^- \*\*(`[^*]+`)\*\*/gm), ([, names]) =>
+    names.match(/[\w/-]+(?=\/`)/g),
+  ).flat()
   const layerOf = (path) => layers.findLastIndex((folder) => within(path, folder))
   expect(
     sourceFiles()
@@ -201,9 +244,13 @@ it('only the composition root names adapters', () => {
 it('a node that is alone does not load NATS', () => {
   const hive = ['cluster/nats', 'src/server/hive/join.ts', 'src/server/hive/open.ts', 'src/server/hive/managed']
   const broken = sourceFiles().flatMap(({ path, text }) =>
-    ['cluster/nats', 'src/server/hive', 'src/cli/hive', 'src/cli/join', 'src/cli/package', 'test'].some((folder) => within(path, folder))
+    ['cluster/nats', 'src/server/hive', 'src/cli/hive', 'src/cli/join', 'src/cli/package', 'test'].some((folder) =>
+      within(path, folder),
+    )
       ? []
-      : Array.from(text.matchAll(/^(?:import|export) (?!type\b)[^;'(]*'(\.[^']+)'/gm), ([, to]) => posix.join(posix.dirname(path), to!))
+      : Array.from(text.matchAll(/^(?:import|export) (?!type\b)[^;'(]*'(\.[^']+)'/gm), ([, to]) =>
+          posix.join(posix.dirname(path), to!),
+        )
           .filter((to) => hive.some((folder) => within(to, folder)))
           .map((to) => `${path} imports ${to}: it must do so only when it is asked to be in a hive, by import()`),
   )

@@ -1,4 +1,5 @@
-// Links between the pages of the documentation lead somewhere, headings included, and so do the paths of the code that they name.
+// Links between the pages of the documentation lead somewhere, headings included, and so do the paths of the code that
+// they name.
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { expect, it } from 'vitest'
@@ -30,7 +31,8 @@ it('links lead somewhere, also in the packages', () => {
       const to = path === '' ? from : join(dirname(from), path!)
       if (!existsSync(to)) broken.push(`${page}: ${target}`)
       else if (!isPackaged(relative(root, to))) broken.push(`${page}: ${target} is not among the files in package.json`)
-      else if (anchor !== undefined && !anchors(to).includes(anchor)) broken.push(`${page}: no heading ${relative(root, to)}#${anchor}`)
+      else if (anchor !== undefined && !anchors(to).includes(anchor))
+        broken.push(`${page}: no heading ${relative(root, to)}#${anchor}`)
     }
   }
   expect(broken).toEqual([])
@@ -41,21 +43,28 @@ it('paths of the code in the pages exist', () => {
     .filter((page) => page !== 'CHANGELOG.md')
     .map((page) => readFileSync(join(root, page), 'utf8'))
     .join('\n')
-  const named = Array.from(text.matchAll(/`((?:src|actors|cluster|protocols|test|docs|examples)\/[\w./-]*)`/g), ([, path]) => path!)
+  const named = Array.from(
+    text.matchAll(/`((?:src|actors|cluster|protocols|test|docs|examples)\/[\w./-]*)`/g),
+    ([, path]) => path!,
+  )
   expect(named.length).toBeGreaterThan(30)
   expect(named.filter((path) => !existsSync(join(root, path)))).toEqual([])
 })
 
 it('the dependencies in package.json are the packages that the program imports, and each has its line in ARCHITECTURE.md', () => {
-  const { inlinedDependencies: dependencies, ...manifest } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<
-    string,
-    object
-  >
+  const { inlinedDependencies: dependencies, ...manifest } = JSON.parse(
+    readFileSync(join(root, 'package.json'), 'utf8'),
+  ) as Record<string, object>
   const section = readFileSync(join(root, 'ARCHITECTURE.md'), 'utf8').split('## Dependencies')[1]!.split('\n## ')[0]!
-  const rows = Array.from(section.matchAll(/^\| (`[^|]+`) \|/gm), ([, names]) => names!.replaceAll('`', '').split(', ')).flat()
+  const rows = Array.from(section.matchAll(/^\| (`[^|]+`) \|/gm), ([, names]) =>
+    names!.replaceAll('`', '').split(', '),
+  ).flat()
   const program = sourceFiles().filter(({ path }) => /^(src|actors|cluster|protocols)\/(?!cli\/build\/)/.test(path))
   const imported = program.flatMap(({ text }) =>
-    Array.from(text.matchAll(/^(?:import|export|\}) .*?from '((?:@[\w-]+\/)?[a-z][\w-]*)(?:\/[^']*)?'/gm), ([, name]) => name!),
+    Array.from(
+      text.matchAll(/^(?:import|export|\}) .*?from '((?:@[\w-]+\/)?[a-z][\w-]*)(?:\/[^']*)?'/gm),
+      ([, name]) => name!,
+    ),
   )
   const styles = readFileSync(join(root, 'src/ui/design/base.css'), 'utf8')
   imported.push(...Array.from(styles.matchAll(/^@import '(@[\w-]+\/[\w-]+)/gm), ([, name]) => name!))

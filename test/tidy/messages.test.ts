@@ -5,7 +5,8 @@ import { sourceFiles } from './source.ts'
 const program = sourceFiles().filter(({ path }) => /^(src|actors|cluster|protocols)\//.test(path))
 
 /** Adapters and wrappers of the Bus pass on messages of any type. */
-const busAdapters = /^(cluster\/(embedded|nats|simulated)\/|actors\/membership\/scoped-bus\.ts|src\/simulation\/(machine|mistakes)\.ts)/
+const busAdapters =
+  /^(cluster\/(embedded|nats|simulated)\/|actors\/membership\/scoped-bus\.ts|src\/simulation\/(machine|mistakes)\.ts)/
 
 it.each([
   {

@@ -3,14 +3,16 @@ import { expect, it } from 'vitest'
 import { sourceFiles } from './source.ts'
 
 const source = sourceFiles().filter(({ path }) => !path.startsWith('test/'))
-const filesWith = (pattern: RegExp, files = source): string[] => files.filter(({ text }) => pattern.test(text)).map(({ path }) => path)
+const filesWith = (pattern: RegExp, files = source): string[] =>
+  files.filter(({ text }) => pattern.test(text)).map(({ path }) => path)
 const blocks = (...names: string[]): string[] => names.map((name) => `src/history/blocks/${name}.ts`)
 
 it('no other code removes objects from a bucket', () => {
   // Whatever a bucket is called there, the only other thing with a `remove` in these files is the disk
   const users = source.filter(
     ({ path, text }) =>
-      !path.startsWith('src/history/buckets/') && (/^src\/(history|cli\/tool\/bucket)/.test(path) || /buckets\/\S+\.ts'/.test(text)),
+      !path.startsWith('src/history/buckets/') &&
+      (/^src\/(history|cli\/tool\/bucket)/.test(path) || /buckets\/\S+\.ts'/.test(text)),
   )
   expect(users.length).toBeGreaterThan(50)
   // marks.ts takes back marks, and patches.ts is an adapter

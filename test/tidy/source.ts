@@ -6,10 +6,14 @@ export const root = join(import.meta.dirname, '../..')
 
 /** Tracked and new source files of the program and its tests, paths from the root, with their text. */
 export function sourceFiles(): { path: string; text: string }[] {
-  const listed = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.ts', '*.tsx', 'src/**/*.js'], {
-    cwd: root,
-    encoding: 'utf8',
-  })
+  const listed = execFileSync(
+    'git',
+    ['ls-files', '--cached', '--others', '--exclude-standard', '*.ts', '*.tsx', 'src/**/*.js'],
+    {
+      cwd: root,
+      encoding: 'utf8',
+    },
+  )
   return listed
     .split('\n')
     .filter((path) => path !== '')

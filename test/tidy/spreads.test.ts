@@ -1,11 +1,12 @@
-// A spread into a call puts every item on the call stack, which overflows at some 100,000 items. Use `appendAll`, `smallest` and `largest`
-// of src/base, or pass the array itself.
+// A spread into a call puts every item on the call stack, which overflows at some 100,000 items. Use `appendAll`,
+// `smallest` and `largest` of src/base, or pass the array itself.
 import { parseAst } from 'rolldown/parseAst'
 import { expect, it } from 'vitest'
 import { sourceFiles } from './source.ts'
 
 /** Built-in functions that take any number of arguments. */
-const variadic = /^(Math\.\w+|Object\.assign|String\.from\w+|\w*Array(\.of)?|h)$|\.(push|unshift|splice|toSpliced|concat|append|call)$/
+const variadic =
+  /^(Math\.\w+|Object\.assign|String\.from\w+|\w*Array(\.of)?|h)$|\.(push|unshift|splice|toSpliced|concat|append|call)$/
 
 /** Calls whose number of arguments does not depend on data, each with its bound. */
 const bounded = {
@@ -28,8 +29,10 @@ function spreadCalls(path: string, text: string): string[] {
     const callee = text.slice(call.callee.start, call.callee.end)
     const given = call.arguments.map(({ start, end }) => text.slice(start, end))
     const spreads = given.filter((argument) => argument.startsWith('...'))
-    // The type checker allows only tuples for a function without rest parameters, and our own rest parameters are for short lists
-    const isList = (spread: string) => variadic.test(callee) || /\.(map|flatMap|filter|values|keys|split|from)\(/.test(spread)
+    // The type checker allows only tuples for a function without rest parameters, and our own rest parameters are for
+    // short lists
+    const isList = (spread: string) =>
+      variadic.test(callee) || /\.(map|flatMap|filter|values|keys|split|from)\(/.test(spread)
     const isApply =
       callee.endsWith('.apply') &&
       (callee === 'Reflect.apply' || ['null', 'undefined'].includes(given[0]!) || variadic.test(callee.slice(0, -6)))
@@ -53,7 +56,9 @@ it.each([
 })
 
 it('no list of unbounded length is spread into a call', () => {
-  const files = sourceFiles().filter(({ path, text }) => !path.startsWith('test/') && /[(,]\s*\.\.\.|\.apply\(/.test(text))
+  const files = sourceFiles().filter(
+    ({ path, text }) => !path.startsWith('test/') && /[(,]\s*\.\.\.|\.apply\(/.test(text),
+  )
   expect(files.length).toBeGreaterThan(100)
   expect(files.flatMap(({ path, text }) => spreadCalls(path, text)).sort()).toEqual(Object.keys(bounded).sort())
 })

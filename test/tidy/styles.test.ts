@@ -1,4 +1,5 @@
-// The web application is built from the parts in src/ui/design, and no component's styles can reach another by the name of a class.
+// The web application is built from the parts in src/ui/design, and no component's styles can reach another by the name
+// of a class.
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, it } from 'vitest'
@@ -20,14 +21,18 @@ function classesOf(sheet) {
 }
 
 it('only the design system has global styles', () => {
-  expect(sheets.filter((path) => !path.endsWith('.module.css'))).toEqual(['src/ui/design/base.css', 'src/ui/design/tokens.css'])
+  expect(sheets.filter((path) => !path.endsWith('.module.css'))).toEqual([
+    'src/ui/design/base.css',
+    'src/ui/design/tokens.css',
+  ])
 })
 
 it('components use exactly the classes that their sheets define', () => {
   const used = new Map(sheets.filter((path) => path.endsWith('.module.css')).map((path) => [path, new Set()]))
   for (const { path, text } of modules)
     for (const [, name, sheet] of text.matchAll(/^import (\w+) from '(.*\.module\.css)'/gm))
-      for (const [, own] of text.matchAll(new RegExp(`(?<![\\w./-])${name}\\.(\\w+)`, 'g'))) used.get(join(dirname(path), sheet)).add(own)
+      for (const [, own] of text.matchAll(new RegExp(`(?<![\\w./-])${name}\\.(\\w+)`, 'g')))
+        used.get(join(dirname(path), sheet)).add(own)
   for (const [sheet, names] of used) expect.soft(names, sheet).toEqual(classesOf(sheet))
 })
 
@@ -36,7 +41,9 @@ it('classes that are written as text are those of the design system', () => {
   const unknown = modules.flatMap(({ path, text }) => {
     const attributes = text.match(/\bclass=("[^"]*"|\{(?:[^{}]|\{[^{}]*\})*\})/g) ?? []
     // Texts that are compared with something are no classes
-    const texts = attributes.flatMap((one) => one.replace(/[=!]== '[^']*'|\$\{[^}]*\}/g, '').match(/(["'`]).*?\1/g) ?? [])
+    const texts = attributes.flatMap(
+      (one) => one.replace(/[=!]== '[^']*'|\$\{[^}]*\}/g, '').match(/(["'`]).*?\1/g) ?? [],
+    )
     const names = texts.flatMap((one) => one.match(/[\w-]+/g) ?? [])
     return [...new Set(names)].filter((name) => !global.has(name)).map((name) => `${path}: ${name}`)
   })
@@ -54,6 +61,8 @@ it.each([
   ['Dialog in place of the element', /<dialog[\s>]/],
   ['Popover in place of the attribute', /\bpopover=/],
 ])('pages use %s', (_, pattern) => {
-  const found = modules.filter(({ path, text }) => !path.startsWith('src/ui/design/') && pattern.test(withoutComments(text)))
+  const found = modules.filter(
+    ({ path, text }) => !path.startsWith('src/ui/design/') && pattern.test(withoutComments(text)),
+  )
   expect(found.map(({ path }) => path)).toEqual([])
 })

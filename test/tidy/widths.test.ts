@@ -22,13 +22,20 @@ it('comments are no wider than code, except for diagrams and tables', () => {
   const { printWidth } = JSON.parse(read('.prettierrc.json'))
   const isProse = (line) => {
     const text = /^\s*(?:\/\/|\/\*\*|\*) (.*)/.exec(line)?.[1]
-    return text !== undefined && canBeBroken(text) && !/[\u2190-\u21ff\u2500-\u25ff]|\S {2,}\S|^@type|^(oxlint|prettier)-/.test(text)
+    return (
+      text !== undefined &&
+      canBeBroken(text) &&
+      !/[\u2190-\u21ff\u2500-\u25ff]|\S {2,}\S|^@type|^(oxlint|prettier)-/.test(text)
+    )
   }
   expect(sourceFiles().flatMap(({ path, text }) => longLines(path, text, printWidth, isProse))).toEqual([])
 })
 
 it('Markdown prose is at most 120 columns wide', () => {
-  const listed = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.md'], { cwd: root, encoding: 'utf8' })
+  const listed = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.md'], {
+    cwd: root,
+    encoding: 'utf8',
+  })
   const pages = listed.split('\n').filter((path) => path !== '' && existsSync(join(root, path)))
   expect(pages).toContain('README.md')
   const withoutCode = (text) => text.replace(/^ *```[^]*?^ *```/gm, (block) => block.replace(/./g, ''))

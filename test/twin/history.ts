@@ -1,11 +1,15 @@
-// The samples that the twin test sends by remote write: a day or more of targets that come and go, all drawn from a seed.
+// The samples that the twin test sends by remote write: a day or more of targets that come and go, all drawn from a
+// seed.
 import type { Rng } from '../../src/base/rng.ts'
 import { staleNaN } from '../../src/model/staleness.ts'
 import { compressed, encodeV1, withStaleMarkers, type WireSeries } from '../support/remote-write.ts'
 
 export const minute = 60_000
 export const hour = 60 * minute
-/** Time range of one round of requests. It is less than the hour by which a sample may be older than those of other series. */
+/**
+ * Time range of one round of requests. It is less than the hour by which a sample may be older than those of other
+ * series.
+ */
 export const stepMs = 30 * minute
 
 export type Size = Readonly<{ series: number; samples: number; hours: number }>
@@ -45,7 +49,10 @@ export class History {
     this.#addPods(size)
   }
 
-  /** Metrics of one series, with which most targets begin. The first long posting list of a shard is then that of the common label. */
+  /**
+   * Metrics of one series, with which most targets begin. The first long posting list of a shard is then that of the
+   * common label.
+   */
   #addSingles(): void {
     const life = { fromMs: this.startMs, untilMs: Infinity, intervalMs: 5 * minute }
     for (let i = 0; i < 30; i++) this.#add('gauge', `runtime_${i}`, { job: 'api' }, life)
@@ -57,7 +64,11 @@ export class History {
     const more = Array.from({ length: Math.floor(samples / 40_000) }, (_, i) => `host-${i}`)
     for (const job of jobs) {
       for (const instance of ['a', 'b', 'c', ...more]) {
-        const life = { fromMs: this.startMs, untilMs: Infinity, intervalMs: instance.length === 1 ? minute / 2 : 2 * minute }
+        const life = {
+          fromMs: this.startMs,
+          untilMs: Infinity,
+          intervalMs: instance.length === 1 ? minute / 2 : 2 * minute,
+        }
         const labels = { job, instance, ...(rng.chance(0.7) && { env: rng.chance(0.5) ? 'prod' : 'dev' }) }
         this.#add('counter', 'requests_total', labels, life)
         this.#add('gauge', 'memory', labels, life)
@@ -83,15 +94,21 @@ export class History {
       const isLasting = rng.chance(lastingShare)
       const fromMs = this.startMs + (isLasting ? 0 : rng.below(spanMs / minute) * minute)
       const life = { fromMs, untilMs: isLasting ? Infinity : fromMs + (10 + rng.below(220)) * minute, intervalMs }
-      const labels = { job: `service-${Math.floor(rng.next() ** 2 * 12)}`, pod: `pod-${pod}`, zone: `zone-${rng.below(3)}` }
+      const labels = {
+        job: `service-${Math.floor(rng.next() ** 2 * 12)}`,
+        pod: `pod-${pod}`,
+        zone: `zone-${rng.below(3)}`,
+      }
       for (const path of paths.slice(rng.below(paths.length)))
         for (const code of ['200', '500']) this.#add('counter', 'http_requests_total', { ...labels, path, code }, life)
-      for (const le of ['0.1', '0.5', '2.5', '+Inf']) this.#add('bucket', 'duration_seconds_bucket', { ...labels, le }, life)
+      for (const le of ['0.1', '0.5', '2.5', '+Inf'])
+        this.#add('bucket', 'duration_seconds_bucket', { ...labels, le }, life)
       this.#add('counter', 'duration_seconds_sum', labels, life)
       this.#add('constant', 'pod_info', { ...labels, version: `1.${rng.below(40)}` }, life)
       this.#add('gauge', `gauge_${rng.below(8)}`, labels, life)
       if (rng.chance(0.3)) this.#add('native', 'pod_latency', labels, life)
-      if (rng.chance(0.3)) this.#add('late', 'queue_length', labels, { ...life, intervalMs: Math.min(intervalMs, 10 * minute) })
+      if (rng.chance(0.3))
+        this.#add('late', 'queue_length', labels, { ...life, intervalMs: Math.min(intervalMs, 10 * minute) })
     }
   }
 
@@ -99,7 +116,15 @@ export class History {
     // Prometheus 2 and 3 differ on samples at the very start of a range, and questions are asked at whole seconds
     const nextMs = life.fromMs + (labels['le'] === undefined ? this.#rng.below(20) * 1000 : 0) + 300
     const value = this.#rng.below(100)
-    this.series.push({ ...life, kind, labels: { __name__: name, app: 'shop', ...labels }, nextMs, value, buckets: [], isSent: false })
+    this.series.push({
+      ...life,
+      kind,
+      labels: { __name__: name, app: 'shop', ...labels },
+      nextMs,
+      value,
+      buckets: [],
+      isSent: false,
+    })
   }
 
   /** The bodies of the requests for the next step. They begin with the samples that the previous step has held back. */
@@ -130,7 +155,8 @@ export class History {
       const isStale = hasEnded || (series.isSent && series.kind !== 'bucket' && rng.chance(0.005))
       const timeMs = series.nextMs + (series.kind !== 'bucket' && rng.chance(0.2) ? rng.below(200) - 100 : 0)
       series.nextMs = hasEnded ? Infinity : series.nextMs + series.intervalMs * (isStale ? 1 + rng.below(8) : 1)
-      if (series.kind.startsWith('native')) histograms.push(isStale ? { timeMs, sum: staleNaN } : this.#histogram(series, timeMs))
+      if (series.kind.startsWith('native'))
+        histograms.push(isStale ? { timeMs, sum: staleNaN } : this.#histogram(series, timeMs))
       else if (isStale) samples.push([staleNaN, timeMs])
       else {
         const sample = [(series.value = this.#nextValue(series, timeMs)), timeMs]
@@ -151,7 +177,8 @@ export class History {
     const rng = this.#rng
     if (kind === 'counter') return rng.chance(0.01) ? rng.below(5) : value + rng.next() * 20
     if (kind === 'constant') return rng.chance(0.02) ? rng.next() * 50 : value
-    if (kind === 'bucket') return Math.floor(((timeMs - fromMs) / 1000) * (labels['le'] === '+Inf' ? 3 : Number(labels['le'])))
+    if (kind === 'bucket')
+      return Math.floor(((timeMs - fromMs) / 1000) * (labels['le'] === '+Inf' ? 3 : Number(labels['le'])))
     return rng.next() * 200 - 100
   }
 
@@ -170,7 +197,9 @@ export class History {
       timeMs,
       countInt: total,
       sum: total * 1.5,
-      ...(isCustom ? { schema: customBuckets, customValues: [0.25, 0.5, 1] } : { schema: series.value, zeroThreshold: 0.001 }),
+      ...(isCustom
+        ? { schema: customBuckets, customValues: [0.25, 0.5, 1] }
+        : { schema: series.value, zeroThreshold: 0.001 }),
       positiveSpans: [[0, counts.length]],
       positiveDeltas: counts.map((count, i) => count - (i === 0 ? 0 : counts[i - 1])),
       resetHint: isGauge ? 3 : 0,

@@ -1,5 +1,5 @@
-// The life of a hive that runs NATS itself, on whole machines and under writes. An outage begins during each step, and must page about as
-// soon as it does from a real Prometheus on a machine that never fails.
+// The life of a hive that runs NATS itself, on whole machines and under writes. An outage begins during each step, and
+// must page about as soon as it does from a real Prometheus on a machine that never fails.
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { clusterStatus } from '../../src/cli/chaos/node-api.ts'
@@ -20,7 +20,11 @@ const waitMs = 300_000
 
 it.skipIf(missing !== '')(`a server grows, loses machines and shrinks ${missing}`, { timeout: 3_600_000 }, async () => {
   const startMs = Date.now()
-  const site = await Site.open({ machines: 1, hasSender: true, deployment: { ...withManagedNats, install: async () => {} } })
+  const site = await Site.open({
+    machines: 1,
+    hasSender: true,
+    deployment: { ...withManagedNats, install: async () => {} },
+  })
   onTestFinished(({ task }) => site.close({ keepsLogs: task.result?.state === 'fail' }))
   console.log(`Logs are in ${site.lan.directory}`)
   const { hive, pair } = site.pagers
@@ -31,7 +35,8 @@ it.skipIf(missing !== '')(`a server grows, loses machines and shrinks ${missing}
 
   const statusOn = async (machine: Machine) => clusterStatus(await machine.url(ports.node))
   const sendTo = (machine: Machine): void => void (site.sender!.reaches = [machine, witness])
-  const check = async (problems: () => Promise<string[]> | string[]) => expect(await remaining(problems, waitMs)).toEqual([])
+  const check = async (problems: () => Promise<string[]> | string[]) =>
+    expect(await remaining(problems, waitMs)).toEqual([])
 
   async function add(machine: Machine, member: Machine): Promise<void> {
     await startJoined(machine, site.serve(machine), member)
@@ -56,8 +61,11 @@ it.skipIf(missing !== '')(`a server grows, loses machines and shrinks ${missing}
     await during?.()
     await check(() => [...checkPager(site, hive), ...checkPager(site, pair)])
 
-    const delayOf = (pager: typeof hive) => Math.max(...site.alertsOf('new').map((alert) => pager.delayMs(alert, 'firing', sinceMs)))
-    console.log(`${name}: the last page after ${seconds(delayOf(hive))}, from Prometheus after ${seconds(delayOf(pair))}`)
+    const delayOf = (pager: typeof hive) =>
+      Math.max(...site.alertsOf('new').map((alert) => pager.delayMs(alert, 'firing', sinceMs)))
+    console.log(
+      `${name}: the last page after ${seconds(delayOf(hive))}, from Prometheus after ${seconds(delayOf(pair))}`,
+    )
     expect.soft(delayOf(hive), name).toBeLessThan(delayOf(pair) + laterMsMax)
 
     site.targets.outages.delete('new')
@@ -119,7 +127,11 @@ for (const machines of [2, 3]) {
   const shape = { name: `${machines} joined machines`, machines, deployment: withManagedNats }
   const rows = selected(shape, events.eachMachineInTurn(machines))
 
-  it.skipIf(missing !== '' || rows.length === 0)(`${shape.name} page whenever a pair does ${missing}`, { timeout: 3_600_000 }, async () => {
-    expect(await new Table().run(shape, rows)).toEqual([])
-  })
+  it.skipIf(missing !== '' || rows.length === 0)(
+    `${shape.name} page whenever a pair does ${missing}`,
+    { timeout: 3_600_000 },
+    async () => {
+      expect(await new Table().run(shape, rows)).toEqual([])
+    },
+  )
 }

@@ -1,5 +1,5 @@
-// Sends the same bytes to Prometheus, Alertmanager and Pushgateway, and to Promhive in their place. What upstream serves, Promhive must
-// serve with the same status. What upstream refuses, Promhive may serve, but must not fail on.
+// Sends the same bytes to Prometheus, Alertmanager and Pushgateway, and to Promhive in their place. What upstream
+// serves, Promhive must serve with the same status. What upstream refuses, Promhive may serve, but must not fail on.
 import { writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { isLong } from '../support/long-tests.ts'
@@ -45,7 +45,10 @@ for (const program of programs)
   describe.skipIf(missingPrograms(program.upstream))(program.command, { timeout }, () => {
     let urls: string[]
     beforeAll(async () => {
-      urls = [await start(program, node, process.env['LAUNCHER'] ?? launcher, program.command), await start(program, program.upstream)]
+      urls = [
+        await start(program, node, process.env['LAUNCHER'] ?? launcher, program.command),
+        await start(program, program.upstream),
+      ]
     }, timeout)
 
     /** Returns whether upstream serves the request. */
@@ -63,7 +66,8 @@ for (const program of programs)
       let served = 0
       for (const route of program.routes)
         for (const method of methods) {
-          const send = (path: string) => compare(`${method} ${path}`, { pieces: [textOf({ ...route, method, path })] }, differences)
+          const send = (path: string) =>
+            compare(`${method} ${path}`, { pieces: [textOf({ ...route, method, path })] }, differences)
           const isValid = await send(route.path)
           if (isValid) served++
           if (isValid || isLong) for (const spell of Object.values(spellings)) await send(spell(route.path))
@@ -93,7 +97,10 @@ for (const program of programs)
       for (const url of urls) {
         await post(url + silence.path, silence.body)
         await post(`${url}/api/v2/alerts`, alerts)
-        await until('all are grouped', async () => (await listed(`${url}/api/v2/alerts/groups?receiver=b`)).length === 12)
+        await until(
+          'all are grouped',
+          async () => (await listed(`${url}/api/v2/alerts/groups?receiver=b`)).length === 12,
+        )
       }
 
       const filters = combinations({

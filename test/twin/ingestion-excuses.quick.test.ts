@@ -1,4 +1,5 @@
-// Each excuse of the ingestion twin must accept its row (ingestion/excuse-rows.ts), and no excuse may accept a corruption of a row.
+// Each excuse of the ingestion twin must accept its row (ingestion/excuse-rows.ts), and no excuse may accept a
+// corruption of a row.
 import { describe, expect, it } from 'vitest'
 import { bodyOf } from './ingestion/bodies.ts'
 import { compare } from './ingestion/differences.ts'
@@ -33,8 +34,17 @@ function check(row: Row, [expected, actual]: Row['values'], { extra = {}, ofRun 
       const [, view, subject, at] = /^(.+?): (.+) (\S+)$/.exec(text)
       return value === '' ? [] : { job, view, subject, at, value }
     })
-    const cases = new Map([[job, requests ? { name: job, requests } : { name: job, options: [options, optionsAfter], steps }]])
-    return { isReference, baseMs, cases, facts: new Map(facts.map((one) => [keyOf(one), one])), delayed: new Set(), moved: new Set() }
+    const cases = new Map([
+      [job, requests ? { name: job, requests } : { name: job, options: [options, optionsAfter], steps }],
+    ])
+    return {
+      isReference,
+      baseMs,
+      cases,
+      facts: new Map(facts.map((one) => [keyOf(one), one])),
+      delayed: new Set(),
+      moved: new Set(),
+    }
   }
   return compare(run({ [row.fact]: expected }), { ...run({ [row.fact]: actual, ...extra }), ...ofRun }, settings)
 }
@@ -60,7 +70,9 @@ it.each(rows)('$reason', (row) => {
   const { differences, excused, unjudged } = check(row, row.values)
   expect(differences).toEqual([])
   expect(Object.keys(row.rejectsOnly ? unjudged : excused)).toContain(reasonsOf(row)[0])
-  for (const [name, values] of Object.entries(corruptionsOf(row)).filter(([one]) => row.rejectsOnly?.includes(one) ?? true))
+  for (const [name, values] of Object.entries(corruptionsOf(row)).filter(
+    ([one]) => row.rejectsOnly?.includes(one) ?? true,
+  ))
     expect(check(row, values).differences, name).toMatchObject([{ expected: values[0], actual: values[1] }])
   if (row.isReference) return expect(check({ ...row, isReference: false }, row.values).differences).toHaveLength(1)
   for (const at of /^(stored|forwarded)/.test(row.fact) ? ['#5', '@-1234'] : []) {

@@ -1,4 +1,5 @@
-// Whole machines fail under a hive and a real pair of Prometheus and Alertmanager. ROWS='16 shards: m1 (dies|fills)' selects rows.
+// Whole machines fail under a hive and a real pair of Prometheus and Alertmanager. ROWS='16 shards: m1 (dies|fills)'
+// selects rows.
 import { afterAll, describe, it } from 'vitest'
 import { whyNoSlowDisk } from '../../src/cli/chaos/slow-disk.ts'
 import { isLong } from '../support/long-tests.ts'
@@ -35,7 +36,10 @@ describe.skipIf(missing !== '')(`a hive pages whenever a pair does ${missing}`, 
     ])
 
     it.skipIf(inTurn.length + withSender.length === 0).concurrent(name, { timeout: 3_600_000 }, async ({ expect }) => {
-      const problems = await Promise.all([table.run(shape, inTurn), table.run({ ...shape, hasSender: true }, withSender)])
+      const problems = await Promise.all([
+        table.run(shape, inTurn),
+        table.run({ ...shape, hasSender: true }, withSender),
+      ])
       expect(problems.flat()).toEqual([])
     })
   }

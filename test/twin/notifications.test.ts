@@ -1,5 +1,6 @@
-// Promhive with its embedded Alertmanager must open and resolve the same incidents as a real Prometheus with a real Alertmanager.
-// `npm run test:twin` draws seeds, each with all events in its own order. test/README.md lists the variables.
+// Promhive with its embedded Alertmanager must open and resolve the same incidents as a real Prometheus with a real
+// Alertmanager. `npm run test:twin` draws seeds, each with all events in its own order. test/README.md lists the
+// variables.
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,7 +18,13 @@ import { referenceMissing, startReference } from './notifications/reference.ts'
 import { Twin } from './notifications/twin.ts'
 import { resendSeconds, Workload } from './notifications/workload.ts'
 
-type Plan = Readonly<{ seed: number; nodes: number; upgrades: boolean; events: readonly Event[]; flags: readonly string[] }>
+type Plan = Readonly<{
+  seed: number
+  nodes: number
+  upgrades: boolean
+  events: readonly Event[]
+  flags: readonly string[]
+}>
 
 const { env } = process
 const isDrawn = env['TWIN'] === '1'
@@ -31,7 +38,8 @@ const peerTimeoutSeconds = 15
 const commonFlags = [`--rules.alert.resend-delay=${resendSeconds}s`]
 
 function shortPlan(seed: number, nodes: number): Plan {
-  const events: Event[] = nodes === 1 ? ['no fault', 'reload', 'no fault', 'restart'] : ['NATS outage', 'restart of a node', 'crash']
+  const events: Event[] =
+    nodes === 1 ? ['no fault', 'reload', 'no fault', 'restart'] : ['NATS outage', 'restart of a node', 'crash']
   return {
     seed,
     nodes,
@@ -44,7 +52,8 @@ function shortPlan(seed: number, nodes: number): Plan {
 function drawnPlan(seed: number, nodes: number): Plan {
   const rng = seededRng(seed).fork()
   const events = []
-  for (const event of Object.keys(nodes === 1 ? serverEvents : hiveEvents)) events.splice(rng.below(events.length + 1), 0, event)
+  for (const event of Object.keys(nodes === 1 ? serverEvents : hiveEvents))
+    events.splice(rng.below(events.length + 1), 0, event)
   const flags = [
     `--storage.workers=${1 + rng.below(2)}`,
     // The long `for` and the long downtime lie on either side of these
@@ -54,12 +63,18 @@ function drawnPlan(seed: number, nodes: number): Plan {
   return { seed, nodes, upgrades: seed % 2 === 0 && released !== '', events, flags }
 }
 
-async function run({ seed, nodes, upgrades, events, flags }: Plan, { onTestFinished, expect }: TestContext): Promise<void> {
+async function run(
+  { seed, nodes, upgrades, events, flags }: Plan,
+  { onTestFinished, expect }: TestContext,
+): Promise<void> {
   const [workload, pager] = await Promise.all([Workload.start(seededRng(seed)), Pager.start()])
   onTestFinished(() => Promise.all([workload.stop(), pager.stop()]))
   if (!upgrades) workload.beginOutages()
   const reference = await startReference(workload)
-  const installation = new Installation(upgrades ? released : current, workload.files(pager.url), [...commonFlags, ...flags])
+  const installation = new Installation(upgrades ? released : current, workload.files(pager.url), [
+    ...commonFlags,
+    ...flags,
+  ])
   onTestFinished(() => Promise.all([installation.close(), reference.stop()]))
   const twin = new Twin(workload, reference, installation, pager)
   const steps: string[] = []
@@ -89,7 +104,10 @@ async function run({ seed, nodes, upgrades, events, flags }: Plan, { onTestFinis
     if (!upgrades) await twin.compareRecords()
   } catch (thrown) {
     const path = join(mkdtempSync(join(tmpdir(), 'promhive-twin-')), 'notifications.log')
-    writeFileSync(path, `${steps.join('\n')}\n---- reference\n${reference.pager.log}---- Promhive\n${pager.log}${installation.log}`)
+    writeFileSync(
+      path,
+      `${steps.join('\n')}\n---- reference\n${reference.pager.log}---- Promhive\n${pager.log}${installation.log}`,
+    )
     throw new Error(`${steps.join('\n')}\nfailed, with the logs in ${path}`, { cause: thrown })
   }
   expect(pager.incidents.length).toBeGreaterThan(20)
@@ -100,7 +118,8 @@ const first = Number(env['TWIN_SEED'] ?? Math.floor(Date.now() / 1000))
 const seeds = isDrawn ? Array.from({ length: Number(env['TWIN_RUNS'] ?? 2) }, (_, i) => first + i) : [1]
 const planOf = isDrawn ? drawnPlan : shortPlan
 
-if (isDrawn && released === '') it.skip('the upgrade begins with release 0.3.0: its commit is not in this checkout', () => {})
+if (isDrawn && released === '')
+  it.skip('the upgrade begins with release 0.3.0: its commit is not in this checkout', () => {})
 
 describe.skipIf(referenceMissing).each(seeds)(`seed %i ${referenceMissing}`, { timeout: 1_800_000 }, (seed) => {
   it.concurrent('one server pages like Prometheus and Alertmanager', (context) => run(planOf(seed, 1), context))

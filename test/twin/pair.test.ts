@@ -1,6 +1,7 @@
 // Two real Prometheus servers scrape one target and send to Promhive, and each of them is killed for a while.
 // Promhive must have each series once, without a false counter reset, and without a gap of more than a few scrapes.
-// With TWIN=1 this also runs on a hive, at a longer interval with Prometheus' default queues, and Promhive is killed too.
+// With TWIN=1 this also runs on a hive, at a longer interval with Prometheus' default queues, and Promhive is killed
+// too.
 import { writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
@@ -25,10 +26,17 @@ async function sender(replica: string, target: string, write: string) {
 scrape_configs: [{job_name: app, static_configs: [{targets: ['${target}']}]}]
 remote_write: [{${write}${isLong ? '' : ', queue_config: {batch_send_deadline: 100ms}'}}]\n`,
   )
-  const flags = [`--config.file=${path}/prometheus.yml`, `--storage.tsdb.path=${path}/data`, `--web.listen-address=${address}`]
+  const flags = [
+    `--config.file=${path}/prometheus.yml`,
+    `--storage.tsdb.path=${path}/data`,
+    `--web.listen-address=${address}`,
+  ]
   let child: Process
   const start = () =>
-    (child = new Process(process.env['PROMETHEUS'] ?? 'prometheus', [...flags, '--scrape.discovery-reload-interval=200ms']))
+    (child = new Process(process.env['PROMETHEUS'] ?? 'prometheus', [
+      ...flags,
+      '--scrape.discovery-reload-interval=200ms',
+    ]))
   start()
   onTestFinished(() => child.stop('SIGKILL').then(remove))
   const total = async (name: string) =>
@@ -47,7 +55,10 @@ remote_write: [{${write}${isLong ? '' : ', queue_config: {batch_send_deadline: 1
 async function check(nodes: number): Promise<void> {
   const nats = nodes > 1 ? await startNats() : null
   const exporter = await Exporter.start((_, response) => {
-    const lines = Array.from({ length: series }, (_, i) => `uptime_ms_total{i="${i}"} ${Math.round(performance.now())}\n`)
+    const lines = Array.from(
+      { length: series },
+      (_, i) => `uptime_ms_total{i="${i}"} ${Math.round(performance.now())}\n`,
+    )
     response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(lines.join(''))
   })
   const homes: ServerHome[] = []
@@ -58,8 +69,15 @@ async function check(nodes: number): Promise<void> {
   })
   for (let i = 0; i < nodes; i++) {
     const listen = `127.0.0.1:${await freePort()}`
-    const hive = nats === null ? [] : [`--cluster.nats=${nats.addresses[0]}`, `--cluster.name=n${i}`, `--cluster.address=http://${listen}`]
-    const flags = ['--web.enable-remote-write-receiver', '--web.remote-write-receiver.replica-label=__replica__', ...hive]
+    const hive =
+      nats === null
+        ? []
+        : [`--cluster.nats=${nats.addresses[0]}`, `--cluster.name=n${i}`, `--cluster.address=http://${listen}`]
+    const flags = [
+      '--web.enable-remote-write-receiver',
+      '--web.remote-write-receiver.replica-label=__replica__',
+      ...hive,
+    ]
     homes.push(new ServerHome({ config: 'global: {}', listen, flags }))
     servers.push(await homes[i].start())
   }
@@ -96,18 +114,26 @@ async function check(nodes: number): Promise<void> {
     ])
     expect(await server.value(`sum(resets(uptime_ms_total${range}))`)).toBe(0)
     const stored = await server.samples(`uptime_ms_total${range}`)
-    const distances = stored.flatMap(({ values }) => values.slice(1).map(([timeMs], i) => timeMs - values[i][0])).sort((a, b) => a - b)
+    const distances = stored
+      .flatMap(({ values }) => values.slice(1).map(([timeMs], i) => timeMs - values[i][0]))
+      .sort((a, b) => a - b)
     if (isLong) console.log(`${nodes} nodes: samples are ${distances[0]} to ${distances.at(-1)} ms apart`)
     expect(stored).toHaveLength(series)
     expect(distances.at(-1)).toBeLessThanOrEqual(gapMsMax)
     expect(distances[distances.length >> 1], 'only one server is stored at a time').toBeGreaterThan(0.9 * stepMs)
   }
   expect(await Promise.all(pair.map((one) => one.failed()))).toEqual([0, 0])
-  const changes = await Promise.all(servers.map((server) => server.metric('promhive_remote_write_replica_changes_total')))
+  const changes = await Promise.all(
+    servers.map((server) => server.metric('promhive_remote_write_replica_changes_total')),
+  )
   if (!isLong) expect(changes[0]).toBeGreaterThanOrEqual(series)
 }
 
-describe.skipIf(referenceMissing)('a pair of Prometheus servers, of which either is killed', { timeout: 900_000 }, () => {
-  it('sends to one server', () => check(1))
-  it.skipIf(!isLong || natsMissing)('sends to different nodes of a hive', () => check(3))
-})
+describe.skipIf(referenceMissing)(
+  'a pair of Prometheus servers, of which either is killed',
+  { timeout: 900_000 },
+  () => {
+    it('sends to one server', () => check(1))
+    it.skipIf(!isLong || natsMissing)('sends to different nodes of a hive', () => check(3))
+  },
+)

@@ -21,26 +21,37 @@ export type Question = Readonly<{
 /** What has happened so far. */
 export type Past = {
   readonly history: History
-  /** Series that a deletion has matched. Lists may show them until their blocks are rewritten, even if no sample is left. */
+  /**
+   * Series that a deletion has matched. Lists may show them until their blocks are rewritten, even if no sample is
+   * left.
+   */
   readonly deleted: Set<Series>
   /** Snapshots have no exemplars. */
   exemplarsFromMs: number
 }
 
 /**
- * What Prometheus 2 lacks or calculates differently: the first step of subqueries, extrapolation, `predict_linear` with `@`,
- * the name after `atan2`.
+ * What Prometheus 2 lacks or calculates differently: the first step of subqueries, extrapolation, `predict_linear` with
+ * `@`, the name after `atan2`.
  */
 const changedIn3 = /:\w*\]|\b(rate|increase|first_over_time|mad_over_time|predict_linear)\(|fill|atan2/
 /**
- * Up to 3.14, the two fill values are swapped with `group_right`. Inside `histogram_count` and its like, histograms are compared without
- * their buckets (test/promql/histogram-stats.test).
+ * Up to 3.14, the two fill values are swapped with `group_right`. Inside `histogram_count` and its like, histograms are
+ * compared without their buckets (test/promql/histogram-stats.test).
  */
 const wrongIn3 = /group_right \([^)]*\) fill_|^histogram_(count|sum|avg)\(.*(resets\(|changes\(|[=!]=)/
 /** The quantile of negative counts depends on the empty buckets that a histogram gets from others in its chunk. */
 const undefinedIn3 = /^histogram_quantile\([^,]*,.*(-|delta)/
-const histogramsIn2 = ['latency', 'sum(latency)', 'sum by (job) (sizes)', 'histogram_count(sum by (zone) (pod_latency))']
-/** Label functions and joins of enough series to run on the shards. In the last two, series get equal labels, which is an error. */
+const histogramsIn2 = [
+  'latency',
+  'sum(latency)',
+  'sum by (job) (sizes)',
+  'histogram_count(sum by (zone) (pod_latency))',
+]
+/**
+ * Label functions and joins of enough series to run on the shards. In the last two, series get equal labels, which is
+ * an error.
+ */
 const pushedDown = [
   'sum by (version) (delta(http_requests_total[30m]) * on (pod) group_left (version) last_over_time(pod_info{zone="zone-1"}[30m]))',
   'max by (class) (label_replace(last_over_time(http_requests_total[30m]), "class", "${1}xx", "code", "(.).."))',
@@ -49,8 +60,14 @@ const pushedDown = [
   'count(label_replace(last_over_time(http_requests_total[1h]), "code", "", "code", ".*"))',
   'count(last_over_time(http_requests_total[1h]) * on () group_left (path) vector(1))',
 ]
-/** Series that begin and end, at steps for which a bucket has downsampled points. These do not show when a series has ended. */
-const atLongSteps = ['count by (job) (pod_info)', 'sum by (zone) (duration_seconds_sum * on (pod) group_left (version) pod_info)']
+/**
+ * Series that begin and end, at steps for which a bucket has downsampled points. These do not show when a series has
+ * ended.
+ */
+const atLongSteps = [
+  'count by (job) (pod_info)',
+  'sum by (zone) (duration_seconds_sum * on (pod) group_left (version) pod_info)',
+]
 
 export function matching(series: readonly Series[], selector: string): Series[] {
   const matchers = compileMatchers(parseMetricSelector(selector).matchers)
@@ -60,24 +77,35 @@ export function matching(series: readonly Series[], selector: string): Series[] 
 /** No stored sample is infinite. Of what the queries contain, only these can give an infinity. */
 const makesInfinity = /Inf| [/^] |\b(ln|exp)\(|quantile_over_time\(-/
 
-/** Up to 3.14, a quantile that falls on a value is NaN if that value or the next is infinite (test/promql/since-3-15.test). */
+/**
+ * Up to 3.14, a quantile that falls on a value is NaN if that value or the next is infinite
+ * (test/promql/since-3-15.test).
+ */
 export function isKnownWrong({ text }: Question, wanted: ReadonlyMap<string, readonly string[]>): boolean {
   return (
-    quantileArguments(text).some((inner) => makesInfinity.test(inner)) && [...wanted.values()].some((numbers) => numbers.includes('NaN'))
+    quantileArguments(text).some((inner) => makesInfinity.test(inner)) &&
+    [...wanted.values()].some((numbers) => numbers.includes('NaN'))
   )
 }
 
 /** The text between the parentheses of each `quantile` and `quantile_over_time`. */
 function quantileArguments(text: string): string[] {
-  return Array.from(text.matchAll(/\bquantile(?:_over_time| (?:by|without) \([^)]*\) )?\(/g), ({ index, 0: opening }) => {
-    const start = index + opening.length
-    let end = start
-    for (let depth = 1; depth > 0 && end < text.length; end++) depth += Number(text[end] === '(') - Number(text[end] === ')')
-    return text.slice(start, end - 1)
-  })
+  return Array.from(
+    text.matchAll(/\bquantile(?:_over_time| (?:by|without) \([^)]*\) )?\(/g),
+    ({ index, 0: opening }) => {
+      const start = index + opening.length
+      let end = start
+      for (let depth = 1; depth > 0 && end < text.length; end++)
+        depth += Number(text[end] === '(') - Number(text[end] === ')')
+      return text.slice(start, end - 1)
+    },
+  )
 }
 
-const query = (form: Readonly<Record<string, string>>): Question => ({ text: JSON.stringify(form), request: requests.query(form) })
+const query = (form: Readonly<Record<string, string>>): Question => ({
+  text: JSON.stringify(form),
+  request: requests.query(form),
+})
 const instant = (text: string, timeMs: number): Question => query({ query: text, time: String(timeMs / 1000) })
 const matcher = (name: string, value: string, operator = '='): string => `${name}${operator}${JSON.stringify(value)}`
 
@@ -92,7 +120,10 @@ export const liveQuestions: readonly Question[] = [
 
 export function statusQuestion(): Question {
   const lists = ['seriesCountByMetricName', 'labelValueCountByLabelName', 'seriesCountByLabelValuePair']
-  return { text: 'status/tsdb', request: requests.headStatus([...lists, ...(isVersion3 ? ['memoryInBytesByLabelName'] : [])]) }
+  return {
+    text: 'status/tsdb',
+    request: requests.headStatus([...lists, ...(isVersion3 ? ['memoryInBytesByLabelName'] : [])]),
+  }
 }
 
 /** About the samples of remote write. */
@@ -113,7 +144,8 @@ export class Questions {
 
   /** @param drawn number of random questions of each kind. */
   all(drawn: number): Question[] {
-    const some = (count: number, make: () => Question | Question[]): Question[] => Array.from({ length: count }, make).flat()
+    const some = (count: number, make: () => Question | Question[]): Question[] =>
+      Array.from({ length: count }, make).flat()
     return [
       ...this.#everyPair(),
       ...this.everySampleFrom(this.#startMs),
@@ -146,7 +178,10 @@ export class Questions {
     return this.#endMs - this.#rng.below(spanMs / 1000) * 1000
   }
 
-  /** Counts the series of every pair that many series have, and of some pairs of the other labels, in the head and at an earlier time. */
+  /**
+   * Counts the series of every pair that many series have, and of some pairs of the other labels, in the head and at an
+   * earlier time.
+   */
   #everyPair(): Question[] {
     const counts = new Map<string, number>()
     for (const { labels } of this.#sent) {
@@ -155,7 +190,9 @@ export class Questions {
     }
     const rare = Array.from({ length: 5 }, () => this.#pairs(this.#pick(this.#sent))).flat()
     const pairs = [...new Set([...[...counts].filter(([, count]) => count > 100).map(([pair]) => pair), ...rare])]
-    const counted = pairs.map((pair) => `label_replace(count(last_over_time({${pair}}[40m])), "pair", ${JSON.stringify(pair)}, "", "")`)
+    const counted = pairs.map(
+      (pair) => `label_replace(count(last_over_time({${pair}}[40m])), "pair", ${JSON.stringify(pair)}, "", "")`,
+    )
     return [this.#endMs, this.#time()].map((timeMs) => ({
       ...instant(counted.join(' or '), timeMs),
       text: `series of each pair at ${timeMs}`,
@@ -166,11 +203,15 @@ export class Questions {
   everySampleFrom(fromMs: number): Question[] {
     if (fromMs >= this.#endMs) return []
     const floats = this.#sent.filter(({ kind }) => !kind.startsWith('native'))
-    const names = [...new Set(floats.map(({ labels }) => labels['__name__']))].filter((name) => !/^runtime_[1-9]/.test(name))
+    const names = [...new Set(floats.map(({ labels }) => labels['__name__']))].filter(
+      (name) => !/^runtime_[1-9]/.test(name),
+    )
     const all = `[${this.#endMs - Math.max(fromMs, this.#startMs)}ms]`
     return [
       ...names.map((name) => instant(`sum by (job) (sum_over_time(${name}${all}))`, this.#endMs)),
-      ...['latency', 'sizes', 'pod_latency'].map((name) => instant(`sum by (job) (count_over_time(${name}${all}))`, this.#endMs)),
+      ...['latency', 'sizes', 'pod_latency'].map((name) =>
+        instant(`sum by (job) (count_over_time(${name}${all}))`, this.#endMs),
+      ),
     ]
   }
 
@@ -185,7 +226,8 @@ export class Questions {
     const chosen = [take(), take()]
     if (this.#rng.chance(0.5))
       chosen.push(this.#pick(['zone!="zone-1"', 'pod=~"pod-.*[1-4]"', 'code!~"5.."', 'env=""', 'job=~"api|service-1"']))
-    while (matching(this.#sent, `{${chosen.join()}}`).length > 2000) chosen.push(pairs.length > 0 ? take() : 'pod=~".*1"')
+    while (matching(this.#sent, `{${chosen.join()}}`).length > 2000)
+      chosen.push(pairs.length > 0 ? take() : 'pod=~".*1"')
     return `{${chosen.join()}}`
   }
 
@@ -226,7 +268,8 @@ export class Questions {
   #promql(make: (rng: Rng, startMs: number) => string): Question {
     const startMs = this.#time() - hour - 20 * minute
     let text = make(this.#rng, startMs)
-    while (isVersion3 ? wrongIn3.test(text) || undefinedIn3.test(text) : changedIn3.test(text)) text = make(this.#rng, startMs)
+    while (isVersion3 ? wrongIn3.test(text) || undefinedIn3.test(text) : changedIn3.test(text))
+      text = make(this.#rng, startMs)
     const fromMs = startMs + this.#rng.below(1200) * 1000
     if (this.#rng.chance(0.3)) return instant(text, fromMs)
     const step = this.#pick([15, 60, 73, 300])

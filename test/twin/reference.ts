@@ -10,7 +10,8 @@ export const referenceProgram = process.env['PROMETHEUS'] ?? 'prometheus'
 export const referenceMissing = missingPrograms(referenceProgram)
 /** A build may not know its version, but this flag came with 3. */
 export const isVersion3 =
-  referenceMissing === '' && /--(\[no-\])?auto-gomaxprocs\s/.test(spawnSync(referenceProgram, ['--help']).output.join(''))
+  referenceMissing === '' &&
+  /--(\[no-\])?auto-gomaxprocs\s/.test(spawnSync(referenceProgram, ['--help']).output.join(''))
 
 /** Flags that Prometheus and Promhive both get. */
 export const commonFlags = [

@@ -1,4 +1,5 @@
-// Requests to the read APIs. Each returns the response as numbers by series, so that all kinds are compared in the same way.
+// Requests to the read APIs. Each returns the response as numbers by series, so that all kinds are compared in the same
+// way.
 import { decodeFrames } from '../../protocols/remote/read-chunks.ts'
 import { decodeReadResponse, encodeReadRequest } from '../../protocols/remote/read-client.ts'
 import { encodeSnappy, unsnappy } from '../../protocols/remote/snappy.ts'
@@ -26,7 +27,8 @@ export const query =
     })
     const body = await response.json()
     const partial = body.warnings?.find((warning) => warning.startsWith('partial response'))
-    if (response.status >= 500 || partial !== undefined || /unexpected error/.test(body.error ?? '')) throw new Error(partial ?? body.error)
+    if (response.status >= 500 || partial !== undefined || /unexpected error/.test(body.error ?? ''))
+      throw new Error(partial ?? body.error)
     return numbersOf(body)
   }
 
@@ -52,7 +54,8 @@ export const exemplars =
   (selector: string, range: Range): Request =>
   async (server) => {
     const found = await server.api('query_exemplars', { query: selector, ...rangeForm(range) })
-    const numbers = (all) => all.flatMap(({ labels, value, timestamp }) => [String(timestamp), value, seriesKey(labels)])
+    const numbers = (all) =>
+      all.flatMap(({ labels, value, timestamp }) => [String(timestamp), value, seriesKey(labels)])
     return new Map(found.map((series) => [seriesKey(series.seriesLabels), numbers(series.exemplars)]))
   }
 
@@ -81,7 +84,11 @@ export const remoteRead =
     const request = encodeReadRequest([{ ...range, matchers: parseMetricSelector(selector).matchers, stepMs: 0 }])
     // The last four bytes are the accepted types of responses; without them, the type is samples
     const body = form === 'chunks' ? request : encodeSnappy(unsnappy(request, 1 << 20).subarray(0, -4))
-    const headers = { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy', 'X-Prometheus-Remote-Read-Version': '0.1.0' }
+    const headers = {
+      'Content-Type': 'application/x-protobuf',
+      'Content-Encoding': 'snappy',
+      'X-Prometheus-Remote-Read-Version': '0.1.0',
+    }
     const response = await fetch(`${url}/api/v1/read`, { method: 'POST', headers, body })
     const bytes = new Uint8Array(await response.arrayBuffer())
     if (!response.ok) throw new Error(Buffer.from(bytes).toString())
@@ -89,20 +96,34 @@ export const remoteRead =
       form === 'chunks'
         ? decodeFrames(bytes, 1, 1 << 30)[0].map((one) => decoded(one, range))
         : decodeReadResponse(bytes, 1 << 30)[0].map((one) => (isVersion3 ? one : within(one, range)))
-    return new Map(all.filter(({ times }) => times.length > 0).map((one) => [seriesKey(labelsToObject(one.labels)), sampleNumbers(one)]))
+    return new Map(
+      all
+        .filter(({ times }) => times.length > 0)
+        .map((one) => [seriesKey(labelsToObject(one.labels)), sampleNumbers(one)]),
+    )
   }
 
 /** After a deletion, Prometheus 2.42 also returns samples outside the range. */
 function within({ labels, times, values, histograms }, { startMs, endMs }: Range) {
   const isKept = (_, i: number): boolean => times[i] >= startMs && times[i] <= endMs
-  return { labels, times: times.filter(isKept), values: values.filter(isKept), histograms: histograms?.filter(isKept) ?? null }
+  return {
+    labels,
+    times: times.filter(isKept),
+    values: values.filter(isKept),
+    histograms: histograms?.filter(isKept) ?? null,
+  }
 }
 
 /** A chunk may begin before the range, and end after it. */
 export function decoded({ labels, chunks }, { startMs, endMs }: Range) {
   const columns = new SampleColumns()
   for (const { encoding, bytes } of chunks) decodeChunk(encoding, bytes, startMs, endMs, columns)
-  return { labels, times: columns.times.subarray(0, columns.length), values: columns.values, histograms: columns.histograms }
+  return {
+    labels,
+    times: columns.times.subarray(0, columns.length),
+    values: columns.values,
+    histograms: columns.histograms,
+  }
 }
 
 function sampleNumbers({ times, values, histograms }): string[] {

@@ -74,7 +74,11 @@ class Node {
 
   /** What counts for the retention by size besides the blocks. */
   async headBytes(): Promise<number> {
-    return sum(await Promise.all(['wal', 'head_chunks'].map((part) => this.server.metric(`prometheus_tsdb_${part}_storage_size_bytes`))))
+    return sum(
+      await Promise.all(
+        ['wal', 'head_chunks'].map((part) => this.server.metric(`prometheus_tsdb_${part}_storage_size_bytes`)),
+      ),
+    )
   }
 }
 
@@ -165,28 +169,33 @@ export abstract class Shape {
   async restore(): Promise<void> {
     const old = this.nodes
     const restored = join(old[0].home.path, 'restored')
-    if (this.rng.chance(0.5)) await promisify(execFile)(runtime, [program, 'cluster', 'backup', restored, `--url=${this.server.url}`])
+    if (this.rng.chance(0.5))
+      await promisify(execFile)(runtime, [program, 'cluster', 'backup', restored, `--url=${this.server.url}`])
     else {
       const { name } = await post(this.server, '/api/v1/admin/tsdb/snapshot')
-      for (const { home } of old) cpSync(join(home.dataDirectory, 'snapshots', name), restored, { recursive: true, force: false })
+      for (const { home } of old)
+        cpSync(join(home.dataDirectory, 'snapshots', name), restored, { recursive: true, force: false })
     }
     for (const node of old) await this.retire(node, 'SIGKILL')
     await this.addNode(({ home }) => cpSync(restored, home.dataDirectory, { recursive: true }))
   }
 
   /**
-   * Sets a retention by size that leaves the fullest node a drawn part of its blocks, and waits until it has removed some.
-   * Returns the time from which on no sample may be missing.
+   * Sets a retention by size that leaves the fullest node a drawn part of its blocks, and waits until it has removed
+   * some. Returns the time from which on no sample may be missing.
    */
   async retainBySize(filesOf: (bytes: number) => Files): Promise<number> {
     const measure = async (node: Node) => ({ node, headBytes: await node.headBytes(), blocks: node.blocks() })
-    const bytesAfter = (blocks, timeMs: number): number => sum(blocks.map(({ maxTime, bytes }) => (maxTime > timeMs ? bytes : 0)))
+    const bytesAfter = (blocks, timeMs: number): number =>
+      sum(blocks.map(({ maxTime, bytes }) => (maxTime > timeMs ? bytes : 0)))
     const sizes = await Promise.all(this.nodes.map(measure))
     const share = 0.5 + 0.3 * this.rng.next()
-    const limitWith = (part: number): number => Math.max(...sizes.map(({ headBytes, blocks }) => headBytes + part * bytesAfter(blocks, 0)))
+    const limitWith = (part: number): number =>
+      Math.max(...sizes.map(({ headBytes, blocks }) => headBytes + part * bytesAfter(blocks, 0)))
     await this.reload(filesOf(Math.round(limitWith(share))))
     for (const node of this.nodes) {
-      const fits = async (): Promise<boolean> => (await node.headBytes()) + bytesAfter(node.blocks(), 0) <= limitWith(share)
+      const fits = async (): Promise<boolean> =>
+        (await node.headBytes()) + bytesAfter(node.blocks(), 0) <= limitWith(share)
       await until('the retention has removed blocks', fits, waitMs, 200)
     }
     // The margin is for blocks that are written meanwhile
@@ -213,7 +222,11 @@ export abstract class Shape {
     const limitBytes = Math.round(this.resources.memoryBytes * (1 + this.rng.next() ** 2)) + (workers - 1) * workerBytes
     // With a limit, release 0.2.0 refuses new series while ended ones take the memory
     const memoryLimit = this.isUpgraded && this.rng.chance(0.75) ? `${limitBytes}` : 'off'
-    return node.start(this.#launcher, memoryLimit, [`--storage.workers=${workers}`, `--storage.shards=${this.shards}`, ...this.flags(node)])
+    return node.start(this.#launcher, memoryLimit, [
+      `--storage.workers=${workers}`,
+      `--storage.shards=${this.shards}`,
+      ...this.flags(node),
+    ])
   }
 
   protected async addNode(prepare = (_: Node): void => {}): Promise<void> {
@@ -264,17 +277,24 @@ class WithBucket extends Shape {
     return -Infinity
   }
 
-  /** Uploads and downsamples all blocks, and removes them from the data directory, as its retention would after a minute. */
+  /**
+   * Uploads and downsamples all blocks, and removes them from the data directory, as its retention would after a
+   * minute.
+   */
   override async upload(newestMs: number): Promise<void> {
     const [node] = this.nodes
     if (this.#bucket === null) mkdirSync((this.#bucket = join(node.home.path, 'bucket')))
-    // The claim of a killed original expires within four minutes (docs/history.md), and each restart would begin that wait again
-    if (this.#isReplacement) await until('it replaces its original', () => node.log.includes('replaces an earlier one'), 250_000, 500)
+    // The claim of a killed original expires within four minutes (docs/history.md), and each restart would begin that
+    // wait again
+    if (this.#isReplacement)
+      await until('it replaces its original', () => node.log.includes('replaces an earlier one'), 250_000, 500)
     const wantedMs = Math.floor((newestMs - 3.5 * hour) / (2 * hour)) * 2 * hour
-    const uploadedMs = async (): Promise<number> => 1000 * (await node.server.metric('promhive_history_uploaded_until_timestamp_seconds'))
-    const isUploaded = async () => (await uploadedMs()) >= wantedMs && (await node.server.metric('promhive_history_uploads_waiting')) === 0
-    // The first upload comes three seconds after a start, so another restart is quicker than waiting half a minute for the next one.
-    // Each attempt gets longer, because a restart cancels an upload that is slow
+    const uploadedMs = async (): Promise<number> =>
+      1000 * (await node.server.metric('promhive_history_uploaded_until_timestamp_seconds'))
+    const isUploaded = async () =>
+      (await uploadedMs()) >= wantedMs && (await node.server.metric('promhive_history_uploads_waiting')) === 0
+    // The first upload comes three seconds after a start, so another restart is quicker than waiting half a minute for
+    // the next one. Each attempt gets longer, because a restart cancels an upload that is slow
     let attemptMs = 3_000
     const restartAndUpload = async (): Promise<boolean> => {
       await this.restart()
@@ -323,7 +343,8 @@ class Hive extends Shape {
     await super.restore()
     while (this.nodes.length < length) await this.addNode()
     // Each replica imports each of about a hundred blocks, so the wait is for progress
-    const foreignBlocks = (): number => this.nodes.flatMap((node) => node.blocks()).filter(({ promhive }) => promhive === undefined).length
+    const foreignBlocks = (): number =>
+      this.nodes.flatMap((node) => node.blocks()).filter(({ promhive }) => promhive === undefined).length
     for (let left = foreignBlocks(); left > 0; left = foreignBlocks())
       await until('another block is imported', () => foreignBlocks() < left, waitMs, 1_000)
     await this.settled()
@@ -346,7 +367,8 @@ class Hive extends Shape {
   override async reshard(): Promise<void> {
     const { length } = (await this.server.api('cluster')).shards
     await post(this.server, '/api/v1/cluster/reshard', { shards: String(2 * length) })
-    const hasSplit = async ({ server }: Node): Promise<boolean> => (await server.api('cluster')).shards.length === 2 * length
+    const hasSplit = async ({ server }: Node): Promise<boolean> =>
+      (await server.api('cluster')).shards.length === 2 * length
     for (const node of this.nodes) await until('the shards have split', () => hasSplit(node), waitMs, 100)
     await this.settled()
   }
@@ -370,4 +392,9 @@ class Hive extends Shape {
 
 const nameOf = (node: Node): string => `node-${node.home.path.slice(-6).toLowerCase()}`
 
-export const shapes = { 'one worker': OneWorker, 'several workers': SeveralWorkers, 'a hive': Hive, 'a bucket': WithBucket }
+export const shapes = {
+  'one worker': OneWorker,
+  'several workers': SeveralWorkers,
+  'a hive': Hive,
+  'a bucket': WithBucket,
+}

@@ -6,10 +6,15 @@ import { sitesMissing, Table } from '../support/machines/table.ts'
 
 const missing = sitesMissing()
 
-it.skipIf(missing !== '')(`the survivor of two machines pages and resolves without NATS ${missing}`, { timeout: 900_000 }, async () => {
-  const shape = { name: '2 machines, 1 shard', machines: 2, deployment: withSeparateNats(['--cluster.shards=1']) }
-  // Other tests share the cores, so the bound of 30 s is left to the long test. All must still arrive while the machine is dead
-  const event = { ...dies(1), laterMsMax: 120_000 }
+it.skipIf(missing !== '')(
+  `the survivor of two machines pages and resolves without NATS ${missing}`,
+  { timeout: 900_000 },
+  async () => {
+    const shape = { name: '2 machines, 1 shard', machines: 2, deployment: withSeparateNats(['--cluster.shards=1']) }
+    // Other tests share the cores, so the bound of 30 s is left to the long test. All must still arrive while the
+    // machine is dead
+    const event = { ...dies(1), laterMsMax: 120_000 }
 
-  expect(await new Table().run(shape, [event])).toEqual([])
-})
+    expect(await new Table().run(shape, [event])).toEqual([])
+  },
+)

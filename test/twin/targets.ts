@@ -49,7 +49,9 @@ export class Targets {
       const id = first + i
       return `open_files{mount="/m${id % 7}",process="p${id}"} ${(id * 37 + target * 11 + generation * 101) % 1000}`
     })
-    const buckets = ['0.5', '2.5', '+Inf'].map((le, i) => `wait_seconds_bucket{le="${le}"} ${[5, 97, 100][i] * (generation + 1) + target}`)
+    const buckets = ['0.5', '2.5', '+Inf'].map(
+      (le, i) => `wait_seconds_bucket{le="${le}"} ${[5, 97, 100][i] * (generation + 1) + target}`,
+    )
     return `${[...lines, '# TYPE wait_seconds histogram', ...buckets, `generation ${generation}`].join('\n')}\n`
   }
 }

@@ -23,7 +23,8 @@ afterAll(directory.remove)
 const current = env['TWIN_LAUNCHER'] ?? program
 const released = launcherOf(releases.at(-1), directory.path)
 // The server with a bucket has one worker or several in turn, so the short run does without those shapes
-const names = env['TWIN_SHAPES']?.split(',') ?? (env['TWIN'] === '1' || isLong ? Object.keys(shapes) : ['a hive', 'a bucket'])
+const names =
+  env['TWIN_SHAPES']?.split(',') ?? (env['TWIN'] === '1' || isLong ? Object.keys(shapes) : ['a hive', 'a bucket'])
 const common = {
   shapes: names.filter((name) => name !== 'a hive' || natsMissing === ''),
   programs: { current, released: released || current },
@@ -52,7 +53,8 @@ function drawnPlan(seed: number) {
 }
 
 const first = Number(env['TWIN_SEED'] ?? Math.floor(Date.now() / 1000))
-const plans = env['TWIN'] === '1' ? Array.from({ length: Number(env['TWIN_RUNS'] ?? 5) }, (_, i) => drawnPlan(first + i)) : [short]
+const plans =
+  env['TWIN'] === '1' ? Array.from({ length: Number(env['TWIN_RUNS'] ?? 5) }, (_, i) => drawnPlan(first + i)) : [short]
 
 if (released === '') it.skip('the upgrade begins with the last release: its commit is not in this checkout', () => {})
 
@@ -62,7 +64,9 @@ describe.skipIf(referenceMissing).each(plans)(`seed $seed, $size.series series $
     outcome = await runTwin(plan)
     const { samples, judged, notJudged } = outcome
     if (plan !== short)
-      console.log(`seed ${plan.seed}: ${plan.size.series} series, ${samples} samples, ${judged} questions, ${notJudged} not judged`)
+      console.log(
+        `seed ${plan.seed}: ${plan.size.series} series, ${samples} samples, ${judged} questions, ${notJudged} not judged`,
+      )
   }, 1_200_000)
 
   for (const name of names) {

@@ -1,4 +1,5 @@
-// One run of the twin test. Prometheus and each shape of Promhive get the same samples; only Promhive goes through the events.
+// One run of the twin test. Prometheus and each shape of Promhive get the same samples; only Promhive goes through the
+// events.
 //
 //   history   remote write ─▶ event ─▶ questions, for each event        live   reload, then: event ─▶ new generation of the targets ─▶ questions
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -7,7 +8,15 @@ import { until } from '../support/processes.ts'
 import { numbersDifference } from '../support/query-responses.ts'
 import type { Server } from '../support/server.ts'
 import { History, hour, minute, stepMs, type Size } from './history.ts'
-import { isKnownWrong, liveQuestions, matching, Questions, statusQuestion, type Past, type Question } from './questions.ts'
+import {
+  isKnownWrong,
+  liveQuestions,
+  matching,
+  Questions,
+  statusQuestion,
+  type Past,
+  type Question,
+} from './questions.ts'
 import { isVersion3, startReference } from './reference.ts'
 import { post, shapes, type Event, type Programs, type Resources, type Shape } from './shapes.ts'
 import { rules, targetCount, Targets } from './targets.ts'
@@ -25,9 +34,18 @@ export type Plan = Readonly<{
   /** Events while targets are scraped. */
   liveEvents: readonly Event[]
 }>
-export type Outcome = { judged: number; notJudged: number; samples: number; failures: Map<string, string[]>; logs: Map<string, string> }
+export type Outcome = {
+  judged: number
+  notJudged: number
+  samples: number
+  failures: Map<string, string[]>
+  logs: Map<string, string>
+}
 
-/** The part of the history that is written before each round of events but the last. Blocks are not merged before its second half. */
+/**
+ * The part of the history that is written before each round of events but the last. Blocks are not merged before its
+ * second half.
+ */
 const writtenShares = [0.35, 0.6, 0.73, 0.86]
 /** Scrapes, rules and the hand-over of both in a hive take some seconds. */
 const liveWaitMs = 60_000
@@ -45,7 +63,11 @@ function shuffled<T>(rng: Rng, list: readonly T[]): T[] {
 }
 
 export async function runTwin(plan: Plan): Promise<Outcome> {
-  const twin = new Twin(plan, await startReference(filesOf()), await Targets.start(Math.min(plan.size.series / 8, 6000)))
+  const twin = new Twin(
+    plan,
+    await startReference(filesOf()),
+    await Targets.start(Math.min(plan.size.series / 8, 6000)),
+  )
   try {
     await twin.run()
   } finally {
@@ -73,9 +95,15 @@ class Twin {
     this.#targets = targets
     // Blocks are merged in aligned ranges of six hours, so the same seed gives the same blocks at any time of day
     const endMs = Math.floor((Date.now() - 15 * minute) / (6 * hour)) * 6 * hour
-    this.#past = { history: new History(this.#rng.fork(), plan.size, endMs, isVersion3), deleted: new Set(), exemplarsFromMs: 0 }
+    this.#past = {
+      history: new History(this.#rng.fork(), plan.size, endMs, isVersion3),
+      deleted: new Set(),
+      exemplarsFromMs: 0,
+    }
     const rngs = Object.fromEntries(Object.keys(shapes).map((name) => [name, this.#rng.fork()]))
-    this.#running = this.#all = plan.shapes.map((name) => new shapes[name](rngs[name], plan.programs, filesOf(), plan.resources))
+    this.#running = this.#all = plan.shapes.map(
+      (name) => new shapes[name](rngs[name], plan.programs, filesOf(), plan.resources),
+    )
     for (const name of plan.shapes) this.outcome.failures.set(name, [])
   }
 
@@ -95,7 +123,9 @@ class Twin {
       : [['compaction', 'join', 'upload', 'drain']]
     const rounds = [['deletion', 'reshard', early], ...others]
     for (const [i, events] of rounds.entries()) {
-      await this.#write(history.startMs + (history.endMs - history.startMs) * (i === rounds.length - 1 ? 1 : writtenShares[i]))
+      await this.#write(
+        history.startMs + (history.endMs - history.startMs) * (i === rounds.length - 1 ? 1 : writtenShares[i]),
+      )
       await this.#apply(events)
       // The live part ends with these questions too
       if (this.#plan.isThorough || i < rounds.length - 1) await this.#ask(this.#historyQuestions())
@@ -180,7 +210,10 @@ class Twin {
     const { history } = this.#past
     while (history.sentUntilMs + stepMs / 2 <= untilMs)
       for (const body of history.nextStep())
-        await Promise.all([write(this.#reference.server, body), this.#each((shape) => write(shape.server, body, !shape.isUpgraded))])
+        await Promise.all([
+          write(this.#reference.server, body),
+          this.#each((shape) => write(shape.server, body, !shape.isUpgraded)),
+        ])
   }
 
   async #apply(events: readonly string[]): Promise<void> {
@@ -196,13 +229,18 @@ class Twin {
   async #delete(): Promise<void> {
     const rng = this.#rng
     const { history, deleted } = this.#past
-    const chosen = [`job="service-${rng.below(6)}"`, `zone="zone-${rng.below(3)}"`, '__name__="http_requests_total"', 'instance="b"'][
-      rng.below(4)
-    ]
+    const chosen = [
+      `job="service-${rng.below(6)}"`,
+      `zone="zone-${rng.below(3)}"`,
+      '__name__="http_requests_total"',
+      'instance="b"',
+    ][rng.below(4)]
     // Prometheus does not delete samples that arrived out of order, and version 2 fails on deleted native histograms
     const selector = `{${chosen},__name__!~"queue_length${isVersion3 ? '' : '|.*latency|sizes'}"}`
     const spanMs = history.sentUntilMs - history.startMs
-    const [endMs, startMs] = [0.3 * rng.next(), 0.3 + 0.7 * rng.next()].map((part) => history.sentUntilMs - Math.ceil(part * spanMs))
+    const [endMs, startMs] = [0.3 * rng.next(), 0.3 + 0.7 * rng.next()].map(
+      (part) => history.sentUntilMs - Math.ceil(part * spanMs),
+    )
     for (const series of matching(history.series, selector)) if (series.isSent) deleted.add(series)
     const form = { 'match[]': selector, start: String(startMs / 1000), end: String(endMs / 1000) }
     const remove = (server: Server) => post(server, '/api/v1/admin/tsdb/delete_series', form)
@@ -230,7 +268,11 @@ class Twin {
   }
 }
 
-async function problemOf({ request, optional }: Question, wanted: Map<string, string[]>, server: Server): Promise<string | null> {
+async function problemOf(
+  { request, optional }: Question,
+  wanted: Map<string, string[]>,
+  server: Server,
+): Promise<string | null> {
   const required = (numbers: Map<string, string[]>) =>
     optional === undefined ? numbers : new Map([...numbers].filter(([key]) => !optional.has(key)))
   try {
@@ -240,9 +282,16 @@ async function problemOf({ request, optional }: Question, wanted: Map<string, st
   }
 }
 
-/** Sends a request again after a 503, as a sender does. @param isOldRelease 80019cb rejects some repeated samples as duplicates. */
+/**
+ * Sends a request again after a 503, as a sender does.
+ * @param isOldRelease 80019cb rejects some repeated samples as duplicates.
+ */
 async function write({ url }: Server, body: Uint8Array, isOldRelease = false): Promise<void> {
-  const headers = { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy', 'X-Prometheus-Remote-Write-Version': '0.1.0' }
+  const headers = {
+    'Content-Type': 'application/x-protobuf',
+    'Content-Encoding': 'snappy',
+    'X-Prometheus-Remote-Write-Version': '0.1.0',
+  }
   for (let attempt = 1; ; attempt++) {
     const response = await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body })
     const text = await response.text()

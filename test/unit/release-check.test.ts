@@ -15,10 +15,20 @@ it.each([
 
 it('the table counts only the latest run of each step on this commit as a pass', () => {
   const steps = [{ name: 'a' }, { name: 'part', partOf: 'a' }, { name: 'b' }, { name: 'c' }, { name: 'd' }]
-  const runs = ['a new failed', 'a new passed', 'a old failed', 'b old passed', 'c new passed', 'c new unfinished'].map((text, i) => {
-    const [step, commit, outcome] = text.split(' ')
-    return { step, commit, outcome, detail: '', command: step === 'b' ? 'TWIN_SEED=7' : '', startMs: i, endMs: i + 90_000 }
-  })
+  const runs = ['a new failed', 'a new passed', 'a old failed', 'b old passed', 'c new passed', 'c new unfinished'].map(
+    (text, i) => {
+      const [step, commit, outcome] = text.split(' ')
+      return {
+        step,
+        commit,
+        outcome,
+        detail: '',
+        command: step === 'b' ? 'TWIN_SEED=7' : '',
+        startMs: i,
+        endMs: i + 90_000,
+      }
+    },
+  )
   expect(tableOf(steps, runs, 'new').replace(/ +/g, ' ').split('\n').slice(2)).toEqual([
     '| a | passed | new | 1.5 | earlier failed runs: 1 |',
     '| part | passed | new | | as part of a |',
@@ -37,7 +47,9 @@ it.each([
   ],
   [['a passed', 'a failed'], '| part | not run | | | |'],
 ])('a step that another one includes, after %j', (texts, row) => {
-  const runs = texts.map((text) => text.split(' ')).map(([step, outcome], startMs) => ({ step, outcome, startMs, commit: 'new' }))
+  const runs = texts
+    .map((text) => text.split(' '))
+    .map(([step, outcome], startMs) => ({ step, outcome, startMs, commit: 'new' }))
   expect(
     tableOf([{ name: 'part', partOf: 'a' }], runs, 'new')
       .replace(/ +/g, ' ')

@@ -1,6 +1,15 @@
-// Mutual TLS from the hive's secret. Every node derives the same key of a certificate authority, and issues its own certificate with it, so
-// there is no enrolment. Certificates do not expire: they prove only that a node has the secret, and must survive a wrong clock.
-import { createPrivateKey, createPublicKey, generateKeyPairSync, hkdfSync, randomBytes, sign, X509Certificate } from 'node:crypto'
+// Mutual TLS from the hive's secret. Every node derives the same key of a certificate authority, and issues its own
+// certificate with it, so there is no enrolment. Certificates do not expire: they prove only that a node has the
+// secret, and must survive a wrong clock.
+import {
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  hkdfSync,
+  randomBytes,
+  sign,
+  X509Certificate,
+} from 'node:crypto'
 import type { KeyObject } from 'node:crypto'
 import { isIP } from 'node:net'
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
@@ -44,14 +53,18 @@ function issue(secret: string, purpose: string, hosts: readonly string[]): Crede
   const key = createPrivateKey({ key: Buffer.concat([keyPrefix, seed]), format: 'der', type: 'pkcs8' })
   const authority = { name: 'Promhive authority', key }
   const member = { name: 'Promhive member', key: generateKeyPairSync('ed25519').privateKey }
-  const names = [memberName, ...hosts].map((host) => new x509.GeneralName(isIP(host) ? { iPAddress: host } : { dNSName: host }))
+  const names = [memberName, ...hosts].map(
+    (host) => new x509.GeneralName(isIP(host) ? { iPAddress: host } : { dNSName: host }),
+  )
 
   return {
     ca: certificate(authority, authority, [
       extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true })),
       extension(x509.id_ce_keyUsage, new x509.KeyUsage(x509.KeyUsageFlags.keyCertSign)),
     ]),
-    cert: certificate(member, authority, [extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names))]),
+    cert: certificate(member, authority, [
+      extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names)),
+    ]),
     key: member.key.export({ format: 'pem', type: 'pkcs8' }).toString(),
   }
 }
@@ -72,7 +85,9 @@ function certificate(subject: Party, issuer: Party, extensions: x509.Extension[]
   })
 
   const signatureValue = Uint8Array.from(sign(null, encode(tbsCertificate), issuer.key)).buffer
-  return new X509Certificate(encode(new x509.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue }))).toString()
+  return new X509Certificate(
+    encode(new x509.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue })),
+  ).toString()
 }
 
 const encode = (value: object): Buffer => Buffer.from(AsnConvert.serialize(value))
@@ -81,6 +96,9 @@ const extension = (extnID: string, value: object): x509.Extension =>
   new x509.Extension({ extnID, critical: true, extnValue: new OctetString(AsnConvert.serialize(value)) })
 
 function nameOf({ name }: Party): x509.Name {
-  const commonName = new x509.AttributeTypeAndValue({ type: commonNameOid, value: new x509.AttributeValue({ utf8String: name }) })
+  const commonName = new x509.AttributeTypeAndValue({
+    type: commonNameOid,
+    value: new x509.AttributeValue({ utf8String: name }),
+  })
   return new x509.Name([new x509.RelativeDistinguishedName([commonName])])
 }

@@ -1,4 +1,5 @@
-// The three consecutive ports of a node: for requests of other nodes (the peer port), for clients of NATS, and for its routes.
+// The three consecutive ports of a node: for requests of other nodes (the peer port), for clients of NATS, and for its
+// routes.
 import { createServer, type Server } from 'node:net'
 import { messageOf, PromhiveError } from '../../../src/base/errors.ts'
 import { errnoOf } from '../../../src/base/file-errors.ts'
@@ -14,11 +15,18 @@ export const clientAddress = ({ host, port }: Address): Address => ({ host, port
 export const routeAddress = ({ host, port }: Address): Address => ({ host, port: port + 2 })
 export const allAddresses = (peer: Address): Address[] => [peer, clientAddress(peer), routeAddress(peer)]
 
-/** Reads `HOST`, `HOST:PORT`, or a URL as the status of the hive shows it. @param what names the argument in an error. */
+/**
+ * Reads `HOST`, `HOST:PORT`, or a URL as the status of the hive shows it.
+ * @param what names the argument in an error.
+ */
 export function parsePeerAddress(text: string, what: string, defaultPort = defaultPeerPort): Address {
   const address = parseAddress(text.trim().replace(/^https:\/\/|\/$/g, ''), defaultPort)
-  if (address !== null && /^[\w.:-]*$/.test(address.host) && address.port > 0 && address.port <= peerPortMax) return address
-  throw new PromhiveError('CONFIG_INVALID', `cannot use ${what}: give HOST or HOST:PORT, with a port from 1 to ${peerPortMax}`)
+  if (address !== null && /^[\w.:-]*$/.test(address.host) && address.port > 0 && address.port <= peerPortMax)
+    return address
+  throw new PromhiveError(
+    'CONFIG_INVALID',
+    `cannot use ${what}: give HOST or HOST:PORT, with a port from 1 to ${peerPortMax}`,
+  )
 }
 
 /** Those ports of another node that accept no connection. */
@@ -47,7 +55,10 @@ export async function listenOn(server: Server, address: Address): Promise<void> 
   }
 }
 
-/** Holds ports that are needed later. No other program can take them meanwhile, and a new node can test whether they are reachable. */
+/**
+ * Holds ports that are needed later. No other program can take them meanwhile, and a new node can test whether they are
+ * reachable.
+ */
 export class ReservedPorts {
   readonly #servers = new Map<number, Server>()
 

@@ -16,7 +16,8 @@ const versionTimeoutMs = 10_000
 
 const included = fileURLToPath(new URL('../../../nats-server', import.meta.url))
 
-export const isBefore = (version: string, other: string): boolean => version.localeCompare(other, 'en', { numeric: true }) < 0
+export const isBefore = (version: string, other: string): boolean =>
+  version.localeCompare(other, 'en', { numeric: true }) < 0
 
 /** Returns the command of a suitable server. @throws PromhiveError CONFIG_INVALID, which says how to get one. */
 export async function findNatsServer(program = pathExists(included) ? included : 'nats-server'): Promise<string> {
@@ -28,11 +29,14 @@ export async function findNatsServer(program = pathExists(included) ? included :
       'CONFIG_INVALID',
       `cannot run NATS, because ${why}: put one from https://nats.io/download on the PATH, or run \`go install ${natsModule}\``,
     )
-  const { stdout } = await promisify(execFile)(program, ['--version'], { timeout: versionTimeoutMs }).catch((thrown: unknown) => {
-    throw refusal(isAbsent(thrown) ? `there is no ${program}` : `${program} fails (${messageOf(thrown).trim()})`)
-  })
+  const { stdout } = await promisify(execFile)(program, ['--version'], { timeout: versionTimeoutMs }).catch(
+    (thrown: unknown) => {
+      throw refusal(isAbsent(thrown) ? `there is no ${program}` : `${program} fails (${messageOf(thrown).trim()})`)
+    },
+  )
 
   const version = /\d+\.\d+\.\d+/.exec(stdout)?.[0] ?? '0'
-  if (isBefore(version, versionMin)) throw refusal(`${program} has version ${version}, and ${versionMin} or newer is needed`)
+  if (isBefore(version, versionMin))
+    throw refusal(`${program} has version ${version}, and ${versionMin} or newer is needed`)
   return program
 }

@@ -1,5 +1,5 @@
-// The secret of a hive that manages NATS: 32 random bytes, written as hexadecimal digits. A password is refused, because whoever connects
-// to a node gets its certificate, and could test guesses against that.
+// The secret of a hive that manages NATS: 32 random bytes, written as hexadecimal digits. A password is refused,
+// because whoever connects to a node gets its certificate, and could test guesses against that.
 import { randomBytes } from 'node:crypto'
 import { linkSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -39,7 +39,12 @@ export function writeNewSecret(path: string): void {
     writeFileSync(draft, `${newSecret()}\n`, { flag: 'wx', mode: 0o600, flush: true })
     linkSync(draft, path)
   } catch (thrown) {
-    throw new PromhiveError('CONFIG_INVALID', `cannot write a new secret to ${path}: ${messageOf(thrown)}`, { path }, thrown)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot write a new secret to ${path}: ${messageOf(thrown)}`,
+      { path },
+      thrown,
+    )
   } finally {
     rmSync(draft, { force: true })
   }

@@ -20,7 +20,9 @@ export type ServerHost = Readonly<{ directory: string; listen: Address; secret: 
 
 export const configFile = 'nats.conf'
 
-/** NATS' own default depends on the free space at its start, and so would stay tiny after a start on a nearly full disk. */
+/**
+ * NATS' own default depends on the free space at its start, and so would stay tiny after a start on a nearly full disk.
+ */
 const diskShare = 0.5
 const handshakeSeconds = 5
 

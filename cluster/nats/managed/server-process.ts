@@ -5,8 +5,8 @@ import type { Logger } from '../../../src/base/logger.ts'
 import { configFile } from './server-files.ts'
 
 /**
- * Runs the server, and sends it the signals that are named on standard input. That pipe closes when the node ends, even by SIGKILL, and the
- * server is then killed. An orphan would keep the ports and the storage from the next start.
+ * Runs the server, and sends it the signals that are named on standard input. That pipe closes when the node ends, even
+ * by SIGKILL, and the server is then killed. An orphan would keep the ports and the storage from the next start.
  */
 const guard = `exec 3<&0
 "$@" 3<&- & server=$!
@@ -19,7 +19,10 @@ const repeatAfterMs = 60_000
 
 /** After these, JetStream or one of its streams stays off until a restart. */
 const storageFailure = /will be DISABLED|critical write error|no space left on device|disk quota exceeded/i
-/** Port checks cause these, and so do nodes that are down or have yet to learn of a new generation. The status names such nodes. */
+/**
+ * Port checks cause these, and so do nodes that are down or have yet to learn of a new generation. The status names
+ * such nodes.
+ */
 const connectionFailure = /TLS (route )?handshake|Error trying to connect to route|Waiting for routing/i
 
 export type ProcessOptions = Readonly<{ program: string; directory: string; memoryBytes: number; logger: Logger }>
@@ -55,7 +58,10 @@ export class ServerProcess {
     if (this.#child.stderr) createInterface({ input: this.#child.stderr }).on('line', (line) => this.#read(line))
   }
 
-  /** Kills the server if it does not end in time. One that is stuck in the kernel may outlast this call, as `state` then shows. */
+  /**
+   * Kills the server if it does not end in time. One that is stuck in the kernel may outlast this call, as `state` then
+   * shows.
+   */
   async stop(): Promise<void> {
     for (const signal of ['TERM', 'KILL']) {
       if (this.state === 'ended') return
@@ -81,7 +87,8 @@ export class ServerProcess {
     }
 
     const pattern = text.replace(/\d+/g, '')
-    if (level === 'INF' || connectionFailure.test(text) || this.#logged.has(pattern)) return this.#logger.debug({}, text)
+    if (level === 'INF' || connectionFailure.test(text) || this.#logged.has(pattern))
+      return this.#logger.debug({}, text)
     this.#logged.add(pattern)
     setTimeout(() => this.#logged.delete(pattern), repeatAfterMs).unref()
     this.#logger.warn({}, text)

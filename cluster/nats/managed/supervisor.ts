@@ -1,5 +1,6 @@
-// Keeps this node's NATS server as the current generation wants it: running, or absent with its ports reserved. The server is restarted if
-// it ends or hangs, and after a failure of its storage once the disk has room. No failure here stops the node: it only sets `problem`.
+// Keeps this node's NATS server as the current generation wants it: running, or absent with its ports reserved. The
+// server is restarted if it ends or hangs, and after a failure of its storage once the disk has room. No failure here
+// stops the node: it only sets `problem`.
 import { once } from 'node:events'
 import { connect } from 'node:tls'
 import { isDeepStrictEqual } from 'node:util'
@@ -16,7 +17,8 @@ import { findNatsServer } from './program.ts'
 import { writeServerFiles, type ServerHost, type ServerPlan } from './server-files.ts'
 import { ServerProcess } from './server-process.ts'
 
-export type SupervisorDependencies = ServerHost & Readonly<{ memoryBytes: number; clock: Clock; random: Random; logger: Logger }>
+export type SupervisorDependencies = ServerHost &
+  Readonly<{ memoryBytes: number; clock: Clock; random: Random; logger: Logger }>
 
 type Run = {
   readonly plan: ServerPlan
@@ -94,7 +96,8 @@ export class NatsSupervisor {
         await this.#step()
       } catch (thrown) {
         const why = messageOf(thrown)
-        if (why !== this.problem) logger.error({ why }, 'NATS cannot run on this node, which keeps working and tries again')
+        if (why !== this.problem)
+          logger.error({ why }, 'NATS cannot run on this node, which keeps working and tries again')
         this.problem = why
         waitMs = backOffMs(restarts, this.#failures++, random)
       }
@@ -122,7 +125,14 @@ export class NatsSupervisor {
 
     const server = new ServerProcess({ program, directory, memoryBytes, logger })
     const startMs = clock.monotonicMs()
-    this.#run = { plan, server, credentials: natsCredentials(secret, plan.generationId), startMs, probedMs: startMs, failedProbes: 0 }
+    this.#run = {
+      plan,
+      server,
+      credentials: natsCredentials(secret, plan.generationId),
+      startMs,
+      probedMs: startMs,
+      failedProbes: 0,
+    }
     logger.info({ port: clientAddress(listen).port, generation: plan.generationId }, 'Starting nats-server')
   }
 
@@ -158,7 +168,8 @@ export class NatsSupervisor {
     const nowMs = this.#deps.clock.monotonicMs()
     if (server.state === 'ended') return `nats-server has ended: ${server.endedBecause}`
     if (server.hasStorageFailed) return 'nats-server could not write to the disk'
-    if (server.state === 'starting') return nowMs - run.startMs > startMsMax ? 'nats-server does not finish its start' : null
+    if (server.state === 'starting')
+      return nowMs - run.startMs > startMsMax ? 'nats-server does not finish its start' : null
 
     if (nowMs - run.probedMs >= probeEveryMs) {
       run.probedMs = nowMs

@@ -1,4 +1,5 @@
-// An alert in the file `alerts` and in messages between nodes: its length as a varint, a CRC-32C, and its fields as MessagePack.
+// An alert in the file `alerts` and in messages between nodes: its length as a varint, a CRC-32C, and its fields as
+// MessagePack.
 import { encodeDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { freePacked, msgpackCodec } from '../../../protocols/msgpack.ts'
 import { crc32c } from '../../base/crc32c.ts'

@@ -1,4 +1,5 @@
-// All alerts, each in its last version. Resolved alerts stay until the next sweep; groups keep those whose end they have yet to send.
+// All alerts, each in its last version. Resolved alerts stay until the next sweep; groups keep those whose end they
+// have yet to send.
 import { assert } from '../../base/assert.ts'
 import type { Labels } from '../../model/labels.ts'
 import { labelsEqual, labelsKey, labelValue } from '../../model/labels.ts'
@@ -15,7 +16,10 @@ export type AlertLimits = Readonly<{
 /** Why an alert is not stored. */
 export type AlertRefusal = 'name' | 'memory'
 
-/** The last part of the memory is kept for names with fewer than this many alerts, so that one runaway rule cannot block all others. */
+/**
+ * The last part of the memory is kept for names with fewer than this many alerts, so that one runaway rule cannot block
+ * all others.
+ */
 const commonShare = 0.9
 const rareAlertsMax = 100
 /** While the memory is full, resolved alerts are swept at most this often. */
@@ -82,7 +86,10 @@ export class AlertStore {
     return this.#alerts.get(key)?.identity ?? new AlertIdentity(labels, key)
   }
 
-  /** Stores an update of an alert, merged with the known version, unless a limit refuses it. A known alert is never refused. */
+  /**
+   * Stores an update of an alert, merged with the known version, unless a limit refuses it. A known alert is never
+   * refused.
+   */
   put(alert: Alert, nowMs: number, merge = mergeAlert): Alert | AlertRefusal {
     const before = this.#alerts.get(alert.identity.key)
     if (before !== undefined) return this.#update(before, merge(before, withKnownTexts(before, alert), nowMs))
@@ -128,7 +135,8 @@ export class AlertStore {
   /** If longer annotations do not fit, the alert keeps the ones that it has. */
   #update(before: Alert, merged: Alert): Alert {
     const { annotations, generatorUrl } = before
-    const growth = merged.annotations === annotations && merged.generatorUrl === generatorUrl ? 0 : bytesOf(merged) - bytesOf(before)
+    const growth =
+      merged.annotations === annotations && merged.generatorUrl === generatorUrl ? 0 : bytesOf(merged) - bytesOf(before)
     const fits = growth <= 0 || this.#fits(before, growth)
     const now = fits ? merged : { ...merged, annotations, generatorUrl }
     if (fits && growth !== 0) this.#charge(before, growth)
@@ -172,7 +180,9 @@ export class AlertStore {
 
   #hasMemoryFor(alert: Alert): boolean {
     const isRare = (this.#byName.get(this.#nameOf(alert))?.size ?? 0) < rareAlertsMax
-    return isRare ? this.#fits(alert, bytesOf(alert)) : this.#bytes + bytesOf(alert) <= (this.#limits.bytesMax ?? Infinity) * commonShare
+    return isRare
+      ? this.#fits(alert, bytesOf(alert))
+      : this.#bytes + bytesOf(alert) <= (this.#limits.bytesMax ?? Infinity) * commonShare
   }
 }
 

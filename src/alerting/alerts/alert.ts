@@ -1,4 +1,5 @@
-// An alert as an Alertmanager holds it. Its labels identify the alert; all other fields are from its senders' last updates.
+// An alert as an Alertmanager holds it. Its labels identify the alert; all other fields are from its senders' last
+// updates.
 import { fnv1a } from '../../model/label-bytes.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { xxhash64 } from '../../base/xxhash64.ts'
@@ -18,7 +19,9 @@ export type Alert = Readonly<{
   endsByTimeout: boolean
   updatedAtMs: number
   generatorUrl: string
-  /** Read it with `confirmedUntilMs`. Absent in alerts of release 0.4.0, and where nothing can have extended `endsAt`. */
+  /**
+   * Read it with `confirmedUntilMs`. Absent in alerts of release 0.4.0, and where nothing can have extended `endsAt`.
+   */
   confirmedUntilMs?: number
   /** Only in an embedded Alertmanager: see versions.ts. */
   version?: number
@@ -28,7 +31,9 @@ export type Alert = Readonly<{
   origin?: AlertOrigin | undefined
 }>
 
-/** The labels of an alert, which never change. All its versions share this object, so that its hashes are computed once. */
+/**
+ * The labels of an alert, which never change. All its versions share this object, so that its hashes are computed once.
+ */
 export class AlertIdentity {
   readonly labels: Labels
   /** Two keys are equal exactly if the labels are. */
@@ -82,23 +87,25 @@ export function isResolved({ endsAt }: Alert, atMs: number): boolean {
   return endsAt.ms <= atMs
 }
 
-/** When the alert would expire if only confirmations extended it: posts, or evaluations of its rule whose result had it. */
+/**
+ * When the alert would expire if only confirmations extended it: posts, or evaluations of its rule whose result had it.
+ */
 export function confirmedUntilMs({ confirmedUntilMs: recordedMs, endsAt, updatedAtMs, origin }: Alert): number {
   if (recordedMs !== undefined) return Math.min(recordedMs, endsAt.ms)
   return origin === undefined ? endsAt.ms : endsAt.ms - Math.max(0, updatedAtMs - origin.seenAtMs)
 }
 
 /**
- * Whether nobody knows if the alert still fires. A held alert is not resolved, but it is not repeated either, so that a heartbeat stops
- * when its rule is no longer evaluated.
+ * Whether nobody knows if the alert still fires. A held alert is not resolved, but it is not repeated either, so that a
+ * heartbeat stops when its rule is no longer evaluated.
  */
 export function isHeld(alert: Alert, atMs: number): boolean {
   return !isResolved(alert, atMs) && confirmedUntilMs(alert) <= atMs
 }
 
 /**
- * The latest start that a sender has reported while the alert was firing; `startsAt` is the earliest. It advances if the alert fires again
- * after a resolution that never arrived.
+ * The latest start that a sender has reported while the alert was firing; `startsAt` is the earliest. It advances if
+ * the alert fires again after a resolution that never arrived.
  */
 export function latestStartMs(alert: Alert): number {
   return alert.latestStartMs ?? alert.startsAt.ms
@@ -116,12 +123,14 @@ function compareMoments(a: Moment, b: Moment): number {
 }
 
 /**
- * Merges an update of an alert with the known version. If their times overlap, both describe the same incident, reported by two senders or
- * repeatedly. Then the earliest start is kept, and the latest end unless that was only a timeout.
+ * Merges an update of an alert with the known version. If their times overlap, both describe the same incident,
+ * reported by two senders or repeatedly. Then the earliest start is kept, and the latest end unless that was only a
+ * timeout.
  * @see alertmanager provider/mem Put, alert.Merge
  */
 export function mergeAlert(before: Alert, next: Alert, nowMs: number): Alert {
-  const isWithin = (moment: Moment): boolean => compareMoments(moment, before.startsAt) > 0 && compareMoments(moment, before.endsAt) < 0
+  const isWithin = (moment: Moment): boolean =>
+    compareMoments(moment, before.startsAt) > 0 && compareMoments(moment, before.endsAt) < 0
   const latestMs = latestStartAfter(before, next, nowMs)
   if (!isWithin(next.endsAt) && !isWithin(next.startsAt))
     return latestMs === latestStartMs(next) ? next : { ...next, latestStartMs: latestMs }
@@ -144,7 +153,10 @@ export function compareAlerts(a: Alert, b: Alert): number {
   return compareLabelSets(x, y)
 }
 
-/** Fewer labels first, then by the first name that only one has, or whose value differs. @see prometheus/common model.LabelSet.Before */
+/**
+ * Fewer labels first, then by the first name that only one has, or whose value differs.
+ * @see prometheus/common model.LabelSet.Before
+ */
 export function compareLabelSets(a: Labels, b: Labels): number {
   if (a.length !== b.length) return a.length - b.length
   for (let i = 0; i < a.length; i += 2) {

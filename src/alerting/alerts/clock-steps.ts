@@ -1,5 +1,6 @@
-// Alerts have wall times, because senders and receivers read them. When the wall clock steps, the stored times are moved with it. Otherwise
-// a step ahead would resolve firing alerts, and a step back would make resolved alerts fire again.
+// Alerts have wall times, because senders and receivers read them. When the wall clock steps, the stored times are
+// moved with it. Otherwise a step ahead would resolve firing alerts, and a step back would make resolved alerts fire
+// again.
 import { momentOf } from '../../model/moment.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
@@ -7,10 +8,16 @@ import { hasEnded } from './versions.ts'
 
 /** Smaller differences are drift or skew, which the lifetime of an alert absorbs. */
 export const stepMsMin = 1_000
-/** How long a posted alert is kept at most for a sender that may be unable to repeat it. A much later end is meant as its real end. */
+/**
+ * How long a posted alert is kept at most for a sender that may be unable to repeat it. A much later end is meant as
+ * its real end.
+ */
 export const postedGraceMsMax = 3_600_000
 
-/** Detects steps of the wall clock. A machine that has slept looks like a step ahead, because the monotonic clock stops meanwhile. */
+/**
+ * Detects steps of the wall clock. A machine that has slept looks like a step ahead, because the monotonic clock stops
+ * meanwhile.
+ */
 export class ClockSteps {
   readonly #clock: Pick<Clock, 'nowMs' | 'monotonicMs'>
   #offsetMs: number
@@ -30,7 +37,10 @@ export class ClockSteps {
   }
 }
 
-/** The alert in the same state, after the clock has stepped by `stepMs` to `nowMs`. Its version and origin do not change. */
+/**
+ * The alert in the same state, after the clock has stepped by `stepMs` to `nowMs`. Its version and origin do not
+ * change.
+ */
 export function afterClockStep(alert: Alert, stepMs: number, nowMs: number): Alert {
   const wasResolved = hasEnded(alert) || isResolved(alert, nowMs - stepMs)
   if (wasResolved && isResolved(alert, nowMs)) return alert
@@ -49,10 +59,12 @@ export function afterClockStep(alert: Alert, stepMs: number, nowMs: number): Ale
 }
 
 /**
- * The sender's clock may or may not have stepped too, so the later of both ends applies, within the grace period. After a step back,
- * Prometheus repeats no alert until its clock has caught up.
+ * The sender's clock may or may not have stepped too, so the later of both ends applies, within the grace period. After
+ * a step back, Prometheus repeats no alert until its clock has caught up.
  */
 function sendersEndMs(endsAtMs: number, stepMs: number, nowMs: number): number {
   const movedMs = endsAtMs + stepMs
-  return stepMs < 0 ? Math.min(endsAtMs, movedMs + postedGraceMsMax) : Math.max(endsAtMs, Math.min(movedMs, nowMs + postedGraceMsMax))
+  return stepMs < 0
+    ? Math.min(endsAtMs, movedMs + postedGraceMsMax)
+    : Math.max(endsAtMs, Math.min(movedMs, nowMs + postedGraceMsMax))
 }

@@ -1,9 +1,10 @@
-// Keeps the alerts of an embedded Alertmanager in a file, and shares them with the other nodes of a hive. A separate Alertmanager needs
-// neither, because its senders outlive its restarts and post to all peers.
+// Keeps the alerts of an embedded Alertmanager in a file, and shares them with the other nodes of a hive. A separate
+// Alertmanager needs neither, because its senders outlive its restarts and post to all peers.
 //
-// An alert expires when its sender stops repeating it. That says nothing about the alert if the sender could not be heard, because this
-// process was down, suspended or partitioned. Then the alert is renewed instead. A renewal is local: it has no new version. It is no
-// confirmation either, so the alert is held (alert.ts) from the time at which it would have expired.
+// An alert expires when its sender stops repeating it. That says nothing about the alert if the sender could not be
+// heard, because this process was down, suspended or partitioned. Then the alert is renewed instead. A renewal is
+// local: it has no new version. It is no confirmation either, so the alert is held (alert.ts) from the time at which it
+// would have expired.
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import type { Labels } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
@@ -49,7 +50,9 @@ export class DurableAlerts implements GossipedState {
   readonly #sweepUntilMs: () => number
   readonly #onSave: DurableAlertsOptions['onSave']
   readonly #file: StateFile
-  /** Alerts that were read from the file and are yet to be routed. If the disk fails at the start, they arrive later. */
+  /**
+   * Alerts that were read from the file and are yet to be routed. If the disk fails at the start, they arrive later.
+   */
   readonly #loaded = new Map<string, Alert>()
   #isFileValid = true
 
@@ -91,7 +94,8 @@ export class DurableAlerts implements GossipedState {
     splitDelimited(data, ({ message }) => this.#collect(message, received))
     // Nodes sweep at different times, and would otherwise give each other old resolutions for ever
     const sweptMs = this.#sweepUntilMs()
-    const isSwept = (alert: Alert): boolean => hasEnded(alert) && maySweep(alert, sweptMs) && !this.#holder.store.get(alert.identity)
+    const isSwept = (alert: Alert): boolean =>
+      hasEnded(alert) && maySweep(alert, sweptMs) && !this.#holder.store.get(alert.identity)
     const stored = this.#adopt([...received.values()].filter((alert) => !isSwept(alert)))
     if (stored.length > 0) void this.#file.append(encodeAlerts(stored))
   }
@@ -102,7 +106,10 @@ export class DurableAlerts implements GossipedState {
     if (known === undefined || isNewer(alert, known)) newest.set(alert.identity.key, alert)
   }
 
-  /** Stores the newer ones of alerts from another process. They keep their state, whatever their age and the clock of that process. */
+  /**
+   * Stores the newer ones of alerts from another process. They keep their state, whatever their age and the clock of
+   * that process.
+   */
   #adopt(alerts: readonly Alert[]): readonly Alert[] {
     const nowMs = this.#holder.nowMs()
     const adopted: Alert[] = []
@@ -128,7 +135,9 @@ export class DurableAlerts implements GossipedState {
   /** Gives senders the time to repeat their alerts. */
   renew(): void {
     const nowMs = this.#holder.nowMs()
-    this.#holder.replace([...this.#holder.store.all()].flatMap((alert) => (hasEnded(alert) ? [] : (renewed(alert, nowMs) ?? []))))
+    this.#holder.replace(
+      [...this.#holder.store.all()].flatMap((alert) => (hasEnded(alert) ? [] : (renewed(alert, nowMs) ?? []))),
+    )
   }
 
   /** Records which alerts have expired, so that no process renews them. */
@@ -154,7 +163,10 @@ export class DurableAlerts implements GossipedState {
 
 /** The alert with its lifetime starting now; null if enough of it is left. */
 function renewed(alert: Alert, nowMs: number): Alert | null {
-  const lifetimeMs = Math.min(alert.endsAt.ms - alert.updatedAtMs, alert.origin === undefined ? postedGraceMsMax : Infinity)
+  const lifetimeMs = Math.min(
+    alert.endsAt.ms - alert.updatedAtMs,
+    alert.origin === undefined ? postedGraceMsMax : Infinity,
+  )
   return alert.endsAt.ms - nowMs >= sufficientShare * lifetimeMs
     ? null
     : { ...alert, updatedAtMs: nowMs, endsAt: momentOf(nowMs + lifetimeMs), confirmedUntilMs: confirmedUntilMs(alert) }

@@ -18,8 +18,8 @@ export type PostedAlert = Readonly<{
 }>
 
 /**
- * An alert without a start begins at its end, or now if it has no end either. An alert without an end lasts until `resolve_timeout` has
- * passed without an update.
+ * An alert without a start begins at its end, or now if it has no end either. An alert without an end lasts until
+ * `resolve_timeout` has passed without an update.
  */
 export function completeAlert(
   { labels, annotations, startsAt, endsAt, generatorUrl, origin }: PostedAlert,
@@ -46,8 +46,12 @@ function given(moment: Moment | null): Moment | null {
 }
 
 /** What is wrong with an alert, or null. */
-export function checkAlert({ identity: { labels }, annotations, startsAt, endsAt }: Alert, mode: MatcherMode): string | null {
-  if (endsAt.ms < startsAt.ms || (endsAt.ms === startsAt.ms && endsAt.nanos < startsAt.nanos)) return 'start time must be before end time'
+export function checkAlert(
+  { identity: { labels }, annotations, startsAt, endsAt }: Alert,
+  mode: MatcherMode,
+): string | null {
+  if (endsAt.ms < startsAt.ms || (endsAt.ms === startsAt.ms && endsAt.nanos < startsAt.nanos))
+    return 'start time must be before end time'
   if (labels.length === 0) return 'at least one label pair required'
   const inLabels = pairsProblem(labels, mode)
   if (inLabels !== null) return `invalid label set: ${inLabels}`

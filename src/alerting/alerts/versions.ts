@@ -1,9 +1,13 @@
 // Orders the updates of an alert, so that all nodes of a hive keep the same one in whichever order they arrive.
-// A version is the time at which the sender observed the alert's state, or one more than the previous version if that is later.
+// A version is the time at which the sender observed the alert's state, or one more than the previous version if that
+// is later.
 import { labelsEqual } from '../../model/labels.ts'
 import { confirmedUntilMs, isResolved, type Alert } from './alert.ts'
 
-/** Whether the alert was over at its last update. Otherwise `endsAt` is only the time at which it expires without further updates. */
+/**
+ * Whether the alert was over at its last update. Otherwise `endsAt` is only the time at which it expires without
+ * further updates.
+ */
 export const hasEnded = ({ endsAt, updatedAtMs }: Alert): boolean => endsAt.ms <= updatedAtMs
 
 export const versionOf = ({ version, updatedAtMs }: Alert): number => version ?? updatedAtMs
@@ -14,8 +18,8 @@ function observedAtMs(alert: Alert): number {
 }
 
 /**
- * Gives a sender's update its version. Null if the update is outdated: while a rule moves between nodes, one of them may report a state
- * that the other has already seen change.
+ * Gives a sender's update its version. Null if the update is outdated: while a rule moves between nodes, one of them
+ * may report a state that the other has already seen change.
  */
 export function nextVersion(before: Alert | undefined, update: Alert): Alert | null {
   const observedMs = observedAtMs(update)
@@ -25,17 +29,22 @@ export function nextVersion(before: Alert | undefined, update: Alert): Alert | n
   const isOlder = observedMs <= observedAtMs(before) && observedAtMs(before) <= update.updatedAtMs
   if (update.origin !== undefined && before.origin !== undefined && isChange && isOlder) return null
   // Senders repeat resolutions, and post each update to all nodes
-  const isRepeated = !isChange && before.endsAt.ms === update.endsAt.ms && labelsEqual(before.annotations, update.annotations)
+  const isRepeated =
+    !isChange && before.endsAt.ms === update.endsAt.ms && labelsEqual(before.annotations, update.annotations)
   const confirmedMs = confirmedAfter(before, update)
   const isConfirmed = !hasEnded(update) && confirmedMs > confirmedUntilMs(before)
   const isKnown = isRepeated && !isConfirmed && (update.origin === undefined || before.origin !== undefined)
   const version = isKnown ? versionOf(before) : Math.max(observedMs, versionOf(before) + 1)
-  // A node that keeps an alert from expiring before it has evaluated the rule does not know when the alert was last seen
+  // A node that keeps an alert from expiring before it has evaluated the rule does not know when the alert was last
+  // seen
   const origin = isOlder ? (before.origin ?? update.origin) : (update.origin ?? before.origin)
   return { ...update, version, origin, confirmedUntilMs: confirmedMs }
 }
 
-/** A rule that does not know the state of an alert repeats it with the same `seenAtMs`. That confirms nothing, whatever the clock says. */
+/**
+ * A rule that does not know the state of an alert repeats it with the same `seenAtMs`. That confirms nothing, whatever
+ * the clock says.
+ */
 function confirmedAfter(before: Alert, update: Alert): number {
   if (hasEnded(before) || hasEnded(update)) return confirmedUntilMs(update)
   const isUnconfirmed = update.origin !== undefined && update.origin.seenAtMs === before.origin?.seenAtMs
@@ -43,10 +52,11 @@ function confirmedAfter(before: Alert, update: Alert): number {
 }
 
 /**
- * Whether the alert was resolved until this time, and can be forgotten. A version from before the clock was set back must be remembered:
- * the next incident would get a lower one, and lose against the resolution on another node.
+ * Whether the alert was resolved until this time, and can be forgotten. A version from before the clock was set back
+ * must be remembered: the next incident would get a lower one, and lose against the resolution on another node.
  */
-export const maySweep = (alert: Alert, untilMs: number): boolean => isResolved(alert, untilMs) && (alert.version ?? -Infinity) <= untilMs
+export const maySweep = (alert: Alert, untilMs: number): boolean =>
+  isResolved(alert, untilMs) && (alert.version ?? -Infinity) <= untilMs
 
 /** An alert keeps its version when it expires, so that any update from its sender replaces the expiry. */
 export function isNewer(alert: Alert, known: Alert): boolean {

@@ -1,5 +1,5 @@
-// What the event recorder writes of each event: the JSON of Alertmanager's events/v2/events.proto, as protobuf's own encoder writes it.
-// Integers of 64 bits are strings, and empty fields are left out.
+// What the event recorder writes of each event: the JSON of Alertmanager's events/v2/events.proto, as protobuf's own
+// encoder writes it. Integers of 64 bits are strings, and empty fields are left out.
 import { labelsToObject, type Labels } from '../../model/labels.ts'
 import { printMoment, momentOf, type Moment } from '../../model/moment.ts'
 import type { Matcher, MatchKind } from '../../model/matcher.ts'
@@ -19,7 +19,10 @@ export type EventData = Json
 /** Whole milliseconds, microseconds or nanoseconds. */
 export function timestamp(moment: Moment): string {
   const digits = (text: string): string => text.padEnd(Math.ceil(text.length / 3) * 3, '0')
-  return printMoment({ ...moment, offsetMinutes: 0 }).replace(/\.(\d+)Z$/, (_, fraction: string) => `.${digits(fraction)}Z`)
+  return printMoment({ ...moment, offsetMinutes: 0 }).replace(
+    /\.(\d+)Z$/,
+    (_, fraction: string) => `.${digits(fraction)}Z`,
+  )
 }
 
 /** Undefined where there are none. */
@@ -39,10 +42,18 @@ function alertJson({ identity, annotations, startsAt, endsAt }: Alert, resolved:
 }
 
 const reference = ({ fingerprint }: AlertIdentity): Json => ({ fingerprint: unsigned(fingerprint) })
-const grouped = (alert: Alert, atMs: number): Json => ({ ...reference(alert.identity), details: alertJson(alert, isResolved(alert, atMs)) })
+const grouped = (alert: Alert, atMs: number): Json => ({
+  ...reference(alert.identity),
+  details: alertJson(alert, isResolved(alert, atMs)),
+})
 
 function groupInfo({ key, labels, route }: AlertGroup): Json {
-  return filled({ groupKey: key, groupLabels: labelMap(labels), groupId: hexOf(sha256(key)), receiverName: route.receiver })
+  return filled({
+    groupKey: key,
+    groupLabels: labelMap(labels),
+    groupId: hexOf(sha256(key)),
+    receiverName: route.receiver,
+  })
 }
 
 const matcherTypes: Readonly<Record<MatchKind, string>> = {
@@ -52,19 +63,45 @@ const matcherTypes: Readonly<Record<MatchKind, string>> = {
   '!~': 'TYPE_NOT_REGEXP',
 }
 const matcherJson = (matcher: Matcher): Json =>
-  filled({ type: matcherTypes[matcher.kind], name: matcher.name, pattern: matcher.value, rendered: printMatcher(matcher) })
+  filled({
+    type: matcherTypes[matcher.kind],
+    name: matcher.name,
+    pattern: matcher.value,
+    rendered: printMatcher(matcher),
+  })
 
-function silenceJson({ id, matcherSets, startsAtMs, endsAtMs, updatedAtMs, createdBy, comment, annotations }: Silence): Json {
+function silenceJson({
+  id,
+  matcherSets,
+  startsAtMs,
+  endsAtMs,
+  updatedAtMs,
+  createdBy,
+  comment,
+  annotations,
+}: Silence): Json {
   const sets = matcherSets.map((set) => ({ matchers: set.map(matcherJson) }))
   const [startsAt, endsAt, updatedAt] = [startsAtMs, endsAtMs, updatedAtMs].map((ms) => timestamp(momentOf(ms)))
   const notes = Object.keys(annotations).length === 0 ? undefined : annotations
-  return filled({ id, matchers: sets[0]?.matchers, annotations: notes, startsAt, endsAt, updatedAt, createdBy, comment, matcherSets: sets })
+  return filled({
+    id,
+    matchers: sets[0]?.matchers,
+    annotations: notes,
+    startsAt,
+    endsAt,
+    updatedAt,
+    createdBy,
+    comment,
+    matcherSets: sets,
+  })
 }
 
 const mutedAlert = ({ labels, fingerprint }: AlertIdentity): Json =>
   filled({ labels: labelMap(labels), fingerprint: unsigned(fingerprint) })
 
-export const started = (version: string, buildContext: string): EventData => ({ alertmanagerStartupEvent: { version, buildContext } })
+export const started = (version: string, buildContext: string): EventData => ({
+  alertmanagerStartupEvent: { version, buildContext },
+})
 export const stopped = (): EventData => ({ alertmanagerShutdownEvent: {} })
 
 export const alertCreated = (alert: Alert, atMs: number): EventData => ({
@@ -100,7 +137,16 @@ export type SentNotification = Readonly<{
   atMs: number
 }>
 
-export function notified({ group, groupId, alerts, quiet, reason, integration, index, atMs }: SentNotification): EventData {
+export function notified({
+  group,
+  groupId,
+  alerts,
+  quiet,
+  reason,
+  integration,
+  index,
+  atMs,
+}: SentNotification): EventData {
   const [firing, resolved] = [false, true].map((isOver) => alerts.filter((alert) => isResolved(alert, atMs) === isOver))
   return {
     notification: filled({

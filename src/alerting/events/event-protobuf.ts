@@ -1,4 +1,5 @@
-// Encodes the JSON events of event-data.ts as protobuf, with the fields of Alertmanager's proto/eventrecorder/events/v2/events.proto.
+// Encodes the JSON events of event-data.ts as protobuf, with the fields of Alertmanager's
+// proto/eventrecorder/events/v2/events.proto.
 import { protoFile } from '../../../protocols/proto-file.ts'
 
 const eventType = protoFile(`
@@ -63,9 +64,13 @@ function messageOf(json: unknown): unknown {
 }
 
 function fieldOf(field: string, json: unknown): unknown {
-  if (/^(labels|groupLabels|annotations)$/.test(field)) return Object.entries(json as object).map(([name, value]) => ({ name, value }))
+  if (/^(labels|groupLabels|annotations)$/.test(field))
+    return Object.entries(json as object).map(([name, value]) => ({ name, value }))
   if (!/^(@timestamp|repeatInterval|\w+At)$/.test(field)) return messageOf(json)
   // `2026-01-02T03:04:05.123456789Z`, or `14400.5s`
   const [whole = '', fraction = ''] = (json as string).slice(0, -1).split('.')
-  return { seconds: field === 'repeatInterval' ? Number(whole) : Date.parse(`${whole}Z`) / 1000, nanos: Number(fraction.padEnd(9, '0')) }
+  return {
+    seconds: field === 'repeatInterval' ? Number(whole) : Date.parse(`${whole}Z`) / 1000,
+    nanos: Number(fraction.padEnd(9, '0')),
+  }
 }

@@ -1,4 +1,5 @@
-// Events to a topic of Kafka, a batch at a time, so that they stay in order. Source: alertmanager eventrecorder/kafka.go, kafka/client.go.
+// Events to a topic of Kafka, a batch at a time, so that they stay in order. Source: alertmanager
+// eventrecorder/kafka.go, kafka/client.go.
 //
 //   write ─▶ queue ─▶ batch ─▶ producer ─▶ delivered, or refused for good
 //                       ▲          │ any other failure
@@ -21,8 +22,16 @@ const closingMsMax = 10_000
 /** Events that Alertmanager's Kafka client buffers in addition to `buffer_size`. */
 const heldMax = 10_000
 
-export type KafkaDependencies = Readonly<{ clock: Clock; logger: Logger; openKafka: OpenKafkaProducer; instance: string }>
-type Listeners = Readonly<{ onLost: (count: number, failure: KafkaFailure) => void; onRetry: (failure: KafkaFailure) => void }>
+export type KafkaDependencies = Readonly<{
+  clock: Clock
+  logger: Logger
+  openKafka: OpenKafkaProducer
+  instance: string
+}>
+type Listeners = Readonly<{
+  onLost: (count: number, failure: KafkaFailure) => void
+  onRetry: (failure: KafkaFailure) => void
+}>
 
 export class KafkaOutput implements EventOutput {
   readonly name: string

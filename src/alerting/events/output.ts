@@ -34,7 +34,10 @@ export type EventOutputOptions = Readonly<{
 export const noEventOutputs: EventOutputOptions = { files: [], webhooks: [], kafkas: [], stdouts: [] }
 
 export interface EventOutput {
-  /** Name in metrics and in the log: `file:audit`, or `file:/var/log/events.jsonl` where the configuration has no name for it. */
+  /**
+   * Name in metrics and in the log: `file:audit`, or `file:/var/log/events.jsonl` where the configuration has no name
+   * for it.
+   */
   readonly name: string
   /** Queues one event. False if there is no room for it. */
   write(event: string): boolean

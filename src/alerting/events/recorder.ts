@@ -1,5 +1,6 @@
-// The event recorder writes each event of alerts and silences as JSON to files, standard output, web servers and Kafka. Alerting never
-// waits for an output: one that cannot keep up loses events, which are counted. Source: alertmanager eventrecorder/recorder.go.
+// The event recorder writes each event of alerts and silences as JSON to files, standard output, web servers and Kafka.
+// Alerting never waits for an output: one that cannot keep up loses events, which are counted. Source: alertmanager
+// eventrecorder/recorder.go.
 import { messageOf } from '../../base/errors.ts'
 import { isShortage } from '../../base/file-errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -52,13 +53,31 @@ export class EventRecorder {
   constructor(deps: RecorderDependencies) {
     const { metrics } = deps
     this.#deps = deps
-    this.#recorded = metrics.counter('alertmanager_events_recorded_total', 'Events that were handed to an output.', ['event_type', 'output', 'result']) // prettier-ignore
-    this.#bytes = metrics.counter('alertmanager_event_recorder_bytes_written_total', 'Bytes of events that were handed to an output.', ['event_type', 'output']) // prettier-ignore
-    this.#lost = metrics.counter('alertmanager_event_output_drops_total', 'Events an output had no room for, or could not write.', [
+    this.#recorded = metrics.counter('alertmanager_events_recorded_total', 'Events that were handed to an output.', [
+      'event_type',
       'output',
+      'result',
     ])
-    this.#unproduced = metrics.counter('alertmanager_event_kafka_produce_errors_total', 'Events that a Kafka broker did not accept.', ['output', 'error_type']) // prettier-ignore
-    this.#retried = metrics.counter('promhive_alertmanager_event_kafka_retries_total', 'Failed attempts to send events to Kafka that are retried.', ['output', 'error_type']) // prettier-ignore
+    this.#bytes = metrics.counter(
+      'alertmanager_event_recorder_bytes_written_total',
+      'Bytes of events that were handed to an output.',
+      ['event_type', 'output'],
+    )
+    this.#lost = metrics.counter(
+      'alertmanager_event_output_drops_total',
+      'Events an output had no room for, or could not write.',
+      ['output'],
+    )
+    this.#unproduced = metrics.counter(
+      'alertmanager_event_kafka_produce_errors_total',
+      'Events that a Kafka broker did not accept.',
+      ['output', 'error_type'],
+    )
+    this.#retried = metrics.counter(
+      'promhive_alertmanager_event_kafka_retries_total',
+      'Failed attempts to send events to Kafka that are retried.',
+      ['output', 'error_type'],
+    )
   }
 
   /**
@@ -78,11 +97,14 @@ export class EventRecorder {
         opened.push(new WebhookOutput(webhook, this.#deps, (name, count, why) => this.#lose(name, count, why), opened))
       for (const kafka of options.kafkas) opened.push(this.#kafka(kafka))
     } catch (thrown) {
-      this.#deps.logger.error({ err: messageOf(thrown) }, 'The outputs of event_recorder cannot be opened; those in use stay')
+      this.#deps.logger.error(
+        { err: messageOf(thrown) },
+        'The outputs of event_recorder cannot be opened; those in use stay',
+      )
       this.#closeAll(opened)
       if (isShortage(thrown)) this.#reopening = this.#deps.clock.after(reopenMs, () => this.apply(options))
       return
-    } // prettier-ignore
+    }
     for (const name of options.stdouts) opened.push(this.#stdout(name))
     this.#closeAll(this.#outputs)
     this.#options = options
@@ -145,7 +167,11 @@ export class EventRecorder {
 
   #closeAll(outputs: readonly EventOutput[]): void {
     for (const output of outputs) {
-      output.close().catch((thrown: unknown) => this.#deps.logger.warn({ output: output.name, err: messageOf(thrown) }, 'Closing an output of events failed')) // prettier-ignore
+      output
+        .close()
+        .catch((thrown: unknown) =>
+          this.#deps.logger.warn({ output: output.name, err: messageOf(thrown) }, 'Closing an output of events failed'),
+        )
     }
   }
 

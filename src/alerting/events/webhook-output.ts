@@ -121,7 +121,16 @@ export class WebhookOutput implements EventOutput {
     const { url, timeoutMs } = this.#options
     const headers = { 'Content-Type': 'application/json' }
     try {
-      const { status } = await this.#client.request({ method: 'POST', url, headers, body, timeoutMs, bodyBytesMax: 0, signal: this.#over, repeatable: true }) // prettier-ignore
+      const { status } = await this.#client.request({
+        method: 'POST',
+        url,
+        headers,
+        body,
+        timeoutMs,
+        bodyBytesMax: 0,
+        signal: this.#over,
+        repeatable: true,
+      })
       return status >= 200 && status < 300 ? null : `HTTP ${status}`
     } catch (thrown) {
       return messageOf(thrown).replace(/"[a-z]+:\/\/[^"]*"/gi, '"<redacted>"')

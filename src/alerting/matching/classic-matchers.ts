@@ -4,7 +4,8 @@
 import type { Matcher, MatchKind } from '../../model/matcher.ts'
 
 /** The matchers of a text, or why it cannot be parsed. */
-export type ParsedMatchers = Readonly<{ matchers: readonly Matcher[]; problem: null }> | Readonly<{ matchers: null; problem: string }>
+export type ParsedMatchers =
+  Readonly<{ matchers: readonly Matcher[]; problem: null }> | Readonly<{ matchers: null; problem: string }>
 
 /** Matchers between commas; braces around them, and a comma at the end, are optional. */
 export function parseClassicMatchers(text: string): ParsedMatchers {
@@ -40,9 +41,13 @@ function splitAtCommas(text: string): string[] {
 }
 
 // The value is matched greedily, because a lazy match takes quadratic time for long runs of white space
-const shape = /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*((?:[\s\S]*[^\t\n\f\r ])?)[\t\n\f\r ]*$/
+const shape =
+  /^[\t\n\f\r ]*([a-zA-Z_:][a-zA-Z0-9_:]*)[\t\n\f\r ]*(=~|=|!=|!~)[\t\n\f\r ]*((?:[\s\S]*[^\t\n\f\r ])?)[\t\n\f\r ]*$/
 
-/** One matcher, or a message that says what is wrong. Escapes are OpenMetrics': `\n`, `\"`, `\\`; any other backslash stands for itself. */
+/**
+ * One matcher, or a message that says what is wrong. Escapes are OpenMetrics': `\n`, `\"`, `\\`; any other backslash
+ * stands for itself.
+ */
 export function parseClassicMatcher(text: string): Matcher | string {
   const found = shape.exec(text)
   if (found === null) return `bad matcher format: ${text}`

@@ -9,6 +9,8 @@ export function compileAlertMatcher(matcher: Matcher): CompiledMatcher {
   if (compiled.setMatches !== null) return compiled
   // Both dialects agree on values without a line break, so these keep the fast paths of PromQL's matchers.
   const matches = (value: string): boolean =>
-    value.includes('\n') ? compileRegex(`^(?:${matcher.value})$`).test(value) !== compiled.isNegative : compiled.matches(value)
+    value.includes('\n')
+      ? compileRegex(`^(?:${matcher.value})$`).test(value) !== compiled.isNegative
+      : compiled.matches(value)
   return { ...compiled, matches, isAllMatch: false }
 }

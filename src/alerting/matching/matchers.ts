@@ -1,5 +1,6 @@
 // Matchers as an Alertmanager reads them: in configuration, filters and silences. There are two syntaxes.
-// If a text has a different meaning in each, the older syntax wins, so that no route changes silently. Source: alertmanager matcher/compat.
+// If a text has a different meaning in each, the older syntax wins, so that no route changes silently. Source:
+// alertmanager matcher/compat.
 import { messageOf } from '../../base/errors.ts'
 import { compareText, isLegacyLabelName, isUtf8Name, labelValue, quote, type Labels } from '../../model/labels.ts'
 import type { Matcher, MatchKind } from '../../model/matcher.ts'
@@ -37,7 +38,9 @@ export function readMatcher(text: string, mode: MatcherMode): ReadMatchers {
   const modern = (): ParsedMatchers => {
     const parsed = parseUtf8Matchers(text)
     const count = parsed.matchers?.length ?? 1
-    return count === 1 ? parsed : { matchers: null, problem: count === 0 ? 'no matchers' : `expected 1 matcher, found ${count}` }
+    return count === 1
+      ? parsed
+      : { matchers: null, problem: count === 0 ? 'no matchers' : `expected 1 matcher, found ${count}` }
   }
   return compile(choose(text, mode, classic, modern))
 }
@@ -67,7 +70,8 @@ function choose(text: string, mode: MatcherMode, parseClassic: Parse, parseModer
     return { parsed: classic, warning }
   }
   const same =
-    modern.matchers.length === classic.matchers.length && modern.matchers.every((one, i) => sameMatcher(one, classic.matchers[i]!))
+    modern.matchers.length === classic.matchers.length &&
+    modern.matchers.every((one, i) => sameMatcher(one, classic.matchers[i]!))
   if (same) return { parsed: modern, warning: null }
   const warning = `matchers ${quote(text)} mean ${printMatchers(classic.matchers)} in the classic syntax, which holds, and ${printMatchers(modern.matchers)} in the new one`
   return { parsed: classic, warning }
@@ -85,7 +89,9 @@ const kindOrder: Readonly<Record<MatchKind, number>> = { '=': 0, '!=': 1, '=~': 
 
 /** The order of matchers in the keys of routes and groups: by name, value, kind. */
 export function sortMatchers<M extends Matcher>(matchers: readonly M[]): readonly M[] {
-  return [...matchers].sort((a, b) => compareText(a.name, b.name) || compareText(a.value, b.value) || kindOrder[a.kind] - kindOrder[b.kind])
+  return [...matchers].sort(
+    (a, b) => compareText(a.name, b.name) || compareText(a.value, b.value) || kindOrder[a.kind] - kindOrder[b.kind],
+  )
 }
 
 /** `severity=~"a|b"`. This text is part of group keys, which all peers of a cluster must agree on. */

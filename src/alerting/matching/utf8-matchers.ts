@@ -1,5 +1,6 @@
-// Alertmanager's second syntax of matchers, in which names may be any UTF-8: `{"Σ label"="x y", foo=~bar}`. Names and values need no quotes
-// unless they contain white space or one of {}!=~,\"'`; quoted ones have Go's escapes. Source: alertmanager matcher/parse.
+// Alertmanager's second syntax of matchers, in which names may be any UTF-8: `{"Σ label"="x y", foo=~bar}`. Names and
+// values need no quotes unless they contain white space or one of {}!=~,\"'`; quoted ones have Go's escapes. Source:
+// alertmanager matcher/parse.
 import type { Matcher, MatchKind } from '../../model/matcher.ts'
 import { unquote } from '../../template/literals.ts'
 import type { ParsedMatchers } from './classic-matchers.ts'
@@ -86,7 +87,8 @@ function readMatchers(tokens: Generator<Token, never>): Matcher[] {
       break
     }
     token = take()
-    if (!['}', 'end', 'quoted', 'bare'].includes(token.kind)) unexpected(token, 'expected a matcher or close brace after comma')
+    if (!['}', 'end', 'quoted', 'bare'].includes(token.kind))
+      unexpected(token, 'expected a matcher or close brace after comma')
   }
   if (hasBrace) {
     if (token.kind !== '}') fail(`0:${token.to}: end of input: expected close brace`)

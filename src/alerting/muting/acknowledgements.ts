@@ -1,11 +1,14 @@
-// An acknowledgement is a silence for one incident of one alert. Its matchers are the alert's labels, and its comment names the alert and
-// the start of the incident (protocols/http/acknowledgements.ts). Other programs see an ordinary silence.
+// An acknowledgement is a silence for one incident of one alert. Its matchers are the alert's labels, and its comment
+// names the alert and the start of the incident (protocols/http/acknowledgements.ts). Other programs see an ordinary
+// silence.
 //
-// The pipeline expires it when the incident is over, but nothing here relies on that: an acknowledgement that a partition or a backup has
-// kept active mutes no later incident. A restarted sender also reports a later start. That cannot be distinguished from a new outage whose
-// predecessor's end was lost, so repeats resume: a needless page is safer than a missing one.
+// The pipeline expires it when the incident is over, but nothing here relies on that: an acknowledgement that a
+// partition or a backup has kept active mutes no later incident. A restarted sender also reports a later start. That
+// cannot be distinguished from a new outage whose predecessor's end was lost, so repeats resume: a needless page is
+// safer than a missing one.
 //
-// The `ACK!` silences of karma and kthxbye remain ordinary ones, because they name no incident and often cover many alerts.
+// The `ACK!` silences of karma and kthxbye remain ordinary ones, because they name no incident and often cover many
+// alerts.
 import { parseAcknowledgementComment, printAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
 import { labelPairs, labelsFrom } from '../../model/labels.ts'
 import { AlertIdentity, isResolved, latestStartMs, type Alert } from '../alerts/alert.ts'
@@ -41,12 +44,17 @@ export function acknowledgementDraft(
   }
 }
 
-/** Null for an ordinary silence. An acknowledgement becomes one if somebody changes its labels or removes the marker from its comment. */
+/**
+ * Null for an ordinary silence. An acknowledgement becomes one if somebody changes its labels or removes the marker
+ * from its comment.
+ */
 export function acknowledgementOf(silence: Silence): Acknowledgement | null {
   const { id: silenceId, matcherSets, createdBy: name, startsAtMs, endsAtMs } = silence
   const comment = parseAcknowledgementComment(silence.comment)
   if (comment === null || matcherSets.length !== 1) return null
-  const pairs = matcherSets[0]!.filter(({ kind }) => kind === '=').map((matcher) => [matcher.name, matcher.value] as const)
+  const pairs = matcherSets[0]!
+    .filter(({ kind }) => kind === '=')
+    .map((matcher) => [matcher.name, matcher.value] as const)
   const alert = new AlertIdentity(labelsFrom(pairs))
   if (alert.fingerprint !== comment.fingerprint) return null
   return { silenceId, alert, firingSinceMs: comment.firingSinceMs, name, note: comment.note, startsAtMs, endsAtMs }
@@ -59,13 +67,17 @@ export type AlertSilences = Readonly<{
   isAcknowledged: boolean
   /** Ids of the alert's acknowledgements that are still active, although their incident has ended. */
   ended: readonly string[]
-  /** When an acknowledged incident gave way to the current one; 0 if none did. Receivers whose last notification is older are paged. */
+  /**
+   * When an acknowledged incident gave way to the current one; 0 if none did. Receivers whose last notification is
+   * older are paged.
+   */
   refiredAtMs: number
 }>
 const noSilences: AlertSilences = { ids: [], isAcknowledged: false, ended: [], refiredAtMs: 0 }
 
 export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, nowMs: number): AlertSilences {
-  // The first route that sees the end of an incident expires its acknowledgement, which slower routes and retries still need
+  // The first route that sees the end of an incident expires its acknowledgement, which slower routes and retries still
+  // need
   const found = silences.matching(alert.identity.labels, true)
   if (found.length === 0) return noSilences
   const ids: string[] = []
@@ -93,12 +105,18 @@ export function silencesOf(alert: Alert, silences: Pick<Silences, 'matching'>, n
   return { ids: ids.sort(), isAcknowledged, ended, refiredAtMs }
 }
 
-/** Whether this is the acknowledged incident. An earlier start is no new incident: the other server of an HA pair has seen it first. */
+/**
+ * Whether this is the acknowledged incident. An earlier start is no new incident: the other server of an HA pair has
+ * seen it first.
+ */
 export function covers(acknowledgement: Acknowledgement, alert: Alert): boolean {
   return acknowledgement.alert.key === alert.identity.key && latestStartMs(alert) <= acknowledgement.firingSinceMs
 }
 
-/** Whether the alert shows that the acknowledged incident has ended. Expiring affects all peers, so it needs more evidence than paging. */
+/**
+ * Whether the alert shows that the acknowledged incident has ended. Expiring affects all peers, so it needs more
+ * evidence than paging.
+ */
 function isOver({ firingSinceMs, startsAtMs }: Acknowledgement, alert: Alert, nowMs: number): boolean {
   // A peer that is behind may still have the resolution of the previous incident
   if (isResolved(alert, nowMs)) return alert.endsAt.ms >= Math.min(firingSinceMs, startsAtMs)

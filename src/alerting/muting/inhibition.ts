@@ -1,5 +1,5 @@
-// Inhibition: alerts that mute other alerts. Source alerts are indexed by the values of a rule's `equal` labels, so that a look-up costs
-// the same however many there are.
+// Inhibition: alerts that mute other alerts. Source alerts are indexed by the values of a rule's `equal` labels, so
+// that a look-up costs the same however many there are.
 // Source: alertmanager inhibit/inhibit.go.
 import { labelValue, type Labels } from '../../model/labels.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
@@ -13,7 +13,10 @@ export type InhibitRuleOptions = Readonly<{
   targetMatchers: readonly CompiledMatcher[]
   /** Labels whose values must agree; missing ones are empty. */
   equal: readonly string[]
-  /** A source with this label inhibits only alerts with the same value. A source without it inhibits those of all tenants. */
+  /**
+   * A source with this label inhibits only alerts with the same value. A source without it inhibits those of all
+   * tenants.
+   */
   tenantLabel?: string
 }>
 
@@ -37,7 +40,9 @@ class InhibitRule {
    */
   sourceFor(labels: Labels, nowMs: number): Alert | null {
     const tenant = this.#tenantOf(labels)
-    return this.#sourceOfTenant(tenant, labels, nowMs) ?? (tenant === '' ? null : this.#sourceOfTenant('', labels, nowMs))
+    return (
+      this.#sourceOfTenant(tenant, labels, nowMs) ?? (tenant === '' ? null : this.#sourceOfTenant('', labels, nowMs))
+    )
   }
   #sourceOfTenant(tenant: string, labels: Labels, nowMs: number): Alert | null {
     const sources = this.#sources.get(this.#valuesOf(labels, tenant))

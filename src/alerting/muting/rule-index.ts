@@ -1,18 +1,23 @@
-// Finds the few rules whose matchers an alert can satisfy. This is quick because most rules require one exact value of a label.
+// Finds the few rules whose matchers an alert can satisfy. This is quick because most rules require one exact value of
+// a label.
 import type { Labels } from '../../model/labels.ts'
 import { addTo, pushTo } from '../../base/multi-map.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import { matchesAll } from '../matching/matchers.ts'
 
 /** @returns a function that finds the rules whose matchers all match, in their order. */
-export function ruleIndex<R>(rules: readonly R[], matchersOf: (rule: R) => readonly CompiledMatcher[]): (labels: Labels) => readonly R[] {
+export function ruleIndex<R>(
+  rules: readonly R[],
+  matchersOf: (rule: R) => readonly CompiledMatcher[],
+): (labels: Labels) => readonly R[] {
   /** Rules by the name and value of a label that they require. */
   const byLabel = new Map<string, Map<string, R[]>>()
   const others: R[] = []
   const order = new Map(rules.map((rule, i) => [rule, i]))
   // if a rule requires several labels, the one with the most different values narrows the search best
   const values = new Map<string, Set<string>>()
-  const certain = (rule: R): CompiledMatcher[] => matchersOf(rule).filter(({ kind, value }) => kind === '=' && value !== '')
+  const certain = (rule: R): CompiledMatcher[] =>
+    matchersOf(rule).filter(({ kind, value }) => kind === '=' && value !== '')
   for (const { name, value } of rules.flatMap(certain)) addTo(values, name, value)
   for (const rule of rules) {
     const best = certain(rule).sort((a, b) => values.get(b.name)!.size - values.get(a.name)!.size)[0]
@@ -27,7 +32,8 @@ export function ruleIndex<R>(rules: readonly R[], matchersOf: (rule: R) => reado
   return (labels) => {
     const found = others.filter((rule) => matchesAll(matchersOf(rule), labels))
     for (let i = 0; i < labels.length; i += 2) {
-      for (const rule of byLabel.get(labels[i]!)?.get(labels[i + 1]!) ?? []) if (matchesAll(matchersOf(rule), labels)) found.push(rule)
+      for (const rule of byLabel.get(labels[i]!)?.get(labels[i + 1]!) ?? [])
+        if (matchesAll(matchersOf(rule), labels)) found.push(rule)
     }
     return found.length < 2 ? found : found.sort((a, b) => order.get(a)! - order.get(b)!)
   }

@@ -1,4 +1,5 @@
-// Named time intervals. A route is muted within its mute intervals, or outside of its active ones. Source: alertmanager timeinterval.
+// Named time intervals. A route is muted within its mute intervals, or outside of its active ones. Source: alertmanager
+// timeinterval.
 import { calendarDay, daysInMonth } from '../../base/calendar.ts'
 import { localZone, timeZone, utc } from '../../base/time-zone.ts'
 
@@ -26,8 +27,10 @@ export function isInside(interval: TimeInterval, atMs: number): boolean {
   const holds = (ranges: readonly InclusiveRange[] | null, value: number): boolean =>
     ranges === null || ranges.some(({ begin, end }) => value >= begin && value <= end)
   return (
-    (interval.times === null || interval.times.some(({ startMinute, endMinute }) => minute >= startMinute && minute < endMinute)) &&
-    (interval.daysOfMonth === null || interval.daysOfMonth.some((range) => isDayInside(range, day, daysInMonth(year, month)))) &&
+    (interval.times === null ||
+      interval.times.some(({ startMinute, endMinute }) => minute >= startMinute && minute < endMinute)) &&
+    (interval.daysOfMonth === null ||
+      interval.daysOfMonth.some((range) => isDayInside(range, day, daysInMonth(year, month)))) &&
     holds(interval.months, month) &&
     (interval.weekdays === null || interval.weekdays.some((range) => isWeekdayInside(range, weekday))) &&
     holds(interval.years, year)

@@ -4,12 +4,16 @@ import type { NotificationReason } from '../notification.ts'
 import type { GroupSnapshot } from './group-snapshot.ts'
 import { reasonToNotify, type LastNotification } from './reason.ts'
 
-/** The result of a flush for an integration. `earlier`: settled as of the first snapshot; later changes wait for the next flush. */
+/**
+ * The result of a flush for an integration. `earlier`: settled as of the first snapshot; later changes wait for the
+ * next flush.
+ */
 export type Outcome = 'settled' | 'earlier' | 'failed'
 
 /**
- * Alerts that may have reached a receiver, although the notification has failed: its response was lost, or it has reached only some
- * recipients. The receiver must also be notified if the firing ones end, and if the resolved ones fire again.
+ * Alerts that may have reached a receiver, although the notification has failed: its response was lost, or it has
+ * reached only some recipients. The receiver must also be notified if the firing ones end, and if the resolved ones
+ * fire again.
  */
 export type Unsure = Readonly<{ firing: ReadonlySet<bigint>; resolved: ReadonlySet<bigint>; monotonicMs: number }>
 
@@ -47,22 +51,30 @@ export function decide(view: DecisionView): Decision {
   const reason = reasonOf(view, snapshot)
   if (reason === 'held') return { kind: 'hold' }
   if (reason === 'none')
-    return end('settled', entry === null ? 'resolved before anyone was told' : 'nothing new since the last notification')
+    return end(
+      'settled',
+      entry === null ? 'resolved before anyone was told' : 'nothing new since the last notification',
+    )
   // The first snapshot may be outdated. Only a first attempt with alerts that the other peer did not know continues.
   if (byOther && (attempts > 0 || view.isBackup === true || reason === 'all alerts resolved'))
     return end('failed', 'another peer has sent the notification; further changes wait for the next flush')
   const firstReason = first === snapshot ? reason : reasonOf(view, first)
-  if (firstReason === 'none') return end('earlier', 'another peer has sent the notification; later changes wait for the next flush')
+  if (firstReason === 'none')
+    return end('earlier', 'another peer has sent the notification; later changes wait for the next flush')
   if (firstReason === 'held') return end('earlier', 'changes since this peer began to wait follow at the next flush')
   const kind = !sendResolved && hashesOf(snapshot).firing.length === 0 ? 'record' : 'send'
   return { kind, reason: reason === 'all alerts resolved' && view.staysOpen === true ? 'some alerts resolved' : reason }
 }
 
-function reasonOf({ entry, unsure, sendResolved, repeatIntervalMs }: DecisionView, snapshot: GroupSnapshot): NotificationReason | 'held' {
+function reasonOf(
+  { entry, unsure, sendResolved, repeatIntervalMs }: DecisionView,
+  snapshot: GroupSnapshot,
+): NotificationReason | 'held' {
   const { firing, resolved } = hashesOf(snapshot)
   const { notifiable, atMs, monotonicMs } = snapshot
   const due = reasonToNotify(entry, firing, resolved, { sendResolved, repeatIntervalMs, monotonicMs })
-  const isHeldBack = due === 'repeat interval elapsed' && notifiable.every((alert) => isResolved(alert, atMs) || isHeld(alert, atMs))
+  const isHeldBack =
+    due === 'repeat interval elapsed' && notifiable.every((alert) => isResolved(alert, atMs) || isHeld(alert, atMs))
   if (due !== 'none' && !isHeldBack) return due
   // No flush has seen the end of the acknowledged incident, so the log does not show that the next one is new
   if (entry !== null && entry.sentAtMs < snapshot.refiredAtMs) return 'new alerts added'
@@ -84,9 +96,12 @@ export function notifiedHashes(entry: LastNotification | null, unsure: Unsure | 
   return unsure === undefined || isReplaced(unsure, entry) ? logged : [...logged, ...unsure.firing]
 }
 
-export function hashesOf(snapshot: GroupSnapshot): Readonly<{ firing: readonly bigint[]; resolved: readonly bigint[] }> {
+export function hashesOf(
+  snapshot: GroupSnapshot,
+): Readonly<{ firing: readonly bigint[]; resolved: readonly bigint[] }> {
   const firing: bigint[] = []
   const resolved: bigint[] = []
-  for (const alert of snapshot.notifiable) (isResolved(alert, snapshot.atMs) ? resolved : firing).push(alert.identity.hash)
+  for (const alert of snapshot.notifiable)
+    (isResolved(alert, snapshot.atMs) ? resolved : firing).push(alert.identity.hash)
   return { firing, resolved }
 }

@@ -13,7 +13,10 @@ import type { Decision, Decisions } from './decisions.ts'
 
 type Written = Readonly<{
   alerts: readonly (readonly string[])[]
-  groups: readonly (readonly [group: string, decisions: readonly (Omit<Decision, 'alerts'> & Readonly<{ alerts: readonly number[] }>)[]])[]
+  groups: readonly (readonly [
+    group: string,
+    decisions: readonly (Omit<Decision, 'alerts'> & Readonly<{ alerts: readonly number[] }>)[],
+  ])[]
 }>
 
 /** Most alerts that all saved decisions name together. The newest groups that fit are saved. */
@@ -46,7 +49,10 @@ export function decodeDecisions(
 ): readonly (readonly [string, Decision[]])[] {
   const { alerts, groups } = JSON.parse(new TextDecoder().decode(bytes)) as Written
   const identities = alerts.map(identityOf)
-  return groups.map(([group, all]) => [group, all.map((one) => ({ ...one, alerts: one.alerts.map((number) => identities[number]!) }))])
+  return groups.map(([group, all]) => [
+    group,
+    all.map((one) => ({ ...one, alerts: one.alerts.map((number) => identities[number]!) })),
+  ])
 }
 
 type Options = Readonly<{ disk: Disk; path: string; clock: Clock; logger: Logger; everyMs: number }>

@@ -35,7 +35,9 @@ const fallbackMark = ', as plain text'
 /** The reason of a decision `sent` whose full message has failed with this error. */
 export const afterFallback = (reason: string, error: string): string => `${reason}${fallbackMark} after: ${error}`
 
-/** The reason of a decision without the error of a receiver or template, which may quote any alert of the notification. */
+/**
+ * The reason of a decision without the error of a receiver or template, which may quote any alert of the notification.
+ */
 export function reasonWithoutError({ kind, why }: Decision): string {
   if (kind === 'failed') return ''
   const at = kind === 'sent' ? why.indexOf(fallbackMark) : -1
@@ -51,14 +53,28 @@ export class Decisions {
   /** Called with each decision of this peer. */
   onNote: (groupKey: string, decision: Decision) => void = () => {}
 
-  note(groupKey: string, kind: DecisionKind, atMs: number, alerts: readonly AlertIdentity[], why = '', receiver = ''): void {
+  note(
+    groupKey: string,
+    kind: DecisionKind,
+    atMs: number,
+    alerts: readonly AlertIdentity[],
+    why = '',
+    receiver = '',
+  ): void {
     const decisions = this.#touch(groupKey)
-    // A flush has a decision for each silence and inhibiting alert, so the previous one is found by its reason or first alert.
+    // A flush has a decision for each silence and inhibiting alert, so the previous one is found by its reason or first
+    // alert.
     const isPartial = kind === 'silenced' || kind === 'inhibited'
-    const isPrevious = (one: Decision): boolean => !isPartial || one.why === why || one.alerts[0]?.key === alerts[0]?.key
+    const isPrevious = (one: Decision): boolean =>
+      !isPartial || one.why === why || one.alerts[0]?.key === alerts[0]?.key
     const at = decisions.findLastIndex((one) => one.kind === kind && one.receiver === receiver && isPrevious(one))
     const last = decisions[at]
-    if (last !== undefined && last.why === why && sameAlerts(last.alerts, alerts) && !this.#hasChangedSince(decisions, at, kind)) {
+    if (
+      last !== undefined &&
+      last.why === why &&
+      sameAlerts(last.alerts, alerts) &&
+      !this.#hasChangedSince(decisions, at, kind)
+    ) {
       decisions[at] = { ...last, lastAtMs: atMs, times: last.times + 1 }
       return this.onNote(groupKey, decisions[at])
     }
@@ -87,7 +103,10 @@ export class Decisions {
     return decisions
   }
 
-  /** Whether alerts joined or a notification was sent since decision `at`. If not, a repeated decision is only counted there. */
+  /**
+   * Whether alerts joined or a notification was sent since decision `at`. If not, a repeated decision is only counted
+   * there.
+   */
   #hasChangedSince(decisions: readonly Decision[], at: number, kind: DecisionKind): boolean {
     return decisions.slice(at + 1).some((one) => one.kind !== kind && (one.kind === 'sent' || one.kind === 'joined'))
   }

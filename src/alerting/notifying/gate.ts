@@ -1,4 +1,5 @@
-// Limits the notifications that one integration sends at a time: more if the receiver is slow, none while the receiver asks for a pause.
+// Limits the notifications that one integration sends at a time: more if the receiver is slow, none while the receiver
+// asks for a pause.
 //
 //   open ──429 or Retry-After──▶ closed for as long as asked ──▶ open for twice as many as were accepted before
 import type { Cancellation } from '../../base/cancel.ts'
@@ -32,7 +33,9 @@ export class Gate {
   /** How often in a row the gate closed before a notification was accepted. */
   #consecutivePauses = 0
   #isOver: boolean
-  /** Waiting notifications, in order. Entries that timed out have no `decide`, and are dropped when it is their turn. */
+  /**
+   * Waiting notifications, in order. Entries that timed out have no `decide`, and are dropped when it is their turn.
+   */
   readonly #waiting: Waiting[] = []
   #timer: Timer | null = null
 
@@ -47,7 +50,10 @@ export class Gate {
     })
   }
 
-  /** Whether the receiver has asked for a pause, and does not yet accept the usual number of notifications at a time again. */
+  /**
+   * Whether the receiver has asked for a pause, and does not yet accept the usual number of notifications at a time
+   * again.
+   */
   get isLimited(): boolean {
     return this.#isClosed || this.#inFlightMax < inFlightMax
   }
@@ -55,7 +61,8 @@ export class Gate {
   /**
    * Resolves to whether the notification may be sent. If so, `leave` must be called afterwards.
    * @param untilMs on the monotonic clock
-   * @param again the receiver has refused this notification before, so it goes ahead of those that wait for the first time
+   * @param again the receiver has refused this notification before, so it goes ahead of those that wait for the first
+   * time
    */
   async enter(untilMs: number, again: boolean): Promise<boolean> {
     const nowMs = this.#clock.monotonicMs()

@@ -16,7 +16,10 @@ export type Muting = Readonly<{
   inhibitor: Pick<Inhibitor, 'inhibitionOf'>
   intervals: TimeIntervals
   silences: Pick<Silences, 'matching' | 'get' | 'expire'>
-  /** Receivers that were notified of an alert get its resolution even if it is silenced, as they do if it is acknowledged. */
+  /**
+   * Receivers that were notified of an alert get its resolution even if it is silenced, as they do if it is
+   * acknowledged.
+   */
   sendsSilencedResolved?: boolean
 }>
 
@@ -29,7 +32,10 @@ export type GroupSnapshot = Readonly<{
    * so that it does not change while notifications are sent.
    */
   notifiable: readonly Alert[]
-  /** Silenced alerts whose resolution is sent all the same, to the receivers that were notified of them: see `forReceiver`. */
+  /**
+   * Silenced alerts whose resolution is sent all the same, to the receivers that were notified of them: see
+   * `forReceiver`.
+   */
   followed: readonly Alert[]
   /** The followed alerts that fire and are acknowledged. They keep the receiver's incident open. */
   acknowledged: readonly Alert[]
@@ -50,7 +56,9 @@ export type GroupSnapshot = Readonly<{
 
 /** Hashes of the alerts that nobody is notified of, sorted, so that the same alerts are the same bytes. */
 export function mutedHashes({ inhibited, silenced, muted }: GroupSnapshot): BigUint64Array {
-  return BigUint64Array.from([...inhibited, ...silenced].map(({ alert }) => alert.hash).concat(muted.map(({ hash }) => hash))).sort()
+  return BigUint64Array.from(
+    [...inhibited, ...silenced].map(({ alert }) => alert.hash).concat(muted.map(({ hash }) => hash)),
+  ).sort()
 }
 
 export function snapshotOf(
@@ -106,16 +114,23 @@ export function snapshotOf(
 }
 
 /**
- * The snapshot for a receiver that believes these alerts to be firing. The resolutions of such followed alerts become notifiable. Those
- * that still fire remain in `followed`, and cause no notification.
+ * The snapshot for a receiver that believes these alerts to be firing. The resolutions of such followed alerts become
+ * notifiable. Those that still fire remain in `followed`, and cause no notification.
  */
 export function forReceiver(snapshot: GroupSnapshot, notified: Iterable<bigint>): GroupSnapshot {
   if (snapshot.followed.length === 0) return snapshot
   const hashes = new Set(notified)
   const known = snapshot.followed.filter(({ identity }) => hashes.has(identity.hash))
-  const { resolved = [], firing = [] } = Object.groupBy(known, (alert) => (isResolved(alert, snapshot.atMs) ? 'resolved' : 'firing'))
+  const { resolved = [], firing = [] } = Object.groupBy(known, (alert) =>
+    isResolved(alert, snapshot.atMs) ? 'resolved' : 'firing',
+  )
   const acknowledged = snapshot.acknowledged.filter(({ identity }) => hashes.has(identity.hash))
-  return { ...snapshot, acknowledged, notifiable: [...snapshot.notifiable, ...resolved].sort(compareAlerts), followed: firing }
+  return {
+    ...snapshot,
+    acknowledged,
+    notifiable: [...snapshot.notifiable, ...resolved].sort(compareAlerts),
+    followed: firing,
+  }
 }
 
 /**
@@ -134,7 +149,11 @@ export function timeMute(
 }
 
 /** All intervals that mute a route at a time, of both kinds. */
-export function mutingIntervals(route: Parameters<typeof timeMute>[0], intervals: TimeIntervals, nowMs: number): readonly string[] {
+export function mutingIntervals(
+  route: Parameters<typeof timeMute>[0],
+  intervals: TimeIntervals,
+  nowMs: number,
+): readonly string[] {
   const { by, reason } = timeMute(route, intervals, nowMs)
   return reason === 'mute_time_interval' ? by : [...by, ...intervals.holding(route.muteTimeIntervals, nowMs)]
 }

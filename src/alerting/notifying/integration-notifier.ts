@@ -1,5 +1,5 @@
-// Notifies one integration of a group. Before each attempt, the alerts are compared with the notification log again, because another peer
-// may have sent the notification.
+// Notifies one integration of a group. Before each attempt, the alerts are compared with the notification log again,
+// because another peer may have sent the notification.
 //
 //   wait while a peer is sending ─▶ changed? ─▶ gate of the receiver ─▶ send ─▶ notification log
 //     ▲                                                                  │ temporary failure
@@ -45,7 +45,10 @@ const tooLate: Problem = { message: 'the receiver had no time for it', reason: '
 const rateLimited: Problem = { message: 'the receiver wants to be left alone for now', reason: 'rateLimited' }
 const unconfirmed = 'not repeated, because no sender or rule confirms that the alerts still fire'
 const failed = 'Notify for alerts failed'
-/** First wait between attempts. Waits grow, and vary randomly by half. @see github.com/cenkalti/backoff ExponentialBackOff */
+/**
+ * First wait between attempts. Waits grow, and vary randomly by half.
+ * @see github.com/cenkalti/backoff ExponentialBackOff
+ */
 const firstRetryMs = 500
 const retryMsMax = 60_000
 const retryGrowth = 1.5
@@ -78,7 +81,10 @@ export class IntegrationNotifier {
   readonly #routeLabels: RouteLabels
   readonly #ending: Ending
   readonly #gates = new Map<Receiver, Gate>()
-  /** By group and integration. Shared with the notifiers of earlier configurations, whose last requests may still be running. */
+  /**
+   * By group and integration. Shared with the notifiers of earlier configurations, whose last requests may still be
+   * running.
+   */
   readonly #unsure: Map<string, Unsure>
 
   constructor(deps: PipelineDependencies, routeLabels: RouteLabels, ending: Ending, previous?: IntegrationNotifier) {
@@ -109,7 +115,13 @@ export class IntegrationNotifier {
     const name = nameOf(group, receiver)
     const gate = this.#gateOf(receiver)
     const endMs = clock.monotonicMs() + Math.max(group.route.groupIntervalMs, flushMsMin)
-    const progress = { startedMs: null, waitsUntilMs: new Map<string, number>(), attempts: 0, retryMs: firstRetryMs, problem: tooLate }
+    const progress = {
+      startedMs: null,
+      waitsUntilMs: new Map<string, number>(),
+      attempts: 0,
+      retryMs: firstRetryMs,
+      problem: tooLate,
+    }
     const round: Round = { group, receiver, name, gate, endMs, snapshot: second, ...progress }
     const repeatIntervalMs = repeatMs(group.route, log.retentionMs)
     let latest = second
@@ -129,9 +141,21 @@ export class IntegrationNotifier {
         const known = notifiedHashes(entry, unsure)
         const snapshot = (round.snapshot = forReceiver(latest, known))
         const staysFiring = snapshot.followed.length > 0
-        const settings = { sendResolved: receiver.sendResolved, repeatIntervalMs, isBackup: first !== second && peer.sharesAlerts === true }
+        const settings = {
+          sendResolved: receiver.sendResolved,
+          repeatIntervalMs,
+          isBackup: first !== second && peer.sharesAlerts === true,
+        }
         const staysOpen = snapshot.acknowledged.length > 0
-        const decision = decide({ first: forReceiver(first, known), snapshot, entry, unsure, attempts, staysOpen, ...settings })
+        const decision = decide({
+          first: forReceiver(first, known),
+          snapshot,
+          entry,
+          unsure,
+          attempts,
+          staysOpen,
+          ...settings,
+        })
         if (decision.kind === 'hold') {
           this.#note(group, name, snapshot, 'held', unconfirmed)
           await this.#keepInLog(group, entry, staysFiring)
@@ -139,7 +163,8 @@ export class IntegrationNotifier {
         }
         if (decision.kind === 'end') {
           if (decision.outcome === 'settled' && !staysFiring) this.#unsure.delete(sendKey(group, name))
-          // An earlier peer is notifying this receiver as fast as allowed. If both peers did, the receiver would sometimes get duplicates.
+          // An earlier peer is notifying this receiver as fast as allowed. If both peers did, the receiver would
+          // sometimes get duplicates.
           if (decision.byOther && gate.isLimited && peer.position() > 0) gate.close(turnMs(this.#deps))
           if (snapshot.notifiable.length > 0) this.#note(group, name, snapshot, 'deduplicated', decision.why)
           if (decision.outcome === 'settled') await this.#keepInLog(group, entry, staysFiring)
@@ -170,7 +195,9 @@ export class IntegrationNotifier {
         const result = await this.#attempt(round, this.#notification(round, reason, data, entry))
         admission = 'outside'
         const outcome =
-          result.kind === 'sent' ? await this.#sent(round, reason, result.data ?? data, result.fallback) : await this.#failed(round, result)
+          result.kind === 'sent'
+            ? await this.#sent(round, reason, result.data ?? data, result.fallback)
+            : await this.#failed(round, result)
         if (outcome !== 'again') return outcome
       }
     } finally {
@@ -178,7 +205,10 @@ export class IntegrationNotifier {
     }
   }
 
-  /** The time until no other peer is sending this notification any more, plus `extraMs`. Not positive if that has passed. */
+  /**
+   * The time until no other peer is sending this notification any more, plus `extraMs`. Not positive if that has
+   * passed.
+   */
   #untilPeersEndMs({ group, name, waitsUntilMs }: Round, extraMs: number): number {
     const { clock, sends } = this.#deps
     const nowMs = clock.monotonicMs()
@@ -190,7 +220,10 @@ export class IntegrationNotifier {
     return endMs + extraMs - nowMs
   }
 
-  /** All waiting peers see a lease end at once, so they take short turns afterwards, in which the next one announces its request. */
+  /**
+   * All waiting peers see a lease end at once, so they take short turns afterwards, in which the next one announces its
+   * request.
+   */
   async #waitForPeers(round: Round): Promise<void> {
     const { clock, peer } = this.#deps
     const sinceMs = clock.monotonicMs()
@@ -262,7 +295,15 @@ export class IntegrationNotifier {
     if (incidents === undefined) return
     const alerts = alertsToSend(snapshot).filter((alert) => receiver.sendResolved || !isResolved(alert, snapshot.atMs))
     const integration = `${name.integration}[${name.index}]`
-    const result = { atMs: clock.nowMs(), groupKey: group.key, receiver: name.groupName, integration, outcome, reason, error }
+    const result = {
+      atMs: clock.nowMs(),
+      groupKey: group.key,
+      receiver: name.groupName,
+      integration,
+      outcome,
+      reason,
+      error,
+    }
     incidents.notified(alerts, snapshot.atMs, result)
   }
 
@@ -273,18 +314,29 @@ export class IntegrationNotifier {
   }
 
   /**
-   * Extends an entry of firing alerts that would expire before a repeat replaces it, because the alerts are held or the clock has stepped
-   * ahead. Without the entry, they would be notified as new, or their resolution would be lost.
-   * @param staysFiring no repeat would restore the entry of a followed alert, so it must also outlast a muted weekend or a downtime.
+   * Extends an entry of firing alerts that would expire before a repeat replaces it, because the alerts are held or the
+   * clock has stepped ahead. Without the entry, they would be notified as new, or their resolution would be lost.
+   * @param staysFiring no repeat would restore the entry of a followed alert, so it must also outlast a muted weekend
+   * or a downtime.
    */
   async #keepInLog({ route }: AlertGroup, entry: LoggedNotification | null, staysFiring: boolean): Promise<void> {
     const { clock, log } = this.#deps
     const marginMs = staysFiring ? log.retentionMs : 0
-    if (entry === null || entry.firing.length === 0 || entry.expiresAtMs - clock.nowMs() >= nextFlushMsMax(route) + marginMs) return
+    if (
+      entry === null ||
+      entry.firing.length === 0 ||
+      entry.expiresAtMs - clock.nowMs() >= nextFlushMsMax(route) + marginMs
+    )
+      return
     await log.amend(entry, logKeepMs(route, log.retentionMs) + marginMs)
   }
 
-  #recordInLog({ key, route }: AlertGroup, receiver: NotifiedReceiver, snapshot: GroupSnapshot, data: ReceiverData): Promise<void> {
+  #recordInLog(
+    { key, route }: AlertGroup,
+    receiver: NotifiedReceiver,
+    snapshot: GroupSnapshot,
+    data: ReceiverData,
+  ): Promise<void> {
     const { log, mutedInLog = false } = this.#deps
     const { firing, resolved } = hashesOf(snapshot)
     // See `openHashes`
@@ -325,7 +377,10 @@ export class IntegrationNotifier {
         atMs: snapshot.atMs,
       }),
     )
-    logger.debug({ receiver: labelOf(name), aggrGroup: group.key, attempts, numAlerts: snapshot.notifiable.length }, 'Notify success')
+    logger.debug(
+      { receiver: labelOf(name), aggrGroup: group.key, attempts, numAlerts: snapshot.notifiable.length },
+      'Notify success',
+    )
     return 'settled'
   }
 
@@ -348,7 +403,9 @@ export class IntegrationNotifier {
     previous: LoggedNotification | null,
   ): Notification {
     const notifiable = alertsToSend(snapshot).map((alert) => notifiedAlert(alert, snapshot.atMs))
-    const alerts = Object.freeze(receiver.sendResolved ? notifiable : notifiable.filter(({ status }) => status === 'firing'))
+    const alerts = Object.freeze(
+      receiver.sendResolved ? notifiable : notifiable.filter(({ status }) => status === 'firing'),
+    )
     return Object.freeze({
       groupKey: group.key,
       receiver: group.route.receiver,
@@ -367,7 +424,8 @@ export class IntegrationNotifier {
   /** Makes one attempt, which is aborted at `endMs` or at shutdown. */
   async #send(receiver: Receiver, notification: Notification, endMs: number): Promise<SendResult> {
     const { clock } = this.#deps
-    if (this.#ending.isLeaving) return { kind: 'failed', retry: true, reason: 'contextCanceled', message: 'the Alertmanager has stopped' }
+    if (this.#ending.isLeaving)
+      return { kind: 'failed', retry: true, reason: 'contextCanceled', message: 'the Alertmanager has stopped' }
     const over = new Cancel()
     const end = (): void => over.cancel()
     const timer = clock.after(endMs - clock.monotonicMs(), end)
@@ -387,7 +445,10 @@ export class IntegrationNotifier {
   }
 }
 
-/** A notification with only resolved alerts closes the receiver's incident, so it also gets the acknowledged alerts that still fire. */
+/**
+ * A notification with only resolved alerts closes the receiver's incident, so it also gets the acknowledged alerts that
+ * still fire.
+ */
 function alertsToSend({ notifiable, acknowledged, atMs }: GroupSnapshot): readonly Alert[] {
   if (acknowledged.length === 0 || notifiable.some((alert) => !isResolved(alert, atMs))) return notifiable
   return [...notifiable, ...acknowledged].sort(compareAlerts)

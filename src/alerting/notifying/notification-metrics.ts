@@ -18,11 +18,16 @@ export class NotificationMetrics {
   constructor(metrics: MetricsRegistry, receiverNames: boolean) {
     this.#hasReceiverNames = receiverNames
     const labels = receiverNames ? ['integration', 'receiver_name'] : ['integration']
-    this.#notifications = metrics.counter('alertmanager_notifications_total', 'The total number of attempted notifications.', labels)
-    this.#failed = metrics.counter('alertmanager_notifications_failed_total', 'The total number of failed notifications.', [
-      ...labels,
-      'reason',
-    ])
+    this.#notifications = metrics.counter(
+      'alertmanager_notifications_total',
+      'The total number of attempted notifications.',
+      labels,
+    )
+    this.#failed = metrics.counter(
+      'alertmanager_notifications_failed_total',
+      'The total number of failed notifications.',
+      [...labels, 'reason'],
+    )
     this.#requests = metrics.counter(
       'alertmanager_notification_requests_total',
       'The total number of attempted notification requests.',
@@ -49,18 +54,24 @@ export class NotificationMetrics {
       'The total number of notifications suppressed for being silenced, inhibited, outside of active time intervals or within muted time intervals.',
       ['reason'],
     )
-    for (const reason of ['silence', 'inhibition', 'mute_time_interval', 'active_time_interval']) this.#suppressed.labels(reason)
+    for (const reason of ['silence', 'inhibition', 'mute_time_interval', 'active_time_interval'])
+      this.#suppressed.labels(reason)
   }
 
-  /** If metrics have a label for the receiver, creates them with 0 for all configured receivers, so that `rate` sees a first failure. */
+  /**
+   * If metrics have a label for the receiver, creates them with 0 for all configured receivers, so that `rate` sees a
+   * first failure.
+   */
   configured(receivers: ReadonlyMap<string, readonly Receiver[]>): void {
     if (!this.#hasReceiverNames) return
-    for (const [name, integrations] of receivers) for (const { integration } of integrations) this.prepare(integration, name)
+    for (const [name, integrations] of receivers)
+      for (const { integration } of integrations) this.prepare(integration, name)
   }
   /** Creates the metrics of a kind of integration with the value 0. */
   prepare(integration: string, receiverName: string): void {
     const labels = this.#labels(integration, receiverName)
-    for (const metric of [this.#notifications, this.#requests, this.#requestsFailed, this.#latency]) metric.labels(...labels)
+    for (const metric of [this.#notifications, this.#requests, this.#requestsFailed, this.#latency])
+      metric.labels(...labels)
     for (const reason of failureReasons) this.#failed.labels(...labels, reason)
     for (const reason of fallbackReasons) this.#fallbacks.labels(...labels, reason)
   }

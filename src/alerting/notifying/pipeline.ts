@@ -2,8 +2,9 @@
 //
 //   settled? ─▶ snapshot ─▶ wait for this peer's turn ─▶ snapshot ─▶ each integration: changed? ─▶ send, retry ─▶ notification log
 //
-// The second snapshot prevents notifications of an alert that was resolved while this peer waited. Alerts that arrived meanwhile wait for
-// the next flush, at which the first peer notifies first again. So a receiver is notified only if both snapshots have changes for it.
+// The second snapshot prevents notifications of an alert that was resolved while this peer waited. Alerts that arrived
+// meanwhile wait for the next flush, at which the first peer notifies first again. So a receiver is notified only if
+// both snapshots have changes for it.
 import { messageOf } from '../../base/errors.ts'
 import type { Alert, AlertIdentity } from '../alerts/alert.ts'
 import { alertResolved, inhibitionMutedAlert, silenceMutedAlert } from '../events/event-data.ts'
@@ -60,8 +61,8 @@ export class Pipeline {
   }
 
   /**
-   * When receivers were last notified of firing alerts of the group, on the monotonic clock; null if the notification log has
-   * no entry, or the group was resolved since.
+   * When receivers were last notified of firing alerts of the group, on the monotonic clock; null if the notification
+   * log has no entry, or the group was resolved since.
    */
   lastNotifiedMs(group: AlertGroup, key = group.key): number | null {
     let last: number | null = null
@@ -114,7 +115,13 @@ export class Pipeline {
     let second = first
     if (mayNotify(first) && peer.position() > 0) {
       const identities = [...first.notifiable, ...first.followed].map(({ identity }) => identity)
-      decisions.note(group.key, 'waiting', first.atMs, identities, `peer ${peer.position() + 1} of ${peer.members().length}`)
+      decisions.note(
+        group.key,
+        'waiting',
+        first.atMs,
+        identities,
+        `peer ${peer.position() + 1} of ${peer.members().length}`,
+      )
       await this.#waitForTurn()
       await this.#ending.orLeaving(peer.settled)
       if (this.#ending.isLeaving) return
@@ -128,10 +135,14 @@ export class Pipeline {
     const snapshotAgain = (): GroupSnapshot => this.#snapshot(group)
     const outcomes = isQuiet
       ? []
-      : await Promise.all(this.#receiversOf(group).map((one) => this.#notifier.notify(group, one, first, second, snapshotAgain)))
-    if (second.notifiable.length === 0 && this.#deps.mutedInLog === true) await this.#noteMuted(group, mutedHashes(second))
+      : await Promise.all(
+          this.#receiversOf(group).map((one) => this.#notifier.notify(group, one, first, second, snapshotAgain)),
+        )
+    if (second.notifiable.length === 0 && this.#deps.mutedInLog === true)
+      await this.#noteMuted(group, mutedHashes(second))
     const { resolved: settled, endedAcknowledgements } = isQuiet || outcomes.includes('earlier') ? first : second
-    if (endedAcknowledgements.length > 0) await Promise.all(endedAcknowledgements.map((id) => this.#options.silences.expire(id)))
+    if (endedAcknowledgements.length > 0)
+      await Promise.all(endedAcknowledgements.map((id) => this.#options.silences.expire(id)))
     if (outcomes.includes('failed')) return
     // alerts that have changed since, because they fire again, stay in the group
     const gone = settled.filter((alert) => group.has(alert))
@@ -150,15 +161,23 @@ export class Pipeline {
     const notified = entries.map((entry) => new Set(entry === null ? [] : openHashes(entry)))
     const isNotified = ({ identity }: Alert): boolean => notified.every((hashes) => hashes.has(identity.hash))
     const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs())
-    const awaited = awaitedAlerts(snapshot, { route: group.route, resumedMs, isNotified }, this.#options).map(({ identity }) => identity)
+    const awaited = awaitedAlerts(snapshot, { route: group.route, resumedMs, isNotified }, this.#options).map(
+      ({ identity }) => identity,
+    )
     if (awaited.length > 0)
-      decisions.note(group.key, 'held', snapshot.atMs, awaited, 'muted before the downtime, and not yet confirmed by its rule')
+      decisions.note(
+        group.key,
+        'held',
+        snapshot.atMs,
+        awaited,
+        'muted before the downtime, and not yet confirmed by its rule',
+      )
     return awaited.length > 0
   }
 
   /**
-   * Peers notice at different times that one has stopped, so two may begin to wait with the same position. The last tenth of the wait
-   * follows the position at that time, which separates them.
+   * Peers notice at different times that one has stopped, so two may begin to wait with the same position. The last
+   * tenth of the wait follows the position at that time, which separates them.
    */
   async #waitForTurn(): Promise<void> {
     const tenthMs = (): number => Math.round(turnMs(this.#deps) / 10)
@@ -167,8 +186,8 @@ export class Pipeline {
   }
 
   /**
-   * Alerts that leave the group must not stay in the notification log as firing, or there would be no notification when they fire again
-   * before `repeat_interval` is over. The log still has them as firing if their end was not sent,
+   * Alerts that leave the group must not stay in the notification log as firing, or there would be no notification when
+   * they fire again before `repeat_interval` is over. The log still has them as firing if their end was not sent,
    * because they were muted or because of `send_resolved`.
    */
   async #forget(group: AlertGroup, resolved: readonly Alert[]): Promise<void> {
@@ -182,14 +201,22 @@ export class Pipeline {
     }
   }
 
-  /** Notes in the notification log that the whole group is muted. Receivers still know what they were notified before. */
+  /**
+   * Notes in the notification log that the whole group is muted. Receivers still know what they were notified before.
+   */
   async #noteMuted(group: AlertGroup, muted: BigUint64Array): Promise<void> {
     const { log } = this.#deps
     for (const receiver of this.#receiversOf(group)) {
       const name = nameOf(group, receiver)
       const entry = log.lookUp(group.key, name)
       if (String(entry?.muted ?? '') === String(muted)) continue
-      const nothing = { groupKey: group.key, receiver: name, firing: new BigUint64Array(), resolved: new BigUint64Array(), data: {} }
+      const nothing = {
+        groupKey: group.key,
+        receiver: name,
+        firing: new BigUint64Array(),
+        resolved: new BigUint64Array(),
+        data: {},
+      }
       await log.amend({ ...(entry ?? nothing), muted }, logKeepMs(group.route, log.retentionMs))
     }
   }
@@ -204,13 +231,30 @@ export class Pipeline {
     const snapshot = snapshotOf(group, this.#options, clock.nowMs(), clock.monotonicMs())
     const noteEach = (kind: 'inhibited' | 'silenced', pairs: readonly (readonly [AlertIdentity, string])[]): void => {
       for (const [why, same] of Map.groupBy(pairs, (pair) => pair[1])) {
-        decisions.note(group.key, kind, snapshot.atMs, same.map(([alert]) => alert), why) // prettier-ignore
+        decisions.note(
+          group.key,
+          kind,
+          snapshot.atMs,
+          same.map(([alert]) => alert),
+          why,
+        )
       }
     }
-    noteEach('inhibited', snapshot.inhibited.map(({ alert, by }) => [alert, by.source.fingerprint])) // prettier-ignore
-    noteEach('silenced', snapshot.silenced.map(({ alert, by }) => [alert, by.join(', ')])) // prettier-ignore
-    if (snapshot.muted.length > 0) decisions.note(group.key, 'muted', snapshot.atMs, snapshot.muted, snapshot.mutedBy.join(', '))
-    const quiet = [...snapshot.inhibited.map(({ alert }) => alert), ...snapshot.silenced.map(({ alert }) => alert), ...snapshot.muted]
+    noteEach(
+      'inhibited',
+      snapshot.inhibited.map(({ alert, by }) => [alert, by.source.fingerprint]),
+    )
+    noteEach(
+      'silenced',
+      snapshot.silenced.map(({ alert, by }) => [alert, by.join(', ')]),
+    )
+    if (snapshot.muted.length > 0)
+      decisions.note(group.key, 'muted', snapshot.atMs, snapshot.muted, snapshot.mutedBy.join(', '))
+    const quiet = [
+      ...snapshot.inhibited.map(({ alert }) => alert),
+      ...snapshot.silenced.map(({ alert }) => alert),
+      ...snapshot.muted,
+    ]
     group.processed(new Set(quiet), snapshot.mutedBy)
     return snapshot
   }

@@ -6,7 +6,8 @@ import type { NotificationReason } from '../notification.ts'
 type Intervals = Readonly<{ repeatIntervalMs: number; groupIntervalMs: number }>
 
 /**
- * Time after which alerts that still fire are sent again: `repeat_interval`, or earlier if the entry of the notification log would expire.
+ * Time after which alerts that still fire are sent again: `repeat_interval`, or earlier if the entry of the
+ * notification log would expire.
  */
 export function repeatMs({ repeatIntervalMs }: Pick<Intervals, 'repeatIntervalMs'>, retentionMs: number): number {
   return Math.min(repeatIntervalMs, retentionMs)
@@ -16,11 +17,14 @@ export function repeatMs({ repeatIntervalMs }: Pick<Intervals, 'repeatIntervalMs
 const lateMsMax = 600_000
 
 /**
- * How long the notification log keeps an entry. As with Alertmanager, this is twice the repeat interval or the retention; but at least
- * until the first flush after the repeat interval, or the end of the alerts would not be sent.
+ * How long the notification log keeps an entry. As with Alertmanager, this is twice the repeat interval or the
+ * retention; but at least until the first flush after the repeat interval, or the end of the alerts would not be sent.
  */
 export function logKeepMs(route: Intervals, retentionMs: number): number {
-  return Math.max(repeatMs(route, retentionMs) + nextFlushMsMax(route), Math.min(2 * route.repeatIntervalMs, retentionMs))
+  return Math.max(
+    repeatMs(route, retentionMs) + nextFlushMsMax(route),
+    Math.min(2 * route.repeatIntervalMs, retentionMs),
+  )
 }
 
 /** The time within which a group is certainly flushed again. */
@@ -29,7 +33,12 @@ export function nextFlushMsMax({ groupIntervalMs }: Pick<Intervals, 'groupInterv
 }
 
 /** The part of a log entry that the comparison needs. */
-export type LastNotification = Readonly<{ firing: BigUint64Array; resolved: BigUint64Array; sentAtMs: number; sentMonotonicMs: number }>
+export type LastNotification = Readonly<{
+  firing: BigUint64Array
+  resolved: BigUint64Array
+  sentAtMs: number
+  sentMonotonicMs: number
+}>
 
 export function reasonToNotify(
   last: LastNotification | null,
@@ -40,8 +49,8 @@ export function reasonToNotify(
   if (last === null) return firing.length > 0 ? 'first notification' : 'none'
   const open = openHashes(last)
   if (!isSubset(firing, open)) return open.length === 0 ? 'first notification' : 'new alerts added'
-  // Only alerts that the receiver believes to be firing count: another peer may have sent their end and then another notification, whose
-  // entry no longer shows that end.
+  // Only alerts that the receiver believes to be firing count: another peer may have sent their end and then another
+  // notification, whose entry no longer shows that end.
   const isEnd = meets(resolved, last.firing)
   // also for receivers without `send_resolved`: the log must no longer list the alerts as firing,
   // or there would be no notification when they fire again
@@ -51,8 +60,9 @@ export function reasonToNotify(
 }
 
 /**
- * The alerts that need no further page. With --silences.send-resolved, an entry lists a silenced alert that its notification has left out
- * as both firing and resolved: the receiver still gets its resolution, but it pages again when its silence ends, as in Alertmanager.
+ * The alerts that need no further page. With --silences.send-resolved, an entry lists a silenced alert that its
+ * notification has left out as both firing and resolved: the receiver still gets its resolution, but it pages again
+ * when its silence ends, as in Alertmanager.
  */
 export function openHashes({ firing, resolved }: Pick<LastNotification, 'firing' | 'resolved'>): BigUint64Array {
   if (resolved.length === 0) return firing

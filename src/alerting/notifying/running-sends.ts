@@ -1,10 +1,12 @@
-// Tells peers which notifications this one is still sending. The notification log shows a notification only once the receiver has
-// responded, so without this the next peer would send it again whenever a receiver takes longer than the peer timeout.
+// Tells peers which notifications this one is still sending. The notification log shows a notification only once the
+// receiver has responded, so without this the next peer would send it again whenever a receiver takes longer than the
+// peer timeout.
 //
 //   a request is slow ─▶ announced every second ─▶ other peers wait until the announcements have stopped
 //
-// Announcements are leases: they are neither stored nor revoked, so a peer that dies holds nothing back. Peers that do not know this state
-// ignore it. A message is the JSON text [‹name of the peer›, [‹hash of receiver and group›, …]], preceded by its length.
+// Announcements are leases: they are neither stored nor revoked, so a peer that dies holds nothing back. Peers that do
+// not know this state ignore it. A message is the JSON text [‹name of the peer›, [‹hash of receiver and group›, …]],
+// preceded by its length.
 import { encodeDelimited, splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { xxhash64 } from '../../base/xxhash64.ts'
@@ -15,7 +17,9 @@ const announceEveryMs = 1_000
 /** Quicker requests cost no message. */
 const slowMs = 500
 const leaseMs = 4 * announceEveryMs
-/** A request that takes longer probably hangs, perhaps only for its sender. It is no longer announced, nor waited for. */
+/**
+ * A request that takes longer probably hangs, perhaps only for its sender. It is no longer announced, nor waited for.
+ */
 export const sendMsMax = 45_000
 /** Expired leases are removed after this time. */
 const leaseKeptMs = 60_000

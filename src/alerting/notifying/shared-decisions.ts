@@ -1,5 +1,5 @@
-// Shares the results of notifications between the nodes of a hive, so that each can explain a page, also after its sender has gone.
-// All other decisions are made by every node itself.
+// Shares the results of notifications between the nodes of a hive, so that each can explain a page, also after its
+// sender has gone. All other decisions are made by every node itself.
 import { encodeDelimited, splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import type { AlertStore } from '../alerts/alert-store.ts'
 import type { GossipedState } from '../state-options.ts'
@@ -10,14 +10,18 @@ import type { Decision, Decisions } from './decisions.ts'
 const repeatedMax = 4
 
 const isResult = ({ kind }: Decision): boolean => kind === 'sent' || kind === 'failed'
-const encode = (groups: ReturnType<Decisions['groups']>): Uint8Array => encodeDelimited(encodeDecisions({ groups: () => groups }))
+const encode = (groups: ReturnType<Decisions['groups']>): Uint8Array =>
+  encodeDelimited(encodeDecisions({ groups: () => groups }))
 
-/** @param store shares the labels of its alerts, which every notification of a large group would otherwise hold again. */
+/**
+ * @param store shares the labels of its alerts, which every notification of a large group would otherwise hold again.
+ */
 export function sharedDecisions(decisions: Decisions, store: Pick<AlertStore, 'identityOf'>): GossipedState {
   const state: GossipedState = {
     key: 'dec',
     broadcast: () => {},
-    encode: () => encode(Array.from(decisions.groups(), ([group, all]) => [group, all.filter(isResult).slice(-repeatedMax)])),
+    encode: () =>
+      encode(Array.from(decisions.groups(), ([group, all]) => [group, all.filter(isResult).slice(-repeatedMax)])),
     merge(data) {
       splitDelimited(data, ({ message }) => {
         for (const [group, results] of decodeDecisions(message, (labels) => store.identityOf(labels)))
@@ -27,7 +31,8 @@ export function sharedDecisions(decisions: Decisions, store: Pick<AlertStore, 'i
   }
   decisions.onNote = (group, decision) => {
     // The count of failed attempts follows with the next exchange of the whole state
-    if (decision.kind === 'sent' || (isResult(decision) && decision.times === 1)) state.broadcast(encode([[group, [decision]]]))
+    if (decision.kind === 'sent' || (isResult(decision) && decision.times === 1))
+      state.broadcast(encode([[group, [decision]]]))
   }
   return state
 }

@@ -1,5 +1,6 @@
-// An alert may end while its server is down. If it was muted until then, and its silence or time interval has ended too, the stored alert
-// would page for an outage that is over. So its group waits until the rule has confirmed or resolved the alert.
+// An alert may end while its server is down. If it was muted until then, and its silence or time interval has ended
+// too, the stored alert would page for an outage that is over. So its group waits until the rule has confirmed or
+// resolved the alert.
 //
 // A stored alert that was not muted does not wait: its page was due, and only the stop has interrupted it.
 import { isResolved, type Alert } from '../alerts/alert.ts'
@@ -15,7 +16,11 @@ export const confirmationMsMax = 200_000
  */
 export function awaitedAlerts(
   { notifiable, atMs }: GroupSnapshot,
-  { route, resumedMs, isNotified }: Readonly<{ route: Route; resumedMs: number; isNotified: (alert: Alert) => boolean }>,
+  {
+    route,
+    resumedMs,
+    isNotified,
+  }: Readonly<{ route: Route; resumedMs: number; isNotified: (alert: Alert) => boolean }>,
   { silences, intervals }: Muting,
 ): readonly Alert[] {
   const isAwaited = ({ origin, identity }: Alert): boolean =>

@@ -1,4 +1,5 @@
-// The ports of saved receivers. Destinations are checked for each request, because templates and redirects choose them only then.
+// The ports of saved receivers. Destinations are checked for each request, because templates and redirects choose them
+// only then.
 import { PromhiveError } from '../../base/errors.ts'
 import type { ReceiverDependencies } from './dependencies.ts'
 import type { Destinations } from './destinations.ts'
@@ -10,7 +11,10 @@ export function confinedPorts({ http, mail }: Ports, destinations: Destinations)
     if (refusal !== null) throw new PromhiveError('FORBIDDEN', refusal)
   }
   return {
-    http: { client: (options, name) => http.client({ ...options, checkUrl: ({ href }) => demand(destinations.refusalOf(href)) }, name) },
+    http: {
+      client: (options, name) =>
+        http.client({ ...options, checkUrl: ({ href }) => demand(destinations.refusalOf(href)) }, name),
+    },
     mail: {
       async send(message, server, signal) {
         const { host, port } = server

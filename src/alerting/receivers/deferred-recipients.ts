@@ -1,11 +1,12 @@
-// Remembers the recipients that a mail server has refused for now (4xx) while it accepted others, so that a retry goes only to them.
-// This state is in memory: after a reload or restart, and on another peer, the other recipients get the mail once more.
+// Remembers the recipients that a mail server has refused for now (4xx) while it accepted others, so that a retry goes
+// only to them. This state is in memory: after a reload or restart, and on another peer, the other recipients get the
+// mail once more.
 import { hexOf, sha256 } from '../../base/digests.ts'
 import type { Notification } from '../notification.ts'
 
 /**
- * Greylisting ends within minutes. A full mailbox may not, and the resolved alerts of a group cannot leave it until its notification has
- * ended.
+ * Greylisting ends within minutes. A full mailbox may not, and the resolved alerts of a group cannot leave it until its
+ * notification has ended.
  */
 const retryMsMax = 3_600_000
 /** Attempts follow each other much sooner, so an older entry is of a notification that is no longer due. */
@@ -41,7 +42,9 @@ export class DeferredRecipients {
     const before = this.#entries.get(groupKey)
     if (before !== undefined) this.#store(groupKey, { ...before, attemptMs: nowMs })
     const mailId = hexOf(
-      sha256(JSON.stringify([to, alerts.map(({ fingerprint, status, startsAt }) => [fingerprint, status, startsAt.ms])])),
+      sha256(
+        JSON.stringify([to, alerts.map(({ fingerprint, status, startsAt }) => [fingerprint, status, startsAt.ms])]),
+      ),
     )
     const isFiring = alerts.some(({ status }) => status === 'firing')
     // a changed group, or a repeat that has become due, is a new mail for everybody

@@ -1,4 +1,5 @@
-// The dependencies of receivers, and the type of an integration: a function that makes one attempt and throws a SendFailure if it fails.
+// The dependencies of receivers, and the type of an integration: a function that makes one attempt and throws a
+// SendFailure if it fails.
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Report, Schema } from '../../schema/schema.ts'
@@ -33,8 +34,8 @@ export type Attempt = Readonly<{
   notification: Notification
   texts: Texts
   /**
-   * Set if the full message was refused, or could not be written. The integration then sends the least that its service needs,
-   * with these texts, to the same destination and under the same incident key.
+   * Set if the full message was refused, or could not be written. The integration then sends the least that its service
+   * needs, with these texts, to the same destination and under the same incident key.
    */
   plain: PlainForm | null
   signal: Cancellation

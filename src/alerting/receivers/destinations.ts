@@ -1,10 +1,16 @@
-// The servers to which saved receivers may connect. Their authors are not administrators, and could otherwise reach every internal service.
+// The servers to which saved receivers may connect. Their authors are not administrators, and could otherwise reach
+// every internal service.
 import { PromhiveError } from '../../base/errors.ts'
 import { quote } from '../../model/labels.ts'
 import { parseHttpUrl } from '../../ports/http-url.ts'
 
 const flag = '--alertmanager.allowed-destination'
-const defaultPorts: Readonly<Record<string, string>> = { 'http:': '80', 'https:': '443', 'smtp:': '25', 'socks5:': '1080' }
+const defaultPorts: Readonly<Record<string, string>> = {
+  'http:': '80',
+  'https:': '443',
+  'smtp:': '25',
+  'socks5:': '1080',
+}
 
 export class Destinations {
   /** Origins such as `https://hooks.slack.com`, `https://*.example.org` and `smtp://mail:587`. */
@@ -18,7 +24,8 @@ export class Destinations {
       // Paths cannot be restricted reliably, because servers differ in how they decode them.
       const url = /^\w+:\/\/(\*\.)?[^*/\\?#@,\s]+\/?$/.test(pattern) ? parseHttpUrl(pattern) : null
       if (url !== null && url.protocol in defaultPorts) return url
-      const expected = 'a scheme and a host without a path, such as https://hooks.slack.com, https://*.example.org or smtp://mail:587'
+      const expected =
+        'a scheme and a host without a path, such as https://hooks.slack.com, https://*.example.org or smtp://mail:587'
       throw new PromhiveError('CONFIG_INVALID', `cannot use ${flag}=${quote(pattern)}: expected ${expected}`)
     })
   }
@@ -33,7 +40,9 @@ export class Destinations {
 
   /** Like `refusalOf`, for `host:port` of a mail server. */
   mailRefusalOf(address: string): string | null {
-    return /^[\w.:[\]-]+$/.test(address) ? this.refusalOf(`smtp://${address}`) : 'the destination is not a valid host and port'
+    return /^[\w.:[\]-]+$/.test(address)
+      ? this.refusalOf(`smtp://${address}`)
+      : 'the destination is not a valid host and port'
   }
 }
 

@@ -51,7 +51,11 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
     } = await client.request({
       method: post.method ?? 'POST',
       url: post.url,
-      headers: { 'User-Agent': userAgent, ...(body !== undefined && { 'Content-Type': 'application/json' }), ...post.headers },
+      headers: {
+        'User-Agent': userAgent,
+        ...(body !== undefined && { 'Content-Type': 'application/json' }),
+        ...post.headers,
+      },
       ...(body !== undefined && { body: utf8Bytes(body) }),
       timeoutMs: timeoutMs > 0 ? timeoutMs : attemptMsMax,
       bodyBytesMax: responseBytesMax,
@@ -73,7 +77,9 @@ export async function exchange(client: HttpClient, post: Post, signal: Cancellat
     const isUnsure = !neverSent.test(why)
     if (signal.aborted) throw new SendFailure(why, true, 'contextCanceled', { unsure: isUnsure })
     const late = thrown instanceof PromhiveError && thrown.code === 'QUERY_TIMEOUT' && timeoutMs > 0
-    throw new SendFailure(late ? `${why}: configured timeout reached (${timeoutMs}ms)` : why, true, 'requestError', { unsure: isUnsure })
+    throw new SendFailure(late ? `${why}: configured timeout reached (${timeoutMs}ms)` : why, true, 'requestError', {
+      unsure: isUnsure,
+    })
   }
 }
 
@@ -82,7 +88,10 @@ export function jsonText(value: unknown): string {
   return `${escapeJson(JSON.stringify(value))}\n`
 }
 
-/** A limit for the whole request, in which JSON's escapes take up to six bytes. @param bodyOf puts the text into the body */
+/**
+ * A limit for the whole request, in which JSON's escapes take up to six bytes.
+ * @param bodyOf puts the text into the body
+ */
 export const bodyBytes = (max: number, bodyOf: (text: string) => object): SizeLimit => ({
   max,
   sizeOf: (text) => utf8Length(jsonText(bodyOf(text))),
@@ -134,7 +143,9 @@ export function requestedWaitMs({ headers }: ReceiverResponse): number {
   return retryAfterMs(headers['retry-after'] ?? '', Date.parse(headers['date'] ?? '')) || 0
 }
 
-/** Accepts a 2xx. Any other status throws; rate limits and 5xx are retried, after the wait that the service asks for. */
+/**
+ * Accepts a 2xx. Any other status throws; rate limits and 5xx are retried, after the wait that the service asks for.
+ */
 export function accept(response: ReceiverResponse, statusRules: StatusRules = {}): void {
   const { status } = response
   if (status >= 200 && status < 300) return
@@ -166,7 +177,12 @@ export async function post(
 }
 
 /** A secret from the configuration, or the current content of its file. */
-export function secretOf(value: Secret | string, file: string, files: ReceiverDependencies['files'], name: string): string {
+export function secretOf(
+  value: Secret | string,
+  file: string,
+  files: ReceiverDependencies['files'],
+  name: string,
+): string {
   const text = typeof value === 'string' ? value : value.reveal()
   if (text !== '' || file === '') return text
   try {

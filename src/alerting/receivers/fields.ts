@@ -20,8 +20,9 @@ export function webUrl(): Schema<string> {
 }
 
 /**
- * A URL that contains a password, for example from a chat service. `<secret>` is accepted, because printed configurations contain it.
- * With `templates`, the URL may contain templates, and is checked only when a notification is sent.
+ * A URL that contains a password, for example from a chat service. `<secret>` is accepted, because printed
+ * configurations contain it. With `templates`, the URL may contain templates, and is checked only when a notification
+ * is sent.
  */
 export function secretUrl(options: { templates?: boolean } = {}): Schema<Secret> {
   const inner = secret()
@@ -67,16 +68,32 @@ export function isGiven(value: unknown): boolean {
 }
 
 /** Reports a problem if a value is set both in the configuration and by a file. */
-export function atMostOne<V extends object>(value: V, report: Report, name: keyof V & string, file: keyof V & string, prefix = ''): void {
-  if (isGiven(value[name]) && isGiven(value[file])) report(file, `at most one of ${prefix}${name} & ${prefix}${file} must be configured`)
+export function atMostOne<V extends object>(
+  value: V,
+  report: Report,
+  name: keyof V & string,
+  file: keyof V & string,
+  prefix = '',
+): void {
+  if (isGiven(value[name]) && isGiven(value[file]))
+    report(file, `at most one of ${prefix}${name} & ${prefix}${file} must be configured`)
 }
-export function oneOfBoth<V extends object>(value: V, report: Report, name: keyof V & string, file: keyof V & string): void {
+export function oneOfBoth<V extends object>(
+  value: V,
+  report: Report,
+  name: keyof V & string,
+  file: keyof V & string,
+): void {
   if (!isGiven(value[name]) && !isGiven(value[file])) report(null, `one of ${name} or ${file} must be configured`)
   atMostOne(value, report, name, file)
 }
 
 /** The keys for services that provide a URL for messages. */
-export const webhookFields = { ...commonFields(true), webhook_url: field(secretUrl()), webhook_url_file: field(filePath()) }
+export const webhookFields = {
+  ...commonFields(true),
+  webhook_url: field(secretUrl()),
+  webhook_url_file: field(filePath()),
+}
 export const webhookGiven = {
   check: (value: { webhook_url: unknown; webhook_url_file: string }, report: Report) =>
     oneOfBoth(value, report, 'webhook_url', 'webhook_url_file'),
@@ -100,7 +117,8 @@ export const hostPort = text({
   check(address) {
     if (address === '') return null
     const match = /^(?:\[([^[\]]*)\]|([^:[\]]*))(?::([^:]*))?$/.exec(address)
-    if (match === null) return `address ${address}: ${address.includes('[') ? "missing ']' in address" : 'too many colons in address'}`
+    if (match === null)
+      return `address ${address}: ${address.includes('[') ? "missing ']' in address" : 'too many colons in address'}`
     if (match[3] === undefined) return `address ${address}: missing port in address`
     return match[3] === '' ? `address ${quote(address)}: port cannot be empty` : null
   },

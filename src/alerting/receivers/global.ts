@@ -65,7 +65,10 @@ export function checkReceiverGlobals(value: ReceiverGlobals, report: Report): vo
   const hasUrl = isGiven(value.slack_api_url) || value.slack_api_url_file !== ''
   // both may be set if their URLs are equal, as in configurations from before app tokens
   if (hasToken && hasUrl && value.slack_api_url.reveal() !== value.slack_app_url) {
-    report(null, 'at most one of slack_app_token/slack_app_token_file & slack_api_url/slack_api_url_file must be configured')
+    report(
+      null,
+      'at most one of slack_app_token/slack_app_token_file & slack_api_url/slack_api_url_file must be configured',
+    )
   }
 }
 
@@ -80,7 +83,8 @@ export function orPair<N extends string, F extends string>(
   inheritedFile: string,
 ): Record<N, Secret> & Record<F, string> {
   const own = isGiven(entry[name]) || entry[file] !== ''
-  return { [name]: own ? entry[name] : inherited, [file]: own ? entry[file] : inheritedFile } as Record<N, Secret> & Record<F, string>
+  return { [name]: own ? entry[name] : inherited, [file]: own ? entry[file] : inheritedFile } as Record<N, Secret> &
+    Record<F, string>
 }
 /** Reports a missing value, unless the entry itself could not be read. */
 export const need = (report: Report, found: readonly unknown[], message: string): void => {

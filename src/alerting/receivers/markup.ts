@@ -1,12 +1,19 @@
 // Keeps labels and annotations from becoming the markup of a chat service. Their values often come from outside.
-// This applies to the texts that Promhive writes: default templates and the plain form. In users' own templates, markup may be intended.
+// This applies to the texts that Promhive writes: default templates and the plain form. In users' own templates, markup
+// may be intended.
 
 export type Markup = Readonly<{
-  /** Keeps a label from notifying a whole channel, or hiding a link behind a text. It looks the same, even in a title without markup. */
+  /**
+   * Keeps a label from notifying a whole channel, or hiding a link behind a text. It looks the same, even in a title
+   * without markup.
+   */
   label: (text: string) => string
   /** Makes the service show a text as it is. */
   escape: (text: string) => string
-  /** Whether default templates escape all labels and annotations. Those of Alertmanager do not, because people format their annotations. */
+  /**
+   * Whether default templates escape all labels and annotations. Those of Alertmanager do not, because people format
+   * their annotations.
+   */
   escapesDefaults?: true
 }>
 
@@ -15,14 +22,18 @@ export const unchanged = (text: string): string => text
 /** Invisible. It interrupts markup for which a service has no escape sequence. */
 const zeroWidthSpace = '\u200b'
 
-/** The first character of `@all` (Mattermost, Rocket.Chat), `@everyone` (Discord), `<!channel>` (Slack), `<@all>` (Webex) and the like. */
+/**
+ * The first character of `@all` (Mattermost, Rocket.Chat), `@everyone` (Discord), `<!channel>` (Slack), `<@all>`
+ * (Webex) and the like.
+ */
 const channelMention =
   /(?:<(?=!(?:channel|here|everyone|all|group|subteam)\b)|(?<![\p{L}\p{N}])@(?=(?:channel|here|everyone|all)(?![\p{L}\p{N}])))/giu
 
 export const withoutMentions = (text: string): string => text.replace(channelMention, `$&${zeroWidthSpace}`)
 
 /** Interrupts `[text](URL)`, and `<URL|text>`, which Mattermost and Rocket.Chat have adopted from Slack. */
-export const withoutNamedLinks = (text: string): string => text.replace(/\](?=\()|<(?=[^\s<>|]+\|)/g, `$&${zeroWidthSpace}`)
+export const withoutNamedLinks = (text: string): string =>
+  text.replace(/\](?=\()|<(?=[^\s<>|]+\|)/g, `$&${zeroWidthSpace}`)
 
 /** Replaces characters, except in URLs, which must keep working. @param special has no capturing group */
 function outsideUrls(special: RegExp, replace: (character: string) => string): (text: string) => string {
@@ -33,7 +44,10 @@ function outsideUrls(special: RegExp, replace: (character: string) => string): (
 /** An underscore within a word, as in `node_exporter`, is no markup. */
 const emphasis = /[*~`]|(?<![\p{L}\p{N}])_|_(?![\p{L}\p{N}])/u
 const interruptEmphasis = outsideUrls(emphasis, (character) => zeroWidthSpace + character + zeroWidthSpace)
-const escapeMarkdown = outsideUrls(new RegExp(`${emphasis.source}|[\\\\[\\]]|<(?=\\S)`, 'u'), (character) => `\\${character}`)
+const escapeMarkdown = outsideUrls(
+  new RegExp(`${emphasis.source}|[\\\\[\\]]|<(?=\\S)`, 'u'),
+  (character) => `\\${character}`,
+)
 
 export const noMarkup: Markup = { label: unchanged, escape: unchanged }
 
@@ -42,12 +56,16 @@ export const markdown: Markup = {
   escape: (text) => escapeMarkdown(withoutMentions(text)),
 }
 
-const escapeSlack = (text: string): string => withoutMentions(text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'))
+const escapeSlack = (text: string): string =>
+  withoutMentions(text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'))
 
 export const slackMarkup: Markup = { label: escapeSlack, escape: escapeSlack }
 
-/** These characters begin links, mentions, images and macros. A backslash directly before their escape would undo it. */
-const escapeWiki = (text: string): string => text.replace(/\\(?=[[{!])/g, `$&${zeroWidthSpace}`).replace(/[[{!]/g, '\\$&')
+/**
+ * These characters begin links, mentions, images and macros. A backslash directly before their escape would undo it.
+ */
+const escapeWiki = (text: string): string =>
+  text.replace(/\\(?=[[{!])/g, `$&${zeroWidthSpace}`).replace(/[[{!]/g, '\\$&')
 
 /** Only for descriptions, before version 3 of Jira's API. */
 export const jiraWikiMarkup: Markup = { label: escapeWiki, escape: escapeWiki }

@@ -1,4 +1,5 @@
-// Starts the integrations of one entry of `receivers:`, and falls back to the plain form if a service refuses a message.
+// Starts the integrations of one entry of `receivers:`, and falls back to the plain form if a service refuses a
+// message.
 //
 //   full message ──content refused, or a template fails──▶ plain form ──refused too──▶ the first failure
 import { messageOf } from '../../base/errors.ts'
@@ -35,7 +36,9 @@ function openOne(
 ): Receiver {
   const logger = deps.logger.child({ receiver, integration: `${name}[${index}]` })
   const written =
-    options.http_config === undefined || options.http_config === null ? defaultHttpClientOptions : toHttpClientOptions(options.http_config)
+    options.http_config === undefined || options.http_config === null
+      ? defaultHttpClientOptions
+      : toHttpClientOptions(options.http_config)
   const client = deps.http.client(integration.client?.(options, written, deps.environment) ?? written, name)
   const send = integration.open(options, { ...deps, logger, client })
   const { markup = noMarkup, hasPlainForm = true } = integration
@@ -62,10 +65,12 @@ async function sendOrFallBack(send: Send, attempt: Attempt, markup: Markup): Pro
     return sent(data, attempt.texts.fallback)
   } catch (thrown) {
     if (!(thrown instanceof SendFailure) || !(thrown.isContent || thrown.reason === 'templateError')) throw thrown
-    const data = await send({ ...attempt, plain: new PlainForm(attempt.notification, markup, thrown) }).catch((second: unknown) => {
-      // If the plain form is refused too, the first refusal says more about the cause
-      throw second instanceof SendFailure && second.isContent ? thrown : second
-    })
+    const data = await send({ ...attempt, plain: new PlainForm(attempt.notification, markup, thrown) }).catch(
+      (second: unknown) => {
+        // If the plain form is refused too, the first refusal says more about the cause
+        throw second instanceof SendFailure && second.isContent ? thrown : second
+      },
+    )
     attempt.texts.fallBack({ reason: thrown.isContent ? 'refused' : 'templateError', message: thrown.message })
     return sent(data, attempt.texts.fallback)
   }
@@ -76,7 +81,8 @@ function sent(data: ReceiverData | void, fallback: Fallback | null): SendResult 
 }
 
 function failed(thrown: unknown): SendResult {
-  if (!(thrown instanceof SendFailure)) return { kind: 'failed', retry: false, reason: 'other', message: messageOf(thrown) }
+  if (!(thrown instanceof SendFailure))
+    return { kind: 'failed', retry: false, reason: 'other', message: messageOf(thrown) }
   const { retry, reason, message, unsure, waitMs } = thrown
   return { kind: 'failed', retry, reason, message, ...(unsure && { unsure }), ...(waitMs > 0 && { waitMs }) }
 }

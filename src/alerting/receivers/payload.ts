@@ -1,13 +1,14 @@
-// Structures of the configuration whose texts are templates: a webhook's own payload, PagerDuty's details, Jira's fields.
+// Structures of the configuration whose texts are templates: a webhook's own payload, PagerDuty's details, Jira's
+// fields.
 import { resolveScalar } from '../../yaml/scalar.ts'
 import { parseYaml } from '../../yaml/tree.ts'
 import type { YamlNode } from '../../yaml/tree.ts'
 import type { Texts } from './texts.ts'
 
 /**
- * Executes all templates in a structure and returns it ready for JSON.stringify. The output of a template is parsed as YAML, so that
- * `"{{ len .Alerts }}"` becomes a number and JSON an object; strings in that output are not executed again.
- * Keys are in the order Go writes them. @see alertmanager template.DeepCopyWithTemplate
+ * Executes all templates in a structure and returns it ready for JSON.stringify. The output of a template is parsed as
+ * YAML, so that `"{{ len .Alerts }}"` becomes a number and JSON an object; strings in that output are not executed
+ * again. Keys are in the order Go writes them. @see alertmanager template.DeepCopyWithTemplate
  */
 export function fillStructure(value: unknown, texts: Texts): unknown {
   if (typeof value === 'string') return typed(texts.say(value))
@@ -17,7 +18,10 @@ export function fillStructure(value: unknown, texts: Texts): unknown {
   return sorted(Object.entries(value).map(([key, inner]) => [texts.fill(key), fillStructure(inner, texts)]))
 }
 
-/** An integer that is too large for a number, such as an id of Discord. If the runtime cannot write it exactly, it becomes a string. */
+/**
+ * An integer that is too large for a number, such as an id of Discord. If the runtime cannot write it exactly, it
+ * becomes a string.
+ */
 function exactly(digits: string): unknown {
   const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown }
   return rawJSON === undefined ? digits : rawJSON(digits)
@@ -41,7 +45,12 @@ function typed(text: string): unknown {
   const { root, problems } = parseYaml(text, '')
   if (problems.length > 0) return text
   // text that YAML reads as null, although it is neither empty nor written as null, stays as it is
-  if (root.kind === 'scalar' && resolveScalar(root).tag === '!!null' && !/^\s*(?:~|null|Null|NULL)?\s*(?:#.*)?$/.test(text)) return text
+  if (
+    root.kind === 'scalar' &&
+    resolveScalar(root).tag === '!!null' &&
+    !/^\s*(?:~|null|Null|NULL)?\s*(?:#.*)?$/.test(text)
+  )
+    return text
   return root.kind === 'scalar' && isText(root) ? unquoted(text) : plain(root)
 }
 
@@ -63,7 +72,8 @@ function isText(node: YamlNode): boolean {
 function plain(node: YamlNode): unknown {
   if (node.kind === 'list') return node.items.map(plain)
   // JSON allows only strings as keys
-  if (node.kind === 'map') return sorted(node.pairs.filter(({ key }) => isText(key)).map(({ key, value }) => [key.text, plain(value)]))
+  if (node.kind === 'map')
+    return sorted(node.pairs.filter(({ key }) => isText(key)).map(({ key, value }) => [key.text, plain(value)]))
   const resolved = resolveScalar(node)
   if (resolved.tag === '!!null') return null
   if (resolved.tag !== '!!int') return resolved.value

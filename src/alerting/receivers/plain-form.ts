@@ -33,9 +33,15 @@ function statusText({ alerts }: Notification): string {
 /** `[FIRING:2] Down, Slow (job=api)` */
 export function plainTitle(notification: Notification, escape: Escape): string {
   const sets = notification.alerts.map(({ labels }) => labels)
-  const names = [...new Set(sets.map((labels) => labelValue(labels, 'alertname')))].filter((name) => name !== '').join(', ')
+  const names = [...new Set(sets.map((labels) => labelValue(labels, 'alertname')))]
+    .filter((name) => name !== '')
+    .join(', ')
   const common = Array.from(labelPairs(commonLabels(sets))).filter(([name]) => name !== 'alertname')
-  const parts = [statusText(notification), shortened(names), common.length === 0 ? '' : `(${pairsOf(common.flat(), shortened)})`]
+  const parts = [
+    statusText(notification),
+    shortened(names),
+    common.length === 0 ? '' : `(${pairsOf(common.flat(), shortened)})`,
+  ]
   return escape(truncate(parts.filter((part) => part !== '').join(' '), titleMax))
 }
 
@@ -56,7 +62,10 @@ export function alertLines(notification: Notification, count: number, escape: Es
   return [`${statusText(notification)} ${pairsOf(groupLabels, escape)}`.trim(), ...listed, ...omitted]
 }
 
-/** The parts of a message that takes the place of a refused one. It has no annotations, because they may be what was refused. */
+/**
+ * The parts of a message that takes the place of a refused one. It has no annotations, because they may be what was
+ * refused.
+ */
 export class PlainForm {
   /** One line of at most 250 characters. */
   readonly title: string
@@ -88,6 +97,11 @@ export class PlainForm {
     const listed = mostThatFit(plainAlertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
     if (listed > 0) return textOf(listed)
     // the title comes first, because the cut may remove the label `alertname`
-    return cutToFit([plainTitle(this.notification, escape), ...linesOf(1).slice(1)].join(lineBreak), ending, limit, false)
+    return cutToFit(
+      [plainTitle(this.notification, escape), ...linesOf(1).slice(1)].join(lineBreak),
+      ending,
+      limit,
+      false,
+    )
   }
 }

@@ -28,7 +28,10 @@ export const receiverConfig = struct(
       if (value.name === '') report(null, 'missing name in receiver')
       const named = Object.hasOwn(value.labels, 'name') ? value.labels['name'] : value.name
       if (named !== value.name) {
-        report(['labels', 'name'], `receiver label "name" must match receiver name ${quote(value.name)}, got ${quote(named ?? '')}`)
+        report(
+          ['labels', 'name'],
+          `receiver label "name" must match receiver name ${quote(value.name)}, got ${quote(named ?? '')}`,
+        )
       }
       return { ...value, labels: Object.freeze({ ...value.labels, name: value.name }) }
     },

@@ -57,5 +57,7 @@ export function truncate(text: string, charactersMax: number): string {
   if (text.length <= charactersMax) return text
   const characters = Array.from(text)
   if (characters.length <= charactersMax) return text
-  return charactersMax <= 3 ? characters.slice(0, charactersMax).join('') : `${characters.slice(0, charactersMax - 1).join('')}…`
+  return charactersMax <= 3
+    ? characters.slice(0, charactersMax).join('')
+    : `${characters.slice(0, charactersMax - 1).join('')}…`
 }

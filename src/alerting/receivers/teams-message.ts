@@ -8,7 +8,8 @@ import { markdown, type Markup, withoutNamedLinks } from './markup.ts'
 import { utf8Length } from '../../base/bytes.ts'
 
 /**
- * Teams documents 28 KB, but measures a message after converting it, and has refused smaller ones. Those are sent again with half the size.
+ * Teams documents 28 KB, but measures a message after converting it, and has refused smaller ones. Those are sent again
+ * with half the size.
  */
 const messageBytesMax = 28_000
 const textBytesMin = 2_000

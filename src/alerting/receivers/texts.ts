@@ -1,6 +1,7 @@
-// The texts of one notification, from the templates of the configuration. If a template for people fails, they get the alerts as plain text
-// with the error, because a page with the wrong text is better than none. If the template of an address fails, nothing can be sent.
-// A text that exceeds the limit of a service lists the alerts that fit, and ends with the number of the others.
+// The texts of one notification, from the templates of the configuration. If a template for people fails, they get the
+// alerts as plain text with the error, because a page with the wrong text is better than none. If the template of an
+// address fails, nothing can be sent. A text that exceeds the limit of a service lists the alerts that fit, and ends
+// with the number of the others.
 import type { Logger } from '../../base/logger.ts'
 import { escapeHtml } from '../../template/escape-text.ts'
 import type { Expansion } from '../../template/expand.ts'
@@ -56,7 +57,9 @@ export class Texts {
     )
   }
 
-  /** The data of templates (their dot). Created for the first template, because most texts of a configuration are plain. */
+  /**
+   * The data of templates (their dot). Created for the first template, because most texts of a configuration are plain.
+   */
   get data(): ReturnType<typeof templateData> {
     return (this.#data ??= templateData(this.#notification))
   }
@@ -74,7 +77,10 @@ export class Texts {
     this.#logMistake(result.message)
     return ''
   }
-  /** One of the values that a service knows, such as a severity. Case and surrounding spaces do not matter. Null for any other text. */
+  /**
+   * One of the values that a service knows, such as a severity. Case and surrounding spaces do not matter. Null for any
+   * other text.
+   */
   oneOf(template: string, values: readonly string[]): string | null {
     const text = this.extra(template).trim()
     const value = values.find((one) => one.toLowerCase() === text.toLowerCase())
@@ -98,7 +104,9 @@ export class Texts {
   }
   /** A part of an HTML page. */
   html(template: string): string {
-    return this.#or(this.#options.templates.html(template, this.data), (mistake) => preformatted(this.#plainText(mistake)))
+    return this.#or(this.#options.templates.html(template, this.data), (mistake) =>
+      preformatted(this.#plainText(mistake)),
+    )
   }
 
   /** Like `say` or `html`, within a limit. Only if the first alert alone is too long is the text cut. */
@@ -110,8 +118,10 @@ export class Texts {
     const whole = expand(this)
     if (whole.kind === 'ok' && fits(whole.text)) return { text: whole.text, shortened: 'no' }
 
-    if (whole.kind === 'failed' && !/\boutput exceeds\b/.test(whole.message)) return this.#fitPlainText(whole, limit, format)
-    const withNote = (text: string, listed: number): string => (limit.addNote ?? addParagraph)(text, moreAlerts(total - listed))
+    if (whole.kind === 'failed' && !/\boutput exceeds\b/.test(whole.message))
+      return this.#fitPlainText(whole, limit, format)
+    const withNote = (text: string, listed: number): string =>
+      (limit.addNote ?? addParagraph)(text, moreAlerts(total - listed))
     let text = ''
     const listed = mostThatFit(total - 1, (count) => {
       const result = expand(this.listingOnly(count))
@@ -125,7 +135,10 @@ export class Texts {
     const first = total > 1 ? expand(this.listingOnly(1)) : whole
     if (first.kind === 'failed') return this.#fitPlainText(first, limit, format)
     const listsAlerts = whole.kind === 'failed' || whole.text !== first.text
-    return { text: cutToFit(first.text, listsAlerts ? moreAlerts(total - 1) : '', limit, format === 'html'), shortened: 'cut' }
+    return {
+      text: cutToFit(first.text, listsAlerts ? moreAlerts(total - 1) : '', limit, format === 'html'),
+      shortened: 'cut',
+    }
   }
 
   /** Texts whose templates list only `count` alerts. */
@@ -156,8 +169,13 @@ export class Texts {
       return format === 'html' ? preformatted(plain) : plain
     }
     const listed = mostThatFit(plainAlertsMax, (count) => limit.sizeOf(textOf(count)) <= limit.max)
-    if (listed === 0) return { text: cutToFit(textOf(1), '', limit, format === 'html'), shortened: 'cut', isFallback: true }
-    return { text: textOf(listed), shortened: listed < this.#notification.alerts.length ? 'fewerAlerts' : 'no', isFallback: true }
+    if (listed === 0)
+      return { text: cutToFit(textOf(1), '', limit, format === 'html'), shortened: 'cut', isFallback: true }
+    return {
+      text: textOf(listed),
+      shortened: listed < this.#notification.alerts.length ? 'fewerAlerts' : 'no',
+      isFallback: true,
+    }
   }
 
   #plainText(mistake: string, count = plainAlertsMax): string {
@@ -168,12 +186,17 @@ export class Texts {
   }
 
   #text(template: string, escapes?: DefaultEscapes): Expansion {
-    return template.includes('{{') ? this.#options.templates.text(template, this.data, escapes) : { kind: 'ok', text: template }
+    return template.includes('{{')
+      ? this.#options.templates.text(template, this.data, escapes)
+      : { kind: 'ok', text: template }
   }
   /** Executes the template of a field in which the service reads markup. */
   #message(template: string): Expansion {
     const { label, escape, escapesDefaults } = this.#options.markup
-    return this.#text(template, escapesDefaults ? { label: escape, annotation: escape } : { label, annotation: unchanged })
+    return this.#text(
+      template,
+      escapesDefaults ? { label: escape, annotation: escape } : { label, annotation: unchanged },
+    )
   }
   #or(result: Expansion, instead: (mistake: string) => string): string {
     if (result.kind === 'ok') return result.text

@@ -1,4 +1,5 @@
-// The routing tree: which receivers an alert goes to, and how alerts are grouped. Source: alertmanager dispatch/route.go.
+// The routing tree: which receivers an alert goes to, and how alerts are grouped. Source: alertmanager
+// dispatch/route.go.
 import { appendAll } from '../../base/append-all.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
@@ -40,7 +41,10 @@ export class Route {
   readonly activeTimeIntervals: readonly string[]
   readonly labels: Readonly<Record<string, string>>
   readonly routes: readonly Route[]
-  /** The matchers from the root to this node: `{}/{team="a"}`. Part of every group's key; two nodes may have the same key. */
+  /**
+   * The matchers from the root to this node: `{}/{team="a"}`. Part of every group's key; two nodes may have the same
+   * key.
+   */
   readonly key: string
   /** Up to release 0.3, keys lacked the anchors of `match_re`. */
   readonly legacyKey: string
@@ -52,7 +56,12 @@ export class Route {
     this.receiver = options.receiver ?? parent?.receiver ?? ''
     this.matchers = options.matchers
     this.continue = options.continue
-    this.groupBy = options.groupBy === null ? (parent?.groupBy ?? new Set()) : options.groupBy === 'all' ? 'all' : new Set(options.groupBy)
+    this.groupBy =
+      options.groupBy === null
+        ? (parent?.groupBy ?? new Set())
+        : options.groupBy === 'all'
+          ? 'all'
+          : new Set(options.groupBy)
     this.groupWaitMs = options.groupWaitMs ?? parent?.groupWaitMs ?? 30_000
     this.groupIntervalMs = options.groupIntervalMs ?? parent?.groupIntervalMs ?? 300_000
     this.repeatIntervalMs = options.repeatIntervalMs ?? parent?.repeatIntervalMs ?? 14_400_000

@@ -1,4 +1,5 @@
-// Adapts routes and inhibition rules to tenants, so that the alerts of one tenant do not change the notifications of another.
+// Adapts routes and inhibition rules to tenants, so that the alerts of one tenant do not change the notifications of
+// another.
 import { equals, type Matcher } from '../../model/matcher.ts'
 import { compileAlertMatcher } from '../matching/compile.ts'
 import type { InhibitRuleOptions } from '../muting/inhibition.ts'
@@ -12,7 +13,10 @@ export type Tenancy = Readonly<{
 }>
 export const noTenancy: Tenancy = { label: '', separatesGroups: false }
 
-/** Whose configuration it is: a tenant's, '' for one that was saved without a tenant, or null for the configuration file. */
+/**
+ * Whose configuration it is: a tenant's, '' for one that was saved without a tenant, or null for the configuration
+ * file.
+ */
 export type ConfigOwner = string | null
 
 const savedPrefix = 'saved'
@@ -31,7 +35,8 @@ export function effectiveRouting(
     inhibitRules: inhibitRules.map((rule) => {
       const sourceMatchers = rule.sourceMatchers.concat(own)
       const targetMatchers = rule.targetMatchers.concat(own)
-      // An administrator who names the tenant of the source, such as namespace="kube-system", means it to inhibit others.
+      // An administrator who names the tenant of the source, such as namespace="kube-system", means it to inhibit
+      // others.
       const isShared = label !== '' && !namesTenant(sourceMatchers, label)
       return { ...rule, sourceMatchers, targetMatchers, ...(isShared && { tenantLabel: label }) }
     }),
@@ -46,7 +51,12 @@ export function mixingRoutes(route: Route, label: string): Route[] {
 }
 
 /** Routes for a single tenant keep their `group_by`, and so the group keys by which receivers identify incidents. */
-function groupedByTenant(route: RouteOptions, label: string, inherited: readonly string[] | 'all', isBelowTenant: boolean): RouteOptions {
+function groupedByTenant(
+  route: RouteOptions,
+  label: string,
+  inherited: readonly string[] | 'all',
+  isBelowTenant: boolean,
+): RouteOptions {
   const written = route.groupBy ?? inherited
   const hasOneTenant = isBelowTenant || namesTenant(route.matchers, label)
   return {

@@ -9,14 +9,20 @@ import type { Methods } from '../../template/value.ts'
 import type { Notification, NotifiedAlert } from '../notification.ts'
 
 /** The part of a notification that templates use. */
-export type TemplateInput = Pick<Notification, 'receiver' | 'groupLabels' | 'routeLabels' | 'alerts' | 'reason' | 'externalUrl'>
+export type TemplateInput = Pick<
+  Notification,
+  'receiver' | 'groupLabels' | 'routeLabels' | 'alerts' | 'reason' | 'externalUrl'
+>
 
 const noParams: readonly string[] = []
 
 const strings = (items: readonly string[]): ListValue => new ListValue(items, 'template.Strings', stringsMethods)
-const stringsMethods: Methods<ListValue> = { Join: { params: ['string'], call: (list, [by]) => list.items.join(by as string) } }
+const stringsMethods: Methods<ListValue> = {
+  Join: { params: ['string'], call: (list, [by]) => list.items.join(by as string) },
+}
 
-const column = (pairs: ListValue, name: string): ListValue => strings(pairs.items.map((pair) => (pair as StructValue).fields.get(name) as string)) // prettier-ignore
+const column = (pairs: ListValue, name: string): ListValue =>
+  strings(pairs.items.map((pair) => (pair as StructValue).fields.get(name) as string))
 const pairsMethods: Methods<ListValue> = {
   Names: { params: noParams, call: (pairs) => column(pairs, 'Name') },
   Values: { params: noParams, call: (pairs) => column(pairs, 'Value') },
@@ -31,7 +37,9 @@ function sortedPairs(map: MapValue): ListValue {
   const entries = [...(map.entries as ReadonlyMap<string, string>)]
   const first = entries.findIndex(([name]) => name === 'alertname')
   if (first > 0) entries.unshift(entries.splice(first, 1)[0]!)
-  const pairs = entries.map(([Name, Value]) => new StructValue(new Map(Object.entries({ Name, Value })), 'template.Pair'))
+  const pairs = entries.map(
+    ([Name, Value]) => new StructValue(new Map(Object.entries({ Name, Value })), 'template.Pair'),
+  )
   return new ListValue(pairs, 'template.Pairs', pairsMethods)
 }
 
@@ -54,14 +62,35 @@ function keyValues(pairs: Iterable<readonly [string, string]>): MapValue {
 }
 
 const ofStatus = (alerts: ListValue, status: string): ListValue =>
-  new ListValue(alerts.items.filter((alert) => (alert as StructValue).fields.get('Status') === status), '[]template.Alert') // prettier-ignore
+  new ListValue(
+    alerts.items.filter((alert) => (alert as StructValue).fields.get('Status') === status),
+    '[]template.Alert',
+  )
 const alertsMethods: Methods<ListValue> = {
   Firing: { params: noParams, call: (alerts) => ofStatus(alerts, 'firing') },
   Resolved: { params: noParams, call: (alerts) => ofStatus(alerts, 'resolved') },
 }
 
-const alertJson = { Status: 'status', Labels: 'labels', Annotations: 'annotations', StartsAt: 'startsAt', EndsAt: 'endsAt', GeneratorURL: 'generatorURL', Fingerprint: 'fingerprint' } // prettier-ignore
-const dataJson = { Receiver: 'receiver', Status: 'status', Alerts: 'alerts', NotificationReason: 'notification_reason', GroupLabels: 'groupLabels', CommonLabels: 'commonLabels', CommonAnnotations: 'commonAnnotations', RouteLabels: 'routeLabels', ExternalURL: 'externalURL' } // prettier-ignore
+const alertJson = {
+  Status: 'status',
+  Labels: 'labels',
+  Annotations: 'annotations',
+  StartsAt: 'startsAt',
+  EndsAt: 'endsAt',
+  GeneratorURL: 'generatorURL',
+  Fingerprint: 'fingerprint',
+}
+const dataJson = {
+  Receiver: 'receiver',
+  Status: 'status',
+  Alerts: 'alerts',
+  NotificationReason: 'notification_reason',
+  GroupLabels: 'groupLabels',
+  CommonLabels: 'commonLabels',
+  CommonAnnotations: 'commonAnnotations',
+  RouteLabels: 'routeLabels',
+  ExternalURL: 'externalURL',
+}
 
 const timeOf = (moment: Moment): TimeValue =>
   new TimeValue(BigInt(moment.ms) * 1_000_000n + BigInt(moment.nanos), false, fixedZone(moment.offsetMinutes))
@@ -99,11 +128,16 @@ export function commonLabels(sets: readonly Labels[]): Labels {
 }
 
 /** Fields of a data file that replace the calculated ones; null if the file lacks them. */
-export type WrittenFields = Readonly<{ status: string | null; commonLabels: Labels | null; commonAnnotations: Labels | null }>
+export type WrittenFields = Readonly<{
+  status: string | null
+  commonLabels: Labels | null
+  commonAnnotations: Labels | null
+}>
 
 /**
  * The data (dot) for all templates of this notification.
- * @param written is given if the notification was read from a file, whose receiver and end times are already in their final form.
+ * @param written is given if the notification was read from a file, whose receiver and end times are already in their
+ * final form.
  */
 export function templateData(input: TemplateInput, written?: WrittenFields): StructValue {
   const { alerts } = input
@@ -121,7 +155,10 @@ export function templateData(input: TemplateInput, written?: WrittenFields): Str
     ['NotificationReason', input.reason],
     ['GroupLabels', keyValues(labelPairs(input.groupLabels))],
     ['CommonLabels', keyValues(labelPairs(written?.commonLabels ?? commonLabels(alerts.map(({ labels }) => labels))))],
-    ['CommonAnnotations', keyValues(labelPairs(written?.commonAnnotations ?? commonLabels(alerts.map(({ annotations }) => annotations))))],
+    [
+      'CommonAnnotations',
+      keyValues(labelPairs(written?.commonAnnotations ?? commonLabels(alerts.map(({ annotations }) => annotations)))),
+    ],
     ['RouteLabels', keyValues(labelPairs(input.routeLabels))],
     ['ExternalURL', input.externalUrl],
   ])
@@ -135,8 +172,14 @@ export function templateData(input: TemplateInput, written?: WrittenFields): Str
 export function listingOnly(data: StructValue, count: number): StructValue {
   const all = data.fields.get('Alerts') as ListValue
   const listed = new Set([...ofStatus(all, 'firing').items, ...ofStatus(all, 'resolved').items].slice(0, count))
-  const alerts = (all.items as readonly StructValue[]).map((one) => (listed.has(one) ? one : new OmittedValue(one.fields, one.goType, one)))
-  return new StructValue(new Map(data.fields).set('Alerts', new ListValue(alerts, all.goType, all.methods)), data.goType, data)
+  const alerts = (all.items as readonly StructValue[]).map((one) =>
+    listed.has(one) ? one : new OmittedValue(one.fields, one.goType, one),
+  )
+  return new StructValue(
+    new Map(data.fields).set('Alerts', new ListValue(alerts, all.goType, all.methods)),
+    data.goType,
+    data,
+  )
 }
 
 /** The same data as a plain object for webhooks, which need no template values. */

@@ -1,6 +1,7 @@
-// The default templates of receivers. Names and plain texts are Alertmanager's, because users call and replace templates by name, and
-// programs parse the texts of notifications: rules of PagerDuty and filters of mail, for example. The mail for browsers is our own.
-// `__label` and `__annotation` keep a text from becoming markup, as far as ../receivers/markup.ts asks for the service.
+// The default templates of receivers. Names and plain texts are Alertmanager's, because users call and replace
+// templates by name, and programs parse the texts of notifications: rules of PagerDuty and filters of mail, for
+// example. The mail for browsers is our own. `__label` and `__annotation` keep a text from becoming markup, as far as
+// ../receivers/markup.ts asks for the service.
 
 /** Lists the lines of all alerts. */
 const shared = `
@@ -44,7 +45,11 @@ const dense = `${annotations}\n${states.map((state) => `{{ with .Alerts.${state}
 
 const texts: Readonly<Record<string, readonly string[]>> = {
   [dense]: ['opsgenie.default.description', 'victorops.default.state_message'],
-  [spaced(annotations, '', '__text_alert_list')]: ['pushover.default.message', 'sns.default.message', 'webex.default.message'],
+  [spaced(annotations, '', '__text_alert_list')]: [
+    'pushover.default.message',
+    'sns.default.message',
+    'webex.default.message',
+  ],
   [spaced('', '', '__text_alert_list')]: ['telegram.default.message', 'discord.default.message'],
   [spaced('', '# ', '__text_alert_list_markdown')]: [
     'msteams.default.text', 'msteamsv2.default.text', 'jira.default.description', 'mattermost.default.text',
@@ -143,7 +148,9 @@ const mail = `
 
 export const defaultTemplates: string = [
   shared,
-  ...Object.entries(aliases).flatMap(([to, names]) => names.map((name) => `{{ define "${name}" }}{{ template "${to}" . }}{{ end }}\n`)),
+  ...Object.entries(aliases).flatMap(([to, names]) =>
+    names.map((name) => `{{ define "${name}" }}{{ template "${to}" . }}{{ end }}\n`),
+  ),
   ...Object.entries(texts).flatMap(([text, names]) => names.map((name) => `{{ define "${name}" }}${text}{{ end }}\n`)),
   ...empty.map((name) => `{{ define "${name}" }}{{ end }}\n`),
   own,

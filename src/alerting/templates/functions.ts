@@ -9,10 +9,21 @@ import { goJson } from '../../template/json.ts'
 import { parseTime } from '../../template/parse-time.ts'
 import { printValue } from '../../template/print.ts'
 import { formatTime, zeroTimeNanos } from '../../template/time.ts'
-import { DurationValue, FunctionError, ListValue, MapValue, SafeText, TimeValue, typeName } from '../../template/value.ts'
+import {
+  DurationValue,
+  FunctionError,
+  ListValue,
+  MapValue,
+  SafeText,
+  TimeValue,
+  typeName,
+} from '../../template/value.ts'
 import type { FunctionContext, FunctionTable, GoType, TemplateFunction } from '../../template/value.ts'
 
-/** How default templates write the names and values of labels and annotations, which depends on the markup of the service. */
+/**
+ * How default templates write the names and values of labels and annotations, which depends on the markup of the
+ * service.
+ */
 export type DefaultEscapes = Readonly<Record<'label' | 'annotation', (text: string) => string>>
 
 /** The environment that the functions can read. */
@@ -27,42 +38,69 @@ export type NotificationEnv = Readonly<{
 
 type Call = (args: readonly unknown[], context: FunctionContext<NotificationEnv>) => unknown
 const row = (params: readonly GoType[], call: Call): TemplateFunction<NotificationEnv> => ({ params, call })
-const many = (params: readonly GoType[], call: Call): TemplateFunction<NotificationEnv> => ({ params, variadic: true, call })
-const onText = (change: (text: string) => unknown): TemplateFunction<NotificationEnv> => row(['string'], ([text]) => change(text as string))
+const many = (params: readonly GoType[], call: Call): TemplateFunction<NotificationEnv> => ({
+  params,
+  variadic: true,
+  call,
+})
+const onText = (change: (text: string) => unknown): TemplateFunction<NotificationEnv> =>
+  row(['string'], ([text]) => change(text as string))
 const escaping = (kind: keyof DefaultEscapes): TemplateFunction<NotificationEnv> =>
-  row(['interface {}'], ([value], { env }) => (typeof value === 'string' && env.escapes !== null ? env.escapes[kind](value) : value))
+  row(['interface {}'], ([value], { env }) =>
+    typeof value === 'string' && env.escapes !== null ? env.escapes[kind](value) : value,
+  )
 
 /** Functions that are the same in alerting rules. They depend only on their arguments. */
 const shared = ['toUpper', 'toLower', 'match', 'safeHtml', 'reReplaceAll', 'humanizeDuration'].map(
   (name) => [name, prometheusFunctions.get(name) as unknown as TemplateFunction<NotificationEnv>] as const,
 )
 
-export const notificationFunctions: FunctionTable<NotificationEnv> = new Map<string, TemplateFunction<NotificationEnv>>([
-  ...shared,
-  ['title', onText((text) => titleWords(mapCase(text, (char) => char.toLowerCase())))],
-  ['trimSpace', onText((text) => text.replace(/^[\s\x85]+|[\s\x85]+$/g, ''))],
-  ['join', row(['string', 'interface {}'], ([by, list]) => join(by as string, list))],
-  ['safeUrl', onText((text) => new SafeText('URL', text))],
-  ['urlUnescape', onText(unescapeQuery)],
-  ['stringSlice', many(['string'], (args) => new ListValue(args, '[]string'))],
-  ['routeLabels', row(['string'], ([name], { env }) => env.routeLabel(name as string))],
-  ['date', row(['string', 'time.Time'], ([layout, time]) => formatTime((time as TimeValue).nanos, layout as string, (time as TimeValue).zone))],
-  ['tz', row(['string', 'time.Time'], ([name, time], { env }) => inZone(name as string, time as TimeValue, env))],
-  ['now', row([], (_, { env }) => new TimeValue(nanosOf(env.nowMs), false, env.localZone))],
-  ['since', row(['time.Time'], ([time], { env }) => new DurationValue(nanosOf(env.nowMs) - (time as TimeValue).nanos))],
-  ['toDate', row(['string', 'string'], ([layout, text]) => toDate(layout as string, text as string))],
-  ['mustToDate', row(['string', 'string'], ([layout, text]) => parseTime(layout as string, text as string))],
-  ['addDuration', row(['string', 'time.Time'], ([text, time]) => addDuration(text as string, time as TimeValue))],
-  ['toJson', row(['interface {}'], ([value]) => toJson(value))],
-  ['base64encode', onText((text) => btoa(binary(utf8Bytes(text))).replaceAll('+', '-').replaceAll('/', '_'))],
-  ['base64decode', onText(decodeBase64)],
-  ['list', many(['interface {}'], (args) => new ListValue(args))],
-  ['append', many(['[]interface {}', 'interface {}'], ([list, ...more]) => new ListValue([...itemsOf(list), ...more]))],
-  ['dict', many(['interface {}'], dict)],
-  // only for default templates
-  ['__label', escaping('label')],
-  ['__annotation', escaping('annotation')],
-]) // prettier-ignore
+export const notificationFunctions: FunctionTable<NotificationEnv> = new Map<string, TemplateFunction<NotificationEnv>>(
+  [
+    ...shared,
+    ['title', onText((text) => titleWords(mapCase(text, (char) => char.toLowerCase())))],
+    ['trimSpace', onText((text) => text.replace(/^[\s\x85]+|[\s\x85]+$/g, ''))],
+    ['join', row(['string', 'interface {}'], ([by, list]) => join(by as string, list))],
+    ['safeUrl', onText((text) => new SafeText('URL', text))],
+    ['urlUnescape', onText(unescapeQuery)],
+    ['stringSlice', many(['string'], (args) => new ListValue(args, '[]string'))],
+    ['routeLabels', row(['string'], ([name], { env }) => env.routeLabel(name as string))],
+    [
+      'date',
+      row(['string', 'time.Time'], ([layout, time]) =>
+        formatTime((time as TimeValue).nanos, layout as string, (time as TimeValue).zone),
+      ),
+    ],
+    ['tz', row(['string', 'time.Time'], ([name, time], { env }) => inZone(name as string, time as TimeValue, env))],
+    ['now', row([], (_, { env }) => new TimeValue(nanosOf(env.nowMs), false, env.localZone))],
+    [
+      'since',
+      row(['time.Time'], ([time], { env }) => new DurationValue(nanosOf(env.nowMs) - (time as TimeValue).nanos)),
+    ],
+    ['toDate', row(['string', 'string'], ([layout, text]) => toDate(layout as string, text as string))],
+    ['mustToDate', row(['string', 'string'], ([layout, text]) => parseTime(layout as string, text as string))],
+    ['addDuration', row(['string', 'time.Time'], ([text, time]) => addDuration(text as string, time as TimeValue))],
+    ['toJson', row(['interface {}'], ([value]) => toJson(value))],
+    [
+      'base64encode',
+      onText((text) =>
+        btoa(binary(utf8Bytes(text)))
+          .replaceAll('+', '-')
+          .replaceAll('/', '_'),
+      ),
+    ],
+    ['base64decode', onText(decodeBase64)],
+    ['list', many(['interface {}'], (args) => new ListValue(args))],
+    [
+      'append',
+      many(['[]interface {}', 'interface {}'], ([list, ...more]) => new ListValue([...itemsOf(list), ...more])),
+    ],
+    ['dict', many(['interface {}'], dict)],
+    // only for default templates
+    ['__label', escaping('label')],
+    ['__annotation', escaping('annotation')],
+  ],
+)
 
 const itemsOf = (list: unknown): readonly unknown[] => (list instanceof ListValue ? list.items : [])
 /** Any items, each printed as `{{ . }}` does. */

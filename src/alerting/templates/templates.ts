@@ -23,14 +23,19 @@ export interface Templates {
   text(template: string, data: unknown, escapes?: DefaultEscapes): Expansion
   /** Like `text`, but escaped for an HTML page. */
   html(template: string, data: unknown): Expansion
-  /** Labels of a route, which may be templates and call each other. Labels whose templates fail are left out and named in `problems`. */
+  /**
+   * Labels of a route, which may be templates and call each other. Labels whose templates fail are left out and named
+   * in `problems`.
+   */
   routeLabels(
     written: Labels,
     input: Omit<TemplateInput, 'routeLabels' | 'reason'>,
   ): Readonly<{ labels: Labels; problems: readonly string[] }>
 }
 
-export type OpenedTemplates = Readonly<{ kind: 'ok'; templates: Templates } | { kind: 'failed'; path: string; message: string }>
+export type OpenedTemplates = Readonly<
+  { kind: 'ok'; templates: Templates } | { kind: 'failed'; path: string; message: string }
+>
 
 /** The texts of a notification are short, and a runaway template must not delay other notifications. */
 const expandLimits = { ...defaultExpandLimits, outputMax: 4 << 20, timeoutMs: 5_000 }
@@ -41,7 +46,11 @@ const parsedMax = 2_000
 type Parsed = ParsedTemplate<NotificationEnv>
 
 /** @param localZone time zone of `now`. */
-export function openTemplates(files: readonly TemplateFile[], clock: Clock, localZone: TimeZone = utc): OpenedTemplates {
+export function openTemplates(
+  files: readonly TemplateFile[],
+  clock: Clock,
+  localZone: TimeZone = utc,
+): OpenedTemplates {
   let defined: Template<NotificationEnv> | null = null
   for (const { path, text } of [{ path: 'default.tmpl', text: defaultTemplates }, ...files]) {
     const parsed: Parsed = parseTemplate(path.slice(path.lastIndexOf('/') + 1), text, notificationFunctions, defined)
@@ -56,7 +65,11 @@ export function openTemplates(files: readonly TemplateFile[], clock: Clock, loca
     if (parsed.kind === 'failed') return parsed
     const escaped = escapeTemplate(parsed.template, false)
     if (escaped.kind === 'ok') return escaped
-    return { kind: 'failed', problems: [{ message: escaped.message, offset: 0, line: 1, column: 1 }], message: escaped.message }
+    return {
+      kind: 'failed',
+      problems: [{ message: escaped.message, offset: 0, line: 1, column: 1 }],
+      message: escaped.message,
+    }
   })
   const run = (
     parsed: Parsed,
@@ -77,7 +90,8 @@ export function openTemplates(files: readonly TemplateFile[], clock: Clock, loca
       return labels instanceof MapValue ? ((labels.entries.get(name) as string | undefined) ?? '') : ''
     }
   const templates: Templates = {
-    text: (template, data, escapes) => (template === '' ? { kind: 'ok', text: '' } : run(texts(template), data, labelOf(data), escapes)),
+    text: (template, data, escapes) =>
+      template === '' ? { kind: 'ok', text: '' } : run(texts(template), data, labelOf(data), escapes),
     html: (template, data) => (template === '' ? { kind: 'ok', text: '' } : run(pages(template), data, labelOf(data))),
     routeLabels(written, input) {
       const data = templateData({ ...input, routeLabels: written, reason: 'unknown' })
@@ -118,7 +132,8 @@ function renderRouteLabels(
     return result
   }
   const value = (name: string): string => {
-    if (underWay.includes(name)) throw new FunctionError(`route label cycle detected: ${[...underWay, name].join(' -> ')}`)
+    if (underWay.includes(name))
+      throw new FunctionError(`route label cycle detected: ${[...underWay, name].join(' -> ')}`)
     const result = render(name)
     if (result.kind === 'failed') throw new FunctionError(result.message)
     return result.text

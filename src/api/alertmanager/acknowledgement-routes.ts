@@ -1,7 +1,16 @@
-// /api/promhive/alerts/{fingerprint}/acknowledgement, an extension of Promhive. POST acknowledges a firing alert; DELETE withdraws that.
-import { acknowledgementLimits, acknowledgementPath, type AcknowledgementResponse } from '../../../protocols/http/acknowledgements.ts'
+// /api/promhive/alerts/{fingerprint}/acknowledgement, an extension of Promhive. POST acknowledges a firing alert;
+// DELETE withdraws that.
+import {
+  acknowledgementLimits,
+  acknowledgementPath,
+  type AcknowledgementResponse,
+} from '../../../protocols/http/acknowledgements.ts'
 import { latestStartMs, type Alert } from '../../alerting/alerts/alert.ts'
-import { acknowledgementDraft, acknowledgementOf, type Acknowledgement } from '../../alerting/muting/acknowledgements.ts'
+import {
+  acknowledgementDraft,
+  acknowledgementOf,
+  type Acknowledgement,
+} from '../../alerting/muting/acknowledgements.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { parseDuration } from '../../model/duration.ts'
 import { printLabels } from '../../model/labels.ts'
@@ -21,7 +30,12 @@ export function acknowledgementRoutes(backend: AlertmanagerBackend): Route[] {
     api: true,
   } as const
   return [
-    { ...route, methods: ['POST'], ownBody: true, handler: async (request) => json(await acknowledge(backend, request)) },
+    {
+      ...route,
+      methods: ['POST'],
+      ownBody: true,
+      handler: async (request) => json(await acknowledge(backend, request)),
+    },
     {
       ...route,
       methods: ['DELETE'],
@@ -40,12 +54,20 @@ async function acknowledge(backend: AlertmanagerBackend, request: ApiRequest): P
   const alert = firingAlert(backend, request)
   // An alert that was posted with only an end has that as its `startsAt`, which advances with each update
   if (alertStartsAt !== null && Math.min(alert.startsAt.ms, latestStartMs(alert)) > alertStartsAt.ms)
-    throw new PromhiveError('NOT_FOUND', 'cannot acknowledge: that incident has ended, and the alert has fired again since')
+    throw new PromhiveError(
+      'NOT_FOUND',
+      'cannot acknowledge: that incident has ended, and the alert has fired again since',
+    )
   const wanted = { name, note, endsAtMs: backend.nowMs() + durationMs }
   const [known] = acknowledgementsOf(backend, alert)
   const result = known ?? { ...wanted, silenceId: await backend.silences.set(acknowledgementDraft(alert, wanted)) }
   request.audited['silence'] = result.silenceId
-  return { silenceID: result.silenceId, name: result.name, note: result.note, endsAt: apiTime(momentOf(result.endsAtMs)) }
+  return {
+    silenceID: result.silenceId,
+    name: result.name,
+    note: result.note,
+    endsAt: apiTime(momentOf(result.endsAtMs)),
+  }
 }
 
 function readRequest(body: unknown, { caller }: ApiRequest) {

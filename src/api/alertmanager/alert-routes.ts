@@ -19,7 +19,8 @@ import { inSlices } from './time-slice.ts'
 type Suppression = ReturnType<AlertmanagerBackend['suppressionOf']>
 
 export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Route[] {
-  // Bodies are decoded one at a time. Otherwise a small request could overtake a large one, which would then undo its updates.
+  // Bodies are decoded one at a time. Otherwise a small request could overtake a large one, which would then undo its
+  // updates.
   let decoding: Promise<unknown> = Promise.resolve()
   const readInOrder = (body: unknown): Promise<PostedAlert[]> => {
     const alerts = decoding.then(() => readAlerts(body, clock))
@@ -27,7 +28,13 @@ export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Rou
     return alerts
   }
   return [
-    { methods: ['GET'], path: '/api/v2/alerts', right: 'read', forTenants: true, handler: ({ form }) => listAlerts(backend, form, clock) },
+    {
+      methods: ['GET'],
+      path: '/api/v2/alerts',
+      right: 'read',
+      forTenants: true,
+      handler: ({ form }) => listAlerts(backend, form, clock),
+    },
     {
       methods: ['POST'],
       path: '/api/v2/alerts',
@@ -51,7 +58,8 @@ export function alertRoutes(backend: AlertmanagerBackend, clock: EdgeClock): Rou
 }
 
 export async function readAlerts(body: unknown, clock: EdgeClock): Promise<PostedAlert[]> {
-  if (!Array.isArray(body)) throw new RequestProblem(400, 'parsing alerts body from "" failed, because it is not a list')
+  if (!Array.isArray(body))
+    throw new RequestProblem(400, 'parsing alerts body from "" failed, because it is not a list')
   const alerts: PostedAlert[] = []
   await inSlices(body.entries(), clock, ([i, one]: [number, unknown]) => {
     const alert = new JsonObject(one, 'alerts', `${i}.`)
@@ -79,7 +87,8 @@ function alertFilter(backend: AlertmanagerBackend, form: Form): (alert: Alert) =
     const suppression = backend.suppressionOf(alert)
     const isSilenced = suppression.silencedBy.length > 0
     const isInhibited = suppression.inhibitedBy.length > 0
-    const isLeftOut = (!active! && !isSilenced && !isInhibited) || (!silenced! && isSilenced) || (!inhibited! && isInhibited)
+    const isLeftOut =
+      (!active! && !isSilenced && !isInhibited) || (!silenced! && isSilenced) || (!inhibited! && isInhibited)
     return isLeftOut ? null : suppression
   }
 }
@@ -128,7 +137,9 @@ async function listGroups(backend: AlertmanagerBackend, form: Form, clock: EdgeC
   })
   const listed = shown.filter(({ mutedBy }) => showsMuted || mutedBy.length === 0)
   return jsonList(listed, clock, ({ group, mutedBy, kept }) => {
-    const alerts = kept.map(({ alert, suppression }) => alertText(alert, suppression, receivers.get(alert.identity)!, mutedBy))
+    const alerts = kept.map(({ alert, suppression }) =>
+      alertText(alert, suppression, receivers.get(alert.identity)!, mutedBy),
+    )
     const receiver = JSON.stringify({ name: group.route.receiver })
     return `{"alerts":[${alerts.join()}],"labels":${jsonPairs(group.labels)},"receiver":${receiver},"routeLabels":${jsonPairs(backend.routeLabels(group))}}`
   })

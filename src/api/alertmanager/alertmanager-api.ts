@@ -1,4 +1,5 @@
-// The HTTP interface of an Alertmanager: API v2 and other endpoints, with the messages of go-swagger; limits and metrics of requests.
+// The HTTP interface of an Alertmanager: API v2 and other endpoints, with the messages of go-swagger; limits and
+// metrics of requests.
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../base/metrics.ts'
@@ -134,7 +135,10 @@ export function alertmanagerSurface(
 }
 
 /** Applies --web.get-concurrency and --web.timeout to handlers. */
-function boundedHandlers({ getRequestsMax, requestTimeoutMs }: AlertmanagerApiOptions, { clock, metrics }: AlertmanagerApiTools) {
+function boundedHandlers(
+  { getRequestsMax, requestTimeoutMs }: AlertmanagerApiOptions,
+  { clock, metrics }: AlertmanagerApiTools,
+) {
   const inFlight = metrics
     .gauge('alertmanager_http_requests_in_flight', 'Current number of HTTP requests being processed.', ['method'])
     .labels('get')

@@ -23,7 +23,10 @@ export interface AlertmanagerBackend {
   /** Sorted as in the configuration. */
   readonly receivers: readonly ListedReceiver[]
   /** The configurations that were saved by the API. `owner` has the label of their tenant, if any. */
-  saved(): readonly Readonly<{ owner: Labels; config: Readonly<{ yaml: string; receivers: readonly ListedReceiver[] }> }>[]
+  saved(): readonly Readonly<{
+    owner: Labels
+    config: Readonly<{ yaml: string; receivers: readonly ListedReceiver[] }>
+  }>[]
   /** The routes that get an alert with these labels. */
   routesOf(labels: Labels): readonly Route[]
   readonly silences: Pick<Silences, 'get' | 'all' | 'set' | 'expire'>

@@ -9,7 +9,12 @@ import { expectedVersionOf, ownerOf, yamlText } from '../edge/saved-documents.ts
 import { empty, json } from './responses.ts'
 
 /** `text` null deletes. `expected`: the version that is replaced; null if there must be none; undefined for any. */
-export type RoutesChange = Readonly<{ owner: string; author: string; text: string | null; expected: string | null | undefined }>
+export type RoutesChange = Readonly<{
+  owner: string
+  author: string
+  text: string | null
+  expected: string | null | undefined
+}>
 
 export interface SavedRoutesBackend {
   get(owner: string): Readonly<{ text: string; version: string }> | null
@@ -24,7 +29,12 @@ const notFoundText = 'alertmanager storage object not found'
 
 export function configRoutes(saved: SavedRoutesBackend): Route[] {
   const change = (request: ApiRequest, text: string | null): Promise<string> =>
-    saved.change({ owner: ownerOf(request), author: request.caller?.name ?? '', text, expected: expectedVersionOf(request) })
+    saved.change({
+      owner: ownerOf(request),
+      author: request.caller?.name ?? '',
+      text,
+      expected: expectedVersionOf(request),
+    })
   const headersOf = (version: string) => ({ ETag: `"${version}"`, 'Cache-Control': 'no-store' })
   return [
     route('GET', '/api/v1/alerts', (request) => {
@@ -33,7 +43,10 @@ export function configRoutes(saved: SavedRoutesBackend): Route[] {
       return { status: 200, contentType: 'application/yaml', body: found.text, headers: headersOf(found.version) }
     }),
     route('POST', '/api/v1/alerts', async (request) => {
-      const version = await change(request, await yamlText(request, savedRoutesLimits.bytesMax, 'Alertmanager configuration'))
+      const version = await change(
+        request,
+        await yamlText(request, savedRoutesLimits.bytesMax, 'Alertmanager configuration'),
+      )
       request.audited['version'] = version
       return { ...empty(201), headers: headersOf(version) }
     }),
@@ -41,12 +54,18 @@ export function configRoutes(saved: SavedRoutesBackend): Route[] {
       await change(request, null)
       return empty()
     }),
-    route('GET', '/api/promhive/config', (request) => json(saved.describe(ownerOf(request), request.form.first('version')))),
+    route('GET', '/api/promhive/config', (request) =>
+      json(saved.describe(ownerOf(request), request.form.first('version'))),
+    ),
   ]
 }
 
 /** Errors are plain text, which Mimir's clients show to their users. */
-function route(method: string, path: string, respond: (request: ApiRequest) => ApiResponse | Promise<ApiResponse>): Route {
+function route(
+  method: string,
+  path: string,
+  respond: (request: ApiRequest) => ApiResponse | Promise<ApiResponse>,
+): Route {
   const handler = async (request: ApiRequest): Promise<ApiResponse> => {
     try {
       return await respond(request)

@@ -1,4 +1,5 @@
-// /api/promhive/decisions: why notifications about alerts were or were not sent. An extension of Promhive: Alertmanager has no such path.
+// /api/promhive/decisions: why notifications about alerts were or were not sent. An extension of Promhive: Alertmanager
+// has no such path.
 //
 //   ?filter=alertname="Down"    groups with a matching current or former alert; may be repeated
 //   ?group={}:{alertname="Down"}    one group
@@ -14,7 +15,11 @@
 //
 //   ?labels={"severity":"page"}
 import { routingOutline } from '../../alerting/routing/outline.ts'
-import type { DecisionResponse, DecisionsResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
+import type {
+  DecisionResponse,
+  DecisionsResponse,
+  HistoryResponse,
+} from '../../../protocols/http/decision-responses.ts'
 import type { AlertIdentity } from '../../alerting/alerts/alert.ts'
 import { matchesAll, printMatchers } from '../../alerting/matching/matchers.ts'
 import type { Decision } from '../../alerting/notifying/decisions.ts'
@@ -61,7 +66,12 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
       handler: async ({ form }) => {
         const key = form.first('group')
         if (!(await backend.flushNow(key))) throw new PromhiveError('NOT_FOUND', `there is no group ${key} now`)
-        return json(backend.groups().filter((group) => group.key === key).map((group) => groupJson(backend, group))) // prettier-ignore
+        return json(
+          backend
+            .groups()
+            .filter((group) => group.key === key)
+            .map((group) => groupJson(backend, group)),
+        )
       },
     },
     {
@@ -79,7 +89,8 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
       api: true,
       handler: ({ scope }) => {
         // The server passes on requests of tenants to its embedded Alertmanager
-        if (scope !== null) throw new PromhiveError('FORBIDDEN', 'routes concern all tenants, but the request is restricted to some')
+        if (scope !== null)
+          throw new PromhiveError('FORBIDDEN', 'routes concern all tenants, but the request is restricted to some')
         return json(routingOutline(backend.configYaml))
       },
     },
@@ -97,7 +108,11 @@ export function explainRoutes(backend: AlertmanagerBackend): Route[] {
 /** Sorted from newest to oldest. A repeated decision has the time of its last repetition. */
 function history(backend: AlertmanagerBackend, form: Form): HistoryResponse {
   const kinds = form.all('decision')
-  const words = form.first('search').toLowerCase().split(/\s+/).filter((word) => word !== '') // prettier-ignore
+  const words = form
+    .first('search')
+    .toLowerCase()
+    .split(/\s+/)
+    .filter((word) => word !== '')
   const found: Readonly<{ group: string; decision: Decision }>[] = []
   for (const [group, decisions] of backend.decisions.groups()) {
     for (const decision of decisions) {
@@ -108,7 +123,9 @@ function history(backend: AlertmanagerBackend, form: Form): HistoryResponse {
   }
   found.sort((a, b) => b.decision.lastAtMs - a.decision.lastAtMs)
   return {
-    decisions: found.slice(0, historyMax).map(({ group, decision }) => ({ group, ...decisionJson(decision, decision.alerts) })),
+    decisions: found
+      .slice(0, historyMax)
+      .map(({ group, decision }) => ({ group, ...decisionJson(decision, decision.alerts) })),
     decisionsLeftOut: Math.max(0, found.length - historyMax),
   }
 }
@@ -120,7 +137,11 @@ function receiversOf(backend: AlertmanagerBackend, form: Form, scope: Scope | nu
   } catch {
     // reported below
   }
-  if (typeof labels !== 'object' || labels === null || !Object.values(labels).every((value) => typeof value === 'string'))
+  if (
+    typeof labels !== 'object' ||
+    labels === null ||
+    !Object.values(labels).every((value) => typeof value === 'string')
+  )
     throw new PromhiveError('BAD_REQUEST', 'labels must be a JSON object with texts')
   const given = labelsFromObject(labels as Record<string, string>)
   const assigned = scope === null ? given : scope.assign(given)
@@ -128,7 +149,15 @@ function receiversOf(backend: AlertmanagerBackend, form: Form, scope: Scope | nu
   return backend.routesOf(assigned).map((route) => {
     const way: string[] = []
     for (let one: AlertRoute | null = route; one !== null; one = one.parent) way.unshift(printMatchers(one.matchers))
-    const { receiver, groupBy, groupWaitMs, groupIntervalMs, repeatIntervalMs, muteTimeIntervals, activeTimeIntervals } = route
+    const {
+      receiver,
+      groupBy,
+      groupWaitMs,
+      groupIntervalMs,
+      repeatIntervalMs,
+      muteTimeIntervals,
+      activeTimeIntervals,
+    } = route
     return {
       receiver,
       /** The routes from the root, each with its matchers. */
@@ -184,7 +213,9 @@ function groupJson(backend: AlertmanagerBackend, group: AlertGroup) {
     receiver: group.route.receiver,
     labels: labelsToObject(group.labels),
     // Only the root of a tenant's saved routes has a matcher.
-    ...(root.matchers.length > 0 && { owner: Object.fromEntries(root.matchers.map(({ name, value }) => [name, value])) }),
+    ...(root.matchers.length > 0 && {
+      owner: Object.fromEntries(root.matchers.map(({ name, value }) => [name, value])),
+    }),
     nextLookAt: nextFlushTime(backend, group),
   }
 }
@@ -192,14 +223,19 @@ function groupJson(backend: AlertmanagerBackend, group: AlertGroup) {
 const nextFlushTime = (backend: AlertmanagerBackend, group: AlertGroup): string =>
   apiTime(momentOf(backend.nowMs() + Math.max(0, backend.untilDueMs(group))))
 
-function decisionJson({ kind, atMs, lastAtMs, times, receiver, why }: Decision, alerts: readonly AlertIdentity[]): DecisionResponse {
+function decisionJson(
+  { kind, atMs, lastAtMs, times, receiver, why }: Decision,
+  alerts: readonly AlertIdentity[],
+): DecisionResponse {
   return {
     decision: kind,
     at: apiTime(momentOf(atMs)),
     ...(times > 1 && { lastAt: apiTime(momentOf(lastAtMs)), times }),
     ...(receiver !== '' && { receiver }),
     ...(why !== '' && { why }),
-    alerts: alerts.slice(0, alertsMax).map(({ fingerprint, labels }) => ({ fingerprint, labels: labelsToObject(labels) })),
+    alerts: alerts
+      .slice(0, alertsMax)
+      .map(({ fingerprint, labels }) => ({ fingerprint, labels: labelsToObject(labels) })),
     ...(alerts.length > alertsMax && { alertsLeftOut: alerts.length - alertsMax }),
   }
 }

@@ -12,15 +12,16 @@ export function matchersOf(form: Form, name: string, mode: MatcherMode): readonl
   let bytes = 0
   return form.all(name).flatMap((text) => {
     const { matchers, problem } = readMatcher(text, mode)
-    if (matchers === null) throw new PromhiveError('BAD_REQUEST', name === 'filter' ? problem : `failed to parse ${name} param: ${problem}`)
+    if (matchers === null)
+      throw new PromhiveError('BAD_REQUEST', name === 'filter' ? problem : `failed to parse ${name} param: ${problem}`)
     bytes = checkPatterns(matchers, bytes)
     return matchers
   })
 }
 
 /**
- * Tests the receivers of an alert or group with `receiver=`, a regular expression for a name, and `receiver_matchers=`, for the labels.
- * As in Alertmanager, each parameter may be satisfied by another receiver.
+ * Tests the receivers of an alert or group with `receiver=`, a regular expression for a name, and `receiver_matchers=`,
+ * for the labels. As in Alertmanager, each parameter may be satisfied by another receiver.
  */
 export function receiverFilter(backend: AlertmanagerBackend, form: Form): (receivers: readonly string[]) => boolean {
   const pattern = form.first('receiver')
@@ -35,6 +36,8 @@ export function receiverFilter(backend: AlertmanagerBackend, form: Form): (recei
 
   const all = allReceivers(backend)
   const byName = new Set(all.map(({ name }) => name).filter((name) => regex.test(name)))
-  const byLabels = new Set(all.filter(({ labels }) => matchesAll(matchers, labelsFromObject(labels))).map(({ name }) => name))
+  const byLabels = new Set(
+    all.filter(({ labels }) => matchesAll(matchers, labelsFromObject(labels))).map(({ name }) => name),
+  )
   return (receivers) => receivers.some((name) => byName.has(name)) && receivers.some((name) => byLabels.has(name))
 }

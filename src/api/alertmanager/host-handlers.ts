@@ -28,7 +28,9 @@ export function hostHandlers(
     ...configRoutes(saved),
   ]
   return new Map(
-    routes.flatMap((route) => route.methods.map((method) => [`${route.right} ${method} ${route.path}`, handlerOf(route)] as const)),
+    routes.flatMap((route) =>
+      route.methods.map((method) => [`${route.right} ${method} ${route.path}`, handlerOf(route)] as const),
+    ),
   )
 }
 

@@ -44,7 +44,8 @@ export class JsonObject {
   readonly #what: string
   readonly #path: string
   constructor(value: unknown, what: string, path: string) {
-    if (typeof value !== 'object' || value === null || Array.isArray(value)) throw wrongJson(what, path || what, 'an object')
+    if (typeof value !== 'object' || value === null || Array.isArray(value))
+      throw wrongJson(what, path || what, 'an object')
     this.#members = value as Members
     this.#what = what
     this.#path = path
@@ -52,7 +53,9 @@ export class JsonObject {
   #get(name: string): unknown {
     if (Object.hasOwn(this.#members, name)) return this.#members[name]
     const folded = name.toLowerCase()
-    const like = Object.keys(this.#members).findLast((key) => key.length === name.length && key.toLowerCase() === folded)
+    const like = Object.keys(this.#members).findLast(
+      (key) => key.length === name.length && key.toLowerCase() === folded,
+    )
     return like === undefined ? undefined : this.#members[like]
   }
   has(name: string): boolean {
@@ -80,7 +83,8 @@ export class JsonObject {
   time(name: string): Moment | null {
     const text = this.text(name)
     if (text === '') return null
-    // Alertmanager also accepts a date alone, a space for the T, a time without seconds, and one without a time zone, which is UTC
+    // Alertmanager also accepts a date alone, a space for the T, a time without seconds, and one without a time zone,
+    // which is UTC
     const full = text.replace(' ', 'T').replace(/(T\d\d:\d\d)(Z?)$/, '$1:00$2')
     const moment = parseMoment(full) ?? parseMoment(`${full}Z`) ?? parseMoment(`${full}T00:00:00Z`)
     if (moment === null) throw wrongType(this.#path + name, 'date-time', text)

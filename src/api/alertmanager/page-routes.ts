@@ -13,17 +13,31 @@ export function pageRoutes(application: AssetsBackend | null): Route[] {
       right: 'login',
       handler: async ({ caller }) =>
         (await applicationPage(application, 'alertmanager.html', caller)) ??
-        plain(200, 'Promhive Alertmanager. The web application is not built: npm run build makes it. The API is at api/v2/.\n'),
+        plain(
+          200,
+          'Promhive Alertmanager. The web application is not built: npm run build makes it. The API is at api/v2/.\n',
+        ),
     })),
     // the path of Alertmanager's newer pages
-    { ...get, path: '/ui/', right: 'login', handler: () => ({ status: 302, contentType: '', body: '', headers: { Location: '../' } }) },
-    ...wellKnownFiles.map((path): Route => ({ ...get, path, right: 'none', handler: () => applicationFile(application, path.slice(1)) })),
+    {
+      ...get,
+      path: '/ui/',
+      right: 'login',
+      handler: () => ({ status: 302, contentType: '', body: '', headers: { Location: '../' } }),
+    },
+    ...wellKnownFiles.map((path): Route => ({
+      ...get,
+      path,
+      right: 'none',
+      handler: () => applicationFile(application, path.slice(1)),
+    })),
     {
       ...get,
       path: '/assets/*',
       right: 'none',
       label: '/assets/*filepath',
-      handler: ({ parameters, header }) => applicationFile(application, `assets/${parameters['*'] ?? ''}`, header('accept-encoding')),
+      handler: ({ parameters, header }) =>
+        applicationFile(application, `assets/${parameters['*'] ?? ''}`, header('accept-encoding')),
     },
   ]
 }

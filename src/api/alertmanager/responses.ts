@@ -14,15 +14,26 @@ const headers = { 'Cache-Control': 'no-store' }
 export function json(value: unknown, status = 200): ApiResponse {
   return { status, contentType, body: [utf8Bytes(`${JSON.stringify(value)}\n`)], headers }
 }
-/** Prints the items of a list one by one as JSON. The rest of a long list is printed while the client reads the beginning. */
-export async function jsonList<T>(items: Iterable<T>, clock: EdgeClock, print: (item: T) => string): Promise<ApiResponse> {
+/**
+ * Prints the items of a list one by one as JSON. The rest of a long list is printed while the client reads the
+ * beginning.
+ */
+export async function jsonList<T>(
+  items: Iterable<T>,
+  clock: EdgeClock,
+  print: (item: T) => string,
+): Promise<ApiResponse> {
   const pieces = listPieces(items, clock, print)
   const first = await pieces.next()
   const second = await pieces.next()
   const body = [first, second].flatMap(({ done, value }) => (done === true ? [] : [utf8Bytes(value)]))
   return { status: 200, contentType, body, headers, ...(second.done !== true && { rest: pieces }) }
 }
-async function* listPieces<T>(items: Iterable<T>, clock: EdgeClock, print: (item: T) => string): AsyncGenerator<string, undefined> {
+async function* listPieces<T>(
+  items: Iterable<T>,
+  clock: EdgeClock,
+  print: (item: T) => string,
+): AsyncGenerator<string, undefined> {
   const slice = new TimeSlice(clock)
   let piece = '['
   let isFirst = true
@@ -41,7 +52,8 @@ const pieceChars = 64 << 10
 /** Labels as a JSON object. */
 export function jsonPairs(pairs: Labels): string {
   let text = '{'
-  for (let i = 0; i < pairs.length; i += 2) text += `${i === 0 ? '' : ','}${JSON.stringify(pairs[i])}:${JSON.stringify(pairs[i + 1])}`
+  for (let i = 0; i < pairs.length; i += 2)
+    text += `${i === 0 ? '' : ','}${JSON.stringify(pairs[i])}:${JSON.stringify(pairs[i + 1])}`
   return `${text}}`
 }
 
@@ -73,13 +85,15 @@ export function wrongType(name: string, type: string, value: string, where = 'bo
 export function problemResponse(thrown: unknown): ApiResponse | null {
   if (thrown instanceof RequestProblem) return json({ code: thrown.code, message: thrown.message }, thrown.status)
   if (!(thrown instanceof PromhiveError)) return null
-  const status = { BAD_REQUEST: 400, FORBIDDEN: 403, NOT_FOUND: 404, TOO_LARGE: 413, UNAVAILABLE: 503 }[thrown.code as string] ?? 500
+  const status =
+    { BAD_REQUEST: 400, FORBIDDEN: 403, NOT_FOUND: 404, TOO_LARGE: 413, UNAVAILABLE: 503 }[thrown.code as string] ?? 500
   return json(messageOf(thrown), status)
 }
 
 /** Formats a time with three fractional digits, in its original time zone. @see go-openapi/strfmt DateTime */
 export function apiTime(moment: Moment): string {
-  if (moment.offsetMinutes === 0 && moment.ms >= yearZeroMs && moment.ms < yearTenThousandMs) return new Date(moment.ms).toISOString()
+  if (moment.offsetMinutes === 0 && moment.ms >= yearZeroMs && moment.ms < yearTenThousandMs)
+    return new Date(moment.ms).toISOString()
   const text = printMoment(moment)
   const dot = text.indexOf('.')
   if (dot < 0) return text.replace(/(?=Z$|[+-]\d\d:\d\d$)/, '.000')

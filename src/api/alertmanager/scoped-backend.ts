@@ -1,4 +1,5 @@
-// An Alertmanager as a tenant sees it. Restricted requests get only this backend (src/api/edge/access/scoped-routes.ts).
+// An Alertmanager as a tenant sees it. Restricted requests get only this backend
+// (src/api/edge/access/scoped-routes.ts).
 import type { Alert } from '../../alerting/alerts/alert.ts'
 import { reasonWithoutError, type Decision } from '../../alerting/notifying/decisions.ts'
 import { AlertGroup } from '../../alerting/routing/alert-group.ts'
@@ -16,7 +17,10 @@ import { scopedSilences } from './scoped-silences.ts'
 const emptyConfig = 'route:\n  receiver: default\nreceivers:\n- name: default\n'
 
 /** Builds routes for unrestricted requests, and again for each scope. */
-export function withScopes(backend: AlertmanagerBackend, build: (backend: AlertmanagerBackend) => readonly Route[]): Route[] {
+export function withScopes(
+  backend: AlertmanagerBackend,
+  build: (backend: AlertmanagerBackend) => readonly Route[],
+): Route[] {
   return scopedRoutes((scope) => build(scope === null ? backend : scopedBackend(backend, scope)))
 }
 
@@ -55,15 +59,23 @@ function scopedBackend(backend: AlertmanagerBackend, scope: Scope): Alertmanager
     alerts: () => [...backend.alerts()].filter(isOwn),
     groups,
     // These labels are made by templates, from all alerts of the group.
-    routeLabels: (copy) => ([...originals.get(copy)!.alerts()].every(isOwn) ? backend.routeLabels(originals.get(copy)!) : emptyLabels),
+    routeLabels: (copy) =>
+      [...originals.get(copy)!.alerts()].every(isOwn) ? backend.routeLabels(originals.get(copy)!) : emptyLabels,
     mutedBy: (copy) => backend.mutedBy(originals.get(copy)!),
     untilDueMs: (copy) => backend.untilDueMs(originals.get(copy)!),
     suppressionOf: (alert) => backend.suppressionOf(alert),
     async post(alerts) {
-      const assigned = alerts.map((alert) => ({ alert, labels: alert.labels.length === 0 ? alert.labels : scope.assign(alert.labels) }))
-      const problems = await backend.post(assigned.flatMap(({ alert, labels }) => (labels === null ? [] : [{ ...alert, labels }])))
+      const assigned = alerts.map((alert) => ({
+        alert,
+        labels: alert.labels.length === 0 ? alert.labels : scope.assign(alert.labels),
+      }))
+      const problems = await backend.post(
+        assigned.flatMap(({ alert, labels }) => (labels === null ? [] : [{ ...alert, labels }])),
+      )
       const refused = assigned.find(({ labels }) => labels === null)
-      return refused === undefined ? problems : [...problems, `${scope.refusal}, got ${printLabels(refused.alert.labels)}`]
+      return refused === undefined
+        ? problems
+        : [...problems, `${scope.refusal}, got ${printLabels(refused.alert.labels)}`]
     },
     flushNow: closed,
     reload: closed,
@@ -74,7 +86,10 @@ function closed(): never {
   throw new PromhiveError('FORBIDDEN', 'this concerns the whole Alertmanager, but the request is restricted to tenants')
 }
 
-export function* scopedDecisions(all: Iterable<readonly [string, readonly Decision[]]>, scope: Scope): Generator<[string, Decision[]]> {
+export function* scopedDecisions(
+  all: Iterable<readonly [string, readonly Decision[]]>,
+  scope: Scope,
+): Generator<[string, Decision[]]> {
   for (const [group, decisions] of all) {
     const own = decisions.flatMap((decision) => {
       const alerts = decision.alerts.filter(({ labels }) => scope.includes(labels))

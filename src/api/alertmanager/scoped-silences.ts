@@ -8,7 +8,10 @@ import type { AlertmanagerBackend } from './backend.ts'
 
 type MatcherSet = readonly Matcher[]
 
-export function scopedSilences(silences: AlertmanagerBackend['silences'], scope: Scope): AlertmanagerBackend['silences'] {
+export function scopedSilences(
+  silences: AlertmanagerBackend['silences'],
+  scope: Scope,
+): AlertmanagerBackend['silences'] {
   const isOwn = (set: MatcherSet): boolean => scope.matchers.every((wanted) => demands(set, wanted))
   const shown = (silence: Silence): Silence | null => {
     const matcherSets = silence.matcherSets.map((set) => visiblePart(set, scope)).filter((set) => set !== null)
@@ -21,7 +24,10 @@ export function scopedSilences(silences: AlertmanagerBackend['silences'], scope:
   const demandOwn = (id: string): void => {
     if (get(id) === null) throw new PromhiveError('NOT_FOUND', 'silence not found', { id })
     if (!silences.get(id)!.matcherSets.every(isOwn))
-      throw new PromhiveError('FORBIDDEN', `this silence also covers other tenants, and this request may only silence ${scope.text}`)
+      throw new PromhiveError(
+        'FORBIDDEN',
+        `this silence also covers other tenants, and this request may only silence ${scope.text}`,
+      )
   }
   const narrowed = (set: MatcherSet): MatcherSet => {
     const missing = scope.matchers.filter((wanted) => !demands(set, wanted))
@@ -59,7 +65,8 @@ function visiblePart(set: MatcherSet, scope: Scope): MatcherSet | null {
 
 /** Whether all labels that pass the set also pass `wanted`, as far as their texts show. */
 function demands(set: MatcherSet, wanted: Matcher): boolean {
-  if (set.some(({ name, kind, value }) => name === wanted.name && kind === wanted.kind && value === wanted.value)) return true
+  if (set.some(({ name, kind, value }) => name === wanted.name && kind === wanted.kind && value === wanted.value))
+    return true
   const values = listedValues(set, wanted.name)
   return values !== null && listedValues([...set, wanted], wanted.name)!.length === values.length
 }

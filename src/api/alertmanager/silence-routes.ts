@@ -15,7 +15,8 @@ import { JsonObject, readJson } from './json-body.ts'
 export function silenceRoutes(backend: AlertmanagerBackend): Route[] {
   const { silences } = backend
   const idOf = (text: string): string => {
-    if (!/^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i.test(text)) throw wrongType('silenceID', 'uuid', text, 'path')
+    if (!/^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i.test(text))
+      throw wrongType('silenceID', 'uuid', text, 'path')
     return text
   }
   const path = '/api/v2/silence/:id'
@@ -117,7 +118,10 @@ function listSilences({ silences, matcherMode, nowMs }: AlertmanagerBackend, for
   const matchers = matchersOf(form, 'filter', matcherMode)
   const now = nowMs()
   return Array.from(silences.all(), (silence) => ({ silence, state: silenceState(silence, now) }))
-    .filter(({ silence, state }) => flagOf(form.first(state)) && silence.matcherSets.some((set) => hasMatchers(set, matchers)))
+    .filter(
+      ({ silence, state }) =>
+        flagOf(form.first(state)) && silence.matcherSets.some((set) => hasMatchers(set, matchers)),
+    )
     .sort(
       (a, b) =>
         stateOrder[a.state] - stateOrder[b.state] ||
@@ -130,15 +134,23 @@ function listSilences({ silences, matcherMode, nowMs }: AlertmanagerBackend, for
     .map(({ silence }) => silenceJson(silence, now))
 }
 
-/** Whether the silence itself has these matchers: filters select by matchers, not by labels that the silence would match. */
+/**
+ * Whether the silence itself has these matchers: filters select by matchers, not by labels that the silence would
+ * match.
+ */
 function hasMatchers(set: readonly Matcher[], wanted: readonly Matcher[]): boolean {
-  return wanted.every(({ name, kind, value }) => set.some((one) => one.name === name && one.kind === kind && one.value === value))
+  return wanted.every(({ name, kind, value }) =>
+    set.some((one) => one.name === name && one.kind === kind && one.value === value),
+  )
 }
 
 function silenceJson(silence: Silence, nowMs: number) {
   const { id, matcherSets, startsAtMs, endsAtMs, updatedAtMs, createdBy, comment, annotations } = silence
   if (matcherSets.length > 1) {
-    throw new PromhiveError('INTERNAL', `silence '${id}' has multiple matcher sets which is not supported by this API version`)
+    throw new PromhiveError(
+      'INTERNAL',
+      `silence '${id}' has multiple matcher sets which is not supported by this API version`,
+    )
   }
   const time = (ms: number): string => apiTime(momentOf(ms))
   return {

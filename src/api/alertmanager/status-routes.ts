@@ -1,4 +1,5 @@
-// /api/v2/status, /api/v2/receivers, /api/promhive/notices, the remaining response of API v1, and the endpoints for managing the process.
+// /api/v2/status, /api/v2/receivers, /api/promhive/notices, the remaining response of API v1, and the endpoints for
+// managing the process.
 // Source: alertmanager api/v2/api.go, api/v1_deprecation_router.go, httpserver/httpserver.go.
 import { labelsFromObject } from '../../model/labels.ts'
 import { momentOf } from '../../model/moment.ts'
@@ -12,7 +13,9 @@ import { apiTime, json } from './responses.ts'
 import { allReceivers, type AlertmanagerBackend } from './backend.ts'
 import { matchersOf } from './filters.ts'
 
-export type VersionInfo = Readonly<Record<'version' | 'revision' | 'branch' | 'buildUser' | 'buildDate' | 'goVersion', string>>
+export type VersionInfo = Readonly<
+  Record<'version' | 'revision' | 'branch' | 'buildUser' | 'buildDate' | 'goVersion', string>
+>
 
 export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionInfo): Route[] {
   const status = () => {
@@ -20,7 +23,11 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
     const cluster =
       peer.status() === 'disabled'
         ? { peers: [], status: 'disabled' }
-        : { name: peer.name, peers: peer.members().map(({ address, name }) => ({ address, name })), status: peer.status() }
+        : {
+            name: peer.name,
+            peers: peer.members().map(({ address, name }) => ({ address, name })),
+            status: peer.status(),
+          }
     const { branch, buildDate, buildUser, goVersion, revision, version } = versionInfo
     return {
       cluster,
@@ -31,7 +38,8 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
   }
   return [
     { methods: ['GET'], path: '/api/v2/status', right: 'read', forTenants: true, handler: () => json(status()) },
-    // entries have the shape of those of Prometheus' /api/v1/notifications, so that the web application shows both alike
+    // entries have the shape of those of Prometheus' /api/v1/notifications, so that the web application shows both
+    // alike
     {
       methods: ['GET'],
       path: '/api/promhive/notices',
@@ -66,7 +74,10 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
       path: '/api/v1/*',
       right: 'login',
       handler: () =>
-        json({ status: 'deprecated', error: 'Alertmanager has no API v1 since version 0.27: API v2 has the same routes' }, 410),
+        json(
+          { status: 'deprecated', error: 'Alertmanager has no API v1 since version 0.27: API v2 has the same routes' },
+          410,
+        ),
     },
   ]
 }

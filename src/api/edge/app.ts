@@ -42,10 +42,14 @@ export async function buildApp(surface: Surface, dependencies: AppDependencies):
     // Called for a path that cannot be decoded. Fastify runs no hooks for it.
     frameworkErrors: (thrown, request: FastifyRequest, reply: FastifyReply) =>
       admit(request, reply, () =>
-        send(reply, request.url.startsWith(apiPath) ? failure(400, 'bad_data', thrown.message) : plainError(400, thrown.message)),
+        send(
+          reply,
+          request.url.startsWith(apiPath) ? failure(400, 'bad_data', thrown.message) : plainError(400, thrown.message),
+        ),
       ),
   })
-  // Routes read their bodies themselves: each has its own limit and errors, and Go's servers accept content types that Fastify rejects.
+  // Routes read their bodies themselves: each has its own limit and errors, and Go's servers accept content types that
+  // Fastify rejects.
   for (const method of app.supportedMethods) app.addHttpMethod(method, { hasBody: false, overrideExisting: true })
   if (surface.grpc !== undefined) app.addConstraintStrategy(protocolConstraint)
 
@@ -55,25 +59,36 @@ export async function buildApp(surface: Surface, dependencies: AppDependencies):
   app.setNotFoundHandler((request, reply) => send(reply, notFoundResponse(request, surface)))
   app.setErrorHandler((thrown, request, reply) => {
     // A streamed body ends with this error if the client disconnects before its first byte.
-    if ((thrown as NodeJS.ErrnoException | null)?.code === 'ERR_STREAM_PREMATURE_CLOSE' && request.cancellation.aborted) return
+    if ((thrown as NodeJS.ErrnoException | null)?.code === 'ERR_STREAM_PREMATURE_CLOSE' && request.cancellation.aborted)
+      return
     const response = surface.errorResponse(thrown, request.routeOptions.config.api === true)
     send(reply.removeHeader('Content-Encoding'), thrown instanceof MemoryRefusal ? thrown.response(response) : response)
   })
   if (peers !== undefined) {
-    app.all(peers.path.replaceAll(':', '::'), { config: { peersOnly: true } }, ({ raw }, reply) => peers.serve(raw, reply.hijack().raw))
+    app.all(peers.path.replaceAll(':', '::'), { config: { peersOnly: true } }, ({ raw }, reply) =>
+      peers.serve(raw, reply.hijack().raw),
+    )
   }
   await app.register(routesPlugin, { surface, dependencies }).ready()
   return app
 }
 
-/** gRPC clients do not support a route prefix, so their routes are selected by protocol, and no other route matches their requests. */
+/**
+ * gRPC clients do not support a route prefix, so their routes are selected by protocol, and no other route matches
+ * their requests.
+ */
 const protocolConstraint: Parameters<FastifyInstance['addConstraintStrategy']>[0] = {
   name: 'protocol',
   mustMatchWhenDerived: true,
   deriveConstraint: ({ httpVersionMajor, method, headers }: IncomingMessage) =>
-    httpVersionMajor === 2 && method === 'POST' && /^application\/grpc(?:[+;]|$)/i.test(headers['content-type'] ?? '') ? 'grpc' : undefined,
+    httpVersionMajor === 2 && method === 'POST' && /^application\/grpc(?:[+;]|$)/i.test(headers['content-type'] ?? '')
+      ? 'grpc'
+      : undefined,
   storage() {
     const handlers = new Map()
-    return { get: (protocol) => handlers.get(protocol) ?? null, set: (protocol, handler) => void handlers.set(protocol, handler) }
+    return {
+      get: (protocol) => handlers.get(protocol) ?? null,
+      set: (protocol, handler) => void handlers.set(protocol, handler),
+    }
   },
 }

@@ -37,15 +37,22 @@ export async function applicationPage(
   const named = title === '' ? text : text.replace(/<title>[^<]*/, () => `<title>${escapeHtml(title)}`)
   const data = (name: string, value: string): string => (value === '' ? '' : `data-${name}="${escapeHtml(value)}" `)
   const attributes =
-    data('consoles', consoles) + data('trial', isTrial ? 'true' : '') + data('caller', caller === null ? '' : JSON.stringify(caller.data()))
+    data('consoles', consoles) +
+    data('trial', isTrial ? 'true' : '') +
+    data('caller', caller === null ? '' : JSON.stringify(caller.data()))
   const body = named.replace('<html ', () => `<html ${attributes}`)
-  // the page contains the names of its scripts, which change with their content, so it must not be cached across an update
+  // the page contains the names of its scripts, which change with their content, so it must not be cached across an
+  // update
   const headers = { 'Content-Security-Policy': policy, 'Cache-Control': caller === null ? 'no-cache' : 'no-store' }
   return { status: 200, contentType: found.contentType, body, headers }
 }
 
 /** @param encodings that the client accepts: files were compressed during the build. */
-export async function applicationFile(assets: AssetsBackend | null, path: string, encodings = ''): Promise<ApiResponse> {
+export async function applicationFile(
+  assets: AssetsBackend | null,
+  path: string,
+  encodings = '',
+): Promise<ApiResponse> {
   const safe = safePath(path)
   const found = safe === null ? null : ((await assets?.find(safe)) ?? null)
   if (found === null) return plainError(404, '404 page not found')

@@ -1,5 +1,6 @@
-// Compresses a whole response. Node keeps a closed compressor until the next full garbage collection, together with its buffers and its
-// callback, and so with the request and the body. A few dashboards would leave tens of megabytes, so these references are removed.
+// Compresses a whole response. Node keeps a closed compressor until the next full garbage collection, together with its
+// buffers and its callback, and so with the request and the body. A few dashboards would leave tens of megabytes, so
+// these references are removed.
 import { deflate, gzip, gzipSync, type ZlibOptions } from 'node:zlib'
 
 /** Fast compression: JSON of samples shrinks to about a tenth at any level. */
@@ -7,10 +8,17 @@ export const level = 1
 /** Smaller bodies are compressed on the main thread, which takes it about as long as passing them to another thread. */
 const threadBytesMin = 32 << 10
 
-export function compressBody(body: Uint8Array, encoding: 'gzip' | 'deflate', done: (error: Error | null, bytes?: Buffer) => void): void {
-  if (encoding === 'gzip' && body.length < threadBytesMin) return done(null, takeOutput(gzipSync(body, optionsForSmall(body.length))))
+export function compressBody(
+  body: Uint8Array,
+  encoding: 'gzip' | 'deflate',
+  done: (error: Error | null, bytes?: Buffer) => void,
+): void {
+  if (encoding === 'gzip' && body.length < threadBytesMin)
+    return done(null, takeOutput(gzipSync(body, optionsForSmall(body.length))))
   const compress = encoding === 'gzip' ? gzip : deflate
-  compress(body, { level, info: true }, (error, result) => (error === null ? done(null, takeOutput(result)) : done(error)))
+  compress(body, { level, info: true }, (error, result) =>
+    error === null ? done(null, takeOutput(result)) : done(error),
+  )
 }
 
 /** zlib allocates and clears its tables for each body, so they should not be larger than it. */

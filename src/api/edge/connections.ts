@@ -6,7 +6,11 @@ import type { Logger } from '../../base/logger.ts'
 
 type Connection = { readonly key: string; readonly socket: Socket; requests: number; response: ServerResponse | null }
 /** Addresses and ports, which the plain socket and its TLS socket have in common. */
-type Peer = Readonly<{ remoteAddress?: string | undefined; remotePort?: number | undefined; localPort?: number | undefined }>
+type Peer = Readonly<{
+  remoteAddress?: string | undefined
+  remotePort?: number | undefined
+  localPort?: number | undefined
+}>
 
 const httpOnTls = 'HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n'
 /** How long a client may take to read the response and close the connection. */
@@ -16,8 +20,9 @@ const closeGraceMs = 5_000
 export type ListenerCounts = Readonly<{ accepted: () => void; closed: () => void }>
 
 /**
- * If there are too many, closes the connection that has been idle for the longest time, so that idle clients block nobody.
- * If all connections have requests, closes the new one: unlike Go, Node can't leave it waiting in the kernel's queue.
+ * If there are too many, closes the connection that has been idle for the longest time, so that idle clients block
+ * nobody. If all connections have requests, closes the new one: unlike Go, Node can't leave it waiting in the kernel's
+ * queue.
  */
 export class Connections {
   readonly #max: number
@@ -87,7 +92,8 @@ export class Connections {
     }
     if (this.#max > 0 && this.#all.size >= this.#max) {
       const [longest] = this.#idle
-      if (!this.#full) this.#logger.warn({ max: this.#max }, 'Too many connections; those that are silent the longest are closed')
+      if (!this.#full)
+        this.#logger.warn({ max: this.#max }, 'Too many connections; those that are silent the longest are closed')
       this.#full = true
       if (longest === undefined) return void socket.destroy()
       this.#forget(longest)

@@ -8,7 +8,11 @@ type Gather = () => Promise<readonly MetricFamily[]>
  *   Like in Go, a scrape counts as being served in its own response, and as done in the next.
  */
 export function countedScrapes(metrics: MetricsRegistry, gather: Gather): Gather {
-  const done = metrics.counter('promhttp_metric_handler_requests_total', 'Total number of scrapes by HTTP status code.', ['code'])
+  const done = metrics.counter(
+    'promhttp_metric_handler_requests_total',
+    'Total number of scrapes by HTTP status code.',
+    ['code'],
+  )
   const good = done.labels('200')
   const failed = done.labels('500')
   done.labels('503')

@@ -25,7 +25,11 @@ export class CrossOriginPolicy {
   readonly #fixedHeaders: Headers
   readonly #externalOrigin: string | undefined
 
-  constructor({ corsOrigin, corsWrites = false, externalUrl }: Pick<Surface, 'corsOrigin' | 'corsWrites' | 'externalUrl'>) {
+  constructor({
+    corsOrigin,
+    corsWrites = false,
+    externalUrl,
+  }: Pick<Surface, 'corsOrigin' | 'corsWrites' | 'externalUrl'>) {
     this.#trusted = corsOrigin === '.*' && !corsWrites ? null : compileRegex(corsOrigin, { anchored: true })
     this.#fixedHeaders = corsWrites ? [] : readHeaders
     this.#externalOrigin = URL.parse(externalUrl)?.origin
@@ -34,22 +38,29 @@ export class CrossOriginPolicy {
   /** The CORS headers of a response to a page of this origin. */
   headersFor(origin: string): Headers {
     if (this.#trusted === null) return [...this.#fixedHeaders, ['Access-Control-Allow-Origin', '*']]
-    return this.#trusted.test(origin) ? [...this.#fixedHeaders, ['Access-Control-Allow-Origin', origin]] : this.#fixedHeaders
+    return this.#trusted.test(origin)
+      ? [...this.#fixedHeaders, ['Access-Control-Allow-Origin', origin]]
+      : this.#fixedHeaders
   }
 
-  /** Whether a request may change something: it comes from a program, from a page of this server, or from a page of a trusted origin. */
+  /**
+   * Whether a request may change something: it comes from a program, from a page of this server, or from a page of a
+   * trusted origin.
+   */
   allowsChange(headers: IncomingHttpHeaders): boolean {
     const { origin = '', 'sec-fetch-site': site } = headers
     if (origin !== '' && this.#trusted?.test(origin) === true) return true
     if (site !== undefined) return site === 'same-origin' || site === 'none'
-    // Browsers send Sec-Fetch-Site only over HTTPS and to localhost, but Origin with every request that can change something.
+    // Browsers send Sec-Fetch-Site only over HTTPS and to localhost, but Origin with every request that can change
+    // something.
     if (origin === '' || headers[ownPageHeader] !== undefined) return true
     // Sandboxed frames and local files have the origin "null", which is not a URL.
     const page = URL.parse(origin)
     if (page === null) return false
     // Parsing normalizes case and default ports. The scheme is not compared, because a proxy may terminate TLS.
     return (
-      origin === this.#externalOrigin || requestedHosts(headers).some((host) => URL.parse(`${page.protocol}//${host}`)?.host === page.host)
+      origin === this.#externalOrigin ||
+      requestedHosts(headers).some((host) => URL.parse(`${page.protocol}//${host}`)?.host === page.host)
     )
   }
 }
@@ -57,12 +68,18 @@ export class CrossOriginPolicy {
 /** The host that the browser requested is one of these. A page of another origin can set none of the headers. */
 function requestedHosts(headers: IncomingHttpHeaders): string[] {
   const forwarded = [...(headers.forwarded ?? '').matchAll(/(?:^|[;,]) ?host="?([^";,]+)/gi)].map((match) => match[1])
-  const hosts = [headers.host, headers[':authority'], ...String(headers['x-forwarded-host'] ?? '').split(','), ...forwarded]
+  const hosts = [
+    headers.host,
+    headers[':authority'],
+    ...String(headers['x-forwarded-host'] ?? '').split(','),
+    ...forwarded,
+  ]
   return hosts.map((host) => String(host ?? '').trim()).filter((host) => host !== '')
 }
 
 /** Whether requests with this method can change something, unless their route says otherwise. */
-export const isUnsafeMethod = (method: string | undefined): boolean => method !== 'GET' && method !== 'HEAD' && method !== 'OPTIONS'
+export const isUnsafeMethod = (method: string | undefined): boolean =>
+  method !== 'GET' && method !== 'HEAD' && method !== 'OPTIONS'
 
 /**
  * The route for preflight requests of a surface with `corsWrites`.

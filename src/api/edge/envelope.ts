@@ -9,7 +9,10 @@ export type ApiResponse = Readonly<{
   status: number
   contentType: string
   body: string | readonly Uint8Array[]
-  /** Follows the body and is generated while it is sent, so that a response of many megabytes is never in memory as a whole. */
+  /**
+   * Follows the body and is generated while it is sent, so that a response of many megabytes is never in memory as a
+   * whole.
+   */
   rest?: AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>
   /** The memory that `rest` keeps until it is sent, unless `hold` covers it. */
   restBytes?: number
@@ -26,7 +29,11 @@ export function plain(status: number, body: string, headers: Readonly<Record<str
 }
 
 /** The same format as Go's http.Error: the text and a newline. */
-export function plainError(status: number, message: string, headers: Readonly<Record<string, string>> = {}): ApiResponse {
+export function plainError(
+  status: number,
+  message: string,
+  headers: Readonly<Record<string, string>> = {},
+): ApiResponse {
   return plain(status, message + '\n', { 'X-Content-Type-Options': 'nosniff', ...headers })
 }
 
@@ -36,11 +43,19 @@ const json = 'application/json'
 const annotationsMax = 10
 
 export function success(data: unknown, warnings: readonly string[] = [], infos: readonly string[] = []): ApiResponse {
-  return { status: 200, contentType: json, body: `{"status":"success","data":${JSON.stringify(data)}${tail(warnings, infos)}}` }
+  return {
+    status: 200,
+    contentType: json,
+    body: `{"status":"success","data":${JSON.stringify(data)}${tail(warnings, infos)}}`,
+  }
 }
 
 /** Like `success`, with `data` as JSON text. */
-export function successText(data: string, warnings: readonly string[] = [], infos: readonly string[] = []): ApiResponse {
+export function successText(
+  data: string,
+  warnings: readonly string[] = [],
+  infos: readonly string[] = [],
+): ApiResponse {
   return { status: 200, contentType: json, body: `{"status":"success","data":${data}${tail(warnings, infos)}}` }
 }
 
@@ -48,7 +63,11 @@ const head = utf8Bytes('{"status":"success","data":')
 const foot = utf8Bytes('}')
 
 /** Like `success`, with `data` as bytes, which are neither copied nor parsed. */
-export function successBytes(data: readonly Uint8Array[], warnings: readonly string[], infos: readonly string[]): ApiResponse {
+export function successBytes(
+  data: readonly Uint8Array[],
+  warnings: readonly string[],
+  infos: readonly string[],
+): ApiResponse {
   const end = warnings.length + infos.length === 0 ? foot : utf8Bytes(tail(warnings, infos) + '}')
   return { status: 200, contentType: json, body: [head, ...data, end] }
 }
@@ -107,7 +126,10 @@ function tail(warnings: readonly string[], infos: readonly string[]): string {
 function cut(annotations: readonly string[], what: string): readonly string[] {
   const counted = annotations.length === annotationsMax + 1 && annotations.at(-1)!.endsWith(' annotations omitted')
   if (annotations.length <= annotationsMax || counted) return annotations
-  return [...annotations.slice(0, annotationsMax), `${annotations.length - annotationsMax} more ${what} annotations omitted`]
+  return [
+    ...annotations.slice(0, annotationsMax),
+    `${annotations.length - annotationsMax} more ${what} annotations omitted`,
+  ]
 }
 
 export function failure(status: number, errorType: string, error: string): ApiResponse {
@@ -124,6 +146,9 @@ export function failureOf(thrown: unknown, logger: Logger): ApiResponse {
     const { status, api } = errorCodes[thrown.code]
     return failure(api === 'unavailable' ? 500 : status, api, thrown.message)
   }
-  logger.error({ err: messageOf(thrown), stack: thrown instanceof Error ? thrown.stack : undefined }, 'Error while serving a request')
+  logger.error(
+    { err: messageOf(thrown), stack: thrown instanceof Error ? thrown.stack : undefined },
+    'Error while serving a request',
+  )
   return failure(500, 'internal', messageOf(thrown))
 }

@@ -91,9 +91,13 @@ export async function readForm(request: BodySource & Readonly<{ form: Form; quer
   const kind = type.split(';')[0]!.trim().toLowerCase()
   if (kind !== 'application/x-www-form-urlencoded' && kind !== 'multipart/form-data') return form.add(query)
   const body = await readBody(request, formBytesMax)
-  if (body === null) throw new PromhiveError('TOO_LARGE', 'error parsing form values: http: POST too large', { bytesMax: formBytesMax })
+  if (body === null)
+    throw new PromhiveError('TOO_LARGE', 'error parsing form values: http: POST too large', { bytesMax: formBytesMax })
   try {
-    await memory.acquireParsed(body.bytes, kind === 'multipart/form-data' ? parsingCosts.multipartForm : parsingCosts.form)
+    await memory.acquireParsed(
+      body.bytes,
+      kind === 'multipart/form-data' ? parsingCosts.multipartForm : parsingCosts.form,
+    )
     if (kind === 'application/x-www-form-urlencoded') form.add(new TextDecoder().decode(body.bytes))
     // as in Go: parameters of the URL precede those of multipart bodies, but follow those of URL-encoded ones
     form.add(query)

@@ -2,9 +2,10 @@ import { splitHostPort } from '../../model/net/address.ts'
 import { withoutCredentials } from '../../model/net/url.ts'
 
 /**
- * Converts a target's URL for use on other machines: localhost is replaced by the server's external host, and if the target is this server,
- * also by its scheme and port.
- * @param ownAddress `host:port` on which the server listens. @param externalUrl the URL under which users reach the server.
+ * Converts a target's URL for use on other machines: localhost is replaced by the server's external host, and if the
+ * target is this server, also by its scheme and port.
+ * @param ownAddress `host:port` on which the server listens. @param externalUrl the URL under which users reach the
+ * server.
  * @see prometheus web/api/v1 getGlobalURL
  */
 export function globalUrl(targetUrl: string, ownAddress: string, externalUrl: string): string {

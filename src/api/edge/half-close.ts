@@ -1,5 +1,6 @@
-// `nc` and some versions of BusyBox' `wget` end their side of the connection after the request, and still read the response. On the wire,
-// that looks like a client that has given up, whose query must be cancelled at once. So only requests that look like theirs get more time.
+// `nc` and some versions of BusyBox' `wget` end their side of the connection after the request, and still read the
+// response. On the wire, that looks like a client that has given up, whose query must be cancelled at once. So only
+// requests that look like theirs get more time.
 import type { ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import type { EdgeClock } from './routes.ts'
@@ -9,8 +10,15 @@ const graceMs = 10_000
 const queryGraceMs = 1_000
 const queryPath = /\/api\/v1\/query(_range)?(\?|$)/
 
-/** For servers without TLS. @param lastResponse returns the last response on a connection; null if there was no request. */
-export function allowHalfClose(server: Server, clock: EdgeClock, lastResponse: (socket: object) => ServerResponse | null): void {
+/**
+ * For servers without TLS.
+ * @param lastResponse returns the last response on a connection; null if there was no request.
+ */
+export function allowHalfClose(
+  server: Server,
+  clock: EdgeClock,
+  lastResponse: (socket: object) => ServerResponse | null,
+): void {
   // With this property, Node ends a half-closed connection after the pending response instead of at once
   Object.assign(server, { httpAllowHalfOpen: true })
 

@@ -19,7 +19,9 @@ const streamsMax = 250
 export type OnRequest = (request: IncomingMessage, response: ServerResponse) => void
 
 /** @param headerBytesMax the limit for the headers of one request. */
-export function http2Limits(headerBytesMax: number): { settings: { maxHeaderListSize: number; maxConcurrentStreams: number } } {
+export function http2Limits(headerBytesMax: number): {
+  settings: { maxHeaderListSize: number; maxConcurrentStreams: number }
+} {
   return { settings: { maxHeaderListSize: headerBytesMax, maxConcurrentStreams: streamsMax } }
 }
 
@@ -43,7 +45,8 @@ export class Http2Sessions {
   #timer: { cancel(): void } | null = null
 
   /**
-   * @param readTimeoutMs the time within which a whole request must arrive or its response must begin; also the limit for idle connections.
+   * @param readTimeoutMs the time within which a whole request must arrive or its response must begin; also the limit
+   * for idle connections.
    */
   constructor(clock: EdgeClock, connections: Connections, readTimeoutMs: number) {
     this.#clock = clock
@@ -133,7 +136,8 @@ const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 /**
  * Serves connections that begin with HTTP/2 without negotiating it over TLS, which clients of gRPC do.
  * The parser of HTTP/1.1 detects the HTTP/2 preface and stops there, so other connections have no additional cost.
- * @returns a function that serves such a connection, and returns false for others. `rest` is the bytes after the preface.
+ * @returns a function that serves such a connection, and returns false for others. `rest` is the bytes after the
+ * preface.
  */
 export function http2WithoutTls(
   headerBytesMax: number,

@@ -1,5 +1,5 @@
-// Responses to requests that match no route, like those of Go's servers: a redirect if the intended path is clear, else 404 or 405.
-// OPTIONS gets the methods of its path, because HAProxy checks health that way.
+// Responses to requests that match no route, like those of Go's servers: a redirect if the intended path is clear, else
+// 404 or 405. OPTIONS gets the methods of its path, because HAProxy checks health that way.
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { pathOf } from '../../base/url-path.ts'
 import { plainError, type ApiResponse } from './envelope.ts'
@@ -29,17 +29,22 @@ export function uncleanPathResponse(method: string, url: string, surface: Surfac
   return redirect(307, location, `<a href="${location.replaceAll('&', '&amp;')}">Temporary Redirect</a>.\n\n`)
 }
 
-/** Distinguishes a wrong method, an additional or missing slash, capital letters, a missing prefix, and an unknown path. */
+/**
+ * Distinguishes a wrong method, an additional or missing slash, capital letters, a missing prefix, and an unknown path.
+ */
 export function notFoundResponse({ server, method, url }: FastifyRequest, surface: Surface): ApiResponse {
   const prefix = prefixOf(surface)
   const { path } = splitUrl(url)
   const moved = (to: string): ApiResponse => redirect(method === 'GET' ? 301 : 307, to + url.slice(path.length))
-  if (prefix !== '' && path === '/' && method === 'GET') return redirect(302, prefix, `<a href="${prefix}">Found</a>.\n\n`)
+  if (prefix !== '' && path === '/' && method === 'GET')
+    return redirect(302, prefix, `<a href="${prefix}">Found</a>.\n\n`)
   if (prefix !== '' && path === prefix) return moved(`${pathOf(surface.externalUrl) || prefix}/`)
 
   const answersOptions = method === 'OPTIONS' && !isInApiV2(path, surface)
   const routed = answersOptions
-    ? server.supportedMethods.filter((other) => server.findRoute({ method: other, url: path, constraints: {} }) !== null)
+    ? server.supportedMethods.filter(
+        (other) => server.findRoute({ method: other, url: path, constraints: {} }) !== null,
+      )
     : []
   if (routed.length > 0) return optionsResponse(routed)
   if (answersOptions && path === '/') return optionsResponse(['GET'])
@@ -47,24 +52,31 @@ export function notFoundResponse({ server, method, url }: FastifyRequest, surfac
   const isApi = path.startsWith(prefix + surface.apiPrefix)
   const allowed = server.supportedMethods.filter((other) => hasRoute(server, other, path)).sort()
   if (allowed.length > 0)
-    return isApi ? surface.notFound(path, method, allowed) : plainError(405, 'Method Not Allowed', { Allow: allowed.join(', ') })
+    return isApi
+      ? surface.notFound(path, method, allowed)
+      : plainError(405, 'Method Not Allowed', { Allow: allowed.join(', ') })
 
   const otherEnd = path.endsWith('/') ? path.slice(0, -1) : `${path}/`
-  const intended = [otherEnd, path.toLowerCase(), otherEnd.toLowerCase()].find((other) => other !== '' && hasRoute(server, method, other))
+  const intended = [otherEnd, path.toLowerCase(), otherEnd.toLowerCase()].find(
+    (other) => other !== '' && hasRoute(server, method, other),
+  )
   if (intended !== undefined) return moved(locationOf(intended, path, surface))
   return isApi ? surface.notFound(path, method, []) : plainError(404, '404 page not found')
 }
 
 /**
- * How a client that has requested the path `from` gets to the path `to`. If a proxy changes the prefix, that is a relative address, because
- * some clients come through the proxy and others do not.
+ * How a client that has requested the path `from` gets to the path `to`. If a proxy changes the prefix, that is a
+ * relative address, because some clients come through the proxy and others do not.
  */
 function locationOf(to: string, from: string, surface: Surface): string {
   const prefix = prefixOf(surface)
   const isChanged = (pathOf(surface.externalUrl) || prefix) !== prefix
   if (!isChanged || !to.startsWith(`${prefix}/`) || !from.startsWith(`${prefix}/`)) return to
   const folders = from.slice(prefix.length).split('/').slice(1, -1)
-  const depth = folders.reduce((levels, name) => (name === '..' ? Math.max(0, levels - 1) : name === '.' ? levels : levels + 1), 0)
+  const depth = folders.reduce(
+    (levels, name) => (name === '..' ? Math.max(0, levels - 1) : name === '.' ? levels : levels + 1),
+    0,
+  )
   return (depth === 0 ? './' : '../'.repeat(depth)) + to.slice(prefix.length + 1)
 }
 

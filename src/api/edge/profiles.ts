@@ -1,5 +1,5 @@
-// /debug/pprof: profiles for `go tool pprof` and `promtool debug`, with the paths and parameters of Go's net/http/pprof. The backend
-// records the profiles.
+// /debug/pprof: profiles for `go tool pprof` and `promtool debug`, with the paths and parameters of Go's
+// net/http/pprof. The backend records the profiles.
 import { gzip } from 'node:zlib'
 import { messageOf } from '../../base/errors.ts'
 import { pathOf } from '../../base/url-path.ts'
@@ -10,7 +10,8 @@ import type { ApiRequest } from './routes.ts'
 /** Records the profiles for /debug/pprof. The edge encodes them. */
 export interface ProfilesBackend {
   /**
-   * Records a CPU profile of all threads for this time, or until the signal aborts. Throws UNAVAILABLE while another one is being recorded.
+   * Records a CPU profile of all threads for this time, or until the signal aborts. Throws UNAVAILABLE while another
+   * one is being recorded.
    */
   cpu(seconds: number, withIdle: boolean, signal: AbortSignal): Promise<PprofProfile>
   /** Returns the current content of all threads' heaps. */
@@ -62,16 +63,25 @@ export async function profileResponse(
     case '':
       return { status: 200, contentType: 'text/html; charset=utf-8', body: indexPage(), headers: noSniff }
     case 'cmdline':
-      return { status: 200, contentType: 'text/plain; charset=utf-8', body: profiles.commandLine().join('\0'), headers: noSniff }
+      return {
+        status: 200,
+        contentType: 'text/plain; charset=utf-8',
+        body: profiles.commandLine().join('\0'),
+        headers: noSniff,
+      }
     case 'symbol':
       return { status: 200, contentType: 'text/plain; charset=utf-8', body: 'num_symbols: 0\n', headers: noSniff }
     case 'trace':
-      return failed(501, 'Could not enable tracing: execution traces are of the Go runtime, this program does not run on it')
+      return failed(
+        501,
+        'Could not enable tracing: execution traces are of the Go runtime, this program does not run on it',
+      )
   }
   if (descriptions[kind] === undefined) return failed(404, 'Unknown profile')
   const requested = Math.trunc(Number(form.first('seconds')))
   const seconds = Number.isFinite(requested) && requested > 0 ? requested : null
-  if (seconds !== null && seconds > secondsMax) return failed(400, `Could not profile for ${seconds} seconds: at most ${secondsMax}`)
+  if (seconds !== null && seconds > secondsMax)
+    return failed(400, `Could not profile for ${seconds} seconds: at most ${secondsMax}`)
   let profile: PprofProfile
   try {
     profile = await record(profiles, kind, { seconds, collect: Number(form.first('gc')) > 0 }, signal)
@@ -81,7 +91,12 @@ export async function profileResponse(
   if (signal.aborted) return noContent
   const debug = Number(form.first('debug')) || 0
   if (debug > 0)
-    return { status: 200, contentType: 'text/plain; charset=utf-8', body: printProfile(kind, profile, debug), headers: noSniff }
+    return {
+      status: 200,
+      contentType: 'text/plain; charset=utf-8',
+      body: printProfile(kind, profile, debug),
+      headers: noSniff,
+    }
   return {
     status: 200,
     contentType: 'application/octet-stream',
@@ -116,7 +131,9 @@ function record(
 }
 
 function zipped(bytes: Uint8Array): Promise<Uint8Array> {
-  return new Promise((resolve, reject) => gzip(bytes, (failure, done) => (failure === null ? resolve(done) : reject(failure))))
+  return new Promise((resolve, reject) =>
+    gzip(bytes, (failure, done) => (failure === null ? resolve(done) : reject(failure))),
+  )
 }
 
 function failed(status: number, why: string): ApiResponse {
@@ -124,7 +141,9 @@ function failed(status: number, why: string): ApiResponse {
 }
 
 function indexPage(): string {
-  const rows = Object.entries(descriptions).map(([name, text]) => `<tr><td><a href="${name}">${name}</a></td><td>${text}</td></tr>`)
+  const rows = Object.entries(descriptions).map(
+    ([name, text]) => `<tr><td><a href="${name}">${name}</a></td><td>${text}</td></tr>`,
+  )
   return `<html>
 <head><title>/debug/pprof/</title></head>
 <body>

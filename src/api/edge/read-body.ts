@@ -18,9 +18,10 @@ const spareBytesMax = 4 << 20
 const nothing = (): void => {}
 
 /**
- * Returns the whole body in one piece, or null if it exceeds the limit (then the rest is dropped with the connection's next step).
- * A single chunk is returned without a copy; several are copied once, into a reusable buffer. Rejects if the client disconnects,
- * and with MemoryRefusal. Memory is reserved as the body arrives, so that a client cannot take it by only announcing a large body.
+ * Returns the whole body in one piece, or null if it exceeds the limit (then the rest is dropped with the connection's
+ * next step). A single chunk is returned without a copy; several are copied once, into a reusable buffer. Rejects if
+ * the client disconnects, and with MemoryRefusal. Memory is reserved as the body arrives, so that a client cannot take
+ * it by only announcing a large body.
  */
 export async function readBody(source: BodySource, bytesMax: number): Promise<Body | null> {
   const { raw, memory } = source
@@ -87,8 +88,8 @@ export async function readBody(source: BodySource, bytesMax: number): Promise<Bo
 }
 
 /**
- * Frees a chunk of a large body at once, because the allocator would keep the memory of all chunks that wait for a collection.
- * Chunks of HTTP/2 are views of their session's buffer, so they have to wait.
+ * Frees a chunk of a large body at once, because the allocator would keep the memory of all chunks that wait for a
+ * collection. Chunks of HTTP/2 are views of their session's buffer, so they have to wait.
  */
 function dropChunk(chunk: Buffer, { raw, memory }: BodySource): void {
   if (raw.httpVersionMajor === 1 && chunk.length === chunk.buffer.byteLength) freeColumn(chunk)
@@ -108,13 +109,17 @@ function take(size: number): Buffer {
 }
 function giveBack(buffer: Buffer): void {
   const allBytes = spare.reduce((sum, { length }) => sum + length, buffer.length)
-  if (spare.length < spareMax && buffer.length <= spareBytesMax && allBytes <= threadCaches.spareBytesMax) spare.push(buffer)
+  if (spare.length < spareMax && buffer.length <= spareBytesMax && allBytes <= threadCaches.spareBytesMax)
+    spare.push(buffer)
   else freeColumn(buffer)
 }
 
 const zstdFramesMax = 1_024
 
-/** Decompresses outside the main thread, and stops as soon as the limit is exceeded. Throws DECODE, TOO_LARGE or MemoryRefusal. */
+/**
+ * Decompresses outside the main thread, and stops as soon as the limit is exceeded. Throws DECODE, TOO_LARGE or
+ * MemoryRefusal.
+ */
 export async function decompress(
   encoding: 'gzip' | 'zstd',
   bytes: Uint8Array,
@@ -131,7 +136,9 @@ export async function decompress(
         parts.push(part)
         try {
           if (length > bytesMax)
-            throw new PromhiveError('TOO_LARGE', `${encoding}: more than ${bytesMax} bytes after decompression`, { bytesMax })
+            throw new PromhiveError('TOO_LARGE', `${encoding}: more than ${bytesMax} bytes after decompression`, {
+              bytesMax,
+            })
           // For the part, and for its copy in the result
           memory.reserve(2 * part.length)
         } catch (thrown) {
@@ -140,7 +147,9 @@ export async function decompress(
         }
       })
       stream.on('end', resolve)
-      stream.on('error', (thrown) => reject(new PromhiveError('DECODE', `${encoding}: ${thrown.message}`, { bytes: bytes.length }, thrown)))
+      stream.on('error', (thrown) =>
+        reject(new PromhiveError('DECODE', `${encoding}: ${thrown.message}`, { bytes: bytes.length }, thrown)),
+      )
       stream.end(packed)
     })
   if (encoding === 'gzip') await read(bytes)

@@ -1,5 +1,6 @@
-// Handles the requests that Node's parser rejects. Go's server accepts some of them, which come from scripts and old clients. Only these
-// have a cost: the parser returns the rejected bytes, their head is rewritten (request-head.ts), and a second server gets the connection.
+// Handles the requests that Node's parser rejects. Go's server accepts some of them, which come from scripts and old
+// clients. Only these have a cost: the parser returns the rejected bytes, their head is rewritten (request-head.ts),
+// and a second server gets the connection.
 import type { RequestListener, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import { allowHalfClose } from './half-close.ts'
@@ -57,7 +58,11 @@ export function handleRejectedRequests(server: Server, options: RejectedRequestO
     if (rawPacket !== undefined && isRewritable({ code, rawPacket, bytesParsed }, response)) {
       handedOver.add(socket)
       readHead(socket, rawPacket, options, (request) => second.emit('connection', servedAgain(socket, request)))
-    } else if (rawPacket !== undefined && response === null && takeOther?.(code, rawPacket.subarray(bytesParsed), socket) === true) {
+    } else if (
+      rawPacket !== undefined &&
+      response === null &&
+      takeOther?.(code, rawPacket.subarray(bytesParsed), socket) === true
+    ) {
       handedOver.add(socket)
     } else refuse(socket, code, response)
   })
@@ -71,12 +76,18 @@ function isRewritable({ code, rawPacket, bytesParsed }: Required<Rejection>, pre
   // A long URL may continue in the next packet
   if (previous === null) return line !== undefined || /^[A-Z]+ \/[!-~\x80-\xff]*$/.test(text)
 
-  // On a used connection, a packet may begin with an earlier request or its body, unless the rejected URL is in its first line
+  // On a used connection, a packet may begin with an earlier request or its body, unless the rejected URL is in its
+  // first line
   return previous.writableFinished && code === 'HPE_INVALID_URL' && line !== undefined && bytesParsed < line.length
 }
 
 /** Takes the socket from the parser, and reads the rest of the request's head. */
-function readHead(socket: Socket, first: Buffer, options: RejectedRequestOptions, onRewritten: (request: Buffer) => void): void {
+function readHead(
+  socket: Socket,
+  first: Buffer,
+  options: RejectedRequestOptions,
+  onRewritten: (request: Buffer) => void,
+): void {
   const { clock, readTimeoutMs, headerBytesMax } = options
   const head = new RequestHead()
   const timer = readTimeoutMs === 0 ? null : clock.after(readTimeoutMs, () => fail('ERR_HTTP_REQUEST_TIMEOUT'))
@@ -105,7 +116,8 @@ function readHead(socket: Socket, first: Buffer, options: RejectedRequestOptions
 }
 
 function refuse(socket: InstanceType<typeof Duplex>, code: string, response: ServerResponse | null): void {
-  // Bytes after the last request of a connection do not make that request invalid, and its response closes the connection
+  // Bytes after the last request of a connection do not make that request invalid, and its response closes the
+  // connection
   if (code === 'HPE_CLOSED_CONNECTION') return
 
   // Like Node's default handler: a response in progress must not be mixed with another one

@@ -1,5 +1,6 @@
-// Rewrites the head of a request that Go's server accepts and Node's parser rejects: lines that end with LF alone, unencoded UTF-8 in the
-// URL, or a repeated Content-Length. The result goes through the strict parser again. Texts have one character for each byte.
+// Rewrites the head of a request that Go's server accepts and Node's parser rejects: lines that end with LF alone,
+// unencoded UTF-8 in the URL, or a repeated Content-Length. The result goes through the strict parser again. Texts have
+// one character for each byte.
 
 export const requestLine = /^[A-Z]+ [^ \r\n]+ HTTP\/1\.[01]\r?\n/
 
@@ -38,7 +39,9 @@ function strictForm(head: string): string | null {
   // Lengths that differ stay, and the parser rejects them
   const lengthAt = headers.findIndex((line) => /^content-length:/i.test(line))
   const length = headers[lengthAt]?.toLowerCase()
-  const kept = headers.filter((line, i) => !/^connection[ \t]*:/i.test(line) && (i === lengthAt || line.toLowerCase() !== length))
+  const kept = headers.filter(
+    (line, i) => !/^connection[ \t]*:/i.test(line) && (i === lengthAt || line.toLowerCase() !== length),
+  )
 
   return `${[encoded, ...kept, 'Connection: close'].join('\r\n')}\r\n\r\n`
 }

@@ -1,6 +1,7 @@
-// Limits the memory of the requests that are being served at one address. A request reserves its body as that arrives, and what the body
-// will be parsed into before it is parsed. For that it waits while others have the memory, because Grafana, pushing jobs and senders of
-// alerts do not retry. What waiting requests already hold has a bound of its own, so they cannot block each other.
+// Limits the memory of the requests that are being served at one address. A request reserves its body as that arrives,
+// and what the body will be parsed into before it is parsed. For that it waits while others have the memory, because
+// Grafana, pushing jobs and senders of alerts do not retry. What waiting requests already hold has a bound of its own,
+// so they cannot block each other.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { memoryExcess } from '../../base/memory/client-memory.ts'
@@ -14,11 +15,16 @@ export const smallBytesMax = 1 << 20
 const smallShare = 1.25
 /** Half of that quarter is kept for bodies, which cannot wait. */
 const smallParsedShare = 1.125
-/** What waiting requests may hold. Very large ones in a row would leave garbage faster than the allocator returns it. */
+/**
+ * What waiting requests may hold. Very large ones in a row would leave garbage faster than the allocator returns it.
+ */
 const waitingShares = { all: 1 / 4, each: 1 / 16 }
 /** Below the 30 seconds after which Grafana and remote write give up, so that they show the reason. */
 const waitMsMax = 20_000
-/** Parsing takes several times a body's size. Bodies that filled the pool would all be refused then, after taking the memory. */
+/**
+ * Parsing takes several times a body's size. Bodies that filled the pool would all be refused then, after taking the
+ * memory.
+ */
 const otherBodiesShare = 1 / 4
 
 /** Has the same status on all routes: 413 if the request can never fit, 503 if others have the memory. */
@@ -52,7 +58,8 @@ export class RequestPool {
 
   /** Adds `bytes` to a reservation of `heldBytes` if there is room. */
   take(heldBytes: number, bytes: number, shareIfSmall: number): boolean {
-    if (this.reservedBytes + bytes > this.bytesMax * (heldBytes + bytes <= smallBytesMax ? shareIfSmall : 1)) return false
+    if (this.reservedBytes + bytes > this.bytesMax * (heldBytes + bytes <= smallBytesMax ? shareIfSmall : 1))
+      return false
     this.reservedBytes += bytes
     return true
   }
@@ -63,7 +70,8 @@ export class RequestPool {
    */
   wait(heldBytes: number, bytes: number, onEnd: (isTaken: boolean) => void): () => void {
     const isTooLarge = heldBytes > Math.max(smallBytesMax, this.bytesMax * waitingShares.each)
-    if (this.#clock === undefined || isTooLarge || this.#waitingBytes + heldBytes > this.bytesMax * waitingShares.all) throw busy(this)
+    if (this.#clock === undefined || isTooLarge || this.#waitingBytes + heldBytes > this.bytesMax * waitingShares.all)
+      throw busy(this)
     const end = (isTaken: boolean): void => {
       if (!this.#waiting.delete(retry)) return
       timer.cancel()
@@ -174,7 +182,10 @@ export class RequestMemory {
     return this.acquire(this.#pool.bytesMax < Infinity ? Math.ceil(cost(text)) : 0)
   }
 
-  /** A handler that has outlived its timeout may still reserve, and nobody would release that. So it no longer counts for the others. */
+  /**
+   * A handler that has outlived its timeout may still reserve, and nobody would release that. So it no longer counts
+   * for the others.
+   */
   release(): void {
     this.#endWait?.()
     this.#pool.bodyBytes -= this.#bodyBytes

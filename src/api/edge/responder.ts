@@ -9,7 +9,10 @@ import type { Progress } from './response-memory.ts'
 
 /** Smaller bodies are sent uncompressed, because they fit into one or two packets anyway. */
 const compressBytesMin = 1_400
-/** Larger bodies are streamed in slices of this size, so that they are not copied and other work can run between the slices. */
+/**
+ * Larger bodies are streamed in slices of this size, so that they are not copied and other work can run between the
+ * slices.
+ */
 const sliceBytes = 256 << 10
 /** While the process is busy, each chunk waits for its turn, so chunks are larger than Node's default. */
 const streaming = { level, chunkSize: 64 << 10 }
@@ -24,7 +27,8 @@ export function send(reply: FastifyReply, response: ApiResponse, progress: Progr
   for (const name in headers) raw.setHeader(name, headers[name]!)
   if (contentType !== '') raw.setHeader('Content-Type', contentType)
   if (status !== 204 && rest === undefined) raw.setHeader('Content-Length', bytes)
-  if (bytes >= sliceBytes || rest !== undefined) reply.send(Readable.from(slices(parts, rest, progress), { highWaterMark: 1 }))
+  if (bytes >= sliceBytes || rest !== undefined)
+    reply.send(Readable.from(slices(parts, rest, progress), { highWaterMark: 1 }))
   else if (bytes === 0) reply.send()
   // Fastify does not recognize shared memory as bytes, so that is copied even if it is the only part.
   else reply.send(parts.length === 1 && parts[0]!.buffer instanceof ArrayBuffer ? parts[0] : Buffer.concat(parts))
@@ -34,7 +38,11 @@ export function byteLength(parts: readonly Uint8Array[]): number {
   return parts.reduce((bytes, part) => bytes + part.length, 0)
 }
 
-async function* slices(parts: readonly Uint8Array[], rest: ApiResponse['rest'], progress: Progress): AsyncGenerator<Uint8Array> {
+async function* slices(
+  parts: readonly Uint8Array[],
+  rest: ApiResponse['rest'],
+  progress: Progress,
+): AsyncGenerator<Uint8Array> {
   function* sliced(part: Uint8Array): Generator<Uint8Array> {
     for (let at = 0; at < part.length; at += sliceBytes) {
       const slice = part.subarray(at, at + sliceBytes)

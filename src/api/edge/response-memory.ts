@@ -11,7 +11,9 @@ type Held = Readonly<{ response: ServerResponse; bytes: number; sinceMs: number;
 
 /** Smaller responses are not counted, so probes and most queries always get their response. */
 const countedBytesMin = 1 << 20
-/** A reader is disconnected only after this time, and only if it reads fewer bytes per millisecond than the next limit. */
+/**
+ * A reader is disconnected only after this time, and only if it reads fewer bytes per millisecond than the next limit.
+ */
 const graceMs = 5_000
 const slowRateMax = 1_000
 
@@ -30,8 +32,9 @@ export class ResponseMemory {
   }
 
   /**
-   * Counts a response until its response is closed. If the limit is exceeded, the slowest readers are disconnected; a single response may
-   * have any size. Returns null if there is still not enough memory: then the response must be dropped.
+   * Counts a response until its response is closed. If the limit is exceeded, the slowest readers are disconnected; a
+   * single response may have any size. Returns null if there is still not enough memory: then the response must be
+   * dropped.
    */
   hold(response: ServerResponse, bytes: number): Progress | null {
     const progress = { takenBytes: 0 }
@@ -44,14 +47,20 @@ export class ResponseMemory {
     return progress
   }
 
-  /** Watches a response whose memory a query has reserved. Its reader is disconnected if it is slow while other queries wait for memory. */
+  /**
+   * Watches a response whose memory a query has reserved. Its reader is disconnected if it is slow while other queries
+   * wait for memory.
+   */
   watch(response: ServerResponse, hold: ResponseHold): Progress {
     const progress = { takenBytes: 0 }
     const sinceMs = this.#clock.monotonicMs()
     hold.onPressure = (isUrgent) => {
       const tookMs = this.#clock.monotonicMs() - sinceMs
       if (tookMs < graceMs || (!isUrgent && progress.takenBytes / tookMs >= slowRateMax)) return
-      this.#logger.warn({ read: progress.takenBytes }, 'Queries are waiting for the memory of a large response: its reader is disconnected')
+      this.#logger.warn(
+        { read: progress.takenBytes },
+        'Queries are waiting for the memory of a large response: its reader is disconnected',
+      )
       hold.onPressure = null
       response.destroy()
     }

@@ -21,10 +21,22 @@ import { Form, readForm } from './form.ts'
 import { RequestMemory, type RequestPool } from './request-memory.ts'
 import { byteLength, compress, send } from './responder.ts'
 import type { ResponseMemory } from './response-memory.ts'
-import { prefixOf, splitUrl, type ApiRequest, type EdgeClock, type Handler, type Observer, type Route, type Surface } from './routes.ts'
+import {
+  prefixOf,
+  splitUrl,
+  type ApiRequest,
+  type EdgeClock,
+  type Handler,
+  type Observer,
+  type Route,
+  type Surface,
+} from './routes.ts'
 
 declare module 'fastify' {
-  /** All properties of the route, with the defaults of `label`, `api` and `compress` filled in. Empty if no route matches. */
+  /**
+   * All properties of the route, with the defaults of `label`, `api` and `compress` filled in. Empty if no route
+   * matches.
+   */
   interface FastifyContextConfig extends Partial<Route> {
     observe?: Observer
     /** The route authenticates other nodes of a hive by their secret, so the web configuration does not apply. */
@@ -73,11 +85,18 @@ export async function routesPlugin(app: FastifyInstance, { surface, dependencies
   // A flag may give a route the path of another one. Fastify rejects duplicates, so only the last one is registered.
   const unique = new Map<string, RouteOptions>()
   const add = (route: Route, url: string, constraints = {}): void => {
-    assert([...rights, 'login', 'none'].includes(route.right), `the route ${route.path} does not declare the right that it needs`)
+    assert(
+      [...rights, 'login', 'none'].includes(route.right),
+      `the route ${route.path} does not declare the right that it needs`,
+    )
     const { label = route.path, api = route.path.startsWith(surface.apiPrefix) } = route
     for (const method of route.methods) {
       const config = { ...route, label, api, compress: route.compress ?? api, observe: surface.observer(label, method) }
-      const context = { ...dependencies, authorize, prefix: url === route.path || url === route.alsoAtRoot ? '' : prefix }
+      const context = {
+        ...dependencies,
+        authorize,
+        prefix: url === route.path || url === route.alsoAtRoot ? '' : prefix,
+      }
       const handler = (request: FastifyRequest, reply: FastifyReply) => serve(route, context, request, reply)
       unique.set(JSON.stringify([method, url, constraints]), { method, url, constraints, config, handler })
     }
@@ -124,9 +143,16 @@ function observeRequests(app: FastifyInstance, { clock, logger, tracer }: RouteD
 function checkOrigins(app: FastifyInstance, policy: CrossOriginPolicy): void {
   app.addHook('onRequest', ({ headers, method, routeOptions: { config } }, reply, next) => {
     const { origin = '' } = headers
-    const vary = config.api ? (config.compress ? 'Accept-Encoding, Origin' : 'Origin') : config.compress ? 'Accept-Encoding' : ''
+    const vary = config.api
+      ? config.compress
+        ? 'Accept-Encoding, Origin'
+        : 'Origin'
+      : config.compress
+        ? 'Accept-Encoding'
+        : ''
     if (vary !== '') reply.raw.setHeader('Vary', vary)
-    if (config.api && origin !== '') for (const [name, value] of policy.headersFor(origin)) reply.raw.setHeader(name, value)
+    if (config.api && origin !== '')
+      for (const [name, value] of policy.headersFor(origin)) reply.raw.setHeader(name, value)
     if (config.readsOnly === true || !isUnsafeMethod(method) || policy.allowsChange(headers)) next()
     else send(reply, crossOriginRefusal)
   })
@@ -148,7 +174,10 @@ function identifyCallers(app: FastifyInstance, access: AccessGuard): void {
   })
 }
 
-/** Returns the function through which every handler is called: it checks the right, sets the scope, and writes the audit log. */
+/**
+ * Returns the function through which every handler is called: it checks the right, sets the scope, and writes the audit
+ * log.
+ */
 function authorizer(scopes: RequestScopes, access: AccessGuard | null): Authorize {
   const call: Authorize = (route, request) => {
     if (request.caller !== null) demandRight(request.caller, route)
@@ -157,7 +186,8 @@ function authorizer(scopes: RequestScopes, access: AccessGuard | null): Authoriz
     return route.reloadsAccess === true && access !== null ? access.reloadAfter(handled) : handled
   }
   if (access === null) return call
-  return (route, request) => (isAudited(route, request.method) ? access.audit(request, () => call(route, request)) : call(route, request))
+  return (route, request) =>
+    isAudited(route, request.method) ? access.audit(request, () => call(route, request)) : call(route, request)
 }
 
 function apiRequest(request: FastifyRequest, prefix: string, memory: RequestMemory): PendingRequest {
@@ -188,10 +218,16 @@ function apiRequest(request: FastifyRequest, prefix: string, memory: RequestMemo
 async function serve(route: Route, context: ServeContext, request: FastifyRequest, reply: FastifyReply) {
   const { logger, memory, requestPool, prefix, authorize } = context
   const { raw, method, cancellation } = request
-  // The client left while its password was checked. Node has discarded the body, and no later event would release the handler's resources.
+  // The client left while its password was checked. Node has discarded the body, and no later event would release the
+  // handler's resources.
   if (raw.aborted || reply.raw.destroyed) return
-  // An abandoned query must not keep others from waiting for memory. Alerts and samples are still wanted after their sender has left
-  const pending = apiRequest(request, prefix, new RequestMemory(requestPool, route.right === 'read' ? cancellation : undefined))
+  // An abandoned query must not keep others from waiting for memory. Alerts and samples are still wanted after their
+  // sender has left
+  const pending = apiRequest(
+    request,
+    prefix,
+    new RequestMemory(requestPool, route.right === 'read' ? cancellation : undefined),
+  )
   let response: Awaited<ReturnType<Handler>>
   try {
     if (route.ownBody === true || (method !== 'POST' && method !== 'PUT')) pending.form.add(pending.query)
@@ -217,7 +253,9 @@ async function serve(route: Route, context: ServeContext, request: FastifyReques
   else {
     reply.raw.once('close', () => releasePages(body))
     const progress =
-      hold === undefined ? memory.hold(reply.raw, byteLength(body) + (response.restBytes ?? 0)) : memory.watch(reply.raw, hold)
+      hold === undefined
+        ? memory.hold(reply.raw, byteLength(body) + (response.restBytes ?? 0))
+        : memory.watch(reply.raw, hold)
     if (progress === null) send(reply, memoryExhausted)
     else send(reply, response, progress)
   }
@@ -226,7 +264,11 @@ async function serve(route: Route, context: ServeContext, request: FastifyReques
 }
 
 const memoryExhausted: ApiResponse = {
-  ...failure(503, 'unavailable', 'too many large answers are being sent to slow clients; try again, or request less data'),
+  ...failure(
+    503,
+    'unavailable',
+    'too many large answers are being sent to slow clients; try again, or request less data',
+  ),
   headers: { 'Retry-After': '5' },
 }
 
@@ -246,13 +288,19 @@ class WithSignal {
   }
 }
 
-function beginSpan(tracer: Tracer, { method = 'GET', url = '/', headers: { traceparent } }: IncomingMessage): Span | null {
+function beginSpan(
+  tracer: Tracer,
+  { method = 'GET', url = '/', headers: { traceparent } }: IncomingMessage,
+): Span | null {
   const { path } = splitUrl(url)
   const attributes = { 'http.request.method': method, 'url.path': path }
   return tracer.begin(`${method} ${path}`, 'server', attributes, typeof traceparent === 'string' ? traceparent : '')
 }
 
-/** Whether a closed response was sent completely. With HTTP/2, `writableFinished` is also true for a stream that the client cancelled. */
+/**
+ * Whether a closed response was sent completely. With HTTP/2, `writableFinished` is also true for a stream that the
+ * client cancelled.
+ */
 function isComplete(response: ServerResponse): boolean {
   return 'stream' in response ? response.writableEnded : response.writableFinished
 }

@@ -20,17 +20,23 @@ export interface EdgeClock {
 /** All routes of a program, and its responses and metrics for them. */
 export type Surface = Readonly<{
   routes: readonly Route[]
-  /** Routes only for clients of gRPC, independent of the prefix. The route with the path `*` handles all other calls. */
+  /**
+   * Routes only for clients of gRPC, independent of the prefix. The route with the path `*` handles all other calls.
+   */
   grpc?: readonly Route[]
   /** `/` or `/prometheus`, without a trailing slash. */
   routePrefix: string
   /** The URL under which users reach the server, without a trailing slash. */
   externalUrl: string
   /**
-   * RE2 pattern, matched against the whole Origin header; pages of these origins may read and write. But `.*` only lets all origins read.
+   * RE2 pattern, matched against the whole Origin header; pages of these origins may read and write. But `.*` only lets
+   * all origins read.
    */
   corsOrigin: string
-  /** Whether `.*` also lets all origins write. Then the surface has its own preflight routes, and other origins get no CORS headers. */
+  /**
+   * Whether `.*` also lets all origins write. Then the surface has its own preflight routes, and other origins get no
+   * CORS headers.
+   */
   corsWrites?: boolean
   /** The beginning of the API's paths: `/api/v1/`. */
   apiPrefix: string
@@ -52,7 +58,10 @@ export type Surface = Readonly<{
 export type Observer = (status: number, seconds: number, bytes: number) => void
 
 /** Serves other nodes of a hive on a separate path, which does not require users of the web configuration. */
-export type PeerEndpoint = Readonly<{ path: string; serve: (request: IncomingMessage, response: ServerResponse) => void }>
+export type PeerEndpoint = Readonly<{
+  path: string
+  serve: (request: IncomingMessage, response: ServerResponse) => void
+}>
 
 /** The text before the paths of routes: '' or `/prometheus`. */
 export const prefixOf = ({ routePrefix }: Surface): string => (routePrefix === '/' ? '' : routePrefix)
@@ -78,7 +87,10 @@ export type ApiRequest = Readonly<{
   remoteAddress: string
   /** Null without an access file, and on routes that are open to everybody. */
   caller: Caller | null
-  /** The series, alerts and silences to which the request is restricted; null for all. Only routes with `forTenants` get a scope. */
+  /**
+   * The series, alerts and silences to which the request is restricted; null for all. Only routes with `forTenants` get
+   * a scope.
+   */
   scope: Scope | null
   /** Fields that the handler adds to the request's line in the audit log. */
   audited: Record<string, string>
@@ -109,8 +121,8 @@ export type Route = Readonly<{
    */
   right: Right | 'login' | 'none'
   /**
-   * The route applies the request's scope (access/scoped-routes.ts), or its response is the same for all tenants and reveals nothing about
-   * them. Without this, restricted requests get status 403, unless `right` is `login` or `none`.
+   * The route applies the request's scope (access/scoped-routes.ts), or its response is the same for all tenants and
+   * reveals nothing about them. Without this, restricted requests get status 403, unless `right` is `login` or `none`.
    */
   forTenants?: boolean
   /** The label `handler` of the request metrics, as in Prometheus. Default: `path`. */
@@ -119,21 +131,26 @@ export type Route = Readonly<{
   /** Whether the route responds with 503 until the storage is ready. Default: true. */
   needsReady?: boolean
   /**
-   * Whether the route is part of /api/v1, with CORS headers, JSON errors and compressed responses. Default: true for paths below /api/v1.
+   * Whether the route is part of /api/v1, with CORS headers, JSON errors and compressed responses. Default: true for
+   * paths below /api/v1.
    */
   api?: boolean
   /** Whether responses are compressed if the client accepts this. Default: the value of `api`. */
   compress?: boolean
   /** The route is also served without the route prefix, if there is one. A text is its path there. */
   alsoAtRoot?: boolean | string
-  /** The handler reads the body itself, and reserves memory for it. test/e2e/request-memory.resources.test.ts needs to know its format. */
+  /**
+   * The handler reads the body itself, and reserves memory for it. test/e2e/request-memory.resources.test.ts needs to
+   * know its format.
+   */
   ownBody?: boolean
   /** After the handler has succeeded, the access file is read again. The request fails if that file is invalid. */
   reloadsAccess?: boolean
   /** The route is rejected in agent mode. */
   serverOnly?: boolean
   /**
-   * The route changes nothing, even by POST. All other routes reject POST, PUT and DELETE from pages of other origins (cross-origin.ts).
+   * The route changes nothing, even by POST. All other routes reject POST, PUT and DELETE from pages of other origins
+   * (cross-origin.ts).
    */
   readsOnly?: boolean
 }>

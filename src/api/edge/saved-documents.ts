@@ -13,10 +13,15 @@ export function ownerOf({ scope, caller }: Pick<ApiRequest, 'scope' | 'caller'>)
   if (scope === null) return ''
   // A document works on all data of its owner, which is more than a request with further conditions may reach
   if (scope.matchers.some(({ name }) => name !== caller?.scopeLabel))
-    throw new PromhiveError('FORBIDDEN', `saved documents belong to whole tenants, but the request is restricted to ${scope.text}`)
+    throw new PromhiveError(
+      'FORBIDDEN',
+      `saved documents belong to whole tenants, but the request is restricted to ${scope.text}`,
+    )
   const owner = scope.matchers.find(({ kind }) => kind === '=')?.value ?? ''
-  if (owner === '') throw badRequest(`the request is for ${scope.text}: choose one tenant with the header X-Scope-OrgID`)
-  if (!scope.includes([caller!.scopeLabel, owner])) throw new PromhiveError('FORBIDDEN', `no tenant matches ${scope.text}`)
+  if (owner === '')
+    throw badRequest(`the request is for ${scope.text}: choose one tenant with the header X-Scope-OrgID`)
+  if (!scope.includes([caller!.scopeLabel, owner]))
+    throw new PromhiveError('FORBIDDEN', `no tenant matches ${scope.text}`)
   return owner
 }
 
@@ -32,7 +37,12 @@ export function expectedVersionOf({ header }: Pick<ApiRequest, 'header'>): strin
 }
 
 /** The body of a route with `ownBody`. Throws TOO_LARGE, BAD_REQUEST or MemoryRefusal. */
-export async function documentText(request: BodySource, bytesMax: number, noun: string, cost: TextCost): Promise<string> {
+export async function documentText(
+  request: BodySource,
+  bytesMax: number,
+  noun: string,
+  cost: TextCost,
+): Promise<string> {
   const body = await readBody(request, bytesMax)
   if (body === null) throw new PromhiveError('TOO_LARGE', `cannot read the ${noun}: it may have ${bytesMax} bytes`)
   try {

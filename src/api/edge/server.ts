@@ -29,8 +29,8 @@ import { clientAuthOf, clientProblem, secureContext, WebConfigFile, WebGuard } f
 /** The addresses and limits of a program's HTTP server. */
 export type EdgeOptions = Readonly<{
   /**
-   * `host:port`, `[v6]:port` or `:port`, where port 0 selects a free one, or `fd:3` for an open socket that systemd passes.
-   * At least one address.
+   * `host:port`, `[v6]:port` or `:port`, where port 0 selects a free one, or `fd:3` for an open socket that systemd
+   * passes. At least one address.
    */
   listenAddresses: readonly string[]
   /** --web.config.file, or null. */
@@ -64,7 +64,9 @@ export type EdgeTools = Readonly<{
 export interface Api {
   /** `host:port` of every listener, in the order of the options, with the selected ports. */
   readonly addresses: readonly string[]
-  /** Accepts no further connections and waits at most `graceMs` for current requests, then disconnects their clients. */
+  /**
+   * Accepts no further connections and waits at most `graceMs` for current requests, then disconnects their clients.
+   */
   close(graceMs?: number): Promise<void>
 }
 
@@ -78,10 +80,16 @@ type Server = HttpServer | HttpsServer | Http2SecureServer
 const headerBytesMax = 1 << 20
 
 /**
- * Starts to listen. Throws PromhiveError UNAVAILABLE if an address can't be used, CONFIG_INVALID for an invalid web configuration.
- * @param surfaceOf returns the routes. Its signal aborts when the server begins to close, which must end all open streams.
+ * Starts to listen. Throws PromhiveError UNAVAILABLE if an address can't be used, CONFIG_INVALID for an invalid web
+ * configuration.
+ * @param surfaceOf returns the routes. Its signal aborts when the server begins to close, which must end all open
+ * streams.
  */
-export async function startEdge(options: EdgeOptions, surfaceOf: (closing: AbortSignal) => Surface, tools: EdgeTools): Promise<Api> {
+export async function startEdge(
+  options: EdgeOptions,
+  surfaceOf: (closing: AbortSignal) => Surface,
+  tools: EdgeTools,
+): Promise<Api> {
   const { clock, logger } = tools
   const file = options.webConfig === null ? null : new WebConfigFile(options.webConfig.path, options.webConfig.files)
   const closing = new AbortController()
@@ -92,7 +100,9 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
   const { buildApp } = await import('./app.ts')
   const surface = surfaceOf(closing.signal)
   const access =
-    source === null ? null : new (await import('./access/guard.ts')).AccessGuard({ source, surface, web: guard, clock, logger })
+    source === null
+      ? null
+      : new (await import('./access/guard.ts')).AccessGuard({ source, surface, web: guard, clock, logger })
   const requestPool = new RequestPool(options.requestBytesMax, options.collectGarbage, clock)
   const app = await buildApp(surface, { ...tools, guard, memory, requestPool, access })
   const connections = new Connections(options.connectionsMax, logger, tools.connections)
@@ -110,7 +120,9 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
   try {
     const addresses: string[] = []
     // Wildcards and names are bound last, so that they leave out what is listed separately
-    const order = [...options.listenAddresses.entries()].sort(([, a], [, b]) => Number(isSingleIp(b)) - Number(isSingleIp(a)))
+    const order = [...options.listenAddresses.entries()].sort(
+      ([, a], [, b]) => Number(isSingleIp(b)) - Number(isSingleIp(a)),
+    )
     for (const [index, address] of order) {
       const server = makeServer(options, file, onRequest, logger, sessions)
       connections.watch(server)
@@ -137,7 +149,8 @@ export async function startEdge(options: EdgeOptions, surfaceOf: (closing: Abort
 }
 
 /**
- * Clients that treat the server as a proxy request `http://host/path`. This leaves the path in the URL and moves the host into the header.
+ * Clients that treat the server as a proxy request `http://host/path`. This leaves the path in the URL and moves the
+ * host into the header.
  */
 function dropOrigin(request: IncomingMessage): void {
   const url = request.url ?? '/'
@@ -180,7 +193,8 @@ function makeServer(
       onRequest as unknown as Parameters<typeof createSecureServer>[1],
     )
     sessions.watch(server)
-  } else server = process.getBuiltinModule('node:https').createServer({ ...timeouts, ...secure, noDelay: true }, onRequest)
+  } else
+    server = process.getBuiltinModule('node:https').createServer({ ...timeouts, ...secure, noDelay: true }, onRequest)
 
   trustAnyOf(secure.ca, server)
   let version = file.certificates().version
@@ -225,7 +239,8 @@ function isSingleIp(address: string): boolean {
 async function listen(server: Server, address: string, taken: readonly string[]): Promise<string> {
   const file = /^fd:(\d+)$/.exec(address)
   const at = file === null ? parseAddress(address) : { fd: Number(file[1]) }
-  if (at === null) throw new PromhiveError('CONFIG_INVALID', `cannot listen on ${JSON.stringify(address)}: no port`, { address })
+  if (at === null)
+    throw new PromhiveError('CONFIG_INVALID', `cannot listen on ${JSON.stringify(address)}: no port`, { address })
   try {
     return printAddress(await listenTcp(server, at, taken))
   } catch (thrown) {
@@ -242,7 +257,9 @@ async function closeAll(
   clock: EdgeClock,
   graceMs: number,
 ): Promise<void> {
-  const closing = servers.map((server) => new Promise<void>((resolve) => (server.listening ? server.close(() => resolve()) : resolve())))
+  const closing = servers.map(
+    (server) => new Promise<void>((resolve) => (server.listening ? server.close(() => resolve()) : resolve())),
+  )
   // A connection whose request is still being served becomes idle later, and its client would keep it open
   const closeIdle = (): void => {
     for (const server of servers) if ('closeIdleConnections' in server) server.closeIdleConnections()

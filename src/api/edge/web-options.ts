@@ -1,12 +1,19 @@
-// The options that the edge reads from `--web.config.file`. src/config/web-config.ts parses and checks the file; the edge
-// reads certificates through WebFiles whenever they change, so new ones are used without a restart.
+// The options that the edge reads from `--web.config.file`. src/config/web-config.ts parses and checks the file; the
+// edge reads certificates through WebFiles whenever they change, so new ones are used without a restart.
 
 export type ClientAuth =
-  'NoClientCert' | 'RequestClientCert' | 'RequireAnyClientCert' | 'VerifyClientCertIfGiven' | 'RequireAndVerifyClientCert'
+  | 'NoClientCert'
+  | 'RequestClientCert'
+  | 'RequireAnyClientCert'
+  | 'VerifyClientCertIfGiven'
+  | 'RequireAndVerifyClientCert'
 
 export type WebTlsVersion = 'TLS10' | 'TLS11' | 'TLS12' | 'TLS13'
 
-/** Of each pair (text, file), at most one is set; '' means not set. File paths are absolute or relative to the working directory. */
+/**
+ * Of each pair (text, file), at most one is set; '' means not set. File paths are absolute or relative to the working
+ * directory.
+ */
 export type WebTlsOptions = Readonly<{
   cert: string
   certFile: string

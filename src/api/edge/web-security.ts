@@ -1,4 +1,5 @@
-// Applies --web.config.file: TLS with certificates that are read again when they change, headers, a rate limit, and basic authentication.
+// Applies --web.config.file: TLS with certificates that are read again when they change, headers, a rate limit, and
+// basic authentication.
 // Source: prometheus/exporter-toolkit web.
 import { createHmac, randomBytes, X509Certificate } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -35,12 +36,15 @@ export class WebConfigFile {
   /** Certificates and keys for a new connection. `version` changes with them. */
   certificates(): { version: string; context: () => SecureContextOptions } {
     const { tls } = this.current()
-    if (tls === null) throw new PromhiveError('CONFIG_INVALID', `cannot serve TLS: ${this.path} has no tls_server_config any more`)
+    if (tls === null)
+      throw new PromhiveError('CONFIG_INVALID', `cannot serve TLS: ${this.path} has no tls_server_config any more`)
     const named = [tls.certFile, tls.keyFile, tls.clientCaFile].filter((path) => path !== '')
     const version = [this.#version, ...named.map((path) => this.#files.version(path))].join('\n')
     return { version, context: () => secureContext(tls, this.#files) }
   }
-  /** SHA-256 of the certificate for new connections. While its files are being replaced, the hash of the previous one. */
+  /**
+   * SHA-256 of the certificate for new connections. While its files are being replaced, the hash of the previous one.
+   */
   fingerprint(): string {
     try {
       const { version, context } = this.certificates()
@@ -57,7 +61,12 @@ const versions: Readonly<Record<WebTlsVersion, 'TLSv1' | 'TLSv1.1' | 'TLSv1.2' |
   TLS12: 'TLSv1.2',
   TLS13: 'TLSv1.3',
 }
-const curves: Readonly<Record<string, string>> = { CurveP256: 'P-256', CurveP384: 'P-384', CurveP521: 'P-521', X25519: 'X25519' }
+const curves: Readonly<Record<string, string>> = {
+  CurveP256: 'P-256',
+  CurveP384: 'P-384',
+  CurveP521: 'P-521',
+  X25519: 'X25519',
+}
 /** OpenSSL's names for Go's cipher suites. OpenSSL does not allow selecting the suites of TLS 1.3 here. */
 const ciphers: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_AES_128_CBC_SHA: 'AES128-SHA',
@@ -79,7 +88,10 @@ const ciphers: Readonly<Record<string, string>> = {
   TLS_CHACHA20_POLY1305_SHA256: 'TLS_CHACHA20_POLY1305_SHA256',
 }
 
-/** Converts a TLS configuration to Node's options and reads certificates and keys. Throws CONFIG_INVALID for an unknown suite or curve. */
+/**
+ * Converts a TLS configuration to Node's options and reads certificates and keys. Throws CONFIG_INVALID for an unknown
+ * suite or curve.
+ */
 export function secureContext(tls: WebTlsOptions, files: WebFiles): SecureContextOptions {
   const pem = (text: string, path: string): string | Buffer => (path === '' ? text : Buffer.from(files.read(path)))
   const known = (table: Readonly<Record<string, string>>, name: string, what: string): string => {
@@ -99,14 +111,22 @@ export function secureContext(tls: WebTlsOptions, files: WebFiles): SecureContex
     minVersion: versions[tls.minVersion],
     maxVersion: versions[tls.maxVersion],
     honorCipherOrder: tls.preferServerCipherSuites,
-    ciphers: ciphersAsInGo(suites.length > 0 ? suites.join(':') : process.getBuiltinModule('node:tls').DEFAULT_CIPHERS, tls.minVersion),
-    ...(tls.curvePreferences.length > 0 && { ecdhCurve: tls.curvePreferences.map((name) => known(curves, name, 'curve')).join(':') }),
+    ciphers: ciphersAsInGo(
+      suites.length > 0 ? suites.join(':') : process.getBuiltinModule('node:tls').DEFAULT_CIPHERS,
+      tls.minVersion,
+    ),
+    ...(tls.curvePreferences.length > 0 && {
+      ecdhCurve: tls.curvePreferences.map((name) => known(curves, name, 'curve')).join(':'),
+    }),
   }
 }
 
 /** Whether the handshake requests a certificate, and whether it fails if the certificate is invalid. */
 export function clientAuthOf(tls: WebTlsOptions): { requestCert: boolean; rejectUnauthorized: boolean } {
-  return { requestCert: tls.clientAuth !== 'NoClientCert', rejectUnauthorized: tls.clientAuth === 'RequireAndVerifyClientCert' }
+  return {
+    requestCert: tls.clientAuth !== 'NoClientCert',
+    rejectUnauthorized: tls.clientAuth === 'RequireAndVerifyClientCert',
+  }
 }
 
 type ShownClient = Readonly<{
@@ -121,8 +141,14 @@ export function clientProblem(tls: WebTlsOptions, socket: ShownClient): string |
   const certificate = socket.getPeerCertificate()
   const given = Object.keys(certificate).length > 0
   // a list of allowed names requires a certificate with one of them
-  if (!given) return tls.clientAuth.startsWith('Require') || tls.clientAllowedSans !== null ? "client didn't provide a certificate" : null
-  if ((tls.clientAuth === 'VerifyClientCertIfGiven' || tls.clientAuth === 'RequireAndVerifyClientCert') && !socket.authorized) {
+  if (!given)
+    return tls.clientAuth.startsWith('Require') || tls.clientAllowedSans !== null
+      ? "client didn't provide a certificate"
+      : null
+  if (
+    (tls.clientAuth === 'VerifyClientCertIfGiven' || tls.clientAuth === 'RequireAndVerifyClientCert') &&
+    !socket.authorized
+  ) {
     return `client's certificate is not trusted: ${String(socket.authorizationError)}`
   }
   if (tls.clientAllowedSans === null) return null
@@ -163,7 +189,9 @@ export class WebGuard {
   readonly #openPaths: ReadonlySet<string> | 'all'
   #users: WebOptions['users'] = {}
   #key: Uint8Array | null = null
-  /** Each user's correct credentials, which those of others never evict. Both caches hold keyed hashes, not passwords. */
+  /**
+   * Each user's correct credentials, which those of others never evict. Both caches hold keyed hashes, not passwords.
+   */
   readonly #accepted = new Map<string, string>()
   readonly #rejected = new Set<string>()
   /** Runs one comparison at a time, because each uses most of a core. */
@@ -180,7 +208,9 @@ export class WebGuard {
     this.#logger = logger
   }
 
-  /** Returns the error response for a request that is not allowed, else null. Adds the configured headers to `response`. */
+  /**
+   * Returns the error response for a request that is not allowed, else null. Adds the configured headers to `response`.
+   */
   check(request: IncomingMessage, response: ServerResponse): ApiResponse | null | Promise<ApiResponse | null> {
     if (this.#file === null) return null
     let options: WebOptions
@@ -193,13 +223,17 @@ export class WebGuard {
     this.#users = options.users
     if (!this.#admit(options)) return plainError(429, 'Too Many Requests')
     for (const [name, value] of Object.entries(options.headers)) response.setHeader(name, value)
-    if (this.#openPaths === 'all' || Object.keys(options.users).length === 0 || this.#openPaths.has(request.url ?? '')) return null
+    if (this.#openPaths === 'all' || Object.keys(options.users).length === 0 || this.#openPaths.has(request.url ?? ''))
+      return null
     const given = basicCredentials(request.headers.authorization ?? '')
     const verdict = given !== null && this.checkPassword(given.user, given.password)
     return typeof verdict === 'boolean' ? rejectionOf(verdict) : verdict.then(rejectionOf)
   }
 
-  /** Whether the file has the login of an Authorization header that another port has received. Throws if the file is invalid. */
+  /**
+   * Whether the file has the login of an Authorization header that another port has received. Throws if the file is
+   * invalid.
+   */
   async acceptsLogin(authorization: string): Promise<boolean> {
     this.#users = this.#file?.current().users ?? {}
     const given = basicCredentials(authorization)
@@ -267,7 +301,10 @@ export function basicCredentials(header: string): Readonly<{ user: string; passw
   return at < 0 ? null : { user: text.slice(0, at), password: text.slice(at + 1) }
 }
 
-/** bcrypt only uses the first 72 bytes. Go rejects longer passwords, so that different passwords are never treated as equal. */
+/**
+ * bcrypt only uses the first 72 bytes. Go rejects longer passwords, so that different passwords are never treated as
+ * equal.
+ */
 async function comparePassword(password: string, hash: string): Promise<boolean> {
   if (Buffer.byteLength(password) > 72) return false
   return compare(password, hash)

@@ -104,7 +104,10 @@ export function adminRoutes(edge: Edge): ApiRoute[] {
         const text = form.first('skip_head')
         const skipHead = text === '' ? false : booleanOf(text)
         if (skipHead === null) {
-          throw invalidParameter('skip_head', `unable to parse boolean: strconv.ParseBool: parsing ${quote(text)}: invalid syntax`)
+          throw invalidParameter(
+            'skip_head',
+            `unable to parse boolean: strconv.ParseBool: parsing ${quote(text)}: invalid syntax`,
+          )
         }
         const { name, warnings } = await backend.admin.snapshot(skipHead)
         return success({ name }, warnings)

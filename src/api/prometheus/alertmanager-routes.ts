@@ -1,7 +1,7 @@
 // Passes requests on to the embedded Alertmanager, under the paths that it has in Mimir.
 //
-// Mimir's /api/v1/alerts is a tenant's Alertmanager configuration, but Prometheus' is the list of alerts. So clients of Mimir get the base
-// URL /mimir, and also the root if a route prefix has moved Prometheus' API away from there.
+// Mimir's /api/v1/alerts is a tenant's Alertmanager configuration, but Prometheus' is the list of alerts. So clients of
+// Mimir get the base URL /mimir, and also the root if a route prefix has moved Prometheus' API away from there.
 import { acknowledgementPath } from '../../../protocols/http/acknowledgements.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { plainError } from '../edge/envelope.ts'
@@ -26,13 +26,21 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
   if (alertmanager === null) return [withoutAlertmanager]
   const demandEnabled = (right: Route['right'], { caller }: ApiRequest): void => {
     if (right === 'configure' && !options.enableConfigApi)
-      throw new PromhiveError('FORBIDDEN', 'routes and receivers cannot be saved here: start this server with --web.enable-config-api')
-    // Permission to read the server does not include permission to silence or send alerts, unless an access file has granted it.
-    if (right === 'read' || right === 'configure' || options.enableAdminApi || (right !== 'admin' && caller !== null)) return
+      throw new PromhiveError(
+        'FORBIDDEN',
+        'routes and receivers cannot be saved here: start this server with --web.enable-config-api',
+      )
+    // Permission to read the server does not include permission to silence or send alerts, unless an access file has
+    // granted it.
+    if (right === 'read' || right === 'configure' || options.enableAdminApi || (right !== 'admin' && caller !== null))
+      return
     if (right === 'silence' && options.enableSilences) return
     const flag = right === 'silence' ? '--web.enable-silences' : '--web.enable-admin-api'
     const what = right === 'write' ? 'alerts are sent to' : 'silences are set at'
-    throw new PromhiveError('UNAVAILABLE', `${what} the Alertmanager’s own address; start this server with ${flag} to use this one as well`)
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `${what} the Alertmanager’s own address; start this server with ${flag} to use this one as well`,
+    )
   }
   const forward = (base: string, method: string, path: string, right: Route['right']): Route => ({
     methods: [method],
@@ -57,11 +65,19 @@ export function alertmanagerRoutes({ backend: { alertmanager }, options }: Pick<
   ]
   const configPath = '/api/v1/alerts'
   return [
-    ...apiAt('/alertmanager').map((route) => ({ ...route, alsoAtRoot: !options.routePrefix.startsWith('/alertmanager') })),
+    ...apiAt('/alertmanager').map((route) => ({
+      ...route,
+      alsoAtRoot: !options.routePrefix.startsWith('/alertmanager'),
+    })),
     forward('/alertmanager', 'POST', '/api/promhive/groups/flush', 'admin'),
-    ...['POST', 'DELETE'].map((method) => forward('/alertmanager', method, `/${acknowledgementPath(':fingerprint')}`, 'silence')),
+    ...['POST', 'DELETE'].map((method) =>
+      forward('/alertmanager', method, `/${acknowledgementPath(':fingerprint')}`, 'silence'),
+    ),
     forward('/alertmanager', 'GET', '/api/promhive/config', 'configure'),
     ...apiAt('/mimir/alertmanager'),
-    ...['GET', 'POST', 'DELETE'].map((method) => ({ ...forward('/mimir', method, configPath, 'configure'), alsoAtRoot: configPath })),
+    ...['GET', 'POST', 'DELETE'].map((method) => ({
+      ...forward('/mimir', method, configPath, 'configure'),
+      alsoAtRoot: configPath,
+    })),
   ]
 }

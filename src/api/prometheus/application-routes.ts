@@ -61,7 +61,9 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
           }
         }
         const down = { targetsDown, sitesDown: await sites, nodesSilent }
-        return success({ ...counts, severities: Object.fromEntries(severities), ...down } satisfies AlertCounts, [...warnings])
+        return success({ ...counts, severities: Object.fromEntries(severities), ...down } satisfies AlertCounts, [
+          ...warnings,
+        ])
       },
     },
     {
@@ -80,7 +82,13 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       forTenants: true,
       handler: async ({ cancellation }) => success(await dashboardsWithData(backend, clock.nowMs(), cancellation)),
     },
-    { methods: ['GET'], path: '/api/promhive/flag_defaults', right: 'read', api: true, handler: () => success(status.flagDefaults()) },
+    {
+      methods: ['GET'],
+      path: '/api/promhive/flag_defaults',
+      right: 'read',
+      api: true,
+      handler: () => success(status.flagDefaults()),
+    },
     {
       ...own,
       methods: ['GET'],
@@ -100,7 +108,10 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
       right: 'admin',
       handler: ({ form }) => {
         if (!options.enableAdminApi)
-          throw new PromhiveError('UNAVAILABLE', 'stopping queries is part of the admin API: start this server with --web.enable-admin-api')
+          throw new PromhiveError(
+            'UNAVAILABLE',
+            'stopping queries is part of the admin API: start this server with --web.enable-admin-api',
+          )
         const id = Number(form.first('id'))
         if (!Number.isSafeInteger(id)) throw badRequest('id must be the number of a query')
         if (!queries.stop(id)) throw new PromhiveError('NOT_FOUND', `query ${id} has ended already`)
@@ -119,7 +130,10 @@ export function applicationRoutes({ backend, options, clock }: Edge): Route[] {
   return [...routes, ...alertmanagerRoutes({ backend, options })]
 }
 
-/** Their scrapes succeed, because the blackbox exporter responds. This is no query, so that open pages do not fill the query log. */
+/**
+ * Their scrapes succeed, because the blackbox exporter responds. This is no query, so that open pages do not fill the
+ * query log.
+ */
 async function sitesDown({ series, queries }: ApiBackend, endMs: number, signal: Cancellation): Promise<number> {
   const matchers = [[equals(metricNameLabel, 'probe_success')]]
   const { values } = await series.latest({ matchers, startMs: endMs - queries.lookbackMs, endMs, limit: 0 }, signal)
@@ -130,10 +144,19 @@ const recentMs = 3_600_000
 /** Metrics that every server has, so that they say nothing about a dashboard. */
 const commonMetrics = /^(up$|ALERTS|scrape_)/
 
-/** The dashboards that show metrics with recent samples, those with the most first; then those that are generated for jobs. */
-async function dashboardsWithData({ series, dashboards }: ApiBackend, nowMs: number, signal: Cancellation): Promise<ListedDashboard[]> {
+/**
+ * The dashboards that show metrics with recent samples, those with the most first; then those that are generated for
+ * jobs.
+ */
+async function dashboardsWithData(
+  { series, dashboards }: ApiBackend,
+  nowMs: number,
+  signal: Cancellation,
+): Promise<ListedDashboard[]> {
   const recent = { matchers: [], startMs: nowMs - recentMs, endMs: nowMs, limit: 0 }
-  const metrics = (await series.labelValues('__name__', recent, signal)).values.filter((name) => !commonMetrics.test(name))
+  const metrics = (await series.labelValues('__name__', recent, signal)).values.filter(
+    (name) => !commonMetrics.test(name),
+  )
   if (metrics.length === 0) return []
   const jobs = new Set((await series.labelValues('job', recent, signal)).values.map((job) => `job:${job}`))
   const ofJobs = (await dashboards.list([])).dashboards.filter(({ uid }) => jobs.has(uid))

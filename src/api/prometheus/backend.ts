@@ -1,6 +1,7 @@
-// The interface between the HTTP edge and the rest of the program, with plain data in both directions. src/api converts to JSON, so
-// backends are independent of HTTP. They throw PromhiveError, whose code determines status and errorType (src/api/edge/envelope.ts).
-// An AbortSignal aborts when the client disconnects or the server stops: the function may then throw any error.
+// The interface between the HTTP edge and the rest of the program, with plain data in both directions. src/api converts
+// to JSON, so backends are independent of HTTP. They throw PromhiveError, whose code determines status and errorType
+// (src/api/edge/envelope.ts). An AbortSignal aborts when the client disconnects or the server stops: the function may
+// then throw any error.
 import type { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'
 import type { PairOptions } from '../../pairs/election/pair-appender.ts'
 import type { Appender } from '../../model/appender.ts'
@@ -79,7 +80,10 @@ export interface LifeBackend {
 }
 
 export interface ConsolesBackend {
-  /** Returns null if there is no such template. Throws if its execution fails. `path` has no leading slash and no dot segments. */
+  /**
+   * Returns null if there is no such template. Throws if its execution fails. `path` has no leading slash and no dot
+   * segments.
+   */
   expand(
     path: string,
     parameters: Readonly<Record<string, readonly string[]>>,

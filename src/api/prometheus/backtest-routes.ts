@@ -20,22 +20,40 @@ export type BacktestRequest = Readonly<{
 }>
 
 export interface BacktestBackend {
-  run(request: BacktestRequest, range: Readonly<{ startMs: number; endMs: number }>, signal: Cancellation): Promise<Backtest>
+  run(
+    request: BacktestRequest,
+    range: Readonly<{ startMs: number; endMs: number }>,
+    signal: Cancellation,
+  ): Promise<Backtest>
   /**
    * Returns a file for `promtool test rules` about the first alerting rule, with the stored samples that made it fire.
    * @param firing a time at which the rule began to fire, and a selector such as `{instance="a"}` for the alert.
    */
-  unitTest(request: BacktestRequest, firing: Readonly<{ atMs: number; alert: string }>, signal: Cancellation): Promise<string>
+  unitTest(
+    request: BacktestRequest,
+    firing: Readonly<{ atMs: number; alert: string }>,
+    signal: Cancellation,
+  ): Promise<string>
 }
 
 export function backtestRoutes(edge: EdgeOf<Readonly<{ backtests: BacktestBackend }>>): Route[] {
   const { backend, clock } = edge
-  const shared = { methods: ['GET', 'POST'], readsOnly: true, right: 'read', forTenants: true, api: true, serverOnly: true } as const
+  const shared = {
+    methods: ['GET', 'POST'],
+    readsOnly: true,
+    right: 'read',
+    forTenants: true,
+    api: true,
+    serverOnly: true,
+  } as const
   const requestOf = async (request: ApiRequest): Promise<BacktestRequest> => {
     const rules = request.form.first('rules')
     const { rulesBytesMax } = backtestLimits
     if (Buffer.byteLength(rules) > rulesBytesMax)
-      throw new PromhiveError('TOO_LARGE', `cannot backtest more than ${rulesBytesMax >> 10} KiB of rules: use promhive tool backtest`)
+      throw new PromhiveError(
+        'TOO_LARGE',
+        `cannot backtest more than ${rulesBytesMax >> 10} KiB of rules: use promhive tool backtest`,
+      )
     await request.memory.acquireParsed(Buffer.from(rules), parsingCosts.yaml)
     await request.memory.acquire(expansionBytes(rules))
     return { rules, origin: originOf(edge, request) }

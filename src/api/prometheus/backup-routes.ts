@@ -28,7 +28,12 @@ export function backupRoutes({ backend, options }: Edge): Route[] {
     route('GET', 'backups/file', async ({ form }) => {
       const position = form.first('position') || '0'
       if (!/^\d{1,15}$/.test(position)) throw invalidParameter('position', 'it must be a number of bytes')
-      const piece = await backend.admin.readBackup(demanded(form, 'name'), form.first('node'), demanded(form, 'path'), Number(position))
+      const piece = await backend.admin.readBackup(
+        demanded(form, 'name'),
+        form.first('node'),
+        demanded(form, 'path'),
+        Number(position),
+      )
       return { status: 200, contentType: 'application/octet-stream', body: [piece] }
     }),
     route('POST', 'backups/end', async ({ form }) => {

@@ -39,7 +39,9 @@ export function cardinalityQuery(form: Form, language: QueryLanguage): Cardinali
   return { limit, matchers: selectors.map((text) => language.selector(text)), focusLabel: form.first('focusLabel') }
 }
 
-export function cardinalityRoutes({ backend }: EdgeOf<Readonly<{ cardinality: CardinalityBackend; language: QueryLanguage }>>): Route[] {
+export function cardinalityRoutes({
+  backend,
+}: EdgeOf<Readonly<{ cardinality: CardinalityBackend; language: QueryLanguage }>>): Route[] {
   const own = { methods: ['GET'], api: true, serverOnly: true, right: 'read' } as const
   return [
     {
@@ -49,7 +51,9 @@ export function cardinalityRoutes({ backend }: EdgeOf<Readonly<{ cardinality: Ca
       async handler({ form, cancellation }) {
         const windowMs = durationOr(form, 'window') ?? hourMs
         if (windowMs <= 0) throw badRequest('window must be positive')
-        return success(await backend.cardinality.growth(cardinalityQuery(form, backend.language), windowMs, cancellation))
+        return success(
+          await backend.cardinality.growth(cardinalityQuery(form, backend.language), windowMs, cancellation),
+        )
       },
     },
     {

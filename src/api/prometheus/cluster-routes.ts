@@ -15,7 +15,10 @@ export interface ClusterBackend {
   copies(): Promise<readonly ReplicaStatus[]>
   /** Moves all data and work of these nodes to others. If one of them cannot be drained, none is. */
   drain(nodes: readonly string[]): Promise<void>
-  /** Drains nodes that are gone for good, even if NATS has lost its quorum with them. Missing unless the hive manages NATS. */
+  /**
+   * Drains nodes that are gone for good, even if NATS has lost its quorum with them. Missing unless the hive manages
+   * NATS.
+   */
   drainDead?(nodes: readonly string[]): Promise<void>
   /** Uses a node again that is drained or being drained. */
   restore(node: string): Promise<void>
@@ -37,7 +40,10 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
     needsReady: false,
     handler: async ({ form }) => {
       if (!options.enableAdminApi)
-        throw new PromhiveError('UNAVAILABLE', 'orders to the hive are part of the admin API: start this node with --web.enable-admin-api')
+        throw new PromhiveError(
+          'UNAVAILABLE',
+          'orders to the hive are part of the admin API: start this node with --web.enable-admin-api',
+        )
       await give(form)
       return success(cluster.status())
     },
@@ -54,7 +60,10 @@ export function clusterRoutes({ options }: EdgeOf<unknown>, cluster: ClusterBack
     order('drain', (form) => cluster.drain(nodesIn(form))),
     order('drain-dead', async (form) => {
       if (cluster.drainDead === undefined)
-        throw new PromhiveError('BAD_REQUEST', 'cannot use --dead: this hive has external NATS servers. Repair these, and drain without it')
+        throw new PromhiveError(
+          'BAD_REQUEST',
+          'cannot use --dead: this hive has external NATS servers. Repair these, and drain without it',
+        )
       await cluster.drainDead(nodesIn(form))
     }),
     order('restore', (form) => cluster.restore(form.first('node'))),

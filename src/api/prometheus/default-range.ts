@@ -11,7 +11,12 @@ export type TimeRange = Readonly<{
 }>
 
 /** @param rangeMs the length of a range without a start; 0 if the feature is disabled: then `given` applies. */
-export function defaultRange(form: Form, given: Readonly<{ startMs: number; endMs: number }>, rangeMs: number, nowMs: number): TimeRange {
+export function defaultRange(
+  form: Form,
+  given: Readonly<{ startMs: number; endMs: number }>,
+  rangeMs: number,
+  nowMs: number,
+): TimeRange {
   const hasStart = form.first('start') !== ''
   const hasEnd = form.first('end') !== ''
   if (rangeMs === 0 || (hasStart && hasEnd)) return { ...given, warnings: [] }

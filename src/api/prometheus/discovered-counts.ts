@@ -5,14 +5,18 @@ import type { TargetsBackend } from './target-routes.ts'
 import { discoveryText, wordsTest } from './target-selection.ts'
 
 /** @param search words that must all be in the pool's name or the labels, which have the form `name=value`. */
-export async function discoveredCounts(source: Pick<TargetsBackend, 'counts' | 'dropped'>, search: string): Promise<DiscoveredCounts> {
+export async function discoveredCounts(
+  source: Pick<TargetsBackend, 'counts' | 'dropped'>,
+  search: string,
+): Promise<DiscoveredCounts> {
   const pools = new Map<string, { kept: number; dropped: number }>()
   const countsOf = (pool: string): { kept: number; dropped: number } => {
     if (!pools.has(pool)) pools.set(pool, { kept: 0, dropped: 0 })
     return pools.get(pool)!
   }
   const hasWords = wordsTest(search)
-  for (const { scrapePool, count } of await source.counts({ search, searchesDiscovery: true })) countsOf(scrapePool).kept += count
+  for (const { scrapePool, count } of await source.counts({ search, searchesDiscovery: true }))
+    countsOf(scrapePool).kept += count
   for (const { scrapePool, discoveredLabels } of await source.dropped())
     if (hasWords(() => discoveryText(scrapePool, discoveredLabels))) countsOf(scrapePool).dropped++
   return Object.fromEntries(pools)

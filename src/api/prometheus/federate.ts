@@ -1,5 +1,5 @@
-// GET /federate: the newest samples of selected series in an exposition format. Floats are untyped, native histograms require
-// protobuf, and histograms with custom buckets are sent as classic ones. Source: prometheus web/federate.go.
+// GET /federate: the newest samples of selected series in an exposition format. Floats are untyped, native histograms
+// require protobuf, and histograms with custom buckets are sent as classic ones. Source: prometheus web/federate.go.
 import { type MetricFormat, nameText, negotiate, seriesText } from '../../../protocols/exposition/metric-format.ts'
 import { escapeName } from '../../../protocols/exposition/names.ts'
 import { ProtoWriter } from '../../../protocols/remote/protobuf.ts'
@@ -7,7 +7,15 @@ import { utf8Bytes } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Numbers } from '../../base/metrics.ts'
 import { counterReset, customBucketsSchema, type Histogram, type Span } from '../../model/histogram.ts'
-import { compareText, isLegacyLabelName, labelPairs, type Labels, labelValue, metricName, metricNameLabel } from '../../model/labels.ts'
+import {
+  compareText,
+  isLegacyLabelName,
+  labelPairs,
+  type Labels,
+  labelValue,
+  metricName,
+  metricNameLabel,
+} from '../../model/labels.ts'
 import { formatFloatG } from '../../model/number-text.ts'
 import { type ApiResponse, plainError } from '../edge/envelope.ts'
 import type { Route } from '../edge/routes.ts'
@@ -18,7 +26,9 @@ import { reservedResponse } from './reserved-response.ts'
 
 /** A piece of the response ends after this many series, or in protobuf after the family that reaches this number. */
 const pieceRows = 2_000
-/** Memory of a series while it is sorted and written, besides its labels. In protobuf, one family may have all series. */
+/**
+ * Memory of a series while it is sorted and written, besides its labels. In protobuf, one family may have all series.
+ */
 const rowBytes = 100
 const protobufRowBytes = 600
 
@@ -63,11 +73,15 @@ export function federateRoute(edge: Edge, { errors, warnings }: ReturnType<typeo
       try {
         return await reservedResponse(backend.series, cancellation, 'narrow match[]', async (reservation) => {
           const found = await reservation.handOver(() => backend.series.latest(query, reservation))
-          reservation.reserve(copiedBytes(found) + found.labels.length * (format.kind === 'protobuf' ? protobufRowBytes : rowBytes))
+          reservation.reserve(
+            copiedBytes(found) + found.labels.length * (format.kind === 'protobuf' ? protobufRowBytes : rowBytes),
+          )
           countWarnings(warnings, found)
           const pieces = federationPieces(found, backend.status.externalLabels(), format, nameless)
           const response = { status: 200, contentType: format.contentType }
-          return found.labels.length > pieceRows ? { ...response, body: [], rest: pieces } : { ...response, body: [...pieces] }
+          return found.labels.length > pieceRows
+            ? { ...response, body: [], rest: pieces }
+            : { ...response, body: [...pieces] }
         })
       } catch (thrown) {
         errors.inc()
@@ -82,7 +96,10 @@ function countWarnings(counter: Numbers, found: LatestSamples): void {
   if (found.warnings.length > 0) counter.inc(found.warnings.length)
 }
 
-/** Writes an exposition in pieces: families sorted by name, their series in the order found. Adds external labels that a series lacks. */
+/**
+ * Writes an exposition in pieces: families sorted by name, their series in the order found. Adds external labels that a
+ * series lacks.
+ */
 export function* federationPieces(
   found: LatestSamples,
   external: Labels,
@@ -109,7 +126,8 @@ export function* federationPieces(
       nameless(labels)
       continue
     }
-    const type = histogram === null ? 'untyped' : histogram.counterReset === counterReset.gauge ? 'gaugehistogram' : 'histogram'
+    const type =
+      histogram === null ? 'untyped' : histogram.counterReset === counterReset.gauge ? 'gaugehistogram' : 'histogram'
     const isSameFamily = current?.name === name && current.type === type
     if (rows >= pieceRows && (format.kind !== 'protobuf' || !isSameFamily)) {
       yield write(families)
@@ -117,13 +135,15 @@ export function* federationPieces(
       rows = 0
     }
     rows++
-    if (!isSameFamily || families.length === 0) families.push((current = { name, type, rows: [], isContinued: isSameFamily }))
+    if (!isSameFamily || families.length === 0)
+      families.push((current = { name, type, rows: [], isContinued: isSameFamily }))
     const pairs: string[] = []
     const add = (label: string, value: string): void => {
       const escaped = escapeName(label, format.escaping)
-      // Escaping may make two names equal, but a duplicate label would fail the whole scrape. A name that is valid as it is wins, so that
-      // `tenant.id` cannot pass for `tenant_id`; otherwise the first one does.
-      const twin = format.escaping === 'allow-utf-8' ? -1 : pairs.findIndex((other, at) => at % 2 === 0 && other === escaped)
+      // Escaping may make two names equal, but a duplicate label would fail the whole scrape. A name that is valid as
+      // it is wins, so that `tenant.id` cannot pass for `tenant_id`; otherwise the first one does.
+      const twin =
+        format.escaping === 'allow-utf-8' ? -1 : pairs.findIndex((other, at) => at % 2 === 0 && other === escaped)
       if (twin < 0) pairs.push(escaped, value)
       else if (isLegacyLabelName(label)) pairs[twin + 1] = value
     }
@@ -142,7 +162,8 @@ function familiesText(families: readonly Family[], format: MetricFormat): string
   const parts: string[] = []
   for (const family of families) {
     const name = escapeName(family.name, format.escaping)
-    if (!family.isContinued) parts.push(`# TYPE ${nameText(name)} ${family.type === 'gaugehistogram' ? 'histogram' : family.type}\n`)
+    if (!family.isContinued)
+      parts.push(`# TYPE ${nameText(name)} ${family.type === 'gaugehistogram' ? 'histogram' : family.type}\n`)
     for (const { pairs, timeMs, value, histogram } of family.rows) {
       if (histogram === null) {
         parts.push(`${seriesText(name, pairs)} ${formatFloatG(value)} ${timeMs}\n`)
@@ -162,8 +183,9 @@ function familiesText(families: readonly Family[], format: MetricFormat): string
 }
 
 /**
- * Cumulative counts of a histogram with custom buckets, by upper bound, without +Inf; and the total count. After a sum in PromQL, rounding
- * may make the count less than the sum of its buckets: then the sum is used, because receivers reject decreasing counts.
+ * Cumulative counts of a histogram with custom buckets, by upper bound, without +Inf; and the total count. After a sum
+ * in PromQL, rounding may make the count less than the sum of its buckets: then the sum is used, because receivers
+ * reject decreasing counts.
  */
 function classicBuckets(histogram: Histogram): Readonly<{ buckets: [bound: number, count: number][]; count: number }> {
   const bounds = histogram.customBounds ?? new Float64Array(0)
@@ -172,7 +194,8 @@ function classicBuckets(histogram: Histogram): Readonly<{ buckets: [bound: numbe
   let bucket = 0
   for (const { offset, length } of histogram.positiveSpans) {
     index += offset
-    for (let k = 0; k < length; k++, index++) if (index < counts.length) counts[index] = histogram.positiveBuckets[bucket++]!
+    for (let k = 0; k < length; k++, index++)
+      if (index < counts.length) counts[index] = histogram.positiveBuckets[bucket++]!
   }
   let total = 0
   const buckets = Array.from(bounds, (bound, i): [number, number] => [bound, (total += counts[i]!)])
@@ -231,7 +254,13 @@ function putHistogram(w: ProtoWriter, h: Histogram): void {
   putSide(w, 12, 14, h.positiveSpans, h.positiveBuckets)
 }
 
-function putSide(w: ProtoWriter, spanField: number, countField: number, spans: readonly Span[], buckets: Float64Array): void {
+function putSide(
+  w: ProtoWriter,
+  spanField: number,
+  countField: number,
+  spans: readonly Span[],
+  buckets: Float64Array,
+): void {
   for (const { offset, length } of spans) {
     w.message(spanField, () => {
       w.sint64(1, offset)

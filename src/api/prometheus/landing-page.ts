@@ -17,7 +17,9 @@ const links: readonly (readonly [path: string, what: string])[] = [
 
 /** A simple page for servers without the web application, with a description of the server and links. */
 export function landingPage(title: string, externalPath: string, build: BuildInfoData): string {
-  const items = links.map(([path, what]) => `<li><a href="${escapeHtml(externalPath + path)}">${escapeHtml(what)}</a></li>`)
+  const items = links.map(
+    ([path, what]) => `<li><a href="${escapeHtml(externalPath + path)}">${escapeHtml(what)}</a></li>`,
+  )
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>${escapeHtml(title)}</title>
 <style>body{font:16px/1.5 system-ui,sans-serif;max-width:40rem;margin:3rem auto;padding:0 1rem}</style></head>

@@ -20,7 +20,11 @@ const get = ['GET']
 export function manageRoutes(edge: Edge): Route[] {
   const { agent } = edge.options
   const shown = Object.entries(pagesOfPrometheus).filter(([, page]) => !agent || isForAgents(page))
-  const pages = [...shown.map(([name]) => `/${name}`), ...(agent ? ['/agent'] : []), ...(edge.backend.trialRoutes ? ['/trial'] : [])]
+  const pages = [
+    ...shown.map(([name]) => `/${name}`),
+    ...(agent ? ['/agent'] : []),
+    ...(edge.backend.trialRoutes ? ['/trial'] : []),
+  ]
   return [...redirectRoutes(edge, pages), ...processRoutes(edge), ...lifecycleRoutes(edge), ...pageRoutes(edge, pages)]
 }
 
@@ -42,7 +46,9 @@ function redirectRoutes({ options }: Edge, pages: readonly string[]): Route[] {
       needsReady: false,
       // Browsers get the start page. Other clients, such as health checks, may expect the redirect of Prometheus
       handler: ({ header }) => {
-        const response = redirect(externalPath + (!options.agent && header('accept').includes('text/html') ? '/overview' : home))
+        const response = redirect(
+          externalPath + (!options.agent && header('accept').includes('text/html') ? '/overview' : home),
+        )
         return { ...response, headers: { ...response.headers, Vary: 'Accept' } }
       },
     },
@@ -62,7 +68,9 @@ function redirectRoutes({ options }: Edge, pages: readonly string[]): Route[] {
       needsReady: false,
       handler: ({ parameters, query }) => {
         const uid = encodeURIComponent((parameters['*'] ?? '').split('/')[0]!)
-        return redirect(`${externalPath}/dashboard?${escapeQuery(`uid=${uid}${more}${query === '' ? '' : `&${query}`}`)}`)
+        return redirect(
+          `${externalPath}/dashboard?${escapeQuery(`uid=${uid}${more}${query === '' ? '' : `&${query}`}`)}`,
+        )
       },
     })),
     ...formerFolders.flatMap((folder): Route[] => [
@@ -108,7 +116,13 @@ function processRoutes(edge: Edge): Route[] {
         return { status: 200, contentType: writtenContentTypes[format], body: [writer.write(await gather(), format)] }
       },
     },
-    { methods: get, path: '/-/healthy', right: 'none', needsReady: false, handler: () => plain(200, `${options.appName} is Healthy.\n`) },
+    {
+      methods: get,
+      path: '/-/healthy',
+      right: 'none',
+      needsReady: false,
+      handler: () => plain(200, `${options.appName} is Healthy.\n`),
+    },
     { methods: ['HEAD'], path: '/-/healthy', right: 'none', needsReady: false, handler: () => plain(200, '') },
     { methods: get, path: '/-/ready', right: 'none', handler: () => plain(200, `${options.appName} is Ready.\n`) },
     { methods: ['HEAD'], path: '/-/ready', right: 'none', handler: () => plain(200, '') },
@@ -172,7 +186,13 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
   const { backend, options } = edge
   const externalPath = pathOf(options.externalUrl)
   const routes: Route[] = [
-    { methods: get, path: '/consoles/*', right: 'read', label: '/consoles/*filepath', handler: (request) => consolePage(edge, request) },
+    {
+      methods: get,
+      path: '/consoles/*',
+      right: 'read',
+      label: '/consoles/*filepath',
+      handler: (request) => consolePage(edge, request),
+    },
     ...pages.map((path): Route => ({
       methods: get,
       path,
@@ -195,7 +215,8 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
       label: '/assets/*filepath',
       needsReady: false,
       compress: true,
-      handler: ({ parameters, header }) => applicationFile(backend.ui, `assets/${parameters['*'] ?? ''}`, header('accept-encoding')),
+      handler: ({ parameters, header }) =>
+        applicationFile(backend.ui, `assets/${parameters['*'] ?? ''}`, header('accept-encoding')),
     },
   ]
   const { userAssets } = backend
@@ -209,7 +230,9 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
       handler: async ({ parameters }) => {
         const path = safePath(parameters['*'] ?? '')
         const found = path === null ? null : await userAssets.find(path)
-        return found === null ? plainError(404, '404 page not found') : { status: 200, contentType: found.contentType, body: [found.bytes] }
+        return found === null
+          ? plainError(404, '404 page not found')
+          : { status: 200, contentType: found.contentType, body: [found.bytes] }
       },
     })
   }
@@ -219,7 +242,9 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
 /** Escapes a query for use in a header and in HTML: only characters that are valid in URLs remain. */
 function escapeQuery(query: string): string {
   return query
-    .replace(/[^\x21\x23-\x26\x28-\x3b\x3d\x3f-\x7e]/g, (char) => encodeURIComponent(char.isWellFormed() ? char : '\ufffd'))
+    .replace(/[^\x21\x23-\x26\x28-\x3b\x3d\x3f-\x7e]/g, (char) =>
+      encodeURIComponent(char.isWellFormed() ? char : '\ufffd'),
+    )
     .replaceAll('"', '%22')
 }
 
@@ -246,7 +271,9 @@ async function consolePage(edge: Edge, request: ApiRequest): Promise<ApiResponse
   const path = safePath(parameters['*'] ?? '')
   try {
     const html =
-      path === null ? null : ((await edge.backend.consoles?.expand(path, form.entries(), originOf(edge, request), signal)) ?? null)
+      path === null
+        ? null
+        : ((await edge.backend.consoles?.expand(path, form.entries(), originOf(edge, request), signal)) ?? null)
     if (html === null) return plainError(404, `open ${path ?? ''}: no such file or directory`)
     return { status: 200, contentType: 'text/html; charset=utf-8', body: html }
   } catch (thrown) {

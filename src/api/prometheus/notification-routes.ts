@@ -62,7 +62,10 @@ function notificationData({ text, dateMs, active }: Notification): NotificationD
 /** The limit for unsent notifications of one subscriber. Slow subscribers can read missed ones in the list. */
 const unsentBytesMax = 64 << 10
 
-function liveNotifications(edge: Edge, signal: AbortSignal): ApiResponse | ((response: ServerResponse) => Promise<void>) {
+function liveNotifications(
+  edge: Edge,
+  signal: AbortSignal,
+): ApiResponse | ((response: ServerResponse) => Promise<void>) {
   let response: ServerResponse | null = null
   const early: Notification[] = []
   const unsubscribe = edge.notifications.subscribe((notification) => {
@@ -74,11 +77,16 @@ function liveNotifications(edge: Edge, signal: AbortSignal): ApiResponse | ((res
     response.write(`data: ${JSON.stringify(notificationData(notification))}\n\n`)
     return true
   })
-  if (unsubscribe === null) return { status: 204, contentType: 'text/event-stream', body: '', headers: { 'Cache-Control': 'no-cache' } }
+  if (unsubscribe === null)
+    return { status: 204, contentType: 'text/event-stream', body: '', headers: { 'Cache-Control': 'no-cache' } }
   return (opened) =>
     new Promise((resolve) => {
       // nginx would otherwise hold the events back until its buffer is full
-      opened.writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-cache', 'X-Accel-Buffering': 'no' })
+      opened.writeHead(200, {
+        'Content-Type': 'text/event-stream',
+        'Cache-Control': 'no-cache',
+        'X-Accel-Buffering': 'no',
+      })
       opened.flushHeaders()
       for (const notification of early) opened.write(`data: ${JSON.stringify(notificationData(notification))}\n\n`)
       response = opened

@@ -30,9 +30,18 @@ export class Notifications {
   constructor(nowMs: () => number, subscribersMax: number, metrics: MetricsRegistry) {
     this.#nowMs = nowMs
     this.#subscribersMax = subscribersMax
-    this.#active = metrics.gauge('prometheus_api_notification_active_subscribers', 'The current number of active notification subscribers.')
-    this.#sent = metrics.counter('prometheus_api_notification_updates_sent_total', 'Total number of notification updates sent.')
-    this.#dropped = metrics.counter('prometheus_api_notification_updates_dropped_total', 'Total number of notification updates dropped.')
+    this.#active = metrics.gauge(
+      'prometheus_api_notification_active_subscribers',
+      'The current number of active notification subscribers.',
+    )
+    this.#sent = metrics.counter(
+      'prometheus_api_notification_updates_sent_total',
+      'Total number of notification updates sent.',
+    )
+    this.#dropped = metrics.counter(
+      'prometheus_api_notification_updates_dropped_total',
+      'Total number of notification updates dropped.',
+    )
   }
 
   /** Adds a notification, or updates the date of an existing one. */
@@ -57,7 +66,8 @@ export class Notifications {
   }
 
   /**
-   * Calls `take` for all current notifications, then for every change. `take` returns whether it could send the notification.
+   * Calls `take` for all current notifications, then for every change. `take` returns whether it could send the
+   * notification.
    * @returns a function that ends the subscription, or null if there are too many subscribers.
    */
   subscribe(take: (notification: Notification) => boolean): (() => void) | null {

@@ -37,7 +37,13 @@ export type Operation = Readonly<{
 export type ApiRoute = Route & Readonly<{ openapi?: Operation }>
 
 const instant = 1_767_361_020
-export const parameter = (name: string, description: string, schema: Schema, example: unknown, required = false): Parameter => ({
+export const parameter = (
+  name: string,
+  description: string,
+  schema: Schema,
+  example: unknown,
+  required = false,
+): Parameter => ({
   name,
   description,
   schema,
@@ -48,7 +54,11 @@ export const timeParameter = (name: string, description: string, required = fals
   parameter(name, description, ref('Timestamp'), instant, required)
 export const matchParameter = (description: string, required = false): Parameter =>
   parameter('match[]', description, listOf(text), ['up{job="node"}'], required)
-export const limitParameter = (what: string): Parameter => parameter('limit', `Most ${what} in the response; 0: all.`, integer, 100)
+export const limitParameter = (what: string): Parameter =>
+  parameter('limit', `Most ${what} in the response; 0: all.`, integer, 100)
 
-/** @param name the name of the schema of the whole response, as in Prometheus' document. @param data the schema of `data`. */
+/**
+ * @param name the name of the schema of the whole response, as in Prometheus' document.
+ * @param data the schema of `data`.
+ */
 export const json = (name: string, data: Schema): Operation['response'] => ({ kind: 'json', name, data })

@@ -17,7 +17,12 @@ export const oneOfTexts = (...values: readonly string[]): Schema => ({ type: 'st
 export const mapOf = (values: Schema): Schema => ({ type: 'object', additionalProperties: values })
 export const described = (schema: Schema, description: string): Schema => ({ ...schema, description })
 /** A list of exactly two items. */
-const pair = (...forms: readonly Schema[]): Schema => ({ type: 'array', items: { oneOf: forms }, minItems: 2, maxItems: 2 })
+const pair = (...forms: readonly Schema[]): Schema => ({
+  type: 'array',
+  items: { oneOf: forms },
+  minItems: 2,
+  maxItems: 2,
+})
 
 /** An object. Fields whose name ends with `?` are optional. */
 export function record(fields: Readonly<Record<string, Schema>>, open = false): Schema {
@@ -80,7 +85,11 @@ export const parts: Readonly<Record<string, Schema>> = {
   Duration: described(
     {
       oneOf: [
-        { type: 'string', format: 'duration', description: 'Units from large to small: y, w, d, h, m, s, ms; such as 1h30m.' },
+        {
+          type: 'string',
+          format: 'duration',
+          description: 'Units from large to small: y, w, d, h, m, s, ms; such as 1h30m.',
+        },
         { type: 'number', format: 'float', description: 'Seconds.' },
       ],
     },
@@ -97,7 +106,9 @@ export const parts: Readonly<Record<string, Schema>> = {
   },
   QueryStats: described(
     record({
-      timings: record(fields(seconds, 'evalTotalTime resultSortTime queryPreparationTime innerEvalTime execQueueTime execTotalTime')),
+      timings: record(
+        fields(seconds, 'evalTotalTime resultSortTime queryPreparationTime innerEvalTime execQueueTime execTotalTime'),
+      ),
       samples: record({
         'totalQueryableSamplesPerStep?': listOf(step),
         totalQueryableSamples: integer,
@@ -127,7 +138,11 @@ export const parts: Readonly<Record<string, Schema>> = {
       'Each: how its bounds count (0 to 3), lower bound, upper bound, observations.',
     ),
   }),
-  Exemplar: record({ labels: ref('Labels'), value: text, timestamp: { ...number, description: 'Seconds since 1970.' } }),
+  Exemplar: record({
+    labels: ref('Labels'),
+    value: text,
+    timestamp: { ...number, description: 'Seconds since 1970.' },
+  }),
   SeriesExemplars: record({ seriesLabels: ref('Labels'), exemplars: listOf(ref('Exemplar')) }),
   Metadata: record({ type: text, unit: text, help: text }),
   MetricMetadata: record({ target: ref('Labels'), 'metric?': text, type: text, help: text, unit: text }),
@@ -160,7 +175,9 @@ export const parts: Readonly<Record<string, Schema>> = {
   TargetsOverview: record({
     counts: record({ up: integer, down: integer, unknown: integer }),
     reasons: listOf(record({ reason: text, count: integer })),
-    pools: listOf(record({ name: text, up: integer, down: integer, unknown: integer, targets: listOf(ref('TargetOverview')) })),
+    pools: listOf(
+      record({ name: text, up: integer, down: integer, unknown: integer, targets: listOf(ref('TargetOverview')) }),
+    ),
   }),
   DiscoveryTrouble: record({ scrapePool: text, alertmanagers: text, mechanism: text, reason: text, since: dateTime }),
   ScrapePoolsDiscovery: record({ scrapePools: listOf(text) }),
@@ -224,7 +241,13 @@ export const parts: Readonly<Record<string, Schema>> = {
     goVersion: described(text, 'The version of Node.'),
     'features?': record({ ruler_config_api: text }),
   }),
-  HeadStats: record({ numSeries: integer, numLabelPairs: integer, chunkCount: integer, minTime: milliseconds, maxTime: milliseconds }),
+  HeadStats: record({
+    numSeries: integer,
+    numLabelPairs: integer,
+    chunkCount: integer,
+    minTime: milliseconds,
+    maxTime: milliseconds,
+  }),
   TSDBStat: record({ name: text, value: integer }),
   TSDBStatus: record({
     headStats: ref('HeadStats'),
@@ -235,7 +258,10 @@ export const parts: Readonly<Record<string, Schema>> = {
     ...fields(integer, 'totalSeries?'),
   }),
   BlockDesc: record({ ulid: text, minTime: milliseconds, maxTime: milliseconds }),
-  BlockStats: record(fields(integer, 'numSamples? numSeries? numChunks? numTombstones? numFloatSamples? numHistogramSamples?'), true),
+  BlockStats: record(
+    fields(integer, 'numSamples? numSeries? numChunks? numTombstones? numFloatSamples? numHistogramSamples?'),
+    true,
+  ),
   BlockMetaCompaction: record(
     {
       level: integer,

@@ -38,7 +38,12 @@ export function openApiRoute({ backend, options }: Edge, routes: readonly ApiRou
       const version: OpenApiVersion = wanted === '3.2' || wanted === '3.2.0' ? '3.2.0' : '3.1.0'
       let body = written.get(version)
       if (body === undefined) {
-        const document = documentOf(version, withoutCredentials(options.externalUrl) + prefix, backend.status.buildInfo().version, routes)
+        const document = documentOf(
+          version,
+          withoutCredentials(options.externalUrl) + prefix,
+          backend.status.buildInfo().version,
+          routes,
+        )
         body = stringify(document, { aliasDuplicateObjects: false, lineWidth: 0 })
         written.set(version, body)
       }
@@ -67,7 +72,8 @@ function documentOf(version: OpenApiVersion, serverUrl: string, release: string,
     openapi: version,
     info: {
       title: 'Prometheus API of Promhive',
-      description: 'Queries, metadata, status and administration of a Promhive server, which answers as Prometheus does.',
+      description:
+        'Queries, metadata, status and administration of a Promhive server, which answers as Prometheus does.',
       version: release,
     },
     servers: [{ url: serverUrl }],
@@ -77,7 +83,12 @@ function documentOf(version: OpenApiVersion, serverUrl: string, release: string,
   }
 }
 
-function operationOf(operation: Operation, methods: readonly string[], method: string, forms: Record<string, Schema>): Schema {
+function operationOf(
+  operation: Operation,
+  methods: readonly string[],
+  method: string,
+  forms: Record<string, Schema>,
+): Schema {
   const { tag, id, summary, description, parameters = [], takes } = operation
   const isForm = method === 'POST' && methods.includes('GET')
   const inUrl = isForm ? parameters.filter((parameter) => parameter.in === 'path') : parameters
@@ -101,7 +112,14 @@ function operationOf(operation: Operation, methods: readonly string[], method: s
   }
 }
 
-function parameterOf({ name, description, schema, example, required = false, in: location = 'query' }: Parameter): Schema {
+function parameterOf({
+  name,
+  description,
+  schema,
+  example,
+  required = false,
+  in: location = 'query',
+}: Parameter): Schema {
   return {
     name,
     in: location,
@@ -135,11 +153,17 @@ function responsesOf({ response, plainErrors = false }: Operation): Schema {
     : { description: 'Refused or failed.', content: { 'application/json': { schema: ref('Error') } } }
   switch (response.kind) {
     case 'json':
-      return { '200': { description: 'Done.', content: { 'application/json': { schema: ref(response.name) } } }, default: failure }
+      return {
+        '200': { description: 'Done.', content: { 'application/json': { schema: ref(response.name) } } },
+        default: failure,
+      }
     case 'nothing':
       return { '204': { description: 'Done.' }, default: failure }
     case 'lines':
-      return { '200': { description: response.description, content: { 'application/x-ndjson': { schema: text } } }, default: failure }
+      return {
+        '200': { description: response.description, content: { 'application/x-ndjson': { schema: text } } },
+        default: failure,
+      }
     case 'protobuf':
       return {
         '200': {
@@ -151,7 +175,10 @@ function responsesOf({ response, plainErrors = false }: Operation): Schema {
     case 'events': {
       const data = { type: 'string', contentMediaType: 'application/json', contentSchema: ref('Notification') }
       const itemSchema = { type: 'object', properties: { data }, required: ['data'], additionalProperties: false }
-      return { '200': { description: response.description, content: { 'text/event-stream': { itemSchema } } }, default: failure }
+      return {
+        '200': { description: response.description, content: { 'text/event-stream': { itemSchema } } },
+        default: failure,
+      }
     }
   }
 }

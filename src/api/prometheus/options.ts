@@ -4,7 +4,9 @@ import type { EdgeOptions } from '../edge/server.ts'
 /** The options of the edge from the command line. */
 export type ApiOptions = EdgeOptions &
   Readonly<{
-    /** The URL under which users reach the server, without a trailing slash: http://host:9090 or http://host/prometheus. */
+    /**
+     * The URL under which users reach the server, without a trailing slash: http://host:9090 or http://host/prometheus.
+     */
     externalUrl: string
     /** `/` or `/prometheus`, without a trailing slash. */
     routePrefix: string
@@ -31,8 +33,8 @@ export type ApiOptions = EdgeOptions &
     enableQueryCost: boolean
     searchLimitMax: number
     /**
-     * The time range of requests for series and labels, and of searches, if the request gives none; 0: no limit for lists,
-     * and an hour for searches.
+     * The time range of requests for series and labels, and of searches, if the request gives none; 0: no limit for
+     * lists, and an hour for searches.
      */
     listRangeMsDefault: number
     remoteReadSamplesMax: number

@@ -1,4 +1,5 @@
-// /api/promhive: commands to single actors, on any node of the hive: scrape a target now, evaluate a rule group now, pause either of them.
+// /api/promhive: commands to single actors, on any node of the hive: scrape a target now, evaluate a rule group now,
+// pause either of them.
 import { pauseMsMax, type RuleGroupAddress, type TargetAddress } from '../../../protocols/bus/control.ts'
 import type { ActiveTarget, RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import type { RulesData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
@@ -28,7 +29,10 @@ export function orderRoutes(edge: Edge): Route[] {
 
 export function demandOrders({ enableAdminApi }: Edge['options']): void {
   if (!enableAdminApi)
-    throw new PromhiveError('UNAVAILABLE', 'orders are part of the admin API: start this server with --web.enable-admin-api')
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      'orders are part of the admin API: start this server with --web.enable-admin-api',
+    )
 }
 
 /** The orders by their paths. Each resolves to the new status of its actors. */
@@ -38,7 +42,10 @@ export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' 
     const job = form.first('job')
     const scrapeUrl = form.first('scrapeUrl')
     const scrapePool = job || demanded(form, 'scrapePool')
-    const addresses = [{ scrapePool, scrapeUrl }, ...(job === '' ? [] : await labelledElsewhere(targets, job, scrapeUrl))]
+    const addresses = [
+      { scrapePool, scrapeUrl },
+      ...(job === '' ? [] : await labelledElsewhere(targets, job, scrapeUrl)),
+    ]
     const found = (await Promise.all(addresses.map(give))).flat()
     if (found.length > 0) return { activeTargets: found.map((target) => targetData(target, options)) }
     const owner = `${job === '' ? 'pool' : 'job'} ${quote(scrapePool)}`
@@ -46,7 +53,10 @@ export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' 
   }
   const groupsData = (found: readonly RuleGroupStatus[], { name, file }: RuleGroupAddress): RulesData => {
     if (found.length > 0) return { groups: found.map((group) => groupData(group, group.rules, false)) }
-    throw new PromhiveError('NOT_FOUND', `there is no rule group ${quote(name)}${file === '' ? '' : ` in a file ${file}`}`)
+    throw new PromhiveError(
+      'NOT_FOUND',
+      `there is no rule group ${quote(name)}${file === '' ? '' : ` in a file ${file}`}`,
+    )
   }
   /** An order about something that does not exist is withdrawn, so that it does not count if that appears later. */
   const pause = async <T>(form: Form, give: (forMs: number) => Promise<readonly T[]>): Promise<readonly T[]> => {
@@ -56,21 +66,35 @@ export function actorOrders({ targets, rules }: Pick<Edge['backend'], 'targets' 
   }
   return {
     'targets/scrape': (form: Form) => orderTargets(form, (address) => targets.scrapeNow(address)),
-    'targets/pause': (form: Form) => orderTargets(form, (address) => pause(form, (forMs) => targets.pause(address, forMs))),
+    'targets/pause': (form: Form) =>
+      orderTargets(form, (address) => pause(form, (forMs) => targets.pause(address, forMs))),
     'rules/evaluate': async (form: Form) => groupsData(await rules.evaluateNow(groupOf(form)), groupOf(form)),
-    'rules/pause': async (form: Form) => groupsData(await pause(form, (forMs) => rules.pause(groupOf(form), forMs)), groupOf(form)),
+    'rules/pause': async (form: Form) =>
+      groupsData(await pause(form, (forMs) => rules.pause(groupOf(form), forMs)), groupOf(form)),
   }
 }
 
 type TargetOrder = (address: TargetAddress) => Promise<readonly ActiveTarget[]>
 
-/** The targets that have this label `job` in a pool of another name, such as those from `promhive add`. @param url '' for all. */
-async function labelledElsewhere(targets: Edge['backend']['targets'], job: string, url: string): Promise<TargetAddress[]> {
+/**
+ * The targets that have this label `job` in a pool of another name, such as those from `promhive add`.
+ * @param url '' for all.
+ */
+async function labelledElsewhere(
+  targets: Edge['backend']['targets'],
+  job: string,
+  url: string,
+): Promise<TargetAddress[]> {
   const found = (await targets.active({ search: job })).filter(
-    ({ scrapePool, scrapeUrl, labels }) => scrapePool !== job && labelValue(labels, 'job') === job && (url === '' || url === scrapeUrl),
+    ({ scrapePool, scrapeUrl, labels }) =>
+      scrapePool !== job && labelValue(labels, 'job') === job && (url === '' || url === scrapeUrl),
   )
   // Targets that differ only in their labels have one address
-  return [...new Map(found.map(({ scrapePool, scrapeUrl }) => [`${scrapeUrl} ${scrapePool}`, { scrapePool, scrapeUrl }])).values()]
+  return [
+    ...new Map(
+      found.map(({ scrapePool, scrapeUrl }) => [`${scrapeUrl} ${scrapePool}`, { scrapePool, scrapeUrl }]),
+    ).values(),
+  ]
 }
 
 /** The parameter `duration`; 0 ends a pause. */

@@ -19,7 +19,10 @@ export function invalidParameter(name: string, why: string): PromhiveError {
 const minTimeText = '-292273086-05-16T16:47:06Z'
 const maxTimeText = '292277025-08-18T07:12:54.999999999Z'
 
-/** Parses Unix seconds, with an optional fraction, or RFC 3339. Returns ms within the range of safe integers, or null for other text. */
+/**
+ * Parses Unix seconds, with an optional fraction, or RFC 3339. Returns ms within the range of safe integers, or null
+ * for other text.
+ */
 export function parseTime(text: string): number | null {
   const seconds = parseGoFloat(text)
   if (seconds !== null) {
@@ -50,7 +53,8 @@ export function timeOr(form: Form, name: string, otherwise: number): number {
   const text = form.first(name)
   if (text === '') return otherwise
   const ms = parseTime(text)
-  if (ms === null) throw invalidParameter(name, `invalid time value for '${name}': cannot parse ${quote(text)} to a valid timestamp`)
+  if (ms === null)
+    throw invalidParameter(name, `invalid time value for '${name}': cannot parse ${quote(text)} to a valid timestamp`)
   return ms
 }
 
@@ -63,7 +67,8 @@ const int64Nanos = 2 ** 63
 export function durationOf(text: string): number {
   const seconds = parseGoFloat(text)
   if (seconds !== null) {
-    if (Math.abs(seconds * 1e9) > int64Nanos) throw badRequest(`cannot parse ${quote(text)} to a valid duration. It overflows int64`)
+    if (Math.abs(seconds * 1e9) > int64Nanos)
+      throw badRequest(`cannot parse ${quote(text)} to a valid duration. It overflows int64`)
     if (!Number.isNaN(seconds)) return seconds * 1000
   } else {
     const { ms, problem } = parseDuration(text)
@@ -119,15 +124,22 @@ export function partialResponseOf(form: Form): boolean {
   return isOn(form, 'partial_response')
 }
 
-/** A client's choices for reading the bucket. `replicaLabels` []: replicas are not merged. `resolution`: the coarsest one in ms. */
+/**
+ * A client's choices for reading the bucket. `replicaLabels` []: replicas are not merged. `resolution`: the coarsest
+ * one in ms.
+ */
 export type BucketParameters = Readonly<{ replicaLabels?: readonly string[]; resolution?: number | 'auto' }>
 
-/** Thanos' parameters dedup, replicaLabels[] and max_source_resolution. The result is empty if none of them changes anything. */
+/**
+ * Thanos' parameters dedup, replicaLabels[] and max_source_resolution. The result is empty if none of them changes
+ * anything.
+ */
 export function bucketParametersOf(form: Form): Readonly<{ bucket?: BucketParameters }> {
   const named = form.all('replicaLabels[]')
   const replicaLabels = !isOn(form, 'dedup') ? [] : named.length > 0 ? named : null
   const resolution = form.first('max_source_resolution') === 'auto' ? 'auto' : durationOr(form, 'max_source_resolution')
-  if (typeof resolution === 'number' && resolution < 0) throw invalidParameter('max_source_resolution', 'it must not be negative')
+  if (typeof resolution === 'number' && resolution < 0)
+    throw invalidParameter('max_source_resolution', 'it must not be negative')
   if (replicaLabels === null && resolution === null) return {}
   return { bucket: { ...(replicaLabels !== null && { replicaLabels }), ...(resolution !== null && { resolution }) } }
 }

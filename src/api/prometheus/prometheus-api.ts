@@ -76,7 +76,11 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
       })
     : null
   try {
-    const api = await startEdge(options, (closing) => prometheusSurface({ options, backend, receiver, closing, ...tools }), tools)
+    const api = await startEdge(
+      options,
+      (closing) => prometheusSurface({ options, backend, receiver, closing, ...tools }),
+      tools,
+    )
     let sweeps: ReturnType<typeof clock.after> | null = null
     const sweep = (): void => {
       receiver!.sweep()
@@ -127,7 +131,8 @@ function prometheusSurface(edge: Edge): Surface {
   const errorResponse = (thrown: unknown, isApi: boolean): ApiResponse => {
     if (isApi) return failureOf(thrown, logger)
     if (!(thrown instanceof PromhiveError)) logger.error({ err: messageOf(thrown) }, 'Error while serving a request')
-    const isRefusal = thrown instanceof PromhiveError && ['BAD_REQUEST', 'PROMQL_PARSE', 'FORBIDDEN'].includes(thrown.code)
+    const isRefusal =
+      thrown instanceof PromhiveError && ['BAD_REQUEST', 'PROMQL_PARSE', 'FORBIDDEN'].includes(thrown.code)
     return plainError(isRefusal ? errorCodes[thrown.code].status : 500, messageOf(thrown))
   }
   return {
@@ -147,7 +152,10 @@ function prometheusSurface(edge: Edge): Surface {
       const why = route.needsReady === false ? null : backend.cluster?.whyNotReady()
       if (why) return route.api === true ? failure(503, 'unavailable', why) : plainError(503, why)
       if (route.serverOnly !== true || !options.agent) return null
-      return errorResponse(new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent'), route.api === true)
+      return errorResponse(
+        new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent'),
+        route.api === true,
+      )
     },
     notFound: (path, _method, allowed) =>
       allowed.length > 0
@@ -155,7 +163,8 @@ function prometheusSurface(edge: Edge): Surface {
         : failure(404, 'not_found', `path ${JSON.stringify(path)} not found`),
     observer(label) {
       const ok = requests.labels(label, '200')
-      // Histograms of all routes would be most of a small server's series. Queries have theirs in advance, so that rates include the first.
+      // Histograms of all routes would be most of a small server's series. Queries have theirs in advance, so that
+      // rates include the first.
       if (/^\/api\/v1\/query(_range)?$/.test(label)) for (const histogram of [durations, sizes]) histogram.labels(label)
       return (status, seconds, bytes) => {
         if (status === 200) ok.inc()
@@ -168,20 +177,27 @@ function prometheusSurface(edge: Edge): Surface {
 }
 
 /**
- * Copies of the routes that read series, below the base URL /mimir, so that mimirtool needs one address for all its commands. They need the
- * same rights, and count in the same metrics. Other routes are left out: /mimir/api/v1/alerts is an Alertmanager configuration.
+ * Copies of the routes that read series, below the base URL /mimir, so that mimirtool needs one address for all its
+ * commands. They need the same rights, and count in the same metrics. Other routes are left out: /mimir/api/v1/alerts
+ * is an Alertmanager configuration.
  */
 function mimirReadRoutes(routes: readonly ApiRoute[]): ApiRoute[] {
-  const paths = ['query', 'query_range', 'labels', 'label/:name/values', 'series', 'read'].map((name) => apiPrefix + name)
+  const paths = ['query', 'query_range', 'labels', 'label/:name/values', 'series', 'read'].map(
+    (name) => apiPrefix + name,
+  )
   const reading = routes.filter(({ path }) => paths.includes(path))
   // `mimirtool analyze prometheus` appends /api/v1 to its address. Other clients put Mimir's default prefix in between
   const bases = ['/mimir', '/mimir/prometheus']
-  return bases.flatMap((base) => reading.map((route) => ({ api: true, label: route.path, ...route, path: base + route.path })))
+  return bases.flatMap((base) =>
+    reading.map((route) => ({ api: true, label: route.path, ...route, path: base + route.path })),
+  )
 }
 
 function prometheusRoutes(edge: Edge): ApiRoute[] {
   const scoped = (build: (edge: Edge) => ApiRoute | readonly ApiRoute[]): ApiRoute[] =>
-    scopedRoutes((scope) => [build(scope === null ? edge : { ...edge, backend: scopedBackend(edge.backend, scope) })].flat())
+    scopedRoutes((scope) =>
+      [build(scope === null ? edge : { ...edge, backend: scopedBackend(edge.backend, scope) })].flat(),
+    )
   const gate = readGate(edge)
   const counters = federationCounters(edge)
   return [

@@ -25,6 +25,14 @@ export type EdgeOf<B> = Readonly<{
 }>
 
 /** The data of a request for the query log. */
-export function originOf({ options }: Pick<EdgeOf<unknown>, 'options'>, { remoteAddress, method, path, span }: ApiRequest): RequestOrigin {
-  return { clientIp: remoteAddress, method, path: options.routePrefix === '/' ? path : options.routePrefix + path, span }
+export function originOf(
+  { options }: Pick<EdgeOf<unknown>, 'options'>,
+  { remoteAddress, method, path, span }: ApiRequest,
+): RequestOrigin {
+  return {
+    clientIp: remoteAddress,
+    method,
+    path: options.routePrefix === '/' ? path : options.routePrefix + path,
+    span,
+  }
 }

@@ -11,7 +11,15 @@ import { formatSampleValue } from '../../model/number-text.ts'
 import { type ApiResponse, noContent, success, successBytes, successStream } from '../edge/envelope.ts'
 import { badRequest, type Form } from '../edge/form.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
-import { type ApiRoute, json, limitParameter, type Operation, type Parameter, parameter, timeParameter } from './openapi-operation.ts'
+import {
+  type ApiRoute,
+  json,
+  limitParameter,
+  type Operation,
+  type Parameter,
+  parameter,
+  timeParameter,
+} from './openapi-operation.ts'
 import { described, flag, integer, listOf, ref, text } from './openapi-schemas.ts'
 import {
   booleanOf,
@@ -35,7 +43,10 @@ import { planBytes } from '../../base/memory/plan-size.ts'
 /** `scope`: matchers that restrict a request to the series of a tenant. */
 export type Scoped = Readonly<{ scope?: readonly Matcher[] }>
 
-/** Functions for PromQL texts. All throw PromhiveError PROMQL_PARSE with the same message as Prometheus: `1:5: parse error: …`. */
+/**
+ * Functions for PromQL texts. All throw PromhiveError PROMQL_PARSE with the same message as Prometheus:
+ * `1:5: parse error: …`.
+ */
 export interface QueryLanguage {
   /** A series selector such as `up{job="a"}`. */
   selector(text: string): readonly Matcher[]
@@ -68,8 +79,8 @@ export type QueryOptions = Readonly<{
    */
   cost: Readonly<{ seriesMax: number; samplesReadMax: number; durationMaxMs: number; isShown: boolean }> | null
   /**
-   * In a hive: whether the response may omit samples that no available node has, and contain a warning instead. If false, the query fails.
-   * Default: true.
+   * In a hive: whether the response may omit samples that no available node has, and contain a warning instead. If
+   * false, the query fails. Default: true.
    */
   partialResponse?: boolean
   /** Whether a large response may be streamed. Default: false. */
@@ -84,14 +95,16 @@ export type InstantQuery = QueryOptions & Readonly<{ timeMs: number }>
 export type RangeQuery = QueryOptions & Readonly<{ startMs: number; endMs: number; stepMs: number; asColumns: boolean }>
 
 /**
- * The response as the storage worker wrote it: `data` contains the JSON text of the field `data` as bytes, in parts, which are sent one
- * after the other without changes.
- * The parts may be in pages that the worker needs back: after sending them, or if they are not needed,
- * `releasePages` of src/base must be called.
+ * The response as the storage worker wrote it: `data` contains the JSON text of the field `data` as bytes, in parts,
+ * which are sent one after the other without changes. The parts may be in pages that the worker needs back: after
+ * sending them, or if they are not needed, `releasePages` of src/base must be called.
  */
 export type QueryResponse = Readonly<{
   data: readonly Uint8Array[]
-  /** Only with `isStreamed`: the bytes that follow `data`; then the memory of a large response, which the caller must release. */
+  /**
+   * Only with `isStreamed`: the bytes that follow `data`; then the memory of a large response, which the caller must
+   * release.
+   */
   rest?: AsyncIterable<Uint8Array>
   hold?: ResponseHold
   truncated: boolean
@@ -107,7 +120,9 @@ export interface QueryBackend {
     query: QueryOptions,
     range: Readonly<{ startMs: number; endMs: number; stepMs: number }>,
     signal: Cancellation,
-  ): Promise<Readonly<{ estimate: Readonly<{ seriesTouched: number; samplesRead: number }>; warnings: readonly string[] }>>
+  ): Promise<
+    Readonly<{ estimate: Readonly<{ seriesTouched: number; samplesRead: number }>; warnings: readonly string[] }>
+  >
   /** Evaluates a query, and returns where its operations have run. stepMs is 0 for an instant query. */
   explain(
     query: QueryOptions,
@@ -115,7 +130,13 @@ export interface QueryBackend {
     signal: Cancellation,
   ): Promise<Readonly<{ plan: QueryPlan; warnings: readonly string[] }>>
   exemplars(
-    query: Scoped & Readonly<{ selectors: readonly (readonly Matcher[])[]; startMs: number; endMs: number; partialResponse?: boolean }>,
+    query: Scoped &
+      Readonly<{
+        selectors: readonly (readonly Matcher[])[]
+        startMs: number
+        endMs: number
+        partialResponse?: boolean
+      }>,
     signal: AbortSignal,
   ): Promise<Found<SeriesExemplars>>
   /** The clients' queries that are running on this node, and the slowest ones of the last hour. */
@@ -139,15 +160,31 @@ export type SeriesExemplars = Readonly<{
  */
 export type Found<T> = Readonly<{ values: readonly T[]; warnings: readonly string[] }>
 
-const queryParameter = (what: string): Parameter => parameter('query', what, text, 'sum by (job) (rate(http_requests_total[5m]))', true)
+const queryParameter = (what: string): Parameter =>
+  parameter('query', what, text, 'sum by (job) (rate(http_requests_total[5m]))', true)
 
 const optionParameters: readonly Parameter[] = [
   parameter('timeout', 'Timeout, in addition to --query.timeout.', ref('Duration'), '30s'),
   parameter('lookback_delta', 'How old a sample may be, instead of --query.lookback-delta.', ref('Duration'), '5m'),
   parameter('stats', 'true: statistics of the query as a whole; all: of every step too.', text, 'all'),
-  parameter('cost', 'Adds the estimated and actual cost to the answer. Like the limits, requires --enable-feature=query-cost.', flag, true),
-  parameter('max_series', 'Most series that its selectors may find together; not more than global.query_max_series.', integer, 10_000),
-  parameter('max_samples_read', 'Most samples it may read; not more than global.query_max_samples_read.', integer, 1_000_000),
+  parameter(
+    'cost',
+    'Adds the estimated and actual cost to the answer. Like the limits, requires --enable-feature=query-cost.',
+    flag,
+    true,
+  ),
+  parameter(
+    'max_series',
+    'Most series that its selectors may find together; not more than global.query_max_series.',
+    integer,
+    10_000,
+  ),
+  parameter(
+    'max_samples_read',
+    'Most samples it may read; not more than global.query_max_samples_read.',
+    integer,
+    1_000_000,
+  ),
   parameter('max_query_duration', 'Maximum duration, at most global.query_max_duration.', ref('Duration'), '10s'),
 ]
 
@@ -220,7 +257,10 @@ export function queryRoutes(edge: Edge): ApiRoute[] {
         const { startMs, endMs, stepMs } = rangeOf(form)
         const options = await queryOptions(edge, request, limit)
         const result = await named('query', () =>
-          backend.queries.queryRange({ ...options, startMs, endMs, stepMs, asColumns: form.first('columns') === '1' }, cancellation),
+          backend.queries.queryRange(
+            { ...options, startMs, endMs, stepMs, asColumns: form.first('columns') === '1' },
+            cancellation,
+          ),
         )
         return queryResponse(result, form.first('stats'))
       },
@@ -316,7 +356,8 @@ async function named<T>(parameter: string, run: () => T | Promise<T>): Promise<T
   try {
     return await run()
   } catch (thrown) {
-    if (thrown instanceof PromhiveError && thrown.code === 'PROMQL_PARSE') throw invalidParameter(parameter, thrown.message)
+    if (thrown instanceof PromhiveError && thrown.code === 'PROMQL_PARSE')
+      throw invalidParameter(parameter, thrown.message)
     throw thrown
   }
 }
@@ -337,7 +378,8 @@ function costRoutes(edge: Edge): ApiRoute[] {
     openapi,
     serverOnly: true,
     handler: async (request) => {
-      if (!edge.options.enableQueryCost) throw new PromhiveError('NOT_FOUND', 'estimates need --enable-feature=query-cost')
+      if (!edge.options.enableQueryCost)
+        throw new PromhiveError('NOT_FOUND', 'estimates need --enable-feature=query-cost')
       const { form, cancellation } = request
       const limit = limitOf(form)
       const requested = range(form)
@@ -404,10 +446,15 @@ function rangeOf(form: Form): { startMs: number; endMs: number; stepMs: number }
   if (endMs < startMs) throw invalidParameter('end', 'end timestamp must not be before start time')
   const stepMs = wholeMs(stepOf(form))
   if (stepMs <= 0) {
-    throw invalidParameter('step', 'zero or negative query resolution step widths are not accepted. Try a positive integer')
+    throw invalidParameter(
+      'step',
+      'zero or negative query resolution step widths are not accepted. Try a positive integer',
+    )
   }
   if (Math.floor((endMs - startMs) / stepMs) > limits.queryPointsMax) {
-    throw badRequest('exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)')
+    throw badRequest(
+      'exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)',
+    )
   }
   return { startMs, endMs, stepMs }
 }
@@ -461,14 +508,17 @@ function useStartTimestamps({ header }: ApiRequest): boolean | null {
   if (given === '') return null
   const value = booleanOf(given)
   if (value !== null) return value
-  throw badRequest(`error parsing ${startTimestampsHeader} header: strconv.ParseBool: parsing ${quote(given)}: invalid syntax`)
+  throw badRequest(
+    `error parsing ${startTimestampsHeader} header: strconv.ParseBool: parsing ${quote(given)}: invalid syntax`,
+  )
 }
 
 function costOf(form: Form): NonNullable<QueryOptions['cost']> {
   const count = (name: string): number => {
     const given = form.first(name)
     if (given === '') return 0
-    if (!/^\d+$/.test(given)) throw badRequest(`error parsing ${name}: strconv.ParseUint: parsing ${quote(given)}: invalid syntax`)
+    if (!/^\d+$/.test(given))
+      throw badRequest(`error parsing ${name}: strconv.ParseUint: parsing ${quote(given)}: invalid syntax`)
     return Number(given)
   }
   const seriesMax = count('max_series')
@@ -481,7 +531,8 @@ function costOf(form: Form): NonNullable<QueryOptions['cost']> {
     } catch (thrown) {
       throw badRequest(`error parsing max_query_duration: ${(thrown as Error).message}`)
     }
-    if (durationMaxMs < 0) throw badRequest(`error parsing max_query_duration: must not be negative, got ${printGoDuration(durationMaxMs)}`)
+    if (durationMaxMs < 0)
+      throw badRequest(`error parsing max_query_duration: must not be negative, got ${printGoDuration(durationMaxMs)}`)
   }
   const shown = form.first('cost')
   const isShown = shown === '' ? false : booleanOf(shown)
@@ -492,10 +543,15 @@ function costOf(form: Form): NonNullable<QueryOptions['cost']> {
 function queryResponse(result: QueryResponse, stats: string): ApiResponse {
   const warnings = [...result.warnings, ...(result.truncated ? [truncated] : []), ...statsWarnings(stats)]
   const { data, rest, hold, infos } = result
-  return { ...(rest === undefined ? successBytes(data, warnings, infos) : successStream(data, rest, warnings, infos)), hold }
+  return {
+    ...(rest === undefined ? successBytes(data, warnings, infos) : successStream(data, rest, warnings, infos)),
+    hold,
+  }
 }
 
 function statsWarnings(stats: string): readonly string[] {
   if (stats === '' || stats === 'true' || stats === 'all') return []
-  return [`value ${quote(stats)} for parameter "stats" is deprecated and will be rejected in the next major release, use "true" or "all"`]
+  return [
+    `value ${quote(stats)} for parameter "stats" is deprecated and will be rejected in the next major release, use "true" or "all"`,
+  ]
 }

@@ -74,12 +74,14 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
             request = decodeReadRequest(body.bytes)
             checkPatterns(request.queries.flatMap(({ matchers }) => matchers))
           } catch (thrown) {
-            if (thrown instanceof PromhiveError && !(thrown instanceof MemoryRefusal)) return plainError(400, thrown.message)
+            if (thrown instanceof PromhiveError && !(thrown instanceof MemoryRefusal))
+              return plainError(400, thrown.message)
             throw thrown
           } finally {
             body.release()
           }
-          const type = request.accepted.length === 0 ? samples : request.accepted.find((one) => one === samples || one === chunks)
+          const type =
+            request.accepted.length === 0 ? samples : request.accepted.find((one) => one === samples || one === chunks)
           if (type === undefined) {
             return plainError(
               400,
@@ -87,16 +89,27 @@ export function readRoute(edge: Edge, { queries, waits, places }: ReturnType<typ
             )
           }
           const external = backend.status.externalLabels()
-          return await reservedResponse(backend.series, signal, 'select fewer series, shorten the range', async (reservation) =>
-            type === chunks
-              ? { status: 200, contentType: chunkedContentType, body: await chunkFrames(edge, request, external, reservation) }
-              : samplesResponse(edge, request, external, reservation),
+          return await reservedResponse(
+            backend.series,
+            signal,
+            'select fewer series, shorten the range',
+            async (reservation) =>
+              type === chunks
+                ? {
+                    status: 200,
+                    contentType: chunkedContentType,
+                    body: await chunkFrames(edge, request, external, reservation),
+                  }
+                : samplesResponse(edge, request, external, reservation),
           )
         } catch (thrown) {
           if (!(thrown instanceof PromhiveError)) throw thrown
           if (thrown instanceof MemoryRefusal) return thrown.response()
           if (thrown.code === 'TOO_LARGE') {
-            return plainError(400, 'bytesMax' in thrown.detail ? thrown.message : `exceeded sample limit (${options.remoteReadSamplesMax})`)
+            return plainError(
+              400,
+              'bytesMax' in thrown.detail ? thrown.message : `exceeded sample limit (${options.remoteReadSamplesMax})`,
+            )
           }
           return plainError(thrown.code === 'BAD_REQUEST' || thrown.code === 'QUERY_LIMIT' ? 400 : 500, thrown.message)
         } finally {
@@ -125,7 +138,12 @@ async function samplesResponse(
 ): Promise<ApiResponse> {
   const results: (readonly ReadSeries[])[] = []
   for (const { startMs, endMs, matchers } of queries) {
-    const query = { matchers: withoutExternal(matchers, external), startMs, endMs, samplesMax: options.remoteReadSamplesMax }
+    const query = {
+      matchers: withoutExternal(matchers, external),
+      startMs,
+      endMs,
+      samplesMax: options.remoteReadSamplesMax,
+    }
     const found = await reservation.handOver(() => backend.series.samples(query, reservation))
     // For the samples, their message, which is copied as it grows, and the compressed message
     reservation.reserve(4 * copiedBytes(found))

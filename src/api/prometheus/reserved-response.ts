@@ -5,8 +5,8 @@ import { byteLength } from '../edge/responder.ts'
 
 export interface ReadMemory {
   /**
-   * Runs a read within the memory for queries. The work passes the reservation on as its signal, and may be run several times.
-   * Throws QUERY_LIMIT, with `advice` in the message, if it needs too much.
+   * Runs a read within the memory for queries. The work passes the reservation on as its signal, and may be run several
+   * times. Throws QUERY_LIMIT, with `advice` in the message, if it needs too much.
    */
   reserving<T>(signal: Cancellation, advice: string, work: (reservation: Reservation) => Promise<T>): Promise<T>
 }

@@ -61,7 +61,12 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
             integer,
             100,
           ),
-          parameter('group_next_token', 'The groupNextToken of the previous page; only with group_limit.', text, '3a5b…'),
+          parameter(
+            'group_next_token',
+            'The groupNextToken of the previous page; only with group_limit.',
+            text,
+            '3a5b…',
+          ),
         ],
         response: json('RulesOutputBody', ref('RuleDiscovery')),
       },
@@ -74,11 +79,13 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
         const sets = matcherSets(language, form.all('match[]')).map(compileMatchers)
         const url = urlForm(query)
         const type = url.first('type').toLowerCase()
-        if (type !== '' && type !== 'alert' && type !== 'record') throw invalidParameter('type', `not supported value ${quote(type)}`)
+        if (type !== '' && type !== 'alert' && type !== 'record')
+          throw invalidParameter('type', `not supported value ${quote(type)}`)
         const excludeAlerts = excludeAlertsOf(url)
         const { limit, token } = pageOf(url)
         const matches = (labels: Labels): boolean =>
-          sets.length === 0 || sets.some((set) => set.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
+          sets.length === 0 ||
+          sets.some((set) => set.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
         const wanted = (rule: RuleStatus): boolean =>
           (names.size === 0 || names.has(rule.name)) &&
           (type === '' || (type === 'alert') === (rule.kind === 'alerting')) &&
@@ -102,9 +109,12 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
           }
           groups.push(groupData(group, list, excludeAlerts))
         }
-        if (!found) throw invalidParameter('group_next_token', `invalid group_next_token '${token}'. were rule groups changed?`)
+        if (!found)
+          throw invalidParameter('group_next_token', `invalid group_next_token '${token}'. were rule groups changed?`)
         const data: RulesData = nextToken === '' ? { groups } : { groups, groupNextToken: nextToken }
-        const alerts = groups.flatMap((group) => group.rules.flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : [])))
+        const alerts = groups.flatMap((group) =>
+          group.rules.flatMap((rule) => (rule.type === 'alerting' ? (rule.alerts ?? []) : [])),
+        )
         return successInPieces(data, bytesOf(alerts), [...warnings])
       },
     },
@@ -154,7 +164,11 @@ export function ruleRoutes(edge: Edge): ApiRoute[] {
 }
 
 /** @param rules the group's rules that the request selects. */
-export function groupData(group: RuleGroupStatus, rules: readonly RuleStatus[], excludeAlerts: boolean): RulesData['groups'][number] {
+export function groupData(
+  group: RuleGroupStatus,
+  rules: readonly RuleStatus[],
+  excludeAlerts: boolean,
+): RulesData['groups'][number] {
   return {
     name: group.name,
     file: group.file,
@@ -180,7 +194,10 @@ function excludeAlertsOf(form: Form): boolean {
   if (text === '') return false
   const value = booleanOf(text)
   if (value === null) {
-    throw invalidParameter('exclude_alerts', `error converting exclude_alerts: strconv.ParseBool: parsing ${quote(text)}: invalid syntax`)
+    throw invalidParameter(
+      'exclude_alerts',
+      `error converting exclude_alerts: strconv.ParseBool: parsing ${quote(text)}: invalid syntax`,
+    )
   }
   return value
 }
@@ -195,7 +212,10 @@ function pageOf(form: Form): { limit: number; token: string } {
   const limit = Number(text)
   if (!/^[+-]?\d+$/.test(text) || Math.abs(limit) > 0x7fffffff) {
     const why = /^[+-]?\d+$/.test(text) ? 'value out of range' : 'invalid syntax'
-    throw invalidParameter('group_limit', `group_limit needs to be a valid number: strconv.ParseInt: parsing ${quote(text)}: ${why}`)
+    throw invalidParameter(
+      'group_limit',
+      `group_limit needs to be a valid number: strconv.ParseInt: parsing ${quote(text)}: ${why}`,
+    )
   }
   if (limit <= 0) throw invalidParameter('group_limit', 'group_limit needs to be greater than 0')
   return { limit, token }
@@ -229,7 +249,9 @@ function emptySelectorData({ lastSampleMs, ...empty }: EmptySelector): EmptySele
 }
 
 function bytesOf(alerts: readonly AlertData[]): number {
-  const texts = alerts.values().flatMap(({ labels, annotations }) => [...Object.values(labels), ...Object.values(annotations)])
+  const texts = alerts
+    .values()
+    .flatMap(({ labels, annotations }) => [...Object.values(labels), ...Object.values(annotations)])
   return texts.reduce((bytes, { length }) => bytes + 32 + length, 0)
 }
 

@@ -1,5 +1,6 @@
-// The backend as a tenant sees it. All reads of a restricted request pass through here (src/api/edge/access/scoped-routes.ts).
-// Methods are listed one by one, so that a new one does not compile until somebody has decided how to restrict it.
+// The backend as a tenant sees it. All reads of a restricted request pass through here
+// (src/api/edge/access/scoped-routes.ts). Methods are listed one by one, so that a new one does not compile until
+// somebody has decided how to restrict it.
 import type { RuleGroupStatus, RuleStatus, TargetMetadata } from '../../../protocols/bus/status.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { emptyLabels, labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
@@ -17,7 +18,9 @@ import type { TargetsBackend } from './target-routes.ts'
 import { mergePairs } from '../../model/label-changes.ts'
 import { withoutSharedSource } from '../../model/series-limits.ts'
 
-/** The parts that are not replaced here have only routes that are closed to tenants, or that reveal nothing about them. */
+/**
+ * The parts that are not replaced here have only routes that are closed to tenants, or that reveal nothing about them.
+ */
 export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
   const series = scopedSeries(backend.series, scope)
   const lookups = labelLookups(series)
@@ -30,16 +33,25 @@ export function scopedBackend(backend: ApiBackend, scope: Scope): ApiBackend {
     targets,
     rules,
     backtests: scopedBacktests(backend.backtests, scope),
-    dashboards: backend.dashboards.over({ ...lookups, ruleGroups: () => rules.groups(), metadata: () => targets.metadata('') }, scope),
+    dashboards: backend.dashboards.over(
+      { ...lookups, ruleGroups: () => rules.groups(), metadata: () => targets.metadata('') },
+      scope,
+    ),
     ...scopedCardinality(backend, scope),
     cluster: null,
   }
 }
 
-function scopedCardinality({ status, cardinality }: ApiBackend, { matchers: scope }: Scope): Pick<ApiBackend, 'status' | 'cardinality'> {
+function scopedCardinality(
+  { status, cardinality }: ApiBackend,
+  { matchers: scope }: Scope,
+): Pick<ApiBackend, 'status' | 'cardinality'> {
   return {
     status: { ...status, tsdb: (query, signal) => status.tsdb({ ...query, scope }, signal), limits: closed },
-    cardinality: { growth: (query, windowMs, signal) => cardinality.growth({ ...query, scope }, windowMs, signal), use: closed },
+    cardinality: {
+      growth: (query, windowMs, signal) => cardinality.growth({ ...query, scope }, windowMs, signal),
+      use: closed,
+    },
   }
 }
 
@@ -47,7 +59,10 @@ function closed(): never {
   throw new PromhiveError('FORBIDDEN', 'this concerns the whole server, but the request is restricted to tenants')
 }
 
-/** A label of the scope cannot be a request's replica label: another tenant's blocks would pass for those of this server's partner. */
+/**
+ * A label of the scope cannot be a request's replica label: another tenant's blocks would pass for those of this
+ * server's partner.
+ */
 function keepingApart<Q extends Readonly<{ bucket?: BucketParameters }>>(query: Q, scope: readonly Matcher[]): Q {
   const replicaLabels = query.bucket?.replicaLabels?.filter((label) => !scope.some(({ name }) => name === label))
   return replicaLabels === undefined ? query : { ...query, bucket: { ...query.bucket, replicaLabels } }
@@ -86,12 +101,19 @@ function scopedSeries(series: SeriesBackend, { matchers: scope }: Scope): Series
   }
 }
 
-function scopedTargets(targets: TargetsBackend, scope: Scope, metricNames: () => Promise<readonly string[]>): TargetsBackend {
-  const counts: TargetsBackend['counts'] = (filter, warnings) => targets.counts({ ...filter, scope: scope.matchers }, warnings)
+function scopedTargets(
+  targets: TargetsBackend,
+  scope: Scope,
+  metricNames: () => Promise<readonly string[]>,
+): TargetsBackend {
+  const counts: TargetsBackend['counts'] = (filter, warnings) =>
+    targets.counts({ ...filter, scope: scope.matchers }, warnings)
   const metadata = async (metric: string) => {
     const [all, pushTimes] = await Promise.all([targets.metadata(metric), targets.metadata('push_time_seconds')])
     // Any tenant may have written the types and help texts of a shared Pushgateway.
-    const pushgateways = new Set(pushTimes.filter(({ entries }) => entries.length > 0).map(({ target }) => labelsKey(target)))
+    const pushgateways = new Set(
+      pushTimes.filter(({ entries }) => entries.length > 0).map(({ target }) => labelsKey(target)),
+    )
     const trusted = all.filter(({ target }) => scope.includes(target) || !pushgateways.has(labelsKey(target)))
     return scopedMetadata(trusted, scope, metricNames)
   }
@@ -123,8 +145,9 @@ function scopedTargets(targets: TargetsBackend, scope: Scope, metricNames: () =>
 const suffixes = ['', '_total', '_info', '_bucket', '_count', '_sum', '_gcount', '_gsum']
 
 /**
- * Metadata has no labels, so it is shown for the scope's own targets. A target of no tenant, such as kube-state-metrics, may have series of
- * all of them: its metadata is shown for the metrics that the scope has, without the target's labels.
+ * Metadata has no labels, so it is shown for the scope's own targets. A target of no tenant, such as
+ * kube-state-metrics, may have series of all of them: its metadata is shown for the metrics that the scope has, without
+ * the target's labels.
  */
 async function scopedMetadata(
   all: readonly TargetMetadata[],
@@ -134,7 +157,8 @@ async function scopedMetadata(
   const own = all.filter(({ target }) => scope.includes(target))
   const matchers = compileMatchers(scope.matchers)
   const isShared = ({ target }: TargetMetadata): boolean =>
-    !scope.includes(target) && matchers.every((one) => labelValue(target, one.name) === '' || one.matches(labelValue(target, one.name)))
+    !scope.includes(target) &&
+    matchers.every((one) => labelValue(target, one.name) === '' || one.matches(labelValue(target, one.name)))
   const shared = all.filter(isShared)
   if (shared.length === 0) return own
   const names = new Set(await metricNames())
@@ -146,7 +170,9 @@ async function scopedMetadata(
 function scopedRules(rules: RulesBackend, scope: Scope): RulesBackend {
   return {
     groups: async (warnings) =>
-      (await rules.groups(warnings)).map((group) => scopedGroup(group, scope)).filter((group) => group.rules.length > 0),
+      (await rules.groups(warnings))
+        .map((group) => scopedGroup(group, scope))
+        .filter((group) => group.rules.length > 0),
     evaluateNow: closed,
     pause: closed,
   }
@@ -156,15 +182,16 @@ function scopedGroup(group: RuleGroupStatus, scope: Scope): RuleGroupStatus {
   const { owner = emptyLabels, saved, file } = group
   const isWithin = scope.includes(owner) && scope.matchers.every(({ name }) => labelValue(owner, name) !== '')
   // Grafana expects the namespace of a saved group as its file. The namespaces of several tenants could collide.
-  if (isWithin) return { ...group, file: scope.matchers.some(({ kind }) => kind === '=') ? (saved?.namespace ?? file) : file }
+  if (isWithin)
+    return { ...group, file: scope.matchers.some(({ kind }) => kind === '=') ? (saved?.namespace ?? file) : file }
   return { ...group, rules: group.rules.flatMap((rule) => scopedRule(rule, owner, scope) ?? []) }
 }
 
 const hiddenError = 'the error is hidden, because it may quote series of other tenants'
 
 /**
- * A rule that reads series outside the scope is visible if the labels that it sets are in the scope, or those of one of its alerts.
- * Its empty selectors are hidden, because they name metrics, label values and targets of other tenants.
+ * A rule that reads series outside the scope is visible if the labels that it sets are in the scope, or those of one of
+ * its alerts. Its empty selectors are hidden, because they name metrics, label values and targets of other tenants.
  */
 function scopedRule({ emptySelectors: _hidden, ...rule }: RuleStatus, owner: Labels, scope: Scope): RuleStatus | null {
   const isOwn = scope.includes(owner.length === 0 ? rule.labels : mergePairs(rule.labels, owner))

@@ -109,7 +109,8 @@ class SearchParser {
       return { kind: first, text: first, at }
     }
     const token = first === '"' ? this.#quoted(at) : this.#bare(at)
-    if (token.kind === 'term' && ++this.#terms > termsMax) throw this.#problem(`term count exceeds maximum of ${termsMax}`, at)
+    if (token.kind === 'term' && ++this.#terms > termsMax)
+      throw this.#problem(`term count exceeds maximum of ${termsMax}`, at)
     return token
   }
 
@@ -153,19 +154,23 @@ function described({ kind, text }: Token): string {
   return kind === 'term' ? `term ${quote(text)}` : kind
 }
 
-/** The sum of scores for each number of words that contribute to it; -1 if the expression can't be satisfied with this number of words. */
+/**
+ * The sum of scores for each number of words that contribute to it; -1 if the expression can't be satisfied with this
+ * number of words.
+ */
 type ScoreSums = Float64Array
 
 /**
- * Scores a value by the alternative of the expression that it satisfies best: the mean score of the alternative's words.
- * A value must not contain words after NOT, which do not contribute to the score.
+ * Scores a value by the alternative of the expression that it satisfies best: the mean score of the alternative's
+ * words. A value must not contain words after NOT, which do not contribute to the score.
  */
 export function expressionScorer(expression: SearchExpression, search: Omit<SearchTerms, 'terms'>): Scorer {
   const match = compile(expression, search)
   return (value) => {
     const found = match(search.caseSensitive ? value : value.toLowerCase())
     let best: number | null = null
-    for (let count = 1; count < found.length; count++) if (found[count]! >= 0) best = Math.max(best ?? 0, found[count]! / count)
+    for (let count = 1; count < found.length; count++)
+      if (found[count]! >= 0) best = Math.max(best ?? 0, found[count]! / count)
     return best
   }
 }

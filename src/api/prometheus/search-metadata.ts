@@ -3,7 +3,10 @@
 export type FamilyMetadata = Readonly<{ type: string; help: string; unit: string }>
 
 const histograms = ['histogram', 'gaugehistogram']
-/** The types whose series may have each suffix. `_created` is missing, because its value is a time and not a value of the family. */
+/**
+ * The types whose series may have each suffix. `_created` is missing, because its value is a time and not a value of
+ * the family.
+ */
 const typesBySuffix: ReadonlyMap<string, readonly string[]> = new Map([
   ['_total', ['counter']],
   ['_bucket', histograms],

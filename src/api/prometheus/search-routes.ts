@@ -1,4 +1,5 @@
-// /api/v1/search/*: names and values for autocompletion, scored, as lines of JSON. Source: prometheus web/api/v1/search.go.
+// /api/v1/search/*: names and values for autocompletion, scored, as lines of JSON. Source: prometheus
+// web/api/v1/search.go.
 import { PromhiveError } from '../../base/errors.ts'
 import { compareText, metricNameLabel, quote } from '../../model/labels.ts'
 import { badRequest, type Form } from '../edge/form.ts'
@@ -17,7 +18,12 @@ import { matcherSets, type SeriesQuery } from './series-routes.ts'
 const searchParameters: readonly Parameter[] = [
   matchParameter('Only names and values of series that fit one of these selectors.'),
   parameter('search[]', 'Words to look for, at most 32: what fits one of them is found.', listOf(text), ['http']),
-  parameter('search_expr', 'Instead of search[]: words with AND, OR, NOT and parentheses.', text, 'http AND NOT bucket'),
+  parameter(
+    'search_expr',
+    'Instead of search[]: words with AND, OR, NOT and parentheses.',
+    text,
+    'http AND NOT bucket',
+  ),
   parameter('fuzz_threshold', 'How well it must fit, 0 to 100.', integer, 50),
   parameter('fuzz_alg', 'How it is compared.', oneOfTexts('subsequence', 'jarowinkler'), 'subsequence'),
   parameter('case_sensitive', 'Whether capitals count. Default: true.', flag, false),
@@ -30,7 +36,8 @@ const searchParameters: readonly Parameter[] = [
   parameter('batch_size', 'Results in one line of the answer.', integer, 100),
 ]
 
-const lines = 'Lines of JSON: objects with `results`, at last one with `status`, `has_more` and how many were `returned`.'
+const lines =
+  'Lines of JSON: objects with `results`, at last one with `status`, `has_more` and how many were `returned`.'
 const searching = 'Needs --enable-feature=search-api.'
 const limitDefault = 100
 const batchDefault = 100
@@ -51,7 +58,9 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
     const nowMs = clock.monotonicMs()
     if (metadata === null || nowMs - metadata.builtMs >= metadataAgeMaxMs) {
       const byName = new MetadataByName()
-      for (const { entries } of (await Promise.all([backend.targets.jobMetadata(''), backend.targets.writtenMetadata('')])).flat()) {
+      for (const { entries } of (
+        await Promise.all([backend.targets.jobMetadata(''), backend.targets.writtenMetadata('')])
+      ).flat()) {
         for (const each of entries) byName.add(each.metric, each)
       }
       metadata = { builtMs: nowMs, byName }
@@ -74,7 +83,10 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
         id: 'search-metric-names',
         summary: 'Metric names that fit some words',
         description: searching,
-        parameters: [...searchParameters, parameter('include_metadata', 'Whether results contain type, help and unit.', flag, true)],
+        parameters: [
+          ...searchParameters,
+          parameter('include_metadata', 'Whether results contain type, help and unit.', flag, true),
+        ],
         response: { kind: 'lines', description: lines },
       },
       compress: false,
@@ -107,7 +119,9 @@ export function searchRoutes(edge: Edge): ApiRoute[] {
       compress: false,
       handler: async (request) => {
         const search = searchOf(edge, request.form, 'label_names')
-        return stream(request, search, await backend.series.labelNames(search.query, request.signal), ({ value }) => ({ name: value }))
+        return stream(request, search, await backend.series.labelNames(search.query, request.signal), ({ value }) => ({
+          name: value,
+        }))
       },
     },
     {
@@ -150,21 +164,27 @@ function searchOf({ options, backend, clock }: Edge, form: Form, endpoint: strin
   if (options.agent) throw new PromhiveError('PROMQL_EXECUTION', 'unavailable with Prometheus Agent')
   form.demand()
   const nowMs = clock.nowMs()
-  const given = { startMs: bare(() => timeOr(form, 'start', nowMs - 3_600_000)), endMs: bare(() => timeOr(form, 'end', nowMs)) }
+  const given = {
+    startMs: bare(() => timeOr(form, 'start', nowMs - 3_600_000)),
+    endMs: bare(() => timeOr(form, 'end', nowMs)),
+  }
   const { startMs, endMs, warnings } = defaultRange(form, given, options.listRangeMsDefault, nowMs)
   if (endMs < startMs) throw badRequest('end timestamp must not be before start timestamp')
   const matchers = matcherSets(backend.language, form.all('match[]'))
   const terms = form.all('search[]')
   if (terms.length > termsMax) throw badRequest(`too many search[] terms: got ${terms.length}, maximum is ${termsMax}`)
   const expressionText = form.first('search_expr')
-  if (expressionText !== '' && terms.some((term) => term !== '')) throw badRequest('search[] and search_expr are mutually exclusive')
+  if (expressionText !== '' && terms.some((term) => term !== ''))
+    throw badRequest('search[] and search_expr are mutually exclusive')
   const expression = expressionText === '' ? null : parseSearchExpression(expressionText)
   const thresholdText = form.first('fuzz_threshold')
   const threshold = thresholdText === '' ? 0 : integerOrNaN(thresholdText)
-  if (!(threshold >= 0 && threshold <= 100)) throw badRequest(`invalid fuzz_threshold ${quote(thresholdText)}: must be 0-100`)
+  if (!(threshold >= 0 && threshold <= 100))
+    throw badRequest(`invalid fuzz_threshold ${quote(thresholdText)}: must be 0-100`)
   const algorithmText = form.first('fuzz_alg')
   const algorithm = algorithmText === '' ? 'subsequence' : algorithms.find((name) => name === algorithmText)
-  if (algorithm === undefined) throw badRequest(`unsupported fuzz_alg ${quote(algorithmText)}: must be one of [${algorithms.join(' ')}]`)
+  if (algorithm === undefined)
+    throw badRequest(`unsupported fuzz_alg ${quote(algorithmText)}: must be one of [${algorithms.join(' ')}]`)
   const caseSensitive = boolean(form, 'case_sensitive', true)
   const includeScore = boolean(form, 'include_score', false)
   const sortBy = form.first('sort_by')
@@ -194,7 +214,14 @@ function searchOf({ options, backend, clock }: Edge, form: Form, endpoint: strin
   const byScore = (a: Result, b: Result): number => b.score - a.score || byValue(a, b)
   const how = { algorithm, threshold: threshold / 100, caseSensitive }
   return {
-    query: { matchers, startMs, endMs, limit: 0, partialResponse: partialResponseOf(form), ...bucketParametersOf(form) },
+    query: {
+      matchers,
+      startMs,
+      endMs,
+      limit: 0,
+      partialResponse: partialResponseOf(form),
+      ...bucketParametersOf(form),
+    },
     warnings,
     score: expression === null ? scorerOf({ terms, ...how }) : expressionScorer(expression, how),
     compare: sortBy === 'score' ? byScore : sortDir === 'dsc' ? (a, b) => byValue(b, a) : byValue,
@@ -231,7 +258,12 @@ function boolean(form: Form, name: string, otherwise: boolean): boolean {
 }
 
 /** Writes one line per batch, then a line with the final status. Stops if the client disconnects or does not read. */
-function stream({ signal }: ApiRequest, search: Search, found: Found<string>, write: (result: Result) => object): Streaming {
+function stream(
+  { signal }: ApiRequest,
+  search: Search,
+  found: Found<string>,
+  write: (result: Result) => object,
+): Streaming {
   const results: Result[] = []
   for (const value of found.values) {
     const score = search.score(value)

@@ -12,7 +12,9 @@ export type SearchTerms = Readonly<{
 
 /** Returns the best score over all terms, null if no term matches. Without terms, every value scores 1. */
 export function scorerOf(search: SearchTerms): Scorer {
-  const terms = search.terms.filter((term) => term !== '').map((term) => (search.caseSensitive ? term : term.toLowerCase()))
+  const terms = search.terms
+    .filter((term) => term !== '')
+    .map((term) => (search.caseSensitive ? term : term.toLowerCase()))
   if (terms.length === 0) return () => 1
   const scorers = terms.map((term) => termScorer(term, search))
   return (value) => {
@@ -28,7 +30,10 @@ export function scorerOf(search: SearchTerms): Scorer {
 }
 
 /** Scores values for one term. If the search ignores case, both must be in lower case. */
-export function termScorer(term: string, { algorithm, threshold }: Pick<SearchTerms, 'algorithm' | 'threshold'>): Scorer {
+export function termScorer(
+  term: string,
+  { algorithm, threshold }: Pick<SearchTerms, 'algorithm' | 'threshold'>,
+): Scorer {
   const points = Array.from(term)
   if (algorithm === 'subsequence') {
     return (value) => {
@@ -56,8 +61,9 @@ function substringScore(term: string, value: string): number | null {
 }
 
 /**
- * Scores texts that contain all characters of the pattern in order. Runs contribute the square of their length; gaps subtract their share
- * of the text, and the rest after the last run half of its share. Matches greedily from each possible start. Only an equal text scores 1.
+ * Scores texts that contain all characters of the pattern in order. Runs contribute the square of their length; gaps
+ * subtract their share of the text, and the rest after the last run half of its share. Matches greedily from each
+ * possible start. Only an equal text scores 1.
  */
 export function subsequenceScore(pattern: readonly string[], value: string, text: readonly string[]): number {
   if (pattern.length === 0) return 1

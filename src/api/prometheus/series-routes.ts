@@ -10,7 +10,15 @@ import { checkPatterns, compileMatcher } from '../../model/matching.ts'
 import { type ApiResponse, successBytes } from '../edge/envelope.ts'
 import { badRequest, type Form } from '../edge/form.ts'
 import { defaultRange } from './default-range.ts'
-import { type ApiRoute, json, limitParameter, matchParameter, type Parameter, parameter, timeParameter } from './openapi-operation.ts'
+import {
+  type ApiRoute,
+  json,
+  limitParameter,
+  matchParameter,
+  type Parameter,
+  parameter,
+  timeParameter,
+} from './openapi-operation.ts'
 import { listOf, ref, text } from './openapi-schemas.ts'
 import {
   bucketParametersOf,
@@ -27,8 +35,8 @@ import { type Found, type QueryResponse, type QueryLanguage, type Scoped, trunca
 import { type ReadMemory, reservedResponse } from './reserved-response.ts'
 
 /**
- * A request for label sets or names. `matchers`: at least one of the selectors must match; without selectors, everything does.
- * Ranges include both ends.
+ * A request for label sets or names. `matchers`: at least one of the selectors must match; without selectors,
+ * everything does. Ranges include both ends.
  */
 export type SeriesQuery = Scoped &
   Readonly<{
@@ -74,10 +82,12 @@ export type LatestSamples = Readonly<{
 }>
 
 /** `samplesMax` is 0 for no limit. */
-export type SamplesQuery = Scoped & Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; samplesMax: number }>
+export type SamplesQuery = Scoped &
+  Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; samplesMax: number }>
 
 /** `bytesMax` is 0 for no limit. */
-export type ChunksQuery = Scoped & Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; bytesMax: number }>
+export type ChunksQuery = Scoped &
+  Readonly<{ matchers: readonly Matcher[]; startMs: number; endMs: number; bytesMax: number }>
 
 export type SeriesSamples = Readonly<{
   labels: Labels
@@ -108,7 +118,11 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
         tag: 'labels',
         id: 'labels',
         summary: 'Label names',
-        parameters: [...rangeParameters, matchParameter('Only of series that fit one of these selectors.'), limitParameter('names')],
+        parameters: [
+          ...rangeParameters,
+          matchParameter('Only of series that fit one of these selectors.'),
+          limitParameter('names'),
+        ],
         response: json('LabelsOutputBody', listOf(text)),
       },
       serverOnly: true,
@@ -127,7 +141,10 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
         id: 'label-values',
         summary: 'Values of a label',
         parameters: [
-          { ...parameter('name', 'The label; names outside the legacy alphabet in the form U__…', text, 'job', true), in: 'path' },
+          {
+            ...parameter('name', 'The label; names outside the legacy alphabet in the form U__…', text, 'job', true),
+            in: 'path',
+          },
           ...rangeParameters,
           matchParameter('Only of series that fit one of these selectors.'),
           limitParameter('values'),
@@ -138,7 +155,8 @@ export function labelRoutes(edge: Edge): ApiRoute[] {
       handler: async ({ form, cancellation, parameters }) => {
         const given = parameters['name'] ?? ''
         const name = unescapeName(given, 'values')
-        if (name === '' || !name.isWellFormed() || name.includes('\ufffd')) throw badRequest(`invalid label name: ${quote(name)}`)
+        if (name === '' || !name.isWellFormed() || name.includes('\ufffd'))
+          throw badRequest(`invalid label name: ${quote(name)}`)
         const { query, warnings } = seriesQuery(edge, form)
         return listResponse(backend.series, { ...query, kind: 'labelValues', name }, warnings, cancellation)
       },
@@ -209,7 +227,12 @@ function seriesQuery(
   }
 }
 
-function listResponse(series: SeriesBackend, query: ListQuery, more: readonly string[], signal: Cancellation): Promise<ApiResponse> {
+function listResponse(
+  series: SeriesBackend,
+  query: ListQuery,
+  more: readonly string[],
+  signal: Cancellation,
+): Promise<ApiResponse> {
   return reservedResponse(series, signal, 'narrow match[], set limit, shorten the range', async (reservation) => {
     const { data, truncated: cut, warnings, infos } = await series.listed(query, reservation)
     return successBytes(data, [...warnings, ...(cut ? [truncated] : []), ...more], infos)

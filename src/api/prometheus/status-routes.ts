@@ -173,7 +173,11 @@ function processRoutes({ backend: { status }, options }: Edge): ApiRoute[] {
         response: json('StatusFlagsOutputBody', mapOf(text)),
       },
       handler: ({ scope }) =>
-        success(Object.fromEntries(Object.entries(status.flags()).filter(([name]) => scope === null || tenantFlags.has(name)))),
+        success(
+          Object.fromEntries(
+            Object.entries(status.flags()).filter(([name]) => scope === null || tenantFlags.has(name)),
+          ),
+        ),
     },
   ]
 }
@@ -260,7 +264,12 @@ function selfMetricsRoute({ backend: { status } }: Edge): ApiRoute {
       id: 'get-status-self-metrics',
       summary: 'The server’s own metrics as JSON',
       parameters: [
-        parameter('metric_name_pattern', 'Only metrics whose whole name fits this regular expression.', text, 'prometheus_tsdb_.*'),
+        parameter(
+          'metric_name_pattern',
+          'Only metrics whose whole name fits this regular expression.',
+          text,
+          'prometheus_tsdb_.*',
+        ),
       ],
       response: json(
         'StatusSelfMetricsOutputBody',
@@ -296,7 +305,10 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
       async handler() {
         const found = await status.monitors()
         if (found === null)
-          throw new PromhiveError('NOT_FOUND', 'this server reads no resources of prometheus-operator: start it with --kubernetes.monitors')
+          throw new PromhiveError(
+            'NOT_FOUND',
+            'this server reads no resources of prometheus-operator: start it with --kubernetes.monitors',
+          )
         return success(found)
       },
     },
@@ -311,7 +323,10 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
         if (scope === null) return success(await status.limits())
         const tenants = tenantsOf(scope.matchers, caller?.scopeLabel ?? '')
         if (tenants.length > 0 && scope.matchers.length === 1) return success(await status.tenantLimits(tenants))
-        throw new PromhiveError('FORBIDDEN', `limits concern whole tenants, but the request is restricted to ${scope.text}`)
+        throw new PromhiveError(
+          'FORBIDDEN',
+          `limits concern whole tenants, but the request is restricted to ${scope.text}`,
+        )
       },
     },
     {
@@ -322,7 +337,8 @@ function extensionRoutes({ backend: { status } }: Edge): ApiRoute[] {
       serverOnly: true,
       async handler() {
         const found = await status.history()
-        if (found === null) throw new PromhiveError('NOT_FOUND', 'this server has no bucket: start it with --objstore.config-file')
+        if (found === null)
+          throw new PromhiveError('NOT_FOUND', 'this server has no bucket: start it with --objstore.config-file')
         return success(found)
       },
     },
@@ -362,7 +378,10 @@ function protoJson(family: MetricFamily): unknown {
 }
 
 function isExtra(name: string, suffix: string, kind: MetricFamily['kind']): boolean {
-  return (kind === 'histogram' && suffix === '_bucket' && name === 'le') || (kind === 'summary' && suffix === '' && name === 'quantile')
+  return (
+    (kind === 'histogram' && suffix === '_bucket' && name === 'le') ||
+    (kind === 'summary' && suffix === '' && name === 'quantile')
+  )
 }
 
 /** Protobuf's JSON represents NaN and infinities as text. */

@@ -1,5 +1,5 @@
-// /api/v1/targets/overview: a summary of many targets: how many are up, why others are not, and the worst targets. For a hundred thousand
-// targets, the response of /api/v1/targets has 60 MB, and this one a few kilobytes.
+// /api/v1/targets/overview: a summary of many targets: how many are up, why others are not, and the worst targets. For
+// a hundred thousand targets, the response of /api/v1/targets has 60 MB, and this one a few kilobytes.
 import type { TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
 import { compareText, labelsToObject } from '../../model/labels.ts'
 import type { ActiveTarget, TargetCount, TargetFilter, TargetSelection } from '../../../protocols/bus/status.ts'
@@ -41,7 +41,10 @@ export async function targetsOverview(
     if (limit > 0) limits.push([name, limit])
     left -= limit
   }
-  const shown = Map.groupBy(await source.active({ ...filter, health, limits }, warnings), ({ scrapePool }) => scrapePool)
+  const shown = Map.groupBy(
+    await source.active({ ...filter, health, limits }, warnings),
+    ({ scrapePool }) => scrapePool,
+  )
   return {
     counts,
     reasons: [...reasons]
@@ -52,7 +55,15 @@ export async function targetsOverview(
   }
 }
 
-const targetData = ({ scrapeUrl, labels, lastError, lastScrapeMs, lastScrapeDurationMs, health, pausedUntilMs }: ActiveTarget) => ({
+const targetData = ({
+  scrapeUrl,
+  labels,
+  lastError,
+  lastScrapeMs,
+  lastScrapeDurationMs,
+  health,
+  pausedUntilMs,
+}: ActiveTarget) => ({
   scrapeUrl,
   labels: labelsToObject(labels),
   lastError,

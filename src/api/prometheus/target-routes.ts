@@ -8,7 +8,12 @@ import type {
   RelabelStep,
   TargetMetadata,
 } from '../../../protocols/bus/status.ts'
-import type { DiscoveryTroublesData, MetadataData, TargetMetadataData, TargetsData } from '../../../protocols/http/prometheus-responses.ts'
+import type {
+  DiscoveryTroublesData,
+  MetadataData,
+  TargetMetadataData,
+  TargetsData,
+} from '../../../protocols/http/prometheus-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { compareText, labelsFrom, labelsKey, labelsToObject, labelValue, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
@@ -76,7 +81,9 @@ function metadataRoute({ backend: { targets } }: Edge): ApiRoute {
       const perMetric = countOf(form, 'limit_per_metric')
       const metric = form.first('metric')
       const byMetric = new Map<string, Map<string, MetadataData[string][number]>>()
-      for (const { entries } of (await Promise.all([targets.jobMetadata(metric), targets.writtenMetadata(metric)])).flat()) {
+      for (const { entries } of (
+        await Promise.all([targets.jobMetadata(metric), targets.writtenMetadata(metric)])
+      ).flat()) {
         for (const { metric: name, type, help, unit } of entries) {
           let known = byMetric.get(name)
           if (perMetric > 0 && known !== undefined && known.size >= perMetric) continue
@@ -153,12 +160,14 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
         const warnings = new Set<string>()
         const active = any || state === 'active' ? await targets.active({ pool }, warnings) : []
         const dropped = any || state === 'dropped' ? await targets.dropped(pool) : []
-        const byPool = (a: { scrapePool: string }, b: { scrapePool: string }): number => compareText(a.scrapePool, b.scrapePool)
+        const byPool = (a: { scrapePool: string }, b: { scrapePool: string }): number =>
+          compareText(a.scrapePool, b.scrapePool)
         const data: TargetsData = {
           activeTargets: active.toSorted(byPool).map((target) => targetData(target, options)),
-          droppedTargets: dropped
-            .toSorted(byPool)
-            .map((target) => ({ discoveredLabels: labelsToObject(target.discoveredLabels), scrapePool: target.scrapePool })),
+          droppedTargets: dropped.toSorted(byPool).map((target) => ({
+            discoveredLabels: labelsToObject(target.discoveredLabels),
+            scrapePool: target.scrapePool,
+          })),
           droppedTargetCounts: any || state === 'dropped' ? await targets.droppedCounts() : null,
         }
         return success(data, [...warnings])
@@ -175,7 +184,9 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
         summary: 'Counts of targets, why scrapes fail, and as many targets as people read',
         parameters: [
           parameter('scrapePool', 'Only of this pool.', text, 'node'),
-          parameter('health', 'Only of these; counts are those of all.', listOf(oneOfTexts('up', 'down', 'unknown')), ['down']),
+          parameter('health', 'Only of these; counts are those of all.', listOf(oneOfTexts('up', 'down', 'unknown')), [
+            'down',
+          ]),
           parameter('search', 'Only those that have these words in labels, address or error.', text, 'db'),
         ],
         response: json('TargetsOverviewOutputBody', ref('TargetsOverview')),
@@ -198,13 +209,15 @@ function targetListRoutes({ backend: { targets }, options }: Edge): ApiRoute[] {
         response: json('DiscoveryTroublesOutputBody', listOf(ref('DiscoveryTrouble'))),
       },
       handler: async () => {
-        const data: DiscoveryTroublesData = (await targets.discoveryTroubles()).map(({ of, set, mechanism, reason, sinceMs }) => ({
-          scrapePool: of === 'scrape' ? set : '',
-          alertmanagers: of === 'notify' ? set : '',
-          mechanism,
-          reason,
-          since: timeText(sinceMs),
-        }))
+        const data: DiscoveryTroublesData = (await targets.discoveryTroubles()).map(
+          ({ of, set, mechanism, reason, sinceMs }) => ({
+            scrapePool: of === 'scrape' ? set : '',
+            alertmanagers: of === 'notify' ? set : '',
+            mechanism,
+            reason,
+            since: timeText(sinceMs),
+          }),
+        )
         return success(data)
       },
     },
@@ -240,7 +253,9 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
           if (!matches(target)) continue
           const labels = labelsToObject(target)
           for (const { metric: name, type, help, unit } of entries) {
-            data.push(metric === '' ? { target: labels, metric: name, type, help, unit } : { target: labels, type, help, unit })
+            data.push(
+              metric === '' ? { target: labels, metric: name, type, help, unit } : { target: labels, type, help, unit },
+            )
           }
         }
         return success(data)
@@ -264,7 +279,9 @@ function targetDetailRoutes({ backend: { targets, language } }: Edge): ApiRoute[
         const pool = demanded(form, 'scrapePool')
         const labels = labelsOf(demanded(form, 'labels'))
         const steps = await ofPool(() => targets.relabelSteps(pool, labels))
-        return success({ steps: steps.map(({ rule, output, keep }) => ({ rule, output: labelsToObject(output), keep })) })
+        return success({
+          steps: steps.map(({ rule, output, keep }) => ({ rule, output: labelsToObject(output), keep })),
+        })
       },
     },
   ]
@@ -342,7 +359,8 @@ function labelsOf(text: string): Labels {
     throw badRequest('error parsing labels: expected an object of strings')
   const pairs = Object.entries(value as Record<string, unknown>)
   for (const [name, label] of pairs) {
-    if (typeof label !== 'string') throw badRequest(`error parsing labels: the value of ${JSON.stringify(name)} is not a string`)
+    if (typeof label !== 'string')
+      throw badRequest(`error parsing labels: the value of ${JSON.stringify(name)} is not a string`)
   }
   return labelsFrom(pairs as [string, string][])
 }

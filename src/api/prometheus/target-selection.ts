@@ -1,5 +1,5 @@
-// Reduces a list of targets to what a request needs. In a hive, each node does this with its own targets, so the node that answers the
-// request does not get those of the whole hive.
+// Reduces a list of targets to what a request needs. In a hive, each node does this with its own targets, so the node
+// that answers the request does not get those of the whole hive.
 import type {
   ActiveTarget,
   TargetCount,
@@ -18,19 +18,27 @@ export function targetKey({ scrapePool, scrapeUrl, labels }: ActiveTarget): stri
 }
 
 /** With limits, failing targets come first in each pool. Otherwise targets keep their order. */
-export function selectTargets(targets: readonly ActiveTarget[], { health = [], limits, ...filter }: TargetSelection): ActiveTarget[] {
+export function selectTargets(
+  targets: readonly ActiveTarget[],
+  { health = [], limits, ...filter }: TargetSelection,
+): ActiveTarget[] {
   const passes = targetTest(filter)
   const found = targets.filter((target) => (health.length === 0 || health.includes(target.health)) && passes(target))
   if (limits === undefined) return found
   const byPool = Map.groupBy(found, ({ scrapePool }) => scrapePool)
   return limits.flatMap(([pool, limit]) => {
-    const { true: failing = [], false: others = [] } = Object.groupBy(byPool.get(pool) ?? [], (one) => String(one.health === 'down'))
+    const { true: failing = [], false: others = [] } = Object.groupBy(byPool.get(pool) ?? [], (one) =>
+      String(one.health === 'down'),
+    )
     return failing.concat(others).slice(0, limit)
   })
 }
 
 /** Targets that are moving between nodes are not added up, because another node may count them too. */
-export function countTargets(targets: readonly ActiveTarget[], { movingHashes = [], ...filter }: TargetCounting): TargetCount[] {
+export function countTargets(
+  targets: readonly ActiveTarget[],
+  { movingHashes = [], ...filter }: TargetCounting,
+): TargetCount[] {
   const hashes = new Set(movingHashes)
   const counts = new Map<string, TargetCount>()
   const moving: TargetCount[] = []
@@ -46,8 +54,9 @@ export function countTargets(targets: readonly ActiveTarget[], { movingHashes = 
 }
 
 /**
- * Counts each target of a hive once. Only one of the two nodes that scrape a target may know that it is moving, such as the stand-in for a
- * node that is merely slow. So if any target is moving, a second request names the targets that no node may add up.
+ * Counts each target of a hive once. Only one of the two nodes that scrape a target may know that it is moving, such as
+ * the stand-in for a node that is merely slow. So if any target is moving, a second request names the targets that no
+ * node may add up.
  */
 export async function countTargetsOnce(
   request: (counting: TargetCounting) => Promise<readonly TargetCount[]>,
@@ -76,7 +85,8 @@ export function metadataOfJobs(all: Iterable<TargetMetadata>): TargetMetadata[] 
     seen.set(labelsKey(target), byMetric)
     for (const entry of entries) {
       const known = byMetric.get(entry.metric) ?? []
-      if (known.some(({ type, help, unit }) => type === entry.type && help === entry.help && unit === entry.unit)) continue
+      if (known.some(({ type, help, unit }) => type === entry.type && help === entry.help && unit === entry.unit))
+        continue
       known.push(entry)
       byMetric.set(entry.metric, known)
       distinct.push({ target, entries: [entry] })
@@ -89,7 +99,10 @@ const jobLabel: ReadonlySet<string> = new Set(['job'])
 
 /** Returns a test whether a text has all words of the search, in any case. The text is made only if there are words. */
 export function wordsTest(search: string): (textOf: () => string) => boolean {
-  const words = search.toLowerCase().split(/\s+/).filter((word) => word !== '') // prettier-ignore
+  const words = search
+    .toLowerCase()
+    .split(/\s+/)
+    .filter((word) => word !== '')
   return (textOf) => {
     const text = words.length === 0 ? '' : textOf().toLowerCase()
     return words.every((word) => text.includes(word))
@@ -103,7 +116,12 @@ export function discoveryText(pool: string, ...all: readonly Labels[]): string {
   return text
 }
 
-function targetTest({ pool = '', search = '', searchesDiscovery = false, scope }: TargetFilter): (target: ActiveTarget) => boolean {
+function targetTest({
+  pool = '',
+  search = '',
+  searchesDiscovery = false,
+  scope,
+}: TargetFilter): (target: ActiveTarget) => boolean {
   const hasWords = wordsTest(search)
   const tenant = scope === undefined ? null : new Scope(scope)
   return ({ scrapePool, scrapeUrl, labels, discoveredLabels, lastError }) =>
@@ -118,5 +136,5 @@ function targetTest({ pool = '', search = '', searchesDiscovery = false, scope }
 
 /** Removes addresses from an error, so that equal failures of different targets have the same text. */
 function reasonOf(error: string): string {
-  return error.replace(/^Get "[^"]*": /, '').replace(/\b(\d{1,3}\.){3}\d{1,3}(:\d+)?\b|\[[0-9a-f:]+\](:\d+)?/g, '…') // prettier-ignore
+  return error.replace(/^Get "[^"]*": /, '').replace(/\b(\d{1,3}\.){3}\d{1,3}(:\d+)?\b|\[[0-9a-f:]+\](:\d+)?/g, '…')
 }

@@ -2,7 +2,12 @@
 import { BucketList } from '../../model/histogram-buckets.ts'
 import { labelsToObject } from '../../model/labels.ts'
 import { formatFloatG } from '../../model/number-text.ts'
-import { valuesOf, type FamilyType, type PushedFamily, type PushedMetric } from '../../../protocols/exposition/families.ts'
+import {
+  valuesOf,
+  type FamilyType,
+  type PushedFamily,
+  type PushedMetric,
+} from '../../../protocols/exposition/families.ts'
 import type { HistogramMessage } from '../../../protocols/exposition/protobuf-messages.ts'
 import { toHistogram } from '../../../protocols/exposition/protobuf.ts'
 import type { WireBucket } from '../../../protocols/http/prometheus-responses.ts'
@@ -42,10 +47,16 @@ export function metricJson(type: FamilyType, metric: PushedMetric): Record<strin
     const buckets = native.length > 0 ? native : Object.fromEntries(classic)
     return { buckets, count: String(histogram.countFloat || histogram.count), labels, sum: formatFloatG(histogram.sum) }
   }
-  return { labels, value: formatFloatG(type === 'COUNTER' ? values.counter : type === 'GAUGE' ? values.gauge : values.untyped) }
+  return {
+    labels,
+    value: formatFloatG(type === 'COUNTER' ? values.counter : type === 'GAUGE' ? values.gauge : values.untyped),
+  }
 }
 
-/** The native buckets that have observations. A malformed histogram gives none, so that the other metrics can still be listed. */
+/**
+ * The native buckets that have observations. A malformed histogram gives none, so that the other metrics can still be
+ * listed.
+ */
 function nativeBuckets(message: HistogramMessage): WireBucket[] {
   if (message.schema < -4 || message.schema > 8) return []
   const list = new BucketList()
@@ -58,7 +69,12 @@ function nativeBuckets(message: HistogramMessage): WireBucket[] {
   const buckets: WireBucket[] = []
   for (let i = 0; i < list.length; i++) {
     if (list.counts[i] !== 0)
-      buckets.push([list.inclusive[i]!, formatFloatG(list.lower[i]!), formatFloatG(list.upper[i]!), String(list.counts[i])])
+      buckets.push([
+        list.inclusive[i]!,
+        formatFloatG(list.lower[i]!),
+        formatFloatG(list.upper[i]!),
+        String(list.counts[i]),
+      ])
   }
   return buckets
 }

@@ -23,7 +23,11 @@ const policy = `default-src 'none'; connect-src 'self'; script-src ${policyHash(
 
 export function groupsPage(
   groups: readonly GroupView[],
-  status: Readonly<{ build_information: Readonly<Record<string, string>>; flags: Readonly<Record<string, string>>; start_time: string }>,
+  status: Readonly<{
+    build_information: Readonly<Record<string, string>>
+    flags: Readonly<Record<string, string>>
+    start_time: string
+  }>,
   externalPath: string,
 ): ApiResponse {
   const body = `<!doctype html>
@@ -39,10 +43,14 @@ ${table([['Started', timeHtml(Date.parse(status.start_time))], ['Version', statu
 }
 
 function groupHtml({ labels, isLastPushGood, families }: GroupView, externalPath: string): string {
-  const named = Object.entries(labels).map(([name, value]) => `${name}="${value}"`).join(', ') // prettier-ignore
+  const named = Object.entries(labels)
+    .map(([name, value]) => `${name}="${value}"`)
+    .join(', ')
   const encoded = (text: string): string => Buffer.from(text).toString('base64url') || '='
   const others = Object.entries(labels).filter(([name]) => name !== 'job')
-  const path = [['job', labels['job'] ?? ''], ...others].map(([name, value]) => `/${encodeURIComponent(name!)}@base64/${encoded(value!)}`).join('') // prettier-ignore
+  const path = [['job', labels['job'] ?? ''], ...others]
+    .map(([name, value]) => `/${encodeURIComponent(name!)}@base64/${encoded(value!)}`)
+    .join('')
   const isOwn = (name: string): boolean => name === 'push_time_seconds' || name === 'push_failure_time_seconds'
   const rows = families
     .filter(({ family }) => !isOwn(family.name))
@@ -62,14 +70,18 @@ const timeHtml = (ms: number): string => `${new Date(ms).toISOString().slice(0, 
 
 /** The metric's labels without those of the whole group. */
 function ownLabels(metric: PushedMetric, ofGroup: GroupView['labels']): string {
-  const own = Object.entries(labelsToObject(metric.labels)).filter(([name, value]) => value !== '' && ofGroup[name] !== value)
+  const own = Object.entries(labelsToObject(metric.labels)).filter(
+    ([name, value]) => value !== '' && ofGroup[name] !== value,
+  )
   return own.length === 0 ? '' : `{${own.map(([name, value]) => `${name}=${JSON.stringify(value)}`).join(', ')}}`
 }
 
 function valueText(type: FamilyType, metric: PushedMetric): string {
   const { labels: _, value, ...rest } = metricJson(type, metric)
   if (value !== undefined) return String(Number(value)) === 'NaN' ? String(value) : String(Number(value))
-  return Object.entries(rest).map(([name, one]) => `${name} ${typeof one === 'string' ? one : JSON.stringify(one)}`).join(', ') // prettier-ignore
+  return Object.entries(rest)
+    .map(([name, one]) => `${name} ${typeof one === 'string' ? one : JSON.stringify(one)}`)
+    .join(', ')
 }
 
 function table(rows: readonly (readonly string[])[]): string {

@@ -1,4 +1,5 @@
-// Reads the body of a push: the text format, or protobuf if the content type says so; optionally compressed with gzip or framed snappy.
+// Reads the body of a push: the text format, or protobuf if the content type says so; optionally compressed with gzip
+// or framed snappy.
 import { crc32c } from '../../base/crc32c.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { readPushedProtobuf, readPushedText, type PushedFamily } from '../../../protocols/exposition/families.ts'
@@ -7,7 +8,10 @@ import { decompress, readBody, type BodySource } from '../edge/read-body.ts'
 import type { RequestMemory } from '../edge/request-memory.ts'
 import { pushedProtobufCost, pushedTextCost } from './push-cost.ts'
 
-export type PushBody = Readonly<{ bytesReceived: number; /** Throws SCRAPE where they are broken. */ families: () => PushedFamily[] }>
+export type PushBody = Readonly<{
+  bytesReceived: number
+  /** Throws SCRAPE where they are broken. */ families: () => PushedFamily[]
+}>
 
 const bytesMax = 64 << 20
 const unpackedBytesMax = 256 << 20
@@ -36,7 +40,12 @@ export async function readPush({ raw, memory }: BodySource, utf8Names: boolean):
           return isProtobuf ? readPushedProtobuf(bytes, utf8Names) : readPushedText(bytes, utf8Names)
         } catch (thrown) {
           if (!otherCompressions.includes(encoding)) throw thrown
-          throw new PromhiveError('SCRAPE', `content encoding "${encoding}" is not supported: use gzip or snappy`, {}, thrown)
+          throw new PromhiveError(
+            'SCRAPE',
+            `content encoding "${encoding}" is not supported: use gzip or snappy`,
+            {},
+            thrown,
+          )
         }
       },
     }
@@ -61,7 +70,8 @@ function unframed(bytes: Uint8Array, memory: RequestMemory): Uint8Array {
   for (let at = 0; at < bytes.length;) {
     const kind = bytes[at]!
     const end = at + 4 + (bytes[at + 1]! | (bytes[at + 2]! << 8) | (bytes[at + 3]! << 16))
-    if (!(end <= bytes.length) || (kind >= 2 && kind < 128)) throw new PromhiveError('DECODE', 'snappy: the frame is broken')
+    if (!(end <= bytes.length) || (kind >= 2 && kind < 128))
+      throw new PromhiveError('DECODE', 'snappy: the frame is broken')
     if (kind < 2) {
       const data = bytes.subarray(at + 8, end)
       // The part is copied twice, and an empty one still is an object
@@ -69,7 +79,8 @@ function unframed(bytes: Uint8Array, memory: RequestMemory): Uint8Array {
       const part = kind === 1 ? Uint8Array.from(data) : unsnappy(data, unpackedBytesMax - total)
       total += part.length
       if (total > unpackedBytesMax) throw new PromhiveError('TOO_LARGE', `snappy: more than ${unpackedBytesMax} bytes`)
-      if (end < at + 8 || view.getUint32(at + 4, true) !== maskedCrc(part)) throw new PromhiveError('DECODE', 'snappy: wrong checksum')
+      if (end < at + 8 || view.getUint32(at + 4, true) !== maskedCrc(part))
+        throw new PromhiveError('DECODE', 'snappy: wrong checksum')
       parts.push(part)
     }
     at = end

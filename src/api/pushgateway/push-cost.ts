@@ -1,4 +1,5 @@
-// Estimates the memory for parsing a push. What storing it takes is counted afterwards, in src/pushgateway/push-memory.ts.
+// Estimates the memory for parsing a push. What storing it takes is counted afterwards, in
+// src/pushgateway/push-memory.ts.
 import protobuf from 'protobufjs/minimal.js'
 import { weights } from '../../base/memory/text-cost.ts'
 

@@ -1,4 +1,5 @@
-// A Pushgateway's HTTP interface: pushes, the metrics to scrape, the API and a page. Source: pushgateway main.go, handler/, api/v1.
+// A Pushgateway's HTTP interface: pushes, the metrics to scrape, the API and a page. Source: pushgateway main.go,
+// handler/, api/v1.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily, MetricsRegistry } from '../../base/metrics.ts'
@@ -26,7 +27,8 @@ export type PushgatewayOptions = Readonly<{
   routePrefix: string
   telemetryPath: string
   /**
-   * Origins whose pages may read, push and delete: RE2, matched against the whole Origin header. '': all may read the API, none may write.
+   * Origins whose pages may read, push and delete: RE2, matched against the whole Origin header. '': all may read the
+   * API, none may write.
    */
   corsOrigin: string
   enableAdminApi: boolean
@@ -35,15 +37,30 @@ export type PushgatewayOptions = Readonly<{
   utf8Names: boolean
 }>
 
-/** The functions that the routes use. Parts of a path are the decoded segments after /metrics/; a scope adds its labels to these. */
+/**
+ * The functions that the routes use. Parts of a path are the decoded segments after /metrics/; a scope adds its labels
+ * to these.
+ */
 export interface PushgatewayBackend {
-  /** Rejects with BAD_REQUEST if the path or the metrics are invalid, and TOO_LARGE if they do not fit. Null: there is no such path. */
-  push(path: readonly string[], families: readonly PushedFamily[], isReplacing: boolean, scope: Scope | null): Promise<'pushed' | null>
+  /**
+   * Rejects with BAD_REQUEST if the path or the metrics are invalid, and TOO_LARGE if they do not fit. Null: there is
+   * no such path.
+   */
+  push(
+    path: readonly string[],
+    families: readonly PushedFamily[],
+    isReplacing: boolean,
+    scope: Scope | null,
+  ): Promise<'pushed' | null>
   delete(path: readonly string[], scope: Scope | null): Promise<'deleted' | null>
   wipe(): Promise<void>
   gather(scope: Scope | null): readonly PushedFamily[]
   groups(): readonly GroupView[]
-  status(): Readonly<{ build_information: Readonly<Record<string, string>>; flags: Readonly<Record<string, string>>; start_time: string }>
+  status(): Readonly<{
+    build_information: Readonly<Record<string, string>>
+    flags: Readonly<Record<string, string>>
+    start_time: string
+  }>
   /** Whether inconsistent metrics are accepted, which may make scrapes fail. */
   readonly isUnchecked: boolean
   quit(): void
@@ -56,7 +73,11 @@ export type PushgatewayTools = Readonly<{
   gather: () => Promise<readonly MetricFamily[]>
 }>
 
-export function pushgatewaySurface(options: PushgatewayOptions, backend: PushgatewayBackend, tools: PushgatewayTools): Surface {
+export function pushgatewaySurface(
+  options: PushgatewayOptions,
+  backend: PushgatewayBackend,
+  tools: PushgatewayTools,
+): Surface {
   const { metrics, logger, monotonicMs } = tools
   const requests = metrics.counter(
     'pushgateway_http_requests_total',
@@ -64,9 +85,12 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     ['code', 'handler', 'method'],
   )
   const quantiles = [0.1, 0.5, 0.9]
-  const sizes = metrics.summary('pushgateway_http_push_size_bytes', 'HTTP request size for pushes to the Pushgateway.', quantiles, [
-    'method',
-  ])
+  const sizes = metrics.summary(
+    'pushgateway_http_push_size_bytes',
+    'HTTP request size for pushes to the Pushgateway.',
+    quantiles,
+    ['method'],
+  )
   const durations = metrics.summary(
     'pushgateway_http_push_duration_seconds',
     'HTTP request duration for pushes to the Pushgateway.',
@@ -94,7 +118,8 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     const { kind, contentType, escaping } = negotiate(header('accept'))
     const own = scope !== null ? [] : await tools.gather()
     const pushed = backend.gather(scope).map((family) => escapeFamily(family, escaping))
-    // Client libraries push process metrics that the Pushgateway has too, and strict parsers refuse a family that occurs twice
+    // Client libraries push process metrics that the Pushgateway has too, and strict parsers refuse a family that
+    // occurs twice
     const names = new Set(pushed.map(({ name }) => name))
     const shared = own.filter(({ name }) => names.has(name))
     const others = own.filter(({ name }) => !names.has(name))
@@ -104,11 +129,25 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     return { status: 200, contentType, body: [writePushedProtobuf([...merged, ...readPushedText(othersText)])] }
   }
   const quiet = { needsReady: false, api: false }
-  const route = (methods: readonly string[], path: string, right: Route['right'], label: string, handler: Route['handler'], more: Partial<Route> = {}): Route => ({
-    ...quiet, methods, path, right, label, handler, ...more,
-  }) // prettier-ignore
+  const route = (
+    methods: readonly string[],
+    path: string,
+    right: Route['right'],
+    label: string,
+    handler: Route['handler'],
+    more: Partial<Route> = {},
+  ): Route => ({
+    ...quiet,
+    methods,
+    path,
+    right,
+    label,
+    handler,
+    ...more,
+  })
   const externalPath = new URL(options.externalUrl).pathname.replace(/\/$/, '')
-  const groups = ({ scope }: ApiRequest) => backend.groups().filter(({ labels }) => scope?.includes(labelsFromObject(labels)) ?? true)
+  const groups = ({ scope }: ApiRequest) =>
+    backend.groups().filter(({ labels }) => scope?.includes(labelsFromObject(labels)) ?? true)
   const status = ({ scope }: ApiRequest) => (scope === null ? backend.status() : { ...backend.status(), flags: {} })
   const page = (request: ApiRequest): ApiResponse => groupsPage(groups(request), status(request), externalPath)
   const quit = (): ApiResponse => {
@@ -128,7 +167,8 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
     corsWrites,
     apiPrefix: '/api/v1/',
     errorResponse(thrown) {
-      if (thrown instanceof PromhiveError) return plainError(thrown.code === 'SCRAPE' ? 400 : statusOf(thrown), thrown.message)
+      if (thrown instanceof PromhiveError)
+        return plainError(thrown.code === 'SCRAPE' ? 400 : statusOf(thrown), thrown.message)
       logger.error({ err: messageOf(thrown) }, 'Error while serving a request')
       return plainError(500, messageOf(thrown))
     },
@@ -149,11 +189,21 @@ export function pushgatewaySurface(options: PushgatewayOptions, backend: Pushgat
       route(['GET', 'HEAD'], '/-/ready', 'none', 'ready', () => plain(200, 'OK')),
       route(['PUT', 'POST'], '/-/quit', 'admin', 'quit', quit),
       route(['GET'], '/-/quit', 'login', 'quit', () => plain(405, 'Only POST or PUT requests allowed.')),
-      route(['GET'], '/api/v1/status', 'read', 'api/v1/status', (request) => success(status(request)), { api: true, forTenants: true }),
-      route(['GET'], '/api/v1/metrics', 'read', 'api/v1/metrics', (request) => success(groups(request).map(groupJson)), {
+      route(['GET'], '/api/v1/status', 'read', 'api/v1/status', (request) => success(status(request)), {
         api: true,
         forTenants: true,
       }),
+      route(
+        ['GET'],
+        '/api/v1/metrics',
+        'read',
+        'api/v1/metrics',
+        (request) => success(groups(request).map(groupJson)),
+        {
+          api: true,
+          forTenants: true,
+        },
+      ),
       ...(options.enableAdminApi
         ? [
             route(

@@ -1,4 +1,5 @@
-// AWS has several separate partitions, each with its own domain. Source: aws-sdk-go-v2 internal/endpoints, partitions.json.
+// AWS has several separate partitions, each with its own domain. Source: aws-sdk-go-v2 internal/endpoints,
+// partitions.json.
 const domains: readonly (readonly [regions: RegExp, domain: string])[] = [
   [/^cn-/, 'amazonaws.com.cn'],
   [/^eusc-/, 'amazonaws.eu'],

@@ -1,8 +1,14 @@
-// Signs requests to AWS with version 4 of its signatures. Source: docs.aws.amazon.com "Create a signed AWS API request".
+// Signs requests to AWS with version 4 of its signatures. Source: docs.aws.amazon.com "Create a signed AWS API
+// request".
 import { hexOf, hmacSha256, sha256 } from '../digests.ts'
 
 export type AwsCredentials = Readonly<{ accessKey: string; secretKey: string; sessionToken: string }>
-export type AwsRequest = Readonly<{ method: string; url: string; headers: Readonly<Record<string, string>>; body: string | Uint8Array }>
+export type AwsRequest = Readonly<{
+  method: string
+  url: string
+  headers: Readonly<Record<string, string>>
+  body: string | Uint8Array
+}>
 
 const escaped = (text: string): string =>
   encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
@@ -11,8 +17,8 @@ const escaped = (text: string): string =>
 export const unsignedPayload = 'UNSIGNED-PAYLOAD'
 
 /**
- * Returns the headers of the request together with those of the signature. For S3, they must include `X-Amz-Content-Sha256`: the hash of
- * the body, or `unsignedPayload`.
+ * Returns the headers of the request together with those of the signature. For S3, they must include
+ * `X-Amz-Content-Sha256`: the hash of the body, or `unsignedPayload`.
  */
 export function signRequest(
   request: AwsRequest,

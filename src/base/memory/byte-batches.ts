@@ -1,4 +1,7 @@
-/** Groups parts in their order. Each batch but the last has at least `bytesMin`. Takes no part before its batch is requested. */
+/**
+ * Groups parts in their order. Each batch but the last has at least `bytesMin`. Takes no part before its batch is
+ * requested.
+ */
 export function* byteBatches(parts: Iterable<Uint8Array>, bytesMin: number): Generator<Uint8Array[]> {
   const batch: Uint8Array[] = []
   let bytes = 0

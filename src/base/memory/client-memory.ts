@@ -1,8 +1,12 @@
-// How much memory clients can make the process use: for requests while they are served, and for what stays of them. Most servers need
-// little of either, so these are upper bounds, and are not set aside from the shares in memory-budget.ts.
+// How much memory clients can make the process use: for requests while they are served, and for what stays of them.
+// Most servers need little of either, so these are upper bounds, and are not set aside from the shares in
+// memory-budget.ts.
 
 const parts = {
-  /** The bodies of all requests at one address, and what they are parsed into. Also one query or pattern while it is compiled. */
+  /**
+   * The bodies of all requests at one address, and what they are parsed into. Also one query or pattern while it is
+   * compiled.
+   */
   requests: 1 / 5,
   /** Pushed metrics, inside `promhive serve` and in `promhive pushgateway`. */
   embeddedPushes: 1 / 5,
@@ -15,9 +19,13 @@ const parts = {
 } as const
 
 /** @param limitBytes the memory limit of the process; Infinity: none. */
-export const clientBytes = (limitBytes: number, part: keyof typeof parts): number => Math.floor(limitBytes * parts[part])
+export const clientBytes = (limitBytes: number, part: keyof typeof parts): number =>
+  Math.floor(limitBytes * parts[part])
 
-/** The memory for compiling one query or pattern in this thread. Parsers are called from too many places to be given a limit by each. */
+/**
+ * The memory for compiling one query or pattern in this thread. Parsers are called from too many places to be given a
+ * limit by each.
+ */
 export const compileLimit = { bytesMax: Infinity }
 
 /** The reason for a refusal. @param subject what would need the memory: `the request`. */

@@ -1,5 +1,5 @@
-// Divides the memory limit of the process among the parts whose size depends on input. Each part keeps to its own share, so that a flood of
-// series cannot starve queries, and a large query cannot stop scrapes.
+// Divides the memory limit of the process among the parts whose size depends on input. Each part keeps to its own
+// share, so that a flood of series cannot starve queries, and a large query cannot stop scrapes.
 //
 //   limit ┬ runtime   code, stacks and young generations of the threads
 //         └ the rest ┬ head 60 %   ┬ scrapes 10 %   ┬ queries 20 %   ┬ caches 10 %
@@ -37,19 +37,29 @@ export function memoryBudget(limitBytes: number): MemoryBudget {
   }
 }
 
-/** The runtime's share includes one storage worker. Each further one takes tens of megabytes, which only a larger limit can spare. */
+/**
+ * The runtime's share includes one storage worker. Each further one takes tens of megabytes, which only a larger limit
+ * can spare.
+ */
 export function workersWithin({ limitBytes }: MemoryBudget): number {
   return Math.max(1, Math.round(limitBytes / (512 << 20)))
 }
 
 /**
- * The memory for the alerts of rules. They have no share of their own, because there are usually few. Instead, queries give up to half of
- * theirs when the measured memory is short.
+ * The memory for the alerts of rules. They have no share of their own, because there are usually few. Instead, queries
+ * give up to half of theirs when the measured memory is short.
  */
 export const alertBytes = ({ queryBytes }: MemoryBudget): number => queryBytes / 2
 
 /** The parts of `MemoryBudget.cacheBytes`. */
-const cacheShares = { headChunks: 0.25, labelValues: 0.1, patterns: 0.05, blockPages: 0.2, queries: 0.2, history: 0.2 } as const
+const cacheShares = {
+  headChunks: 0.25,
+  labelValues: 0.1,
+  patterns: 0.05,
+  blockPages: 0.2,
+  queries: 0.2,
+  history: 0.2,
+} as const
 
 /** The size of one kind of cache in all threads together: `wantedBytes`, or less if the budget is small. */
 export function cacheBytes(budget: MemoryBudget, cache: keyof typeof cacheShares, wantedBytes: number): number {

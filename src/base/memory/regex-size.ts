@@ -1,5 +1,5 @@
-// Estimates the memory of a regular expression without compiling it. RE2 copies what is repeated, so `a{1000}` takes as much as a thousand
-// characters, and a class such as `\pL` has hundreds of ranges.
+// Estimates the memory of a regular expression without compiling it. RE2 copies what is repeated, so `a{1000}` takes as
+// much as a thousand characters, and a class such as `\pL` has hundreds of ranges.
 
 /** For one instruction, with the garbage of compiling it. */
 const instructionBytes = 500
@@ -17,12 +17,17 @@ export function regexBytes(source: string): number {
   return patternBytes + (count - literals) * instructionBytes + literals * literalBytes
 }
 
-/** The part of `regexBytes` that the length of a text does not show. The text may have several patterns, and other things. */
-export const expansionBytes = (text: string): number => (/\{\d|\\[pP]/.test(text) ? instructionsOf(text).added * instructionBytes : 0)
+/**
+ * The part of `regexBytes` that the length of a text does not show. The text may have several patterns, and other
+ * things.
+ */
+export const expansionBytes = (text: string): number =>
+  /\{\d|\\[pP]/.test(text) ? instructionsOf(text).added * instructionBytes : 0
 
 /** `added` are those for repetitions and Unicode classes. */
 function instructionsOf(source: string): { count: number; added: number; literals: number } {
-  const piece = /\\[pP](?:\{[\w^]*\}|.)|\\x\{\w*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\]){0,1000}\]|\{(\d+)(?:,(\d*))?\}|./gs
+  const piece =
+    /\\[pP](?:\{[\w^]*\}|.)|\\x\{\w*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\]){0,1000}\]|\{(\d+)(?:,(\d*))?\}|./gs
   /** The count at the start of each open group. */
   const groupStarts: number[] = []
   let count = 0

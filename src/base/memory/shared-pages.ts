@@ -1,5 +1,5 @@
-// Pages of memory that one thread fills and another reads. They are reused, so that answers pass between threads without copies and without
-// work for the garbage collector.
+// Pages of memory that one thread fills and another reads. They are reused, so that answers pass between threads
+// without copies and without work for the garbage collector.
 //
 //   page  SharedArrayBuffer   ┌ state <i32>: 0 free, 1 in use │ … │ data from byte 64 ┐
 //
@@ -21,7 +21,8 @@ export class SharedPages {
   readonly #onTake: () => void
 
   /**
-   * @param pagesMax number of pages that are kept, if the budget allows. While all are in use, `take` returns ordinary memory.
+   * @param pagesMax number of pages that are kept, if the budget allows. While all are in use, `take` returns ordinary
+   * memory.
    * @param onTake called for every page that is taken.
    */
   constructor(pagesMax: number, onTake = (): void => {}) {
@@ -46,7 +47,8 @@ export class SharedPages {
       return page.data
     }
     this.#peak = pages.length
-    if (pages.length >= Math.min(this.#pagesMax, threadCaches.spareBytesMax / sharedPageBytes)) return new Uint8Array(sharedPageBytes)
+    if (pages.length >= Math.min(this.#pagesMax, threadCaches.spareBytesMax / sharedPageBytes))
+      return new Uint8Array(sharedPageBytes)
     const memory = new SharedArrayBuffer(headerBytes + sharedPageBytes)
     const page = { state: new Int32Array(memory, 0, 1), data: new Uint8Array(memory, headerBytes) }
     page.state[0] = 1
@@ -71,5 +73,6 @@ export class SharedPages {
 
 /** Releases the pages of these views. Ignores arrays that are not views of pages. */
 export function releasePages(parts: readonly Uint8Array[]): void {
-  for (const { buffer } of parts) if (buffer instanceof SharedArrayBuffer) Atomics.store(new Int32Array(buffer, 0, 1), 0, 0)
+  for (const { buffer } of parts)
+    if (buffer instanceof SharedArrayBuffer) Atomics.store(new Int32Array(buffer, 0, 1), 0, 0)
 }

@@ -1,6 +1,7 @@
-// Estimates from the bytes of a text how much memory it takes once it is parsed. Its size says little: three bytes of YAML can take two
-// kilobytes. So the characters that begin or separate values have weights. The weights are measured growth of the process, with garbage.
-// request-memory.resources.test.ts checks them from both sides: with the worst known texts, and with the largest requests of real clients.
+// Estimates from the bytes of a text how much memory it takes once it is parsed. Its size says little: three bytes of
+// YAML can take two kilobytes. So the characters that begin or separate values have weights. The weights are measured
+// growth of the process, with garbage. request-memory.resources.test.ts checks them from both sides: with the worst
+// known texts, and with the largest requests of real clients.
 
 /** Returns bytes of memory. */
 export type TextCost = (text: Uint8Array) => number
@@ -11,7 +12,8 @@ const [lineFeed, quote, hash, percent, ampersand, apostrophe, backslash, backtic
 
 function tableOf(marks: Marks): Uint16Array {
   const table = new Uint16Array(256)
-  for (const [characters, bytes] of Object.entries(marks)) for (const byte of Buffer.from(characters)) table[byte] = bytes
+  for (const [characters, bytes] of Object.entries(marks))
+    for (const byte of Buffer.from(characters)) table[byte] = bytes
   return table
 }
 
@@ -48,7 +50,10 @@ const queryMarks = tableOf({ '(){}[],+-*/%^<>=!@:"\'`': 400 })
 const alternativeBytes = 400
 const hexValue = (digit = 0): number => (digit & 15) + (digit > 0x39 ? 9 : 0)
 
-/** A URL-encoded form with the syntax trees of its queries. In a string, such as a variable of Grafana, only the alternatives count. */
+/**
+ * A URL-encoded form with the syntax trees of its queries. In a string, such as a variable of Grafana, only the
+ * alternatives count.
+ */
 function formCost(text: Uint8Array): number {
   let bytes = 5 * text.length
   /** The character that ends the current string or comment. */

@@ -1,6 +1,6 @@
-// The many small caches of a thread, which belong to modules or to compiled rules, and cannot each be given a share of the memory budget.
-// Caches of one kind share an allowance of bytes, and all are emptied when it is used up. That needs no bookkeeping for a hit, and a
-// working set that does not fit costs about what it would without a cache.
+// The many small caches of a thread, which belong to modules or to compiled rules, and cannot each be given a share of
+// the memory budget. Caches of one kind share an allowance of bytes, and all are emptied when it is used up. That needs
+// no bookkeeping for a hit, and a working set that does not fit costs about what it would without a cache.
 import { clientBytes, compileLimit } from './client-memory.ts'
 import { cacheBytes, type MemoryBudget } from './memory-budget.ts'
 
@@ -16,7 +16,10 @@ export class CacheAllowance {
     this.bytesMax = bytesMax
   }
 
-  /** Stores a new entry in one of the caches, unless it is very large. @param valueBytes about the memory that the value holds. */
+  /**
+   * Stores a new entry in one of the caches, unless it is very large.
+   * @param valueBytes about the memory that the value holds.
+   */
   keep<T>(cache: Map<string, T>, key: string, value: T, valueBytes = 0): T {
     const bytes = entryBytes + key.length + valueBytes
     if (bytes > this.bytesMax / 8) return value

@@ -1,5 +1,6 @@
-// One thread's use of the queries' memory (pool.ts). Memory that a query has dropped stays resident until V8 collects it, which V8 may put
-// off for hundreds of megabytes. So each thread also counts this garbage, and has it collected when there is too much.
+// One thread's use of the queries' memory (pool.ts). Memory that a query has dropped stays resident until V8 collects
+// it, which V8 may put off for hundreds of megabytes. So each thread also counts this garbage, and has it collected
+// when there is too much.
 import { PromhiveError } from '../errors.ts'
 import { threadCaches } from '../memory/thread-caches.ts'
 import { QueryBursts } from './bursts.ts'
@@ -7,12 +8,14 @@ import { priorities, type MemoryPool } from './pool.ts'
 
 /** The pool is charged in multiples of this size, so that most reservations touch no shared memory. */
 const chargeBytes = 64 << 10
-/** The share of the pool that the garbage of all threads may have. Less than the minimum is never worth a collection. */
+/**
+ * The share of the pool that the garbage of all threads may have. Less than the minimum is never worth a collection.
+ */
 const garbageShare = 1 / 4
 const garbageBytesMin = 8 << 20
 /**
- * The garbage of smaller queries is left to V8, which frees most of it with the young objects. A forced collection also discards the
- * compiled code of the query engine, so the many small queries of rules must not add up to one.
+ * The garbage of smaller queries is left to V8, which frees most of it with the young objects. A forced collection also
+ * discards the compiled code of the query engine, so the many small queries of rules must not add up to one.
  */
 export const youngGarbageBytes = 2 << 20
 /** About the garbage that even the smallest query leaves, and that no account has. */
@@ -53,8 +56,8 @@ export class ThreadMemory {
   }
 
   /**
-   * Reads also leave buffers that no query accounts for, such as the pages that a large selection pushes out of the cache. V8 lets them
-   * reach tens of megabytes, so their growth is measured while memory is short.
+   * Reads also leave buffers that no query accounts for, such as the pages that a large selection pushes out of the
+   * cache. V8 lets them reach tens of megabytes, so their growth is measured while memory is short.
    */
   limitBuffers(): void {
     if (!this.pool.isShort) return
@@ -63,7 +66,10 @@ export class ThreadMemory {
     if (this.#exceedsShare(bytes - this.#leastBufferBytes)) this.#collectNow()
   }
 
-  /** Collects the garbage unless there is very little. To be called now and then, so that an idle server returns its memory. */
+  /**
+   * Collects the garbage unless there is very little. To be called now and then, so that an idle server returns its
+   * memory.
+   */
   trim(): void {
     if (this.#garbageBytes >= garbageBytesMin) this.#collectNow()
   }
@@ -110,7 +116,10 @@ export class MemoryAccount {
     return this.#slot === 0 ? Infinity : pool.limitOf(pool.isOfRule(this.#slot) ? priorities.rule : priorities.client)
   }
 
-  /** To be called before memory is allocated. Throws if the pool lacks it; the query must then fail, so that it can be run again. */
+  /**
+   * To be called before memory is allocated. Throws if the pool lacks it; the query must then fail, so that it can be
+   * run again.
+   */
   reserve(bytes: number): void {
     if (!this.tryReserve(bytes)) throw memoryShortage()
   }
@@ -161,10 +170,14 @@ export class MemoryAccount {
     }
   }
 
-  /** Counts all memory as garbage of this thread. The slot stays charged, because results may be on their way to another thread. */
+  /**
+   * Counts all memory as garbage of this thread. The slot stays charged, because results may be on their way to another
+   * thread.
+   */
   close(): void {
     this.addGarbage(this.#used)
-    if (this.#slot !== 0 && !this.#thread.pool.isOfRule(this.#slot)) this.#thread.bursts.add(requestBytes + this.#garbageBytes)
+    if (this.#slot !== 0 && !this.#thread.pool.isOfRule(this.#slot))
+      this.#thread.bursts.add(requestBytes + this.#garbageBytes)
     this.#used = this.#charged = 0
   }
 }

@@ -1,11 +1,15 @@
-// Tells when a burst of clients' queries is over, such as a visit to dashboards, so that a thread can give back the memory that it took.
-// Rules do not count: they would take the same memory again at once. Time is counted in checks, which come about once a minute.
+// Tells when a burst of clients' queries is over, such as a visit to dashboards, so that a thread can give back the
+// memory that it took. Rules do not count: they would take the same memory again at once. Time is counted in checks,
+// which come about once a minute.
 
 /** The memory that the queries between two checks must have used in all. A few dozen panels reach it. */
 const burstBytesMin = 4 << 20
 /** A burst is over when queries have fallen to this share, because probes and autoscalers never stop. */
 const quietShare = 1 / 10
-/** Giving back memory also discards compiled code, which a dashboard that refreshes every few minutes must not pay for each time. */
+/**
+ * Giving back memory also discards compiled code, which a dashboard that refreshes every few minutes must not pay for
+ * each time.
+ */
 const checksBetweenMin = 10
 
 export class QueryBursts {

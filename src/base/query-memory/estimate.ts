@@ -1,4 +1,5 @@
-// Estimates how much memory values take in V8, for reservations. The sizes are those of a 64-bit build without pointer compression.
+// Estimates how much memory values take in V8, for reservations. The sizes are those of a 64-bit build without pointer
+// compression.
 
 /** Of a longer array, only this many evenly spaced items are measured. */
 const itemsMeasured = 16
@@ -20,7 +21,10 @@ export function listBytes<T>(list: readonly T[], bytesOf: (item: T) => number): 
   return 48 + list.length * (8 + bytes / Math.max(1, measured))
 }
 
-/** The size of a label set whose strings are shared with others, and of its entries in the maps that match, group and sort series. */
+/**
+ * The size of a label set whose strings are shared with others, and of its entries in the maps that match, group and
+ * sort series.
+ */
 export function labelSetBytes(labels: readonly string[]): number {
   return 160 + labels.length * 8
 }

@@ -1,11 +1,12 @@
-// Counts the memory of all running queries in shared memory, so that any thread can reserve more without sending a message.
+// Counts the memory of all running queries in shared memory, so that any thread can reserve more without sending a
+// message.
 //
 //   cells (Int32, sizes in KiB)   ┌ granted to all │ someone waits │ room in the process │ head of each worker … │ slot … ┐
 //   slot of one query             ┌ granted │ used │ wanted │ priority ┐
 //
-// A query uses memory within its grant, and enlarges the grant while the pool has room. Otherwise it records what it wanted and fails.
-// The main thread then releases all its memory, and runs it again once that much is free (src/storage/main/memory-queue.ts). A query never
-// waits while it holds memory, so queries cannot deadlock.
+// A query uses memory within its grant, and enlarges the grant while the pool has room. Otherwise it records what it
+// wanted and fails. The main thread then releases all its memory, and runs it again once that much is free
+// (src/storage/main/memory-queue.ts). A query never waits while it holds memory, so queries cannot deadlock.
 import type { MemoryBudget } from '../memory/memory-budget.ts'
 
 /** The order in which waiting queries get memory. */
@@ -30,7 +31,10 @@ const slotCells = 4
 /** The limit if there is none; sums of two such sizes fit into a cell. */
 const kibMax = 2 ** 30 - 1
 
-/** The share of the pool that one query of a client may have. The next is larger, so that it need not wait until no other one runs. */
+/**
+ * The share of the pool that one query of a client may have. The next is larger, so that it need not wait until no
+ * other one runs.
+ */
 const singleShare = 0.8
 /** The shares of the pool that large and small queries of clients may fill. The rest is kept for rules. */
 const largeShare = 0.85
@@ -38,8 +42,16 @@ const smallShare = 0.9
 /** A query of up to this share of the pool is small, and does not queue behind large ones. */
 const smallSize = 1 / 32
 
-export function newPoolSetup({ queryBytes, headBytes }: Pick<MemoryBudget, 'queryBytes' | 'headBytes'>, workers: number): PoolSetup {
-  return { buffer: new SharedArrayBuffer((headCells + workers + (slotsMax + 1) * slotCells) * 4), queryBytes, headBytes, workers }
+export function newPoolSetup(
+  { queryBytes, headBytes }: Pick<MemoryBudget, 'queryBytes' | 'headBytes'>,
+  workers: number,
+): PoolSetup {
+  return {
+    buffer: new SharedArrayBuffer((headCells + workers + (slotsMax + 1) * slotCells) * 4),
+    queryBytes,
+    headBytes,
+    workers,
+  }
 }
 
 export class MemoryPool {
@@ -51,7 +63,10 @@ export class MemoryPool {
     this.#cells = new Int32Array(setup.buffer)
   }
 
-  /** The queries' share of the budget, and half of what the heads leave unused. Only half, because heads can grow within seconds. */
+  /**
+   * The queries' share of the budget, and half of what the heads leave unused. Only half, because heads can grow within
+   * seconds.
+   */
   get limitBytes(): number {
     const { queryBytes, headBytes, workers } = this.setup
     let unused = headBytes
@@ -59,7 +74,10 @@ export class MemoryPool {
     return Math.min(queryBytes + Math.max(0, unused) / 2, kibMax * 1024)
   }
 
-  /** The size of the pool for clients: less than `limitBytes` if the process lacks room, but at least half of the queries' share. */
+  /**
+   * The size of the pool for clients: less than `limitBytes` if the process lacks room, but at least half of the
+   * queries' share.
+   */
   get clientBytes(): number {
     const room = this.#bytesAt(roomCell)
     return room === 0 ? this.limitBytes : Math.min(this.limitBytes, Math.max(room, this.setup.queryBytes / 2))
@@ -124,7 +142,10 @@ export class MemoryPool {
     const after = Atomics.add(cells, at + used, kib) + kib
     if (after <= before) return true
     const overtakes =
-      !this.isOfRule(slot) && Atomics.load(cells, waitingCell) === 1 && this.isSmall(before * 1024) && !this.isSmall(after * 1024)
+      !this.isOfRule(slot) &&
+      Atomics.load(cells, waitingCell) === 1 &&
+      this.isSmall(before * 1024) &&
+      !this.isSmall(after * 1024)
     if (!overtakes && this.#grant(slot, after - before, after)) return true
     Atomics.sub(cells, at + used, kib)
     if (after > Atomics.load(cells, at + wanted)) Atomics.store(cells, at + wanted, after)

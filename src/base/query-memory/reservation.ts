@@ -1,5 +1,5 @@
-// The main thread's handle of the memory of one attempt to run a query. It is also the signal that cancels this attempt, so it reaches
-// every part that works for the query without a parameter of its own.
+// The main thread's handle of the memory of one attempt to run a query. It is also the signal that cancels this
+// attempt, so it reaches every part that works for the query without a parameter of its own.
 import { Cancel, type Cancellation } from '../cancel.ts'
 import type { MemoryAccount, ThreadMemory } from './account.ts'
 import type { Priority } from './pool.ts'
@@ -8,11 +8,16 @@ import type { Priority } from './pool.ts'
 export interface ResponseHold {
   /** Must be called when the response has been sent or dropped. */
   readonly release: () => void
-  /** Set by the sender. Called repeatedly while other queries wait for memory; `isUrgent` if one of them is a rule's. */
+  /**
+   * Set by the sender. Called repeatedly while other queries wait for memory; `isUrgent` if one of them is a rule's.
+   */
   onPressure: ((isUrgent: boolean) => void) | null
 }
 
-/** Orders queries in the same way on all nodes of a hive: by priority, then by the wall time of their arrival at the first node. */
+/**
+ * Orders queries in the same way on all nodes of a hive: by priority, then by the wall time of their arrival at the
+ * first node.
+ */
 export type Rank = Readonly<{ priority: Priority; arrivedMs: number }>
 
 export class Reservation extends Cancel {
@@ -48,8 +53,8 @@ export class Reservation extends Cancel {
   }
 
   /**
-   * Runs work whose results go on to a thread that reserves memory for them itself. What any thread has reserved for this work then no
-   * longer counts, so that the results do not count twice.
+   * Runs work whose results go on to a thread that reserves memory for them itself. What any thread has reserved for
+   * this work then no longer counts, so that the results do not count twice.
    */
   async handOver<T>(work: () => Promise<T>): Promise<T> {
     const { pool } = this.#thread

@@ -1,4 +1,5 @@
-// `promhive add` and `promhive remove`. A target is checked first, so that a typing error is reported now and not by an alert.
+// `promhive add` and `promhive remove`. A target is checked first, so that a typing error is reported now and not by an
+// alert.
 import { PromhiveError } from '../../base/errors.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
 import { isLoopbackUrl } from '../../model/net/url.ts'
@@ -9,7 +10,13 @@ import { addressOf, isName, parseArgument, type Argument } from './argument.ts'
 import { checkSite } from './site-check.ts'
 import { TargetFiles, type ListedTarget, type NewTarget } from './target-files.ts'
 
-export type AddFlags = Readonly<{ directory?: string; name?: string; job?: string; ports: readonly number[]; force?: true }>
+export type AddFlags = Readonly<{
+  directory?: string
+  name?: string
+  job?: string
+  ports: readonly number[]
+  force?: true
+}>
 
 type CheckedTarget = NewTarget & Readonly<{ detail: string; disks?: readonly string[] | null }>
 
@@ -19,12 +26,18 @@ export async function add(text: string, flags: AddFlags, io: ToolIo): Promise<vo
   const kind = argument.kind === 'site' ? 'sites' : 'machines'
   // The starter rules tell sites from exporters by this label
   if (flags.job !== undefined && (kind === 'sites' || flags.job === sitesJob))
-    throw new PromhiveError('BAD_REQUEST', `cannot use --job=${flags.job}: all web sites, and only they, have the job ${sitesJob}`)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `cannot use --job=${flags.job}: all web sites, and only they, have the job ${sitesJob}`,
+    )
   const job = files.jobOf(kind)
   // In a hive, the name says which node scrapes a loopback address
   const nodeName = kind === 'machines' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
   const named = nodeName === null ? flags : { name: nodeName, ...flags }
-  const targets = kind === 'sites' ? [await checkedSite(addressOf(argument), job, flags)] : await checkedExporters(argument, named, io)
+  const targets =
+    kind === 'sites'
+      ? [await checkedSite(addressOf(argument), job, flags)]
+      : await checkedExporters(argument, named, io)
   const listed = files.list()
   for (const target of targets) {
     const { instance, __metrics_path__: path = '' } = target.labels
@@ -55,7 +68,9 @@ async function warnOfExporter(site: URL, io: ToolIo): Promise<void> {
   if (site.port === '' || site.pathname !== '/') return
   const url = new URL('/metrics', site)
   if ('job' in (await identifyExporter(url, toolPorts.http)))
-    io.printError(`Warning: a web site is only checked for being up. To collect the metrics that it serves, add ${url.href}`)
+    io.printError(
+      `Warning: a web site is only checked for being up. To collect the metrics that it serves, add ${url.href}`,
+    )
 }
 
 const failedCheck = (address: string, why: string): Error =>
@@ -73,17 +88,24 @@ async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo)
     ? Array.from(new Set(flags.ports), (port) => new URL(`http://${argument.url.host}:${port}/metrics`))
     : [argument.url]
   if (urls.length === 0) throw new PromhiveError('BAD_REQUEST', '--ports names no port')
-  const results = await Promise.all(urls.map(async (url) => ({ url, ...(await identifyExporter(url, toolPorts.http)) })))
+  const results = await Promise.all(
+    urls.map(async (url) => ({ url, ...(await identifyExporter(url, toolPorts.http)) })),
+  )
   const found = results.filter((result) => 'job' in result)
   const advice = 'On that machine, install prometheus-node-exporter, and let this machine reach its port.'
   if (found.length === 0) {
     const failures = results.filter((result) => 'problem' in result)
     const { url, problem } = failures.find((one) => Number(one.url.port) === nodeExporterPort) ?? failures[0]!
-    if (!flags.force) throw failedCheck(addressOf(argument), `${problem}\n${isMachine ? `${advice} ` : ''}For a web site, give its URL.`)
+    if (!flags.force)
+      throw failedCheck(
+        addressOf(argument),
+        `${problem}\n${isMachine ? `${advice} ` : ''}For a web site, give its URL.`,
+      )
     const job = flags.job ?? knownExporters.find(({ port }) => port === Number(url.port))?.job ?? `port-${portOf(url)}`
     return [{ ...exporterTarget(url, job, flags.name), detail: `${job}, down` }]
   }
-  if (isMachine && !found.some(({ job }) => job === 'node' || job === 'windows')) io.printError(`No node exporter was found. ${advice}`)
+  if (isMachine && !found.some(({ job }) => job === 'node' || job === 'windows'))
+    io.printError(`No node exporter was found. ${advice}`)
   const usable = found.filter(({ job }) => job !== 'pushgateway')
   const refusal = 'cannot add the Pushgateway: it needs a job with honor_labels in prometheus.yml'
   if (usable.length === 0) throw new PromhiveError('BAD_REQUEST', refusal)
@@ -92,7 +114,11 @@ async function checkedExporters(argument: Argument, flags: AddFlags, io: ToolIo)
     const addresses = usable.map(({ url }) => url.host).join(', ')
     throw new PromhiveError('BAD_REQUEST', `cannot use --job for several exporters: add one of ${addresses}`)
   }
-  return usable.map(({ url, job, disks }) => ({ ...exporterTarget(url, flags.job ?? job, flags.name), detail: flags.job ?? job, disks }))
+  return usable.map(({ url, job, disks }) => ({
+    ...exporterTarget(url, flags.job ?? job, flags.name),
+    detail: flags.job ?? job,
+    disks,
+  }))
 }
 
 function exporterTarget(url: URL, job: string, name: string | undefined): NewTarget {
@@ -117,15 +143,21 @@ export function remove(text: string, directory: string | undefined, io: ToolIo):
   const files = new TargetFiles(directory, io)
   const listed = files.list()
   // In a hive, several nodes may have a target at this loopback address
-  const nodeName = argument !== null && argument.kind !== 'site' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
+  const nodeName =
+    argument !== null && argument.kind !== 'site' && isLoopbackUrl(argument.url.href) ? files.nodeName : null
   const isOwn = ({ address, instance }: ListedTarget): boolean =>
     nodeName === null || instance === address || instance.startsWith(`${nodeName}:`)
   const meant = listed.filter(isMeant).filter(isOwn)
   if (meant.length === 0)
     throw new PromhiveError('NOT_FOUND', `cannot remove ${text}: ${files.configFile} and its files have no such target`)
-  const shared = meant.find((target) => !files.isAdded(target) || listed.some((other) => other.file === target.file && !isMeant(other)))
+  const shared = meant.find(
+    (target) => !files.isAdded(target) || listed.some((other) => other.file === target.file && !isMeant(other)),
+  )
   if (shared !== undefined)
-    throw new PromhiveError('BAD_REQUEST', `cannot remove ${shared.instance}: \`promhive add\` has not written it. Edit ${shared.file}`)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `cannot remove ${shared.instance}: \`promhive add\` has not written it. Edit ${shared.file}`,
+    )
   for (const { instance, file } of meant) {
     files.remove(file)
     io.print(`Removed ${instance}`)

@@ -14,7 +14,10 @@ export function parseArgument(given: string): Argument {
   const host = isIPv6(text) ? `[${text}]` : text
   const url = URL.parse(hasScheme ? text : `http://${host}`)
   if (url !== null && url.username + url.password !== '')
-    throw new PromhiveError('BAD_REQUEST', 'cannot use a target with a user or a password: pages and notifications would show them')
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      'cannot use a target with a user or a password: pages and notifications would show them',
+    )
   if (url === null || !/^https?:\/\/[\w.:[\]-]+\//.test(url.href) || (!hasScheme && /[/?#]/.test(text)))
     throw new PromhiveError(
       'BAD_REQUEST',
@@ -23,7 +26,10 @@ export function parseArgument(given: string): Argument {
   url.hash = ''
   const isMetrics = /\/metrics\/?$/.test(url.pathname)
   if (isMetrics && url.search !== '')
-    throw new PromhiveError('BAD_REQUEST', `cannot use ${text}: an exporter with parameters needs a job in prometheus.yml`)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `cannot use ${text}: an exporter with parameters needs a job in prometheus.yml`,
+    )
   if (hasScheme && !isMetrics) return { kind: 'site', url }
   // As `init` writes it, so that this machine is not added a second time. A certificate may need the name
   if (url.hostname === 'localhost' && url.protocol === 'http:') url.hostname = '127.0.0.1'

@@ -8,10 +8,16 @@ import { isName } from './argument.ts'
 
 const targetCommand = (name: string): Command =>
   new Command(`promhive ${name}`)
-    .argument('<target>', 'HOST for all exporters of a machine, HOST:PORT for one, or the URL of a web site or of /metrics')
+    .argument(
+      '<target>',
+      'HOST for all exporters of a machine, HOST:PORT for one, or the URL of a web site or of /metrics',
+    )
     .exitOverride()
     .showHelpAfterError('Try --help.')
-    .option('--directory <path>', 'the one that `promhive init` wrote, default the current one if it is such, or else /etc/promhive')
+    .option(
+      '--directory <path>',
+      'the one that `promhive init` wrote, default the current one if it is such, or else /etc/promhive',
+    )
 
 export function addCommand(io: ToolIo): Command {
   return targetCommand('add')
@@ -29,7 +35,9 @@ export function addCommand(io: ToolIo): Command {
 
 export function removeCommand(io: ToolIo): Command {
   return targetCommand('remove')
-    .description('Stops monitoring what `promhive add` has added. The target may also be given by its name. Stored samples are kept.')
+    .description(
+      'Stops monitoring what `promhive add` has added. The target may also be given by its name. Stored samples are kept.',
+    )
     .action(async (target: string, { directory }: AddFlags) => (await import('./add.ts')).remove(target, directory, io))
 }
 

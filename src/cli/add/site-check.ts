@@ -1,5 +1,6 @@
 // Probes a web site through the blackbox exporter, as the server will.
-// A direct request would prove little, because the exporter has its own trusted certificates, IP version and accepted statuses.
+// A direct request would prove little, because the exporter has its own trusted certificates, IP version and accepted
+// statuses.
 import { messageOf } from '../../base/errors.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
 import type { ScrapeJob } from '../../config/scrape-config.ts'
@@ -10,7 +11,8 @@ export type SiteCheck = Readonly<{ isUp: boolean; detail: string }>
 
 export async function checkSite(site: string, { options }: ScrapeJob, http: Http): Promise<SiteCheck> {
   const { relabelRules, scheme, metricsPath, params, timeoutMs } = options
-  const exporter = relabelRules.findLast(({ targetLabel }) => targetLabel === '__address__')?.replacement ?? defaultBlackboxAddress
+  const exporter =
+    relabelRules.findLast(({ targetLabel }) => targetLabel === '__address__')?.replacement ?? defaultBlackboxAddress
   // With `debug`, the log of the probe precedes its metrics
   const query = new URLSearchParams({ module: params['module']?.[0] ?? 'http_2xx', target: site, debug: 'true' })
   const client = http.client(options.http)
@@ -24,7 +26,10 @@ export async function checkSite(site: string, { options }: ScrapeJob, http: Http
     })
     const text = decodeJsonText(body)
     if (/^probe_success /m.test(text)) return resultOf(text)
-    return { isUp: false, detail: `${exporter} has made no probe: HTTP status ${status}, ${JSON.stringify(text.trim().slice(0, 100))}` }
+    return {
+      isUp: false,
+      detail: `${exporter} has made no probe: HTTP status ${status}, ${JSON.stringify(text.trim().slice(0, 100))}`,
+    }
   } catch (thrown) {
     const advice = 'On Debian or Ubuntu: sudo apt-get install prometheus-blackbox-exporter'
     return {
@@ -40,7 +45,8 @@ function resultOf(text: string): SiteCheck {
   const valueOf = (metric: string): number => Number(new RegExp(`^${metric} (.+)$`, 'm').exec(text)?.[1] ?? 0)
   const status = valueOf('probe_http_status_code')
   const expirySeconds = valueOf('probe_ssl_earliest_cert_expiry')
-  const certificate = expirySeconds === 0 ? '' : `, certificate valid until ${new Date(expirySeconds * 1000).toISOString().slice(0, 10)}`
+  const certificate =
+    expirySeconds === 0 ? '' : `, certificate valid until ${new Date(expirySeconds * 1000).toISOString().slice(0, 10)}`
   if (valueOf('probe_success') === 1) return { isUp: true, detail: `HTTP status ${status}${certificate}` }
   const error = /level=error .*?\berr="((?:[^"\\]|\\.)*)"/i.exec(text)?.[1]?.replaceAll('\\"', '"')
   const hint =

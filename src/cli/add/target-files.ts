@@ -1,5 +1,6 @@
 // The targets of a directory that `promhive init` wrote. Each added target is a file for file_sd_configs.
-// With one file for all, `add` would have to rewrite what people have edited, and two commands at once could lose a target.
+// With one file for all, `add` would have to rewrite what people have edited, and two commands at once could lose a
+// target.
 import { hash } from 'node:crypto'
 import {
   accessSync,
@@ -36,7 +37,13 @@ type Kind = keyof typeof targetDirectories
 
 export type NewTarget = Readonly<{ address: string; labels: Readonly<{ instance: string } & Record<string, string>> }>
 /** `job` and `metricsPath` are '' unless the target has its own. */
-export type ListedTarget = Readonly<{ address: string; instance: string; job: string; metricsPath: string; file: string }>
+export type ListedTarget = Readonly<{
+  address: string
+  instance: string
+  job: string
+  metricsPath: string
+  file: string
+}>
 
 export class TargetFiles {
   readonly #directory: string
@@ -50,21 +57,27 @@ export class TargetFiles {
     this.#io = io
     this.configFile = join(this.#directory, 'prometheus.yml')
     if (!existsSync(this.configFile))
-      throw new PromhiveError('NOT_FOUND', `cannot find ${this.configFile}: run \`promhive init\` first, or give --directory`)
+      throw new PromhiveError(
+        'NOT_FOUND',
+        `cannot find ${this.configFile}: run \`promhive init\` first, or give --directory`,
+      )
     try {
       accessSync(this.#directory, constants.W_OK)
     } catch {
       throw new PromhiveError('BAD_REQUEST', `cannot write to ${this.#directory}: run this command with sudo`)
     }
     const { config, problems } = loadServerConfig(this.configFile, io)
-    if (config === null) throw new PromhiveError('CONFIG_INVALID', problems.map((problem) => printProblem(problem)).join('\n'))
+    if (config === null)
+      throw new PromhiveError('CONFIG_INVALID', problems.map((problem) => printProblem(problem)).join('\n'))
     this.#jobs = config.scrapeJobs
   }
 
   /** The job that reads targets of this kind. Throws if there is none, because a new file would then have no effect. */
   jobOf(kind: Kind): ScrapeJob {
     const pattern = join(this.#directory, targetDirectories[kind], '*.yml')
-    const job = this.#jobs.find(({ discovery }) => discovery.some((one) => one.kind === 'file' && one.files.includes(pattern)))
+    const job = this.#jobs.find(({ discovery }) =>
+      discovery.some((one) => one.kind === 'file' && one.files.includes(pattern)),
+    )
     if (job !== undefined) return job
     throw new PromhiveError(
       'CONFIG_INVALID',
@@ -75,7 +88,9 @@ export class TargetFiles {
   /** The static targets of the configuration, and those in the files that it reads. */
   list(): ListedTarget[] {
     const sections = this.#jobs.flatMap(({ discovery }) => discovery)
-    const files = new Set(sections.flatMap((one) => (one.kind === 'file' ? one.files : [])).flatMap((pattern) => this.#io.glob(pattern)))
+    const files = new Set(
+      sections.flatMap((one) => (one.kind === 'file' ? one.files : [])).flatMap((pattern) => this.#io.glob(pattern)),
+    )
     return [
       ...sections.flatMap((one) => (one.kind === 'static' ? targetsOf(one.groups, this.configFile) : [])),
       ...[...files].flatMap((file) => targetsOf(this.#read(file), file)),
@@ -98,9 +113,15 @@ export class TargetFiles {
   write(kind: Kind, { address, labels }: NewTarget): string {
     const directory = join(this.#directory, targetDirectories[kind])
     const readable = labels.instance.replace(/^https?:\/\//, '').match(/[a-z\d]+/gi) ?? ['target']
-    const path = join(directory, `${readable.join('-').slice(0, 80)}-${hash('sha256', labels.instance).slice(0, 6)}.yml`)
+    const path = join(
+      directory,
+      `${readable.join('-').slice(0, 80)}-${hash('sha256', labels.instance).slice(0, 6)}.yml`,
+    )
     if (existsSync(path))
-      throw new PromhiveError('BAD_REQUEST', `cannot add ${labels.instance}: its file exists, but has been edited. Edit or delete ${path}`)
+      throw new PromhiveError(
+        'BAD_REQUEST',
+        `cannot add ${labels.instance}: its file exists, but has been edited. Edit or delete ${path}`,
+      )
     // An address that somebody appends to the file would share an explicit `instance`, and their samples would be mixed
     const needed = Object.entries(labels).filter(([name, value]) => name !== 'instance' || value !== address)
     const pairs = needed.map(([name, value]) => `    ${name}: ${JSON.stringify(value)}\n`)
@@ -152,7 +173,13 @@ function targetsOf(groups: readonly TargetGroup[], file: string): ListedTarget[]
     targets.map((target) => {
       const address = labelValue(target, '__address__')
       const instance = labelValue(labels, 'instance') || address
-      return { address, instance, job: labelValue(labels, 'job'), metricsPath: labelValue(labels, '__metrics_path__'), file }
+      return {
+        address,
+        instance,
+        job: labelValue(labels, 'job'),
+        metricsPath: labelValue(labels, '__metrics_path__'),
+        file,
+      }
     }),
   )
 }

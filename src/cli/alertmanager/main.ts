@@ -1,4 +1,5 @@
-// `promhive alertmanager`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure, 2 invalid flags, as in Alertmanager).
+// `promhive alertmanager`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure, 2 invalid flags,
+// as in Alertmanager).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { errnoOf } from '../../base/file-errors.ts'
 import { clientBytes, compileLimit } from '../../base/memory/client-memory.ts'
@@ -38,7 +39,10 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     const limitBytes = memoryLimit(1)
     compileLimit.bytesMax = clientBytes(limitBytes, 'requests')
     server = new AlertmanagerServer(alertmanagerSettings(flags, features, limitBytes / 2, limitBytes), logger)
-    logger.info({ version: buildInfo.version, node: process.version, config: flags['config.file'] }, 'Starting Alertmanager')
+    logger.info(
+      { version: buildInfo.version, node: process.version, config: flags['config.file'] },
+      'Starting Alertmanager',
+    )
     warnOfTemporaryStorage(flags['storage.path'], logger)
     for (const [flag, why] of parsed.needless) logger.info({ flag, why }, 'This flag has no effect here')
     onShutdownSignal((signal) => {
@@ -51,7 +55,8 @@ export async function alertmanager(argv: readonly string[]): Promise<number> {
     await server.stop()
     return 0
   } catch (thrown) {
-    if (thrown instanceof PromhiveError || errnoOf(thrown) !== '') for (const line of messageOf(thrown).split('\n')) logger.error({}, line)
+    if (thrown instanceof PromhiveError || errnoOf(thrown) !== '')
+      for (const line of messageOf(thrown).split('\n')) logger.error({}, line)
     else logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, messageOf(thrown))
     await server?.stop().catch(() => {})
     return 1

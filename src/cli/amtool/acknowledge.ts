@@ -1,5 +1,10 @@
-// `acknowledge`: acknowledges the firing alerts that match, or withdraws that. Only Promhive's Alertmanager has acknowledgements.
-import { acknowledgementPath, type AcknowledgementRequest, type AcknowledgementResponse } from '../../../protocols/http/acknowledgements.ts'
+// `acknowledge`: acknowledges the firing alerts that match, or withdraws that. Only Promhive's Alertmanager has
+// acknowledgements.
+import {
+  acknowledgementPath,
+  type AcknowledgementRequest,
+  type AcknowledgementResponse,
+} from '../../../protocols/http/acknowledgements.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { labelsFromObject, printLabels } from '../../model/labels.ts'
 import { oneLine } from '../tool/terminal-text.ts'
@@ -10,7 +15,12 @@ import type { Session } from './session.ts'
 export type AcknowledgeFlags = Readonly<{ author: string; comment: string; duration: string; withdraw: boolean }>
 
 /** Returns false if that has failed for an alert, which does not affect the others. */
-export async function acknowledge(words: readonly string[], flags: AcknowledgeFlags, json: boolean, session: Session): Promise<boolean> {
+export async function acknowledge(
+  words: readonly string[],
+  flags: AcknowledgeFlags,
+  json: boolean,
+  session: Session,
+): Promise<boolean> {
   const filters = filtersOf(words, session.mode).map((filter) => ['filter', filter] as const)
   if (filters.length === 0) throw new PromhiveError('BAD_REQUEST', 'no matchers specified')
   const { io } = session
@@ -21,11 +31,20 @@ export async function acknowledge(words: readonly string[], flags: AcknowledgeFl
   for (const { fingerprint, labels, startsAt } of alerts) {
     const path = `/${acknowledgementPath(encodeURIComponent(fingerprint))}`
     const title = printLabels(labelsFromObject(labels))
-    const request: AcknowledgementRequest = { name: flags.author, note: flags.comment, duration: flags.duration, alertStartsAt: startsAt }
+    const request: AcknowledgementRequest = {
+      name: flags.author,
+      note: flags.comment,
+      duration: flags.duration,
+      alertStartsAt: startsAt,
+    }
     try {
-      const result = flags.withdraw ? await client.delete(path) : await client.post<AcknowledgementResponse>(path, request)
+      const result = flags.withdraw
+        ? await client.delete(path)
+        : await client.post<AcknowledgementResponse>(path, request)
       results.push({ labels, ...result })
-      const state = result ? `is acknowledged by ${JSON.stringify(result.name)} until ${result.endsAt}` : 'is not acknowledged'
+      const state = result
+        ? `is acknowledged by ${JSON.stringify(result.name)} until ${result.endsAt}`
+        : 'is not acknowledged'
       if (!json) io.print(oneLine(`${title} ${state}`))
     } catch (thrown) {
       if (!(thrown instanceof Refusal) || thrown.status !== 404) throw thrown

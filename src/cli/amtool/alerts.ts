@@ -5,12 +5,20 @@ import type { ListedAlert } from './client.ts'
 import { filtersOf, pairsOf } from './matchers.ts'
 import type { Session } from './session.ts'
 
-export type AlertQuery = Readonly<{ inhibited: boolean; silenced: boolean; active: boolean; unprocessed: boolean; receiver: string }>
+export type AlertQuery = Readonly<{
+  inhibited: boolean
+  silenced: boolean
+  active: boolean
+  unprocessed: boolean
+  receiver: string
+}>
 
 export async function queryAlerts(words: readonly string[], query: AlertQuery, session: Session): Promise<void> {
   const { inhibited, silenced, unprocessed } = query
   const active = query.active || !(inhibited || silenced || unprocessed)
-  const states = Object.entries({ active, inhibited, silenced, unprocessed }).map(([name, wanted]) => [name, String(wanted)] as const)
+  const states = Object.entries({ active, inhibited, silenced, unprocessed }).map(
+    ([name, wanted]) => [name, String(wanted)] as const,
+  )
   const alerts = await session
     .client()
     .get<ListedAlert[]>('/api/v2/alerts', [
@@ -41,6 +49,9 @@ export async function addAlert(
 /** Checks a time in RFC 3339, and returns it unchanged. */
 export function readTime(text: string): string {
   if (parseMoment(text) === null)
-    throw new PromhiveError('BAD_REQUEST', `cannot read ${JSON.stringify(text)}: a time is written 2006-01-02T15:04:05-07:00`)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `cannot read ${JSON.stringify(text)}: a time is written 2006-01-02T15:04:05-07:00`,
+    )
   return text
 }

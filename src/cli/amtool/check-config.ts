@@ -1,4 +1,5 @@
-// `check-config`: reports all problems with their positions, and settings that are accepted but will not work as they say.
+// `check-config`: reports all problems with their positions, and settings that are accepted but will not work as they
+// say.
 import { templateData } from '../../alerting/templates/data.ts'
 import type { Templates } from '../../alerting/templates/templates.ts'
 import { Secret } from '../../base/secret.ts'
@@ -29,7 +30,10 @@ export function checkConfigs(files: readonly string[], { mode, env, io }: Sessio
       io.print(`  FAILED: ${opened.path}: ${opened.message}`)
       failed++
     } else if (config.templates.length > 0) io.print('  SUCCESS')
-    const warnings = [...config.warnings, ...(opened.kind === 'ok' ? templateMistakes(config, opened.templates, clock) : [])]
+    const warnings = [
+      ...config.warnings,
+      ...(opened.kind === 'ok' ? templateMistakes(config, opened.templates, clock) : []),
+    ]
     for (const warning of warnings) io.print(`  WARNING: ${warning}`)
     io.print('')
   }
@@ -39,7 +43,9 @@ export function checkConfigs(files: readonly string[], { mode, env, io }: Sessio
 /** Template errors that do not depend on the alert: invalid syntax, and unknown names. */
 const lasting = /^template: [^:]*:\d+: |not defined$|can't evaluate field|^html\/template/
 
-/** Executes the templates of receivers with an example, because normally they are first executed with a notification. */
+/**
+ * Executes the templates of receivers with an example, because normally they are first executed with a notification.
+ */
 function templateMistakes({ receivers }: AlertmanagerConfig, templates: Templates, clock: Clock): string[] {
   const data = templateData(sampleNotification(clock.nowMs()))
   const found: string[] = []
@@ -51,7 +57,8 @@ function templateMistakes({ receivers }: AlertmanagerConfig, templates: Template
       if (result.kind === 'failed' && lasting.test(result.message)) found.push(`${path}: ${result.message}`)
     } else if (Array.isArray(value)) value.forEach((item, i) => visit(item, `${path}[${i}]`))
     else if (typeof value === 'object' && value !== null) {
-      for (const [key, inner] of Object.entries(value)) if (key !== 'http_config') visit(inner, path === '' ? key : `${path}.${key}`)
+      for (const [key, inner] of Object.entries(value))
+        if (key !== 'http_config') visit(inner, path === '' ? key : `${path}.${key}`)
     }
   }
   receivers.forEach((receiver, i) => visit(receiver, `receivers[${i}]`))

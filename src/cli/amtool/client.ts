@@ -48,13 +48,23 @@ export interface Client {
 const pairs = (value: unknown, path: string): unknown =>
   typeof value === 'object' && value !== null && !Array.isArray(value) ? value : fail(path, 'not an object')
 const state = object({ state: text })
-const silence = object({ id: text, matchers: list(object({ name: text, value: text })), startsAt: text, endsAt: text, status: state })
+const silence = object({
+  id: text,
+  matchers: list(object({ name: text, value: text })),
+  startsAt: text,
+  endsAt: text,
+  status: state,
+})
 /** The parts of responses that the commands need. Servers of other kinds or versions may respond differently. */
 const responses: Readonly<Record<string, Shape<unknown>>> = {
   '/api/v2/alerts': list(object({ labels: pairs, annotations: pairs, startsAt: text, endsAt: text, status: state })),
   '/api/v2/silences': list(silence),
   '/api/v2/silence': silence,
-  '/api/v2/status': object({ cluster: object({ status: text }), config: object({ original: text }), versionInfo: pairs }),
+  '/api/v2/status': object({
+    cluster: object({ status: text }),
+    config: object({ original: text }),
+    versionInfo: pairs,
+  }),
   '/api/promhive/decisions': object({ groups: list(object({ decisions: list(pairs) })) }),
 }
 
@@ -81,7 +91,12 @@ export type Server = Readonly<{
 export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile' | 'printError'>): Client {
   const { base, options } = serverOf(server, io)
   const client = http.client(options)
-  const send = async (method: 'GET' | 'POST' | 'DELETE', path: string, parameters: Parameters, body?: unknown): Promise<unknown> => {
+  const send = async (
+    method: 'GET' | 'POST' | 'DELETE',
+    path: string,
+    parameters: Parameters,
+    body?: unknown,
+  ): Promise<unknown> => {
     const query = new URLSearchParams(parameters.map(([name, value]): [string, string] => [name, value])).toString()
     const url = `${base}${path}${query === '' ? '' : `?${query}`}`
     const startedMs = performance.now()
@@ -118,10 +133,14 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
     try {
       return await send(method, path, ...rest)
     } catch (thrown) {
-      const flags = thrown instanceof Refusal && thrown.message.endsWith('404 page not found') ? await serverFlags() : {}
+      const flags =
+        thrown instanceof Refusal && thrown.message.endsWith('404 page not found') ? await serverFlags() : {}
       if ((flags['alertmanager.config.file'] ?? '') === '') throw thrown
       if (!['', flags['web.config.file']].includes(flags['alertmanager.web.config.file']))
-        throw new PromhiveError('FORBIDDEN', 'the Alertmanager of this server has its own users: give its address as --alertmanager.url')
+        throw new PromhiveError(
+          'FORBIDDEN',
+          'the Alertmanager of this server has its own users: give its address as --alertmanager.url',
+        )
       return send(method, `/alertmanager${path}`, ...rest)
     }
   }
@@ -130,7 +149,9 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
     const status = await request('GET', '/api/v2/status', []).catch(() => null)
     const theirs = (status as Status | null)?.versionInfo?.['version'] ?? ''
     if (theirs !== '' && minorOf(theirs) !== minorOf(alertmanagerVersion)) {
-      io.printError(`Warning: amtool version (${alertmanagerVersion}) and alertmanager version (${theirs}) are different.`)
+      io.printError(
+        `Warning: amtool version (${alertmanagerVersion}) and alertmanager version (${theirs}) are different.`,
+      )
     }
   })
   const checkedRequest: typeof request = async (...of) => {
@@ -143,7 +164,10 @@ export function connect(server: Server, http: Http, io: Pick<CheckIo, 'readFile'
       try {
         responses[path.replace(/(?<=\/silence)\/.*/, '')]?.(response, '')
       } catch (thrown) {
-        throw new PromhiveError('UNAVAILABLE', `[GET ${path}] cannot read the answer: ${messageOf(thrown)}: is this an Alertmanager?`)
+        throw new PromhiveError(
+          'UNAVAILABLE',
+          `[GET ${path}] cannot read the answer: ${messageOf(thrown)}: is this an Alertmanager?`,
+        )
       }
       return response as T
     },

@@ -1,5 +1,6 @@
-// Aligns columns like amtool, which uses Go's tabwriter: a cell ends with a tab, and a column is as wide as its widest cell plus two
-// spaces. Consecutive lines share a column. The text after the last tab of a line does not belong to a column.
+// Aligns columns like amtool, which uses Go's tabwriter: a cell ends with a tab, and a column is as wide as its widest
+// cell plus two spaces. Consecutive lines share a column. The text after the last tab of a line does not belong to a
+// column.
 import { largest } from '../../base/extremes.ts'
 
 const padding = 2
@@ -20,6 +21,8 @@ export function layOutColumns(text: string): string {
   }
   widen(0, lines.length, 0)
   return lines
-    .map((line) => line.map(({ cell, width }) => cell + ' '.repeat(Math.max(0, width - Array.from(cell).length))).join(''))
+    .map((line) =>
+      line.map(({ cell, width }) => cell + ' '.repeat(Math.max(0, width - Array.from(cell).length))).join(''),
+    )
     .join('\n')
 }

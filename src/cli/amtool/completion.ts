@@ -19,6 +19,9 @@ export function generated(program: Command, argv: readonly string[]): string | n
 
 function manPage(program: Command): string {
   const pages = (command: Command): string[] => [command.helpInformation(), ...command.commands.flatMap(pages)]
-  const text = pages(program).join('\n').replaceAll('\\', '\\e').replace(/^([.'])/gm, '\\&$1') // prettier-ignore
+  const text = pages(program)
+    .join('\n')
+    .replaceAll('\\', '\\e')
+    .replace(/^([.'])/gm, '\\&$1')
   return `.TH amtool 1\n.SH NAME\namtool \\- ${program.description().split('\n')[0]!}\n.SH USAGE\n.nf\n${text}.fi\n`
 }

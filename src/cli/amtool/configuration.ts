@@ -15,7 +15,11 @@ export async function configurationOf(file: string, session: Session): Promise<A
   }
   const loaded =
     file === ''
-      ? parseAlertmanagerConfig((await session.client().get<Status>('/api/v2/status')).config.original, 'alertmanager.yml', mode)
+      ? parseAlertmanagerConfig(
+          (await session.client().get<Status>('/api/v2/status')).config.original,
+          'alertmanager.yml',
+          mode,
+        )
       : loadAlertmanagerConfig(file, { readFile: io.readFile, mode, env })
   if (loaded.config !== null) return loaded.config
   throw new PromhiveError('CONFIG_INVALID', loaded.problems.map(printProblem).join('\n'))

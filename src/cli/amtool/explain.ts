@@ -1,4 +1,5 @@
-// `explain`: shows why somebody was notified, or why not. Uses /api/promhive/decisions, which only Promhive's Alertmanager has.
+// `explain`: shows why somebody was notified, or why not. Uses /api/promhive/decisions, which only Promhive's
+// Alertmanager has.
 import type { DecisionResponse, DecisionsResponse } from '../../../protocols/http/decision-responses.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { labelsFromObject, labelPairs } from '../../model/labels.ts'
@@ -9,12 +10,16 @@ import type { Session } from './session.ts'
 
 export async function explain(words: readonly string[], group: string, json: boolean, session: Session): Promise<void> {
   const filters = filtersOf(words, session.mode).map((filter) => ['filter', filter] as const)
-  if (filters.length === 0 && group === '') throw new PromhiveError('BAD_REQUEST', 'which alert? Give matchers, or --group with its key')
+  if (filters.length === 0 && group === '')
+    throw new PromhiveError('BAD_REQUEST', 'which alert? Give matchers, or --group with its key')
   let found: DecisionsResponse
   try {
     found = await session
       .client()
-      .get<DecisionsResponse>('/api/promhive/decisions', [...filters, ...(group === '' ? [] : [['group', group] as const])])
+      .get<DecisionsResponse>('/api/promhive/decisions', [
+        ...filters,
+        ...(group === '' ? [] : [['group', group] as const]),
+      ])
   } catch (thrown) {
     if (!(thrown instanceof Refusal) || thrown.status !== 404) throw thrown
     throw new PromhiveError('NOT_FOUND', 'this Alertmanager does not keep its decisions: explain needs one of Promhive')
@@ -27,13 +32,25 @@ export async function explain(words: readonly string[], group: string, json: boo
 }
 
 function groupText({ group, receiver, nextLookAt, decisions }: DecisionsResponse['groups'][number]): string {
-  const now = nextLookAt === null ? 'deleted: all its alerts were resolved' : `receiver ${receiver ?? '?'}, looked at next ${nextLookAt}`
+  const now =
+    nextLookAt === null
+      ? 'deleted: all its alerts were resolved'
+      : `receiver ${receiver ?? '?'}, looked at next ${nextLookAt}`
   return [`Group ${oneLine(group)}`, `  ${oneLine(now)}`, ...decisions.map(decisionText)].join('\n')
 }
 
 const namesMax = 3
 
-function decisionText({ decision, at, lastAt, times, receiver, why, alerts, alertsLeftOut = 0 }: DecisionResponse): string {
+function decisionText({
+  decision,
+  at,
+  lastAt,
+  times,
+  receiver,
+  why,
+  alerts,
+  alertsLeftOut = 0,
+}: DecisionResponse): string {
   const often = times === undefined ? '' : ` (${times} times, last ${lastAt ?? ''})`
   const names = alerts
     .slice(0, namesMax)
@@ -42,6 +59,8 @@ function decisionText({ decision, at, lastAt, times, receiver, why, alerts, aler
         `{${Array.from(labelPairs(labelsFromObject(labels)), ([name, value]) => `${name}=${JSON.stringify(value)}`).join(', ')}}`,
     )
   const more = alerts.length - names.length + alertsLeftOut
-  const about = [...names, ...(more > 0 ? [`… and ${more} more`] : [])].map((line) => `\n      ${oneLine(line)}`).join('')
+  const about = [...names, ...(more > 0 ? [`… and ${more} more`] : [])]
+    .map((line) => `\n      ${oneLine(line)}`)
+    .join('')
   return `  ${at}  ${decision}${receiver === undefined ? '' : ` ${receiver}`}${why === undefined ? '' : `: ${oneLine(why)}`}${often}${about}`
 }

@@ -24,7 +24,11 @@ export function printerOf(format: Format, dateFormat: string): Printer & Readonl
   const date = (text: string): string => {
     const moment = parseMoment(text)
     if (moment === null) return text
-    return formatTime(BigInt(moment.ms) * 1_000_000n + BigInt(moment.nanos), dateFormat, fixedZone(moment.offsetMinutes))
+    return formatTime(
+      BigInt(moment.ms) * 1_000_000n + BigInt(moment.nanos),
+      dateFormat,
+      fixedZone(moment.offsetMinutes),
+    )
   }
   return { ...(format === 'json' ? json : format === 'simple' ? simple(date) : extended(date)), date }
 }
@@ -40,8 +44,10 @@ function toLabelMatcher({ name, value, isRegex, isEqual = true }: Matcher): Labe
 }
 
 const timeOf = (text: string): number => parseMoment(text)?.ms ?? 0
-const byEnd = (silences: readonly Silence[]): Silence[] => [...silences].sort((a, b) => timeOf(a.endsAt) - timeOf(b.endsAt))
-const byStart = (alerts: readonly ListedAlert[]): ListedAlert[] => [...alerts].sort((a, b) => timeOf(a.startsAt) - timeOf(b.startsAt))
+const byEnd = (silences: readonly Silence[]): Silence[] =>
+  [...silences].sort((a, b) => timeOf(a.endsAt) - timeOf(b.endsAt))
+const byStart = (alerts: readonly ListedAlert[]): ListedAlert[] =>
+  [...alerts].sort((a, b) => timeOf(a.startsAt) - timeOf(b.startsAt))
 
 function simple(date: (text: string) => string): Printer {
   return {
@@ -72,7 +78,10 @@ function simple(date: (text: string) => string): Printer {
 }
 
 const pairs = (set: Readonly<Record<string, string>>): string =>
-  Object.entries(set).map(([name, value]) => `${name}="${value}"`).sort((a, b) => (a < b ? -1 : 1)).join(' ') // prettier-ignore
+  Object.entries(set)
+    .map(([name, value]) => `${name}="${value}"`)
+    .sort((a, b) => (a < b ? -1 : 1))
+    .join(' ')
 
 function extended(date: (text: string) => string): Printer {
   return {
@@ -104,7 +113,9 @@ function extended(date: (text: string) => string): Printer {
     config: ({ config, versionInfo, uptime }) =>
       [
         config.original,
-        ...['buildUser', 'goVersion', 'revision', 'version', 'branch', 'buildDate'].map((key) => `${key} ${versionInfo[key] ?? ''}`),
+        ...['buildUser', 'goVersion', 'revision', 'version', 'branch', 'buildDate'].map(
+          (key) => `${key} ${versionInfo[key] ?? ''}`,
+        ),
         `uptime ${uptime}`,
         '',
       ].join('\n'),
@@ -112,7 +123,9 @@ function extended(date: (text: string) => string): Printer {
       layOutColumns(
         [
           `Cluster Status:\t${status}\nNode Name:\t${name}\n\nAddress\tName\n`,
-          ...[...peers].sort((a, b) => compareAddresses(a.address, b.address)).map((peer) => `${peer.address}\t${peer.name}\t\n`),
+          ...[...peers]
+            .sort((a, b) => compareAddresses(a.address, b.address))
+            .map((peer) => `${peer.address}\t${peer.name}\t\n`),
         ].join(''),
       ),
   }

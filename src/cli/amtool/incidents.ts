@@ -1,5 +1,11 @@
-// `incident query`, `summary` and `show`: the record of incidents, which a Promhive server and its embedded Alertmanager both offer.
-import { incidentsPath, type IncidentList, type IncidentSummary, type ListedIncident } from '../../../protocols/http/incidents.ts'
+// `incident query`, `summary` and `show`: the record of incidents, which a Promhive server and its embedded
+// Alertmanager both offer.
+import {
+  incidentsPath,
+  type IncidentList,
+  type IncidentSummary,
+  type ListedIncident,
+} from '../../../protocols/http/incidents.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { roundedDuration } from '../../incidents/markdown.ts'
 import { parseDuration } from '../../model/duration.ts'
@@ -23,33 +29,55 @@ export type IncidentFlags = Readonly<{
 async function request<T>(session: Session, path: string, parameters: Parameters): Promise<T> {
   try {
     const given = parameters.filter(([, value]) => value !== '')
-    const { data, warnings = [] } = await session.client().get<{ data?: T; warnings?: string[] }>(incidentsPath + path, given)
-    if (data === undefined) throw new PromhiveError('UNAVAILABLE', 'the response has no incidents: is this a Promhive server?')
+    const { data, warnings = [] } = await session
+      .client()
+      .get<{ data?: T; warnings?: string[] }>(incidentsPath + path, given)
+    if (data === undefined)
+      throw new PromhiveError('UNAVAILABLE', 'the response has no incidents: is this a Promhive server?')
     for (const warning of warnings) session.io.printError(`Warning: ${oneLine(warning)}`)
     return data
   } catch (thrown) {
-    if (!(thrown instanceof Refusal) || thrown.status !== 404 || thrown.message.includes('there is no incident')) throw thrown
-    throw new PromhiveError('NOT_FOUND', 'this Alertmanager has no record of incidents: give the URL of `promhive serve`')
+    if (!(thrown instanceof Refusal) || thrown.status !== 404 || thrown.message.includes('there is no incident'))
+      throw thrown
+    throw new PromhiveError(
+      'NOT_FOUND',
+      'this Alertmanager has no record of incidents: give the URL of `promhive serve`',
+    )
   }
 }
 
-function filterOf(words: readonly string[], { since, until, receiver, state }: IncidentFlags, session: Session): Parameters {
+function filterOf(
+  words: readonly string[],
+  { since, until, receiver, state }: IncidentFlags,
+  session: Session,
+): Parameters {
   const timeOf = (text: string): string => {
     const { ms, problem } = parseDuration(text)
     return problem === null ? String((session.nowMs() - ms) / 1000) : text
   }
-  const matchers = matchersOf(words, session.mode).map(({ name, kind, value }) => `${quote(name)}${kind}${quote(value)}`)
+  const matchers = matchersOf(words, session.mode).map(
+    ({ name, kind, value }) => `${quote(name)}${kind}${quote(value)}`,
+  )
   const selector = matchers.length === 0 ? '' : `{${matchers.join(',')}}`
   const states = state.map((one) => ['state', one] as const)
-  return [['start', timeOf(since)], ['end', timeOf(until)], ['match[]', selector], ['receiver', receiver], ...states] // prettier-ignore
+  return [['start', timeOf(since)], ['end', timeOf(until)], ['match[]', selector], ['receiver', receiver], ...states]
 }
 
-const zoneOf = ({ timezone }: Pick<IncidentFlags, 'timezone'>): string => timezone || new Intl.DateTimeFormat().resolvedOptions().timeZone
+const zoneOf = ({ timezone }: Pick<IncidentFlags, 'timezone'>): string =>
+  timezone || new Intl.DateTimeFormat().resolvedOptions().timeZone
 const table = (rows: readonly (readonly (string | number)[])[]): string =>
   layOutColumns(rows.map((row) => row.map((cell) => oneLine(String(cell))).join('\t')).join('\n'))
 
-export async function queryIncidents(words: readonly string[], flags: IncidentFlags, json: boolean, session: Session): Promise<void> {
-  const page = [['limit', flags.limit], ['after', flags.after]] as const // prettier-ignore
+export async function queryIncidents(
+  words: readonly string[],
+  flags: IncidentFlags,
+  json: boolean,
+  session: Session,
+): Promise<void> {
+  const page = [
+    ['limit', flags.limit],
+    ['after', flags.after],
+  ] as const
   const list = await request<IncidentList>(session, '', [...filterOf(words, flags, session), ...page])
   if (json) return session.io.print(JSON.stringify(list))
   const rowOf = ({ id, labels, state, startMs, firedMs, endMs, receivers }: ListedIncident): string[] => [
@@ -61,12 +89,22 @@ export async function queryIncidents(words: readonly string[], flags: IncidentFl
     receivers.join(','),
     printLabels(withLabel(labelsFromObject(labels), 'alertname', '')),
   ]
-  session.io.print(table([['ID', 'Alertname', 'State', 'Since', 'Duration', 'Notified', 'Labels'], ...list.incidents.map(rowOf)]))
+  session.io.print(
+    table([['ID', 'Alertname', 'State', 'Since', 'Duration', 'Notified', 'Labels'], ...list.incidents.map(rowOf)]),
+  )
   if (list.next !== null) session.io.printError(`There are ${list.total} in all. The next page: --after=${list.next}`)
 }
 
-export async function summarizeIncidents(words: readonly string[], flags: IncidentFlags, json: boolean, session: Session): Promise<void> {
-  const summary = await request<IncidentSummary>(session, '/summary', [...filterOf(words, flags, session), ['timezone', zoneOf(flags)]])
+export async function summarizeIncidents(
+  words: readonly string[],
+  flags: IncidentFlags,
+  json: boolean,
+  session: Session,
+): Promise<void> {
+  const summary = await request<IncidentSummary>(session, '/summary', [
+    ...filterOf(words, flags, session),
+    ['timezone', zoneOf(flags)],
+  ])
   if (json) return session.io.print(JSON.stringify(summary))
   const rows = [...summary.rules, { ...summary.total, name: 'Total' }].map((one) => [
     one.name,
@@ -80,7 +118,12 @@ export async function summarizeIncidents(words: readonly string[], flags: Incide
   if (summary.rulesLeftOut > 0) session.io.printError(`${summary.rulesLeftOut} more rules are counted in the total`)
 }
 
-export async function showIncident(id: string, flags: Pick<IncidentFlags, 'timezone'>, json: boolean, session: Session): Promise<void> {
+export async function showIncident(
+  id: string,
+  flags: Pick<IncidentFlags, 'timezone'>,
+  json: boolean,
+  session: Session,
+): Promise<void> {
   if (!/^[\w-]+$/.test(id) || ['summary', 'notifications'].includes(id))
     throw new PromhiveError('BAD_REQUEST', `${quote(id)} is not the id of an incident`)
   if (json) return session.io.print(JSON.stringify(await request(session, `/${id}`, [])))

@@ -1,4 +1,5 @@
-// `promhive amtool`: commands, flags and exit codes of amtool, and further commands: `acknowledge`, `explain` and `receiver test`.
+// `promhive amtool`: commands, flags and exit codes of amtool, and further commands: `acknowledge`, `explain` and
+// `receiver test`.
 import { homedir, userInfo } from 'node:os'
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander'
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
@@ -61,7 +62,16 @@ export async function amtool(argv: readonly string[]): Promise<number> {
 /** For `promhive completion`. */
 export const commandLine = (): Command => commands(toolIo(), () => {})
 
-type GlobalFlags = Readonly<{ 'alertmanager.url': string; output: Format; timeout: number; 'http.config.file': string; 'date.format': string; versionCheck: boolean; verbose: boolean; enableFeature: string }> // prettier-ignore
+type GlobalFlags = Readonly<{
+  'alertmanager.url': string
+  output: Format
+  timeout: number
+  'http.config.file': string
+  'date.format': string
+  versionCheck: boolean
+  verbose: boolean
+  enableFeature: string
+}>
 
 function sessionOf(flags: GlobalFlags & ExpandEnvFlag, readsFile: boolean, io: ToolIo): Session {
   const service = readsFile ? null : serviceListener('alertmanager.', io)
@@ -103,7 +113,11 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
     .option('--alertmanager.url <url>', "URL of the Alertmanager; if empty, that of this machine's service", '')
     .addOption(new Option('-o, --output <format>', 'output format').choices(formats).default('simple'))
     .option('--timeout <duration>', 'how long to wait for an answer', readDuration, 30_000)
-    .option('--http.config.file <file>', 'file with HTTP client settings (basic_auth, authorization, oauth2, tls_config, …)', '')
+    .option(
+      '--http.config.file <file>',
+      'file with HTTP client settings (basic_auth, authorization, oauth2, tls_config, …)',
+      '',
+    )
     .option('--version-check', 'warn if the Alertmanager has another version; the default', true)
     .option('--no-version-check', 'do not check the version')
     .option('--enable-feature <names>', 'parser for matchers: classic-mode or utf8-strict-mode', '')
@@ -120,14 +134,20 @@ function commands(io: ToolIo, ended: (good: boolean) => void): Command {
         const session = sessionOf(program.opts<GlobalFlags & ExpandEnvFlag>(), readsFile, io)
         ended((await run(session, words as string[], flags as never)) !== false)
       })
-  const group = (parent: Command, name: string, about: string): Command => parent.command(name).description(about).helpCommand(false)
+  const group = (parent: Command, name: string, about: string): Command =>
+    parent.command(name).description(about).helpCommand(false)
 
   alertCommands(group(program, 'alert', 'Adds or queries alerts.'), verb)
   silenceCommands(group(program, 'silence', 'Adds, changes, expires or queries silences.'), verb)
-  verb(program, 'check-config [files...]', 'Checks configuration files and their templates, or standard input if no file is given.', (session, files) => {
-    const failed = checkConfigs(files.length === 0 ? ['/dev/stdin'] : files, session, toolPorts.clock)
-    if (failed > 0) throw new PromhiveError('CONFIG_INVALID', `failed to validate ${failed} file(s)`)
-  }) // prettier-ignore
+  verb(
+    program,
+    'check-config [files...]',
+    'Checks configuration files and their templates, or standard input if no file is given.',
+    (session, files) => {
+      const failed = checkConfigs(files.length === 0 ? ['/dev/stdin'] : files, session, toolPorts.clock)
+      if (failed > 0) throw new PromhiveError('CONFIG_INVALID', `failed to validate ${failed} file(s)`)
+    },
+  )
   const cluster = group(program, 'cluster', 'Shows the state of the cluster and its peers.')
   const showCluster: Run = async (session) => io.write(session.printer.cluster((await statusOf(session)).cluster))
   verb(cluster, 'show', 'Shows the state of the cluster and its peers.', showCluster, true)
@@ -142,11 +162,17 @@ type Verb = (parent: Command, usage: string, about: string, run: Run, isDefault?
 type Group = (parent: Command, name: string, about: string) => Command
 
 const statusOf = (session: Session): Promise<Status> => session.client().get<Status>('/api/v2/status')
-const gather = (value: string, before: unknown): string[] => [...(Array.isArray(before) ? (before as string[]) : []), value]
+const gather = (value: string, before: unknown): string[] => [
+  ...(Array.isArray(before) ? (before as string[]) : []),
+  value,
+]
 const annotation = (): Option =>
-  new Option('--annotation <name=value>', 'annotation of the alert or silence; may be repeated').argParser(gather).default([], 'none')
+  new Option('--annotation <name=value>', 'annotation of the alert or silence; may be repeated')
+    .argParser(gather)
+    .default([], 'none')
 const timeHelp = 'RFC 3339: 2006-01-02T15:04:05-07:00'
-const wordsHelp = 'Matchers such as severity=page or \'instance=~"db.*"\'; a first word without an operator is the name of the alert.'
+const wordsHelp =
+  'Matchers such as severity=page or \'instance=~"db.*"\'; a first word without an operator is the name of the alert.'
 
 function readDuration(text: string): number {
   const value = readGoDuration(text)
@@ -183,8 +209,13 @@ function silenceCommands(silence: Command, verb: Verb): void {
     .option('-c, --comment <text>', 'reason for the silence', '')
     .addOption(annotation())
   verb(silence, 'expire [ids...]', 'Ends silences.', (session, ids) => expireSilences(ids, session))
-  verb(silence, 'import [file]', 'Adds the silences of a file with the output of `silence query -o json`, or of standard input if no file is given.', (session, file, flags: { force: boolean; worker: number }) =>
-    importSilences((file as unknown as string | undefined) ?? '', flags, session)) // prettier-ignore
+  verb(
+    silence,
+    'import [file]',
+    'Adds the silences of a file with the output of `silence query -o json`, or of standard input if no file is given.',
+    (session, file, flags: { force: boolean; worker: number }) =>
+      importSilences((file as unknown as string | undefined) ?? '', flags, session),
+  )
     .option('-f, --force', 'add silences again even if they exist', false)
     .option('-w, --worker <count>', 'number of concurrent requests', Number, 8)
   verb(silence, 'query [matchers...]', `Lists silences. ${wordsHelp}`, (session, words, flags: Record<string, unknown>) =>
@@ -194,7 +225,11 @@ function silenceCommands(silence: Command, verb: Verb): void {
     .option('--created-by <name>', 'list only silences of this author', '')
     .option('--id <id>', 'list only the silence with this id', '')
     .option('--within <duration>', 'list only silences that expire, or expired, within this time', readDuration, 0)
-  times(verb(silence, 'update [ids...]', 'Changes silences.', (session, ids, flags: SilenceChange) => updateSilences(ids, flags, session)))
+  times(
+    verb(silence, 'update [ids...]', 'Changes silences.', (session, ids, flags: SilenceChange) =>
+      updateSilences(ids, flags, session),
+    ),
+  )
     .option('-q, --quiet', 'print only ids', false)
     .option('-d, --duration <duration>', 'duration, from the start of each silence', '')
     .option('-c, --comment <text>', 'reason for the silence', '')
@@ -209,15 +244,34 @@ function userName(): string {
 }
 
 function configCommands(config: Command, verb: Verb, group: Group): void {
-  verb(config, 'show', 'Shows the configuration of an Alertmanager.', async (session) => session.io.write(session.printer.config(await statusOf(session))), true)
-  const routes = group(config, 'routes', 'Shows the routing tree of a file or of an Alertmanager.').option('--config.file <file>', 'read the routes from this file instead of the Alertmanager', '')
+  verb(
+    config,
+    'show',
+    'Shows the configuration of an Alertmanager.',
+    async (session) => session.io.write(session.printer.config(await statusOf(session))),
+    true,
+  )
+  const routes = group(config, 'routes', 'Shows the routing tree of a file or of an Alertmanager.').option(
+    '--config.file <file>',
+    'read the routes from this file instead of the Alertmanager',
+    '',
+  )
   const configFile = (): string => routes.opts<Record<string, string>>()['config.file']!
   verb(routes, 'show', 'Shows the routing tree.', (session) => showRoutes(configFile(), session), true)
-  verb(routes, 'test [labels...]', 'Lists the receivers of an alert with these labels.', (session, words, flags: Record<string, unknown>) =>
-    testRoutes(words, { configFile: configFile(), receivers: flags['verify.receivers'] as string, tree: flags['tree'] as boolean }, session))
+  verb(
+    routes,
+    'test [labels...]',
+    'Lists the receivers of an alert with these labels.',
+    (session, words, flags: Record<string, unknown>) =>
+      testRoutes(
+        words,
+        { configFile: configFile(), receivers: flags['verify.receivers'] as string, tree: flags['tree'] as boolean },
+        session,
+      ),
+  )
     .option('--verify.receivers <names>', 'fail if the receivers differ from these, separated by commas', '')
     .option('--tree', 'show the matching routes as a tree', false)
-} // prettier-ignore
+}
 
 function templateCommands(template: Command, verb: Verb): void {
   verb(template, 'render', 'Executes a template.', (session, _, flags: Record<string, unknown>) => {
@@ -238,7 +292,7 @@ function ownCommands(program: Command, verb: Verb, group: Group): void {
     .option('-d, --duration <duration>', 'when repeats resume at the latest; default: a day', '')
     .option('--withdraw', 'end the acknowledgements instead', false)
   verb(program, 'explain [matchers...]', `Explains why notifications about an alert were or were not sent. ${wordsHelp}`, (session, words, flags: Record<string, unknown>) =>
-    explain(words, flags['group'] as string, program.opts<GlobalFlags>().output === 'json', session)) // prettier-ignore
+    explain(words, flags['group'] as string, program.opts<GlobalFlags>().output === 'json', session))
     .option('--group <key>', 'key of a group, from notifications or logs', '')
   const receiver = group(program, 'receiver', 'Tests receivers.')
   verb(receiver, 'test <name...>', 'Sends a test notification from this machine with the configuration of a receiver: receiver test team-a severity=page', async (session, words, flags: Record<string, unknown>) => {

@@ -28,7 +28,10 @@ function oneMatcher(word: string, mode: MatcherMode): Matcher {
   return read.matchers[0]!
 }
 
-/** Converts `name=value` words to a label set. @param what name of the set for error messages: `labels`, `annotations`. */
+/**
+ * Converts `name=value` words to a label set.
+ * @param what name of the set for error messages: `labels`, `annotations`.
+ */
 export function pairsOf(words: readonly string[], mode: MatcherMode, what: string): Record<string, string> {
   return Object.fromEntries(
     words.map((word) => {

@@ -36,7 +36,14 @@ export async function testReceiver(
 ): Promise<boolean> {
   if (test.configFile === '')
     throw new PromhiveError('BAD_REQUEST', '--config.file is required, because servers do not reveal their passwords')
-  return sendTest(await configurationOf(test.configFile, { ...session, hasServer: false }), name, words, test, session, deps)
+  return sendTest(
+    await configurationOf(test.configFile, { ...session, hasServer: false }),
+    name,
+    words,
+    test,
+    session,
+    deps,
+  )
 }
 
 /** Like `testReceiver`, for a configuration that is in no file. */
@@ -51,15 +58,29 @@ export async function sendTest(
   const opened = templatesOf(config.templates, session.io, deps.clock)
   if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `${opened.path}: ${opened.message}`)
   const options = receiverNamed(config.receivers, name)
-  const receivers = openReceivers(options, { ...deps, templates: opened.templates, logger: { ...silentLogger, child: () => ({ ...silentLogger, error: (fields, message) => session.io.printError(`${message}: ${String(fields['err'] ?? '')}`) }) } }) // prettier-ignore
-  const chosen = receivers.filter(({ integration, index }) => ['', integration, `${integration}[${index}]`].includes(test.integration))
+  const receivers = openReceivers(options, {
+    ...deps,
+    templates: opened.templates,
+    logger: {
+      ...silentLogger,
+      child: () => ({
+        ...silentLogger,
+        error: (fields, message) => session.io.printError(`${message}: ${String(fields['err'] ?? '')}`),
+      }),
+    },
+  })
+  const chosen = receivers.filter(({ integration, index }) =>
+    ['', integration, `${integration}[${index}]`].includes(test.integration),
+  )
   if (chosen.length === 0)
     throw new PromhiveError(
       'NOT_FOUND',
       `receiver ${name} has ${receivers.length === 0 ? 'no integrations: it drops all notifications' : `no ${test.integration}`}`,
     )
   const results = await Promise.all(
-    chosen.map((receiver) => sendOnce(receiver, notificationOf(name, words, test, session), test.timeoutMs, deps, session)),
+    chosen.map((receiver) =>
+      sendOnce(receiver, notificationOf(name, words, test, session), test.timeoutMs, deps, session),
+    ),
   )
   return results.every(Boolean)
 }

@@ -32,7 +32,9 @@ function drawTree(root: Branch): string {
   const lines = ['.']
   const draw = ({ text, branches }: Branch, indent: string, isLast: boolean): void => {
     lines.push(`${indent}${isLast ? '└── ' : '├── '}${text}`)
-    branches.forEach((branch, i) => draw(branch, `${indent}${isLast ? '    ' : '│\u00a0\u00a0 '}`, i === branches.length - 1))
+    branches.forEach((branch, i) =>
+      draw(branch, `${indent}${isLast ? '    ' : '│\u00a0\u00a0 '}`, i === branches.length - 1),
+    )
   }
   draw(root, '', true)
   return `${lines.join('\n')}\n`
@@ -46,11 +48,18 @@ export async function showRoutes(configFile: string, session: Session): Promise<
 export type RouteTest = Readonly<{ configFile: string; receivers: string; tree: boolean }>
 
 /** Prints the receivers of an alert with these labels. @returns whether they are the expected ones. */
-export async function testRoutes(words: readonly string[], { configFile, receivers, tree }: RouteTest, session: Session): Promise<boolean> {
+export async function testRoutes(
+  words: readonly string[],
+  { configFile, receivers, tree }: RouteTest,
+  session: Session,
+): Promise<boolean> {
   const root = new Route((await configurationOf(configFile, session)).route)
   const labels = labelsFromObject(pairsOf(words, session.mode, 'Labels'))
   if (tree) session.io.print(`Matching routes:\n${drawTree(matchingTree(root, labels))}\n`)
-  const found = root.match(labels).map(({ receiver }) => receiver).join(',') // prettier-ignore
+  const found = root
+    .match(labels)
+    .map(({ receiver }) => receiver)
+    .join(',')
   session.io.print(found)
   if (receivers === '' || receivers === found) return true
   session.io.print('WARNING: Expected receivers did not match resolved receivers.')

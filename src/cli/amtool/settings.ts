@@ -1,4 +1,5 @@
-// Reads flags from configuration files: `output: extended`, `alertmanager.url: http://am:9093`. Source: alertmanager cli/config.
+// Reads flags from configuration files: `output: extended`, `alertmanager.url: http://am:9093`. Source: alertmanager
+// cli/config.
 import type { Command } from 'commander'
 import { PromhiveError, messageOf } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
@@ -10,7 +11,9 @@ export function settingsFiles(
   home: string,
   { APPDATA = '', ProgramData = '' }: Readonly<Record<string, string | undefined>> = {},
 ): string[] {
-  const windows = [APPDATA, ProgramData].filter((folder) => folder !== '').map((folder) => `${folder}/amtool/config.yml`)
+  const windows = [APPDATA, ProgramData]
+    .filter((folder) => folder !== '')
+    .map((folder) => `${folder}/amtool/config.yml`)
   const own = home === '' ? [] : [`${home}/.config/amtool/config.yml`, `${home}/.config/prometheus/amtool.yml`]
   return [...own, ...windows, '/etc/amtool/config.yml', '/etc/prometheus/amtool.yml']
 }
@@ -19,7 +22,10 @@ export function settingsFiles(
 const oldNames: Readonly<Record<string, string>> = { comment_required: 'require-comment' }
 
 /** Settings by the names of flags. If several files have a setting, the first one counts. */
-export function readSettings(files: readonly string[], io: Pick<CheckIo, 'exists' | 'readFile'>): ReadonlyMap<string, string> {
+export function readSettings(
+  files: readonly string[],
+  io: Pick<CheckIo, 'exists' | 'readFile'>,
+): ReadonlyMap<string, string> {
   const settings = new Map<string, string>()
   for (const file of files) {
     if (!io.exists(file)) continue
@@ -32,10 +38,16 @@ export function readSettings(files: readonly string[], io: Pick<CheckIo, 'exists
     const { root, problems } = parseYaml(text, file)
     const [problem] = problems
     if (problem !== undefined)
-      throw new PromhiveError('CONFIG_INVALID', `could not load config file: ${file}:${problem.line}: ${problem.message}`)
+      throw new PromhiveError(
+        'CONFIG_INVALID',
+        `could not load config file: ${file}:${problem.line}: ${problem.message}`,
+      )
     if (root.kind === 'scalar' && root.text === '') continue
     if (root.kind !== 'map')
-      throw new PromhiveError('CONFIG_INVALID', `could not load config file: ${file}: it is not a list of flags and values`)
+      throw new PromhiveError(
+        'CONFIG_INVALID',
+        `could not load config file: ${file}: it is not a list of flags and values`,
+      )
     const written = new Set(root.pairs.map(({ key }) => key.text))
     for (const { key, value } of root.pairs) {
       const name = oldNames[key.text] ?? key.text
@@ -55,7 +67,10 @@ export function applySettings(command: Command, settings: ReadonlyMap<string, st
       const read = option.isBoolean() || option.negate ? truthOf(value) : (option.parseArg?.(value, undefined) ?? value)
       command.setOptionValueWithSource(option.attributeName(), read, 'config')
     } catch (thrown) {
-      throw new PromhiveError('CONFIG_INVALID', `config file: ${option.long}: cannot use ${JSON.stringify(value)}: ${messageOf(thrown)}`)
+      throw new PromhiveError(
+        'CONFIG_INVALID',
+        `config file: ${option.long}: cannot use ${JSON.stringify(value)}: ${messageOf(thrown)}`,
+      )
     }
   }
   for (const child of command.commands) applySettings(child, settings)

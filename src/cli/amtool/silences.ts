@@ -16,7 +16,13 @@ const refuse = (message: string): never => {
 const msOf = (time: string): number => parseMoment(time)!.ms
 const timeAt = (ms: number): string => printMoment(momentOf(ms))
 
-export type SilenceQuery = Readonly<{ expired: boolean; quiet: boolean; createdBy: string; id: string; withinMs: number }>
+export type SilenceQuery = Readonly<{
+  expired: boolean
+  quiet: boolean
+  createdBy: string
+  id: string
+  withinMs: number
+}>
 
 export async function querySilences(words: readonly string[], query: SilenceQuery, session: Session): Promise<void> {
   const filters = filtersOf(words, session.mode).map((filter) => ['filter', filter] as const)
@@ -90,7 +96,8 @@ export async function updateSilences(ids: readonly string[], flags: SilenceChang
   for (const id of ids) {
     const before = await client.get<Silence>(`/api/v2/silence/${encodeURIComponent(id)}`)
     const startsAt = flags.start === '' ? before.startsAt : readTime(flags.start)
-    const endsAt = flags.end !== '' ? readTime(flags.end) : flags.duration !== '' ? endOf(startsAt, flags.duration) : before.endsAt
+    const endsAt =
+      flags.end !== '' ? readTime(flags.end) : flags.duration !== '' ? endOf(startsAt, flags.duration) : before.endsAt
     if (msOf(startsAt) > msOf(endsAt)) refuse('silence cannot start after it ends')
     const silence = { ...before, startsAt, endsAt, ...(flags.comment !== '' && { comment: flags.comment }) }
     changed.push({ ...silence, id: await post(client, toPost(silence)) })
@@ -109,8 +116,14 @@ export async function expireSilences(ids: readonly string[], session: Session): 
   for (const id of ids) await client.delete(`/api/v2/silence/${encodeURIComponent(id)}`)
 }
 
-/** Adds silences that `silence query -o json` has printed. Invalid entries do not prevent the others from being added. */
-export async function importSilences(file: string, flags: Readonly<{ force: boolean; worker: number }>, session: Session): Promise<void> {
+/**
+ * Adds silences that `silence query -o json` has printed. Invalid entries do not prevent the others from being added.
+ */
+export async function importSilences(
+  file: string,
+  flags: Readonly<{ force: boolean; worker: number }>,
+  session: Session,
+): Promise<void> {
   if (Number.isNaN(flags.worker)) refuse('--worker must be a number')
   const { io } = session
   const silences = readSilences(file === '' ? await io.readStdin() : io.readFile(file))

@@ -7,7 +7,8 @@ import { parseMoment, zeroMoment, type Moment } from '../../model/moment.ts'
 import type { StructValue } from '../../template/value.ts'
 
 /**
- * Uses all fields as they are written. The status and the common labels and annotations are calculated if they are missing.
+ * Uses all fields as they are written. The status and the common labels and annotations are calculated if they are
+ * missing.
  * @throws PromhiveError BAD_REQUEST
  */
 export function readTemplateData(text: string, path: string): StructValue {
@@ -43,7 +44,9 @@ function readAlert(alert: Fields): NotifiedAlert {
   }
 }
 
-/** The fields of a JSON object. As in Go, their names are not case-sensitive, and null is the same as a missing field. */
+/**
+ * The fields of a JSON object. As in Go, their names are not case-sensitive, and null is the same as a missing field.
+ */
 class Fields {
   readonly #values: ReadonlyMap<string, unknown>
 
@@ -60,7 +63,8 @@ class Fields {
   time(name: string): Moment {
     const text = this.text(name) ?? ''
     const moment = text === '' ? zeroMoment : parseMoment(text)
-    if (moment === null) throw new Error(`${name} must be a time such as 2006-01-02T15:04:05Z, not ${JSON.stringify(text)}`)
+    if (moment === null)
+      throw new Error(`${name} must be a time such as 2006-01-02T15:04:05Z, not ${JSON.stringify(text)}`)
     return moment
   }
 

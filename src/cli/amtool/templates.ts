@@ -31,7 +31,10 @@ export type Rendering = Readonly<{ glob: readonly string[]; text: string; type: 
 export function renderTemplate({ glob, text, type, data }: Rendering, session: Session, clock: Clock): void {
   const opened = templatesOf(glob, session.io, clock)
   if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `${opened.path}: ${opened.message}`)
-  const dot = data === '' ? templateData(sampleNotification(clock.nowMs())) : readTemplateData(decodeText(session.io.readFile(data)), data)
+  const dot =
+    data === ''
+      ? templateData(sampleNotification(clock.nowMs()))
+      : readTemplateData(decodeText(session.io.readFile(data)), data)
   const result = type === 'html' ? opened.templates.html(text, dot) : opened.templates.text(text, dot)
   if (result.kind === 'failed') throw new PromhiveError('BAD_REQUEST', result.message)
   session.io.write(result.text)
@@ -58,8 +61,18 @@ export function sampleNotification(nowMs: number): TemplateInput {
     groupLabels: ['alertname', 'HostDown'],
     routeLabels: [],
     alerts: [
-      alert('firing', 5, { instance: 'a.example.com:9100', severity: 'critical' }, { summary: 'a.example.com does not answer' }),
-      alert('resolved', 10, { instance: 'b.example.com:9100', severity: 'warning' }, { summary: 'b.example.com does not answer' }),
+      alert(
+        'firing',
+        5,
+        { instance: 'a.example.com:9100', severity: 'critical' },
+        { summary: 'a.example.com does not answer' },
+      ),
+      alert(
+        'resolved',
+        10,
+        { instance: 'b.example.com:9100', severity: 'warning' },
+        { summary: 'b.example.com does not answer' },
+      ),
     ],
     reason: 'first notification',
     externalUrl: 'https://example.com',

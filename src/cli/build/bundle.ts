@@ -1,6 +1,7 @@
 // Builds dist/ (see inputs.js). The code that a thread needs at its start is in one file instead of hundreds.
 // Tables of source places keep names and positions readable.
-// Code that is not needed at the start (such as the inspector) has files of its own, which are loaded when they are needed.
+// Code that is not needed at the start (such as the inspector) has files of its own, which are loaded when they are
+// needed.
 import { decode } from '@jridgewell/sourcemap-codec'
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
@@ -41,13 +42,17 @@ const stages = {
 
 type ModuleInfo = Pick<PluginContext, 'getModuleInfo'>
 
-/** Builds next to the target, and replaces the target when everything is complete. @param target the directory dist/ next to src/. */
+/**
+ * Builds next to the target, and replaces the target when everything is complete.
+ * @param target the directory dist/ next to src/.
+ */
 export async function build(target = join(root, 'dist')): Promise<void> {
   const draft = `${target}-${process.pid}`
   rmSync(draft, { recursive: true, force: true })
   const modules = new Set<string>()
   await bundle(modules, entries.serve, { dir: join(draft, 'cli/serve'), codeSplitting: { groups: serverGroups() } })
-  // These programs start storage workers, so each needs these files. Modules that a thread loads later have other names there
+  // These programs start storage workers, so each needs these files. Modules that a thread loads later have other names
+  // there
   for (const program of ['serve', 'tool', 'try']) {
     await bundle(modules, entries.thread, { dir: join(draft, 'cli', program), chunkFileNames: 'thread-[name].cjs' })
   }
@@ -61,7 +66,8 @@ export async function build(target = join(root, 'dist')): Promise<void> {
   for (const program of ['alertmanager', 'pushgateway', 'try'] as const)
     await bundle(modules, entries[program], { dir: join(draft, 'cli', program) })
   await buildLibraries(root, join(draft, 'lib'))
-  // Sources of the web application are not compared at a start, because programs that run from the sources serve dist/ui/ as well
+  // Sources of the web application are not compared at a start, because programs that run from the sources serve
+  // dist/ui/ as well
   await buildUi(sources, join(draft, 'ui'))
   writeFileSync(join(draft, licencesFile), bundledLicences(root))
   // Names that begin with a zero byte belong to the bundler, and are not files
@@ -82,7 +88,8 @@ async function bundle(modules: Set<string>, entry: string, options: OutputOption
     platform: 'node',
     resolve: {
       alias: {
-        // The Kafka client's compressions are WebAssembly, which this variant has inline instead of in a file of its own
+        // The Kafka client's compressions are WebAssembly, which this variant has inline instead of in a file of its
+        // own
         '@platformatic/wasm-utils': fileURLToPath(import.meta.resolve('@platformatic/wasm-utils/bundled')),
         // Its default variant is UMD, whose imports a bundler cannot follow
         'jsonc-parser': fileURLToPath(import.meta.resolve('jsonc-parser/lib/esm/main.js')),
@@ -115,7 +122,11 @@ async function bundle(modules: Set<string>, entry: string, options: OutputOption
 }
 
 /** Puts the code that every server needs into one file for each stage. */
-function serverGroups(): { debugName: string; name: (id: string, context: ModuleInfo) => string | null; priority: number }[] {
+function serverGroups(): {
+  debugName: string
+  name: (id: string, context: ModuleInfo) => string | null
+  priority: number
+}[] {
   const closureOf = (paths: readonly string[], context: ModuleInfo): Set<string> => {
     const found = new Set<string>()
     const waiting = paths.map((path) => join(sources, path))
@@ -137,7 +148,10 @@ function serverGroups(): { debugName: string; name: (id: string, context: Module
   return Object.entries(stages).map(([name, paths], i, all) => group(name, all.length - i, paths))
 }
 
-/** Replaces non-ASCII characters, because V8 reads ASCII faster and stores it in half the memory. Writes the table of source places. */
+/**
+ * Replaces non-ASCII characters, because V8 reads ASCII faster and stores it in half the memory. Writes the table of
+ * source places.
+ */
 function finish(path: string, map: OutputChunk['map']): void {
   if (map === null) {
     // A file without a source map has the bundler's runtime, which is attributed to this file

@@ -1,6 +1,7 @@
-// Runs the built programs, so that V8's compiled code is stored with them (see load-built.js) and available from the first start.
-// Only code that was executed is stored. So the server runs three times: the first two runs leave a snapshot and a log, from which the last
-// one recovers. Each run ends when its work is done, however busy the machine is.
+// Runs the built programs, so that V8's compiled code is stored with them (see load-built.js) and available from the
+// first start. Only code that was executed is stored. So the server runs three times: the first two runs leave a
+// snapshot and a log, from which the last one recovers. Each run ends when its work is done, however busy the machine
+// is.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -21,7 +22,10 @@ export async function compile(target: string): Promise<void> {
       env: { ...process.env, PROMHIVE_KEEP_CODE_WHEN: keeps ? keepNow : 'never' },
     })
   }
-  /** Lets the storage worker store its compiled code, because the worker is ended from outside. The main thread does this at its end. */
+  /**
+   * Lets the storage worker store its compiled code, because the worker is ended from outside. The main thread does
+   * this at its end.
+   */
   const keepWorker = async (child: ChildProcess): Promise<void> => {
     writeFileSync(keepNow, '')
     await until(child, async () => existsSync(join(target, 'cli/worker.cjs.code')))
@@ -32,7 +36,11 @@ export async function compile(target: string): Promise<void> {
     writeFileSync(configuration, configurationOf(address))
 
     const serve = async (end: NodeJS.Signals, keeps: boolean): Promise<void> => {
-      const flags = [`--config.file=${configuration}`, `--storage.tsdb.path=${directory}/data`, `--web.listen-address=${address}`]
+      const flags = [
+        `--config.file=${configuration}`,
+        `--storage.tsdb.path=${directory}/data`,
+        `--web.listen-address=${address}`,
+      ]
       const server = run(['serve', ...flags], keeps)
       const ended = exitOf(server)
       const scrapes = `http://${address}/api/v1/query?query=${encodeURIComponent('count_over_time(up[1m]) > 2')}`
@@ -54,11 +62,23 @@ export async function compile(target: string): Promise<void> {
       await new Promise((resolve) => receiver.once('listening', resolve))
       const file = join(directory, 'alertmanager.yml')
       const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`
-      writeFileSync(file, `route: {receiver: a, group_wait: 100ms}\nreceivers: [{name: a, webhook_configs: [{url: '${url}'}]}]\n`)
-      const flags = [`--config.file=${file}`, `--storage.path=${directory}/alerts`, `--web.listen-address=${address}`, '--cluster.listen-address='] // prettier-ignore
+      writeFileSync(
+        file,
+        `route: {receiver: a, group_wait: 100ms}\nreceivers: [{name: a, webhook_configs: [{url: '${url}'}]}]\n`,
+      )
+      const flags = [
+        `--config.file=${file}`,
+        `--storage.path=${directory}/alerts`,
+        `--web.listen-address=${address}`,
+        '--cluster.listen-address=',
+      ]
       const alertmanager = run(['alertmanager', ...flags], true)
       const ended = exitOf(alertmanager)
-      const alert = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '[{"labels": {"alertname": "Built"}}]' }
+      const alert = {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: '[{"labels": {"alertname": "Built"}}]',
+      }
       await until(alertmanager, async () => (await fetch(`http://${address}/api/v2/alerts`, alert)).ok)
       await until(alertmanager, async () => isNotified)
       alertmanager.kill()
@@ -100,8 +120,10 @@ const configurationOf = (address: string): string =>
 const exitOf = (child: ChildProcess): Promise<void> => new Promise((resolve) => child.once('exit', () => resolve()))
 
 /**
- * Repeats a check until it succeeds or the program ends. After a minute, the build continues without it; starts are then slower, but work.
+ * Repeats a check until it succeeds or the program ends. After a minute, the build continues without it; starts are
+ * then slower, but work.
  */
 async function until(child: ChildProcess, isSo: () => Promise<boolean>): Promise<void> {
-  for (let tries = 0; tries < 1_200 && child.exitCode === null && !(await isSo().catch(() => false)); tries++) await sleep(50)
+  for (let tries = 0; tries < 1_200 && child.exitCode === null && !(await isSo().catch(() => false)); tries++)
+    await sleep(50)
 }

@@ -1,11 +1,12 @@
 // Makes `npm install --global` work from a git address or a fresh checkout. This file runs on old versions of Node.
 //
 // For a git address, npm clones the repository and runs `npm install` in the clone, but passes --global on to it.
-// So the packages that the build needs are not installed, and the global folder of Promhive becomes a link to the clone. npm then runs the
-// build a second time, unpacks the result through that link, and deletes the clone.
+// So the packages that the build needs are not installed, and the global folder of Promhive becomes a link to the
+// clone. npm then runs the build a second time, unpacks the result through that link, and deletes the clone.
 //
-// The folder is replaced before any script runs, while the outer npm unpacks the `dependencies` into it, which then fails at random.
-// So package.json must have none: what the build bundles is in `devDependencies`, and is listed again as `inlinedDependencies`.
+// The folder is replaced before any script runs, while the outer npm unpacks the `dependencies` into it, which then
+// fails at random. So package.json must have none: what the build bundles is in `devDependencies`, and is listed again
+// as `inlinedDependencies`.
 import { spawnSync } from 'node:child_process'
 import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -17,10 +18,13 @@ const isGlobal = env['npm_config_global'] === 'true' || env['npm_config_location
 export const isTemporaryClone = (root) => basename(root).startsWith('git-clone')
 
 /**
- * The environment for an npm that installs in a folder. The npm that runs the build passes its settings as variables, among them --global.
+ * The environment for an npm that installs in a folder. The npm that runs the build passes its settings as variables,
+ * among them --global.
  */
 export function localEnvironment() {
-  return Object.fromEntries(Object.entries(env).filter(([key]) => !/^npm_config_(global$|prefix|location|omit|include)/i.test(key)))
+  return Object.fromEntries(
+    Object.entries(env).filter(([key]) => !/^npm_config_(global$|prefix|location|omit|include)/i.test(key)),
+  )
 }
 
 /**
@@ -40,7 +44,8 @@ export function providePackages(root) {
 }
 
 /**
- * In npm's second run of the build, replaces the link to its temporary clone by an empty folder, into which npm then unpacks the package.
+ * In npm's second run of the build, replaces the link to its temporary clone by an empty folder, into which npm then
+ * unpacks the package.
  * @param {string} root of the checkout
  */
 export function unlinkTemporaryClone(root) {

@@ -1,6 +1,8 @@
-// The content of dist/, and whether it matches the sources. This file is plain JavaScript, like the launcher that imports it.
+// The content of dist/, and whether it matches the sources. This file is plain JavaScript, like the launcher that
+// imports it.
 //
-//   dist/inputs.json      [path from the root, size in bytes, time of change in ms] of every source file that the programs were built from
+//   dist/inputs.json      [path from the root, size in bytes, time of change in ms] of every source file that the
+//                         programs were built from
 //   dist/cli/serve/       the server: main.cjs and what it loads later; thread.cjs
 //   dist/cli/tool/        the tools; thread.cjs
 //   dist/cli/amtool/      those for an Alertmanager
@@ -10,15 +12,16 @@
 //   dist/cli/chaos/       `promhive chaos`
 //   dist/lib/             what other programs import, with its types (see libraries.ts)
 //   dist/cli/worker.cjs   the program of a storage worker; history-thread.cjs that of the thread that reads a bucket
-// Beside each file: the code that V8 compiled (.code, see src/ports/node/load-built.js), and a table of source places (.places).
-// Directories have the same depth as in src/, so that relative paths to package.json or examples/ are valid in both.
+// Beside each file: the code that V8 compiled (.code, see src/ports/node/load-built.js), and a table of source places
+// (.places). Directories have the same depth as in src/, so that relative paths to package.json or examples/ are valid
+// in both.
 const { readFileSync, statSync } = process.getBuiltinModule('node:fs')
 
 /** @typedef {[path: string, size: number, mtimeMs: number]} Input */
 
 /**
- * Whether dist/ was built from the present sources. Without sources, as in an image or a package, the built program is used.
- * Takes a few milliseconds, for one stat of each file.
+ * Whether dist/ was built from the present sources. Without sources, as in an image or a package, the built program is
+ * used. Takes a few milliseconds, for one stat of each file.
  * @param {string} root
  */
 export function isBuilt(root) {

@@ -24,7 +24,8 @@ export async function buildLibraries(root: string, target: string): Promise<void
     exports: 'named',
     entryFileNames: '[name].cjs',
     chunkFileNames: 'parts/[name].cjs',
-    // For `import * as`, Node finds the exported names in the text of a library. A bundled package in the same file would add its own names
+    // For `import * as`, Node finds the exported names in the text of a library. A bundled package in the same file
+    // would add its own names
     codeSplitting: {
       groups: [
         { name: 'yaml', test: /node_modules\/yaml\// },
@@ -38,7 +39,10 @@ export async function buildLibraries(root: string, target: string): Promise<void
   declareTypes(root, target)
 }
 
-/** Writes the declarations of the libraries and of everything they refer to, with the extensions that belong to .cjs files. */
+/**
+ * Writes the declarations of the libraries and of everything they refer to, with the extensions that belong to .cjs
+ * files.
+ */
 function declareTypes(root: string, target: string): void {
   const draft = mkdtempSync(join(root, 'node_modules/.types-'))
   try {

@@ -1,4 +1,5 @@
-// The licences of the libraries that the build bundles. They are written to dist/, so that every kind of package carries them.
+// The licences of the libraries that the build bundles. They are written to dist/, so that every kind of package
+// carries them.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
@@ -14,7 +15,8 @@ type Manifest = Readonly<{
   peerDependenciesMeta?: Readonly<Record<string, Readonly<{ optional?: boolean }>>>
 }>
 
-export const manifestOf = (directory: string): Manifest => JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest
+export const manifestOf = (directory: string): Manifest =>
+  JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest
 
 export const licencesFile = 'THIRD-PARTY-LICENSES'
 
@@ -37,9 +39,12 @@ function bundledPackages(root: string): string[] {
 
 export function licenceOf(directory: string): string {
   const { name, version, license = 'see below' } = manifestOf(directory)
-  const files = readdirSync(directory, { withFileTypes: true }).filter((one) => one.isFile() && /^(licen[cs]e|notice)/i.test(one.name))
+  const files = readdirSync(directory, { withFileTypes: true }).filter(
+    (one) => one.isFile() && /^(licen[cs]e|notice)/i.test(one.name),
+  )
   const paths = files.map((file) => join(directory, file.name))
-  // Some libraries publish no licence file. notices/ has the terms from their sources, under the library's scope or name
+  // Some libraries publish no licence file. notices/ has the terms from their sources, under the library's scope or
+  // name
   const notice = join(import.meta.dirname, 'notices', `${name.split('/')[0]}.txt`)
   if (existsSync(notice)) paths.push(notice)
   return [`==> ${name} ${version}: ${license}\n`, ...paths.map((path) => readFileSync(path, 'utf8'))].join('\n')

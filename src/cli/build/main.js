@@ -1,4 +1,5 @@
-// `npm run build`, which `npm ci` also runs: builds dist/ or the given directory. The built program starts in half the time.
+// `npm run build`, which `npm ci` also runs: builds dist/ or the given directory. The built program starts in half the
+// time.
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'

@@ -19,7 +19,9 @@ export function nodeFor(root) {
   if (isNewEnough(process.versions.node)) return process.execPath
   const problem = `Promhive needs Node ${oldestNode} or newer, and this is ${process.version}.`
   if (!hasNodePackage() || process.platform === 'win32') {
-    console.error(`${problem} npm has none for this machine: install it from https://nodejs.org, and then run npm ci again.`)
+    console.error(
+      `${problem} npm has none for this machine: install it from https://nodejs.org, and then run npm ci again.`,
+    )
     return null
   }
   console.error(`${problem} It uses Node ${version} in node_modules/.node instead.`)
@@ -36,7 +38,8 @@ export function nodeFor(root) {
 }
 
 /**
- * The path of the tested version of Node for Linux, which is installed into node_modules if it is not there. Null if that fails.
+ * The path of the tested version of Node for Linux, which is installed into node_modules if it is not there. Null if
+ * that fails.
  * @param {string} root of the checkout
  */
 export function testedNode(root) {

@@ -6,6 +6,7 @@ import { spawnSync } from 'node:child_process'
  * @param {string} root of the checkout
  */
 export function releaseInfo(root) {
-  const git = (/** @type {string[]} */ ...args) => spawnSync('git', args, { cwd: root, encoding: 'utf8' }).stdout?.trim() ?? ''
+  const git = (/** @type {string[]} */ ...args) =>
+    spawnSync('git', args, { cwd: root, encoding: 'utf8' }).stdout?.trim() ?? ''
   return { revision: git('rev-parse', '--verify', 'HEAD'), branch: git('branch', '--show-current') }
 }

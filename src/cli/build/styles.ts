@@ -1,4 +1,5 @@
-// Builds the styles of the web application: one global sheet with its typefaces, and the scoped sheet of each component.
+// Builds the styles of the web application: one global sheet with its typefaces, and the scoped sheet of each
+// component.
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -13,7 +14,9 @@ export const hashedName = (name: string, content: Uint8Array): string =>
   name.replace(/\.[^.]+$/, `-${createHash('sha256').update(content).digest('hex').slice(0, 8)}$&`)
 
 /** The sheet with all that it imports, and the font files that it names, by their names beside the sheet. */
-export async function globalStyles(filename: string): Promise<Readonly<{ css: Uint8Array; fonts: ReadonlyMap<string, Uint8Array> }>> {
+export async function globalStyles(
+  filename: string,
+): Promise<Readonly<{ css: Uint8Array; fonts: ReadonlyMap<string, Uint8Array> }>> {
   const { code, dependencies } = await bundleAsync({
     filename,
     targets,
@@ -37,8 +40,9 @@ export async function globalStyles(filename: string): Promise<Readonly<{ css: Ui
 }
 
 /**
- * Loads a sheet together with the module that imports it, so that it adds nothing to the first load of other pages. In `name.module.css`,
- * the class `part` becomes `name_part`, and the module gets these names as its default import. The sheets of libraries keep their names.
+ * Loads a sheet together with the module that imports it, so that it adds nothing to the first load of other pages. In
+ * `name.module.css`, the class `part` becomes `name_part`, and the module gets these names as its default import. The
+ * sheets of libraries keep their names.
  */
 export function componentStyles(): Plugin {
   const paths = new Map<string, string>()
@@ -51,7 +55,13 @@ export function componentStyles(): Plugin {
       if (other !== path) throw new Error(`cannot scope the classes of ${path}: ${other} has the same name`)
       paths.set(name, path)
       const cssModules = path.endsWith('.module.css') && { pattern: `${name}_[local]` }
-      const { code, exports } = transform({ filename: path, code: readFileSync(path), targets, minify: true, cssModules })
+      const { code, exports } = transform({
+        filename: path,
+        code: readFileSync(path),
+        targets,
+        minify: true,
+        cssModules,
+      })
       // Sorted, so that the same sources give the same build
       const classes = Object.fromEntries(
         Object.keys(exports ?? {})

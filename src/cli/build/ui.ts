@@ -1,4 +1,5 @@
-// Builds the web application in dist/ui: files with hashes in their names, each also in a compressed form, and the page that loads them.
+// Builds the web application in dist/ui: files with hashes in their names, each also in a compressed form, and the page
+// that loads them.
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'

@@ -26,7 +26,9 @@ export const alertScenarios: readonly Scenario[] = [
       mend()
       over()
       const heard = timeline.begin('a2', 'hears of the silence')
-      await until('the other Alertmanager has the silence', heardMsMax, () => hasSilence(alertmanagers[1]!.url, silence))
+      await until('the other Alertmanager has the silence', heardMsMax, () =>
+        hasSilence(alertmanagers[1]!.url, silence),
+      )
       heard()
     },
   },

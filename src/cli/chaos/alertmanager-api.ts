@@ -24,7 +24,8 @@ export async function silenceHost(url: string, host: string): Promise<string> {
   return (JSON.parse(text) as { silenceID: string }).silenceID
 }
 
-export const hasSilence = async (url: string, id: string): Promise<boolean> => (await request(`${url}/api/v2/silences`)).includes(id)
+export const hasSilence = async (url: string, id: string): Promise<boolean> =>
+  (await request(`${url}/api/v2/silences`)).includes(id)
 
 export async function saveRoutes(nodeUrl: string, tenant: string, configuration: string): Promise<void> {
   await request(`${nodeUrl}/mimir/api/v1/alerts`, { alertmanager_config: configuration }, { 'X-Scope-OrgID': tenant })

@@ -1,6 +1,6 @@
 // Asks every node repeatedly, during the faults, how many samples the clients have written.
-// An answer may be an error, or say that it is incomplete. Any other answer must have all samples that were acknowledged before the
-// request, except for those that a node which is partitioned keeps on its disk.
+// An answer may be an error, or say that it is incomplete. Any other answer must have all samples that were
+// acknowledged before the request, except for those that a node which is partitioned keeps on its disk.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { smallest } from '../../base/extremes.ts'
 import { clientMetric, seriesOfClient, writtenRange, type Client } from './client.ts'
@@ -18,7 +18,10 @@ export class Asker {
   readonly #clients: readonly Client[]
   readonly #timeline: Timeline
   readonly #asking: Promise<unknown>
-  /** By URL of a node: the time up to which all samples that the node has accepted are known to be in the log of the hive. */
+  /**
+   * By URL of a node: the time up to which all samples that the node has accepted are known to be in the log of the
+   * hive.
+   */
   readonly #storedMs = new Map<string, number>()
   #isOver = false
 
@@ -66,10 +69,13 @@ export class Asker {
   }
 
   async #request(node: Program): Promise<void> {
-    // A client writes a sample only when the previous one has been acknowledged, so all samples up to this time have been
+    // A client writes a sample only when the previous one has been acknowledged, so all samples up to this time have
+    // been
     const timeMs = smallest(this.#clients.map(({ acknowledged }) => acknowledged.at(-1)!.timeMs))
     const counts = this.#clients.map(({ name, acknowledged }) => {
-      const stored = acknowledged.filter((sample) => sample.timeMs <= timeMs && sample.ackedMs < (this.#storedMs.get(sample.by) ?? 0))
+      const stored = acknowledged.filter(
+        (sample) => sample.timeMs <= timeMs && sample.ackedMs < (this.#storedMs.get(sample.by) ?? 0),
+      )
       return [name, stored.length * seriesOfClient] as const
     })
     const query = `sum by (client) (count_over_time(${clientMetric}[${writtenRange(this.#clients)}]))`
@@ -78,6 +84,9 @@ export class Asker {
     const missing = counts.reduce((sum, [name, count]) => sum + Math.max(0, count - (values.get(name) ?? 0)), 0)
     if (isPartial || missing === 0) return
     this.silent++
-    this.#timeline.emit(node.name, `lacks ${missing} samples until ${new Date(timeMs).toISOString()}, and does not say so`)
+    this.#timeline.emit(
+      node.name,
+      `lacks ${missing} samples until ${new Date(timeMs).toISOString()}, and does not say so`,
+    )
   }
 }

@@ -10,7 +10,11 @@ const inodeColumn = 9
  * The name of the process that has a connection between these ports; null if there is none, or if it cannot be found.
  * Both ports are needed, because connections to other servers may come from the same port.
  */
-export function callerOf(fromPort: number, toPort: number, processes: Iterable<readonly [name: string, pid: number]>): string | null {
+export function callerOf(
+  fromPort: number,
+  toPort: number,
+  processes: Iterable<readonly [name: string, pid: number]>,
+): string | null {
   try {
     const wanted = `${localAddress(fromPort)} ${localAddress(toPort)}`
     const line = readFileSync('/proc/net/tcp', 'utf8')

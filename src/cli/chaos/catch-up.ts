@@ -16,13 +16,18 @@ export async function isSettled(nodes: readonly Asked[]): Promise<boolean> {
   return statuses.every(({ settled, cutOff }) => settled && !cutOff)
 }
 
-/** @returns seconds until all nodes answer with all samples that are acknowledged now, and each shard has its replicas. */
+/**
+ * @returns seconds until all nodes answer with all samples that are acknowledged now, and each shard has its replicas.
+ */
 export async function catchUp(nodes: readonly Asked[], clients: readonly Client[]): Promise<number> {
   const startMs = performance.now()
   const counts = new Map(clients.map((client) => [client, client.acknowledged.length]))
   const isAll = async (url: string): Promise<boolean> => {
     for (const [{ name }, count] of counts) {
-      const [found = 0] = await values(url, `min(count_over_time(${clientMetric}{client="${name}"}[${writtenRange(clients)}]))`)
+      const [found = 0] = await values(
+        url,
+        `min(count_over_time(${clientMetric}{client="${name}"}[${writtenRange(clients)}]))`,
+      )
       if (found < count) return false
     }
     return true

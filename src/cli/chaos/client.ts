@@ -92,7 +92,12 @@ export function writtenRange(clients: readonly Client[]): string {
 async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<{ status: number; text: string }> {
   const headers = { 'Content-Encoding': 'snappy', 'Content-Type': 'application/x-protobuf' }
   try {
-    const response = await fetch(`${url}/api/v1/write`, { method: 'POST', headers, body, signal: AbortSignal.timeout(responseMsMax) })
+    const response = await fetch(`${url}/api/v1/write`, {
+      method: 'POST',
+      headers,
+      body,
+      signal: AbortSignal.timeout(responseMsMax),
+    })
     return { status: response.status, text: (await response.text()).trim() }
   } catch {
     return { status: 0, text: '' }

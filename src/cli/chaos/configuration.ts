@@ -29,7 +29,11 @@ export const rules = `groups:
  * @param alertmanagers ports of the Alertmanagers.
  * @param discovery port of the service discovery; null: the hosts are listed in the configuration.
  */
-export function prometheusConfiguration(hosts: number, alertmanagers: readonly number[], discovery: number | null): string {
+export function prometheusConfiguration(
+  hosts: number,
+  alertmanagers: readonly number[],
+  discovery: number | null,
+): string {
   const found =
     discovery === null
       ? `static_configs: [{targets: [${hostNames.join()}]}]`
@@ -49,8 +53,8 @@ scrape_configs:
 }
 
 /**
- * Each host has its own group, so that a notification is about one host. The interval of groups is longer than one Alertmanager waits for
- * the other; otherwise both might notify at the same moment.
+ * Each host has its own group, so that a notification is about one host. The interval of groups is longer than one
+ * Alertmanager waits for the other; otherwise both might notify at the same moment.
  * @param skipsTeam leaves the team's alerts to the routes that it has saved.
  */
 export function alertmanagerConfiguration(pager: number, skipsTeam = false): string {
@@ -60,7 +64,10 @@ receivers: [{name: nobody}, {name: pager, webhook_configs: [{url: 'http://127.0.
 `
 }
 
-/** The account of all clients without a name. It allows what three nodes with four shards need, and one stream of another program. */
+/**
+ * The account of all clients without a name. It allows what three nodes with four shards need, and one stream of
+ * another program.
+ */
 const limitedAccount = [
   'accounts { limited: { users: [{ user: one, password: one }], jetstream: { max_store: 24MB, max_streams: 7, max_consumers: 3 } } }',
   'no_auth_user: one',

@@ -26,7 +26,8 @@ function embedded(scenario: Scenario): Scenario {
       const earlier = pager.pages.length
       await scenario.run(stage)
       const pages = pager.pages.slice(earlier)
-      if (pages.some(({ host }) => host === silencedHost)) stage.report(`${silencedHost} was paged although it is silenced`)
+      if (pages.some(({ host }) => host === silencedHost))
+        stage.report(`${silencedHost} was paged although it is silenced`)
       for (const { host, status } of pages)
         if (status === 'resolved' && hosts.down.has(host)) stage.report(`${host} was resolved although it is down`)
     },

@@ -8,7 +8,10 @@ const largestBytes = 1 << 19
 const smallestBytes = 1 << 8
 const retryMs = 100
 
-/** Resolves when the account is full. Also uses room that becomes free later. @returns a function that frees everything. */
+/**
+ * Resolves when the account is full. Also uses room that becomes free later.
+ * @returns a function that frees everything.
+ */
 export async function fillAccount(servers: readonly string[]): Promise<() => Promise<void>> {
   const connection = await connect({ servers: [...servers], maxReconnectAttempts: -1 })
   const { streams } = await jetstreamManager(connection)

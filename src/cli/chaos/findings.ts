@@ -32,7 +32,12 @@ export type Figures = {
 }
 
 /** Values up to which a figure does not count as a broken promise. All other figures must be 0. */
-export type Limits = Readonly<{ longestGapSeconds: number; doublePages: number; ruleSlotsMissed: number; catchUpSeconds: number }>
+export type Limits = Readonly<{
+  longestGapSeconds: number
+  doublePages: number
+  ruleSlotsMissed: number
+  catchUpSeconds: number
+}>
 export const usualLimits: Limits = { longestGapSeconds: 12, doublePages: 0, ruleSlotsMissed: 0, catchUpSeconds: 60 }
 
 type Report = (problem: string) => void
@@ -51,7 +56,8 @@ export async function checkSamples(
     const own = found.filter(({ metric }) => metric['client'] === client.name)
     const missingSeries = seriesOfClient - own.length
     lost += missingSeries * client.acknowledged.length
-    if (missingSeries > 0 && client.acknowledged.length > 0) report(`${node.name} lacks ${missingSeries} series of client ${client.name}`)
+    if (missingSeries > 0 && client.acknowledged.length > 0)
+      report(`${node.name} lacks ${missingSeries} series of client ${client.name}`)
     for (const { metric, values } of own) {
       const there = new Map(values)
       const missing = client.acknowledged.filter(({ timeMs }) => !there.has(timeMs))
@@ -124,7 +130,9 @@ export function judge(figures: Figures, limits: Limits): string[] {
     ...(lost > 0 ? [`${lost} acknowledged samples are lost`] : []),
     ...(wrong > 0 ? [`${wrong} samples are there that nobody wrote`] : []),
     ...(silent > 0 ? [`${silent} answers lacked samples without a warning`] : []),
-    ...(longestGapSeconds > limits.longestGapSeconds ? [`a host was not scraped for ${seconds(longestGapSeconds)}`] : []),
+    ...(longestGapSeconds > limits.longestGapSeconds
+      ? [`a host was not scraped for ${seconds(longestGapSeconds)}`]
+      : []),
     ...(ruleSlotsMissed > limits.ruleSlotsMissed ? [`${ruleSlotsMissed} evaluations of a rule are missing`] : []),
     ...(doublePages > limits.doublePages ? [`${doublePages} pages came twice`] : []),
     ...(missedPages > 0 ? [`${missedPages} pages never came`] : []),

@@ -1,4 +1,5 @@
-// Hosts that are scraped. All have the same address, and a parameter distinguishes them. Each of them can be made to fail.
+// Hosts that are scraped. All have the same address, and a parameter distinguishes them. Each of them can be made to
+// fail.
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
@@ -15,7 +16,8 @@ export class Hosts {
     this.#server = createServer((request, response) => {
       const { pathname, searchParams } = new URL(request.url!, 'http://hosts')
       const host = searchParams.get('host') ?? ''
-      if (pathname === discoveryPath) response.setHeader('Content-Type', 'application/json').end(JSON.stringify([{ targets: hostNames }]))
+      if (pathname === discoveryPath)
+        response.setHeader('Content-Type', 'application/json').end(JSON.stringify([{ targets: hostNames }]))
       else if (this.down.has(host)) response.writeHead(503).end()
       else response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(`load 1\n`)
     })

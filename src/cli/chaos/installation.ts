@@ -1,5 +1,5 @@
-// A complete installation in a temporary directory and on loopback: nats-servers, nodes, Alertmanagers, the hosts that they scrape,
-// and the pager that they notify.
+// A complete installation in a temporary directory and on loopback: nats-servers, nodes, Alertmanagers, the hosts that
+// they scrape, and the pager that they notify.
 //
 //   n1 n2 n3 ── s1 s2 s3        all of them connect through the doors of the network, where links can fail
 //     │    a1 a2 ── pager
@@ -10,7 +10,14 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { onPath } from '../hive/on-path.ts'
 import { saveRoutes } from './alertmanager-api.ts'
-import { accessFile, alertmanagerConfiguration, natsConfiguration, prometheusConfiguration, rules, team } from './configuration.ts'
+import {
+  accessFile,
+  alertmanagerConfiguration,
+  natsConfiguration,
+  prometheusConfiguration,
+  rules,
+  team,
+} from './configuration.ts'
 import { freePort } from '../free-port.ts'
 import { Hosts } from './hosts.ts'
 import { Network } from './network.ts'
@@ -143,7 +150,10 @@ export class Installation {
     return node
   }
 
-  /** Starts the same number of empty nats-servers. Nodes that are started from now on use these. @returns the previous ones. */
+  /**
+   * Starts the same number of empty nats-servers. Nodes that are started from now on use these.
+   * @returns the previous ones.
+   */
   async replaceNats(): Promise<readonly Program[]> {
     const before = this.natsServers
     this.#oldNatsServers = [...this.#oldNatsServers, ...before]
@@ -189,7 +199,10 @@ export class Installation {
     // The first node has to found the hive before others can join it
     const founder = await this.addNode()
     if (embedsAlertmanagers) await saveRoutes(founder.url, team, alertmanagerConfiguration(this.#pagerDoor))
-    await Promise.all([...Array.from({ length: nodes - 1 }, () => this.addNode()), ...this.alertmanagers.map((one) => one.start())])
+    await Promise.all([
+      ...Array.from({ length: nodes - 1 }, () => this.addNode()),
+      ...this.alertmanagers.map((one) => one.start()),
+    ])
   }
 
   #embeddedFlags(): string[] {
@@ -205,7 +218,9 @@ export class Installation {
   async #startNats(): Promise<void> {
     const program = onPath('nats-server')
     if (program === null)
-      throw new Error('a hive needs NATS, and there is no nats-server on the PATH: apt install nats-server, or https://nats.io/download')
+      throw new Error(
+        'a hive needs NATS, and there is no nats-server on the PATH: apt install nats-server, or https://nats.io/download',
+      )
     const names = Array.from({ length: this.#needs.natsServers }, (_, i) => `s${this.#oldNatsServers.length + i + 1}`)
     const ports = await Promise.all(
       names.map(async () => ({ client: await freePort(), cluster: await freePort(), monitor: await freePort() })),
@@ -215,7 +230,11 @@ export class Installation {
     this.natsServers = names.map((name, i) => {
       const home = this.#home(name)
       const file = join(home, 'nats.conf')
-      const doors = { client: this.#natsDoors[i]!, cluster: clusterDoors[i]!, others: clusterDoors.filter((_, other) => other !== i) }
+      const doors = {
+        client: this.#natsDoors[i]!,
+        cluster: clusterDoors[i]!,
+        others: clusterDoors.filter((_, other) => other !== i),
+      }
       writeFileSync(file, natsConfiguration(name, ports[i]!, doors, join(home, 'store'), this.#needs))
       const url = `http://127.0.0.1:${ports[i]!.monitor}`
       return this.#program({ name, url, readyPath: '/healthz', directory: home, command: () => [program, '-c', file] })
@@ -247,7 +266,13 @@ export class Installation {
         '--cluster.settle-timeout=5s',
       ]
       this.alertmanagers.push(
-        this.#program({ name, url: `http://127.0.0.1:${web}`, readyPath: '/-/ready', directory: home, command: () => command }),
+        this.#program({
+          name,
+          url: `http://127.0.0.1:${web}`,
+          readyPath: '/-/ready',
+          directory: home,
+          command: () => command,
+        }),
       )
     }
     return Promise.all(names.map((name, i) => this.network.door(name, ports[i]!.web)))

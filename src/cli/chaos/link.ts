@@ -1,5 +1,5 @@
-// One direction of a connection between two programs. It can be slow or cut. As with TCP, nothing is lost within a connection: data that is
-// held back arrives when the link works again.
+// One direction of a connection between two programs. It can be slow or cut. As with TCP, nothing is lost within a
+// connection: data that is held back arrives when the link works again.
 
 export class Link {
   delayMs = 0

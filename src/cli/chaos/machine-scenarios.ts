@@ -1,5 +1,5 @@
-// Scenarios in which whole machines fail. The first machine runs n1, s1 and a1, and so on, as far as there are such programs.
-// The survivors must record, page and resolve before the others return, as the survivor of an HA pair does.
+// Scenarios in which whole machines fail. The first machine runs n1, s1 and a1, and so on, as far as there are such
+// programs. The survivors must record, page and resolve before the others return, as the survivor of an HA pair does.
 import { messageOf } from '../../base/errors.ts'
 import { until } from './catch-up.ts'
 import { ruleSeries } from './configuration.ts'
@@ -23,10 +23,14 @@ function programsOn({ natsServers, nodes, alertmanagers }: Installation, machine
 async function checkSurvivor({ installation: { hosts, pager, nodes }, report }: Stage): Promise<void> {
   const expect = (what: string, check: () => Promise<boolean>): Promise<void> =>
     until(`the survivor ${what}`, notifiedMsMax, check).catch((thrown: unknown) => report(messageOf(thrown)))
-  const isRecorded = async (): Promise<boolean> => (await values(nodes[1]!.url, ruleSeries))[0] === hostNames.length - hosts.down.size
+  const isRecorded = async (): Promise<boolean> =>
+    (await values(nodes[1]!.url, ruleSeries))[0] === hostNames.length - hosts.down.size
 
   hosts.down.add(failingHost)
-  await Promise.all([expect('pages', async () => pager.last(failingHost) === 'firing'), expect('records a sum', isRecorded)])
+  await Promise.all([
+    expect('pages', async () => pager.last(failingHost) === 'firing'),
+    expect('records a sum', isRecorded),
+  ])
 
   hosts.down.delete(failingHost)
   await expect('resolves', async () => pager.last(failingHost) === 'resolved')

@@ -27,7 +27,8 @@ function wholeNumber(text: string): number {
 }
 
 function nodeUrl(text: string): string {
-  if (!URL.canParse(text) || !/^https?:$/.test(new URL(text).protocol)) throw new InvalidArgumentError('It must be an HTTP URL.')
+  if (!URL.canParse(text) || !/^https?:$/.test(new URL(text).protocol))
+    throw new InvalidArgumentError('It must be an HTTP URL.')
   return text
 }
 
@@ -50,7 +51,12 @@ export function commandLine(): Command {
       collect(nodeUrl),
       [],
     )
-    .option('--pid <number>', 'a process of this installation, which is suspended for a while; may be repeated', collect(wholeNumber), [])
+    .option(
+      '--pid <number>',
+      'a process of this installation, which is suspended for a while; may be repeated',
+      collect(wholeNumber),
+      [],
+    )
     .option('--kill', 'kill these processes instead of suspending them; a supervisor must restart them')
     .option('--keep', 'keep logs and data of failed scenarios')
     .exitOverride()
@@ -64,7 +70,8 @@ function parse(argv: readonly string[]): { names: readonly string[]; options: Op
       program.error(`error: there is no scenario ${JSON.stringify(name)}: see --list`)
   const options = program.opts<Options>()
   const { node, pid } = options
-  if ((node.length === 0) !== (pid.length === 0)) program.error('error: testing your own installation requires both --node and --pid')
+  if ((node.length === 0) !== (pid.length === 0))
+    program.error('error: testing your own installation requires both --node and --pid')
   if (options.kill === true && pid.length === 0) program.error('error: --kill requires --pid')
   if (node.length > 0 && program.args.length > 0) program.error('error: scenarios cannot be combined with --node')
   for (const why of pid.map(refusal)) if (why !== '') program.error(`error: ${why}`)
@@ -88,7 +95,8 @@ export async function chaos(argv: readonly string[]): Promise<number> {
   const { names, options } = given
   if (options.list === true) {
     const width = largest(scenarios.map(({ name }) => name.length))
-    for (const { name, about, missing } of scenarios) console.log(`${name.padEnd(width)}  ${about}${withReason(missing?.() ?? '')}`)
+    for (const { name, about, missing } of scenarios)
+      console.log(`${name.padEnd(width)}  ${about}${withReason(missing?.() ?? '')}`)
     return 0
   }
   // When the user interrupts this program, the exit handler of an installation ends all programs that were started.

@@ -1,5 +1,5 @@
-// Causes faults in a test installation of the user: pauses or kills the given processes, and writes to and asks the given nodes.
-// Touches nothing else.
+// Causes faults in a test installation of the user: pauses or kills the given processes, and writes to and asks the
+// given nodes. Touches nothing else.
 import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -42,7 +42,8 @@ export async function runNamed({ nodes: urls, pids, isKilled, seconds, onLine }:
   const nodes = urls.map((url) => ({ name: new URL(url).host, url: url.replace(/\/$/, ''), isRunning: true }))
   // Names of this run only, because an earlier run may have written to the same hive
   const clients = ['0', '1'].map(
-    (name, i) => new Client(`${timeline.startMs}-${name}`, () => [...nodes.slice(i), ...nodes.slice(0, i)].map(({ url }) => url)),
+    (name, i) =>
+      new Client(`${timeline.startMs}-${name}`, () => [...nodes.slice(i), ...nodes.slice(0, i)].map(({ url }) => url)),
   )
   const paused = new Set<number>()
   // If the user interrupts this program, the processes must not stay paused
@@ -56,7 +57,9 @@ export async function runNamed({ nodes: urls, pids, isKilled, seconds, onLine }:
   try {
     if (!(await isSettled(nodes))) throw new Error('the hive has something under way: see promhive cluster status')
     for (const client of clients) client.start()
-    await until('a node takes samples', restMs * 2, () => Promise.resolve(clients.every(({ acknowledged }) => acknowledged.length > 0)))
+    await until('a node takes samples', restMs * 2, () =>
+      Promise.resolve(clients.every(({ acknowledged }) => acknowledged.length > 0)),
+    )
     for (const pid of pids) {
       const over = timeline.begin(String(pid), isKilled ? 'is killed' : 'stands still')
       if (!isKilled) paused.add(pid)
@@ -87,5 +90,14 @@ export async function runNamed({ nodes: urls, pids, isKilled, seconds, onLine }:
   process.off('exit', resumeAll)
   for (const client of clients) void client.stop()
   const about = `processes ${pids.join(', ')} ${isKilled ? 'are killed' : 'stand still'}, one after the other`
-  return { name: 'named', about, startMs: timeline.startMs, endMs: Date.now(), events: timeline.events, figures, broken, kept: '' }
+  return {
+    name: 'named',
+    about,
+    startMs: timeline.startMs,
+    endMs: Date.now(),
+    events: timeline.events,
+    figures,
+    broken,
+    kept: '',
+  }
 }

@@ -7,7 +7,12 @@ import { partLimits, whole } from './node-scenarios.ts'
 
 const slowMs = 100
 
-type Split = Readonly<{ seconds?: number; description: string; apart: readonly [string[], string[]]; limits?: Scenario['limits'] }>
+type Split = Readonly<{
+  seconds?: number
+  description: string
+  apart: readonly [string[], string[]]
+  limits?: Scenario['limits']
+}>
 
 /** The programs of one list do not reach those of the other. */
 const split = (name: string, about: string, { seconds = 40, description, apart, limits = {} }: Split): Scenario => ({
@@ -61,8 +66,9 @@ export const natsScenarios: readonly Scenario[] = [
       ['n3', 's3', 'a2'],
       ['n1', 'n2', 's1', 's2', 'a1'],
     ],
-    // Each side notifies of the failed host. The small side lacks samples: its Alertmanager gets no updates and resolves an alert, which
-    // then fires again. Evaluations wait for the missing node, and take longer than their interval
+    // Each side notifies of the failed host. The small side lacks samples: its Alertmanager gets no updates and
+    // resolves an alert, which then fires again. Evaluations wait for the missing node, and take longer than their
+    // interval
     limits: { doublePages: 2, ruleSlotsMissed: 2 },
   }),
   split('nats-split', 'two nodes, a nats-server and an Alertmanager are cut off from the other four', {

@@ -1,4 +1,5 @@
-// The network between the programs of an installation on one machine. Each server has a door, which is the address that other programs use:
+// The network between the programs of an installation on one machine. Each server has a door, which is the address that
+// other programs use:
 //
 //   n1 ──▶ door of s2 ──▶ s2        n2 ──▶ door of s2 ──▶ s2        the links n1>s2, n2>s2 and those back can fail one by one
 import { createSocket, type Socket as Datagrams } from 'node:dgram'
@@ -50,7 +51,10 @@ export class Network {
 
   /** Opens a port that leads to another one. `isGossip`: also for datagrams. */
   async door(to: string, port: number, isGossip = false): Promise<number> {
-    const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => void this.#connected(socket, to, port))
+    const server = createServer(
+      { allowHalfOpen: true, noDelay: true },
+      (socket) => void this.#connected(socket, to, port),
+    )
     await new Promise<void>((resolve, reject) => server.once('error', reject).listen(0, loopback, resolve))
     this.#servers.push(server)
     const { port: door } = server.address() as AddressInfo

@@ -3,10 +3,21 @@ import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts
 
 const responseMsMax = 10_000
 
-export type Series = Readonly<{ metric: Readonly<Record<string, string>>; values: readonly (readonly [timeMs: number, value: number])[] }>
+export type Series = Readonly<{
+  metric: Readonly<Record<string, string>>
+  values: readonly (readonly [timeMs: number, value: number])[]
+}>
 
-async function request<T>(url: string, path: string, form: Readonly<Record<string, string>> = {}, method = 'GET'): Promise<T> {
-  const response = await fetch(`${url}/api/v1/${path}?${new URLSearchParams(form)}`, { method, signal: AbortSignal.timeout(responseMsMax) })
+async function request<T>(
+  url: string,
+  path: string,
+  form: Readonly<Record<string, string>> = {},
+  method = 'GET',
+): Promise<T> {
+  const response = await fetch(`${url}/api/v1/${path}?${new URLSearchParams(form)}`, {
+    method,
+    signal: AbortSignal.timeout(responseMsMax),
+  })
   const { data, error } = (await response.json()) as { data: T; error?: string }
   if (error !== undefined) throw new Error(`${url}/api/v1/${path}: ${response.status} ${error}`)
   return data
@@ -14,7 +25,11 @@ async function request<T>(url: string, path: string, form: Readonly<Record<strin
 
 /** Raw samples of a selector with a range. */
 export async function samples(url: string, query: string): Promise<Series[]> {
-  const { result } = await request<{ result: { metric: Record<string, string>; values: [number, string][] }[] }>(url, 'query', { query })
+  const { result } = await request<{ result: { metric: Record<string, string>; values: [number, string][] }[] }>(
+    url,
+    'query',
+    { query },
+  )
   return result.map(({ metric, values }) => ({
     metric,
     values: values.map(([seconds, text]) => [Math.round(seconds * 1000), Number(text)] as const),
@@ -48,7 +63,8 @@ export async function values(url: string, query: string): Promise<number[]> {
 export const clusterStatus = (url: string): Promise<ClusterStatus> => request(url, 'cluster')
 
 /** @param verb drain, restore or rebalance. */
-export const order = (url: string, verb: string, node: string): Promise<unknown> => request(url, `cluster/${verb}`, { node }, 'POST')
+export const order = (url: string, verb: string, node: string): Promise<unknown> =>
+  request(url, `cluster/${verb}`, { node }, 'POST')
 
 /** A range query over the last seconds. @param step in seconds. */
 export async function rangeQuery(url: string, query: string, seconds: number, step: number): Promise<void> {

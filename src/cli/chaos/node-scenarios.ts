@@ -147,7 +147,10 @@ export const nodeScenarios: readonly Scenario[] = [
       let isOver = false
       const asking = Array.from({ length: hardQueriesAtOnce }, async () => {
         // An error counts as an answer
-        while (!isOver) await rangeQuery(nodes[0]!.url, `quantile_over_time(0.9, ${clientMetric}[10m])`, 600, 0.06).catch(() => sleep(100))
+        while (!isOver)
+          await rangeQuery(nodes[0]!.url, `quantile_over_time(0.9, ${clientMetric}[10m])`, 600, 0.06).catch(() =>
+            sleep(100),
+          )
       })
       await wait()
       isOver = true

@@ -44,11 +44,17 @@ ${results.map(section).join('\n')}
 
 function section(result: Result): string {
   const { name, about, broken } = result
-  const problems = broken.length === 0 ? '' : `<ul class="broken">${broken.map((problem) => `<li>${html(problem)}</li>`).join('')}</ul>`
+  const problems =
+    broken.length === 0
+      ? ''
+      : `<ul class="broken">${broken.map((problem) => `<li>${html(problem)}</li>`).join('')}</ul>`
   return `<h2 id="${html(name)}">${html(name)}</h2>\n<p>${html(about)}</p>\n${problems}${timeline(result)}`
 }
 
-/** Each program, host and person has a lane. Faults and gaps are bars, notifications are dots. Each shows its text under the mouse. */
+/**
+ * Each program, host and person has a lane. Faults and gaps are bars, notifications are dots. Each shows its text under
+ * the mouse.
+ */
 function timeline({ events, startMs, endMs }: Result): string {
   const lanes = [...new Set(events.map(({ lane }) => lane))].sort((a, b) => order(a) - order(b) || a.localeCompare(b))
   const scale = (width - labelWidth) / Math.max(1, endMs - startMs)
@@ -67,15 +73,23 @@ function timeline({ events, startMs, endMs }: Result): string {
   return `<svg viewBox="0 0 ${width} ${height}" role="img" aria-label="what happened when">${[...grid, ...labels, ...marks].join('')}</svg>`
 }
 
-function mark({ lane, text, atMs, untilMs }: TimelineEvent, top: number, x: (atMs: number) => number, endMs: number): string {
+function mark(
+  { lane, text, atMs, untilMs }: TimelineEvent,
+  top: number,
+  x: (atMs: number) => number,
+  endMs: number,
+): string {
   const title = `<title>${html(`${lane} ${text}`)}</title>`
   const from = x(atMs)
-  if (untilMs === atMs) return `<circle cx="${from.toFixed(1)}" cy="${top + 11}" r="5" fill="var(--note)">${title}</circle>`
+  if (untilMs === atMs)
+    return `<circle cx="${from.toFixed(1)}" cy="${top + 11}" r="5" fill="var(--note)">${title}</circle>`
   const colour = lane === 'all' ? 'phase' : /^h\d|^rules/.test(lane) ? 'gap' : 'fault'
   const length = Math.max(2, x(untilMs ?? endMs) - from)
-  const label = length > text.length * 6.5 ? `<text x="${(from + 4).toFixed(1)}" y="${top + 15}">${html(text)}</text>` : ''
+  const label =
+    length > text.length * 6.5 ? `<text x="${(from + 4).toFixed(1)}" y="${top + 15}">${html(text)}</text>` : ''
   return `<g><rect x="${from.toFixed(1)}" y="${top + 2}" width="${length.toFixed(1)}" height="${laneHeight - 4}" rx="3" fill="var(--${colour})" fill-opacity=".6"/>${label}${title}</g>`
 }
 
 /** Order of the lanes: the whole installation first, then programs, hosts, and people. */
-const order = (lane: string): number => (lane === 'all' ? 0 : /^h\d/.test(lane) ? 2 : lane === 'pager' || lane === 'rules' ? 3 : 1)
+const order = (lane: string): number =>
+  lane === 'all' ? 0 : /^h\d/.test(lane) ? 2 : lane === 'pager' || lane === 'rules' ? 3 : 1

@@ -22,7 +22,9 @@ export class Pager {
           response.writeHead(500).end()
           return
         }
-        const { alerts } = JSON.parse(text) as { alerts: { status: Status; labels: Readonly<Record<string, string>> }[] }
+        const { alerts } = JSON.parse(text) as {
+          alerts: { status: Status; labels: Readonly<Record<string, string>> }[]
+        }
         for (const { status, labels } of alerts) {
           const host = labels['instance'] ?? ''
           this.pages.push({ atMs: Date.now(), host, status })
@@ -50,7 +52,9 @@ export class Pager {
 
   /** Notifications that repeat the previous one. */
   doubles(): Page[] {
-    return this.pages.filter((page, i) => this.pages.slice(0, i).findLast(({ host }) => host === page.host)?.status === page.status)
+    return this.pages.filter(
+      (page, i) => this.pages.slice(0, i).findLast(({ host }) => host === page.host)?.status === page.status,
+    )
   }
 
   async close(): Promise<void> {

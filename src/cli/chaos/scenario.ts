@@ -1,4 +1,5 @@
-// Runs a scenario: starts an installation, waits until it works, causes faults, lets it recover, and checks the promises.
+// Runs a scenario: starts an installation, waits until it works, causes faults, lets it recover, and checks the
+// promises.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
@@ -72,7 +73,9 @@ export async function runScenario(
     const started = timeline.begin('all', 'start')
     installation = await Installation.open(needs, timeline)
     const { nodes, hosts, pager } = installation
-    clients = ['0', '1'].map((client, i) => new Client(client, () => [...nodes.slice(i), ...nodes.slice(0, i)].map(({ url }) => url)))
+    clients = ['0', '1'].map(
+      (client, i) => new Client(client, () => [...nodes.slice(i), ...nodes.slice(0, i)].map(({ url }) => url)),
+    )
     for (const client of clients) client.start()
     hosts.down.add(downBefore)
     await warmUp(installation, clients)
@@ -80,7 +83,12 @@ export async function runScenario(
     started()
     const sinceMs = Date.now()
     asker = new Asker(nodes, clients, timeline)
-    const stage: Stage = { installation, timeline, report, wait: () => sleep((options.seconds ?? scenario.seconds) * 1000) }
+    const stage: Stage = {
+      installation,
+      timeline,
+      report,
+      wait: () => sleep((options.seconds ?? scenario.seconds) * 1000),
+    }
     hosts.down.add(downMeanwhile)
     await run(stage)
     hosts.down.delete(downMeanwhile)
@@ -98,7 +106,11 @@ export async function runScenario(
     for (const node of nodes) if (node.isRunning) checked.push(await checkSamples(node, clients, range, report))
     const slots = await checkSlots(nodes[0]!.url, range, sinceMs, timeline)
     // nothing comes between this wait and the count: a page that is late may be followed by one that corrects it
-    for (let waitedMs = 0; waitedMs < warmUpMsMax && checkPages(pager, expected).missedPages > 0; waitedMs += askEveryMs)
+    for (
+      let waitedMs = 0;
+      waitedMs < warmUpMsMax && checkPages(pager, expected).missedPages > 0;
+      waitedMs += askEveryMs
+    )
       await sleep(askEveryMs)
     figures = {
       acknowledged: clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0) * seriesOfClient,
@@ -112,7 +124,8 @@ export async function runScenario(
       catchUpSeconds,
     }
     for (const problem of judge(figures, { ...usualLimits, ...limits }).toReversed()) broken.unshift(problem)
-    for (const { refusals, name: client } of clients) for (const refusal of refusals) report(`client ${client} was refused: ${refusal}`)
+    for (const { refusals, name: client } of clients)
+      for (const refusal of refusals) report(`client ${client} was refused: ${refusal}`)
   } catch (thrown) {
     report(`the scenario could not go on: ${messageOf(thrown)}`)
   }
@@ -136,7 +149,11 @@ export async function runScenario(
 async function warmUp({ nodes, pager, notifies }: Installation, clients: readonly Client[]): Promise<void> {
   await until('the hive works', warmUpMsMax, async () => {
     if (!(await isSettled(nodes))) return false
-    if ((await values(nodes[0]!.url, 'count(up)'))[0] !== 8 || clients.some(({ acknowledged }) => acknowledged.length === 0)) return false
+    if (
+      (await values(nodes[0]!.url, 'count(up)'))[0] !== 8 ||
+      clients.some(({ acknowledged }) => acknowledged.length === 0)
+    )
+      return false
     // On a busy machine the first scrapes may time out, and the pages for that must be resolved before the faults begin
     return !notifies || hostNames.every((host) => (pager.last(host) === 'firing') === (host === downBefore))
   })

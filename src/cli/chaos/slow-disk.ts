@@ -1,4 +1,5 @@
-// Delays the syncs of a running program with strace. That also works for NATS, which is written in Go and so ignores preloaded libraries.
+// Delays the syncs of a running program with strace. That also works for NATS, which is written in Go and so ignores
+// preloaded libraries.
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Child } from '../hive/children.ts'
@@ -11,13 +12,28 @@ const calls = 'fsync,fdatasync'
 /** Why syncs cannot be delayed on this machine; '' if they can. */
 export function whyNoSlowDisk(): string {
   if (onPath('strace') === null) return 'there is no strace on the PATH'
-  const isRestricted = process.getuid?.() !== 0 && existsSync(scopeFile) && readFileSync(scopeFile, 'utf8').trim() !== '0'
+  const isRestricted =
+    process.getuid?.() !== 0 && existsSync(scopeFile) && readFileSync(scopeFile, 'utf8').trim() !== '0'
   return isRestricted ? 'only root may attach strace to a process' : ''
 }
 
 /** Returns a function that ends the delay. It throws if strace has failed. */
-export function slowDisk({ name, pid }: Pick<Program, 'name' | 'pid'>, delayMs: number, directory: string): () => Promise<void> {
-  const args = ['-f', '-p', `${pid}`, '-o', '/dev/null', '-e', `trace=${calls}`, '-e', `inject=${calls}:delay_enter=${delayMs * 1000}`]
+export function slowDisk(
+  { name, pid }: Pick<Program, 'name' | 'pid'>,
+  delayMs: number,
+  directory: string,
+): () => Promise<void> {
+  const args = [
+    '-f',
+    '-p',
+    `${pid}`,
+    '-o',
+    '/dev/null',
+    '-e',
+    `trace=${calls}`,
+    '-e',
+    `inject=${calls}:delay_enter=${delayMs * 1000}`,
+  ]
   const strace = new Child('strace', onPath('strace')!, args, join(directory, `strace-${name}.log`))
   return async () => {
     if (!strace.running) throw new Error(`cannot delay the syncs of ${name}: ${strace.output()}`)

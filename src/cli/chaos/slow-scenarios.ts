@@ -1,4 +1,5 @@
-// Scenarios in which one part is slow but alive. The status must name it, and clients of the other nodes must soon be served quickly again.
+// Scenarios in which one part is slow but alive. The status must name it, and clients of the other nodes must soon be
+// served quickly again.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client, clientMetric } from './client.ts'
 import type { Installation } from './installation.ts'
@@ -17,7 +18,8 @@ const noiseMs = 50
 
 type SlowProgram = Readonly<{ name: string; repair: () => Promise<void> }>
 
-const median = (all: readonly number[]): number => Math.round(all.toSorted((a, b) => a - b)[all.length >> 1] ?? Infinity)
+const median = (all: readonly number[]): number =>
+  Math.round(all.toSorted((a, b) => a - b)[all.length >> 1] ?? Infinity)
 
 /** The median latencies of a client of one node, in milliseconds. */
 async function measure(url: string): Promise<Readonly<Record<'write' | 'query', number>>> {
@@ -51,7 +53,8 @@ function slow(name: string, about: string, begin: (installation: Installation) =
       await wait()
       const after = await measure(healthy.url)
       const { warnings = [] } = await clusterStatus(healthy.url)
-      if (!warnings.some((text) => text.includes(program.name) && text.includes('slow'))) report(`the status does not name ${program.name}`)
+      if (!warnings.some((text) => text.includes(program.name) && text.includes('slow')))
+        report(`the status does not name ${program.name}`)
       for (const kind of ['write', 'query'] as const) {
         const text = `takes ${after[kind]} ms for a ${kind}, and took ${before[kind]} ms before`
         timeline.emit(healthy.name, text)

@@ -1,7 +1,12 @@
 // Records the events of a scenario with their times, for the report and its HTML page.
 
 /** `untilMs` is null while the event lasts. */
-export type TimelineEvent = { readonly lane: string; readonly text: string; readonly atMs: number; untilMs: number | null }
+export type TimelineEvent = {
+  readonly lane: string
+  readonly text: string
+  readonly atMs: number
+  untilMs: number | null
+}
 
 export class Timeline {
   readonly startMs = Date.now()

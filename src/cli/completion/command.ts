@@ -22,9 +22,14 @@ export function completionCommand(io: ToolIo, others: () => Promise<Readonly<Rec
         alertmanager: treeOfTable(alertmanagerFlagTable),
         pushgateway: treeOfTable(pushgatewayFlagTable),
         ...Object.fromEntries(Object.entries(await others()).map(([name, command]) => [name, treeOfCommand(command)])),
-        completion: { flags: [], commands: Object.fromEntries(shells.map((name) => [name, { flags: [], commands: {} }])) },
+        completion: {
+          flags: [],
+          commands: Object.fromEntries(shells.map((name) => [name, { flags: [], commands: {} }])),
+        },
       }
       // Without a command, promhive serves
-      io.write(completionScript(shell, { command: 'promhive', function: '_promhive' }, { flags: serve.flags, commands }))
+      io.write(
+        completionScript(shell, { command: 'promhive', function: '_promhive' }, { flags: serve.flags, commands }),
+      )
     })
 }

@@ -8,13 +8,21 @@ export type CommandTree = Readonly<{ flags: readonly Flag[]; commands: Readonly<
 
 /** Subcommands also accept the flags of their parents. */
 export function treeOfCommand(command: Command, inherited: readonly Flag[] = []): CommandTree {
-  const own = command.options.filter(({ hidden }) => !hidden).map(({ long, argChoices }) => ({ name: long!, values: argChoices }))
+  const own = command.options
+    .filter(({ hidden }) => !hidden)
+    .map(({ long, argChoices }) => ({ name: long!, values: argChoices }))
   const flags = [...inherited, ...own]
-  return { flags, commands: Object.fromEntries(command.commands.map((child) => [child.name(), treeOfCommand(child, flags)])) }
+  return {
+    flags,
+    commands: Object.fromEntries(command.commands.map((child) => [child.name(), treeOfCommand(child, flags)])),
+  }
 }
 
 export function treeOfTable(table: readonly FlagSpec[]): CommandTree {
-  return { flags: table.filter(({ hidden }) => hidden !== true).map(({ name, values }) => ({ name: `--${name}`, values })), commands: {} }
+  return {
+    flags: table.filter(({ hidden }) => hidden !== true).map(({ name, values }) => ({ name: `--${name}`, values })),
+    commands: {},
+  }
 }
 
 export const shells = ['bash', 'zsh'] as const
@@ -35,7 +43,9 @@ export function completionScript(
       `    "${path}") verbs="${Object.keys(commands).join(' ')}" flags="${flags.map((flag) => flag.name).join(' ')}" ;;`,
   )
   const valueCases = levels.flatMap(([path, { flags }]) =>
-    flags.flatMap((flag) => (flag.values === undefined ? [] : [`    "${path} ${flag.name}") choices="${flag.values.join(' ')}" ;;`])),
+    flags.flatMap((flag) =>
+      flag.values === undefined ? [] : [`    "${path} ${flag.name}") choices="${flag.values.join(' ')}" ;;`],
+    ),
   )
   const script = `${name.function}() {
   local level="" word verbs="" flags="" choices="" prefix=""

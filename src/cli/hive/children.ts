@@ -11,18 +11,30 @@ export class Child {
   readonly ended: Promise<string>
   running = true
 
-  constructor(name: string, command: string, args: readonly string[], log: string, environment: Readonly<Record<string, string>> = {}) {
+  constructor(
+    name: string,
+    command: string,
+    args: readonly string[],
+    log: string,
+    environment: Readonly<Record<string, string>> = {},
+  ) {
     this.name = name
     this.log = log
     const file = openSync(log, 'w')
-    this.#process = spawn(command, args, { stdio: ['ignore', file, file], detached: true, env: { ...process.env, ...environment } })
+    this.#process = spawn(command, args, {
+      stdio: ['ignore', file, file],
+      detached: true,
+      env: { ...process.env, ...environment },
+    })
     closeSync(file)
     this.ended = new Promise((resolve) => {
       const end = (how: string): void => {
         this.running = false
         resolve(how)
       }
-      this.#process.once('exit', (code, signal) => end(code === null ? `was ended by ${signal}` : `ended with exit code ${code}`))
+      this.#process.once('exit', (code, signal) =>
+        end(code === null ? `was ended by ${signal}` : `ended with exit code ${code}`),
+      )
       this.#process.once('error', (error) => end(`could not be started: ${error.message}`))
     })
   }

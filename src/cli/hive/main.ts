@@ -18,7 +18,10 @@ const children: Child[] = []
 process.on('exit', () => {
   for (const child of children) child.kill()
 })
-/** The terminal and npm may both send the same signal. A signal that comes later than this is a new one, and ends the programs at once. */
+/**
+ * The terminal and npm may both send the same signal. A signal that comes later than this is a new one, and ends the
+ * programs at once.
+ */
 const hurryMs = 1_000
 const asked = new Promise<string>((resolve) => {
   let firstMs = Infinity

@@ -8,7 +8,8 @@ import { wellKnownPorts } from './exporters.ts'
 export async function freeAddress(usualPort: number, taken: readonly string[]): Promise<string> {
   for (let port = usualPort; port < usualPort + 100; port++) {
     const isReserved = port !== usualPort && (wellKnownPorts.includes(port) || port === 9093 || port === 9094)
-    if (!isReserved && !taken.some((address) => address.endsWith(`:${port}`)) && (await isFree(port))) return `127.0.0.1:${port}`
+    if (!isReserved && !taken.some((address) => address.endsWith(`:${port}`)) && (await isFree(port)))
+      return `127.0.0.1:${port}`
   }
   throw new PromhiveError('UNAVAILABLE', `cannot find a free port after ${usualPort}: give the addresses by flags`)
 }

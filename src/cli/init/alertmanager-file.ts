@@ -8,13 +8,17 @@ const escapes = {
   slack: ' | reReplaceAll "&" "&amp;" | reReplaceAll "<" "&lt;" | reReplaceAll ">" "&gt;"',
   teams: ' | reReplaceAll "][(]" "] ("',
 }
-const summary = (escape: string): string => `{{ or .Annotations.summary (print .Labels.alertname " " .Labels.instance)${escape} }}`
+const summary = (escape: string): string =>
+  `{{ or .Annotations.summary (print .Labels.alertname " " .Labels.instance)${escape} }}`
 const slackLines = `{{ range .Alerts }}{{ .Status }}: ${summary(escapes.slack)}\n{{ end }}`
 const titleWith = (escape: string): string =>
   `[{{ toUpper .Status }}] {{ with or .Alerts.Firing .Alerts }}{{ with index . 0 }}${summary(escape)}{{ end }}` +
   '{{ if gt (len .) 1 }} (1 of {{ len . }} alerts){{ end }}{{ end }}'
 const title = titleWith('')
-/** The incident of the alert in the title. Only the server with its rule has a graph, so other alerts lead to the Alertmanager's list. */
+/**
+ * The incident of the alert in the title. Only the server with its rule has a graph, so other alerts lead to the
+ * Alertmanager's list.
+ */
 const link =
   '{{ with index (or .Alerts.Firing .Alerts) 0 }}{{ if eq $.ExternalURL (reReplaceAll "/graph[?].*" "" .GeneratorURL) }}' +
   '{{ $.ExternalURL }}/alert?{{ range .Labels.SortedPairs }}{{ urlquery .Name }}={{ urlquery .Value }}&{{ end }}' +
@@ -22,9 +26,13 @@ const link =
 /** For services whose titles cannot be links. The link comes first, because a long message is cut. */
 const linked = (template: string): string => `[Open the incident](${link})\n{{ template "${template}" . }}`
 /** PagerDuty refuses an event whose severity it does not know. */
-const severity = '{{ $s := .CommonLabels.severity }}{{ if eq $s "critical" "warning" "info" }}{{ $s }}{{ else }}error{{ end }}'
+const severity =
+  '{{ $s := .CommonLabels.severity }}{{ if eq $s "critical" "warning" "info" }}{{ $s }}{{ else }}error{{ end }}'
 
-/** The default titles have only the labels that all alerts share, and Slack's default text is empty, so they may name no machine. */
+/**
+ * The default titles have only the labels that all alerts share, and Slack's default text is empty, so they may name no
+ * machine.
+ */
 const texts: Readonly<Record<string, object>> = {
   email: { headers: { Subject: title } },
   slack: { title: titleWith(escapes.slack), title_link: link, fallback: titleWith(escapes.slack), text: slackLines },
@@ -49,12 +57,18 @@ export function alertmanagerFile(destinations: readonly Destination[], heartbeat
   const sections = destinations.flatMap(({ integration, options }) => [
     `    ${integration}_configs:`,
     '      - send_resolved: true',
-    ...Object.entries({ ...options, ...texts[integration] }).map(([key, value]) => `        ${key}: ${JSON.stringify(value)}`),
+    ...Object.entries({ ...options, ...texts[integration] }).map(
+      ([key, value]) => `        ${key}: ${JSON.stringify(value)}`,
+    ),
   ])
   const grouping = destinations.some(({ integration }) => integration === 'pagerduty')
     ? '[alertname, instance, severity] # an acknowledged incident must not hide the next machine that fails'
     : '[alertname] # alerts with the same name share a notification'
-  const example = ['    # Nobody is notified yet. For example:', '    # webhook_configs:', '    #   - url: https://example.org/alerts']
+  const example = [
+    '    # Nobody is notified yet. For example:',
+    '    # webhook_configs:',
+    '    #   - url: https://example.org/alerts',
+  ]
   return `# Who is notified of alerts, in the format of Alertmanager. This file may contain secrets.
 # After a change, send SIGHUP to the server (systemctl reload promhive). To send a test notification:
 #

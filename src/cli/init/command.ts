@@ -3,7 +3,15 @@ import { Command, Option } from 'commander'
 import type { ToolIo } from '../tool/tool-io.ts'
 import { services } from './destinations.ts'
 import { wellKnownPorts } from './exporters.ts'
-import { readAddress, readDownAfter, readExternalUrl, readInterval, readPercent, readPorts, readRetention } from './flag-values.ts'
+import {
+  readAddress,
+  readDownAfter,
+  readExternalUrl,
+  readInterval,
+  readPercent,
+  readPorts,
+  readRetention,
+} from './flag-values.ts'
 import type { InitFlags } from './init.ts'
 
 export function initCommand(io: ToolIo, ended: (code: number) => void): Command {
@@ -20,9 +28,15 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
     .option('--yes', 'with --service: accept the defaults, and write without confirmation')
     .option('--dry-run', 'print the files, except for those with secrets; write and send nothing')
     .option('--password-file <file>', 'file with the password for the user admin')
-    .addOption(new Option('--no-password', 'with --service: admit everybody who can reach the server').conflicts('passwordFile'))
+    .addOption(
+      new Option('--no-password', 'with --service: admit everybody who can reach the server').conflicts('passwordFile'),
+    )
     .option('--retention <duration>', 'how long to keep samples, default 15d, or 90d with --service', readRetention)
-    .option('--web.external-url <url>', 'URL at which people open the server, for links in notifications', readExternalUrl)
+    .option(
+      '--web.external-url <url>',
+      'URL at which people open the server, for links in notifications',
+      readExternalUrl,
+    )
     .option('--email <address>', 'send notifications by e-mail')
     .option('--smtp.server <host:port>', 'mail server, default localhost:25')
     .option('--smtp.user <name>', 'user of the mail server')
@@ -30,7 +44,12 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
     .option('--smtp.from <address>', 'sender, default the user or the recipient')
   for (const { flag, value, what } of services) program.option(`--${flag} <${value}>`, what)
   return program
-    .addOption(new Option('--no-notifications', 'notify nobody, and do not ask').conflicts(['email', ...services.map(({ flag }) => flag)]))
+    .addOption(
+      new Option('--no-notifications', 'notify nobody, and do not ask').conflicts([
+        'email',
+        ...services.map(({ flag }) => flag),
+      ]),
+    )
     .option('--heartbeat <url>', 'send a request every minute to a service that notifies you when these stop')
     .option('--no-test', 'send no test notification')
     .addOption(
@@ -40,15 +59,25 @@ export function initCommand(io: ToolIo, ended: (code: number) => void): Command 
     )
     .option('--disk-threshold <percent>', 'how full a disk may be without an alert', readPercent, 90)
     .addOption(
-      new Option('--interval <duration>', 'how often to scrape and to evaluate rules').argParser(readInterval).default(15_000, '15s'),
+      new Option('--interval <duration>', 'how often to scrape and to evaluate rules')
+        .argParser(readInterval)
+        .default(15_000, '15s'),
     )
     .addOption(
       new Option('--down-after <duration>', 'how long a target or site may be down without an alert')
         .argParser(readDownAfter)
         .default(300_000, '5m'),
     )
-    .option('--blackbox <host:port>', 'address of the blackbox exporter that probes web sites, default 127.0.0.1:9115', readAddress)
-    .option('--web.listen-address <host:port>', 'address of the server, default 127.0.0.1:9090 or a free port', readAddress)
+    .option(
+      '--blackbox <host:port>',
+      'address of the blackbox exporter that probes web sites, default 127.0.0.1:9115',
+      readAddress,
+    )
+    .option(
+      '--web.listen-address <host:port>',
+      'address of the server, default 127.0.0.1:9090 or a free port',
+      readAddress,
+    )
     .option(
       '--alertmanager.web.listen-address <host:port>',
       'address of its Alertmanager, default 127.0.0.1:9093 or a free port',

@@ -6,17 +6,36 @@ import type { Dialog } from './dialog.ts'
 /** An entry of a receiver, such as one of `slack_configs`. */
 export type Destination = Readonly<{ integration: string; options: Readonly<Record<string, string | boolean>> }>
 
-/** Services that need a single value. `flag` is also the name in the dialog; `key` is the option that gets the value. */
+/**
+ * Services that need a single value. `flag` is also the name in the dialog; `key` is the option that gets the value.
+ */
 export const services = [
   { flag: 'slack', value: 'url', integration: 'slack', key: 'api_url', what: 'URL of an incoming webhook of Slack' },
   { flag: 'discord', value: 'url', integration: 'discord', key: 'webhook_url', what: 'URL of a webhook of Discord' },
-  { flag: 'teams', value: 'url', integration: 'msteamsv2', key: 'webhook_url', what: 'URL of a workflow of Microsoft Teams' },
-  { flag: 'pagerduty', value: 'key', integration: 'pagerduty', key: 'routing_key', what: "integration key of PagerDuty's Events API v2" },
+  {
+    flag: 'teams',
+    value: 'url',
+    integration: 'msteamsv2',
+    key: 'webhook_url',
+    what: 'URL of a workflow of Microsoft Teams',
+  },
+  {
+    flag: 'pagerduty',
+    value: 'key',
+    integration: 'pagerduty',
+    key: 'routing_key',
+    what: "integration key of PagerDuty's Events API v2",
+  },
   { flag: 'webhook', value: 'url', integration: 'webhook', key: 'url', what: 'URL that gets notifications as JSON' },
 ] as const
 
 export type DestinationFlags = Readonly<
-  Partial<Record<(typeof services)[number]['flag'] | 'email' | 'smtp.server' | 'smtp.user' | 'smtp.passwordFile' | 'smtp.from', string>>
+  Partial<
+    Record<
+      (typeof services)[number]['flag'] | 'email' | 'smtp.server' | 'smtp.user' | 'smtp.passwordFile' | 'smtp.from',
+      string
+    >
+  >
 >
 
 type Mail = Readonly<{ to: string; server: string; user: string; from: string }>
@@ -38,22 +57,35 @@ function mailTo({ to, server, user, from }: Mail, password: Destination['options
   return { integration: 'email', options }
 }
 
-/** @param readSecret if given, a password is copied from its file, which the user of a service might not be allowed to read. */
+/**
+ * @param readSecret if given, a password is copied from its file, which the user of a service might not be allowed to
+ * read.
+ */
 export function destinationsOf(flags: DestinationFlags, readSecret?: (path: string) => string): Destination[] {
   const found = services.flatMap(({ flag, integration, key }): Destination[] => {
     const value = flags[flag]
     return value === undefined ? [] : [{ integration, options: { [key]: value.trim() } }]
   })
-  const { email: to, 'smtp.server': server, 'smtp.user': user, 'smtp.passwordFile': passwordFile, 'smtp.from': from } = flags
+  const {
+    email: to,
+    'smtp.server': server,
+    'smtp.user': user,
+    'smtp.passwordFile': passwordFile,
+    'smtp.from': from,
+  } = flags
   if (to === undefined) {
-    if ((server ?? user ?? passwordFile ?? from) !== undefined) throw new PromhiveError('BAD_REQUEST', 'the flags --smtp.* require --email')
+    if ((server ?? user ?? passwordFile ?? from) !== undefined)
+      throw new PromhiveError('BAD_REQUEST', 'the flags --smtp.* require --email')
     return found
   }
   if ((user === undefined) !== (passwordFile === undefined))
     throw new PromhiveError('BAD_REQUEST', '--smtp.user and --smtp.password-file require each other')
   const mail = { to, server: server ?? defaultMailServer, user: user ?? '', from: from ?? '' }
   if (passwordFile === undefined) return [mailTo(mail, {}), ...found]
-  const password = readSecret === undefined ? { auth_password_file: resolve(passwordFile) } : { auth_password: readSecret(passwordFile) }
+  const password =
+    readSecret === undefined
+      ? { auth_password_file: resolve(passwordFile) }
+      : { auth_password: readSecret(passwordFile) }
   return [mailTo(mail, password), ...found]
 }
 
@@ -83,7 +115,8 @@ export async function askForDestinations(dialog: Dialog, answers: Map<string, st
   const server = await ask('SMTP server', defaultMailServer)
   const user = (await ask('User of the SMTP server, or - for none', '-')).replace(/^-$/, '')
   const before = answers.get('Password') ?? ''
-  const password = user === '' ? '' : (await dialog.askSecret(before === '' ? 'Password' : 'Password [as before]')) || before
+  const password =
+    user === '' ? '' : (await dialog.askSecret(before === '' ? 'Password' : 'Password [as before]')) || before
   answers.set('Password', password)
   const from = await ask('Sender', user.includes('@') ? user : to.split(',')[0]!.trim())
   return [mailTo({ to, server, user, from }, { auth_password: password })]

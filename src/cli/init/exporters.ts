@@ -5,7 +5,10 @@ import { decodeJsonText } from '../../base/text-file.ts'
 import { defaultHttpClientOptions } from '../../model/http-options.ts'
 import type { Http } from '../../ports/http.ts'
 
-/** `prefix`: that of the exporter's own metrics. `upMetric` is 0 while the exporter cannot reach the program that it watches. */
+/**
+ * `prefix`: that of the exporter's own metrics. `upMetric` is 0 while the exporter cannot reach the program that it
+ * watches.
+ */
 type KnownExporter = Readonly<{ job: string; port: number; prefix: string; upMetric?: string }>
 
 export const nodeExporterPort = 9100
@@ -48,13 +51,20 @@ export const portOf = (url: URL): string => url.port || (url.protocol === 'https
 export async function identifyExporter(url: URL, http: Http): Promise<Identity | Readonly<{ problem: string }>> {
   const client = http.client({ ...defaultHttpClientOptions, followRedirects: false })
   try {
-    const { status, body } = await client.request({ method: 'GET', url: url.href, timeoutMs: probeTimeoutMs, bodyBytesMax })
+    const { status, body } = await client.request({
+      method: 'GET',
+      url: url.href,
+      timeoutMs: probeTimeoutMs,
+      bodyBytesMax,
+    })
     if (status !== 200) return { problem: `${url.href} responds with HTTP status ${status}` }
     const text = `\n${decodeJsonText(body)}`
     if (text.trimStart().startsWith('<')) return { problem: `${url.href} serves a web page, not metrics` }
     const kind = knownExporters.find(({ prefix }) => text.includes(`\n${prefix}`))
     if (kind !== undefined) return { job: kind.job, disks: kind.job === 'node' ? watchedDisks(text) : null }
-    return text.includes('\n# TYPE ') ? { job: `port-${portOf(url)}`, disks: null } : { problem: `${url.href} serves no metrics` }
+    return text.includes('\n# TYPE ')
+      ? { job: `port-${portOf(url)}`, disks: null }
+      : { problem: `${url.href} serves no metrics` }
   } catch (thrown) {
     return { problem: messageOf(thrown) }
   } finally {
@@ -88,12 +98,16 @@ export async function findExporters(ports: readonly number[], http: Http): Promi
   return (await Promise.all([...new Set(ports)].map(probe))).flat()
 }
 
-/** How to get a node exporter that listens on its usual port. @param osRelease the text of /etc/os-release; '' if there is none. */
+/**
+ * How to get a node exporter that listens on its usual port.
+ * @param osRelease the text of /etc/os-release; '' if there is none.
+ */
 export function nodeExporterAdvice(platform: string, osRelease: string): string {
   if (platform === 'darwin') return 'brew install node_exporter && brew services start node_exporter'
   const family = osRelease.match(/^ID(_LIKE)?=.*/gm)?.join(' ') ?? ''
   if (/debian|ubuntu/.test(family)) return 'sudo apt-get install prometheus-node-exporter'
-  if (/\barch\b/.test(family)) return 'sudo pacman -S prometheus-node-exporter && sudo systemctl enable --now prometheus-node-exporter'
+  if (/\barch\b/.test(family))
+    return 'sudo pacman -S prometheus-node-exporter && sudo systemctl enable --now prometheus-node-exporter'
   if (/alpine/.test(family)) return 'apk add prometheus-node-exporter && rc-service node-exporter start'
   return 'download it from https://prometheus.io/download/#node_exporter, and run ./node_exporter'
 }

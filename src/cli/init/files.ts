@@ -14,17 +14,26 @@ export const mainFiles = ['prometheus.yml', 'rules.yml', 'alertmanager.yml'] as 
 
 export function configurationFiles(directory: string, setup: Setup): NewFile[] {
   const login = setup.password === null ? '' : ' --http.config.file=client.yml'
-  const backtest = setup.isService ? 'sudo promhive tool backtest' : `promhive tool backtest --url=${shellWord(localUrl(setup))}${login}`
+  const backtest = setup.isService
+    ? 'sudo promhive tool backtest'
+    : `promhive tool backtest --url=${shellWord(localUrl(setup))}${login}`
   const files: NewFile[] = [
     { path: 'prometheus.yml', purpose: 'what to scrape, and how long to keep it', text: prometheusFile(setup) },
-    { path: 'alertmanager.yml', purpose: 'whom to notify', text: alertmanagerFile(setup.destinations, setup.heartbeatUrl), isSecret: true },
+    {
+      path: 'alertmanager.yml',
+      purpose: 'whom to notify',
+      text: alertmanagerFile(setup.destinations, setup.heartbeatUrl),
+      isSecret: true,
+    },
     {
       path: setup.isService ? 'rules/machines.yml' : 'rules.yml',
       purpose: 'alerts for machines',
       text: machineRules(setup, backtest, setup.exporters),
     },
     { path: 'rules/sites.yml', purpose: 'alerts for web sites', text: siteRules(setup) },
-    ...(setup.heartbeatUrl === null ? [] : [{ path: 'rules/heartbeat.yml', purpose: 'an alert that always fires', text: heartbeatRules }]),
+    ...(setup.heartbeatUrl === null
+      ? []
+      : [{ path: 'rules/heartbeat.yml', purpose: 'an alert that always fires', text: heartbeatRules }]),
     // The server can only watch directories that exist
     ...Object.values(targetDirectories).map((path) => ({ path: `${path}/`, purpose: 'for promhive add', text: null })),
     ...(setup.password === null ? [] : passwordFiles(setup.password)),

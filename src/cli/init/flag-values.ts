@@ -15,7 +15,8 @@ export function readPorts(text: string): number[] {
 export function readPercent(text: string): number {
   const percent = /^\d+(\.\d+)? ?%?$/.test(text) ? parseFloat(text) : NaN
   // 0.9 is far more likely to mean 90 % than what it says
-  if (!(percent === 0 || (percent >= 1 && percent < 100))) throw new InvalidArgumentError('It must be a percentage such as 90.')
+  if (!(percent === 0 || (percent >= 1 && percent < 100)))
+    throw new InvalidArgumentError('It must be a percentage such as 90.')
   return percent
 }
 
@@ -24,14 +25,16 @@ export const readInterval = (text: string): number => readDuration(text, 1_000, 
 
 export function readAddress(text: string): string {
   const port = /^(?:[\w.-]*|\[[\da-f:.]+\]):(\d+)$/i.exec(text)?.[1]
-  if (port === undefined || !isPort(port)) throw new InvalidArgumentError('It must be an address such as 127.0.0.1:9090 or :9090.')
+  if (port === undefined || !isPort(port))
+    throw new InvalidArgumentError('It must be an address such as 127.0.0.1:9090 or :9090.')
   return text
 }
 
 export const readDownAfter = (text: string): number => readDuration(text, 1_000, 86_400_000, 'from 1s to 1d')
 
 /** The lower bound catches `6m`, which is not six months. */
-export const readRetention = (text: string): number => readDuration(text, 86_400_000, Infinity, 'of at least a day, such as 90d or 1y')
+export const readRetention = (text: string): number =>
+  readDuration(text, 86_400_000, Infinity, 'of at least a day, such as 90d or 1y')
 
 function readDuration(text: string, minMs: number, maxMs: number, range: string): number {
   const { ms, problem } = parseDuration(text)
@@ -39,7 +42,9 @@ function readDuration(text: string, minMs: number, maxMs: number, range: string)
   return ms
 }
 
-/** Returns the URL without a trailing slash. It has no character that systemd or YAML would interpret between quotes. */
+/**
+ * Returns the URL without a trailing slash. It has no character that systemd or YAML would interpret between quotes.
+ */
 export function readExternalUrl(text: string): string {
   const href = URL.parse(text)?.href ?? ''
   if (!/^https?:\/\/[\w.:[\]-]+\/[\w./~-]*$/.test(href))

@@ -1,5 +1,6 @@
-// `promhive init`: from nothing to the files of a server that monitors this machine, and with --service to the running server.
-// The test notification is sent before anything is written, so that a wrong password leaves no files that a second attempt must keep.
+// `promhive init`: from nothing to the files of a server that monitors this machine, and with --service to the running
+// server. The test notification is sent before anything is written, so that a wrong password leaves no files that a
+// second attempt must keep.
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
@@ -14,7 +15,14 @@ import { freeAddress, isLoopback, reachable, urlOf } from './addresses.ts'
 import { alertmanagerFile, receiverName } from './alertmanager-file.ts'
 import { askForDestinations, destinationsOf, type Destination, type DestinationFlags } from './destinations.ts'
 import { terminalDialog, type Dialog } from './dialog.ts'
-import { describeDisks, findExporters, mountsAdvice, nodeExporterAdvice, nodeExporterPort, type Exporter } from './exporters.ts'
+import {
+  describeDisks,
+  findExporters,
+  mountsAdvice,
+  nodeExporterAdvice,
+  nodeExporterPort,
+  type Exporter,
+} from './exporters.ts'
 import { configurationFiles, mainFiles } from './files.ts'
 import { readExternalUrl, readRetention } from './flag-values.ts'
 import { printContents, refuseExisting, writeAll } from './new-files.ts'
@@ -52,12 +60,18 @@ export async function initialize(given: string | undefined, flags: InitFlags, io
   refuseExisting(mainFiles.map((name) => join(directory, name)))
   if (flags.service && !flags.dryRun) checkServiceIsPossible()
   const needed = `a flag such as --webhook=URL or --no-notifications${flags.service ? ', and --password-file and --yes' : ''}`
-  const dialog = terminalDialog(process.stdout, () => io.flush(), `Nothing was written. In a script, give ${needed}: see --help`)
+  const dialog = terminalDialog(
+    process.stdout,
+    () => io.flush(),
+    `Nothing was written. In a script, give ${needed}: see --help`,
+  )
   try {
     const setup = await askForSetup(flags, dialog, io)
     if (!isLoopback(setup.address)) {
       const risk =
-        setup.password === null ? 'everybody who reaches it can read all data' : 'the password is not encrypted until web.yml sets up TLS'
+        setup.password === null
+          ? 'everybody who reaches it can read all data'
+          : 'the password is not encrypted until web.yml sets up TLS'
       io.printError(`Warning: the server will listen on ${setup.address}, and ${risk}.`)
     }
     if (setup.destinations.length === 0) io.print('Nobody is notified of alerts until alertmanager.yml says who.')
@@ -99,11 +113,14 @@ async function setUpService(setup: Setup, flags: InitFlags, dialog: Dialog, io: 
   await startService(localUrl(setup), io)
   io.print(`Open ${loginOf(setup)}`)
   if (isLoopback(setup.address) && setup.externalUrl === urlOf(setup.address))
-    io.print(`On another machine, forward the port first: ssh -L ${setup.address.split(':').at(-1)}:${setup.address} ${hostname()}`)
+    io.print(
+      `On another machine, forward the port first: ssh -L ${setup.address.split(':').at(-1)}:${setup.address} ${hostname()}`,
+    )
   io.print('To monitor another machine or a web site: sudo promhive add HOST|URL')
 }
 
-const loginOf = ({ externalUrl, password }: Setup): string => (password === null ? externalUrl : `${externalUrl} as the user ${adminUser}`)
+const loginOf = ({ externalUrl, password }: Setup): string =>
+  password === null ? externalUrl : `${externalUrl} as the user ${adminUser}`
 
 /** Asks for what the flags leave open. Without --service, that is only the destination. */
 async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promise<Setup> {
@@ -125,7 +142,8 @@ async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promis
   const exporters = await exportersOf(flags.ports, io)
   const address = flags['web.listenAddress'] ?? (await freeAddress(9090, []))
   const alertmanagerAddress = flags['alertmanager.web.listenAddress'] ?? (await freeAddress(9093, [address]))
-  const externalUrl = flags['web.externalUrl'] ?? (await choose('URL for links in notifications', urlOf(address), readExternalUrl))
+  const externalUrl =
+    flags['web.externalUrl'] ?? (await choose('URL for links in notifications', urlOf(address), readExternalUrl))
   const isSent = (destinations: readonly Destination[]): Promise<boolean> =>
     tryOut(destinations, flags.test && !flags.dryRun, externalUrl, io)
   const heartbeat = flags.heartbeat?.trim()
@@ -133,7 +151,10 @@ async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promis
   // Scripts that pipe their answers do not expect this question
   const offersHeartbeat = isService && !flags.yes && process.stdin.isTTY
   if ((given.length > 0 && !(await isSent(given))) || (heartbeat !== undefined && !(await isReached(heartbeat))))
-    throw new PromhiveError('BAD_REQUEST', `Nothing was written.${flags.test ? ' With --no-test, no test notification is needed.' : ''}`)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `Nothing was written.${flags.test ? ' With --no-test, no test notification is needed.' : ''}`,
+    )
   return {
     isService,
     machineName: isService ? hostname() : null,
@@ -148,11 +169,16 @@ async function askForSetup(flags: InitFlags, dialog: Dialog, io: ToolIo): Promis
     destinations: given.length > 0 || !flags.notifications ? given : await askUntilSent(isSent, dialog, io),
     heartbeatUrl: heartbeat ?? (offersHeartbeat ? await askForHeartbeat(isReached, dialog, io) : null),
     retentionMs: flags.retention ?? (isService ? await choose('How long to keep samples', '90d', readRetention) : null),
-    password: password ?? (isService && flags.password ? await askForPassword(`Password for the user ${adminUser}`, dialog, io) : null),
+    password:
+      password ??
+      (isService && flags.password ? await askForPassword(`Password for the user ${adminUser}`, dialog, io) : null),
   }
 }
 
-/** The exporters that were found. A missing node exporter is included, so that no file has to be edited after its installation. */
+/**
+ * The exporters that were found. A missing node exporter is included, so that no file has to be edited after its
+ * installation.
+ */
 async function exportersOf(ports: readonly number[], io: ToolIo): Promise<Exporter[]> {
   const found = await findExporters(ports, toolPorts.http)
   for (const { job, address } of found) io.print(`Found an exporter at ${address}: ${job}`)
@@ -175,9 +201,15 @@ function osRelease(): string {
 }
 
 /** Checks the destinations, and sends a test notification to them if that is wanted. Prints what fails. */
-async function tryOut(destinations: readonly Destination[], sends: boolean, externalUrl: string, io: ToolIo): Promise<boolean> {
+async function tryOut(
+  destinations: readonly Destination[],
+  sends: boolean,
+  externalUrl: string,
+  io: ToolIo,
+): Promise<boolean> {
   const { config, problems } = parseAlertmanagerConfig(alertmanagerFile(destinations), 'alertmanager.yml')
-  for (const { path, message } of problems) io.printError(`${path.replace(/^receivers\[0\]\.|_configs\[0\]/g, '')}: ${message}`)
+  for (const { path, message } of problems)
+    io.printError(`${path.replace(/^receivers\[0\]\.|_configs\[0\]/g, '')}: ${message}`)
   if (config === null) return false
   if (!sends || destinations.length === 0) return true
   io.print('Sending a test notification …')
@@ -185,10 +217,20 @@ async function tryOut(destinations: readonly Destination[], sends: boolean, exte
   const { clock, http, disk } = toolPorts
   const test = { integration: '', resolved: false, externalUrl, annotation: [], timeoutMs: testTimeoutMs }
   const session = { io, mode: 'fallback', nowMs: () => clock.nowMs() } as const
-  return sendTest(config, receiverName, [], test, session, { clock, http, mail: nodeMail(), files: disk, environment: process.env })
+  return sendTest(config, receiverName, [], test, session, {
+    clock,
+    http,
+    mail: nodeMail(),
+    files: disk,
+    environment: process.env,
+  })
 }
 
-async function askForHeartbeat(isReached: (url: string) => Promise<boolean>, dialog: Dialog, io: ToolIo): Promise<string | null> {
+async function askForHeartbeat(
+  isReached: (url: string) => Promise<boolean>,
+  dialog: Dialog,
+  io: ToolIo,
+): Promise<string | null> {
   io.print(
     '\nThis server cannot report its own failure. It can send a heartbeat every minute to a service that notifies you when it stops.',
   )

@@ -1,5 +1,6 @@
-// Finds the service that `promhive init --service` has set up on this machine, so that tools need neither its URL nor its password.
-// Everything follows from the flags that systemd gives it, and so stays correct when somebody edits these.
+// Finds the service that `promhive init --service` has set up on this machine, so that tools need neither its URL nor
+// its password. Everything follows from the flags that systemd gives it, and so stays correct when somebody edits
+// these.
 import { readText, type ConfigFiles } from '../../config/config-files.ts'
 import { reachable } from './addresses.ts'
 import { flagsFile, serviceDirectory } from './setup.ts'
@@ -11,9 +12,14 @@ type Listener = Readonly<{ url: string; httpConfigFile: string }>
 
 /** A line to append to the message about a response with this status, or ''. */
 export const loginAdvice = (status: number): string =>
-  status !== 401 ? '' : '\nThe server needs a login: give --http.config.file, or use sudo for the service on this machine.'
+  status !== 401
+    ? ''
+    : '\nThe server needs a login: give --http.config.file, or use sudo for the service on this machine.'
 
-/** The environment that systemd reads from the file with the flags. Empty if there is no service, or if this user may not read it. */
+/**
+ * The environment that systemd reads from the file with the flags. Empty if there is no service, or if this user may
+ * not read it.
+ */
 export function serviceVariables(files: Files): ReadonlyMap<string, string> {
   const text = (readText(flagsFile, files, []) ?? '').replace(/\\\r?\n/g, '')
   const assignments = text.matchAll(/^[ \t]*(\w+) *= *(?:"((?:\\.|[^"\\])*)"|'([^']*)'|(.*))/gm)
@@ -42,7 +48,8 @@ export const inFile = (text: string): string => text.replace(/["\\`$]/g, '\\$&')
 const inVariable = (word: string): string => word.replace(/[\s"'\\]/g, '\\$&')
 
 /** The assignment from which `serviceArguments` reads these words. */
-export const argumentsText = (words: readonly string[]): string => `ARGS="${words.map((word) => inFile(inVariable(word))).join(' \\\n  ')}"`
+export const argumentsText = (words: readonly string[]): string =>
+  `ARGS="${words.map((word) => inFile(inVariable(word))).join(' \\\n  ')}"`
 
 /** `httpConfigFile` is '' unless the service listens, has users, and this user may read the password. */
 export function serviceListener(part: Part, files: Files): Listener | null {
@@ -57,7 +64,10 @@ export function serviceListener(part: Part, files: Files): Listener | null {
   const clientFile = `${serviceDirectory}/client.yml`
   const isReadable = [clientFile, `${serviceDirectory}/promhive.password`].every((path) => readText(path, files, []))
   const hasLogin = webConfig !== '' && isReadable && hasPort(Number(address.split(':').at(-1)), files)
-  return { url: [`${scheme}://${address}`, ...prefix.split('/').filter(Boolean)].join('/'), httpConfigFile: hasLogin ? clientFile : '' }
+  return {
+    url: [`${scheme}://${address}`, ...prefix.split('/').filter(Boolean)].join('/'),
+    httpConfigFile: hasLogin ? clientFile : '',
+  }
 }
 
 /** Whether the service's user listens on this port. While the service is stopped, another program may do so. */
@@ -67,7 +77,10 @@ function hasPort(port: number, files: Files): boolean {
   const listening = '0A'
   return sockets
     .map((line) => line.trim().split(/ +/))
-    .some(([, local = '', , state, , , , owner]) => state === listening && owner === uid && parseInt(local.slice(-4), 16) === port)
+    .some(
+      ([, local = '', , state, , , , owner]) =>
+        state === listening && owner === uid && parseInt(local.slice(-4), 16) === port,
+    )
 }
 
 /** The default of `--url`. */

@@ -22,7 +22,8 @@ export function printContents(files: readonly NewFile[], io: ToolIo): void {
 }
 
 /**
- * @param groupId of a service that must be able to read everything, whatever the umask is. Null: secrets are for their owner alone.
+ * @param groupId of a service that must be able to read everything, whatever the umask is. Null: secrets are for their
+ * owner alone.
  * @param check runs at the end. If it throws, the files are removed.
  */
 export function writeAll(files: readonly NewFile[], groupId: number | null, check?: () => void): void {
@@ -55,7 +56,11 @@ export function writeAll(files: readonly NewFile[], groupId: number | null, chec
 }
 
 /** A server that reads the file meanwhile gets either its old or its new content. */
-export function replaceWhole(path: string, content: string | Buffer, { mode, gid }: Readonly<{ mode: number; gid: number }>): void {
+export function replaceWhole(
+  path: string,
+  content: string | Buffer,
+  { mode, gid }: Readonly<{ mode: number; gid: number }>,
+): void {
   const draft = `${dirname(path)}/.draft-${process.pid}`
   try {
     writeFileSync(draft, content, { flag: 'wx', mode: 0o600, flush: true })

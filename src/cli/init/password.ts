@@ -32,10 +32,15 @@ export function checkedPassword(password: string): string {
   return password
 }
 
-export async function askForPassword(question: string, dialog: Dialog, io: Pick<ToolIo, 'printError'>): Promise<string> {
+export async function askForPassword(
+  question: string,
+  dialog: Dialog,
+  io: Pick<ToolIo, 'printError'>,
+): Promise<string> {
   for (;;) {
     const password = await dialog.askSecret(question)
-    const problem = problemOf(password) ?? ((await dialog.askSecret('Repeat it')) === password ? null : 'The passwords differ.')
+    const problem =
+      problemOf(password) ?? ((await dialog.askSecret('Repeat it')) === password ? null : 'The passwords differ.')
     if (problem === null) return password
     io.printError(problem)
   }
@@ -59,7 +64,9 @@ basic_auth_users:
 export async function printHash(io: ToolIo): Promise<ExitCode> {
   const dialog = terminalDialog(process.stderr, () => io.flush(), 'No password was given.')
   try {
-    const password = process.stdin.isTTY ? await askForPassword('Password', dialog, io) : checkedPassword(secretIn(await io.readStdin()))
+    const password = process.stdin.isTTY
+      ? await askForPassword('Password', dialog, io)
+      : checkedPassword(secretIn(await io.readStdin()))
     io.print(hashSync(password, bcryptCost))
     return exitCodes.success
   } finally {

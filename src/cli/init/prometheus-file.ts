@@ -7,7 +7,9 @@ import { startCommand, type Setup } from './setup.ts'
 
 export const sitesJob = 'sites'
 
-export const addedJobs = (blackboxAddress: string): string => `  # Exporters from "promhive add HOST". Their files set the label "job".
+export const addedJobs = (
+  blackboxAddress: string,
+): string => `  # Exporters from "promhive add HOST". Their files set the label "job".
   - job_name: machines
     file_sd_configs:
       - files: [${targetDirectories.machines}/*.yml]
@@ -32,7 +34,10 @@ function localJobs({ exporters, machineName, address, alertmanagerAddress, exter
   const jobOf = (name: string, settings: readonly string[], targets: readonly string[]): string =>
     `  - ${[`job_name: ${name}`, ...settings, 'static_configs:', ...targets.flatMap(groupOf)].join('\n    ')}\n`
   const prefix = prefixOf(externalUrl)
-  const own = [...(prefix === '' ? [] : [`metrics_path: ${prefix}/metrics`]), ...(password === null ? [] : [ownCredentials])]
+  const own = [
+    ...(prefix === '' ? [] : [`metrics_path: ${prefix}/metrics`]),
+    ...(password === null ? [] : [ownCredentials]),
+  ]
   const pushed = ['honor_labels: true # pushed metrics keep their own job and instance']
   const byJob = Map.groupBy(exporters, ({ job }) => job)
   return [
@@ -52,7 +57,8 @@ export function prometheusFile(setup: Setup): string {
   const { isService, intervalMs, retentionMs } = setup
   const start = isService ? '' : ` Start the server in this directory:\n#\n#   ${startCommand(setup).join('\n#   ')}\n#`
   const check = isService ? 'sudo promhive tool check service' : 'promhive tool check config prometheus.yml'
-  const storage = retentionMs === null ? '' : `\nstorage:\n  tsdb:\n    retention:\n      time: ${printDuration(retentionMs)}\n`
+  const storage =
+    retentionMs === null ? '' : `\nstorage:\n  tsdb:\n    retention:\n      time: ${printDuration(retentionMs)}\n`
   return `# What to scrape, and which rules to evaluate, in the format of Prometheus.${start}
 # The server notices changes of this file and of rules within 30 seconds. To check them: ${check}
 

@@ -46,7 +46,10 @@ export function serviceFiles(setup: Setup): NewFile[] {
 export function unitFiles(): (NewFile & Readonly<{ text: string }>)[] {
   if (isDebianPackage) return []
   const command = program.map((path) => JSON.stringify(path).replaceAll('%', '%%')).join(' ')
-  const unit = readFileSync(`${root}examples/promhive-init.service`, 'utf8').replaceAll('/usr/bin/promhive', () => command)
+  const unit = readFileSync(`${root}examples/promhive-init.service`, 'utf8').replaceAll(
+    '/usr/bin/promhive',
+    () => command,
+  )
   return [{ path: unitFile, purpose: 'the unit', text: unit }]
 }
 
@@ -84,11 +87,15 @@ modules:
 
 export function run(command: readonly string[], options: SpawnSyncOptions = {}): string {
   const { status, stdout, stderr, error } = spawnSync(command[0]!, command.slice(1), { ...options, encoding: 'utf8' })
-  if (status !== 0) throw new PromhiveError('UNAVAILABLE', `cannot run ${command.join(' ')}: ${error?.message ?? stderr.trim()}`)
+  if (status !== 0)
+    throw new PromhiveError('UNAVAILABLE', `cannot run ${command.join(' ')}: ${error?.message ?? stderr.trim()}`)
   return stdout
 }
 
-/** Creates user, data directory and files. The files are kept only if that user can read them, or else if `check` passes. */
+/**
+ * Creates user, data directory and files. The files are kept only if that user can read them, or else if `check`
+ * passes.
+ */
 export function installService(files: readonly NewFile[], check?: () => void): void {
   if (spawnSync('id', [user]).status !== 0)
     run(['useradd', '--system', '--user-group', '--home-dir', dataDirectory, '--shell', '/usr/sbin/nologin', user])
@@ -103,7 +110,9 @@ export function installService(files: readonly NewFile[], check?: () => void): v
 /** @param url where the server will respond. */
 export async function startService(url: string, io: ToolIo): Promise<void> {
   if (!existsSync('/run/systemd/system')) {
-    io.print('systemd is not running. Once it is, run `systemctl enable --now promhive`. To start the server without it, as root:\n')
+    io.print(
+      'systemd is not running. Once it is, run `systemctl enable --now promhive`. To start the server without it, as root:\n',
+    )
     io.print(
       `  sh -c ${shellWord(`. ${flagsFile} && cd / && exec runuser -u ${user} -- ${program.map(shellWord).join(' ')} serve $ARGS`)}\n`,
     )
@@ -115,11 +124,16 @@ export async function startService(url: string, io: ToolIo): Promise<void> {
   run(['systemctl', 'enable', 'promhive'])
   run(['systemctl', 'restart', 'promhive'])
   if (!(await keepsRunning(url)))
-    throw new PromhiveError('UNAVAILABLE', 'The files are written, but the service does not run. To see why: journalctl --unit promhive')
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      'The files are written, but the service does not run. To see why: journalctl --unit promhive',
+    )
   io.print('The service runs, and starts with this machine.')
 }
 
-/** One response is no proof: it may come from another program that has the port, or from a server that is about to fail. */
+/**
+ * One response is no proof: it may come from another program that has the port, or from a server that is about to fail.
+ */
 async function keepsRunning(url: string): Promise<boolean> {
   const client = toolPorts.http.client(defaultHttpClientOptions)
   const request = { method: 'GET', url: `${url}/-/healthy`, timeoutMs: 1_000, bodyBytesMax: 1 << 20 } as const

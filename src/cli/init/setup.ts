@@ -33,23 +33,40 @@ export type Setup = Readonly<{
 }>
 
 /** The flags of `promhive serve`, in groups that fit on a line. */
-export function serveFlags({ isService, address, alertmanagerAddress, externalUrl, password }: Setup, directory: string): string[][] {
+export function serveFlags(
+  { isService, address, alertmanagerAddress, externalUrl, password }: Setup,
+  directory: string,
+): string[][] {
   const at = (name: string): string => join(directory, name)
-  // An open server must not let the whole network silence alerts. Links then lead to the Alertmanager, which has its own address
+  // An open server must not let the whole network silence alerts. Links then lead to the Alertmanager, which has its
+  // own address
   const setsSilences = password !== null || (isLoopback(address) && isLoopback(`${new URL(externalUrl).hostname}:`))
   const alertmanagerUrl = setsSilences ? externalUrl : urlOf(alertmanagerAddress) + prefixOf(externalUrl)
   return [
-    [`--config.file=${at('prometheus.yml')}`, '--config.auto-reload', `--alertmanager.config.file=${at('alertmanager.yml')}`],
-    [`--web.listen-address=${address}`, `--web.external-url=${externalUrl}`, ...(setsSilences ? ['--web.enable-silences'] : [])],
+    [
+      `--config.file=${at('prometheus.yml')}`,
+      '--config.auto-reload',
+      `--alertmanager.config.file=${at('alertmanager.yml')}`,
+    ],
+    [
+      `--web.listen-address=${address}`,
+      `--web.external-url=${externalUrl}`,
+      ...(setsSilences ? ['--web.enable-silences'] : []),
+    ],
     [`--alertmanager.web.listen-address=${alertmanagerAddress}`, `--alertmanager.web.external-url=${alertmanagerUrl}`],
     ['--alertmanager.silences.send-resolved'],
-    ...(password === null ? [] : [[`--web.config.file=${at('web.yml')}`, `--alertmanager.web.config.file=${at('web.yml')}`]]),
-    ...(isService && password !== null ? [['--web.enable-admin-api', '--web.enable-config-api', '--web.enable-dashboard-editing']] : []),
+    ...(password === null
+      ? []
+      : [[`--web.config.file=${at('web.yml')}`, `--alertmanager.web.config.file=${at('web.yml')}`]]),
+    ...(isService && password !== null
+      ? [['--web.enable-admin-api', '--web.enable-config-api', '--web.enable-dashboard-editing']]
+      : []),
   ]
 }
 
 /** Where programs on this machine reach the server. */
-export const localUrl = ({ address, externalUrl }: Setup): string => `http://${reachable(address)}${prefixOf(externalUrl)}`
+export const localUrl = ({ address, externalUrl }: Setup): string =>
+  `http://${reachable(address)}${prefixOf(externalUrl)}`
 
 /** The lines of the command that starts the server in the directory of its files. */
 export function startCommand(setup: Setup): string[] {

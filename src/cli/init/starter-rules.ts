@@ -1,4 +1,5 @@
-// The alerting rules that `promhive init` writes. Each summary says where and what is wrong, because it is the title of a notification.
+// The alerting rules that `promhive init` writes. Each summary says where and what is wrong, because it is the title of
+// a notification.
 import { printDuration } from '../../model/duration.ts'
 import { checkAnnotation } from '../../rules/selectors/needs.ts'
 import { knownExporters, type Exporter } from './exporters.ts'
@@ -8,8 +9,13 @@ export type Thresholds = Readonly<{ diskPercent: number; downAfterMs: number }>
 
 const writableDisks = 'and node_filesystem_readonly{fstype!~"tmpfs|ramfs"} == 0'
 
-export function machineRules({ diskPercent, downAfterMs }: Thresholds, backtestCommand: string, found: readonly Exporter[] = []): string {
-  // Also for exporters that were not found, because `promhive add` may find them later. Their missing metrics deserve no warning
+export function machineRules(
+  { diskPercent, downAfterMs }: Thresholds,
+  backtestCommand: string,
+  found: readonly Exporter[] = [],
+): string {
+  // Also for exporters that were not found, because `promhive add` may find them later. Their missing metrics deserve
+  // no warning
   const optional = (job: string): string =>
     found.some((exporter) => exporter.job === job)
       ? ''

@@ -1,4 +1,5 @@
-// The command lines of `promhive join`, `promhive cluster invite` and `promhive cluster pull`. Exit codes: 0 success, 1 failure.
+// The command lines of `promhive join`, `promhive cluster invite` and `promhive cluster pull`. Exit codes: 0 success, 1
+// failure.
 import { Command } from 'commander'
 import type { ToolIo } from '../tool/tool-io.ts'
 import type { JoinFlags } from './join.ts'
@@ -30,18 +31,23 @@ export function joinCommand(io: ToolIo): Command {
 
 export function addServiceVerbs(cluster: Command, io: ToolIo): void {
   const refuseUrl = (command: Command): void => {
-    if (cluster.getOptionValueSource('url') === 'cli') command.error('cannot use --url: this command changes the service on this machine')
+    if (cluster.getOptionValueSource('url') === 'cli')
+      command.error('cannot use --url: this command changes the service on this machine')
   }
 
   withNodeChoices(cluster.command('invite'))
     .hook('preAction', refuseUrl)
-    .description('As root: makes the service on this machine a hive, unless it is in one, and prints what another machine needs to join.')
+    .description(
+      'As root: makes the service on this machine a hive, unless it is in one, and prints what another machine needs to join.',
+    )
     .action(async (choices: NodeChoices) => (await import('./invite.ts')).invite(choices, io))
 
   cluster
     .command('pull <node>')
     .hook('preAction', refuseUrl)
-    .description('As root: fetches the configuration of another node, shows the changes, checks them and reloads. The old files are kept.')
+    .description(
+      'As root: fetches the configuration of another node, shows the changes, checks them and reloads. The old files are kept.',
+    )
     .option('--yes', 'apply the changes without confirmation')
     .option('--dry-run', 'only show the changes')
     .action(async (node: string, flags: PullFlags) => (await import('./pull.ts')).pull(node, flags, io))

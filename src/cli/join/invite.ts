@@ -33,7 +33,8 @@ export async function invite(choices: NodeChoices, io: ToolIo): Promise<void> {
   const words = isNode ? before : [...before, ...nodeWords(choices), init]
   const flags = flagsOf(words)
   const changed = nodeWords(choices).filter((word) => !words.includes(word))
-  if (changed.length > 0) throw refusal(`this service is a node already, so put ${changed.join(' ')} into ${flagsFile} yourself`)
+  if (changed.length > 0)
+    throw refusal(`this service is a node already, so put ${changed.join(' ')} into ${flagsFile} yourself`)
 
   const secret = isNode || existsSync(serviceSecretFile) ? readSecret(serviceSecretFile) : newSecret()
   const client = new MemberClient(secret)
@@ -85,7 +86,9 @@ async function foundHive(words: readonly string[], secret: string, client: Membe
 
 function ruleFiles(io: ToolIo): NewFile[] {
   if (existsSync(rulesDirectory))
-    return [{ path: `${rulesDirectory}/hive.yml`, purpose: 'alerts for the hive', text: readFileSync(rulesSource, 'utf8') }]
+    return [
+      { path: `${rulesDirectory}/hive.yml`, purpose: 'alerts for the hive', text: readFileSync(rulesSource, 'utf8') },
+    ]
 
   io.printError(`For alerts about the hive, add ${rulesSource.pathname} to rule_files, and scrape all nodes.`)
   return []
@@ -99,5 +102,6 @@ function printInvitation(flags: ServeFlags, secret: string, io: ToolIo): void {
   io.print(`  sudo promhive join ${port === defaultPeerPort ? host : printAddress({ host, port })}\n`)
   io.print('It asks for this secret, which gives access to all data and configuration:\n')
   io.print(`  ${secret}`)
-  if (!flags['web.enable-admin-api']) io.printError(`\nTo drain a node later, you will need --web.enable-admin-api in ${flagsFile}.`)
+  if (!flags['web.enable-admin-api'])
+    io.printError(`\nTo drain a node later, you will need --web.enable-admin-api in ${flagsFile}.`)
 }

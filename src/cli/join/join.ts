@@ -31,10 +31,16 @@ const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot
 export async function join(member: string, options: JoinFlags, io: ToolIo): Promise<void> {
   const seed = parsePeerAddress(member, JSON.stringify(member))
   const existing = service.serviceWords('join', io)
-  const dialog = terminalDialog(process.stdout, () => io.flush(), 'Nothing was written. In a script, give --secret-file and --yes.')
+  const dialog = terminalDialog(
+    process.stdout,
+    () => io.flush(),
+    'Nothing was written. In a script, give --secret-file and --yes.',
+  )
   const flags = flagsOf(existing ?? (await setUp(seed, options, dialog, io).finally(() => dialog.close())))
   if (flags['cluster.secret-file'] !== serviceSecretFile)
-    throw refusal(`this machine has a service of its own, so stop that and move ${serviceDirectory} away; its samples then join the hive`)
+    throw refusal(
+      `this machine has a service of its own, so stop that and move ${serviceDirectory} away; its samples then join the hive`,
+    )
 
   const client = new MemberClient(readSecret(serviceSecretFile))
   if (existing !== null) {
@@ -58,13 +64,21 @@ async function setUp(seed: Address, options: JoinFlags, dialog: Dialog, io: Tool
   checkProgramCanServe()
   await findNatsServer()
   const { secretFile } = options
-  const secret = secretFile === undefined ? parseSecret(await dialog.askSecret('Secret of the hive'), 'this text') : readSecret(secretFile)
+  const secret =
+    secretFile === undefined
+      ? parseSecret(await dialog.askSecret('Secret of the hive'), 'this text')
+      : readSecret(secretFile)
 
   const { fetched, words } = await checkMachine(new MemberClient(secret), seed, options, io)
   io.print('This machine has passed all checks.')
 
   const setsUpProber = await maySetUpProber(fetched, options, dialog)
-  const files = [...service.nodeFiles(secret), ...unitFiles(), ...(setsUpProber ? [blackbox.dropIn] : []), ...copiesOf(fetched, words)]
+  const files = [
+    ...service.nodeFiles(secret),
+    ...unitFiles(),
+    ...(setsUpProber ? [blackbox.dropIn] : []),
+    ...copiesOf(fetched, words),
+  ]
   installService(withoutWritten(files), () => run(service.checkCommand))
   io.print(`Copied the configuration to ${serviceDirectory}.`)
 
@@ -105,9 +119,14 @@ async function checkMachine(client: MemberClient, seed: Address, options: JoinFl
 
 async function checkWebPorts(flags: ServeFlags): Promise<void> {
   const ofAlertmanager = flags['alertmanager.config.file'] === '' ? [] : flags['alertmanager.web.listen-address']
-  for (const address of [...flags['web.listen-address'], ...ofAlertmanager, ...flags['pushgateway.web.listen-address']]) {
+  for (const address of [
+    ...flags['web.listen-address'],
+    ...ofAlertmanager,
+    ...flags['pushgateway.web.listen-address'],
+  ]) {
     const port = Number(splitHostPort(address).port)
-    if (port > 0 && !(await isFree(port))) throw refusal(`another program has the port ${port}, which all nodes use, so stop that program`)
+    if (port > 0 && !(await isFree(port)))
+      throw refusal(`another program has the port ${port}, which all nodes use, so stop that program`)
   }
 }
 
@@ -123,7 +142,12 @@ async function maySetUpProber({ files }: MemberFiles, { yes }: JoinFlags, dialog
 function copiesOf({ files, flags }: MemberFiles, words: readonly string[]): NewFile[] {
   const purpose = 'a copy from the hive'
   return [
-    ...files.map((file) => ({ path: `${serviceDirectory}/${file.path}`, purpose, text: contentOf(file), isSecret: file.isSecret })),
+    ...files.map((file) => ({
+      path: `${serviceDirectory}/${file.path}`,
+      purpose,
+      text: contentOf(file),
+      isSecret: file.isSecret,
+    })),
     ...service.targetPaths.map((path) => ({ path, purpose, text: null })),
     { path: flagsFile, purpose, text: withArguments(String(contentOf(flags)), words), isSecret: flags.isSecret },
   ]
@@ -133,6 +157,7 @@ function copiesOf({ files, flags }: MemberFiles, words: readonly string[]): NewF
 function withoutWritten(files: readonly NewFile[]): NewFile[] {
   const present = files.filter(({ path }) => existsSync(path))
   const differing = present.filter(({ path, text }) => text !== null && !readFileSync(path).equals(Buffer.from(text)))
-  if (differing.length > 0) throw refusal(`it would overwrite ${differing.map(({ path }) => path).join(', ')}, so move that away`)
+  if (differing.length > 0)
+    throw refusal(`it would overwrite ${differing.map(({ path }) => path).join(', ')}, so move that away`)
   return files.filter((file) => !present.includes(file))
 }

@@ -30,14 +30,21 @@ ReadWritePaths=${targetPaths.map((path) => `-${path}`).join(' ')}
 
 export const nodeFiles = (secret: string): NewFile[] => [
   { path: serviceSecretFile, purpose: 'the secret of the hive', text: `${secret}\n`, isSecret: true },
-  { path: '/etc/systemd/system/promhive.service.d/hive.conf', purpose: 'settings of the unit for a hive', text: dropIn },
+  {
+    path: '/etc/systemd/system/promhive.service.d/hive.conf',
+    purpose: 'settings of the unit for a hive',
+    text: dropIn,
+  },
 ]
 
 /** The flags of the service; null if there is none yet. @param verb completes "cannot …". */
 export function serviceWords(verb: string, io: ToolIo): string[] | null {
   if (process.getuid?.() !== 0) throw new PromhiveError('BAD_REQUEST', `cannot ${verb}: run this command with sudo`)
   if (!existsSync('/run/systemd/system'))
-    throw new PromhiveError('BAD_REQUEST', `cannot ${verb}: systemd is not running, so see "Without a service" in docs/hive.md`)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `cannot ${verb}: systemd is not running, so see "Without a service" in docs/hive.md`,
+    )
   return serviceArguments(io)
 }
 
@@ -66,7 +73,9 @@ export function controlService(verb: 'start' | 'restart'): void {
 /** Waits until the node is ready, for as long as the service runs: opening a large storage has no time limit. */
 export async function nodeStatus(client: MemberClient, flags: ServeFlags): Promise<ClusterStatus> {
   for (;;) {
-    const status = await client.send(locally(nodeOptionsOf(flags).listen), 'status', null, 2 * pollEveryMs).catch(() => null)
+    const status = await client
+      .send(locally(nodeOptionsOf(flags).listen), 'status', null, 2 * pollEveryMs)
+      .catch(() => null)
     if (status !== null) return status
 
     if (spawnSync('systemctl', ['is-active', '--quiet', 'promhive']).status !== 0) {

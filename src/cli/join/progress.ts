@@ -9,7 +9,8 @@ const verdictPollsMax = 25
 
 export async function followJoin(fetchStatus: () => Promise<ClusterStatus>, waits: boolean, io: ToolIo): Promise<void> {
   let status = await fetchStatus()
-  if (!waits) return io.print(`${status.node} has joined. To see the progress of its copies: sudo promhive cluster status`)
+  if (!waits)
+    return io.print(`${status.node} has joined. To see the progress of its copies: sudo promhive cluster status`)
 
   let printed = ''
   let verdictPolls = 0
@@ -23,7 +24,9 @@ export async function followJoin(fetchStatus: () => Promise<ClusterStatus>, wait
   }
 
   const names = currentNodes(status).map(({ name, alive }) => (alive ? name : `${name} (down)`))
-  io.print(`${status.node} has joined. Nodes: ${names.join(', ')}. NATS runs on ${status.managedNats!.nodes.join(', ')}.`)
+  io.print(
+    `${status.node} has joined. Nodes: ${names.join(', ')}. NATS runs on ${status.managedNats!.nodes.join(', ')}.`,
+  )
   for (const line of [...(status.warnings ?? []), status.machineLoss!.text]) io.print(line)
 }
 

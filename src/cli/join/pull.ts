@@ -30,7 +30,10 @@ export async function pull(node: string, options: PullFlags, io: ToolIo): Promis
   const words = serviceWords('pull', io) ?? []
   const flags = flagsOf(words)
   if (flags['cluster.secret-file'] !== serviceSecretFile)
-    throw new PromhiveError('BAD_REQUEST', 'cannot pull: this machine has no service that `cluster invite` or `join` has set up')
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      'cannot pull: this machine has no service that `cluster invite` or `join` has set up',
+    )
 
   // The service may be down because of its configuration. The argument is then a host
   const client = new MemberClient(readSecret(serviceSecretFile))
@@ -55,13 +58,18 @@ export async function pull(node: string, options: PullFlags, io: ToolIo): Promis
 /** Names flags without their values, which may be secret. */
 function warnOfRest(words: readonly string[], fetched: MemberFiles, io: ToolIo): void {
   const differing = new Set(sharedWords(words)).symmetricDifference(new Set(sharedWords(fetched.words)))
-  const names = new Set(Array.from(differing, (word) => word.split('=')[0]!).filter((name) => !/(listen-address|external-url)$/.test(name)))
-  if (names.size > 0) io.printError(`Warning: flags are not copied, and these differ in ${flagsFile}: ${[...names].join(' ')}`)
-  for (const path of missingFiles(fetched)) io.printError(`Warning: the configuration needs ${path}, which this machine lacks.`)
+  const names = new Set(
+    Array.from(differing, (word) => word.split('=')[0]!).filter((name) => !/(listen-address|external-url)$/.test(name)),
+  )
+  if (names.size > 0)
+    io.printError(`Warning: flags are not copied, and these differ in ${flagsFile}: ${[...names].join(' ')}`)
+  for (const path of missingFiles(fetched))
+    io.printError(`Warning: the configuration needs ${path}, which this machine lacks.`)
 }
 
 function changesTo({ files, skipped }: MemberFiles): Change[] {
-  const byPath = (all: readonly ServiceFile[]) => new Map(all.filter((file) => !isFlagsFile(file)).map((file) => [file.path, file]))
+  const byPath = (all: readonly ServiceFile[]) =>
+    new Map(all.filter((file) => !isFlagsFile(file)).map((file) => [file.path, file]))
   const own = byPath(readServiceFiles(serviceDirectory).files)
   const theirs = byPath(files)
   // A file that the other node cannot read has not been removed there
@@ -79,7 +87,10 @@ function describe({ path, before, after }: Change): string {
   if (before === undefined) return `New: ${path}`
   if (before.isSecret || after.isSecret) return `Changed: ${path} (not shown, because it has secrets)`
 
-  const { stdout } = spawnSync('diff', ['-u', join(serviceDirectory, path), '-'], { input: contentOf(after), encoding: 'utf8' })
+  const { stdout } = spawnSync('diff', ['-u', join(serviceDirectory, path), '-'], {
+    input: contentOf(after),
+    encoding: 'utf8',
+  })
   return [`Changed: ${path}`, ...(stdout ?? '').split('\n').slice(2, -1)].join('\n  ')
 }
 

@@ -17,7 +17,10 @@ const assignment = /^[ \t]*ARGS *= *(?:"(?:\\[^]|[^"\\])*"|'[^']*'|(?:\\\r?\n|.)
 export function flagsOf(words: readonly string[]): ServeFlags {
   const parsed = parseServeFlags(words, { program: 'promhive serve', version: '' })
   if (parsed.kind === 'flags') return parsed.flags
-  throw new PromhiveError('CONFIG_INVALID', `cannot use ${flagsFile}: ${parsed.kind === 'problem' ? parsed.message : parsed.text}`)
+  throw new PromhiveError(
+    'CONFIG_INVALID',
+    `cannot use ${flagsFile}: ${parsed.kind === 'problem' ? parsed.message : parsed.text}`,
+  )
 }
 
 /** The flags that make a service a node. */

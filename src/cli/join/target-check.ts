@@ -1,4 +1,5 @@
-// Tests whether a new machine reaches what its hive scrapes. It takes over targets within seconds, and would report them as down.
+// Tests whether a new machine reaches what its hive scrapes. It takes over targets within seconds, and would report
+// them as down.
 import { acceptsConnection } from '../../../cluster/nats/managed/node-ports.ts'
 import type { Endpoint } from '../../../protocols/bus/member-messages.ts'
 import { printAddress } from '../../model/net/address.ts'
@@ -12,9 +13,11 @@ export async function unreachedTargets(endpoints: readonly Endpoint[]): Promise<
   const listOf = (kind: Endpoint['kind']): string[] => closed.filter((one) => one.kind === kind).map(printAddress)
 
   const [prober] = listOf('prober')
-  if (prober !== undefined) return `this machine has no prober at ${prober}, so install it (for web sites, prometheus-blackbox-exporter)`
+  if (prober !== undefined)
+    return `this machine has no prober at ${prober}, so install it (for web sites, prometheus-blackbox-exporter)`
   const [exporter] = listOf('nodeExporter')
-  if (exporter !== undefined) return `this machine has no node exporter at ${exporter}, so install prometheus-node-exporter`
+  if (exporter !== undefined)
+    return `this machine has no node exporter at ${exporter}, so install prometheus-node-exporter`
 
   const remote = listOf('remote')
   if (remote.length === 0) return null

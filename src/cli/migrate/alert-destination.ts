@@ -1,4 +1,5 @@
-// Finds out whether Prometheus sends its alerts to the Alertmanager of this machine. The port says little, because nearly all use 9093.
+// Finds out whether Prometheus sends its alerts to the Alertmanager of this machine. The port says little, because
+// nearly all use 9093.
 import { isWildcard, splitHostPort } from '../../model/net/address.ts'
 import type { Sockets } from '../../ports/sockets.ts'
 

@@ -24,8 +24,14 @@ const versionReaders = {
   },
 }
 
-/** Keeps the newest version of each entry. Leaves out the damaged end of a file, with which Alertmanager would not start. */
-export function mergeEntries(name: keyof typeof versionReaders, files: readonly Uint8Array[]): { bytes: Uint8Array; isDamaged: boolean } {
+/**
+ * Keeps the newest version of each entry. Leaves out the damaged end of a file, with which Alertmanager would not
+ * start.
+ */
+export function mergeEntries(
+  name: keyof typeof versionReaders,
+  files: readonly Uint8Array[],
+): { bytes: Uint8Array; isDamaged: boolean } {
   const newest = new Map<string, Readonly<{ atNs: bigint; whole: Uint8Array }>>()
   let isDamaged = false
   for (const file of files) {

@@ -11,7 +11,16 @@ import { sleep, toolPorts } from '../tool/tool-io.ts'
 import { refuseHive } from '../tool/tsdb/export.ts'
 import { transferAlertmanagerState } from './alertmanager-state.ts'
 import { readAlertmanagerUrls } from './observation.ts'
-import { enterPhase, forgetMigration, oldServices, oldUnitsText, ownUnit, refusal, type Migration, type Plan } from './plan.ts'
+import {
+  enterPhase,
+  forgetMigration,
+  oldServices,
+  oldUnitsText,
+  ownUnit,
+  refusal,
+  type Migration,
+  type Plan,
+} from './plan.ts'
 import { checkSpace, formerPrefix, ownEntries } from './samples.ts'
 import { startOld, stopOld, stopPromhive } from './switching.ts'
 import { asUser, isRunning, run, systemctl, unitProperties } from './system.ts'
@@ -54,7 +63,9 @@ export async function checkWayBack(plan: Plan): Promise<void> {
   const { samples } = ownDirectories()
   refuseHive(samples)
   if (disk.list(`${samples}/saved`).length > 0)
-    say(`WARNING: the old services will not have the rules and routes that were saved in the browser or by the API (${samples}/saved).`)
+    say(
+      `WARNING: the old services will not have the rules and routes that were saved in the browser or by the API (${samples}/saved).`,
+    )
   try {
     say(await checkSpace(samples, plan.prometheus.dataDirectory))
   } catch (thrown) {
@@ -107,7 +118,9 @@ async function handOver(plan: Plan): Promise<void> {
 
   if (alertmanager) transferAlertmanagerState({ account, dataDirectory: own.alertmanager }, alertmanager, say)
   // In a process of its own, so that the old services also start if it runs out of memory
-  const { stdout, stderr } = await run([...program, 'tool', 'tsdb', 'export', own.samples, prometheus.dataDirectory], { account })
+  const { stdout, stderr } = await run([...program, 'tool', 'tsdb', 'export', own.samples, prometheus.dataDirectory], {
+    account,
+  })
   say((stderr + stdout).trimEnd())
 }
 
@@ -125,15 +138,23 @@ async function checkAlerting({ plan, before }: Migration): Promise<void> {
     await sleep(500)
   }
   const addresses = before.alertmanagerUrls.map((url) => new URL(url).host).join(', ')
-  throw new PromhiveError('UNAVAILABLE', `Prometheus knows no Alertmanager. Put ${addresses} back under \`alerting\` in its configuration.`)
+  throw new PromhiveError(
+    'UNAVAILABLE',
+    `Prometheus knows no Alertmanager. Put ${addresses} back under \`alerting\` in its configuration.`,
+  )
 }
 
 /** Makes room for another migration. `keepsData` is false only for a copy that has nothing worth keeping. */
-export async function cleanUp({ account, files }: Plan, { keepsData }: Readonly<{ keepsData: boolean }>): Promise<void> {
+export async function cleanUp(
+  { account, files }: Plan,
+  { keepsData }: Readonly<{ keepsData: boolean }>,
+): Promise<void> {
   const entries = ownEntries()
   if (keepsData && entries.length > 0) {
     const folder = `${dataDirectory}/${formerPrefix}${new Date().toISOString().replace(/:|\.\d+/g, '')}`
-    const settings = files.filter(({ path }) => existsSync(path)).map(({ path }) => ({ name: basename(path), bytes: readFileSync(path) }))
+    const settings = files
+      .filter(({ path }) => existsSync(path))
+      .map(({ path }) => ({ name: basename(path), bytes: readFileSync(path) }))
     asUser(account, () => {
       disk.makeDirectory(folder)
       for (const { name, bytes } of settings) disk.write(`${folder}/${name}`, bytes)

@@ -1,4 +1,5 @@
-// The command line of `promhive migrate`. Exit codes: 0 success, 1 refused or failed; the message says which services run.
+// The command line of `promhive migrate`. Exit codes: 0 success, 1 refused or failed; the message says which services
+// run.
 import { Command, Option } from 'commander'
 import type { MigrateFlags } from './plan.ts'
 
@@ -16,7 +17,12 @@ export function migrateCommand(): Command {
     .option('--yes', 'do not ask for confirmation')
     .option('--dry-run', 'check and print the plan; change nothing')
     .addOption(forMove('--accept-differences', 'keep Promhive running even if the final comparison finds differences'))
-    .addOption(forMove('--config.file <file>', 'a copy of prometheus.yml for Promhive, with settings that the old version refuses'))
+    .addOption(
+      forMove(
+        '--config.file <file>',
+        'a copy of prometheus.yml for Promhive, with settings that the old version refuses',
+      ),
+    )
     .addOption(forMove('--keep-alertmanager', 'replace only Prometheus').conflicts('alertmanagerUnit'))
     .addOption(forMove('--prometheus-unit <name>', 'the Prometheus to replace, if several run'))
     .addOption(forMove('--alertmanager-unit <name>', 'the Alertmanager to replace, if several run'))

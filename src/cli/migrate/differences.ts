@@ -14,10 +14,14 @@ export function differencesOf(before: Observation, after: Observation): string[]
     ...compareParts('target', before.targets, after.targets),
     ...compareParts('rule', before.rules, after.rules),
     ...before.selectors.flatMap(({ selector, jobs }) =>
-      jobs.filter((job) => !jobsNow.get(selector)?.includes(job)).map((job) => `A rule needs ${selector}, which job ${job} no longer has.`),
+      jobs
+        .filter((job) => !jobsNow.get(selector)?.includes(job))
+        .map((job) => `A rule needs ${selector}, which job ${job} no longer has.`),
     ),
     ...lostSilences.map(({ id }) => `The silence ${id} is missing.`),
-    ...before.oldResults.filter((result) => !results.has(result)).map((result) => `An old query lacks a result. ${result}`),
+    ...before.oldResults
+      .filter((result) => !results.has(result))
+      .map((result) => `An old query lacks a result. ${result}`),
   ]
 }
 

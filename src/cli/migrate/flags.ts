@@ -29,7 +29,13 @@ const needlessInPrometheus = new Set([
   'no-storage.tsdb.use-lockfile',
   'web.local-assets',
 ])
-const needlessInAlertmanager = new Set(['alerts.gc-interval', 'data.maintenance-interval', 'log.format', 'log.level', 'web.ui-path'])
+const needlessInAlertmanager = new Set([
+  'alerts.gc-interval',
+  'data.maintenance-interval',
+  'log.format',
+  'log.level',
+  'web.ui-path',
+])
 
 /** What has become of the features of Prometheus 2: a flag, or null for the default behaviour. */
 const formerFeatures = new Map([
@@ -49,7 +55,8 @@ const wordOf = ({ name, value }: Flag): string => (value === null ? `--${name}` 
 export const hasFlag = (flags: readonly Flag[], wanted: string): boolean => flags.some(({ name }) => name === wanted)
 
 /** '' if the flag is missing. */
-export const valueOf = (flags: readonly Flag[], wanted: string): string => flags.find(({ name }) => name === wanted)?.value ?? ''
+export const valueOf = (flags: readonly Flag[], wanted: string): string =>
+  flags.find(({ name }) => name === wanted)?.value ?? ''
 
 export const featuresOf = (flags: readonly Flag[]): string[] =>
   flags.flatMap(({ name, value }) => (name === 'enable-feature' ? (value?.match(/[^,]+/g) ?? []) : []))
@@ -61,7 +68,11 @@ export function routePrefixOf(flags: readonly Flag[]): string {
 }
 
 /** The given flags, and the program's default paths. All paths are absolute. */
-export function readFlags({ argv, help, workingDirectory }: Pick<RunningService, 'argv' | 'help' | 'workingDirectory'>): Flag[] {
+export function readFlags({
+  argv,
+  help,
+  workingDirectory,
+}: Pick<RunningService, 'argv' | 'help' | 'workingDirectory'>): Flag[] {
   const flags: Flag[] = []
   for (const word of argv) {
     const [, name, value = null] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? []
@@ -74,15 +85,22 @@ export function readFlags({ argv, help, workingDirectory }: Pick<RunningService,
   for (const [, name = '', value = ''] of help.matchAll(/^ +--([\w.-]+)="([^"]+)"/gm))
     if (pathFlags.includes(name) && !hasFlag(flags, name)) flags.push({ name, value })
 
-  return flags.map(({ name, value }) => ({ name, value: value && pathFlags.includes(name) ? resolve(workingDirectory, value) : value }))
+  return flags.map(({ name, value }) => ({
+    name,
+    value: value && pathFlags.includes(name) ? resolve(workingDirectory, value) : value,
+  }))
 }
 
 /** Unknown flags are passed on, and `check service` then refuses them. */
 export function translatePrometheus(flags: readonly Flag[], configFile: string): Translation {
   const features = featuresOf(flags)
-  if (hasFlag(flags, 'agent') || features.includes('agent')) throw refusal('Prometheus runs as an agent. Use `promhive serve --agent`')
+  if (hasFlag(flags, 'agent') || features.includes('agent'))
+    throw refusal('Prometheus runs as an agent. Use `promhive serve --agent`')
   const blockDurationMin = valueOf(flags, 'storage.tsdb.min-block-duration') || '2h'
-  if (valueOf(flags, 'storage.tsdb.max-block-duration') === blockDurationMin || hasFlag(flags, 'storage.tsdb.delay-compact-file.path'))
+  if (
+    valueOf(flags, 'storage.tsdb.max-block-duration') === blockDurationMin ||
+    hasFlag(flags, 'storage.tsdb.delay-compact-file.path')
+  )
     throw refusal(
       'Prometheus has the flags for a Thanos sidecar, which would find no new blocks in the old directory. See docs/migration.md',
     )
@@ -106,7 +124,10 @@ export function translatePrometheus(flags: readonly Flag[], configFile: string):
 }
 
 /** `hasPeers`: other Alertmanagers have joined this one, which its own flags need not show. */
-export function translateAlertmanager(flags: readonly Flag[], { hasPeers }: Readonly<{ hasPeers: boolean }>): Translation {
+export function translateAlertmanager(
+  flags: readonly Flag[],
+  { hasPeers }: Readonly<{ hasPeers: boolean }>,
+): Translation {
   const words: string[] = []
   const dropped: string[] = []
   for (const flag of flags) {
@@ -114,7 +135,8 @@ export function translateAlertmanager(flags: readonly Flag[], { hasPeers }: Read
     const name = embeddedAlertmanagerFlagNames.find((embedded) => embedded === `alertmanager.${flag.name}`)
     if (name !== undefined) words.push(wordOf({ ...flag, name }))
     else if (needlessInAlertmanager.has(flag.name) || repeatsDefault(flag, flags)) dropped.push(wordOf(flag))
-    else throw refusal(`the embedded Alertmanager has no ${wordOf(flag)}. With --keep-alertmanager, yours keeps running`)
+    else
+      throw refusal(`the embedded Alertmanager has no ${wordOf(flag)}. With --keep-alertmanager, yours keeps running`)
   }
 
   // Unlike Alertmanager, the embedded one does not listen for peers by default
@@ -124,7 +146,8 @@ export function translateAlertmanager(flags: readonly Flag[], { hasPeers }: Read
 }
 
 function repeatsDefault(flag: Flag, flags: readonly Flag[]): boolean {
-  if (flag.name === 'web.route-prefix') return routePrefixOf(flags) === routePrefixOf(flags.filter((other) => other !== flag))
+  if (flag.name === 'web.route-prefix')
+    return routePrefixOf(flags) === routePrefixOf(flags.filter((other) => other !== flag))
 
   const valuesOf = (argv: string[]): string | null => {
     const parsed = parseFlags(alertmanagerFlagTable, argv)

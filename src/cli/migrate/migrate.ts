@@ -1,11 +1,21 @@
-// `promhive migrate`: decides from the recorded phase (plan.ts) what remains to be done, and which side runs after a failure.
+// `promhive migrate`: decides from the recorded phase (plan.ts) what remains to be done, and which side runs after a
+// failure.
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { toolPorts } from '../tool/tool-io.ts'
 import { backSteps, checkWayBack, cleanUp, enterPhaseIfPossible, hasPromhiveRun } from './back.ts'
 import { moveSteps } from './move.ts'
-import { oldServices, oldUnitsText, ownUnit, readMigration, refusal, type MigrateFlags, type Migration, type OldService } from './plan.ts'
+import {
+  oldServices,
+  oldUnitsText,
+  ownUnit,
+  readMigration,
+  refusal,
+  type MigrateFlags,
+  type Migration,
+  type OldService,
+} from './plan.ts'
 import { prepare, refuseExistingSetup } from './preparation.ts'
 import { startOld, startPromhive, stopOld, stopPromhive } from './switching.ts'
 import { isRunning } from './system.ts'
@@ -14,7 +24,8 @@ import { confirm, outliveTerminal, runSteps, say } from './terminal.ts'
 const backCommand = 'sudo promhive migrate --back'
 
 export async function migrate(options: MigrateFlags): Promise<void> {
-  if (!existsSync('/run/systemd/system')) throw refusal('systemd is not running. For containers and other setups, see docs/migration.md')
+  if (!existsSync('/run/systemd/system'))
+    throw refusal('systemd is not running. For containers and other setups, see docs/migration.md')
   if (process.getuid!() !== 0) throw refusal('run this command with sudo')
   process.umask(0o022)
 
@@ -39,7 +50,8 @@ function updateLogin(service: OldService | undefined, given: string | undefined)
 
 async function move(recorded: Migration | null, options: MigrateFlags): Promise<void> {
   if (recorded?.phase === 'moved') {
-    if (!(await isRunning(ownUnit))) throw refusal(`the move is complete, but ${ownUnit} does not run. Start it, or run: ${backCommand}`)
+    if (!(await isRunning(ownUnit)))
+      throw refusal(`the move is complete, but ${ownUnit} does not run. Start it, or run: ${backCommand}`)
     return say(`Promhive has already replaced ${oldUnitsText(recorded.plan)}. To return: ${backCommand}`)
   }
   if (recorded?.phase === 'returning') throw refusal(`the way back is not complete. Run: ${backCommand}`)
@@ -51,7 +63,10 @@ async function move(recorded: Migration | null, options: MigrateFlags): Promise<
   }
 
   const hasNewData = recorded !== null && (hasPromhiveRun() || (await isRunning(ownUnit)))
-  const migration = recorded !== null && hasNewData ? { ...recorded, phase: 'checking' as const } : await fromTheStart(recorded, options)
+  const migration =
+    recorded !== null && hasNewData
+      ? { ...recorded, phase: 'checking' as const }
+      : await fromTheStart(recorded, options)
   if (recorded !== null) say('Continuing the interrupted migration.')
   const steps = moveSteps(migration, options)
   if (!(await confirm(steps, options))) return
@@ -63,15 +78,24 @@ async function move(recorded: Migration | null, options: MigrateFlags): Promise<
     say(`${messageOf(thrown)}\n\nGoing back.`)
     // Since an interruption, Promhive may have collected samples and silences for days
     await (hasNewData ? returnWithData(migration) : abandon(migration))
-    throw new PromhiveError('UNAVAILABLE', `The migration failed. Running again: ${oldUnitsText(migration.plan)}.`, {}, thrown)
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `The migration failed. Running again: ${oldUnitsText(migration.plan)}.`,
+      {},
+      thrown,
+    )
   }
-  say(`\nPromhive runs at ${migration.plan.prometheus.url}. Reload it with: sudo systemctl reload promhive\nTo return: ${backCommand}`)
+  say(
+    `\nPromhive runs at ${migration.plan.prometheus.url}. Reload it with: sudo systemctl reload promhive\nTo return: ${backCommand}`,
+  )
 }
 
 /** As long as the old services run, their flags may change, so a recorded plan is used only if they are down. */
 async function fromTheStart(recorded: Migration | null, options: MigrateFlags): Promise<Migration> {
   if (recorded === null) refuseExistingSetup()
-  else for (const { unit } of oldServices(recorded.plan)) if (!(await isRunning(unit))) return { ...recorded, phase: 'copying' }
+  else
+    for (const { unit } of oldServices(recorded.plan))
+      if (!(await isRunning(unit))) return { ...recorded, phase: 'copying' }
   return { version: 1, phase: 'copying', ...(await prepare(options)) }
 }
 
@@ -83,17 +107,25 @@ async function abandon(migration: Migration): Promise<void> {
   try {
     await startOld(migration.plan)
   } catch (thrown) {
-    throw new PromhiveError('UNAVAILABLE', `${messageOf(thrown)}\nMONITORING IS DOWN. Correct this, and run: ${backCommand}`, {}, thrown)
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `${messageOf(thrown)}\nMONITORING IS DOWN. Correct this, and run: ${backCommand}`,
+      {},
+      thrown,
+    )
   }
   await cleanUp(migration.plan, { keepsData })
 }
 
 async function goBack(migration: Migration | null, options: MigrateFlags): Promise<void> {
-  if (migration === null) throw refusal('no migration is on record on this machine. docs/migration.md has the manual way back')
+  if (migration === null)
+    throw refusal('no migration is on record on this machine. docs/migration.md has the manual way back')
   const { plan } = migration
 
   if (migration.phase === 'returned') {
-    const steps = [{ title: 'Make sure that the old services run', run: () => stopPromhive().then(() => startOld(plan)) }]
+    const steps = [
+      { title: 'Make sure that the old services run', run: () => stopPromhive().then(() => startOld(plan)) },
+    ]
     if (!(await confirm(steps, options))) return
     await runSteps(steps)
     await cleanUp(plan, { keepsData: true })
@@ -112,12 +144,22 @@ async function returnWithData(migration: Migration): Promise<void> {
     await runSteps(backSteps(migration))
   } catch (thrown) {
     say(messageOf(thrown))
-    const outcome = (await restartPromhive(migration)) ? 'Promhive runs again' : 'Promhive does not start either: MONITORING IS DOWN'
-    throw new PromhiveError('UNAVAILABLE', `The old services do not work. ${outcome}. Correct this, and run: ${backCommand}`, {}, thrown)
+    const outcome = (await restartPromhive(migration))
+      ? 'Promhive runs again'
+      : 'Promhive does not start either: MONITORING IS DOWN'
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `The old services do not work. ${outcome}. Correct this, and run: ${backCommand}`,
+      {},
+      thrown,
+    )
   }
 
   if (migration.phase !== 'returned')
-    throw new PromhiveError('UNAVAILABLE', `The old services run, but lack data. Correct the problem above, and run: ${backCommand}`)
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `The old services run, but lack data. Correct the problem above, and run: ${backCommand}`,
+    )
   await cleanUp(plan, { keepsData: true })
 }
 

@@ -47,7 +47,8 @@ export function moveSteps(migration: Migration, options: MigrateFlags): Step[] {
       title: `Copy the newest samples${alertmanager ? ', the silences and the notification log' : ''}`,
       run() {
         asUser(account, () => copyRest(prometheus.dataDirectory, dataDirectory))
-        if (alertmanager) transferAlertmanagerState(alertmanager, { account, dataDirectory: `${dataDirectory}/alertmanager` }, say)
+        if (alertmanager)
+          transferAlertmanagerState(alertmanager, { account, dataDirectory: `${dataDirectory}/alertmanager` }, say)
         writeFiles(plan)
         enterPhase(migration, 'checking')
       },
@@ -93,7 +94,8 @@ async function compare({ plan, before }: Migration, { acceptDifferences }: Migra
     agreements = differencesOf(before, after).length + untriedCount(after) === 0 ? agreements + 1 : 0
   }
 
-  if (untriedCount(after) > 0) say(`Targets and rules that have not run yet, and whose results were not compared: ${untriedCount(after)}.`)
+  if (untriedCount(after) > 0)
+    say(`Targets and rules that have not run yet, and whose results were not compared: ${untriedCount(after)}.`)
   const differences = differencesOf(before, after)
   if (differences.length === 0) {
     const silences = before.silences.filter(({ isExpired }) => !isExpired)
@@ -108,5 +110,8 @@ async function compare({ plan, before }: Migration, { acceptDifferences }: Migra
   if (after.atMs - before.atMs > observationAgeMsMax)
     say('The old services were last seen over an hour ago, so this does not undo the move.')
   else if (!acceptDifferences)
-    throw new PromhiveError('UNAVAILABLE', 'Promhive differs from the old services. If you expect that, give --accept-differences.')
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      'Promhive differs from the old services. If you expect that, give --accept-differences.',
+    )
 }

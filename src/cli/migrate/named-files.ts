@@ -1,5 +1,5 @@
-// The files that a configuration names. Secrets are read only when a notification is sent, so neither a start nor the final comparison
-// would notice that Promhive cannot read one.
+// The files that a configuration names. Secrets are read only when a notification is sent, so neither a start nor the
+// final comparison would notice that Promhive cannot read one.
 import { closeSync, constants, openSync, readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { ifUsable } from '../../base/file-errors.ts'
@@ -28,7 +28,8 @@ export function checkReadable(files: readonly NamedFile[], before: Account, afte
 
   for (const { key, path } of files) {
     if (!canRead(before, path)) continue
-    if (/^(\/var)?\/tmp\//.test(path)) throw refusal(`Promhive's service has its own /tmp, and would not find ${path} (${key})`)
+    if (/^(\/var)?\/tmp\//.test(path))
+      throw refusal(`Promhive's service has its own /tmp, and would not find ${path} (${key})`)
     if (!canRead(after, path))
       throw refusal(
         `Promhive runs as Prometheus' user with the groups of both services, and cannot read ${path} (${key}). Let its group read it`,

@@ -55,13 +55,20 @@ export async function observe(
   const atMs = Math.floor(toolPorts.clock.nowMs())
   const { activeTargets } = await getData<TargetsData>(prometheus, 'targets', { state: 'active' })
   const { groups } = await getData<RulesData>(prometheus, 'rules')
-  const silences = alertmanager ? await getJson<{ id: string; status: { state: string } }[]>(alertmanager, '/api/v2/silences') : []
+  const silences = alertmanager
+    ? await getJson<{ id: string; status: { state: string } }[]>(alertmanager, '/api/v2/silences')
+    : []
 
   const longestMs = (key: 'scrapeInterval' | 'scrapeTimeout'): number =>
     largest([0, ...activeTargets.map((target) => parseDuration(target[key] ?? '1m').ms)])
   const pastMs = before?.pastMs ?? atMs - longestMs('scrapeTimeout') - 5_000
   const rules = groups.flatMap((group) =>
-    group.rules.map(({ name, health, lastError = '', query }) => ({ name: `${group.name} › ${name}`, health, error: lastError, query })),
+    group.rules.map(({ name, health, lastError = '', query }) => ({
+      name: `${group.name} › ${name}`,
+      health,
+      error: lastError,
+      query,
+    })),
   )
 
   return {
@@ -100,8 +107,9 @@ function selectorsOf(rules: Observation['rules']): string[] {
 }
 
 /**
- * The jobs in whose latest scrapes each selector finds series. Earlier samples would hide for five minutes that a metric has another name
- * now. The servers' own metrics do not count, because many of these appear only after the first event of their kind.
+ * The jobs in whose latest scrapes each selector finds series. Earlier samples would hide for five minutes that a
+ * metric has another name now. The servers' own metrics do not count, because many of these appear only after the first
+ * event of their kind.
  */
 async function readSelectors(prometheus: OldService, selectors: readonly string[]): Promise<Observation['selectors']> {
   const others = 'timestamp(up) unless on (job, instance) (prometheus_build_info or alertmanager_build_info)'

@@ -3,7 +3,8 @@
 //   (none) ─▶ copying ─▶ checking ─▶ moved ─▶ returning ─▶ returned ─▶ (none)
 //                └──────────┴── failure ─────────────────────▲
 //
-// The work of each phase can be repeated. Promhive has not run before `checking`, and has nothing left to hand over in `returned`.
+// The work of each phase can be repeated. Promhive has not run before `checking`, and has nothing left to hand over in
+// `returned`.
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { PromhiveError } from '../../base/errors.ts'
@@ -81,7 +82,8 @@ export type Migration = ReturnType<typeof format.shape>
 export const refusal = (why: string): PromhiveError => new PromhiveError('BAD_REQUEST', `cannot migrate: ${why}`)
 
 /** In the order of stopping: Prometheus still sends its last alerts. */
-export const oldServices = ({ prometheus, alertmanager }: Plan): OldService[] => (alertmanager ? [prometheus, alertmanager] : [prometheus])
+export const oldServices = ({ prometheus, alertmanager }: Plan): OldService[] =>
+  alertmanager ? [prometheus, alertmanager] : [prometheus]
 
 export const oldUnitsText = (plan: Plan): string =>
   oldServices(plan)
@@ -90,7 +92,8 @@ export const oldUnitsText = (plan: Plan): string =>
 
 export function readMigration(): Migration | null {
   const migration = readState(toolPorts.disk, recordFile, format)
-  if (typeof migration === 'string') throw refusal(`${recordFile} is unusable (${migration}). docs/migration.md has the manual steps`)
+  if (typeof migration === 'string')
+    throw refusal(`${recordFile} is unusable (${migration}). docs/migration.md has the manual steps`)
   return migration
 }
 

@@ -41,7 +41,8 @@ const readText = (path: string): string => decodeText(readFileSync(path))
 
 export function refuseExistingSetup(): void {
   const existing = [flagsFile, unitFile, dropInFile].find((path) => existsSync(path))
-  if (existing !== undefined) throw refusal(`Promhive is already set up: ${existing} exists. Stop it, and move that file away`)
+  if (existing !== undefined)
+    throw refusal(`Promhive is already set up: ${existing} exists. Stop it, and move that file away`)
   if (ownEntries().length > 0) throw refusal(`${dataDirectory} is not empty. Move its contents away`)
 }
 
@@ -49,7 +50,8 @@ export function refuseExistingSetup(): void {
 export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: Plan; before: Observation }>> {
   checkProgramCanServe()
   const prometheus = await find('prometheus', options)
-  if (prometheus === null) throw refusal('no systemd service runs Prometheus. For containers and other setups, see docs/migration.md')
+  if (prometheus === null)
+    throw refusal('no systemd service runs Prometheus. For containers and other setups, see docs/migration.md')
   const alertmanager = options.keepAlertmanager ? null : await find('alertmanager', options)
   const found = alertmanager === null ? [prometheus] : [prometheus, alertmanager]
   checkUnits(found)
@@ -62,20 +64,35 @@ export async function prepare(options: MigrateFlags): Promise<Readonly<{ plan: P
   const words = translations.flatMap((translation) => translation.words)
   await checkVersion(prometheus, configFile, before)
 
-  const account = { ...prometheus.account, groups: [...new Set(found.flatMap((one) => [one.account.gid, ...one.account.groups]))] }
+  const account = {
+    ...prometheus.account,
+    groups: [...new Set(found.flatMap((one) => [one.account.gid, ...one.account.groups]))],
+  }
   const environment = sharedEnvironment(found)
   // This user cannot yet enter the new data directory
   const checkedWords = words.filter((word) => !word.startsWith('--storage.tsdb.path='))
-  const check = [...program, 'tool', 'check', 'service', '--', ...checkedWords, `--storage.tsdb.path=${prometheus.service.dataDirectory}`]
-  const { stderr } = await run(check, { account, env: { PATH: process.env['PATH'], ...environment } }).catch((thrown: unknown) => {
-    throw refusal(`Promhive would not start with these flags and files.\n${messageOf(thrown)}`)
-  })
+  const check = [
+    ...program,
+    'tool',
+    'check',
+    'service',
+    '--',
+    ...checkedWords,
+    `--storage.tsdb.path=${prometheus.service.dataDirectory}`,
+  ]
+  const { stderr } = await run(check, { account, env: { PATH: process.env['PATH'], ...environment } }).catch(
+    (thrown: unknown) => {
+      throw refusal(`Promhive would not start with these flags and files.\n${messageOf(thrown)}`)
+    },
+  )
   say(`\n${stderr.trim()}`)
   for (const one of found) checkReadable(namedFiles(valueOf(one.flags, 'config.file')), one.account, account)
   say(await checkSpace(prometheus.service.dataDirectory, dataDirectory))
 
   printSettings(found, translations)
-  const logFiles = namedFiles(configFile).filter(({ key, path }) => key.endsWith('_log_file') && !path.startsWith('/dev/'))
+  const logFiles = namedFiles(configFile).filter(
+    ({ key, path }) => key.endsWith('_log_file') && !path.startsWith('/dev/'),
+  )
   const files = serviceFilesFor(found, { account, words, logDirectories: logFiles.map(({ path }) => dirname(path)) })
   return { plan: { ...services, account, files }, before }
 }
@@ -87,7 +104,8 @@ async function find(kind: keyof typeof kinds, options: MigrateFlags): Promise<Fo
   const { address, dataFlag, loginFlag } = kinds[kind]
   const flags = readFlags(running)
   for (const name of ['config.file', dataFlag])
-    if (!existsSync(valueOf(flags, name))) throw refusal(`--${name} of ${unit} does not exist: ${JSON.stringify(valueOf(flags, name))}`)
+    if (!existsSync(valueOf(flags, name)))
+      throw refusal(`--${name} of ${unit} does not exist: ${JSON.stringify(valueOf(flags, name))}`)
 
   const webFile = valueOf(flags, 'web.config.file')
   const webConfig = webFile === '' ? '' : readText(webFile)
@@ -113,7 +131,9 @@ async function find(kind: keyof typeof kinds, options: MigrateFlags): Promise<Fo
 async function embed({ service, flags }: Found, { alertmanagerUrls }: Observation): Promise<Translation> {
   // The embedded Alertmanager gets all alerts, and would page people whom this Prometheus has never paged
   if (!(await sendsAlertsTo(service.url, alertmanagerUrls, nodeSockets())))
-    throw refusal(`Prometheus sends no alerts to the address of ${service.unit}. With --keep-alertmanager, only Prometheus is replaced`)
+    throw refusal(
+      `Prometheus sends no alerts to the address of ${service.unit}. With --keep-alertmanager, only Prometheus is replaced`,
+    )
 
   if (/^alertmanager_alerts_received_total\{.*version="v1"\} [1-9]/m.test(await getText(service, '/metrics')))
     throw refusal(
@@ -128,17 +148,27 @@ async function embed({ service, flags }: Found, { alertmanagerUrls }: Observatio
 /** Checks that there is a way back, and names the changes since this version. */
 async function checkVersion({ service, flags }: Found, configFile: string, { rules }: Observation): Promise<void> {
   const { reloadConfigSuccess } = await getData<{ reloadConfigSuccess: boolean }>(service, 'status/runtimeinfo')
-  if (!reloadConfigSuccess) throw refusal(`the last reload of ${service.unit} failed, so it might not start again. Correct its files first`)
+  if (!reloadConfigSuccess)
+    throw refusal(`the last reload of ${service.unit} failed, so it might not start again. Correct its files first`)
 
   const { version } = await getData<{ version: string }>(service, 'status/buildinfo')
   if (isBefore(version, 2, 39) && !hasFlag(flags, 'storage.tsdb.allow-overlapping-blocks'))
-    throw refusal(`for the way back, Prometheus ${version} needs --storage.tsdb.allow-overlapping-blocks. Restart it with that flag`)
+    throw refusal(
+      `for the way back, Prometheus ${version} needs --storage.tsdb.allow-overlapping-blocks. Restart it with that flag`,
+    )
 
-  const changes = applicableChanges({ version, features: featuresOf(flags), configYaml: readText(configFile), queries: rules })
+  const changes = applicableChanges({
+    version,
+    features: featuresOf(flags),
+    configYaml: readText(configFile),
+    queries: rules,
+  })
   if (changes.length === 0) return
   say(`\nChanges since Prometheus ${version} that may concern you:`)
   for (const { name, detail, remedy } of changes) say(`  - ${name}: ${detail}\n    ${remedy}`)
-  say('To use such a copy, put it beside prometheus.yml, and give it with --config.file. `promhive try` shows whether you need one.')
+  say(
+    'To use such a copy, put it beside prometheus.yml, and give it with --config.file. `promhive try` shows whether you need one.',
+  )
 }
 
 function printSettings(found: readonly Found[], translations: readonly Translation[]): void {

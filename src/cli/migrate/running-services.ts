@@ -1,5 +1,5 @@
-// Finds the services of Prometheus and Alertmanager. Flags, user and environment are read from their processes, because units and the files
-// that they include can be written in many ways, and may have changed since the start.
+// Finds the services of Prometheus and Alertmanager. Flags, user and environment are read from their processes, because
+// units and the files that they include can be written in many ways, and may have changed since the start.
 import { existsSync, readFileSync, readlinkSync } from 'node:fs'
 import { basename } from 'node:path'
 import { ifUsable } from '../../base/file-errors.ts'
@@ -22,7 +22,10 @@ export type RunningService = Readonly<{
 const programNames = { prometheus: /^prometheus[23]?$/, alertmanager: /^(prometheus-)?alertmanager$/ }
 
 /** Null if none runs. @param chosen the unit that the user has named. */
-export async function findService(kind: keyof typeof programNames, chosen: string | undefined): Promise<RunningService | null> {
+export async function findService(
+  kind: keyof typeof programNames,
+  chosen: string | undefined,
+): Promise<RunningService | null> {
   const listing = await systemctl('show', '--property=Id,MainPID', '--', chosen ?? '*.service')
   const candidates = listing
     .split('\n\n')
@@ -46,7 +49,8 @@ function executableOf(pid: string): string {
 async function describe(unit: string, pid: string): Promise<RunningService> {
   const read = (name: string): string => readFileSync(`/proc/${pid}/${name}`, 'utf8')
   const status = read('status').split('\n')
-  const ids = (key: string): number[] => (status.find((line) => line.startsWith(`${key}:`))?.match(/\d+/g) ?? []).map(Number)
+  const ids = (key: string): number[] =>
+    (status.find((line) => line.startsWith(`${key}:`))?.match(/\d+/g) ?? []).map(Number)
   const account = { uid: ids('Uid')[0]!, gid: ids('Gid')[0]!, groups: ids('Groups') }
 
   const executable = executableOf(pid)

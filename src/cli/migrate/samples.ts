@@ -15,11 +15,13 @@ export const formerPrefix = 'former-'
 const reserveBytes = 64 << 20
 
 /** What a server has left in Promhive's data directory. */
-export const ownEntries = (): string[] => disk.list(dataDirectory).filter((name) => !name.startsWith(formerPrefix) && name !== 'lost+found')
+export const ownEntries = (): string[] =>
+  disk.list(dataDirectory).filter((name) => !name.startsWith(formerPrefix) && name !== 'lost+found')
 
 /** Prometheus may still run, and remove a block meanwhile. `copyRest` corrects the result. */
 export function copyBlocks(from: string, to: string): void {
-  for (const ulid of blockNames(disk, from)) if (!disk.exists(`${to}/${ulid}`)) unlessAbsent(() => copyBlock(ulid, from, to))
+  for (const ulid of blockNames(disk, from))
+    if (!disk.exists(`${to}/${ulid}`)) unlessAbsent(() => copyBlock(ulid, from, to))
 }
 
 /** Completes the copy after Prometheus has stopped. */
@@ -27,10 +29,12 @@ export function copyRest(from: string, to: string): void {
   // Only these files of a block can change
   const isCurrent = (ulid: string): boolean =>
     ['meta.json', 'tombstones'].every((name) => {
-      const contentIn = (directory: string): Uint8Array => unlessAbsent(() => disk.read(`${directory}/${ulid}/${name}`)) ?? new Uint8Array()
+      const contentIn = (directory: string): Uint8Array =>
+        unlessAbsent(() => disk.read(`${directory}/${ulid}/${name}`)) ?? new Uint8Array()
       return Buffer.compare(contentIn(from), contentIn(to)) === 0
     })
-  for (const ulid of blockNames(disk, to)) if (!disk.exists(`${from}/${ulid}`) || !isCurrent(ulid)) deleteBlock(disk, to, ulid)
+  for (const ulid of blockNames(disk, to))
+    if (!disk.exists(`${from}/${ulid}`) || !isCurrent(ulid)) deleteBlock(disk, to, ulid)
   for (const ulid of blockNames(disk, from)) if (!disk.exists(`${to}/${ulid}`)) copyBlock(ulid, from, to)
 
   for (const name of headFolders) {
@@ -43,11 +47,14 @@ export function copyRest(from: string, to: string): void {
 /** Returns a line for the plan, or throws if the space is short. */
 export async function checkSpace(from: string, to: string): Promise<string> {
   const existing = disk.exists(to) ? to : dirname(to)
-  const mountOf = async (path: string): Promise<string> => (await run(['findmnt', '--noheadings', '--output=ID', '--target', path])).stdout
+  const mountOf = async (path: string): Promise<string> =>
+    (await run(['findmnt', '--noheadings', '--output=ID', '--target', path])).stdout
   const canLink = (await mountOf(from)) === (await mountOf(existing))
   const copiedBlocks = canLink ? [] : blockNames(disk, from).filter((ulid) => !disk.exists(`${to}/${ulid}`))
-  // The head of Prometheus is copied, and then written to Promhive's log and snapshots. That of Promhive becomes smaller blocks
-  const headBytes = to === dataDirectory ? 3 * sizeOf(from, headFolders) : sizeOf(from, ['promhive/shards', 'promhive/log'])
+  // The head of Prometheus is copied, and then written to Promhive's log and snapshots. That of Promhive becomes
+  // smaller blocks
+  const headBytes =
+    to === dataDirectory ? 3 * sizeOf(from, headFolders) : sizeOf(from, ['promhive/shards', 'promhive/log'])
   const neededBytes = sizeOf(from, copiedBlocks) + headBytes + reserveBytes
 
   const { freeBytes } = disk.space(existing)

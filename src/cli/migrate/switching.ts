@@ -1,4 +1,5 @@
-// Stops and starts the two sides. One of them is enabled at any time, so a reboot during a migration brings a server back.
+// Stops and starts the two sides. One of them is enabled at any time, so a reboot during a migration brings a server
+// back.
 import { existsSync } from 'node:fs'
 import { PromhiveError } from '../../base/errors.ts'
 import { nodeConfigFiles } from '../../server/prometheus/config-files.ts'
@@ -40,7 +41,8 @@ export async function startPromhive(plan: Plan): Promise<void> {
 
 async function start(units: readonly string[]): Promise<void> {
   // After several failures, systemd refuses further starts
-  for (const unit of units) if ((await unitProperties(unit))['ActiveState'] === 'failed') await systemctl('reset-failed', unit)
+  for (const unit of units)
+    if ((await unitProperties(unit))['ActiveState'] === 'failed') await systemctl('reset-failed', unit)
   await run(['systemctl', 'start', ...units])
 }
 
@@ -51,7 +53,8 @@ async function stop(unit: string): Promise<void> {
   // Debian's units give up after 20 seconds, and leave the process running
   const deadlineMs = clock.monotonicMs() + stopMsMax
   while (existsSync(`/proc/${MainPID}`)) {
-    if (clock.monotonicMs() > deadlineMs) throw new PromhiveError('UNAVAILABLE', `process ${MainPID} of ${unit} does not end`)
+    if (clock.monotonicMs() > deadlineMs)
+      throw new PromhiveError('UNAVAILABLE', `process ${MainPID} of ${unit} does not end`)
     await sleep(pollMs)
   }
 }
@@ -75,7 +78,8 @@ async function untilReady(unit: string, service: OldService): Promise<void> {
     if (status === 200 || status === 401) return
 
     hasResponded ||= status === 503
-    if (clock.monotonicMs() - startMs > (hasResponded ? replayMsMax : listenMsMax)) throw await failure(`is not ready at ${service.url}`)
+    if (clock.monotonicMs() - startMs > (hasResponded ? replayMsMax : listenMsMax))
+      throw await failure(`is not ready at ${service.url}`)
     if (polls % 100 === 0) say(`Still waiting for ${unit}. See: journalctl --follow --unit ${unit}`)
   }
 }

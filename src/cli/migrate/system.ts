@@ -18,7 +18,10 @@ export async function run(command: readonly string[], { account, ...options }: R
 
   await once(child, 'close')
   if (child.exitCode === 0) return output
-  throw new PromhiveError('UNAVAILABLE', output.stderr.trim() || `${command[0]} ended with ${child.signalCode ?? child.exitCode}`)
+  throw new PromhiveError(
+    'UNAVAILABLE',
+    output.stderr.trim() || `${command[0]} ended with ${child.signalCode ?? child.exitCode}`,
+  )
 }
 
 /** The program ends with this process, so that it is not in the way of the command that continues. */
@@ -26,7 +29,9 @@ function switchTo({ uid, gid, groups }: Account): string[] {
   return ['setpriv', `--reuid=${uid}`, `--regid=${gid}`, `--groups=${[gid, ...groups].join(',')}`, '--pdeathsig=KILL']
 }
 
-/** New files then have the right owner, and root follows no link that this user has made. `work` must be synchronous. */
+/**
+ * New files then have the right owner, and root follows no link that this user has made. `work` must be synchronous.
+ */
 export function asUser<T>({ uid, gid, groups }: Account, work: () => T): T {
   const ownGroups = process.getgroups!()
   process.setgroups!(groups)
@@ -57,4 +62,5 @@ export async function unitProperties(unit: string): Promise<Record<string, strin
   return readAssignments((await systemctl('show', unit)).split('\n'))
 }
 
-export const isRunning = async (unit: string): Promise<boolean> => (await unitProperties(unit))['SubState'] === 'running'
+export const isRunning = async (unit: string): Promise<boolean> =>
+  (await unitProperties(unit))['SubState'] === 'running'

@@ -29,7 +29,9 @@ export async function confirm(steps: readonly Step[], { dryRun, yes }: MigrateFl
 
 export function outliveTerminal(): void {
   process.on('SIGHUP', () => {})
-  process.once('SIGINT', () => say('\nTo stop now may leave you without monitoring until you repeat the command. Ctrl-C again stops it.'))
+  process.once('SIGINT', () =>
+    say('\nTo stop now may leave you without monitoring until you repeat the command. Ctrl-C again stops it.'),
+  )
 }
 
 export async function runSteps(steps: readonly Step[]): Promise<void> {

@@ -35,9 +35,11 @@ export function checkUnits(units: readonly Unit[]): void {
     for (const name of unsupportedSettings) {
       // Promhive checks its files itself
       const values = (properties[name] ?? '').split('\n').filter((value) => !/^\{ path=\S+\/(prom|am)tool /.test(value))
-      if (values.some((value) => value !== '' && value !== 'no')) throw refusal(`${unit} has ${name}=, which cannot be carried over`)
+      if (values.some((value) => value !== '' && value !== 'no'))
+        throw refusal(`${unit} has ${name}=, which cannot be carried over`)
     }
-    if ('CREDENTIALS_DIRECTORY' in environment) throw refusal(`${unit} gets credentials from systemd, which cannot be carried over`)
+    if ('CREDENTIALS_DIRECTORY' in environment)
+      throw refusal(`${unit} gets credentials from systemd, which cannot be carried over`)
     if (!['enabled', 'disabled', 'static'].includes(properties['UnitFileState'] ?? ''))
       throw refusal(`${unit} is ${properties['UnitFileState']}, so it could not be disabled and started again`)
 
@@ -50,7 +52,8 @@ export function checkUnits(units: readonly Unit[]): void {
 
   // Prometheus' filter would also apply to notifications, and the final comparison sends none
   const filters = new Set(units.map(({ properties }) => (properties['IPAddressDeny'] ?? '').split(/\s+/).sort().join()))
-  if (filters.size > 1) throw refusal('the services have different values of IPAddressDeny=. With --keep-alertmanager, they stay separate')
+  if (filters.size > 1)
+    throw refusal('the services have different values of IPAddressDeny=. With --keep-alertmanager, they stay separate')
 }
 
 /** Proxies, cloud credentials and the variables in external labels. */

@@ -1,9 +1,11 @@
-// Corrections that Prometheus' own mixin has since version 3.16, and a checkout of kube-prometheus may lack. Newer texts are not changed.
+// Corrections that Prometheus' own mixin has since version 3.16, and a checkout of kube-prometheus may lack. Newer
+// texts are not changed.
 import { recordOf, recordsOf, type Json } from '../../dashboards/json.ts'
 
 /**
- * Corrects the alert for failures of remote write, which compares failed samples with all samples. Older versions have a counter of
- * successful samples, to which the failed ones must be added. Newer versions count all samples, including failed ones.
+ * Corrects the alert for failures of remote write, which compares failed samples with all samples. Older versions have
+ * a counter of successful samples, to which the failed ones must be added. Newer versions count all samples, including
+ * failed ones.
  */
 export function correctedExpr(expr: string): string {
   return expr.replace(

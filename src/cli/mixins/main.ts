@@ -1,6 +1,6 @@
-// Updates the rules and dashboards for Kubernetes in the Helm chart from a checkout of prometheus-operator/kube-prometheus: node
-// src/cli/mixins/main.ts DIRECTORY They are from the mixins of Kubernetes, node-exporter, kube-state-metrics, Prometheus and Alertmanager,
-// which all have the Apache License 2.0.
+// Updates the rules and dashboards for Kubernetes in the Helm chart from a checkout of
+// prometheus-operator/kube-prometheus: node src/cli/mixins/main.ts DIRECTORY They are from the mixins of Kubernetes,
+// node-exporter, kube-state-metrics, Prometheus and Alertmanager, which all have the Apache License 2.0.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -35,7 +35,10 @@ const otherDashboards = /windows|aix|darwin|grafana-overview/
 const ownJob = (text: string): string =>
   text
     .replaceAll(/job=(\\?")prometheus-k8s\\?",namespace=\\?"monitoring\\?"/g, 'job=$1promhive$1,component=$1server$1')
-    .replaceAll('job="alertmanager-main",container="alertmanager",namespace="monitoring"', 'job="promhive",component="alertmanager"')
+    .replaceAll(
+      'job="alertmanager-main",container="alertmanager",namespace="monitoring"',
+      'job="promhive",component="alertmanager"',
+    )
 
 function takeMixins(from: string): void {
   const version = execFileSync('git', ['-C', from, 'log', '-1', '--format=%H'], { encoding: 'utf8' }).trim()

@@ -21,7 +21,8 @@ const command: Command = new Command('npm run package --')
   .option('--quick', 'for tests: use an up-to-date dist/ as it is, and compress little', false)
 const { output, quick, natsServer } = command.parse().opts<{ output: string; quick: boolean; natsServer?: string }>()
 
-if (process.platform !== 'linux' || !hasNodePackage()) command.error('Packages are built on Linux with glibc, on x64 or arm64.')
+if (process.platform !== 'linux' || !hasNodePackage())
+  command.error('Packages are built on Linux with glibc, on x64 or arm64.')
 const node = testedNode(root) ?? command.error('The Node for the packages cannot be installed.')
 // By the Node of the packages, because no other can use the compiled code
 if (!quick || !isBuilt(root)) execFileSync(node, [join(root, 'src/cli/build/main.js')], { stdio: 'inherit' })
@@ -43,13 +44,26 @@ try {
   const tree = join(stage, name)
   writeProgramTree(root, node, tree)
   if (!(await includeNatsServer(tree, natsServer)))
-    console.error('The packages have no nats-server, so a hive needs one on the PATH. To include it, install Go or give --nats-server.')
-  const tarFlags = ['--sort=name', '--owner=0', '--group=0', '--mode=u+w,go=rX', `--use-compress-program=gzip -${quick ? 1 : 6}`]
+    console.error(
+      'The packages have no nats-server, so a hive needs one on the PATH. To include it, install Go or give --nats-server.',
+    )
+  const tarFlags = [
+    '--sort=name',
+    '--owner=0',
+    '--group=0',
+    '--mode=u+w,go=rX',
+    `--use-compress-program=gzip -${quick ? 1 : 6}`,
+  ]
   writeWithChecksum(`${name}.tar.gz`, (path) => execFileSync('tar', [...tarFlags, '-cf', path, '-C', stage, name]))
-  if (spawnSync('dpkg-deb', ['--version']).status !== 0) console.error('No Debian package is built, because dpkg-deb is not installed.')
+  if (spawnSync('dpkg-deb', ['--version']).status !== 0)
+    console.error('No Debian package is built, because dpkg-deb is not installed.')
   else
     writeWithChecksum(`promhive_${version}_${architecture}.deb`, (path) =>
-      writeDebianPackage(tree, join(stage, 'debian'), path, { version, architecture, compression: quick ? 'none' : 'xz' }),
+      writeDebianPackage(tree, join(stage, 'debian'), path, {
+        version,
+        architecture,
+        compression: quick ? 'none' : 'xz',
+      }),
     )
 } finally {
   rmSync(stage, { recursive: true, force: true })

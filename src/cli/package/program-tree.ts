@@ -5,7 +5,8 @@ import { shellSettings } from '../allocator.js'
 import { bundledLicences, licenceOf, licencesFile, manifestOf } from '../build/licences.ts'
 import { releaseInfo } from '../build/release-info.js'
 
-// Where memory cannot be made executable, Node ends with SIGTRAP (133) before it runs any of our code. systemd sets INVOCATION_ID
+// Where memory cannot be made executable, Node ends with SIGTRAP (133) before it runs any of our code. systemd sets
+// INVOCATION_ID
 const launcher = `#!/bin/sh
 home=$(dirname "$(readlink -f "$0")")
 if [ -n "$INVOCATION_ID" ] && { "$home/node" -e 0; [ $? = 133 ]; } </dev/null >/dev/null 2>&1; then
@@ -19,7 +20,8 @@ exec "$home/node" "$home/src/cli/promhive.js" "$@"
 /** @param node the path of bin/node in a distribution of Node. */
 export function writeProgramTree(root: string, node: string, tree: string): void {
   const manifest = manifestOf(root)
-  for (const path of globSync(manifest.files!, { cwd: root })) cpSync(join(root, path), join(tree, path), { recursive: true })
+  for (const path of globSync(manifest.files!, { cwd: root }))
+    cpSync(join(root, path), join(tree, path), { recursive: true })
   writeFileSync(join(tree, 'package.json'), JSON.stringify({ ...manifest, promhive: releaseInfo(root) }, null, 2))
   cpSync(node, join(tree, 'node'))
   writeFileSync(join(tree, 'promhive'), launcher, { mode: 0o755 })

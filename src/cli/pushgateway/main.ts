@@ -16,7 +16,10 @@ import { onShutdownSignal } from '../shutdown-signals.ts'
 
 export async function pushgateway(argv: readonly string[]): Promise<number> {
   nameSourcesInStacks()
-  const parsed = parsePushgatewayFlags(argv, `pushgateway, version ${buildInfo.version} (promhive, node ${process.version})`)
+  const parsed = parsePushgatewayFlags(
+    argv,
+    `pushgateway, version ${buildInfo.version} (promhive, node ${process.version})`,
+  )
   if (parsed.kind === 'problem') {
     console.error(parsed.message)
     return 1

@@ -1,5 +1,5 @@
-// `promhive serve`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure, 2 invalid configuration or flags,
-// as in Prometheus).
+// `promhive serve`: command line, logger, signals, exit codes (0 orderly shutdown, 1 failure, 2 invalid configuration
+// or flags, as in Prometheus).
 import module from 'node:module'
 import type { Worker } from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -22,7 +22,14 @@ import type { HiveNode } from '../../server/hive/open.ts'
 import type { OpeningStorage } from '../../server/storage/node-storage.ts'
 import type { Loaded } from '../../server/prometheus/configuration.ts'
 import type { Server as PrometheusServer } from '../../server/prometheus/server.ts'
-import { actedOnFlags, checkHiveMode, checkPartsRun, isInHive, settingsOf, type Settings } from '../../server/prometheus/settings.ts'
+import {
+  actedOnFlags,
+  checkHiveMode,
+  checkPartsRun,
+  isInHive,
+  settingsOf,
+  type Settings,
+} from '../../server/prometheus/settings.ts'
 import { storageWorker } from '../../server/storage/storage-worker.ts'
 import { warnOfTemporaryStorage } from '../container-storage.ts'
 import { onShutdownSignal } from '../shutdown-signals.ts'
@@ -61,13 +68,18 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     return 2
   }
   loadMachineZone()
-  const logger = nodeLogger({ level: parsed.flags['log.level'] as LogLevel, format: parsed.flags['log.format'] as LogFormat })
+  const logger = nodeLogger({
+    level: parsed.flags['log.level'] as LogLevel,
+    format: parsed.flags['log.format'] as LogFormat,
+  })
   logFlagNotices(parsed, logger)
   // The storage workers load their code while this thread loads the rest
   const compute = nodeCompute({ threads })
   const workers = workersOf(parsed.flags, compute.cores)
   // A worker needs a shard. A thread that fails is reported when its worker is started
-  const preparing = compute.prepare(storageWorker, Math.min(workers.first, parsed.flags['storage.shards'])).catch(() => () => {})
+  const preparing = compute
+    .prepare(storageWorker, Math.min(workers.first, parsed.flags['storage.shards']))
+    .catch(() => () => {})
   // First loads the code for the configuration, then that of the storage.
   // The code that serves and scrapes is loaded while the storage recovers
   const { loadConfiguration, loadUsable } = await import('../../server/prometheus/configuration.ts')
@@ -97,7 +109,12 @@ export async function serve(argv: readonly string[], threads: readonly Worker[] 
     }
     if (settings.flags['alertmanager.config.file'] !== '') {
       const { embeddedAlertmanager } = await import('../../server/alertmanager/embedded.ts')
-      alertmanager = embeddedAlertmanager(settings.flags, settings.dataDirectory, access, logger.child({ component: 'alertmanager' }))
+      alertmanager = embeddedAlertmanager(
+        settings.flags,
+        settings.dataDirectory,
+        access,
+        logger.child({ component: 'alertmanager' }),
+      )
     }
   } catch (thrown) {
     for (const line of messageOf(thrown).split('\n')) logger.error({}, line)
@@ -185,7 +202,10 @@ async function pushgatewayOf(
   return embeddedPushgateway(flags, dataDirectory, host, logger.child({ component: 'pushgateway' }))
 }
 
-/** Replaces this process by a new one with the same id and arguments. Returns an exit code where the system cannot do that. */
+/**
+ * Replaces this process by a new one with the same id and arguments. Returns an exit code where the system cannot do
+ * that.
+ */
 function startAgain(logger: Logger): number {
   logger.warn({}, 'This node starts again, to join the older hive with its samples')
   flushLogs()
@@ -208,7 +228,8 @@ function refusedFlags(parsed: ParsedFlags): string[] {
 
 function logFlagNotices(parsed: ParsedFlags, logger: Logger): void {
   for (const warning of parsed.warnings) logger.warn({}, warning)
-  for (const name of parsed.features) if (needlessFeatures.has(name)) logger.info({ feature: name }, 'This feature needs no switch here')
+  for (const name of parsed.features)
+    if (needlessFeatures.has(name)) logger.info({ feature: name }, 'This feature needs no switch here')
   for (const name of parsed.given) {
     const why = needlessFlags.get(name)
     if (why !== undefined) logger.info({ flag: name, why }, 'This flag has no effect here')

@@ -5,8 +5,14 @@ import { budgetOf, type Settings } from '../../server/prometheus/settings.ts'
 import type { StorageOptions } from '../../server/storage/storage-options.ts'
 import { readWorkerCount } from '../../data-directory/worker-count.ts'
 
-/** `first` is the number that the storage will probably start with, so that their threads can load their code in advance. */
-export function workersOf(flags: Settings['flags'], cores: number): Pick<StorageOptions, 'workers' | 'scaling'> & { first: number } {
+/**
+ * `first` is the number that the storage will probably start with, so that their threads can load their code in
+ * advance.
+ */
+export function workersOf(
+  flags: Settings['flags'],
+  cores: number,
+): Pick<StorageOptions, 'workers' | 'scaling'> & { first: number } {
   if (flags.agent) return { workers: 1, first: 1 }
   const cycleMs = Number(process.env['PROMHIVE_CYCLE_WORKERS_MS'])
   if (cycleMs > 0) return { workers: cycledWorkersMax, first: 1, scaling: { cycleMs } }

@@ -53,7 +53,10 @@ export function commandLine(): Command {
     .option('--runs <number>', 'number of runs, each with the next seed', aboveZero, 1)
     .option('--hours <number>', 'hours of virtual time with faults; 0: about a minute', wholeNumber, 0)
     .option('--nats-away', 'the only fault is that all NATS servers are unavailable for an hour')
-    .option('--sending', 'nodes also send their samples by remote write to a receiver, which is unavailable for a while')
+    .option(
+      '--sending',
+      'nodes also send their samples by remote write to a receiver, which is unavailable for a while',
+    )
     .option('--large', 'every run has thousands of series and native histograms, instead of one in twenty')
     .addOption(
       new Option('--script <file>', 'take the faults from the scripts in this file')
@@ -110,9 +113,18 @@ export async function sim(argv: readonly string[]): Promise<number> {
   return failed > 0 ? 1 : 0
 }
 
-function* plansOf({ seed: first, runs, hours, natsAway, sending, large, script }: Options): Generator<{ name: string; plan: HivePlan }> {
+function* plansOf({
+  seed: first,
+  runs,
+  hours,
+  natsAway,
+  sending,
+  large,
+  script,
+}: Options): Generator<{ name: string; plan: HivePlan }> {
   for (let seed = first; seed < first + runs; seed++) {
-    if (script !== undefined) yield* script.scripts.map(({ title, plan }) => ({ name: `${title}, seed ${seed}`, plan: { ...plan, seed } }))
+    if (script !== undefined)
+      yield* script.scripts.map(({ title, plan }) => ({ name: `${title}, seed ${seed}`, plan: { ...plan, seed } }))
     else {
       const plan = natsAway ? natsAwayPlan(seed) : planOf(seed, hours)
       yield { name: `seed ${seed}`, plan: { ...plan, isSending: sending, ...(large && { sizes: sizesOf(seed) }) } }
@@ -130,7 +142,12 @@ function flagsOf({ hours, natsAway, sending, large, script }: Options): string {
 function around({ broken, events }: HiveLife): string[] {
   const times = broken.flatMap(({ atMs }) => (atMs === null ? [] : [atMs / 1000]))
   const at = times.length > 0 ? smallest(times) : Infinity
-  const near = events.filter((line) => Math.abs(Number.parseFloat(line) - at) < shownSeconds && !line.includes(' planned: '))
+  const near = events.filter(
+    (line) => Math.abs(Number.parseFloat(line) - at) < shownSeconds && !line.includes(' planned: '),
+  )
   const planned = events.filter((line) => line.includes(' planned: '))
-  return [...planned, ...(near.length > 0 ? near : events.filter((line) => !line.includes(' planned: '))).slice(-linesMax)]
+  return [
+    ...planned,
+    ...(near.length > 0 ? near : events.filter((line) => !line.includes(' planned: '))).slice(-linesMax),
+  ]
 }

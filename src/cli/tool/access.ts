@@ -6,16 +6,23 @@ import { readText } from '../../config/config-files.ts'
 import { printProblem, type ConfigProblem } from '../../schema/problem.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
 
-/** Prints the token alone to standard output, so that it can be redirected to a file, and the rest to standard error. */
+/**
+ * Prints the token alone to standard output, so that it can be redirected to a file, and the rest to standard error.
+ */
 export function makeToken(name: string, io: CheckIo): ExitCode {
   // A colon would end the user name in basic authentication.
   if (!/^\w[\w.@-]*$/.test(name)) {
-    throw new PromhiveError('BAD_REQUEST', `cannot name a token ${JSON.stringify(name)}: use letters, digits and the characters _ . @ -`)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `cannot name a token ${JSON.stringify(name)}: use letters, digits and the characters _ . @ -`,
+    )
   }
   // The prefix lets secret scanners recognize a token.
   const token = `promhive_${randomBytes(32).toString('base64url')}`
   io.print(token)
-  io.printError('The token is not stored anywhere. Add this line under `tokens:` in the access file, and name it in a grant:')
+  io.printError(
+    'The token is not stored anywhere. Add this line under `tokens:` in the access file, and name it in a grant:',
+  )
   io.printError(`  - { name: '${name}', sha256: ${hash('sha256', token)} }`)
   return exitCodes.success
 }

@@ -45,7 +45,9 @@ export class ApiClient {
     parameters: Iterable<readonly [string, string]>,
     timeoutMs = usualTimeoutMs,
   ): Promise<ApiResponse> {
-    const form = new URLSearchParams(Array.from(parameters, ([name, value]): [string, string] => [name, value])).toString()
+    const form = new URLSearchParams(
+      Array.from(parameters, ([name, value]): [string, string] => [name, value]),
+    ).toString()
     const url = `${this.#base}${path}`
     const send = (as: 'GET' | 'POST'): ReturnType<HttpClient['request']> =>
       as === 'GET'
@@ -72,7 +74,13 @@ export class ApiClient {
   /** Like `request`, for a response that is not JSON. */
   async download(path: string, parameters: Readonly<Record<string, string>>): Promise<Uint8Array> {
     const url = `${this.#base}${path}?${new URLSearchParams(parameters).toString()}`
-    const response = await this.#client.request({ method: 'GET', url, headers: this.#headers, timeoutMs: usualTimeoutMs, bodyBytesMax: 0 })
+    const response = await this.#client.request({
+      method: 'GET',
+      url,
+      headers: this.#headers,
+      timeoutMs: usualTimeoutMs,
+      bodyBytesMax: 0,
+    })
     if (response.status !== 200) decodeResponse(response)
     return response.body
   }
@@ -85,7 +93,14 @@ export class ApiClient {
 /** Throws if the response is an error. */
 function decodeResponse(response: HttpResponse): ApiResponse {
   const text = decodeJsonText(response.body)
-  let json: { status?: unknown; data?: unknown; errorType?: unknown; error?: unknown; warnings?: unknown; infos?: unknown } | null
+  let json: {
+    status?: unknown
+    data?: unknown
+    errorType?: unknown
+    error?: unknown
+    warnings?: unknown
+    infos?: unknown
+  } | null
   try {
     json = JSON.parse(text) as typeof json
   } catch {
@@ -103,28 +118,39 @@ function decodeResponse(response: HttpResponse): ApiResponse {
       `${kind}: ${response.status}${text.trim() === '' ? '' : ` (detail: ${text.trim().slice(0, 4096)})`}${loginAdvice(response.status)}`,
     )
   }
-  if (json.status === 'error') throw new PromhiveError('UNAVAILABLE', `${String(json.errorType)}: ${String(json.error)}`)
+  if (json.status === 'error')
+    throw new PromhiveError('UNAVAILABLE', `${String(json.errorType)}: ${String(json.error)}`)
   return { data: json.data, warnings: Array.isArray(json.warnings) ? json.warnings.map(String) : [] }
 }
 
 /** Adds a missing scheme, and the login for the service on this machine unless another is given. */
 export function completed(server: GivenServer, io: Pick<CheckIo, 'readFile'>): GivenServer {
   const url = server.url.includes('://') ? server.url : `http://${server.url}`
-  const hasLogin = server.httpConfigFile !== '' || Object.keys(server.headers ?? {}).some((name) => /^authorization$/i.test(name))
+  const hasLogin =
+    server.httpConfigFile !== '' || Object.keys(server.headers ?? {}).some((name) => /^authorization$/i.test(name))
   return hasLogin ? { ...server, url } : withServiceLogin(url, io)
 }
 
-export function serverOf(server: GivenServer, io: Pick<CheckIo, 'readFile'>): { base: string; options: HttpClientOptions } {
+export function serverOf(
+  server: GivenServer,
+  io: Pick<CheckIo, 'readFile'>,
+): { base: string; options: HttpClientOptions } {
   const { url, httpConfigFile } = completed(server, io)
   const parsed = parseHttpUrl(url)
   if (parsed === null) {
     const advice = url.includes('@') ? '. In a password, write / as %2F, ? as %3F and # as %23' : ''
-    throw new PromhiveError('CONFIG_INVALID', `cannot use ${JSON.stringify(redactUrl(server.url))}: it is not a URL${advice}`)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot use ${JSON.stringify(redactUrl(server.url))}: it is not a URL${advice}`,
+    )
   }
   let options = defaultHttpClientOptions
   if (httpConfigFile !== '') {
     if (parsed.username !== '') {
-      throw new PromhiveError('CONFIG_INVALID', 'cannot set basic auth in the server URL and use a http.config.file at the same time')
+      throw new PromhiveError(
+        'CONFIG_INVALID',
+        'cannot set basic auth in the server URL and use a http.config.file at the same time',
+      )
     }
     const file = parseHttpClientConfig(httpConfigFile, io)
     if (file.options === null) throw new PromhiveError('CONFIG_INVALID', file.problems.map(printProblem).join('\n'))

@@ -1,4 +1,5 @@
-// `backtest`: runs alerting rules over the past samples of a server. It uses only Prometheus' API, and evaluates the rules itself.
+// `backtest`: runs alerting rules over the past samples of a server. It uses only Prometheus' API, and evaluates the
+// rules itself.
 import { parse } from 'yaml'
 import type { Backtest, NotificationBacktest, RuleBacktest } from '../../../protocols/http/backtest.ts'
 import { Cancel } from '../../base/cancel.ts'
@@ -46,9 +47,18 @@ type Ports = Readonly<{ http: Http; clock: Clock }>
 
 const statusTimeoutMs = 30_000
 
-export async function backtestFiles(files: readonly string[], flags: BacktestFlags, io: CheckIo, ports: Ports): Promise<ExitCode> {
+export async function backtestFiles(
+  files: readonly string[],
+  flags: BacktestFlags,
+  io: CheckIo,
+  ports: Ports,
+): Promise<ExitCode> {
   const checks = { ...ruleChecks(flags.features), acceptsResource: true }
-  const { groups, problems, warnings } = loadRuleFiles(files, { readFile: io.readFile, glob: (file) => [file], ...checks })
+  const { groups, problems, warnings } = loadRuleFiles(files, {
+    readFile: io.readFile,
+    glob: (file) => [file],
+    ...checks,
+  })
   if (problems.length > 0) throw invalid(problems)
   if (flags.lastMs <= 0) throw new PromhiveError('BAD_REQUEST', '--last must be a positive duration')
   const nowMs = ports.clock.nowMs()
@@ -57,8 +67,18 @@ export async function backtestFiles(files: readonly string[], flags: BacktestFla
   try {
     const { server, notes } = await describeServer(client, flags.features)
     const routing = await routingOf(flags, io, ports.http)
-    const options = { groups, startMs: endMs - Math.ceil(flags.lastMs), endMs, routing, evaluationsMax: backtestLimits.toolEvaluationsMax }
-    const found = await backtest(options, server, new Allowance(flags.timeoutMs, () => ports.clock.monotonicMs(), new Cancel()))
+    const options = {
+      groups,
+      startMs: endMs - Math.ceil(flags.lastMs),
+      endMs,
+      routing,
+      evaluationsMax: backtestLimits.toolEvaluationsMax,
+    }
+    const found = await backtest(
+      options,
+      server,
+      new Allowance(flags.timeoutMs, () => ports.clock.monotonicMs(), new Cancel()),
+    )
     const result = { ...found, warnings: [...warnings, ...notes, ...found.warnings] }
     if (flags.format === 'json') io.print(JSON.stringify(result))
     else for (const line of report(result)) io.print(line)
@@ -71,16 +91,24 @@ export async function backtestFiles(files: readonly string[], flags: BacktestFla
 const invalid = (problems: readonly ConfigProblem[]): PromhiveError =>
   new PromhiveError('CONFIG_INVALID', problems.map(printProblem).join('\n'))
 
-/** Requests the settings that affect rules. Gateways and tenants may not get them; then `notes` says that the defaults apply. */
-async function describeServer(client: ApiClient, features: PromqlFeatures): Promise<{ server: BacktestedServer; notes: string[] }> {
+/**
+ * Requests the settings that affect rules. Gateways and tenants may not get them; then `notes` says that the defaults
+ * apply.
+ */
+async function describeServer(
+  client: ApiClient,
+  features: PromqlFeatures,
+): Promise<{ server: BacktestedServer; notes: string[] }> {
   const source = sourceOf(client)
   // Without queries nothing works, so this failure is reported as it is
   await client.request('POST', '/api/v1/query', [['query', '1']], statusTimeoutMs)
   const status = <T>(path: string): Promise<T | null> =>
-    client.request('GET', `/api/v1/${path}`, path === 'rules' ? [['exclude_alerts', 'true']] : [], statusTimeoutMs).then(
-      ({ data }) => data as T,
-      () => null,
-    )
+    client
+      .request('GET', `/api/v1/${path}`, path === 'rules' ? [['exclude_alerts', 'true']] : [], statusTimeoutMs)
+      .then(
+        ({ data }) => data as T,
+        () => null,
+      )
   const [printed, flags, rules] = await Promise.all([
     status<{ yaml: string }>('status/config'),
     status<Record<string, string>>('status/flags'),
@@ -98,7 +126,8 @@ async function describeServer(client: ApiClient, features: PromqlFeatures): Prom
     source,
     async diagnose(query: string, timeMs: number) {
       const parameters = Object.entries({ query, time: secondsText(timeMs) })
-      const found = (await client.request('POST', diagnosisPath, parameters, statusTimeoutMs)).data as QueryDiagnosis | null
+      const found = (await client.request('POST', diagnosisPath, parameters, statusTimeoutMs))
+        .data as QueryDiagnosis | null
       // Another server or a proxy may respond to an unknown path with anything
       return typeof found?.message === 'string' ? found : null
     },
@@ -130,10 +159,14 @@ function configOf(printed: string): BacktestedServer['config'] {
 function sourceOf(client: ApiClient): Source {
   return async (query, { startMs, endMs, stepMs }, limit) => {
     const times =
-      stepMs === 0 ? { time: secondsText(startMs) } : { start: secondsText(startMs), end: secondsText(endMs), step: `${stepMs}ms` }
+      stepMs === 0
+        ? { time: secondsText(startMs) }
+        : { start: secondsText(startMs), end: secondsText(endMs), step: `${stepMs}ms` }
     const parameters = Object.entries({ query, ...times, limit: String(limit), partial_response: 'false' })
     try {
-      return decodeSeries((await client.request('POST', stepMs === 0 ? '/api/v1/query' : '/api/v1/query_range', parameters)).data)
+      return decodeSeries(
+        (await client.request('POST', stepMs === 0 ? '/api/v1/query' : '/api/v1/query_range', parameters)).data,
+      )
     } catch (thrown) {
       const [, why] = /^(?:execution|cost_limit): (.*)/s.exec(messageOf(thrown)) ?? []
       throw why === undefined ? thrown : new PromhiveError('PROMQL_EXECUTION', why)
@@ -148,7 +181,11 @@ async function routingOf(
   http: Http,
 ): Promise<BacktestOptions['routing']> {
   if (alertmanagerFile !== '') {
-    const { config, problems } = loadAlertmanagerConfig(alertmanagerFile, { readFile: io.readFile, mode: 'fallback', env })
+    const { config, problems } = loadAlertmanagerConfig(alertmanagerFile, {
+      readFile: io.readFile,
+      mode: 'fallback',
+      env,
+    })
     if (config === null) throw invalid(problems)
     return { config, origin: alertmanagerFile }
   }
@@ -160,7 +197,11 @@ async function routingOf(
   try {
     const request = { timeoutMs: statusTimeoutMs, headers: isEmbedded ? server.headers : {} }
     return {
-      ...(await runningRoutes(`${base}${isEmbedded ? '/alertmanager/api/promhive/routes' : '/api/v2/status'}`, client, request)),
+      ...(await runningRoutes(
+        `${base}${isEmbedded ? '/alertmanager/api/promhive/routes' : '/api/v2/status'}`,
+        client,
+        request,
+      )),
       origin,
     }
   } catch (thrown) {
@@ -180,14 +221,21 @@ function report({ startMs, endMs, rules, notifications, warnings }: Backtest): s
   const failures = rules.flatMap(({ name, evaluations, failures: failed }) =>
     failed === null
       ? []
-      : [`${name}: ${failed.count} of ${evaluations} evaluations fail, first at ${timeText(failed.firstAtMs)}: ${failed.message}`],
+      : [
+          `${name}: ${failed.count} of ${evaluations} evaluations fail, first at ${timeText(failed.firstAtMs)}: ${failed.message}`,
+        ],
   )
   return [
     `From ${timeText(startMs)} to ${timeText(endMs)}`,
     '',
-    ...columns([['RULE', 'FIRED', 'ALERTS', 'FIRING FOR', 'ONLY PENDING', 'LAST FIRED'], ...rules.map((rule) => ruleRow(rule, endMs))]),
+    ...columns([
+      ['RULE', 'FIRED', 'ALERTS', 'FIRING FOR', 'ONLY PENDING', 'LAST FIRED'],
+      ...rules.map((rule) => ruleRow(rule, endMs)),
+    ]),
     ...(notifications === null ? [] : ['', ...receiverLines(notifications)]),
-    ...(failures.length + warnings.length === 0 ? [] : ['', ...[...failures, ...warnings].map((text) => `WARNING: ${showHidden(text)}`)]),
+    ...(failures.length + warnings.length === 0
+      ? []
+      : ['', ...[...failures, ...warnings].map((text) => `WARNING: ${showHidden(text)}`)]),
   ]
 }
 
@@ -197,7 +245,12 @@ function ruleRow({ name, alerts }: RuleBacktest, endMs: number): string[] {
   const firingMs = fired.reduce((sum, { firedAtMs, endedAtMs }) => sum + (endedAtMs ?? endMs) - firedAtMs!, 0)
   const lastMs = fired.reduce((last, { firedAtMs }) => Math.max(last, firedAtMs!), -Infinity)
   const firingAlerts = alerts.filter((alert) => alert.periods.some(({ firedAtMs }) => firedAtMs !== null))
-  const counts = [fired.length, firingAlerts.length, printDuration(Math.round(firingMs / 1000) * 1000), periods.length - fired.length]
+  const counts = [
+    fired.length,
+    firingAlerts.length,
+    printDuration(Math.round(firingMs / 1000) * 1000),
+    periods.length - fired.length,
+  ]
   return [name, ...counts.map(String), fired.length === 0 ? 'never' : timeText(lastMs)]
 }
 
@@ -206,15 +259,26 @@ function receiverLines({ origin, receivers }: NotificationBacktest): string[] {
   const rows = receivers.flatMap(({ name, integrations }) =>
     integrations.length === 0
       ? [[name, 'none', '0', '0']]
-      : integrations.map(({ integration, notifications, resolved }) => [name, integration, String(notifications), String(resolved)]),
+      : integrations.map(({ integration, notifications, resolved }) => [
+          name,
+          integration,
+          String(notifications),
+          String(resolved),
+        ]),
   )
-  return [`With the routes of ${origin}:`, ...columns([['RECEIVER', 'INTEGRATION', 'NOTIFICATIONS', 'OF THESE RESOLVED'], ...rows])]
+  return [
+    `With the routes of ${origin}:`,
+    ...columns([['RECEIVER', 'INTEGRATION', 'NOTIFICATIONS', 'OF THESE RESOLVED'], ...rows]),
+  ]
 }
 
 function exitCodeOf({ rules, notifications, unrecorded }: Backtest, notificationsMax: number, io: CheckIo): ExitCode {
   if (notificationsMax === Infinity) return exitCodes.success
-  if (notifications === null) throw new PromhiveError('BAD_REQUEST', 'cannot check --max-notifications: the routes are unknown')
-  const count = notifications.receivers.flatMap(({ integrations }) => integrations).reduce((sum, one) => sum + one.notifications, 0)
+  if (notifications === null)
+    throw new PromhiveError('BAD_REQUEST', 'cannot check --max-notifications: the routes are unknown')
+  const count = notifications.receivers
+    .flatMap(({ integrations }) => integrations)
+    .reduce((sum, one) => sum + one.notifications, 0)
   if (count > notificationsMax) {
     io.printError(`${count} notifications are more than --max-notifications=${notificationsMax}`)
     return exitCodes.lint

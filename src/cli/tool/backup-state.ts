@@ -1,5 +1,5 @@
-// Merges what the nodes store besides samples, for a backup. One node's state would not do: it may have missed changes, or run no
-// Alertmanager or Pushgateway.
+// Merges what the nodes store besides samples, for a backup. One node's state would not do: it may have missed changes,
+// or run no Alertmanager or Pushgateway.
 import { entryFiles, incidentsFile, originFile, pushedGroupsFile } from '../../../protocols/http/backup-responses.ts'
 import { silentLogger } from '../../base/logger.ts'
 import { DocumentFolder, type DocumentKind } from '../../documents/folder.ts'
@@ -24,7 +24,8 @@ export function mergeState(disk: Disk, parts: readonly string[], to: string): vo
   // All nodes have the same one
   const [origin] = existing(originFile)
   if (origin !== undefined) disk.rename(directoryOf(origin), directoryOf(`${to}/${originFile}`))
-  for (const kind of Object.values(documentKinds)) mergeDocuments(disk, kind, existing(kind.directory), `${to}/${kind.directory}`)
+  for (const kind of Object.values(documentKinds))
+    mergeDocuments(disk, kind, existing(kind.directory), `${to}/${kind.directory}`)
 }
 
 /** The result has no versions and no tombstones, because these belong to the hive that was backed up. */
@@ -49,7 +50,9 @@ function mergeDocuments(disk: Disk, kind: DocumentKind, [first, ...others]: read
   for (const { history } of others.map((directory) => new DocumentFolder(kind, directory, deps)))
     for (const uid of history.uids()) {
       const versions = merged.history.lacking(uid, history.versions(uid))
-      const texts = versions.flatMap(({ hash }) => (history.hasText(uid, hash) ? [[hash, history.read(uid, hash)] as const] : []))
+      const texts = versions.flatMap(({ hash }) =>
+        history.hasText(uid, hash) ? [[hash, history.read(uid, hash)] as const] : [],
+      )
       merged.merge(uid, versions, new Map(texts))
     }
 }

@@ -42,9 +42,14 @@ function backUpOnce(destination: string, deps: BackupDependencies): Promise<Writ
     const backup = (await client.request('POST', `${path}/start`, [], startTimeoutMs)).data as Backup
     try {
       const blocks = distinctBlocks(backup)
-      const states = backup.parts.map(({ node, state = [] }, i) => ({ node, files: state, directory: `${directory}/nodes/${i}` }))
+      const states = backup.parts.map(({ node, state = [] }, i) => ({
+        node,
+        files: state,
+        directory: `${directory}/nodes/${i}`,
+      }))
       const odd = states.flatMap(({ files }) => files).find((file) => file.path.split(/[/\\]/).includes('..'))
-      if (odd !== undefined) throw new PromhiveError('DECODE', `the server lists ${JSON.stringify(odd.path)}, which is outside the backup`)
+      if (odd !== undefined)
+        throw new PromhiveError('DECODE', `the server lists ${JSON.stringify(odd.path)}, which is outside the backup`)
       await download(backup.name, [...states, ...blocks.map((block) => ({ ...block, directory }))], deps)
       for (const { name } of blocks) checkBlock(disk, `${directory}/${name}`)
       mergeState(
@@ -65,7 +70,12 @@ function backUpOnce(destination: string, deps: BackupDependencies): Promise<Writ
  * Lets `write` fill an empty directory. After an error it is empty, so that it cannot be taken for a complete one.
  * @param action for the error message.
  */
-export async function fillDirectory<T>(disk: Disk, destination: string, action: string, write: (to: string) => Promise<T>): Promise<T> {
+export async function fillDirectory<T>(
+  disk: Disk,
+  destination: string,
+  action: string,
+  write: (to: string) => Promise<T>,
+): Promise<T> {
   const directory = resolve(destination)
   // The destination may be a mount point, which cannot be renamed, and has `lost+found`
   const incomplete = `${directory}/incomplete`
@@ -92,12 +102,16 @@ export function checkBlock(disk: Disk, block: string): void {
 
 export const bytesOf = (files: readonly BackupFile[]): number => files.reduce((sum, { bytes }) => sum + bytes, 0)
 
-/** Replicas give equal blocks equal names. A partial replica's block has only some of the samples, so the largest one is taken. */
+/**
+ * Replicas give equal blocks equal names. A partial replica's block has only some of the samples, so the largest one is
+ * taken.
+ */
 export function distinctBlocks({ parts }: Backup): Block[] {
   const blocks = new Map<string, Block>()
   for (const { node, files: all } of parts) {
     const odd = all.find((file) => !/^\w+(\/\w[\w.-]*)+$/.test(file.path))
-    if (odd !== undefined) throw new PromhiveError('DECODE', `the server lists ${JSON.stringify(odd.path)}, which is no file of a block`)
+    if (odd !== undefined)
+      throw new PromhiveError('DECODE', `the server lists ${JSON.stringify(odd.path)}, which is no file of a block`)
     for (const [name, files] of Map.groupBy(all, (file) => file.path.split('/')[0]!))
       if (bytesOf(files) > bytesOf(blocks.get(name)?.files ?? [])) blocks.set(name, { name, node, files })
   }
@@ -117,7 +131,9 @@ async function download(name: string, downloads: readonly Download[], deps: Back
     const file = disk.open(target, 'create')
     try {
       for (let position = 0; position < bytes && failure === null;) {
-        const piece = await retried(() => client.download(`${path}/file`, { name, node, path: relative, position: String(position) }))
+        const piece = await retried(() =>
+          client.download(`${path}/file`, { name, node, path: relative, position: String(position) }),
+        )
         if (piece.length === 0) throw new PromhiveError('DECODE', `it ends after ${position} of ${bytes} bytes`)
         file.write(piece, position)
         position += piece.length
@@ -138,7 +154,12 @@ async function download(name: string, downloads: readonly Download[], deps: Back
         })
       }
   }
-  await Promise.all(Array.from(Map.groupBy(downloads, ({ node }) => node), ofNode)) // prettier-ignore
+  await Promise.all(
+    Array.from(
+      Map.groupBy(downloads, ({ node }) => node),
+      ofNode,
+    ),
+  )
   if (failure !== null) throw failure as PromhiveError
 }
 

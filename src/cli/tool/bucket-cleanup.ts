@@ -1,5 +1,6 @@
-// `bucket mark` and `cleanup`, with the flags of `thanos tools bucket`. They work on the list of files, not on the catalog, so that damaged
-// blocks can be marked and removed too. Source: thanos cmd/thanos/tools_bucket.go, pkg/compact/clean.go.
+// `bucket mark` and `cleanup`, with the flags of `thanos tools bucket`. They work on the list of files, not on the
+// catalog, so that damaged blocks can be marked and removed too. Source: thanos cmd/thanos/tools_bucket.go,
+// pkg/compact/clean.go.
 import { PromhiveError } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger.ts'
 import {
@@ -18,7 +19,13 @@ import { isUlid } from '../../tsdb/block/ulid.ts'
 import { exitCodes } from './check/io.ts'
 import { bytesText, timeText } from './tsdb/table.ts'
 
-export type MarkFlags = Readonly<{ id: readonly string[]; marker: Mark; details: string; remove: boolean; dryRun: boolean }>
+export type MarkFlags = Readonly<{
+  id: readonly string[]
+  marker: Mark
+  details: string
+  remove: boolean
+  dryRun: boolean
+}>
 export type CleanupFlags = Readonly<{ deleteDelay: number; dryRun: boolean }>
 type Print = (line: string) => void
 
@@ -28,7 +35,8 @@ function removeBlock(bucket: Bucket, block: BucketRemoval, nowMs: number): Promi
 }
 
 const writers: Record<Mark, (bucket: Bucket, ulid: string, details: string, nowMs: number) => Promise<void>> = {
-  [marks.deletion]: (bucket, ulid, details, nowMs) => removeBlock(bucket, { ulid, reason: 'requested', details }, nowMs),
+  [marks.deletion]: (bucket, ulid, details, nowMs) =>
+    removeBlock(bucket, { ulid, reason: 'requested', details }, nowMs),
   [marks.damage]: markAsDamaged,
   [marks.noCompaction]: markForNoCompaction,
   [marks.noDownsampling]: markForNoDownsampling,
@@ -41,7 +49,8 @@ export async function markBlocks(
   nowMs: number,
   print: Print,
 ): Promise<number> {
-  if (!remove && details === '') throw new PromhiveError('CONFIG_INVALID', 'cannot mark blocks without --details, which says why')
+  if (!remove && details === '')
+    throw new PromhiveError('CONFIG_INVALID', 'cannot mark blocks without --details, which says why')
   const blocks = await filesByBlock(bucket)
   const ulids = new Set(id.map((ulid) => ulid.toUpperCase()))
   for (const ulid of ulids)
@@ -58,7 +67,12 @@ export async function markBlocks(
 }
 
 /** Removes blocks whose delete delay is over, and uploads that have not been continued for two days. */
-export async function cleanBucket(bucket: Bucket, { deleteDelay, dryRun }: CleanupFlags, nowMs: number, print: Print): Promise<number> {
+export async function cleanBucket(
+  bucket: Bucket,
+  { deleteDelay, dryRun }: CleanupFlags,
+  nowMs: number,
+  print: Print,
+): Promise<number> {
   if (deleteDelay < 0) throw new PromhiveError('CONFIG_INVALID', 'cannot use a negative --delete-delay')
   const done = dryRun ? 'would be removed' : 'removed'
   let count = 0

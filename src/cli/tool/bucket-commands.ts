@@ -24,29 +24,45 @@ function gatherDistinct(text: string, before: Readonly<Record<string, string>>):
 }
 
 export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
-  const bucketVerb = (name: string, about: string, run: (tool: BucketTool, flags: never, args: string[]) => Promise<number>): Command =>
+  const bucketVerb = (
+    name: string,
+    about: string,
+    run: (tool: BucketTool, flags: never, args: string[]) => Promise<number>,
+  ): Command =>
     verb(bucket, name, about, async (...given: unknown[]) => {
       const command = given.at(-1) as Command
       const flags = command.opts<BucketFlags>()
       const of = await import('./bucket.ts')
       const ports = bucketPorts()
-      return of.withBucket(flags, ports, (opened, catalog) => run({ of, ports, bucket: opened, catalog }, flags as never, command.args))
+      return of.withBucket(flags, ports, (opened, catalog) =>
+        run({ of, ports, bucket: opened, catalog }, flags as never, command.args),
+      )
     })
       .option('--objstore.config-file <path>', 'file that configures the bucket, as for promhive serve')
       .option('--objstore.config <content>', 'the content of such a file')
   bucketVerb('ls', 'Lists blocks.', async ({ of, catalog }, { output }: { output: 'names' | 'json' }) =>
     of.listBucket(catalog, output, io.print),
   ).addOption(
-    new Option('-o, --output <form>', 'output format: names, or one JSON object per line').choices(['names', 'json']).default('names'),
+    new Option('-o, --output <form>', 'output format: names, or one JSON object per line')
+      .choices(['names', 'json'])
+      .default('names'),
   )
-  bucketVerb('inspect', 'Shows time, size, labels and state of each block.', async ({ of, catalog }) => of.inspectBucket(catalog, io.print))
+  bucketVerb('inspect', 'Shows time, size, labels and state of each block.', async ({ of, catalog }) =>
+    of.inspectBucket(catalog, io.print),
+  )
   bucketVerb('verify', 'Reads the index of each block, and lists damaged and overlapping blocks.', async ({ of, ports, bucket: opened, catalog }, { chunks }: { chunks: boolean }) =>
     of.verifyBucket(opened, catalog, chunks, ports, ports.temporary, io.print),
   ).option('--chunks', 'also read all chunks', false) // prettier-ignore
-  bucketVerb('mark', 'Marks blocks for deletion or as damaged, or excludes them from compaction or downsampling.', async ({ ports, bucket: opened }, flags: MarkFlags) =>
-    (await import('./bucket-cleanup.ts')).markBlocks(opened, flags, ports.clock.nowMs(), io.print),
-  ) // prettier-ignore
-    .requiredOption('--id <ulid>', 'a block; may be repeated', (id: string, before?: string[]) => [...(before ?? []), id])
+  bucketVerb(
+    'mark',
+    'Marks blocks for deletion or as damaged, or excludes them from compaction or downsampling.',
+    async ({ ports, bucket: opened }, flags: MarkFlags) =>
+      (await import('./bucket-cleanup.ts')).markBlocks(opened, flags, ports.clock.nowMs(), io.print),
+  )
+    .requiredOption('--id <ulid>', 'a block; may be repeated', (id: string, before?: string[]) => [
+      ...(before ?? []),
+      id,
+    ])
     .addOption(
       new Option('--marker <file>', 'the mark')
         .choices(['deletion-mark.json', 'no-compact-mark.json', 'no-downsample-mark.json', 'damage-mark.json'])
@@ -55,37 +71,57 @@ export function bucketCommands(bucket: Command, verb: Verb, io: ToolIo): void {
     .option('--details <text>', 'the reason, which is stored in the mark', '')
     .option('--remove', 'remove the mark instead', false)
     .option('--dry-run', 'only check the blocks, and print what would be changed', false)
-  bucketVerb('cleanup', 'Removes marked blocks of all servers, and abandoned uploads.', async ({ ports, bucket: opened }, flags: CleanupFlags) =>
-    (await import('./bucket-cleanup.ts')).cleanBucket(opened, flags, ports.clock.nowMs(), io.print),
-  ) // prettier-ignore
-    .addOption(new Option('--delete-delay <duration>', 'how long marked blocks stay').argParser(readDuration).default(172_800_000, '48h'))
+  bucketVerb(
+    'cleanup',
+    'Removes marked blocks of all servers, and abandoned uploads.',
+    async ({ ports, bucket: opened }, flags: CleanupFlags) =>
+      (await import('./bucket-cleanup.ts')).cleanBucket(opened, flags, ports.clock.nowMs(), io.print),
+  )
+    .addOption(
+      new Option('--delete-delay <duration>', 'how long marked blocks stay')
+        .argParser(readDuration)
+        .default(172_800_000, '48h'),
+    )
     .option('--dry-run', 'only print what would be removed', false)
   bucketVerb(
     'upload',
     'Uploads the blocks of a data directory or a backup. Run it again to resume.',
     async (tool, flags: UploadFlags, [from]) =>
-      (await import('./bucket-upload.ts')).uploadDirectory(tool, from!, flags, { print: io.print, progress: progressBar(io) }),
+      (await import('./bucket-upload.ts')).uploadDirectory(tool, from!, flags, {
+        print: io.print,
+        progress: progressBar(io),
+      }),
   )
     .argument('<directory>', 'the directory with the blocks')
     .addOption(labelsOption('label', 'external label of the server').argParser(gatherDistinct))
     .option('--dry-run', 'only compare the blocks with the bucket, and print what would be uploaded', false)
-  bucketVerb('rename', 'Gives a server the blocks that it uploaded with other external labels.', async (tool, flags: RenameFlags) =>
-    (await import('./bucket-rename.ts')).renameServer(tool, flags, io.print),
+  bucketVerb(
+    'rename',
+    'Gives a server the blocks that it uploaded with other external labels.',
+    async (tool, flags: RenameFlags) => (await import('./bucket-rename.ts')).renameServer(tool, flags, io.print),
   )
     .addOption(labelsOption('from', 'earlier external label'))
     .addOption(labelsOption('to', 'present external label'))
     .option('--copy', 'record that they are different servers instead', false)
     .option('--dry-run', 'only check the labels, and print what would be recorded', false)
     .option('--force', 'accept labels that contradict what the bucket knows of its servers', false)
-  bucketVerb('release', 'Lets another server take the external labels of one that is gone.', async (tool, flags: ReleaseFlags) =>
-    (await import('./bucket-release.ts')).releaseLabels(tool, flags, io.print),
+  bucketVerb(
+    'release',
+    'Lets another server take the external labels of one that is gone.',
+    async (tool, flags: ReleaseFlags) => (await import('./bucket-release.ts')).releaseLabels(tool, flags, io.print),
   )
     .addOption(labelsOption('label', 'external label of the server'))
     .option('--dry-run', 'only check the labels, and that their server has stopped', false)
     .option('--force', 'do not wait until the claim of a server that has crashed expires', false)
-  bucketVerb('purge', 'Writes blocks again without the samples that the admin API has deleted.', async (tool, flags: PurgeFlags) =>
-    (await import('./bucket-purge.ts')).purgeBucket(tool, flags, io.print),
+  bucketVerb(
+    'purge',
+    'Writes blocks again without the samples that the admin API has deleted.',
+    async (tool, flags: PurgeFlags) => (await import('./bucket-purge.ts')).purgeBucket(tool, flags, io.print),
   )
     .option('--dry-run', 'only print the blocks with deleted samples', false)
-    .option('--history.delete-other-servers', 'also purge what a server with this flag has deleted in the blocks of others', false)
+    .option(
+      '--history.delete-other-servers',
+      'also purge what a server with this flag has deleted in the blocks of others',
+      false,
+    )
 }

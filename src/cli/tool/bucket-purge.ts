@@ -26,7 +26,10 @@ export async function purgeBucket(
   const { disk, temporary } = ports
   const lineage = lineageOf(listed, ports.clock.nowMs())
   const catalog = renamed(listed, lineage)
-  const deletions = catalog.deletions.map((one) => ({ ...one, ofAllServers: one.ofAllServers && flags['history.deleteOtherServers'] }))
+  const deletions = catalog.deletions.map((one) => ({
+    ...one,
+    ofAllServers: one.ofAllServers && flags['history.deleteOtherServers'],
+  }))
   const files = new FetchedFiles(disk, `${temporary}/indexes`, Infinity)
   const problems = [...catalog.problems]
   let count = 0
@@ -39,7 +42,12 @@ export async function purgeBucket(
       const about = `${block.ulid} ${printLabels(block.labels)}: deleted samples in ${series} of ${block.series} series`
       if (flags.dryRun) print(about)
       else {
-        const ulid = await purgeBlock(block, found, { ...ports, bucket, logger: silentLogger, directory: `${temporary}/blocks` })
+        const ulid = await purgeBlock(block, found, {
+          ...ports,
+          bucket,
+          logger: silentLogger,
+          directory: `${temporary}/blocks`,
+        })
         print(`${about}, ${ulid === null ? 'nothing is left' : `replaced by ${ulid}`}`)
       }
       count++
@@ -53,14 +61,22 @@ export async function purgeBucket(
   disk.remove(temporary)
   for (const problem of problems) print(problem)
   if (catalog.deletions.some(({ ofAllServers }) => ofAllServers) && !flags['history.deleteOtherServers'])
-    print('some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers')
+    print(
+      'some deletions also apply to other servers, whose blocks are purged only with --history.delete-other-servers',
+    )
   for (const { kind, from, to } of lineage.shared) {
     const ofNewLabels = catalog.deletions.filter(({ owner }) => owner === to)
-    const isAffected = catalog.blocks.some((block) => block.labels === from && deletedIn(block, ofNewLabels, [to]) !== null)
+    const isAffected = catalog.blocks.some(
+      (block) => block.labels === from && deletedIn(block, ofNewLabels, [to]) !== null,
+    )
     if (kind === 'fork' || !isAffected) continue
     const when = `${kind === 'pending' ? 'a day after the change of labels, or ' : ''}after "${renameCommand(from, to)}"`
-    print(`some deletions also apply to blocks with the former labels ${printLabels(from)}, which are purged only ${when}`)
+    print(
+      `some deletions also apply to blocks with the former labels ${printLabels(from)}, which are purged only ${when}`,
+    )
   }
-  print(`${count} ${count === 1 ? 'block' : 'blocks'} ${flags.dryRun ? 'would be purged' : 'purged and marked for deletion'}`)
+  print(
+    `${count} ${count === 1 ? 'block' : 'blocks'} ${flags.dryRun ? 'would be purged' : 'purged and marked for deletion'}`,
+  )
   return problems.length === 0 ? exitCodes.success : exitCodes.failure
 }

@@ -1,6 +1,15 @@
-// `bucket release`: lets another server take the external labels of one that is gone (src/history/identity/claimant.ts).
+// `bucket release`: lets another server take the external labels of one that is gone
+// (src/history/identity/claimant.ts).
 import { PromhiveError } from '../../base/errors.ts'
-import { holdersOf, probe, putClaim, readClaims, renewEveryMsUsual, runningAmong, type Claim } from '../../history/identity/claims.ts'
+import {
+  holdersOf,
+  probe,
+  putClaim,
+  readClaims,
+  renewEveryMsUsual,
+  runningAmong,
+  type Claim,
+} from '../../history/identity/claims.ts'
 import { lineageOf } from '../../history/identity/lineage.ts'
 import { isKnown } from './bucket-rename-check.ts'
 import { labelsEqual, printLabels } from '../../model/labels.ts'
@@ -15,11 +24,16 @@ type CheckFlags = Pick<ReleaseFlags, 'dryRun' | 'force'>
 const probeWaitMs = 1.5 * renewEveryMsUsual
 const pollEveryMs = 5_000
 
-export async function releaseLabels(opened: OpenedBucket, flags: ReleaseFlags, print: (line: string) => void): Promise<number> {
+export async function releaseLabels(
+  opened: OpenedBucket,
+  flags: ReleaseFlags,
+  print: (line: string) => void,
+): Promise<number> {
   const { bucket, catalog } = opened
   const labels = externalLabels(flags.label, 'release', 'label')
   const name = printLabels(labels)
-  if (!isKnown(labels, catalog)) throw new PromhiveError('NOT_FOUND', `cannot release ${name}: no server has had exactly these labels`)
+  if (!isKnown(labels, catalog))
+    throw new PromhiveError('NOT_FOUND', `cannot release ${name}: no server has had exactly these labels`)
   const holders = holdersOf(labels, catalog.claims)
   await refuseIfRunning(`release ${name}`, holders, opened, flags, print)
   // A server that has changed its labels still holds the old ones. If it is running, it gives up only those.
@@ -27,7 +41,9 @@ export async function releaseLabels(opened: OpenedBucket, flags: ReleaseFlags, p
   const successors = labelsEqual(present, labels) ? [] : holdersOf(present, catalog.claims)
   const isReuse = (await findRunning(successors, opened, flags, print)) !== undefined
   if (isReuse)
-    print(`${printLabels(present)} keeps running, and reads its past from the blocks of ${name} until their next owner removes them`)
+    print(
+      `${printLabels(present)} keeps running, and reads its past from the blocks of ${name} until their next owner removes them`,
+    )
   // Without an id, the next server does not become the same storage as the running one
   const claims = isReuse ? holders.map((claim) => ({ ...claim, id: '' })) : [...holders, ...successors]
   if (flags.dryRun) {
@@ -47,7 +63,9 @@ export async function releaseLabels(opened: OpenedBucket, flags: ReleaseFlags, p
     replaced: [],
   }
   for (const claim of claims.length === 0 ? [unclaimed] : claims) await putClaim(bucket, { ...claim, isReleased: true })
-  print(`the next server with the labels ${name} takes their blocks and deletions; a running one notices this within a minute`)
+  print(
+    `the next server with the labels ${name} takes their blocks and deletions; a running one notices this within a minute`,
+  )
   return exitCodes.success
 }
 
@@ -62,7 +80,10 @@ export async function refuseIfRunning(
   const running = flags.force ? undefined : await findRunning(claims, opened, flags, print)
   if (running === undefined) return
   const evidence = `a server with the labels ${printLabels(running.labels)} was running at ${new Date(running.renewedMs).toISOString()}`
-  throw new PromhiveError('UNAVAILABLE', `cannot ${action}: ${evidence}. Stop it, and wait three minutes or add --force`)
+  throw new PromhiveError(
+    'UNAVAILABLE',
+    `cannot ${action}: ${evidence}. Stop it, and wait three minutes or add --force`,
+  )
 }
 
 /** An idle server renews its claim only after a probe. A dry run writes none, and --force does not wait for one. */
@@ -77,12 +98,15 @@ async function findRunning(
   if (running !== undefined || open.length === 0 || force) return running
   const { labels } = open[0]!
   if (dryRun) {
-    print(`warning: a server with the labels ${printLabels(labels)} may be running. Only a run without --dry-run and --force checks that`)
+    print(
+      `warning: a server with the labels ${printLabels(labels)} may be running. Only a run without --dry-run and --force checks that`,
+    )
     return undefined
   }
   print(`waiting up to ${probeWaitMs / 1000} seconds to see whether ${printLabels(labels)} is running`)
   await probe(bucket, open)
-  const isRenewed = (claim: Claim): boolean => !claim.isStopped && !claims.some(({ renewedMs }) => renewedMs === claim.renewedMs)
+  const isRenewed = (claim: Claim): boolean =>
+    !claim.isStopped && !claims.some(({ renewedMs }) => renewedMs === claim.renewedMs)
   for (let waitedMs = 0; running === undefined && waitedMs < probeWaitMs; waitedMs += pollEveryMs) {
     await clock.sleep(pollEveryMs)
     running = holdersOf(labels, await readClaims(bucket, labels)).find(isRenewed)

@@ -1,5 +1,6 @@
-// Checks the arguments of `bucket rename` against the bucket. A wrong rename takes blocks from their server: its queries then count samples
-// twice, and its deletions miss them. Servers record each change of their labels, so the bucket usually knows what is meant.
+// Checks the arguments of `bucket rename` against the bucket. A wrong rename takes blocks from their server: its
+// queries then count samples twice, and its deletions miss them. Servers record each change of their labels, so the
+// bucket usually knows what is meant.
 import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../model/labels.ts'
 import { interned } from '../../history/blocks/description.ts'
 import type { Catalog } from '../../history/catalog.ts'
@@ -12,17 +13,24 @@ type Change = Pick<Rename, 'from' | 'to'>
 /** Whether anything in the bucket shows that a server has had these labels. */
 export function isKnown(labels: Labels, { entries, damaged, deletions, renames, claims }: Catalog): boolean {
   const users = [...[...entries, ...damaged].map(({ block }) => block), ...claims].map((one) => one.labels)
-  return [...users, ...deletions.map(({ owner }) => owner), ...renames.map(({ to }) => to)].some((one) => labelsEqual(one, labels))
+  return [...users, ...deletions.map(({ owner }) => owner), ...renames.map(({ to }) => to)].some((one) =>
+    labelsEqual(one, labels),
+  )
 }
 
 /** Why a rename is probably a mistake, in a sentence; null if the bucket has nothing against it. */
 export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, catalog: Catalog): string | null {
   const changes = catalog.renames.filter((one) => one.kind !== 'copy')
   if (leadsTo(from, to, changes) || changes.some((one) => isChangeOfPartner(one, { from, to }))) return null
-  const isShared = lineageOf(catalog, Infinity).shared.some((past) => labelsEqual(past.from, from) && labelsEqual(past.to, to))
+  const isShared = lineageOf(catalog, Infinity).shared.some(
+    (past) => labelsEqual(past.from, from) && labelsEqual(past.to, to),
+  )
   if (isShared || unlinkedRelatives(from, catalog).includes(interned(to))) return null
-  const related = changes.findLast((one) => [one.from, one.to].some((labels) => labelsEqual(labels, from) || labelsEqual(labels, to)))
-  const hint = related === undefined ? '' : `. The bucket knows of this change: ${renameCommand(related.from, related.to)}`
+  const related = changes.findLast((one) =>
+    [one.from, one.to].some((labels) => labelsEqual(labels, from) || labelsEqual(labels, to)),
+  )
+  const hint =
+    related === undefined ? '' : `. The bucket knows of this change: ${renameCommand(related.from, related.to)}`
   if (!isKnown(to, catalog)) return `no server has used the bucket with exactly the labels ${printLabels(to)}${hint}`
   // A backup of release 0.3 does not name its server, so no change is on record. `--copy` moves no blocks.
   return (related === undefined && !mixesDeletions({ from, to }, catalog)) || kind === 'copy'
@@ -34,22 +42,37 @@ export function objectionTo({ from, to, kind }: Change & Pick<Rename, 'kind'>, c
 function mixesDeletions({ from, to }: Change, { claims, deletions }: Catalog): boolean {
   const [first, second] = [from, to].map((labels) => familyOf(holdersOf(labels, claims)[0]?.id ?? ''))
   return (
-    first !== '' && second !== '' && first !== second && deletions.some(({ owner }) => labelsEqual(owner, from) || labelsEqual(owner, to))
+    first !== '' &&
+    second !== '' &&
+    first !== second &&
+    deletions.some(({ owner }) => labelsEqual(owner, from) || labelsEqual(owner, to))
   )
 }
 
 function leadsTo(from: Labels, to: Labels, changes: readonly Change[]): boolean {
   const reached = new Set([interned(from)])
-  for (const labels of reached) for (const change of changes) if (labelsEqual(change.from, labels)) reached.add(interned(change.to))
+  for (const labels of reached)
+    for (const change of changes) if (labelsEqual(change.from, labels)) reached.add(interned(change.to))
   return reached.has(interned(to))
 }
 
-/** A retired replica never records the change that its partner has made. The two differ only in labels that the change leaves alone. */
+/**
+ * A retired replica never records the change that its partner has made. The two differ only in labels that the change
+ * leaves alone.
+ */
 function isChangeOfPartner(recorded: Change, wanted: Change): boolean {
-  const names = [recorded.from, recorded.to, wanted.from, wanted.to].flatMap((labels) => Array.from(labelPairs(labels), ([name]) => name))
+  const names = [recorded.from, recorded.to, wanted.from, wanted.to].flatMap((labels) =>
+    Array.from(labelPairs(labels), ([name]) => name),
+  )
   const isShared = (name: string): boolean =>
-    labelValue(recorded.from, name) === labelValue(wanted.from, name) && labelValue(recorded.to, name) === labelValue(wanted.to, name)
+    labelValue(recorded.from, name) === labelValue(wanted.from, name) &&
+    labelValue(recorded.to, name) === labelValue(wanted.to, name)
   const isKept = (name: string): boolean =>
-    [recorded, wanted].every(({ from, to }) => labelValue(from, name) !== '' && labelValue(from, name) === labelValue(to, name))
-  return names.every((name) => isShared(name) || isKept(name)) && [...labelPairs(wanted.from)].some(([name]) => isShared(name))
+    [recorded, wanted].every(
+      ({ from, to }) => labelValue(from, name) !== '' && labelValue(from, name) === labelValue(to, name),
+    )
+  return (
+    names.every((name) => isShared(name) || isKept(name)) &&
+    [...labelPairs(wanted.from)].some(([name]) => isShared(name))
+  )
 }

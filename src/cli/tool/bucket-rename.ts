@@ -1,4 +1,5 @@
-// `bucket rename`: records whether two sets of external labels are those of one server (src/history/identity/renames.ts).
+// `bucket rename`: records whether two sets of external labels are those of one server
+// (src/history/identity/renames.ts).
 import { PromhiveError } from '../../base/errors.ts'
 import { deletionsPrefix } from '../../history/deletions.ts'
 import { holdersOf } from '../../history/identity/claims.ts'
@@ -12,18 +13,29 @@ import { externalLabels } from './bucket-upload.ts'
 import type { OpenedBucket } from './bucket.ts'
 import { exitCodes } from './check/io.ts'
 
-export type RenameFlags = Readonly<Record<'from' | 'to', Readonly<Record<string, string>>> & Record<'copy' | 'dryRun' | 'force', boolean>>
+export type RenameFlags = Readonly<
+  Record<'from' | 'to', Readonly<Record<string, string>>> & Record<'copy' | 'dryRun' | 'force', boolean>
+>
 
-export async function renameServer(opened: OpenedBucket, flags: RenameFlags, print: (line: string) => void): Promise<number> {
+export async function renameServer(
+  opened: OpenedBucket,
+  flags: RenameFlags,
+  print: (line: string) => void,
+): Promise<number> {
   const { bucket, catalog, ports } = opened
   const from = externalLabels(flags.from, 'rename', 'from')
   const to = externalLabels(flags.to, 'rename', 'to')
-  if (labelsEqual(from, to)) throw new PromhiveError('CONFIG_INVALID', 'cannot rename: --from and --to are the same labels')
-  if (!isKnown(from, catalog)) throw new PromhiveError('NOT_FOUND', `cannot rename ${printLabels(from)}: no block has exactly these labels`)
+  if (labelsEqual(from, to))
+    throw new PromhiveError('CONFIG_INVALID', 'cannot rename: --from and --to are the same labels')
+  if (!isKnown(from, catalog))
+    throw new PromhiveError('NOT_FOUND', `cannot rename ${printLabels(from)}: no block has exactly these labels`)
   const kind = flags.copy ? 'copy' : 'same'
   const objection = flags.force ? null : objectionTo({ from, to, kind }, catalog)
   if (objection !== null)
-    throw new PromhiveError('NOT_FOUND', `cannot rename ${printLabels(from)}: ${objection}. If your labels are right, add --force`)
+    throw new PromhiveError(
+      'NOT_FOUND',
+      `cannot rename ${printLabels(from)}: ${objection}. If your labels are right, add --force`,
+    )
   const { presentOf } = lineageOf(catalog, Infinity)
   // After a change by their owner, only other nodes of its hive can still be using the old labels
   if (kind === 'same' && presentOf(from) !== presentOf(to))
@@ -32,7 +44,8 @@ export async function renameServer(opened: OpenedBucket, flags: RenameFlags, pri
     const { length } = catalog.entries.filter(({ block }) => labelsEqual(block.labels, from))
     const blocks = `${length} ${length === 1 ? 'block' : 'blocks'} of ${printLabels(from)}`
     for (const { id, owner } of flags.copy ? [] : catalog.deletions)
-      if (labelsEqual(owner, from) || labelsEqual(owner, to)) print(`${deletionsPrefix}${id}.json would apply to the samples of both`)
+      if (labelsEqual(owner, from) || labelsEqual(owner, to))
+        print(`${deletionsPrefix}${id}.json would apply to the samples of both`)
     print(`${blocks} would ${flags.copy ? 'not ' : ''}belong to ${printLabels(to)}; nothing is changed`)
     return exitCodes.success
   }

@@ -1,7 +1,8 @@
 // `bucket upload`: brings the blocks of a data directory or a backup into a bucket. The directory is only read.
 //
-// A bucket can take neither tombstones nor overlapping blocks, such as those of shards. So the blocks of one time are written as one,
-// in the same way as a server's window. Its source follows from theirs, by which a later run sees that it is done.
+// A bucket can take neither tombstones nor overlapping blocks, such as those of shards. So the blocks of one time are
+// written as one, in the same way as a server's window. Its source follows from theirs, by which a later run sees that
+// it is done.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { sourceNumber } from '../../history/blocks/description.ts'
 import { uploadBlock } from '../../history/blocks/upload.ts'
@@ -41,11 +42,16 @@ export async function uploadDirectory(
   // Labels that are copied from a query would otherwise become one label with a strange name
   const wrong = Object.keys(flags.label).find((name) => /^[\s{]|\s$/.test(name))
   if (wrong !== undefined)
-    throw new PromhiveError('CONFIG_INVALID', `cannot upload with a label named "${wrong}": give one --label=NAME=VALUE for each label`)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot upload with a label named "${wrong}": give one --label=NAME=VALUE for each label`,
+    )
   const lineage = lineageOf(listed, Infinity, labels)
   const catalog = withSharedPast(renamed(listed, lineage), lineage, { externalLabels: labels, replicaLabels: [] })
   const groups = groupsIn(disk, from)
-  const present = new Set(stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])))
+  const present = new Set(
+    stayingBlocks(catalog.entries).flatMap((block) => (labelsEqual(block.labels, labels) ? [...block.sources] : [])),
+  )
   const files = new FetchedFiles(disk, `${temporary}/fetched`, Infinity)
   const reader = new HistoryReader(new Fetcher(bucket, files), { externalLabels: labels, replicaLabels: [] })
   const totalBytes = groups.reduce((sum, { bytes }) => sum + bytes, 0)
@@ -56,10 +62,25 @@ export async function uploadDirectory(
     for (const { metas, minTime, maxTime, bytes } of groups) {
       const source = ulidFrom(maxTime, JSON.stringify([labels, metas.map(({ ulid, stats }) => [ulid, stats])]))
       const parts = metas.sort(byPrecedence).map(({ ulid }) => ulid)
-      const window = { startMs: minTime, endMs: maxTime, directory: `${temporary}/merged`, from, parts, source, deletions: [] }
+      const window = {
+        startMs: minTime,
+        endMs: maxTime,
+        directory: `${temporary}/merged`,
+        from,
+        parts,
+        source,
+        deletions: [],
+      }
       const ready = `${temporary}/ready`
       if (!present.has(sourceNumber(source)))
-        await prepareUpload(window, ready, { disk, clock, catalog, labels, node: '', open: (block) => reader.open(block) })
+        await prepareUpload(window, ready, {
+          disk,
+          clock,
+          catalog,
+          labels,
+          node: '',
+          open: (block) => reader.open(block),
+        })
       const [ulid] = disk.exists(ready) ? blockNames(disk, ready) : []
       if (ulid === undefined) skipped += metas.length
       else if (flags.dryRun) uploaded += metas.length
@@ -88,7 +109,9 @@ export async function uploadDirectory(
     print(`these labels would be those of a new server: the bucket has ${[...servers].sort().join(', ')}`)
   for (const deletion of catalog.deletions)
     if ((deletion.ofAllServers || labelsEqual(deletion.owner, labels)) && touches(groups.map(rangeOf), deletion))
-      print(`samples that match ${deletionsPrefix}${deletion.id}.json stay deleted: to replace them, backfill the server's data directory`)
+      print(
+        `samples that match ${deletionsPrefix}${deletion.id}.json stay deleted: to replace them, backfill the server's data directory`,
+      )
   return exitCodes.success
 }
 
@@ -96,7 +119,10 @@ export async function uploadDirectory(
 export function externalLabels(given: UploadFlags['label'], verb: string, flag: string): Labels {
   const pairs = Object.entries(given).map(([name, value]): [string, string] => [name, value.replace(/^"(.*)"$/s, '$1')])
   if (pairs.length === 0 || pairs.some(([, value]) => value === ''))
-    throw new PromhiveError('CONFIG_INVALID', `cannot ${verb} without --${flag}=NAME=VALUE for each external label of the server`)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot ${verb} without --${flag}=NAME=VALUE for each external label of the server`,
+    )
   return labelsFrom(pairs)
 }
 
@@ -117,7 +143,10 @@ function groupsIn(disk: Disk, directory: string): Group[] {
   if (broken.length > 0)
     throw new PromhiveError('STORAGE_CORRUPT', `cannot upload block ${broken[0]!.ulid}: ${messageOf(broken[0]!.error)}`)
   if (groups.length === 0)
-    throw new PromhiveError('NOT_FOUND', `cannot upload ${directory}: it has no blocks. Name the parent directory of the blocks`)
+    throw new PromhiveError(
+      'NOT_FOUND',
+      `cannot upload ${directory}: it has no blocks. Name the parent directory of the blocks`,
+    )
   return groups
 }
 

@@ -18,7 +18,11 @@ import { withPatches } from '../../history/blocks/patches.ts'
 
 export type BucketFlags = Readonly<{ 'objstore.configFile'?: string; 'objstore.config'?: string }>
 /** `temporary`: a directory that a tool may create, and must remove. */
-export type OpenedBucket = Readonly<{ bucket: Bucket; catalog: Catalog; ports: BucketPorts & Readonly<{ temporary: string }> }>
+export type OpenedBucket = Readonly<{
+  bucket: Bucket
+  catalog: Catalog
+  ports: BucketPorts & Readonly<{ temporary: string }>
+}>
 type Print = (line: string) => void
 
 export async function withBucket(
@@ -31,7 +35,10 @@ export async function withBucket(
     throw new PromhiveError('CONFIG_INVALID', 'no bucket is given: add --objstore.config-file, as for promhive serve')
   const bucket = withPatches(
     openBucket(
-      objstoreConfigOf(file === '' ? (flags['objstore.config'] ?? '') : decodeText(ports.disk.read(file)), file || '--objstore.config'),
+      objstoreConfigOf(
+        file === '' ? (flags['objstore.config'] ?? '') : decodeText(ports.disk.read(file)),
+        file || '--objstore.config',
+      ),
       ports,
     ),
   )
@@ -100,7 +107,11 @@ export async function verifyBucket(
   temporary: string,
   print: Print,
 ): Promise<number> {
-  const found = [...problems, ...partial.map((ulid) => `${ulid} is half uploaded: it has no meta.json`), ...overlaps(blocks)]
+  const found = [
+    ...problems,
+    ...partial.map((ulid) => `${ulid} is half uploaded: it has no meta.json`),
+    ...overlaps(blocks),
+  ]
   const files = new FetchedFiles(disk, temporary, Infinity)
   const fetcher = new Fetcher(bucket, files)
   const signal = new Cancel()
@@ -109,10 +120,18 @@ export async function verifyBucket(
       let series = 0
       try {
         const open = await RemoteBlock.open(block, fetcher, new PageCache(8 << 20), signal)
-        await open.read([], { startMs: block.minTime, endMs: block.maxTime - 1 }, withChunks, signal, () => void series++)
+        await open.read(
+          [],
+          { startMs: block.minTime, endMs: block.maxTime - 1 },
+          withChunks,
+          signal,
+          () => void series++,
+        )
         open.close()
         if (series < block.series)
-          found.push(`${block.ulid}: its index has ${series} series with samples in its time, and its meta.json says ${block.series}`)
+          found.push(
+            `${block.ulid}: its index has ${series} series with samples in its time, and its meta.json says ${block.series}`,
+          )
       } catch (thrown) {
         found.push(`${block.ulid}: ${messageOf(thrown)}`)
       }

@@ -1,4 +1,5 @@
-// `promhive cluster`: shows the state of a hive, and passes orders to it through any of its nodes. Exit codes: 0 success, 1 failure.
+// `promhive cluster`: shows the state of a hive, and passes orders to it through any of its nodes. Exit codes: 0
+// success, 1 failure.
 import { Command } from 'commander'
 import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -37,7 +38,11 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     .exitOverride()
     .showHelpAfterError('Try --help.')
     .option('--url <URL>', 'any node of the hive', defaultUrl(io))
-    .option('--http.config.file <file>', 'file with HTTP client settings (basic_auth, authorization, oauth2, tls_config, …)', '')
+    .option(
+      '--http.config.file <file>',
+      'file with HTTP client settings (basic_auth, authorization, oauth2, tls_config, …)',
+      '',
+    )
   const verb = (
     usage: string,
     about: string,
@@ -66,13 +71,14 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
   const drain: Command = verb(
     'drain <node...>',
     'Moves all data and work of nodes to others, so that they can be switched off.',
-    (hive, _, { wait, dead }) => (dead === true ? hive.drainDead(drain.args, wait !== false) : hive.drain(drain.args, wait !== false)),
+    (hive, _, { wait, dead }) =>
+      dead === true ? hive.drainDead(drain.args, wait !== false) : hive.drain(drain.args, wait !== false),
   )
     .option('--dead', 'the nodes are gone for good: if NATS has lost its quorum with them, start it anew on the others')
     .option(...noWait)
-  verb('restore <node>', 'Uses a drained node again.', (hive, node, { wait }) => hive.order('restore', node, wait !== false)).option(
-    ...noWait,
-  )
+  verb('restore <node>', 'Uses a drained node again.', (hive, node, { wait }) =>
+    hive.order('restore', node, wait !== false),
+  ).option(...noWait)
   verb('rebalance', 'Distributes the work evenly over the nodes.', (hive, _, { wait }) =>
     hive.order('rebalance', '', wait !== false),
   ).option(...noWait)
@@ -86,8 +92,10 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
     'Scrapes one target or all targets of a job now, on the nodes that are responsible for them.',
     (hive, job, _, url) => hive.scrape(job, url),
   )
-  verb('evaluate <group> [file]', 'Evaluates a rule group now, on the node that is responsible for it.', (hive, group, _, file) =>
-    hive.evaluate(group, file),
+  verb(
+    'evaluate <group> [file]',
+    'Evaluates a rule group now, on the node that is responsible for it.',
+    (hive, group, _, file) => hive.evaluate(group, file),
   )
   verb(
     'backup <directory>',
@@ -96,7 +104,9 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
   )
   program
     .command('restore-backup <backup> <data-directory>')
-    .description('Copies a backup into an empty data directory, on which a server, a Prometheus or a new hive can start.')
+    .description(
+      'Copies a backup into an empty data directory, on which a server, a Prometheus or a new hive can start.',
+    )
     .action(async (backup: string, directory: string) => {
       const blocks = await restoreBackup(backup, directory, {
         disk: toolPorts.disk,
@@ -107,12 +117,16 @@ export function clusterCommands(io: ToolIo, ended: (code: number) => void): Comm
       io.print(`Restored ${blocks} blocks. To use them: promhive serve --storage.tsdb.path=${directory}`)
       ended(exitCodes.success)
     })
-  verb('verify', 'Checks all stored samples now, also of a single server, and repairs damage from other replicas.', (hive, _, own) =>
-    hive.verify(own.acceptLosses === true),
+  verb(
+    'verify',
+    'Checks all stored samples now, also of a single server, and repairs damage from other replicas.',
+    (hive, _, own) => hive.verify(own.acceptLosses === true),
   ).option('--accept-losses', 'give up the samples that cannot be repaired, so that responses no longer warn of them')
   const pauseFor = ['--for <duration>', 'how long, at most 7d; 0 ends a pause', '1h'] as const
-  verb('pause-target <job> [url]', 'Pauses the scraping of one target or all targets of a job.', (hive, job, { for: duration = '' }, url) =>
-    hive.pauseTargets(job, url, duration),
+  verb(
+    'pause-target <job> [url]',
+    'Pauses the scraping of one target or all targets of a job.',
+    (hive, job, { for: duration = '' }, url) => hive.pauseTargets(job, url, duration),
   ).option(...pauseFor)
   verb(
     'pause-group <group> [file]',
@@ -141,7 +155,8 @@ class Hive {
   }
 
   async order(what: 'restore' | 'rebalance' | 'reshard', argument: string, wait: boolean): Promise<ExitCode> {
-    const parameters: [string, string][] = what === 'rebalance' ? [] : [[what === 'reshard' ? 'shards' : 'node', argument]]
+    const parameters: [string, string][] =
+      what === 'rebalance' ? [] : [[what === 'reshard' ? 'shards' : 'node', argument]]
     return this.#follow(await this.#give(what, parameters), ({ settled }) => !wait || settled)
   }
 
@@ -161,7 +176,9 @@ class Hive {
     const parameters = names.map((name): [string, string] => ['node', name])
     const status = await this.#give('drain-dead', parameters)
 
-    this.#io.print(`Gave up ${names.join(', ')}. Samples that no other node has, such as spooled ones, are lost with these machines.`)
+    this.#io.print(
+      `Gave up ${names.join(', ')}. Samples that no other node has, such as spooled ones, are lost with these machines.`,
+    )
     return this.#follow(status, (latest) => !wait || isDrainComplete(latest, names))
   }
 
@@ -186,10 +203,17 @@ class Hive {
   }
 
   async backUp(directory: string): Promise<ExitCode> {
-    const { blocks, skipped } = await backUp(directory, { client: this.#client, disk: toolPorts.disk, progress: progressBar(this.#io) })
-    for (const { node, why } of skipped) this.#io.print(`Left out ${node || 'the node at --url'}, whose shards others have: ${why}`)
+    const { blocks, skipped } = await backUp(directory, {
+      client: this.#client,
+      disk: toolPorts.disk,
+      progress: progressBar(this.#io),
+    })
+    for (const { node, why } of skipped)
+      this.#io.print(`Left out ${node || 'the node at --url'}, whose shards others have: ${why}`)
     const size = megabytes(bytesOf(blocks.flatMap(({ files }) => files)))
-    this.#io.print(`Wrote ${blocks.length} blocks, ${size}. To use them: promhive cluster restore-backup ${directory} DATA_DIRECTORY`)
+    this.#io.print(
+      `Wrote ${blocks.length} blocks, ${size}. To use them: promhive cluster restore-backup ${directory} DATA_DIRECTORY`,
+    )
     return exitCodes.success
   }
 
@@ -197,14 +221,18 @@ class Hive {
   async verify(acceptsLosses: boolean): Promise<ExitCode> {
     const nodes = await verify(this.#client, acceptsLosses)
     for (const line of printVerification(nodes)) this.#io.print(line)
-    return nodes.every(({ error, losses }) => error === '' && losses.length === 0) ? exitCodes.success : exitCodes.failure
+    return nodes.every(({ error, losses }) => error === '' && losses.length === 0)
+      ? exitCodes.success
+      : exitCodes.failure
   }
 
   /** Scrapes targets now. Fails if the scrape of a target fails. */
   async scrape(job: string, scrapeUrl: string): Promise<ExitCode> {
     const { activeTargets } = await this.#post<TargetsData>('targets/scrape', targetsOf(job, scrapeUrl))
     for (const { scrapeUrl: url, health, lastScrapeDuration, lastError } of activeTargets)
-      this.#io.print(`${url}: ${health}, took ${lastScrapeDuration.toFixed(3)} s${lastError === '' ? '' : `: ${lastError}`}`)
+      this.#io.print(
+        `${url}: ${health}, took ${lastScrapeDuration.toFixed(3)} s${lastError === '' ? '' : `: ${lastError}`}`,
+      )
     return activeTargets.every(({ health }) => health === 'up') ? exitCodes.success : exitCodes.failure
   }
 
@@ -215,8 +243,12 @@ class Hive {
     for (const rule of rules) {
       const alerts = rule.type === 'alerting' ? (rule.alerts ?? []) : []
       const found =
-        alerts.length > 0 ? `, ${rule.type === 'alerting' ? rule.state : ''}: ${alerts.length} alert${alerts.length === 1 ? '' : 's'}` : ''
-      this.#io.print(`${rule.name}: ${rule.health}${found}${(rule.lastError ?? '') === '' ? '' : `: ${rule.lastError}`}`)
+        alerts.length > 0
+          ? `, ${rule.type === 'alerting' ? rule.state : ''}: ${alerts.length} alert${alerts.length === 1 ? '' : 's'}`
+          : ''
+      this.#io.print(
+        `${rule.name}: ${rule.health}${found}${(rule.lastError ?? '') === '' ? '' : `: ${rule.lastError}`}`,
+      )
     }
     return rules.every(({ health }) => health === 'ok') ? exitCodes.success : exitCodes.failure
   }
@@ -242,7 +274,12 @@ class Hive {
       return (await this.#client.request('GET', '/api/v1/cluster', [])).data as ClusterStatus
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError) || !/\b404\b|not found/i.test(thrown.message)) throw thrown
-      throw new PromhiveError('NOT_FOUND', 'this server is not a member of a hive: it runs without --cluster.nats', {}, thrown)
+      throw new PromhiveError(
+        'NOT_FOUND',
+        'this server is not a member of a hive: it runs without --cluster.nats',
+        {},
+        thrown,
+      )
     }
   }
 }
@@ -275,7 +312,10 @@ export function printStatus(status: ClusterStatus): string[] {
       .map(({ name }) => name)
       .join(', '),
   )
-  const settledText = troubledNatsServers(status).length > 0 ? 'all copies are in place, but NATS is degraded' : 'all is where it should be'
+  const settledText =
+    troubledNatsServers(status).length > 0
+      ? 'all copies are in place, but NATS is degraded'
+      : 'all is where it should be'
   const members = status.nodes.filter(({ state }) => state === 'member').length
   return [
     ...table.map((row) =>
@@ -288,17 +328,25 @@ export function printStatus(status: ClusterStatus): string[] {
     `hive ${status.hive}, ${status.shards.length} shards with ${status.copies} copies each: ${status.settled ? settledText : status.underWay.join(', ')}`,
     ...(status.managedNats === undefined ? [] : [`NATS runs on ${status.managedNats.nodes.join(', ')}`]),
     ...(status.machineLoss === undefined ? [] : [status.machineLoss.text]),
-    ...(members < status.copies ? [`There can be only ${members} of the ${status.copies} copies: the hive needs more nodes`] : []),
+    ...(members < status.copies
+      ? [`There can be only ${members} of the ${status.copies} copies: the hive needs more nodes`]
+      : []),
     ...status.nodes.flatMap(({ name, state, alive, disk }) =>
       state === 'member' && alive && disk?.hasRoom === false
-        ? [`${name} has no disk space for another copy: it uses ${megabytes(disk.usedBytes)} of ${megabytes(disk.capacityBytes)}`]
+        ? [
+            `${name} has no disk space for another copy: it uses ${megabytes(disk.usedBytes)} of ${megabytes(disk.capacityBytes)}`,
+          ]
         : [],
     ),
     ...(groups.length > 1
-      ? [`These nodes have different configurations, and each uses its own for its share of the work: ${groups.join(' | ')}`]
+      ? [
+          `These nodes have different configurations, and each uses its own for its share of the work: ${groups.join(' | ')}`,
+        ]
       : []),
     ...(lost > 0
-      ? [`${lost} of the shards have no whole copy on a node that is alive: answers lack their samples until one of these nodes is back`]
+      ? [
+          `${lost} of the shards have no whole copy on a node that is alive: answers lack their samples until one of these nodes is back`,
+        ]
       : []),
     // Older nodes report neither of these
     ...((status.natsFull ?? null) === null ? [] : [natsFullText(status.natsFull!)]),

@@ -15,7 +15,9 @@ export function matchOption(): Option {
 }
 
 export function headerOption(): Option {
-  return new Option('--header <key=value>', 'additional header of the request; may be repeated').argParser(gatherPairs).default({}, 'none')
+  return new Option('--header <key=value>', 'additional header of the request; may be repeated')
+    .argParser(gatherPairs)
+    .default({}, 'none')
 }
 
 export function gather(text: string, before: readonly string[] | undefined): string[] {

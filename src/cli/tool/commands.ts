@@ -37,7 +37,9 @@ const nowMs = (): number => clock.nowMs()
 
 export function toolCommands(io: ToolIo, ended: (code: number) => void): Command {
   const program = new Command('promhive tool')
-    .description('The commands of promtool: check and test the configuration of a Prometheus, query it, and inspect its data.')
+    .description(
+      'The commands of promtool: check and test the configuration of a Prometheus, query it, and inspect its data.',
+    )
     .version(`promhive tool, version ${buildInfo.version} (node ${process.version})`, '--version')
     .helpCommand(false)
     .exitOverride()
@@ -53,9 +55,12 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
     parent
       .command(usage)
       .description(about)
-      .action(async (...args: unknown[]) => ended(await (run as (...args: unknown[]) => Promise<number> | number)(...args)))
+      .action(async (...args: unknown[]) =>
+        ended(await (run as (...args: unknown[]) => Promise<number> | number)(...args)),
+      )
   const group: Group = (parent, name, about) => parent.command(name).description(about).helpCommand(false)
-  const features = (): PromqlFeatures => featuresOf(program.opts<{ enableFeature: readonly string[] }>().enableFeature, io)
+  const features = (): PromqlFeatures =>
+    featuresOf(program.opts<{ enableFeature: readonly string[] }>().enableFeature, io)
 
   checkCommands(group(program, 'check', 'Checks files and servers.'), verb, features, io)
   queryCommands(group(program, 'query', 'Queries a Prometheus server.'), verb, io)
@@ -90,7 +95,14 @@ export function toolCommands(io: ToolIo, ended: (code: number) => void): Command
   backtestCommand(program, verb, features, io)
   tsdbCommands(group(program, 'tsdb', 'Inspects and fills data directories.'), verb, group, features, io)
   bucketCommands(group(program, 'bucket', 'Inspects, fills and cleans a bucket with Thanos blocks.'), verb, io)
-  promqlCommands(group(program, 'promql', 'Formats and edits PromQL (needs --experimental).'), verb, group, features, program, io)
+  promqlCommands(
+    group(program, 'promql', 'Formats and edits PromQL (needs --experimental).'),
+    verb,
+    group,
+    features,
+    program,
+    io,
+  )
   return program
 }
 
@@ -107,15 +119,24 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     },
   )
     .option('--syntax-only', 'do not check files that the configuration refers to', false)
-    .option('--lint <names>', 'checks, separated by commas: all, none, duplicate-rules, too-long-scrape-interval', 'duplicate-rules')
+    .option(
+      '--lint <names>',
+      'checks, separated by commas: all, none, duplicate-rules, too-long-scrape-interval',
+      'duplicate-rules',
+    )
     .option('--lint-fatal', 'exit with status 3 if a lint check fails', false)
     .option('--ignore-unknown-fields', 'accept unknown keys in rule files', false)
     .option('--agent', 'check for agent mode', false)
     .addOption(expandEnvOption())
-  verb(check, 'rules [files...]', 'Checks rule files, or standard input.', async (files: string[], flags: CheckFlags) => {
-    const { checkRules } = await import('./check/rules.ts')
-    return checkRules(files, { ...flags, features: features() }, io)
-  })
+  verb(
+    check,
+    'rules [files...]',
+    'Checks rule files, or standard input.',
+    async (files: string[], flags: CheckFlags) => {
+      const { checkRules } = await import('./check/rules.ts')
+      return checkRules(files, { ...flags, features: features() }, io)
+    },
+  )
     .option('--lint <names>', 'checks, separated by commas: all, none, duplicate-rules', 'duplicate-rules')
     .option('--lint-fatal', 'exit with status 3 if a lint check fails', false)
     .option('--ignore-unknown-fields', 'accept unknown keys', false)
@@ -123,7 +144,8 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
     check,
     'dashboards <paths...>',
     'Lists the settings of Grafana dashboards that Promhive does not apply.',
-    async (paths: string[], flags: CheckFlags) => (await import('./check/dashboards.ts')).checkDashboards(paths, flags, io),
+    async (paths: string[], flags: CheckFlags) =>
+      (await import('./check/dashboards.ts')).checkDashboards(paths, flags, io),
   ).option('--lint-fatal', 'exit with status 3 if there are any', false)
   verb(check, 'web-config <files...>', 'Checks web configuration files.', async (files: string[]) =>
     (await import('./check/web-config.ts')).checkWebConfig(files, io),
@@ -137,27 +159,55 @@ function checkCommands(check: Command, verb: Verb, features: () => PromqlFeature
   verb(check, 'access <files...>', 'Checks files of --web.access.file.', async (files: string[]) =>
     (await import('./access.ts')).checkAccess(files, io),
   )
-  verb(check, 'metrics', 'Checks an exposition on standard input: `curl -s http://host:9100/metrics | promhive tool check metrics`.', async (flags: MetricsFlags) =>
-    (await import('./check/metrics.ts')).checkMetrics(flags, io)) // prettier-ignore
+  verb(
+    check,
+    'metrics',
+    'Checks an exposition on standard input: `curl -s http://host:9100/metrics | promhive tool check metrics`.',
+    async (flags: MetricsFlags) => (await import('./check/metrics.ts')).checkMetrics(flags, io),
+  )
     .option('--extended', 'print the number of series of each metric', false)
     .addOption(new Option('--lint <names>', 'additional checks').choices(['all', 'none']).default('all'))
-    .addOption(new Option('--format <format>', 'format of the exposition').choices(['auto', 'text', 'openmetrics']).default('auto'))
-  verb(check, 'service-discovery <file> <job>', 'Shows the targets that a job of a configuration discovers, before and after relabeling.', async (file: string, jobName: string, flags: { timeout: number } & ExpandEnvFlag) => {
-    const { checkServiceDiscovery } = await import('./check/service-discovery.ts')
-    return checkServiceDiscovery({ configFile: file, jobName, timeoutMs: flags.timeout, env: environmentOf(flags) }, io, discoveryPorts())
-  }) // prettier-ignore
+    .addOption(
+      new Option('--format <format>', 'format of the exposition')
+        .choices(['auto', 'text', 'openmetrics'])
+        .default('auto'),
+    )
+  verb(
+    check,
+    'service-discovery <file> <job>',
+    'Shows the targets that a job of a configuration discovers, before and after relabeling.',
+    async (file: string, jobName: string, flags: { timeout: number } & ExpandEnvFlag) => {
+      const { checkServiceDiscovery } = await import('./check/service-discovery.ts')
+      return checkServiceDiscovery(
+        { configFile: file, jobName, timeoutMs: flags.timeout, env: environmentOf(flags) },
+        io,
+        discoveryPorts(),
+      )
+    },
+  )
     .option('--timeout <duration>', 'how long to wait for answers', readDuration, 30_000)
     .addOption(expandEnvOption())
   for (const what of ['healthy', 'ready'] as const) {
-    verb(check, what, `Asks a server whether it is ${what}.`, async (flags: { url: string; 'http.config.file': string }) => {
-      const { checkServer } = await import('./check/server.ts')
-      return checkServer(what, { url: flags.url, httpConfigFile: flags['http.config.file'] }, io, http)
-    })
+    verb(
+      check,
+      what,
+      `Asks a server whether it is ${what}.`,
+      async (flags: { url: string; 'http.config.file': string }) => {
+        const { checkServer } = await import('./check/server.ts')
+        return checkServer(what, { url: flags.url, httpConfigFile: flags['http.config.file'] }, io, http)
+      },
+    )
       .option('--url <url>', 'the server', defaultUrl(io))
       .option('--http.config.file <file>', httpConfigHelp, '')
   }
 }
-type CheckFlags = { syntaxOnly: boolean; lint: string; lintFatal: boolean; ignoreUnknownFields: boolean; agent: boolean }
+type CheckFlags = {
+  syntaxOnly: boolean
+  lint: string
+  lintFatal: boolean
+  ignoreUnknownFields: boolean
+  agent: boolean
+}
 type MetricsFlags = { extended: boolean; lint: 'all' | 'none'; format: 'auto' | 'text' | 'openmetrics' }
 
 function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
@@ -171,14 +221,26 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
     return query(server, request, flags.format, { ...io, http, nowMs })
   }
   const times = (command: Command): Command =>
-    command.option('--start <time>', 'RFC 3339 or Unix seconds', '').option('--end <time>', 'RFC 3339 or Unix seconds', '')
-  verb(parent, 'instant <server> <expr>', 'Evaluates a query at one time.', (url: string, expr: string, flags: { time: string; header: Record<string, string> }) =>
-    run(url, { kind: 'instant', expr, time: flags.time }, flags.header)) // prettier-ignore
+    command
+      .option('--start <time>', 'RFC 3339 or Unix seconds', '')
+      .option('--end <time>', 'RFC 3339 or Unix seconds', '')
+  verb(
+    parent,
+    'instant <server> <expr>',
+    'Evaluates a query at one time.',
+    (url: string, expr: string, flags: { time: string; header: Record<string, string> }) =>
+      run(url, { kind: 'instant', expr, time: flags.time }, flags.header),
+  )
     .option('--time <time>', 'RFC 3339 or Unix seconds, default now', '')
     .addOption(headerOption())
   times(
-    verb(parent, 'range <server> <expr>', 'Evaluates a query over a range of time.', (url: string, expr: string, flags: RangeFlags & { header: Record<string, string> }) =>
-      run(url, { kind: 'range', expr, start: flags.start, end: flags.end, stepMs: flags.step }, flags.header)) // prettier-ignore
+    verb(
+      parent,
+      'range <server> <expr>',
+      'Evaluates a query over a range of time.',
+      (url: string, expr: string, flags: RangeFlags & { header: Record<string, string> }) =>
+        run(url, { kind: 'range', expr, start: flags.start, end: flags.end, stepMs: flags.step }, flags.header),
+    )
       .option('--step <duration>', 'default: a 250th of the range', readDuration, 0)
       .addOption(headerOption()),
   )
@@ -188,13 +250,21 @@ function queryCommands(parent: Command, verb: Verb, io: ToolIo): void {
     ).addOption(matchOption().makeOptionMandatory()),
   )
   times(
-    verb(parent, 'labels <server> <name>', 'Lists the values of a label.', (url: string, name: string, flags: RangeFlags) =>
-      run(url, { kind: 'labels', name, match: flags.match, start: flags.start, end: flags.end }),
+    verb(
+      parent,
+      'labels <server> <name>',
+      'Lists the values of a label.',
+      (url: string, name: string, flags: RangeFlags) =>
+        run(url, { kind: 'labels', name, match: flags.match, start: flags.start, end: flags.end }),
     ).addOption(matchOption().default([], 'all series')),
   )
   verb(parent, 'analyze', 'Shows how many buckets of histograms are populated.', async (flags: AnalyzeQueryFlags) => {
     const { analyzeQuery } = await import('./query-analyze.ts')
-    const server = { url: flags.server, httpConfigFile: parent.opts<{ 'http.config.file': string }>()['http.config.file'], headers: {} }
+    const server = {
+      url: flags.server,
+      httpConfigFile: parent.opts<{ 'http.config.file': string }>()['http.config.file'],
+      headers: {},
+    }
     const options = { ...flags, duration: printDuration(flags.duration) }
     return analyzeQuery(server, options, { ...io, http, nowMs })
   })
@@ -209,7 +279,11 @@ type RangeFlags = { start: string; end: string; step: number; match: string[] }
 
 function debugCommands(parent: Command, verb: Verb, io: ToolIo): void {
   parent.option('--http.config.file <file>', httpConfigHelp, '')
-  const abouts = { pprof: 'Fetches profiles.', metrics: "Fetches the server's own metrics.", all: 'Fetches all of it.' } as const
+  const abouts = {
+    pprof: 'Fetches profiles.',
+    metrics: "Fetches the server's own metrics.",
+    all: 'Fetches all of it.',
+  } as const
   for (const subject of ['pprof', 'metrics', 'all'] as const) {
     verb(parent, `${subject} <server>`, abouts[subject], async (server: string) => {
       const { debug } = await import('./debug.ts')
@@ -231,16 +305,30 @@ function pushCommands(parent: Command, verb: Verb, io: ToolIo): void {
     const { timeout: timeoutMs, label, header: headers, protobuf_message: protobufMessage } = flags
     const labels = Object.keys(label).length === 0 ? { job: 'promtool' } : label
     const httpConfigFile = parent.opts<{ 'http.config.file': string }>()['http.config.file']
-    const options = { url, path: flags['remoteWrite.path'], protobufMessage, labels, headers, timeoutMs, httpConfigFile }
+    const options = {
+      url,
+      path: flags['remoteWrite.path'],
+      protobufMessage,
+      labels,
+      headers,
+      timeoutMs,
+      httpConfigFile,
+    }
     // Timers of the clock do not keep a process alive
     return pushMetrics(files, options, { ...io, readBytes: (path) => readFileSync(path), http, nowMs, sleep })
   })
     .addOption(
-      new Option('--label <name=value>', 'label of every series; may be repeated').argParser(gatherPairs).default({}, 'job=promtool'),
+      new Option('--label <name=value>', 'label of every series; may be repeated')
+        .argParser(gatherPairs)
+        .default({}, 'job=promtool'),
     )
     .option('--timeout <duration>', 'maximum time for a request', readDuration, 30_000)
     .addOption(headerOption())
-    .option('--protobuf_message <name>', 'prometheus.WriteRequest or io.prometheus.write.v2.Request', 'prometheus.WriteRequest')
+    .option(
+      '--protobuf_message <name>',
+      'prometheus.WriteRequest or io.prometheus.write.v2.Request',
+      'prometheus.WriteRequest',
+    )
     .option('--remote-write.path <path>', 'path of the API, which is appended to the path of the URL', '/api/v1/write')
 }
 type PushFlags = {
@@ -261,20 +349,28 @@ function testCommands(test: Command, verb: Verb, features: () => PromqlFeatures,
     return testRules(files, { ...flags, features: features(), junit: report, nowMs, monotonicMs }, io)
   })
     .addOption(
-      new Option('--run <pattern>', 'run only test groups whose name matches; may be repeated').argParser(gather).default([], 'all'),
+      new Option('--run <pattern>', 'run only test groups whose name matches; may be repeated')
+        .argParser(gather)
+        .default([], 'all'),
     )
     .option('--debug', 'print the evaluated queries', false)
     .option('--diff', 'print differences line by line', false)
     .option('--ignore-unknown-fields', 'accept unknown keys', false)
-  verb(test, 'promql <files...>', 'Runs scripts in the promqltest language.', async (files: string[], flags: { json: boolean }) => {
-    const { testPromql } = await import('./test-promql.ts')
-    return testPromql(files, flags, io.print)
-  }).option('--json', 'print one JSON object', false)
+  verb(
+    test,
+    'promql <files...>',
+    'Runs scripts in the promqltest language.',
+    async (files: string[], flags: { json: boolean }) => {
+      const { testPromql } = await import('./test-promql.ts')
+      return testPromql(files, flags, io.print)
+    },
+  ).option('--json', 'print one JSON object', false)
 }
 type TestFlags = { run: string[]; debug: boolean; diff: boolean; ignoreUnknownFields: boolean }
 
 function backtestCommand(program: Command, verb: Verb, features: () => PromqlFeatures, io: ToolIo): void {
-  const about = 'Shows when alerting rules would have fired over the samples of a server, and who would have been notified.'
+  const about =
+    'Shows when alerting rules would have fired over the samples of a server, and who would have been notified.'
   verb(program, 'backtest <files...>', about, async (files: string[], flags: BacktestFlags & ExpandEnvFlag) => {
     const { backtestFiles } = await import('./backtest.ts')
     const options = {
@@ -292,24 +388,56 @@ function backtestCommand(program: Command, verb: Verb, features: () => PromqlFea
     return backtestFiles(files, options, io, toolPorts)
   })
     .option('--url <url>', 'the server: Promhive, Prometheus, or another one with their query API', defaultUrl(io))
-    .addOption(new Option('--last <duration>', 'length of the time range').argParser(readDuration).default(86_400_000, '1d'))
+    .addOption(
+      new Option('--last <duration>', 'length of the time range').argParser(readDuration).default(86_400_000, '1d'),
+    )
     .option('--end <time>', 'RFC 3339 or Unix seconds, default now', '')
-    .option('--alertmanager.config.file <file>', "file with the routes, default those of the server's embedded Alertmanager", '')
-    .addOption(new Option('--alertmanager.url <url>', 'Alertmanager with the routes').default('').conflicts('alertmanager.config.file'))
+    .option(
+      '--alertmanager.config.file <file>',
+      "file with the routes, default those of the server's embedded Alertmanager",
+      '',
+    )
+    .addOption(
+      new Option('--alertmanager.url <url>', 'Alertmanager with the routes')
+        .default('')
+        .conflicts('alertmanager.config.file'),
+    )
     .addOption(expandEnvOption())
     .addOption(
-      new Option('--max-notifications <count>', 'exit with status 3 if there are more').argParser(readInteger).default(Infinity, 'any'),
+      new Option('--max-notifications <count>', 'exit with status 3 if there are more')
+        .argParser(readInteger)
+        .default(Infinity, 'any'),
     )
     .addOption(new Option('-o, --format <format>', 'output format').choices(['text', 'json']).default('text'))
-    .addOption(new Option('--timeout <duration>', 'maximum time for the whole backtest').argParser(readDuration).default(1_800_000, '30m'))
+    .addOption(
+      new Option('--timeout <duration>', 'maximum time for the whole backtest')
+        .argParser(readDuration)
+        .default(1_800_000, '30m'),
+    )
     .option('--http.config.file <file>', httpConfigHelp, '')
     .addOption(headerOption())
 }
-type BacktestFlags = Record<'url' | 'end' | 'http.config.file' | 'alertmanager.config.file' | 'alertmanager.url', string> &
+type BacktestFlags = Record<
+  'url' | 'end' | 'http.config.file' | 'alertmanager.config.file' | 'alertmanager.url',
+  string
+> &
   Record<'last' | 'maxNotifications' | 'timeout', number> & { format: 'text' | 'json'; header: Record<string, string> }
 
-function promqlCommands(promql: Command, verb: Verb, group: Group, features: () => PromqlFeatures, program: Command, io: ToolIo): void {
-  const edit = async (text: string, change: 'format' | 'set' | 'delete', name = '', kind: MatchKind = '=', value = ''): Promise<number> => {
+function promqlCommands(
+  promql: Command,
+  verb: Verb,
+  group: Group,
+  features: () => PromqlFeatures,
+  program: Command,
+  io: ToolIo,
+): void {
+  const edit = async (
+    text: string,
+    change: 'format' | 'set' | 'delete',
+    name = '',
+    kind: MatchKind = '=',
+    value = '',
+  ): Promise<number> => {
     if (!program.opts<{ experimental: boolean }>().experimental) {
       io.printError('This command is experimental and requires the --experimental flag to be set.')
       return exitCodes.failure
@@ -323,7 +451,11 @@ function promqlCommands(promql: Command, verb: Verb, group: Group, features: () 
     if (expr === null || problems.length > 0) throw new PromhiveError('PROMQL_PARSE', printProblem(text, problems[0]!))
     io.print(
       prettyExpr(
-        change === 'format' ? expr : change === 'set' ? setMatcher(expr, { name, kind, value }) : deleteMatchers(expr, name),
+        change === 'format'
+          ? expr
+          : change === 'set'
+            ? setMatcher(expr, { name, kind, value })
+            : deleteMatchers(expr, name),
         features().printsUnquotedNames,
       ),
     )
@@ -331,16 +463,24 @@ function promqlCommands(promql: Command, verb: Verb, group: Group, features: () 
   }
   verb(promql, 'format <query>', 'Formats a query.', (text: string) => edit(text, 'format'))
   const matchers = group(promql, 'label-matchers', 'Edits the label matchers of a query.')
-  verb(matchers, 'set <query> <name> <value>', 'Sets a matcher in every selector.', (text: string, name: string, value: string, flags: { type: MatchKind }) =>
-    edit(text, 'set', name, flags.type, value)) // prettier-ignore
-    .addOption(new Option('-t, --type <type>', 'operator of the matcher').choices(['=', '!=', '=~', '!~']).default('='))
-  verb(matchers, 'delete <query> <name>', 'Removes the matchers of a label from every selector.', (text: string, name: string) =>
-    edit(text, 'delete', name),
+  verb(
+    matchers,
+    'set <query> <name> <value>',
+    'Sets a matcher in every selector.',
+    (text: string, name: string, value: string, flags: { type: MatchKind }) =>
+      edit(text, 'set', name, flags.type, value),
+  ).addOption(new Option('-t, --type <type>', 'operator of the matcher').choices(['=', '!=', '=~', '!~']).default('='))
+  verb(
+    matchers,
+    'delete <query> <name>',
+    'Removes the matchers of a label from every selector.',
+    (text: string, name: string) => edit(text, 'delete', name),
   )
 }
 
 function featuresOf(given: readonly string[], io: ToolIo): PromqlFeatures {
   const names = given.flatMap((part) => part.split(',')).filter((name) => name !== '')
-  for (const name of names) if (!knownFeatures.has(name)) io.print(`  WARNING: Unknown feature passed to --enable-feature: ${name}`)
+  for (const name of names)
+    if (!knownFeatures.has(name)) io.print(`  WARNING: Unknown feature passed to --enable-feature: ${name}`)
   return promqlFeatures(names)
 }

@@ -1,4 +1,5 @@
-// `debug pprof|metrics|all`: writes profiles and metrics of a server to an archive. Source: prometheus cmd/promtool/debug.go, archive.go.
+// `debug pprof|metrics|all`: writes profiles and metrics of a server to an archive. Source: prometheus
+// cmd/promtool/debug.go, archive.go.
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -26,14 +27,23 @@ const profiles: readonly Wanted[] = [
   { path: '/debug/pprof/trace?seconds=30', file: 'trace.pb', isProfile: false },
 ]
 const metrics: readonly Wanted[] = [{ path: '/metrics', file: 'metrics.txt', isProfile: false }]
-const subjects: Readonly<Record<DebugSubject, readonly Wanted[]>> = { pprof: profiles, metrics, all: [...profiles, ...metrics] }
+const subjects: Readonly<Record<DebugSubject, readonly Wanted[]>> = {
+  pprof: profiles,
+  metrics,
+  all: [...profiles, ...metrics],
+}
 
 const archive = 'debug.tar.gz'
 /** Collecting a profile takes half a minute. */
 const timeoutMs = 120_000
 const bodyBytesMax = 1 << 30
 
-export async function debug(subject: DebugSubject, server: string, io: DebugIo, httpConfigFile = ''): Promise<ExitCode> {
+export async function debug(
+  subject: DebugSubject,
+  server: string,
+  io: DebugIo,
+  httpConfigFile = '',
+): Promise<ExitCode> {
   const { base, options } = serverOf({ url: server, httpConfigFile }, io)
   const client = io.http.client(options)
   const parts: Uint8Array[] = []
@@ -82,7 +92,8 @@ function unzippedProfile(body: Uint8Array): Uint8Array {
 
 /**
  * One file of a tar archive (POSIX ustar): a header of 512 bytes, the bytes, zeros up to a multiple of 512.
- *   name <100b> | mode uid gid <8b each> | size mtime <12b each> | checksum <8b> | type <1b> | link <100b> | "ustar\0" "00" …
+ *   name <100b> | mode uid gid <8b each> | size mtime <12b each> | checksum <8b> | type <1b> | link <100b> | "ustar\0"
+ *   "00" …
  */
 function tarEntry(name: string, bytes: Uint8Array): Uint8Array[] {
   const header = new Uint8Array(512)
@@ -97,6 +108,12 @@ function tarEntry(name: string, bytes: Uint8Array): Uint8Array[] {
   put(148, ' '.repeat(8)) // for the checksum, its own field counts as spaces
   put(156, '0')
   put(257, 'ustar\x0000')
-  put(148, `${header.reduce((sum, byte) => sum + byte, 0).toString(8).padStart(6, '0')}\0 `) // prettier-ignore
+  put(
+    148,
+    `${header
+      .reduce((sum, byte) => sum + byte, 0)
+      .toString(8)
+      .padStart(6, '0')}\0 `,
+  )
   return [header, bytes, new Uint8Array((512 - (bytes.length % 512)) % 512)]
 }

@@ -4,7 +4,9 @@ import type { ClusterStatus } from '../../../protocols/http/cluster-responses.ts
 import { findNode, hasLeft } from '../../../protocols/http/node-states.ts'
 import { PromhiveError } from '../../base/errors.ts'
 
-/** Whether the drain of these nodes has ended. Throws UNAVAILABLE if it cannot end without a decision of the operator. */
+/**
+ * Whether the drain of these nodes has ended. Throws UNAVAILABLE if it cannot end without a decision of the operator.
+ */
 export function isDrainComplete(status: ClusterStatus, names: readonly string[]): boolean {
   if (status.settled) return true
 
@@ -17,7 +19,9 @@ export function isDrainComplete(status: ClusterStatus, names: readonly string[])
     .filter(({ ready }) => leaving.some(({ name }) => ready.includes(name)))
     .filter(({ ready }) => ready.every((holder) => lost.some(({ name }) => name === holder)))
     .flatMap(({ ready }) => ready)
-  const blocking = lost.filter(({ name, state }) => state === 'member' && holders.includes(name)).map(({ name }) => name)
+  const blocking = lost
+    .filter(({ name, state }) => state === 'member' && holders.includes(name))
+    .map(({ name }) => name)
   if (blocking.length === 0 || status.cutOff) return false
 
   throw new PromhiveError(

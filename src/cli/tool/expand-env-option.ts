@@ -6,6 +6,9 @@ import type { Environment } from '../../yaml/environment.ts'
 export type ExpandEnvFlag = Readonly<{ 'config.expandEnv': boolean }>
 
 export const expandEnvOption = (): Option =>
-  new Option('--config.expand-env', 'replace ${env:NAME} in configuration files, as a server with this flag does').default(false)
+  new Option(
+    '--config.expand-env',
+    'replace ${env:NAME} in configuration files, as a server with this flag does',
+  ).default(false)
 
 export const environmentOf = (flags: ExpandEnvFlag): Environment | undefined => environmentIf(flags['config.expandEnv'])

@@ -11,7 +11,9 @@ export type GrafanaAddress = Readonly<{ url: string; tokenFile: string; httpConf
 
 export function openGrafana(address: GrafanaAddress, io: Pick<ToolIo, 'readFile'>): GrafanaApi {
   const { base, options } = serverOf(address, io)
-  const credentials = (address.tokenFile === '' ? (process.env['GRAFANA_TOKEN'] ?? '') : decodeText(io.readFile(address.tokenFile))).trim()
+  const credentials = (
+    address.tokenFile === '' ? (process.env['GRAFANA_TOKEN'] ?? '') : decodeText(io.readFile(address.tokenFile))
+  ).trim()
   const token = credentials === '' ? {} : { authorization: { type: 'Bearer', credentials, credentialsFile: '' } }
   return new GrafanaApi(base, toolPorts.http.client({ ...options, ...token }), sleep)
 }
@@ -24,9 +26,12 @@ export async function importDashboards(address: GrafanaAddress, directory: strin
   for await (const dashboard of grafana.dashboards((text) => progress(() => text))) {
     const { path, result } = files.save(dashboard)
     counts[result]++
-    if (result === 'kept') io.print(oneLine(`Kept ${path}, which was edited. Remove it to import "${dashboard.title}" again.`))
+    if (result === 'kept')
+      io.print(oneLine(`Kept ${path}, which was edited. Remove it to import "${dashboard.title}" again.`))
   }
   for (const { name, detail } of grafana.problems) io.printError(oneLine(`FAILED: "${name}": ${detail}`))
-  io.print(`${counts.saved} saved, ${counts.unchanged} unchanged, ${counts.kept} kept, ${grafana.problems.length} failed`)
+  io.print(
+    `${counts.saved} saved, ${counts.unchanged} unchanged, ${counts.kept} kept, ${grafana.problems.length} failed`,
+  )
   return grafana.problems.length > 0 ? exitCodes.failure : exitCodes.success
 }

@@ -34,12 +34,24 @@ function printSuite(suite: JunitSuite): string {
 
 function printCase({ name, failures, error }: JunitCase): string {
   const inside =
-    failures.map((failure) => `<failure>${escape(failure)}</failure>`).join('') + (error === '' ? '' : `<error>${escape(error)}</error>`)
+    failures.map((failure) => `<failure>${escape(failure)}</failure>`).join('') +
+    (error === '' ? '' : `<error>${escape(error)}</error>`)
   return `<testcase name="${escape(name)}">${inside}</testcase>`
 }
 
-const forms: Readonly<Record<string, string>> = { '"': '&#34;', "'": '&#39;', '&': '&amp;', '<': '&lt;', '>': '&gt;', '\t': '&#x9;', '\n': '&#xA;', '\r': '&#xD;' } // prettier-ignore
+const forms: Readonly<Record<string, string>> = {
+  '"': '&#34;',
+  "'": '&#39;',
+  '&': '&amp;',
+  '<': '&lt;',
+  '>': '&gt;',
+  '\t': '&#x9;',
+  '\n': '&#xA;',
+  '\r': '&#xD;',
+}
 
 function escape(text: string): string {
-  return text.toWellFormed().replace(/["'&<>\t\n\r]|[\0-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]/g, (char) => forms[char] ?? '\ufffd')
+  return text
+    .toWellFormed()
+    .replace(/["'&<>\t\n\r]|[\0-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]/g, (char) => forms[char] ?? '\ufffd')
 }

@@ -1,4 +1,5 @@
-// The entry points of `promhive tool` and of the other commands that are built with it. Each runs a command line to its exit code.
+// The entry points of `promhive tool` and of the other commands that are built with it. Each runs a command line to its
+// exit code.
 import { type Command, CommanderError } from 'commander'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { joinCommand } from '../join/commands.ts'
@@ -38,7 +39,10 @@ export async function completion(
   argv: readonly string[],
   load: (name: string) => Promise<{ commandLine: () => Command }>,
 ): Promise<number> {
-  const [{ completionCommand }, { initCommand }] = await Promise.all([import('../completion/command.ts'), import('../init/command.ts')])
+  const [{ completionCommand }, { initCommand }] = await Promise.all([
+    import('../completion/command.ts'),
+    import('../init/command.ts'),
+  ])
   const { addCommand, removeCommand } = await import('../add/command.ts')
   const { migrateCommand } = await import('../migrate/command.ts')
   return run(
@@ -59,7 +63,10 @@ export async function completion(
   )
 }
 
-async function run(make: (io: ToolIo, ended: (code: number) => void) => Command, argv: readonly string[]): Promise<number> {
+async function run(
+  make: (io: ToolIo, ended: (code: number) => void) => Command,
+  argv: readonly string[],
+): Promise<number> {
   const io = toolIo()
   let exitCode: number = exitCodes.success
   // Timers of the clock do not keep a process alive, and a command may wait for nothing else

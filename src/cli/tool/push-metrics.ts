@@ -1,14 +1,29 @@
-// `push metrics`: sends text expositions as remote write requests. Source: prometheus cmd/promtool/metrics.go, util/fmtutil.
+// `push metrics`: sends text expositions as remote write requests. Source: prometheus cmd/promtool/metrics.go,
+// util/fmtutil.
 import snappy from 'snappyjs'
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf } from '../../base/errors.ts'
 import { decodeJsonText } from '../../base/text-file.ts'
-import { compareText, labelsFrom, labelsKey, labelPairs, labelValue, metricName, withoutLabels, type Labels } from '../../model/labels.ts'
+import {
+  compareText,
+  labelsFrom,
+  labelsKey,
+  labelPairs,
+  labelValue,
+  metricName,
+  withoutLabels,
+  type Labels,
+} from '../../model/labels.ts'
 import type { MetricType } from '../../model/metadata.ts'
 import { formatFloatG, parseGoFloat } from '../../model/number-text.ts'
 import type { Http, HttpResponse, HttpClient } from '../../ports/http.ts'
 import { plainReading, readTextEntries } from '../../../protocols/exposition/entries.ts'
-import { encodeWriteV1, encodeWriteV2, type SentMetadata, type SentSeries } from '../../../protocols/remote/write-encode.ts'
+import {
+  encodeWriteV1,
+  encodeWriteV2,
+  type SentMetadata,
+  type SentSeries,
+} from '../../../protocols/remote/write-encode.ts'
 import { statusText } from '../../scrape/status-text.ts'
 import { serverOf } from './api-client.ts'
 import { exitCodes, type CheckIo, type ExitCode } from './check/io.ts'
@@ -26,7 +41,9 @@ export type PushOptions = Readonly<{
 export type PushIo = CheckIo &
   Readonly<{ readBytes(path: string): Uint8Array; http: Http; nowMs(): number; sleep(ms: number): Promise<void> }>
 
-const messages: Readonly<Record<string, Readonly<{ encode: typeof encodeWriteV1; contentType: string; version: string }>>> = {
+const messages: Readonly<
+  Record<string, Readonly<{ encode: typeof encodeWriteV1; contentType: string; version: string }>>
+> = {
   'prometheus.WriteRequest': { encode: encodeWriteV1, contentType: 'application/x-protobuf', version: '0.1.0' },
   'io.prometheus.write.v2.Request': {
     encode: encodeWriteV2,
@@ -121,7 +138,8 @@ async function send(
     const response = await client
       .request(request)
       .catch((thrown: unknown) => (thrown instanceof Error ? thrown : new Error(String(thrown))))
-    if (!(response instanceof Error) && response.status >= 200 && response.status <= 299) return check(response, message.version)
+    if (!(response instanceof Error) && response.status >= 200 && response.status <= 299)
+      return check(response, message.version)
     const isTemporary = response instanceof Error || response.status === 429 || response.status >= 500
     if (!isTemporary || attempt >= retriesMax) {
       throw response instanceof Error
@@ -162,7 +180,9 @@ type Family = { readonly name: string; readonly type: MetricType; readonly metri
 
 const partLabels: Partial<Record<MetricType, string>> = { histogram: 'le', summary: 'quantile' }
 
-/** Series sorted by family. Each metric has its buckets or quantiles first, then sum and count, as in client libraries. */
+/**
+ * Series sorted by family. Each metric has its buckets or quantiles first, then sum and count, as in client libraries.
+ */
 export function seriesOf(
   body: Uint8Array,
   extra: Readonly<Record<string, string>>,
@@ -180,13 +200,21 @@ export function seriesOf(
   const metadata: SentMetadata[] = []
   for (const family of [...families.values()].sort((a, b) => compareText(a.name, b.name))) {
     metadata.push({ family: family.name, type: family.type, help: helps.get(family.name) ?? '' })
-    for (const metric of family.metrics.values()) appendAll(series, samplesOf(family, metric, extra, metric.timeMs ?? nowMs))
+    for (const metric of family.metrics.values())
+      appendAll(series, samplesOf(family, metric, extra, metric.timeMs ?? nowMs))
   }
   return { series, metadata }
 }
 
-/** Oldest first, because receivers reject samples that are out of order. A missing sum, count or last bucket is added. */
-function samplesOf({ name: family, type }: Family, metric: Metric, extra: PushOptions['labels'], defaultMs: number): SentSeries[] {
+/**
+ * Oldest first, because receivers reject samples that are out of order. A missing sum, count or last bucket is added.
+ */
+function samplesOf(
+  { name: family, type }: Family,
+  metric: Metric,
+  extra: PushOptions['labels'],
+  defaultMs: number,
+): SentSeries[] {
   const base = new Map(Object.entries(extra))
   for (const [name, value] of labelPairs(metric.labels)) base.set(name === 'job' ? 'exported_job' : name, value)
   const partLabel = partLabels[type]
@@ -226,7 +254,8 @@ function add(
   const own = withoutLabels(labels, new Set(['__name__', ...(partLabel === undefined ? [] : [partLabel])]))
   const key = labelsKey(own)
   let metric = family.metrics.get(key)
-  if (metric === undefined) family.metrics.set(key, (metric = { labels: own, timeMs: null, values: [], sums: [], counts: [] }))
+  if (metric === undefined)
+    family.metrics.set(key, (metric = { labels: own, timeMs: null, values: [], sums: [], counts: [] }))
   if (partLabel !== undefined) metric.timeMs = timeMs ?? metric.timeMs
   if (isPart && suffix === 'sum') metric.sums.push({ value, timeMs })
   else if (isPart && suffix === 'count') metric.counts.push({ value, timeMs })

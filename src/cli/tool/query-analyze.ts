@@ -1,4 +1,5 @@
-// `query analyze`: shows how many buckets of histograms have observations over time. Source: prometheus cmd/promtool/analyze.go.
+// `query analyze`: shows how many buckets of histograms have observations over time. Source: prometheus
+// cmd/promtool/analyze.go.
 import type { WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf } from '../../base/errors.ts'
 import { pushTo } from '../../base/multi-map.ts'
@@ -51,7 +52,10 @@ export async function analyzeQuery(server: ApiServer, options: AnalyzeOptions, i
     io.print(`${header}\n`)
     for (const matcher of options.match) {
       const query = `${matcher}[${options.duration}]`
-      const { data, warnings } = await client.request('POST', '/api/v1/query', [['query', query], ['time', secondsText(timeMs)]]) // prettier-ignore
+      const { data, warnings } = await client.request('POST', '/api/v1/query', [
+        ['query', query],
+        ['time', secondsText(timeMs)],
+      ])
       for (const warning of warnings) io.printError(`query warning: ${warning}`)
       const { resultType, result } = data as { resultType: string; result: readonly WireSeries[] }
       if (resultType !== 'matrix') return failed('query of buckets resulted in non-Matrix')
@@ -69,7 +73,12 @@ export async function analyzeQuery(server: ApiServer, options: AnalyzeOptions, i
 }
 
 /** Treats series with floats as buckets of classic histograms, and others as native histograms. */
-function analyze(matrix: readonly WireSeries[], native: Aggregate, classic: Aggregate, print: (line: string) => void): void {
+function analyze(
+  matrix: readonly WireSeries[],
+  native: Aggregate,
+  classic: Aggregate,
+  print: (line: string) => void,
+): void {
   const buckets = new Map<string, WireSeries[]>()
   for (const series of matrix) {
     const { metric, values = [], histograms = [] } = series
@@ -97,7 +106,9 @@ function analyze(matrix: readonly WireSeries[], native: Aggregate, classic: Aggr
 function nativeStatistics(histograms: NonNullable<WireSeries['histograms']>): Statistics | null {
   if (histograms.length < 2) return null
   const counts = histograms.map(([, { buckets = [] }]) => buckets.length)
-  const all = new Set(histograms.flatMap(([, { buckets = [] }]) => buckets.map(([kind, lower, upper]) => `${kind} ${lower} ${upper}`)))
+  const all = new Set(
+    histograms.flatMap(([, { buckets = [] }]) => buckets.map(([kind, lower, upper]) => `${kind} ${lower} ${upper}`)),
+  )
   return { ...spread(counts), total: all.size }
 }
 

@@ -1,4 +1,5 @@
-// `query instant|range|series|labels`. Source: prometheus cmd/promtool/query.go. Values are formatted as in prometheus/common's model.
+// `query instant|range|series|labels`. Source: prometheus cmd/promtool/query.go. Values are formatted as in
+// prometheus/common's model.
 import type { QueryData, WireBucket, WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { escapeJson } from '../../base/escapes.ts'
@@ -22,7 +23,12 @@ export type QueryIo = CheckIo & Readonly<{ http: Http; nowMs(): number }>
 const everMs = 9999 * 3_600_000
 
 /** Queries the server and prints the result. Times are Unix seconds or RFC 3339; '' = default. */
-export async function query(server: ApiServer, request: QueryRequest, format: QueryFormat, io: QueryIo): Promise<ExitCode> {
+export async function query(
+  server: ApiServer,
+  request: QueryRequest,
+  format: QueryFormat,
+  io: QueryIo,
+): Promise<ExitCode> {
   let send: (client: ApiClient) => Promise<ApiResponse>
   try {
     send = requestOf(request, io.nowMs())
@@ -54,13 +60,18 @@ function requestOf(request: QueryRequest, nowMs: number): (client: ApiClient) =>
   switch (request.kind) {
     case 'instant': {
       const timeMs = request.time === '' ? nowMs : readNamedTime('evaluation', request.time)
-      return (client) => client.request('POST', '/api/v1/query', [['query', request.expr], ['time', secondsText(timeMs)]]) // prettier-ignore
+      return (client) =>
+        client.request('POST', '/api/v1/query', [
+          ['query', request.expr],
+          ['time', secondsText(timeMs)],
+        ])
     }
     case 'range': {
       const endMs = request.end === '' ? nowMs : readNamedTime('end', request.end)
       const startMs = request.start === '' ? endMs - 300_000 : readNamedTime('start', request.start)
       if (startMs >= endMs) throw new PromhiveError('BAD_REQUEST', 'start time is not before end time')
-      const stepMs = request.stepMs === 0 ? Math.max(1, Math.floor((endMs - startMs) / 1000 / 250)) * 1000 : request.stepMs
+      const stepMs =
+        request.stepMs === 0 ? Math.max(1, Math.floor((endMs - startMs) / 1000 / 250)) * 1000 : request.stepMs
       return (client) =>
         client.request('POST', '/api/v1/query_range', [
           ['query', request.expr],
@@ -174,7 +185,12 @@ function bucketText([boundaries, lower, upper, count]: WireBucket): string {
 
 /** Formats JSON like Go: sorted keys, numbers without exponents, and escapes for HTML. */
 function jsonText(kind: QueryRequest['kind'], data: unknown): string {
-  const value = kind === 'labels' ? data : kind === 'series' ? (data as readonly Metric[]).map(sortedMetric) : plainResult(data as Result)
+  const value =
+    kind === 'labels'
+      ? data
+      : kind === 'series'
+        ? (data as readonly Metric[]).map(sortedMetric)
+        : plainResult(data as Result)
   return escapeJson(JSON.stringify(value))
 }
 

@@ -1,5 +1,6 @@
-// `promhive cluster restore-backup`: makes a data directory from a backup. A server that started on the backup itself would compact its
-// blocks and apply retention to them. The files are copied, not linked, so that damage to the new ones cannot reach the backup.
+// `promhive cluster restore-backup`: makes a data directory from a backup. A server that started on the backup itself
+// would compact its blocks and apply retention to them. The files are copied, not linked, so that damage to the new
+// ones cannot reach the backup.
 import { lchownSync, lstatSync, readdirSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
@@ -35,14 +36,16 @@ export async function restoreBackup(
   }
   if (`${resolve(destination)}/`.startsWith(`${source}/`)) refuse('the data directory must be outside of it')
   if (disk.exists(`${source}/incomplete`)) refuse('the backup was interrupted')
-  if (disk.exists(`${source}/promhive`) || disk.exists(`${source}/wal`)) refuse('a server has used it, so its blocks may lack samples')
+  if (disk.exists(`${source}/promhive`) || disk.exists(`${source}/wal`))
+    refuse('a server has used it, so its blocks may lack samples')
   const blocks = blockNames(disk, source)
   const paths = [...blocks, ...stateFolders].flatMap((name) => filesBelow(disk, `${source}/${name}`))
   if (paths.length === 0) refuse('there is no backup in this directory')
   const total = paths.reduce((sum, path) => sum + disk.stat(path).sizeBytes, 0)
   let done = 0
   await fillDirectory(disk, destination, 'restore a backup', async (directory) => {
-    for (const path of paths) await copyFile(disk, path, directory + path.slice(source.length), (bytes) => progress((done += bytes), total))
+    for (const path of paths)
+      await copyFile(disk, path, directory + path.slice(source.length), (bytes) => progress((done += bytes), total))
     for (const name of blocks) checkBlock(disk, `${directory}/${name}`)
     recordRestoredBlocks(disk, directory)
 
@@ -56,8 +59,8 @@ export async function restoreBackup(
 }
 
 /**
- * The original server may have resolved the alerts that the notification log lists as firing, so those that fire after the restore must
- * page again. The entries stay, for the resolutions of the others.
+ * The original server may have resolved the alerts that the notification log lists as firing, so those that fire after
+ * the restore must page again. The entries stay, for the resolutions of the others.
  */
 function makeRepeatsDue(disk: Disk, path: string): void {
   if (!disk.exists(path)) return
@@ -69,7 +72,10 @@ function makeRepeatsDue(disk: Disk, path: string): void {
   replaceFile(disk, path, Buffer.concat(entries))
 }
 
-/** Restored alerts keep their start, so an acknowledgement would otherwise mute an outage that has begun since the backup. */
+/**
+ * Restored alerts keep their start, so an acknowledgement would otherwise mute an outage that has begun since the
+ * backup.
+ */
 function endAcknowledgements(disk: Disk, path: string, nowMs: number): void {
   if (!disk.exists(path)) return
   const nowNs = msToNs(nowMs)
@@ -83,7 +89,9 @@ function endAcknowledgements(disk: Disk, path: string, nowMs: number): void {
   replaceFile(disk, path, Buffer.concat(versions))
 }
 
-/** Gives restored files to the owner of their directory, because a service cannot use what `sudo` has written as root. */
+/**
+ * Gives restored files to the owner of their directory, because a service cannot use what `sudo` has written as root.
+ */
 export function giveToOwner(directory: string): void {
   const { uid, gid } = statSync(directory)
   if (process.getuid?.() !== 0 || uid === 0) return

@@ -1,4 +1,5 @@
-// The storage for `test rules`: series in memory that grow as time passes, an engine that reads them, and rules that write to them.
+// The storage for `test rules`: series in memory that grow as time passes, an engine that reads them, and rules that
+// write to them.
 import { PromhiveError } from '../../base/errors.ts'
 import type { AppendResult, Appender, SampleBatch, SeriesHandle } from '../../model/appender.ts'
 import { counterReset } from '../../model/histogram.ts'
@@ -73,7 +74,10 @@ function parseLoad(script: string, startMs: number, valuesMax: number): readonly
   }))
 }
 
-/** Adds the position to an error message: `line:column: parse error: …` if the metric is invalid, only the line if the values are. */
+/**
+ * Adds the position to an error message: `line:column: parse error: …` if the metric is invalid, only the line if the
+ * values are.
+ */
 function placeProblem(script: string, { line, message }: ScriptProblem): string {
   const text = (script.split('\n')[line - 1] ?? '').trim()
   const { problems } = parseMetricSelector(text)
@@ -199,7 +203,8 @@ class TestStorage implements RuleTestStorage, Appender {
       if (problem === null) appended++
       else firstError ||= problem
     }
-    for (let i = 0; i < batch.length; i++) add(batch.handles[i]!, batch.times?.[i] ?? batch.timeMs, batch.values[i]!, null)
+    for (let i = 0; i < batch.length; i++)
+      add(batch.handles[i]!, batch.times?.[i] ?? batch.timeMs, batch.values[i]!, null)
     for (const { handle, timeMs, histogram } of batch.histograms ?? []) add(handle, timeMs, histogram.sum, histogram)
     const refused = batch.length + (batch.histograms?.length ?? 0) - appended
     const counts = {
@@ -244,7 +249,8 @@ class TestStorage implements RuleTestStorage, Appender {
 /** Sets the hint that a histogram has when it is read. A storage derives it from the previous histogram. */
 function hinted(histogram: Histogram, before: Histogram | null): Histogram {
   const { counterReset: own } = histogram
-  if (before === null || own === counterReset.gauge || own === counterReset.reset || isStale(histogram.sum)) return histogram
+  if (before === null || own === counterReset.gauge || own === counterReset.reset || isStale(histogram.sum))
+    return histogram
   if (before.counterReset === counterReset.gauge || isStale(before.sum)) return histogram
   return withCounterReset(histogram, detectReset(histogram, before) ? counterReset.reset : counterReset.notReset)
 }

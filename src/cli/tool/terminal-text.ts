@@ -1,4 +1,5 @@
-// Labels, annotations and comments come from outside. Their control characters could rewrite the screen, or set the clipboard.
+// Labels, annotations and comments come from outside. Their control characters could rewrite the screen, or set the
+// clipboard.
 
 /** This form is also valid within a string of JSON. */
 const escapeOf = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`

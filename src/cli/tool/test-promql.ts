@@ -17,7 +17,11 @@ export type FileReport = {
  * With `json`, prints one object instead.
  * @returns the exit code: 1 if a test failed or a file could not be read.
  */
-export function testPromql(files: readonly string[], options: Readonly<{ json: boolean }>, print: (line: string) => void): number {
+export function testPromql(
+  files: readonly string[],
+  options: Readonly<{ json: boolean }>,
+  print: (line: string) => void,
+): number {
   const reports = files.map(runFile)
   const failures = reports.reduce((sum, report) => sum + report.failures.length, 0)
   const passed = reports.reduce((sum, report) => sum + report.passed, 0)
@@ -39,8 +43,11 @@ function runFile(file: string): FileReport {
   } catch (thrown) {
     return { file, passed: 0, total: 1, failures: [{ line: 0, expr: '', message: `cannot run: ${messageOf(thrown)}` }] }
   }
-  const failures = outcome.evals.flatMap(({ line, expr, problem }) => (problem === null ? [] : [{ line, expr, message: problem }]))
-  if (outcome.problem !== null) failures.push({ line: outcome.problem.line, expr: '', message: outcome.problem.message })
+  const failures = outcome.evals.flatMap(({ line, expr, problem }) =>
+    problem === null ? [] : [{ line, expr, message: problem }],
+  )
+  if (outcome.problem !== null)
+    failures.push({ line: outcome.problem.line, expr: '', message: outcome.problem.message })
   const total = outcome.evals.length + (outcome.problem === null ? 0 : 1)
   return { file, passed: total - failures.length, total, failures }
 }

@@ -33,7 +33,9 @@ const testGroup = struct('main.testGroup', {
   external_url: field(text()),
   name: field(text()),
   start_timestamp: field(
-    text({ check: (value) => (readStart(value) === null ? `cannot parse ${quote(value)} to a valid timestamp` : null) }),
+    text({
+      check: (value) => (readStart(value) === null ? `cannot parse ${quote(value)} to a valid timestamp` : null),
+    }),
   ),
 })
 const testFile = struct('main.unitTestFile', {

@@ -83,7 +83,12 @@ export async function testRules(files: readonly string[], options: TestRulesOpti
   return failed ? exitCodes.failure : exitCodes.success
 }
 
-async function testFile(file: string, suite: JunitSuite, options: TestRulesOptions, io: CheckIo): Promise<readonly string[]> {
+async function testFile(
+  file: string,
+  suite: JunitSuite,
+  options: TestRulesOptions,
+  io: CheckIo,
+): Promise<readonly string[]> {
   const abort = (errors: string[]): string[] => {
     suite.errors++
     junitCase(suite, 'unknown', false).error = errors.join('\n')
@@ -116,9 +121,15 @@ async function testFile(file: string, suite: JunitSuite, options: TestRulesOptio
     const testCase = junitCase(suite, name, true)
     const started = options.monotonicMs()
     if (options.debug) io.printError(`DEBUG: Starting test ${name}`)
-    const found = await new GroupTest(test, { ...options, intervalMs, order, ruleFiles, fuzzy: parsed.fuzzy_compare }, io).run()
+    const found = await new GroupTest(
+      test,
+      { ...options, intervalMs, order, ruleFiles, fuzzy: parsed.fuzzy_compare },
+      io,
+    ).run()
     if (options.debug)
-      io.printError(`DEBUG: Test ${name} finished, took ${printGoDuration(BigInt(Math.round((options.monotonicMs() - started) * 1e6)))}`)
+      io.printError(
+        `DEBUG: Test ${name} finished, took ${printGoDuration(BigInt(Math.round((options.monotonicMs() - started) * 1e6)))}`,
+      )
     suite.failures += found.length
     appendAll(testCase.failures, found)
     appendAll(errors, found)
@@ -200,7 +211,9 @@ class GroupTest {
       const unread: ConfigProblem[] = []
       const source = readText(file, this.#io, unread)
       const { groups, problems } =
-        source === null ? { groups: [], problems: unread } : parseRuleFile(source, file, { ...ruleChecks(features), ignoreUnknownFields })
+        source === null
+          ? { groups: [], problems: unread }
+          : parseRuleFile(source, file, { ...ruleChecks(features), ignoreUnknownFields })
       if (problems.length > 0) {
         appendAll(this.#errors, problems.map(printProblem))
         return null
@@ -223,19 +236,25 @@ class GroupTest {
     }
     const interval = this.#sampleIntervalMs
     const rank = (group: GroupState): number => order.get(group.options.name) ?? 0
-    return Array.from(found.values(), (group) => new GroupState(group, group.intervalMs ?? interval, false, environment)).sort(
-      (a, b) => rank(a) - rank(b),
-    )
+    return Array.from(
+      found.values(),
+      (group) => new GroupState(group, group.intervalMs ?? interval, false, environment),
+    ).sort((a, b) => rank(a) - rank(b))
   }
 
-  /** Evaluates all groups up to the last time that a test uses, and compares alerts at the given times. Returns false if a rule fails. */
+  /**
+   * Evaluates all groups up to the last time that a test uses, and compares alerts at the given times. Returns false if
+   * a rule fails.
+   */
   async #evaluate(groups: readonly GroupState[], storage: RuleTestStorage, startMs: number): Promise<boolean> {
     const { intervalMs } = this.#options
     const { alert_rule_test: alertTests, name } = this.#test
     for (const { alertname, eval_time: evalMs } of alertTests) {
       if (alertname !== '') continue
       const where = name === '' ? '' : ` (in TestGroup ${name})`
-      this.#errors.push(`an item under alert_rule_test misses required attribute alertname at eval_time ${printDuration(evalMs)}${where}`)
+      this.#errors.push(
+        `an item under alert_rule_test misses required attribute alertname at eval_time ${printDuration(evalMs)}${where}`,
+      )
       return false
     }
     const endMs = this.#endMs
@@ -251,14 +270,17 @@ class GroupTest {
           await group.evaluate(timeMs)
           for (const rule of group.status().rules) {
             if (rule.lastError === '') continue
-            failures.push(`    rule: ${rule.name}, time: ${printGoDuration(BigInt(timeMs) * 1_000_000n)}, err: ${rule.lastError}`)
+            failures.push(
+              `    rule: ${rule.name}, time: ${printGoDuration(BigInt(timeMs) * 1_000_000n)}, err: ${rule.lastError}`,
+            )
           }
         }
         appendAll(this.#errors, failures)
         if (failures.length > 0) return false
       }
       // A test with a time between two evaluations uses the earlier one
-      for (; next < byTime.length && byTime[next]!.eval_time < offsetMs + intervalMs; next++) this.#compareAlerts(byTime[next]!, groups)
+      for (; next < byTime.length && byTime[next]!.eval_time < offsetMs + intervalMs; next++)
+        this.#compareAlerts(byTime[next]!, groups)
     }
     return true
   }
@@ -268,7 +290,8 @@ class GroupTest {
     for (const group of groups) {
       for (const rule of group.status().rules) {
         if (rule.kind !== 'alerting' || rule.name !== test.alertname) continue
-        for (const { state, labels, annotations } of rule.alerts) if (state === 'firing') got.push({ labels, annotations })
+        for (const { state, labels, annotations } of rule.alerts)
+          if (state === 'firing') got.push({ labels, annotations })
       }
     }
     const expected = test.exp_alerts.map((alert): SeenAlert => ({
@@ -294,7 +317,11 @@ class GroupTest {
     const head = `    expr: ${quote(test.expr)}, time: ${printDuration(test.eval_time)},`
     const got: Sample[] = []
     try {
-      const { labels, values, histograms } = await query(test.expr, startMs + test.eval_time, new AbortController().signal)
+      const { labels, values, histograms } = await query(
+        test.expr,
+        startMs + test.eval_time,
+        new AbortController().signal,
+      )
       labels.forEach((each, i) => {
         const histogram = histograms?.[i] ?? null
         got.push({
@@ -330,20 +357,27 @@ class GroupTest {
     if (typeof labels === 'string') return labels
     if (sample.histogram === '') return { labels, value: sample.value, histogram: '' }
     const histogram = parseExpectedHistogram(sample.histogram)
-    return typeof histogram === 'string' ? histogram : { labels, value: sample.value, histogram: printTestHistogram(histogram) }
+    return typeof histogram === 'string'
+      ? histogram
+      : { labels, value: sample.value, histogram: printTestHistogram(histogram) }
   }
 
   /** With fuzzy_compare, neighbouring floats count as equal. */
   #sameValue(a: number, b: number): boolean {
     if (a === b) return true
-    return this.#options.fuzzy && Number.isFinite(a) && Number.isFinite(b) && [1n, -1n].includes(ordinal(a) - ordinal(b))
+    return (
+      this.#options.fuzzy && Number.isFinite(a) && Number.isFinite(b) && [1n, -1n].includes(ordinal(a) - ordinal(b))
+    )
   }
 }
 
 /** Alerts for the output. If there are none, promtool shows one without labels. */
 function shown(alerts: readonly SeenAlert[]): Shown {
   const all = alerts.length === 0 ? [{ labels: [], annotations: [] }] : alerts
-  return all.map(({ labels, annotations }) => ({ Labels: labelsToObject(labels), Annotations: labelsToObject(annotations) }))
+  return all.map(({ labels, annotations }) => ({
+    Labels: labelsToObject(labels),
+    Annotations: labelsToObject(annotations),
+  }))
 }
 
 /** Labels and annotations, including empty ones: promtool distinguishes an empty value from a missing one. */
@@ -377,14 +411,18 @@ function readMetric(text: string): Labels | string {
 function printSamples(samples: readonly Sample[]): string {
   if (samples.length === 0) return 'nil'
   return samples
-    .map(({ labels, value, histogram }) => `${printLabels(labels)} ${histogram === '' ? formatFloatE(value).replace('e', 'E') : histogram}`)
+    .map(
+      ({ labels, value, histogram }) =>
+        `${printLabels(labels)} ${histogram === '' ? formatFloatE(value).replace('e', 'E') : histogram}`,
+    )
     .join(', ')
 }
 
 function printAlerts(alerts: readonly SeenAlert[]): string {
   if (alerts.length === 0) return '[]'
   const lines = alerts.map(
-    ({ labels, annotations }, i) => `${i}:${indent(`\nLabels:${printLabels(labels)}\nAnnotations:${printLabels(annotations)}`, '  ')}`,
+    ({ labels, annotations }, i) =>
+      `${i}:${indent(`\nLabels:${printLabels(labels)}\nAnnotations:${printLabels(annotations)}`, '  ')}`,
   )
   return `[\n${lines.join(',\n')}\n]`
 }

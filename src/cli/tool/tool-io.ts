@@ -40,7 +40,10 @@ const unreadBytesMax = 4 << 20
 /** Waits. Keeps the process alive meanwhile, unlike timers of the clock. */
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => void setTimeout(resolve, ms))
 
-/** Output is buffered, so that a dump of millions of lines does not need millions of writes. `flush` has to be called at the end. */
+/**
+ * Output is buffered, so that a dump of millions of lines does not need millions of writes. `flush` has to be called at
+ * the end.
+ */
 export function toolIo(): ToolIo {
   loadMachineZone()
   let gathered = ''
@@ -68,7 +71,8 @@ export function toolIo(): ToolIo {
     print: (line) => write(`${line}\n`),
     printError,
     // A pipe such as <(…) has no size, and is read to its end
-    readFile: (path) => (path.startsWith('/dev/fd/') || path === '/dev/stdin' ? readFileSync(path) : nodeConfigFiles.readFile(path)),
+    readFile: (path) =>
+      path.startsWith('/dev/fd/') || path === '/dev/stdin' ? readFileSync(path) : nodeConfigFiles.readFile(path),
     glob: (pattern, warn = (warning) => printError(`  WARNING: ${warning}`)) => nodeConfigFiles.glob(pattern, warn),
     exists: existsSync,
     async readStdin() {
@@ -82,8 +86,8 @@ export function toolIo(): ToolIo {
 const sleeper = new Int32Array(new SharedArrayBuffer(4))
 
 /**
- * Writes everything, and waits while a pipe is full. Otherwise the rest would fill the memory, and would be lost at the end of the process.
- * Returns false if the reader has closed the pipe.
+ * Writes everything, and waits while a pipe is full. Otherwise the rest would fill the memory, and would be lost at the
+ * end of the process. Returns false if the reader has closed the pipe.
  */
 function writeAll(stream: 1 | 2, text: string): boolean {
   const bytes = Buffer.from(text)
@@ -115,7 +119,13 @@ const progressMs = 2_000
 /** Ports for reading a bucket. Fetched files are in a temporary directory. */
 export function bucketPorts(): BucketPorts & Readonly<{ temporary: string }> {
   const temporary = `${tmpdir()}/promhive-bucket-${process.pid}`
-  return { ...toolPorts, keys: nodeKeys(), environment: process.env, userAgent: `Promhive/${buildInfo.version}`, temporary }
+  return {
+    ...toolPorts,
+    keys: nodeKeys(),
+    environment: process.env,
+    userAgent: `Promhive/${buildInfo.version}`,
+    temporary,
+  }
 }
 
 /** Reports the progress of long work on standard error. */
@@ -134,11 +144,17 @@ export function progressBar(io: ToolIo): ProgressBar {
     const megabytes = (bytes: number): string => (bytes / 1e6).toFixed(1)
     const text = `${Math.floor((100 * done) / total)} %, ${megabytes(done)} of ${megabytes(total)} MB`
     if (process.stderr.isTTY !== true) return lines(() => text)
-    writeAll(2, `\r[${'#'.repeat(Math.floor((width * done) / total)).padEnd(width)}] ${text}${done === total ? '\n' : ''}`)
+    writeAll(
+      2,
+      `\r[${'#'.repeat(Math.floor((width * done) / total)).padEnd(width)}] ${text}${done === total ? '\n' : ''}`,
+    )
   }
 }
 
-/** A file that is read in pieces. Files without a size, such as pipes, are read to their end. It stays open until the process ends. */
+/**
+ * A file that is read in pieces. Files without a size, such as pipes, are read to their end. It stays open until the
+ * process ends.
+ */
 export function textFile(path: string): TextSource {
   const { disk } = toolPorts
   return existsSync(path) && !statSync(path).isFile() ? textOf(readFileSync(path)) : disk.open(path, 'read')

@@ -7,7 +7,8 @@ const path = '/api/promhive/verification'
 const pollMs = 500
 
 export async function verify(client: ApiClient, acceptsLosses: boolean): Promise<Verification> {
-  let nodes = (await client.request('POST', path, acceptsLosses ? [['accept_losses', 'true']] : [])).data as Verification
+  let nodes = (await client.request('POST', path, acceptsLosses ? [['accept_losses', 'true']] : []))
+    .data as Verification
   while (nodes.some(({ isRunning }) => isRunning)) {
     await sleep(pollMs)
     nodes = (await client.request('GET', path, [])).data as Verification
@@ -27,5 +28,8 @@ export function printVerification(nodes: Verification): string[] {
     return (texts.length === 0 ? ['intact'] : texts).map((text) => `${node || 'this node'}: ${text}`)
   })
   if (nodes.every(({ losses }) => losses.length === 0)) return lines
-  return [...lines, 'Start the nodes that are down, or restore the blocks from a backup. To do without these samples, use --accept-losses.']
+  return [
+    ...lines,
+    'Start the nodes that are down, or restore the blocks from a backup. To do without these samples, use --accept-losses.',
+  ]
 }

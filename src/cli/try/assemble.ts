@@ -24,7 +24,13 @@ import { loadConfigurationSteps } from '../../server/prometheus/configuration.ts
 import type { ServerTrial } from '../../server/prometheus/outside.ts'
 import { Server } from '../../server/prometheus/server.ts'
 import { openNodeStorage } from '../../server/storage/node-storage.ts'
-import { confinedAlertmanager, confinedServer, outputsOf, withoutJobs, withoutOutputs } from '../../trial/confinement.ts'
+import {
+  confinedAlertmanager,
+  confinedServer,
+  outputsOf,
+  withoutJobs,
+  withoutOutputs,
+} from '../../trial/confinement.ts'
 import { ContentTypes } from '../../trial/content-types.ts'
 import { atInstant, ourEngine } from '../../trial/engines.ts'
 import { UnsentNotifications } from '../../trial/findings.ts'
@@ -59,16 +65,26 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
 
   const access = await serverAccess(settings, () => null, logger)
   const notifications = new UnsentNotifications()
-  const ofAlertmanager: AlertmanagerTrial = { confine: (ports) => confinedAlertmanager(ports, directory), standIn: notifications.standIn }
+  const ofAlertmanager: AlertmanagerTrial = {
+    confine: (ports) => confinedAlertmanager(ports, directory),
+    standIn: notifications.standIn,
+  }
   const alertmanager =
-    flags['alertmanager.config.file'] === '' ? null : embeddedAlertmanager(flags, dataDirectory, access, logger, ofAlertmanager)
+    flags['alertmanager.config.file'] === ''
+      ? null
+      : embeddedAlertmanager(flags, dataDirectory, access, logger, ofAlertmanager)
 
   const contentTypes = new ContentTypes()
   const past = { ...setup, queriesWithoutPast: new Set<string>() }
   const created = Promise.withResolvers<Trial>()
   const backendOf = (deps: BackendDependencies): ApiBackend => {
     const request = scrapes ? deps.request : mirroredStatus(deps.request, prometheus, clock)
-    const backend = apiBackend({ ...deps, request, hasOnlySamples: !scrapes, diagnosed: () => deps.queries().queryable })
+    const backend = apiBackend({
+      ...deps,
+      request,
+      hasOnlySamples: !scrapes,
+      diagnosed: () => deps.queries().queryable,
+    })
     const trial = new Trial({
       ...past,
       backend,
@@ -82,14 +98,17 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
       ownConfigYaml: () => configYaml,
       reload: () => Promise.all([server.reload(), alertmanager?.reload()]),
       switchedOff: () => [...setup.switchedOff, ...outputs, ...skippedJobs.map(skippedRemark)],
-      importGrafana: async (onProgress) => (setup.grafana === null ? [] : importGrafana(setup.grafana, deps, onProgress)),
+      importGrafana: async (onProgress) =>
+        setup.grafana === null ? [] : importGrafana(setup.grafana, deps, onProgress),
       usage() {
         const { user, system } = process.cpuUsage()
         return { cpuSeconds: (user + system) / 1e6, memoryBytes: process.memoryUsage.rss() }
       },
     })
     created.resolve(trial)
-    const rules = scrapes ? backend.rules : { ...backend.rules, groups: async () => trial.marked(await backend.rules.groups()) }
+    const rules = scrapes
+      ? backend.rules
+      : { ...backend.rules, groups: async () => trial.marked(await backend.rules.groups()) }
     return { ...backend, rules, trialRoutes: trialRoutes(trial, deps) }
   }
 
@@ -133,16 +152,25 @@ export async function startTrial(setup: TrialSetup): Promise<RunningTrial> {
   }
 }
 
-const skippedRemark = (job: string): Remark => ({ name: `Job ${job}`, detail: 'It is not scraped, because of --skip-job.' })
+const skippedRemark = (job: string): Remark => ({
+  name: `Job ${job}`,
+  detail: 'It is not scraped, because of --skip-job.',
+})
 
-/** After a typo or a renaming, the trial would scrape the job. At this point, only Prometheus knows the jobs of Kubernetes resources. */
+/**
+ * After a typo or a renaming, the trial would scrape the job. At this point, only Prometheus knows the jobs of
+ * Kubernetes resources.
+ */
 function checkSkippedJobs({ config }: Loaded, { skippedJobs, scrapes, settings, facts }: TrialSetup): void {
   if (!scrapes) return
   const ofResources = settings.flags['kubernetes.monitors'] ? facts.jobNames : []
   const names = [...config.scrapeJobs.map(({ options }) => options.jobName), ...ofResources]
   const unknown = skippedJobs.find((job) => !names.includes(job))
   if (unknown !== undefined)
-    throw new PromhiveError('CONFIG_INVALID', `cannot skip the job "${unknown}": the jobs are ${names.join(', ') || 'none'}`)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot skip the job "${unknown}": the jobs are ${names.join(', ') || 'none'}`,
+    )
 }
 
 /** They become saved dashboards of the trial, so that those of --web.dashboards are shown too. */
@@ -158,7 +186,10 @@ async function importGrafana(
   }
   const rules = await grafana.alertRules().then(
     (names) =>
-      names.map((name) => ({ name, detail: 'Grafana evaluates this alert rule. Keep Grafana for it, or move it to a rule file.' })),
+      names.map((name) => ({
+        name,
+        detail: 'Grafana evaluates this alert rule. Keep Grafana for it, or move it to a rule file.',
+      })),
     (thrown: unknown) => [{ name: 'Alert rules of Grafana', detail: `They could not be listed. ${messageOf(thrown)}` }],
   )
   return [...grafana.problems, ...rules]
@@ -175,7 +206,8 @@ function trialRoutes(trial: Trial, { queries }: BackendDependencies): Route[] {
       path: `${trialPath}/query`,
       async handler({ form, cancellation }) {
         const timeMs = Math.round(1000 * Number.parseFloat(form.first('time')))
-        if (!Number.isSafeInteger(timeMs)) throw new PromhiveError('BAD_REQUEST', 'invalid parameter "time": expected Unix seconds')
+        if (!Number.isSafeInteger(timeMs))
+          throw new PromhiveError('BAD_REQUEST', 'invalid parameter "time": expected Unix seconds')
         return success(await ourEngine(queries(), true, cancellation)(form.first('query'), atInstant(timeMs)))
       },
     },

@@ -12,7 +12,12 @@ notified. Without --web.listen-address, it listens on a free port of loopback.`
 
 export const helpText = (): string => printFlagHelp('promhive try <prometheus-url>', about, trialFlagTable)
 
-export type CommandLine = Readonly<{ url: string; given: TrialArguments; flags: FlagValues<typeof trialFlagTable>; samplesMax: number }>
+export type CommandLine = Readonly<{
+  url: string
+  given: TrialArguments
+  flags: FlagValues<typeof trialFlagTable>
+  samplesMax: number
+}>
 
 /** @throws PromhiveError CONFIG_INVALID */
 export function readCommandLine(argv: readonly string[]): CommandLine {
@@ -21,7 +26,10 @@ export function readCommandLine(argv: readonly string[]): CommandLine {
   const parsed = parseFlags(trialFlagTable, ownWords)
   if (parsed.kind === 'problem') throw new PromhiveError('CONFIG_INVALID', parsed.message)
   if (parsed.kind !== 'flags' || given.urls.length !== 1)
-    throw new PromhiveError('CONFIG_INVALID', 'expected one URL, as in `promhive try http://localhost:9090`. Try --help.')
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      'expected one URL, as in `promhive try http://localhost:9090`. Try --help.',
+    )
 
   const samplesMax = parsed.given.has('max-samples') ? parsed.flags['max-samples'] : Infinity
   if (samplesMax < 1) throw new PromhiveError('CONFIG_INVALID', '--max-samples must be greater than 0')

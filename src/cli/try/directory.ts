@@ -25,9 +25,14 @@ export function whyFull(directory: string): string | null {
     if (bavail * bsize < freeBytesMin)
       return `less than ${freeBytesMin / 2 ** 20} MiB are free in ${tmpdir()}: set TMPDIR to another directory`
     const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' })
-    const bytes = paths.reduce((sum, path) => sum + (statSync(join(directory, path), { throwIfNoEntry: false })?.size ?? 0), 0)
+    const bytes = paths.reduce(
+      (sum, path) => sum + (statSync(join(directory, path), { throwIfNoEntry: false })?.size ?? 0),
+      0,
+    )
     const bytesMax = Math.max(bytesAlwaysAllowed, type === tmpfsType ? 0 : freeShareMax * bavail * bsize)
-    return bytes > bytesMax ? `its samples have reached ${Math.round(bytesMax / 2 ** 30)} GiB: set TMPDIR to a larger disk` : null
+    return bytes > bytesMax
+      ? `its samples have reached ${Math.round(bytesMax / 2 ** 30)} GiB: set TMPDIR to a larger disk`
+      : null
   } catch {
     // The storage has removed a directory meanwhile. The next check follows soon
     return null

@@ -53,7 +53,15 @@ async function run(commandLine: CommandLine): Promise<void> {
   const settings = await trialSettings(commandLine.given, sources.facts, directory)
   const skippedJobs = commandLine.flags['skip-job']
   try {
-    running = await startTrial({ ...sources, ...settings, directory, unknownFlags, skippedJobs, clock, onQuit: ended.resolve })
+    running = await startTrial({
+      ...sources,
+      ...settings,
+      directory,
+      unknownFlags,
+      skippedJobs,
+      clock,
+      onQuit: ended.resolve,
+    })
   } catch (thrown) {
     if (hasCode(thrown, 'CONFIG_INVALID')) await sayRemedies(sources)
     throw thrown
@@ -78,10 +86,15 @@ function handleSignals({ end, reload }: Readonly<{ end: () => void; reload: () =
 /** Some changes since Prometheus 2 make its files invalid, and then there is no report that could name them. */
 async function sayRemedies({ prometheus, facts }: Sources): Promise<void> {
   const groups = await readGroups(prometheus).catch(() => [])
-  for (const { name, detail, remedy } of changeObstacles(facts, ruleQueries(groups))) say(`${name}: ${detail} ${remedy}`)
+  for (const { name, detail, remedy } of changeObstacles(facts, ruleQueries(groups)))
+    say(`${name}: ${detail} ${remedy}`)
 }
 
-async function compareUntil(ended: PromiseWithResolvers<void>, running: RunningTrial, directory: string): Promise<void> {
+async function compareUntil(
+  ended: PromiseWithResolvers<void>,
+  running: RunningTrial,
+  directory: string,
+): Promise<void> {
   const terminal = new Terminal(running.url)
   terminal.introduce(running.trial.report(), directory)
 

@@ -36,20 +36,32 @@ export function reportText(report: TrialReport, url: string | null, shownMax: nu
     title,
     ...(lines.length > 0 ? lines : [`  ${otherwise}`]),
   ]
-  const ofVerdicts = (['different', 'version', 'unknown'] as const).flatMap((one) => list(verdicts[one], withVerdict(comparisons, one)))
+  const ofVerdicts = (['different', 'version', 'unknown'] as const).flatMap((one) =>
+    list(verdicts[one], withVerdict(comparisons, one)),
+  )
   return [
     '',
     `Trial report: Promhive beside Prometheus ${prometheus.version} at ${prometheus.url}`,
     readingText(report),
     ...(progress === '' ? problems : [`Incomplete: ${progress}`, ...problems]),
-    ...section('Is it the same?', [...tally, ...equalLines(report), ...ofVerdicts], 'There are no rules or panels to compare.'),
+    ...section(
+      'Is it the same?',
+      [...tally, ...equalLines(report), ...ofVerdicts],
+      'There are no rules or panels to compare.',
+    ),
     ...section('What would not move?', [...items(obstacles), ...list('Switched off in the trial', report.switchedOff)]),
-    ...section('What does it cost?', [...table(['', 'Promhive', 'Prometheus', 'Ratio'], costRows(report)), `  ${report.cost.note}`]),
+    ...section('What does it cost?', [
+      ...table(['', 'Promhive', 'Prometheus', 'Ratio'], costRows(report)),
+      `  ${report.cost.note}`,
+    ]),
     ...section(
       'What did it find?',
       listsOf(report).flatMap(([title, all]) => list(title, all)),
     ),
-    ...section('Next step', [`  ${nextStepOf(report)}`, `  See ${url === null ? 'docs/migration.md' : url + migrationGuidePath}`]),
+    ...section('Next step', [
+      `  ${nextStepOf(report)}`,
+      `  See ${url === null ? 'docs/migration.md' : url + migrationGuidePath}`,
+    ]),
   ]
     .map(oneLine)
     .join('\n')
@@ -60,7 +72,9 @@ const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 
 /** Equal verdicts are too many to list. */
 function equalLines(report: TrialReport): string[] {
   const timesMs = withVerdict(report.comparisons, 'equal').flatMap(({ atMs }) => atMs ?? [])
-  return timesMs.length === 0 ? [] : ['', `  ${scopeText(report)}`, `  The oldest equal verdict is from ${timeText(smallest(timesMs))}.`]
+  return timesMs.length === 0
+    ? []
+    : ['', `  ${scopeText(report)}`, `  The oldest equal verdict is from ${timeText(smallest(timesMs))}.`]
 }
 
 export function itemLines(item: Remark & Partial<Comparison>, url: string | null, theirUrl: string): string[] {
@@ -80,5 +94,7 @@ export function itemLines(item: Remark & Partial<Comparison>, url: string | null
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string[] {
   const all = rows.length === 0 ? [] : [head, ...rows]
   const widths = head.map((_, i) => largest(all.map((row) => row[i]!.length)))
-  return all.map((row) => `  ${row.map((cell, i) => (i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!))).join('   ')}`)
+  return all.map(
+    (row) => `  ${row.map((cell, i) => (i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!))).join('   ')}`,
+  )
 }

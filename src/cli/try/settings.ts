@@ -13,15 +13,27 @@ import { freePort } from '../free-port.ts'
 export type TrialSettings = Readonly<{ settings: Settings; scrapes: boolean; switchedOff: readonly Remark[] }>
 
 /** @throws PromhiveError CONFIG_INVALID */
-export async function trialSettings(given: TrialArguments, facts: PrometheusFacts, directory: string): Promise<TrialSettings> {
-  // Such an address was copied with the other flags. The trial would take the port from Prometheus, or serve its clients
-  const isOfProduction = ({ name, word }: GivenFlag): boolean => name === 'web.listen-address' && word.endsWith(`=${facts.flags[name]}`)
+export async function trialSettings(
+  given: TrialArguments,
+  facts: PrometheusFacts,
+  directory: string,
+): Promise<TrialSettings> {
+  // Such an address was copied with the other flags. The trial would take the port from Prometheus, or serve its
+  // clients
+  const isOfProduction = ({ name, word }: GivenFlag): boolean =>
+    name === 'web.listen-address' && word.endsWith(`=${facts.flags[name]}`)
   const applied = given.applied.filter((flag) => !isOfProduction(flag))
   const has = (wanted: string): boolean => applied.some(({ name }) => name === wanted)
   const scrapes = has('config.file') || has('kubernetes.monitors')
   if (has('alertmanager.config.file') && !scrapes)
-    throw new PromhiveError('CONFIG_INVALID', 'cannot use --alertmanager.config.file without --config.file: no rule would be evaluated')
-  const global = { scrape_interval: printDuration(facts.scrapeIntervalMs), evaluation_interval: printDuration(facts.evaluationIntervalMs) }
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      'cannot use --alertmanager.config.file without --config.file: no rule would be evaluated',
+    )
+  const global = {
+    scrape_interval: printDuration(facts.scrapeIntervalMs),
+    evaluation_interval: printDuration(facts.evaluationIntervalMs),
+  }
   writeFileSync(`${directory}/prometheus.yml`, JSON.stringify({ global }))
   const defaults = {
     'config.file': `${directory}/prometheus.yml`,
@@ -34,9 +46,15 @@ export async function trialSettings(given: TrialArguments, facts: PrometheusFact
     'log.level': 'error',
     ...(has('alertmanager.config.file') && { 'alertmanager.web.listen-address': `127.0.0.1:${await freePort()}` }),
   }
-  const added = Object.entries(defaults).flatMap(([name, value]) => (has(name) || value === '' ? [] : [`--${name}=${value}`]))
-  const parsed = parseServeFlags([...applied.map(({ word }) => word), ...added], { program: 'promhive try', version: '' })
-  if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
+  const added = Object.entries(defaults).flatMap(([name, value]) =>
+    has(name) || value === '' ? [] : [`--${name}=${value}`],
+  )
+  const parsed = parseServeFlags([...applied.map(({ word }) => word), ...added], {
+    program: 'promhive try',
+    version: '',
+  })
+  if (parsed.kind !== 'flags')
+    throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const settings = settingsOf(parsed)
   checkPartsRun(settings)
   const address = settings.flags['web.listen-address'][0]!.replace(/^(0\.0\.0\.0|\[::\]|):/, 'localhost:')

@@ -21,11 +21,17 @@ export type Sources = Pick<TrialSetup, 'prometheus' | 'samples' | 'facts' | 'gra
 /** Rejects unless Prometheus answers queries and remote reads. */
 export async function openSources({ url, flags, samplesMax }: CommandLine, clock: Clock): Promise<Sources> {
   const io = toolIo()
-  const ofGrafana = { url: flags.grafana, tokenFile: flags['grafana.token-file'], httpConfigFile: flags['grafana.http.config.file'] }
+  const ofGrafana = {
+    url: flags.grafana,
+    tokenFile: flags['grafana.token-file'],
+    httpConfigFile: flags['grafana.http.config.file'],
+  }
   const grafana = flags.grafana === '' ? null : openGrafana(ofGrafana, io)
 
   const { base, options } = serverOf({ url, httpConfigFile: flags['http.config.file'] }, io)
-  const client = nodeHttp({ environment: process.env, userAgent: `Promhive-trial/${buildInfo.version}` }).client(options)
+  const client = nodeHttp({ environment: process.env, userAgent: `Promhive-trial/${buildInfo.version}` }).client(
+    options,
+  )
   const onPause = (ms: number): void => say(`Prometheus is slow, so the trial pauses for ${Math.round(ms / 1000)} s.`)
   const prometheus = new Prometheus(base, gentleClient(client, clock, onPause))
   await prometheus.get('query', { query: '1' })
@@ -43,6 +49,9 @@ async function checkRemoteRead(samples: PrometheusSamples, nowMs: number): Promi
     await samples.read({ matchers: [equals(metricNameLabel, 'up')], startMs: nowMs, endMs: nowMs }, new Cancel())
   } catch (thrown) {
     const advice = 'Give the URL of a Prometheus itself, and let proxies pass POST /api/v1/read.'
-    throw new PromhiveError('UNAVAILABLE', `this server has no remote read, which a trial needs. ${advice}\n${messageOf(thrown)}`)
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `this server has no remote read, which a trial needs. ${advice}\n${messageOf(thrown)}`,
+    )
   }
 }

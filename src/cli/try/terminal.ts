@@ -39,7 +39,10 @@ export class Terminal {
     for (const one of comparisons.filter(isDifference)) {
       // A known change may affect all targets alike
       const key = one.subject === 'stored' && one.verdict === 'version' ? one.remedy : one.name
-      this.#sayOnce(`${one.subject} ${one.verdict} ${key}`, [`${verdicts[one.verdict]}:`, ...itemLines(one, this.#url, prometheus.url)])
+      this.#sayOnce(`${one.subject} ${one.verdict} ${key}`, [
+        `${verdicts[one.verdict]}:`,
+        ...itemLines(one, this.#url, prometheus.url),
+      ])
     }
   }
 

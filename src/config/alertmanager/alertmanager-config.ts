@@ -1,4 +1,5 @@
-// Converts the text of alertmanager.yml to one frozen value, or to a list of problems. Source: alertmanager config/config.go.
+// Converts the text of alertmanager.yml to one frozen value, or to a list of problems. Source: alertmanager
+// config/config.go.
 import type { EventOutputOptions } from '../../alerting/events/output.ts'
 import type { InhibitRuleOptions } from '../../alerting/muting/inhibition.ts'
 import type { TimeInterval } from '../../alerting/muting/time-intervals.ts'
@@ -19,7 +20,14 @@ import { printFlow } from '../../yaml/flow.ts'
 import { parseYaml, type YamlTree } from '../../yaml/tree.ts'
 import { eventRecorderConfig, toEventOutputs } from './event-recorder-config.ts'
 import type { MatcherReading } from './matchers-config.ts'
-import { checkRoutes, inhibitRuleConfig, routeConfig, toInhibitRule, toRouteOptions, type RouteValue } from './route-config.ts'
+import {
+  checkRoutes,
+  inhibitRuleConfig,
+  routeConfig,
+  toInhibitRule,
+  toRouteOptions,
+  type RouteValue,
+} from './route-config.ts'
 import { muteTimeIntervalList, timeIntervalList, toTimeIntervals } from './time-config.ts'
 
 /** A loaded configuration. It never changes; a reload creates a new one. */
@@ -35,7 +43,10 @@ export type AlertmanagerConfig = Readonly<{
   templates: readonly string[]
   /** The outputs of `--enable-feature=event-recorder`. */
   eventOutputs: EventOutputOptions
-  /** The text of the file, with its secrets. Environment variables are already replaced, so that added sections cannot use any. */
+  /**
+   * The text of the file, with its secrets. Environment variables are already replaced, so that added sections cannot
+   * use any.
+   */
   text: string
   /** Includes defaults, and shows secrets as `<secret>`: for /api/v2/status. */
   yaml: string
@@ -47,7 +58,8 @@ export type AlertmanagerConfig = Readonly<{
 }>
 
 export type AlertmanagerLoadResult =
-  Readonly<{ config: AlertmanagerConfig; problems: readonly [] }> | Readonly<{ config: null; problems: readonly ConfigProblem[] }>
+  | Readonly<{ config: AlertmanagerConfig; problems: readonly [] }>
+  | Readonly<{ config: null; problems: readonly ConfigProblem[] }>
 
 const globalConfig = struct(
   'config.plain',
@@ -101,7 +113,12 @@ export function parseAlertmanagerConfig(
   return readTree(parseYaml(source, path), { source, path, mode, check })
 }
 
-type TreeOptions = Readonly<{ source: string; path: string; mode: MatcherReading['mode']; check?: FurtherCheck | undefined }>
+type TreeOptions = Readonly<{
+  source: string
+  path: string
+  mode: MatcherReading['mode']
+  check?: FurtherCheck | undefined
+}>
 
 function readTree(tree: YamlTree, { source, path, mode, check }: TreeOptions): AlertmanagerLoadResult {
   if (tree.problems.length > 0) return { config: null, problems: tree.problems }
@@ -174,17 +191,21 @@ function routeWarnings(value: RouteValue, options: RouteOptions, reader: Reader)
     const { line, column } = reader.placeOf(written)
     const warn = (message: string): void => void warnings.push(`${reader.file}:${line}:${column}: ${message}`)
     const { repeatIntervalMs, groupIntervalMs } = route
-    // a notification is repeated at the first flush after repeat_interval, which counts from the end of the last notification,
-    // slightly after a flush
+    // a notification is repeated at the first flush after repeat_interval, which counts from the end of the last
+    // notification, slightly after a flush
     const realMs = (Math.floor(repeatIntervalMs / groupIntervalMs) + 1) * groupIntervalMs
     if (isOwn(written) && realMs - repeatIntervalMs > repeatIntervalMs / 10) {
-      warn(`notifications repeat every ${seconds(realMs)}, not every ${seconds(repeatIntervalMs)}: groups are looked at once in a group_interval of ${seconds(groupIntervalMs)}`) // prettier-ignore
+      warn(
+        `notifications repeat every ${seconds(realMs)}, not every ${seconds(repeatIntervalMs)}: groups are looked at once in a group_interval of ${seconds(groupIntervalMs)}`,
+      )
     }
     if (written.routes.length === 0) {
       const name = labelsKey([route.key, route.receiver])
       const other = logEntries.get(name)
       if (other !== undefined) {
-        warn(`this route and another have the same matchers ${route.key} and receiver ${quote(route.receiver)}: they share one entry in the notification log, and one of them may stay silent`) // prettier-ignore
+        warn(
+          `this route and another have the same matchers ${route.key} and receiver ${quote(route.receiver)}: they share one entry in the notification log, and one of them may stay silent`,
+        )
       }
       logEntries.set(name, route)
     }

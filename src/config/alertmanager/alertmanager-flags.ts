@@ -3,7 +3,13 @@
 import { printFlagHelp, parseFlags } from '../flag-parser.ts'
 import type { FlagValues } from '../flag-parser.ts'
 import { regexProblem } from '../../model/regex.ts'
-import { expandEnvFlag, loggingFlags, webConfigFileFlag, webRoutePrefixFlag, webSystemdSocketFlag } from '../shared-flags.ts'
+import {
+  expandEnvFlag,
+  loggingFlags,
+  webConfigFileFlag,
+  webRoutePrefixFlag,
+  webSystemdSocketFlag,
+} from '../shared-flags.ts'
 import { bool, flagTable, float, goDuration, int, text, texts, words } from '../flag-table.ts'
 import { alertmanagerLimitFlags } from './limit-flags.ts'
 
@@ -20,7 +26,10 @@ export const alertmanagerFlagTable = flagTable({
   'silences.send-resolved': bool('Send the resolution of a silenced alert to the receivers that were notified of it.'),
   'log.silences': bool('Log every change of a silence.'),
   'alerts.gc-interval': goDuration('30m', 'How often to remove resolved alerts from memory.'),
-  'dispatch.maintenance-interval': goDuration('30s', 'Accepted, but has no effect: groups without alerts are removed immediately.'),
+  'dispatch.maintenance-interval': goDuration(
+    '30s',
+    'Accepted, but has no effect: groups without alerts are removed immediately.',
+  ),
   'dispatch.start-delay': goDuration(
     '0s',
     'How long to wait after the start before sending notifications. Use the value of --rules.alert.resend-delay of Prometheus, so that all alerts have arrived by then.',
@@ -60,12 +69,18 @@ export const alertmanagerFlagTable = flagTable({
     '0',
     '[EXPERIMENTAL] Maximum number of concurrent streams of remote procedures. 0: the value of --web.get-concurrency.',
   ),
-  'api.connect.stream-idle-timeout': goDuration('0s', '[EXPERIMENTAL] Maximum time between two messages of a stream. 0: no limit.'),
+  'api.connect.stream-idle-timeout': goDuration(
+    '0s',
+    '[EXPERIMENTAL] Maximum time between two messages of a stream. 0: no limit.',
+  ),
   'api.connect.stream-lifetime': goDuration('0s', '[EXPERIMENTAL] Maximum duration of a stream. 0: no limit.'),
   'auto-gomemlimit': bool('Accepted, but has no effect: it concerns the Go runtime.'),
   'auto-gomemlimit.ratio': float('0.9', 'Accepted, but has no effect: it concerns the Go runtime.'),
   'auto-gomemlimit.refresh-interval': goDuration('0s', 'Accepted, but has no effect: it concerns the Go runtime.'),
-  'cluster.listen-address': text('0.0.0.0:9094', 'Address for messages of other peers, TCP and UDP. Empty: no cluster.'),
+  'cluster.listen-address': text(
+    '0.0.0.0:9094',
+    'Address for messages of other peers, TCP and UDP. Empty: no cluster.',
+  ),
   'cluster.advertise-address': text(
     { placeholder: '<address>' },
     'Address under which other peers reach this one, if it differs from --cluster.listen-address.',
@@ -85,13 +100,20 @@ export const alertmanagerFlagTable = flagTable({
     'How long to wait for the answer to a probe before asking other peers to probe the same one.',
   ),
   'cluster.probe-interval': goDuration('1s', 'How often to probe another peer.'),
-  'cluster.settle-timeout': goDuration('1m0s', 'Maximum time to wait for the cluster to settle before sending notifications.'),
+  'cluster.settle-timeout': goDuration(
+    '1m0s',
+    'Maximum time to wait for the cluster to settle before sending notifications.',
+  ),
   'cluster.reconnect-interval': goDuration('10s', 'How often to try to reconnect to lost peers.'),
   'cluster.reconnect-timeout': goDuration('6h0m0s', 'How long to try to reconnect to a lost peer.'),
   'cluster.tls-config': text('', '[EXPERIMENTAL] File that configures TLS between peers.'),
-  'cluster.allow-insecure-public-advertise-address-discovery': bool('[EXPERIMENTAL] Allow to detect and advertise a public address.'),
+  'cluster.allow-insecure-public-advertise-address-discovery': bool(
+    '[EXPERIMENTAL] Allow to detect and advertise a public address.',
+  ),
   'cluster.label': text('', 'Label of all messages between peers. Messages with another label are ignored.'),
-  'kubernetes.configs': bool('Use AlertmanagerConfigs from the Kubernetes API server in addition to the configuration file.'),
+  'kubernetes.configs': bool(
+    'Use AlertmanagerConfigs from the Kubernetes API server in addition to the configuration file.',
+  ),
   'kubernetes.configs.namespaces': words(
     { initial: '', placeholder: '<names>' },
     'Namespaces of the AlertmanagerConfigs, separated by commas. Default: all.',
@@ -100,7 +122,9 @@ export const alertmanagerFlagTable = flagTable({
     { initial: '', placeholder: '<selector>' },
     'Use only AlertmanagerConfigs with these labels, such as alertmanagerConfig=main.',
   ),
-  'kubernetes.configs.any-namespace': bool('Apply the routes of AlertmanagerConfigs to alerts of all namespaces, not only of their own.'),
+  'kubernetes.configs.any-namespace': bool(
+    'Apply the routes of AlertmanagerConfigs to alerts of all namespaces, not only of their own.',
+  ),
   'kubernetes.configs.file-namespaces': words(
     { initial: '', placeholder: '<names>' },
     'Namespaces whose AlertmanagerConfigs may name files of this server, such as botTokenFile, separated by commas; * for all. Default: all, with a warning.',
@@ -160,7 +184,8 @@ export function parseAlertmanagerFlags(
     if (!features.includes(name as AlertmanagerFeature)) return fail(`unknown option '${name}' for --enable-feature`)
     chosen.add(name as AlertmanagerFeature)
   }
-  if (chosen.has('classic-mode') && chosen.has('utf8-strict-mode')) return fail('cannot have both classic and UTF-8 modes enabled')
+  if (chosen.has('classic-mode') && chosen.has('utf8-strict-mode'))
+    return fail('cannot have both classic and UTF-8 modes enabled')
   for (const name of ['data.retention', 'data.maintenance-interval', 'alerts.gc-interval'] as const) {
     if (flags[name] <= 0) return fail(`--${name} must be above 0`)
   }

@@ -1,4 +1,5 @@
-// The file of --cluster.tls-config: certificates for both sides of connections between peers. Source: alertmanager cluster/tls_config.go.
+// The file of --cluster.tls-config: certificates for both sides of connections between peers. Source: alertmanager
+// cluster/tls_config.go.
 import type { TlsOptions } from '../../model/http-options.ts'
 import { parseYaml } from '../../yaml/tree.ts'
 import { tlsConfig, toTlsOptions } from '../../schema/http-client.ts'
@@ -26,10 +27,14 @@ export function parseClusterTls(
   if (value === undefined) return { tls: null, problems: reader.problems }
   const missing = (['tls_server_config', 'tls_client_config'] as const).filter((key) => value[key] === null)
   for (const key of missing) reader.problemIn(value, null, `missing '${key}' entry in the TLS configuration`)
-  const server = value.tls_server_config === null ? null : checkTls(value.tls_server_config, checks, (where, message) => reader.problemIn(value, where, message)) // prettier-ignore
+  const server =
+    value.tls_server_config === null
+      ? null
+      : checkTls(value.tls_server_config, checks, (where, message) => reader.problemIn(value, where, message))
   if (server === null && missing.length === 0 && reader.problems.length === 0) {
     reader.problemIn(value, 'tls_server_config', 'missing one of cert or cert_file')
   }
-  if (reader.problems.length > 0 || server === null || value.tls_client_config === null) return { tls: null, problems: reader.problems }
+  if (reader.problems.length > 0 || server === null || value.tls_client_config === null)
+    return { tls: null, problems: reader.problems }
   return { tls: Object.freeze({ server, client: toTlsOptions(value.tls_client_config) }), problems: [] }
 }

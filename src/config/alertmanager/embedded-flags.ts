@@ -1,4 +1,5 @@
-// Flags of `promhive serve` for the embedded Alertmanager: Alertmanager's flags with the prefix `alertmanager.`, and a few of its own.
+// Flags of `promhive serve` for the embedded Alertmanager: Alertmanager's flags with the prefix `alertmanager.`, and a
+// few of its own.
 import { bool, goDuration, onlyIn, text, texts } from '../flag-table.ts'
 import { alertmanagerLimitFlags as limits } from './limit-flags.ts'
 
@@ -7,14 +8,19 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
     '',
     'Configuration file of an Alertmanager within this server, which receives all its alerts. Empty: no Alertmanager.',
   ),
-  'web.enable-silences': bool('Allow silences of the embedded Alertmanager to be set through this server, without the admin API.'),
+  'web.enable-silences': bool(
+    'Allow silences of the embedded Alertmanager to be set through this server, without the admin API.',
+  ),
   'alertmanager.web.listen-address': texts(':9093', "Address of the embedded Alertmanager's API. May be repeated."),
   'alertmanager.web.external-url': text('', 'URL under which users reach the embedded Alertmanager.'),
   'alertmanager.web.cors.origin': text(
     '',
     'Regular expression of allowed CORS origins for the embedded Alertmanager, anchored at both ends. Empty: none.',
   ),
-  'alertmanager.web.config.file': text('', "[EXPERIMENTAL] File that configures TLS and users of the embedded Alertmanager's API."),
+  'alertmanager.web.config.file': text(
+    '',
+    "[EXPERIMENTAL] File that configures TLS and users of the embedded Alertmanager's API.",
+  ),
   'alertmanager.allowed-destination': texts(
     { placeholder: '<origin>' },
     'Where receivers that were saved by the API may connect, such as https://hooks.slack.com or smtp://mail:587. May be repeated.',
@@ -26,18 +32,31 @@ export const embeddedAlertmanagerFlagTable = onlyIn('server', {
   'alertmanager.data.retention': goDuration('120h', 'How long to keep expired silences and notifications.'),
   'alertmanager.silences.max-silences': limits['silences.max-silences'],
   'alertmanager.silences.max-silence-size-bytes': limits['silences.max-silence-size-bytes'],
-  'alertmanager.silences.send-resolved': bool('Send the resolution of a silenced alert to the receivers that were notified of it.'),
+  'alertmanager.silences.send-resolved': bool(
+    'Send the resolution of a silenced alert to the receivers that were notified of it.',
+  ),
   'alertmanager.alerts.per-alertname-limit': limits['alerts.per-alertname-limit'],
   'alertmanager.alerts.max-memory': limits['alerts.max-memory'],
-  'alertmanager.cluster.listen-address': text('', 'Address for messages of other Alertmanagers, TCP and UDP. Empty: no cluster.'),
+  'alertmanager.cluster.listen-address': text(
+    '',
+    'Address for messages of other Alertmanagers, TCP and UDP. Empty: no cluster.',
+  ),
   'alertmanager.cluster.advertise-address': text(
     '',
     'Address under which other Alertmanagers reach this one, if it differs from --alertmanager.cluster.listen-address.',
   ),
   'alertmanager.cluster.peer': texts({ placeholder: '<address>' }, 'Address of another Alertmanager. May be repeated.'),
-  'alertmanager.cluster.peer-timeout': goDuration('15s', 'How long to wait for each preceding peer before sending a notification.'),
-  'alertmanager.cluster.label': text('', 'Label of all messages between Alertmanagers. Messages with another label are ignored.'),
+  'alertmanager.cluster.peer-timeout': goDuration(
+    '15s',
+    'How long to wait for each preceding peer before sending a notification.',
+  ),
+  'alertmanager.cluster.label': text(
+    '',
+    'Label of all messages between Alertmanagers. Messages with another label are ignored.',
+  ),
 })
 
 export type EmbeddedAlertmanagerFlagName = (typeof embeddedAlertmanagerFlagTable)[number]['name']
-export const embeddedAlertmanagerFlagNames: readonly EmbeddedAlertmanagerFlagName[] = embeddedAlertmanagerFlagTable.map(({ name }) => name)
+export const embeddedAlertmanagerFlagNames: readonly EmbeddedAlertmanagerFlagName[] = embeddedAlertmanagerFlagTable.map(
+  ({ name }) => name,
+)

@@ -15,7 +15,10 @@ import type { ValueOf } from '../../schema/schema.ts'
 const fileOutput = struct(
   'eventrecorder.plain',
   { name: field(text()), path: field(filePath()) },
-  { check: ({ path }, report) => (path === '' ? report('path', 'event_recorder file output requires a path') : undefined) },
+  {
+    check: ({ path }, report) =>
+      path === '' ? report('path', 'event_recorder file output requires a path') : undefined,
+  },
 )
 
 const webhookOutput = struct(
@@ -39,13 +42,20 @@ const webhookOutput = struct(
       const batching = ['batch_max_events', 'batch_max_bytes', 'batch_flush_interval'] as const
       for (const key of batching) {
         if (value[key] < 0) report(key, 'event_recorder webhook batch settings cannot be negative')
-        else if (value[key] > 0 && !value.batch) report(key, 'event_recorder webhook batch settings require batch: true')
+        else if (value[key] > 0 && !value.batch)
+          report(key, 'event_recorder webhook batch settings require batch: true')
       }
     },
   },
 )
 
-const oneOf = (...names: readonly string[]) => text({ check: (value) => (value === '' || names.includes(value) ? null : `unknown value ${quote(value)}, must be one of ${names.join(', ')}`) }) // prettier-ignore
+const oneOf = (...names: readonly string[]) =>
+  text({
+    check: (value) =>
+      value === '' || names.includes(value)
+        ? null
+        : `unknown value ${quote(value)}, must be one of ${names.join(', ')}`,
+  })
 
 const kafkaOutput = struct(
   'eventrecorder.plain',
@@ -70,21 +80,26 @@ const kafkaOutput = struct(
   },
 )
 
-/** Alertmanager requires a name for every output. Older configurations have none: then the path or address is the name. */
+/**
+ * Alertmanager requires a name for every output. Older configurations have none: then the path or address is the name.
+ */
 export const eventRecorderConfig = struct(
   'eventrecorder.plain',
   {
     file_outputs: field(list(fileOutput, '[]eventrecorder.FileOutputConfig')),
     webhook_outputs: field(list(webhookOutput, '[]eventrecorder.WebhookOutputConfig')),
     kafka_outputs: field(list(kafkaOutput, '[]eventrecorder.KafkaOutputConfig')),
-    stdout_outputs: field(list(struct('eventrecorder.plain', { name: field(text()) }), '[]eventrecorder.StdoutOutputConfig')),
+    stdout_outputs: field(
+      list(struct('eventrecorder.plain', { name: field(text()) }), '[]eventrecorder.StdoutOutputConfig'),
+    ),
   },
   {
     check(value, report) {
       for (const kind of ['file', 'webhook', 'kafka', 'stdout'] as const) {
         const names = value[`${kind}_outputs`].map(({ name }) => name).filter((name) => name !== '')
         const twice = names.find((name, i) => names.indexOf(name) < i)
-        if (twice !== undefined) report(`${kind}_outputs`, `event_recorder output name ${quote(twice)} is duplicated for type ${kind}`)
+        if (twice !== undefined)
+          report(`${kind}_outputs`, `event_recorder output name ${quote(twice)} is duplicated for type ${kind}`)
       }
     },
   },

@@ -7,7 +7,10 @@ import { compileAlertMatcher } from '../../alerting/matching/compile.ts'
 import { list, map, text } from '../../schema/schema.ts'
 import type { Schema } from '../../schema/schema.ts'
 
-/** How names and matchers are parsed. `warn` is called for texts that have another meaning, or are invalid, in the newer syntax. */
+/**
+ * How names and matchers are parsed. `warn` is called for texts that have another meaning, or are invalid, in the newer
+ * syntax.
+ */
 export type MatcherReading = Readonly<{ mode: MatcherMode; warn: (message: string) => void }>
 
 /** `['a="b", c=~"d"', …]`; each text may contain several matchers. They are sorted, because keys contain them. */
@@ -35,7 +38,8 @@ export function matcherList({ mode, warn }: MatcherReading): Schema<readonly Com
   }
 }
 
-const labelName = (name: string): string | null => (isLegacyLabelName(name) ? null : `invalid label name ${quote(name)}`)
+const labelName = (name: string): string | null =>
+  isLegacyLabelName(name) ? null : `invalid label name ${quote(name)}`
 
 /** `match: {name: value}` */
 export const matchMap = map(text(), 'map[string]string', { key: labelName })

@@ -62,8 +62,10 @@ export function routeConfig(reading: MatcherReading): Schema<RouteValue> {
       check(route, report) {
         const names = route.group_by ?? []
         names.forEach((name, i) => {
-          if (name !== '...' && !isLabelName(name, mode)) report(['group_by', i], `invalid label name ${quote(name)} in group_by list`)
-          else if (names.indexOf(name) < i && name !== '...') report(['group_by', i], `duplicated label ${quote(name)} in group_by`)
+          if (name !== '...' && !isLabelName(name, mode))
+            report(['group_by', i], `invalid label name ${quote(name)} in group_by list`)
+          else if (names.indexOf(name) < i && name !== '...')
+            report(['group_by', i], `duplicated label ${quote(name)} in group_by`)
         })
         if (names.includes('...') && names.some((name) => name !== '...')) {
           report('group_by', 'cannot have wildcard group_by (`...`) and other labels at the same time')
@@ -85,7 +87,8 @@ export function checkRoutes(root: RouteValue, names: RouteNames, reader: Reader)
   for (const key of ['match', 'match_re', 'matchers'] as const) {
     if (Object.keys(root[key]).length > 0) reader.problemIn(root, key, 'root route must not have any matchers')
   }
-  if (root.mute_time_intervals.length > 0) reader.problemIn(root, 'mute_time_intervals', 'root route must not have any mute time intervals')
+  if (root.mute_time_intervals.length > 0)
+    reader.problemIn(root, 'mute_time_intervals', 'root route must not have any mute time intervals')
   if (root.active_time_intervals.length > 0) {
     reader.problemIn(root, 'active_time_intervals', 'root route must not have any active time intervals')
   }
@@ -96,7 +99,8 @@ export function checkRoutes(root: RouteValue, names: RouteNames, reader: Reader)
     }
     for (const key of ['mute_time_intervals', 'active_time_intervals'] as const) {
       route[key].forEach((name, i) => {
-        if (!names.timeIntervals.has(name)) reader.problemIn(route, [key, i], `undefined time interval ${quote(name)} used in route`)
+        if (!names.timeIntervals.has(name))
+          reader.problemIn(route, [key, i], `undefined time interval ${quote(name)} used in route`)
       })
     }
     route.routes.forEach(check)

@@ -3,7 +3,8 @@
 //   template_files: {‹name›: ‹text›}
 //   alertmanager_config: ‹the text of an alertmanager.yml›
 //
-// It inherits nothing from the configuration file, and must not name anything of the machine: files, the environment, or its cloud login.
+// It inherits nothing from the configuration file, and must not name anything of the machine: files, the environment,
+// or its cloud login.
 import { noEventOutputs } from '../../alerting/events/output.ts'
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
 import type { Destinations } from '../../alerting/receivers/destinations.ts'
@@ -18,7 +19,10 @@ import { parseAlertmanagerConfig, type AlertmanagerLoadResult, type Alertmanager
 import { toEventOutputs } from './event-recorder-config.ts'
 import type { RouteValue } from './route-config.ts'
 
-const documentConfig = struct('alertmanager.UserConfig', { template_files: field(map(text())), alertmanager_config: field(text()) })
+const documentConfig = struct('alertmanager.UserConfig', {
+  template_files: field(map(text())),
+  alertmanager_config: field(text()),
+})
 
 /** The two parts of a document, without checking them. `parts` is null if there are problems. */
 export function readSavedParts(source: string) {
@@ -26,20 +30,27 @@ export function readSavedParts(source: string) {
   if (tree.problems.length > 0) return { parts: null, problems: tree.problems }
   const reader = new Reader(tree, { file: 'document' })
   const parts = documentConfig.read(tree.root, reader, '')
-  if (parts?.alertmanager_config === '') reader.problemIn(parts, null, 'alertmanager_config is missing: the configuration as one text')
+  if (parts?.alertmanager_config === '')
+    reader.problemIn(parts, null, 'alertmanager_config is missing: the configuration as one text')
   return { parts: reader.problems.length === 0 ? parts! : null, problems: reader.problems }
 }
 
 /**
  * Finds all problems of a document. Lines are those of the text in `alertmanager_config`.
- * @param destinations null when a stored document is loaded: a destination that is no longer allowed must not disable other receivers.
+ * @param destinations null when a stored document is loaded: a destination that is no longer allowed must not disable
+ * other receivers.
  */
-export function parseSavedConfig(source: string, mode: MatcherMode, destinations: Destinations | null): AlertmanagerLoadResult {
+export function parseSavedConfig(
+  source: string,
+  mode: MatcherMode,
+  destinations: Destinations | null,
+): AlertmanagerLoadResult {
   const { parts, problems } = readSavedParts(source)
   if (parts === null) return { config: null, problems }
   let resolveTimeoutMs: number | null = null
   const result = parseAlertmanagerConfig(parts.alertmanager_config, 'alertmanager_config', mode, (value, reader) => {
-    if (value.global !== null && reader.hasKey(value.global, 'resolve_timeout')) resolveTimeoutMs = value.global.resolve_timeout
+    if (value.global !== null && reader.hasKey(value.global, 'resolve_timeout'))
+      resolveTimeoutMs = value.global.resolve_timeout
     checkSections(value, reader)
     checkLimits(value, reader)
     for (const receiver of value.receivers) checkReceiver(receiver, destinations, reader)
@@ -53,10 +64,12 @@ export function parseSavedConfig(source: string, mode: MatcherMode, destinations
 
 function checkSections(value: AlertmanagerValue, reader: Reader): void {
   for (const { at, path } of reader.fileNames) {
-    if (!path.startsWith('templates[')) reader.problem(at, path, 'a saved configuration cannot name files: give the value itself')
+    if (!path.startsWith('templates['))
+      reader.problem(at, path, 'a saved configuration cannot name files: give the value itself')
   }
   value.templates.forEach((name, i) => {
-    if (name.includes('/')) reader.problemIn(value, ['templates', i], 'a saved configuration has only the templates in template_files')
+    if (name.includes('/'))
+      reader.problemIn(value, ['templates', i], 'a saved configuration has only the templates in template_files')
   })
   const onlyInFile = 'this section concerns the whole Alertmanager, and belongs in its configuration file'
   if (finishTracing(value.tracing) !== null) reader.problemIn(value, 'tracing', onlyInFile)
@@ -85,7 +98,10 @@ type Entry = AnyEntry & Readonly<Partial<Record<(typeof urlKeys)[number], string
 const entriesOf = (receiver: ReceiverOptions): Entry[] =>
   namedIntegrations.flatMap(([name]) => receiver[`${name}_configs` as keyof ReceiverOptions] as readonly Entry[])
 
-/** Tells the author early about destinations that would be refused. They are enforced in src/alerting/receivers/confined-ports.ts. */
+/**
+ * Tells the author early about destinations that would be refused. They are enforced in
+ * src/alerting/receivers/confined-ports.ts.
+ */
 function checkReceiver(receiver: ReceiverOptions, destinations: Destinations | null, reader: Reader): void {
   const report = (entry: object, where: Where, problem: string | null = null): void => {
     if (problem !== null && !reader.isBroken(entry)) reader.problemIn(entry, where, problem)
@@ -97,7 +113,8 @@ function checkReceiver(receiver: ReceiverOptions, destinations: Destinations | n
   for (const entry of entriesOf(receiver)) {
     const http = entry.http_config
     // Pushover's `url` is a link in its message.
-    if (!receiver.pushover_configs.some((one) => one === entry)) for (const key of urlKeys) checkUrl(entry, key, entry[key])
+    if (!receiver.pushover_configs.some((one) => one === entry))
+      for (const key of urlKeys) checkUrl(entry, key, entry[key])
     checkUrl(entry, ['http_config', 'oauth2', 'token_url'], http?.oauth2?.token_url)
     for (const [client, path] of [
       [http, ['http_config']],
@@ -108,13 +125,21 @@ function checkReceiver(receiver: ReceiverOptions, destinations: Destinations | n
       if (Object.keys(client?.proxy_connect_header ?? {}).some((name) => !/^[\w-]+$/.test(name)))
         report(entry, [...path, 'proxy_connect_header'], 'invalid name of a header')
       if (client?.proxy_from_environment === true)
-        report(entry, [...path, 'proxy_from_environment'], 'a saved configuration cannot use the environment: set proxy_url')
+        report(
+          entry,
+          [...path, 'proxy_from_environment'],
+          'a saved configuration cannot use the environment: set proxy_url',
+        )
     }
   }
   for (const entry of receiver.email_configs) report(entry, 'smarthost', destinations?.mailRefusalOf(entry.smarthost))
   for (const entry of receiver.sns_configs) {
     const { access_key: key, region, profile } = entry.sigv4
     if (key === '' || region === '' || profile !== '')
-      report(entry, 'sigv4', "a saved configuration cannot use the server's login to AWS: set region, access_key and secret_key")
+      report(
+        entry,
+        'sigv4',
+        "a saved configuration cannot use the server's login to AWS: set region, access_key and secret_key",
+      )
   }
 }

@@ -1,11 +1,25 @@
-// `time_intervals` of alertmanager.yml, and its older name `mute_time_intervals`. Source: alertmanager timeinterval/timeinterval.go.
+// `time_intervals` of alertmanager.yml, and its older name `mute_time_intervals`. Source: alertmanager
+// timeinterval/timeinterval.go.
 import { isLocation, type InclusiveRange, type TimeInterval } from '../../alerting/muting/time-intervals.ts'
 import { FlowList } from '../../schema/dump.ts'
 import { always, field, list, nullableList, optional, struct, text } from '../../schema/schema.ts'
 import type { Schema, ValueOf } from '../../schema/schema.ts'
 
 const weekdays = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
-const months = ['january', 'february', 'march', 'april', 'may', 'june', 'july', 'august', 'september', 'october', 'november', 'december']
+const months = [
+  'january',
+  'february',
+  'march',
+  'april',
+  'may',
+  'june',
+  'july',
+  'august',
+  'september',
+  'october',
+  'november',
+  'december',
+]
 
 type RangeKind = Readonly<{
   /** Returns the value of a range's start or end, or the problem with it. */
@@ -83,7 +97,10 @@ function range({ read, print, check }: RangeKind): Schema<InclusiveRange> {
 /** Ranges in one list: `['monday:friday', 'sunday']`. */
 function ranges(kind: RangeKind): Schema<readonly InclusiveRange[] | null> {
   const item = range(kind)
-  return { ...nullableList(item, '[]string'), print: (value) => new FlowList((value ?? []).map((one) => item.print(one) as string)) }
+  return {
+    ...nullableList(item, '[]string'),
+    print: (value) => new FlowList((value ?? []).map((one) => item.print(one) as string)),
+  }
 }
 
 /** Converts `17:00` to minutes since midnight. Returns a text if it is invalid: the problem. */

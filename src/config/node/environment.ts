@@ -1,7 +1,9 @@
 // The environment of this process, for configuration files.
 import type { Environment } from '../../yaml/environment.ts'
 
-export const processEnvironment: Environment = (name) => (Object.hasOwn(process.env, name) ? process.env[name] : undefined)
+export const processEnvironment: Environment = (name) =>
+  Object.hasOwn(process.env, name) ? process.env[name] : undefined
 
 /** @param expandsEnv the value of --config.expand-env. */
-export const environmentIf = (expandsEnv: boolean): Environment | undefined => (expandsEnv ? processEnvironment : undefined)
+export const environmentIf = (expandsEnv: boolean): Environment | undefined =>
+  expandsEnv ? processEnvironment : undefined

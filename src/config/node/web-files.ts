@@ -15,8 +15,12 @@ export const webFiles = {
   },
   read: (path: string): Uint8Array => readFileSync(path),
   parse(bytes: Uint8Array, path: string) {
-    const { config, problems } = parseWebConfig(decodeText(bytes), path, { readFile: (file) => readFileSync(file), checkKeyPair })
-    if (config === null) throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}:\n${problems.map(printProblem).join('\n')}`)
+    const { config, problems } = parseWebConfig(decodeText(bytes), path, {
+      readFile: (file) => readFileSync(file),
+      checkKeyPair,
+    })
+    if (config === null)
+      throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}:\n${problems.map(printProblem).join('\n')}`)
     return config
   },
 }

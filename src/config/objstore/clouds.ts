@@ -66,17 +66,22 @@ export function checkAzure(value: ValueOf<typeof azureConfig>, report: Report): 
   const { storage_account_key: key, storage_connection_string: connection, user_assigned_id: machine } = value
   const application = [value.az_tenant_id === '', value.client_id === '', value.client_secret.isEmpty]
   if (value.container === '') report('container', 'no container specified')
-  if (value.storage_account === '' && connection.isEmpty) report('storage_account', 'storage_account is required but not configured')
+  if (value.storage_account === '' && connection.isEmpty)
+    report('storage_account', 'storage_account is required but not configured')
   if (application.includes(true) && application.includes(false))
     report('client_id', 'az_tenant_id, client_id, and client_secret must be set together')
   if (!key.isEmpty && !connection.isEmpty)
     report('storage_account_key', 'storage_account_key and storage_connection_string cannot both be set')
   if (machine !== '' && (!key.isEmpty || !connection.isEmpty || value.client_id !== ''))
-    report('user_assigned_id', 'user_assigned_id cannot be set together with storage_account_key, storage_connection_string or client_id')
+    report(
+      'user_assigned_id',
+      'user_assigned_id cannot be set together with storage_account_key, storage_connection_string or client_id',
+    )
   const place = connected(connection)
   if (!connection.isEmpty && place === null)
     report('storage_connection_string', 'needs AccountName and AccountKey, or BlobEndpoint and SharedAccessSignature')
-  else if (place?.account === '') report('storage_connection_string', 'BlobEndpoint must be a URL that begins with https:// or http://')
+  else if (place?.account === '')
+    report('storage_connection_string', 'BlobEndpoint must be a URL that begins with https:// or http://')
 }
 
 export function azureOptions(value: ValueOf<typeof azureConfig>) {
@@ -129,7 +134,8 @@ function azureRetries({
 type Connected = Readonly<{ account: string; service: string; accountKey: Secret; signedQuery: Secret }>
 
 /**
- * Parses a connection string from Azure's portal: `AccountName=…;AccountKey=…;EndpointSuffix=core.windows.net`. Null if it is incomplete.
+ * Parses a connection string from Azure's portal: `AccountName=…;AccountKey=…;EndpointSuffix=core.windows.net`. Null if
+ * it is incomplete.
  */
 function connected(connection: Secret): Connected | null {
   const members = new Map(
@@ -140,15 +146,13 @@ function connected(connection: Secret): Connected | null {
       .map((part) => [part.slice(0, part.indexOf('=')).trim(), part.slice(part.indexOf('=') + 1).trim()]),
   )
   const member = (name: string): string => members.get(name) ?? ''
-  const [account, key, signed, named] = ['AccountName', 'AccountKey', 'SharedAccessSignature', 'BlobEndpoint'].map(member) as [
-    string,
-    string,
-    string,
-    string,
-  ]
+  const [account, key, signed, named] = ['AccountName', 'AccountKey', 'SharedAccessSignature', 'BlobEndpoint'].map(
+    member,
+  ) as [string, string, string, string]
   if (account === '' || key === '') if (named === '' || signed === '') return null
   const service =
-    named || `${member('DefaultEndpointsProtocol') || 'https'}://${account}.blob.${member('EndpointSuffix') || 'core.windows.net'}`
+    named ||
+    `${member('DefaultEndpointsProtocol') || 'https'}://${account}.blob.${member('EndpointSuffix') || 'core.windows.net'}`
   return {
     account: account || (URL.parse(service)?.hostname.split('.')[0] ?? ''),
     service: service.replace(/\/+$/, ''),

@@ -1,11 +1,29 @@
-// The file of --objstore.config-file, in Thanos' format. Source: thanos-io/objstore client.BucketConfig, providers/s3.Config,
-// providers/filesystem.Config.
+// The file of --objstore.config-file, in Thanos' format. Source: thanos-io/objstore client.BucketConfig,
+// providers/s3.Config, providers/filesystem.Config.
 import { quote } from '../../model/labels.ts'
 import { isNull } from '../../yaml/scalar.ts'
 import { parseYaml, type YamlNode } from '../../yaml/tree.ts'
 import { baseDirectoryOf } from '../config-files.ts'
-import { azureConfig, azureOptions, checkAzure, checkGcs, gcsConfig, gcsOptions, type AzureOptions, type GcsOptions } from './clouds.ts'
-import { checkOci, checkSwift, ociConfig, ociOptions, swiftConfig, swiftOptions, type OciOptions, type SwiftOptions } from './oci-swift.ts'
+import {
+  azureConfig,
+  azureOptions,
+  checkAzure,
+  checkGcs,
+  gcsConfig,
+  gcsOptions,
+  type AzureOptions,
+  type GcsOptions,
+} from './clouds.ts'
+import {
+  checkOci,
+  checkSwift,
+  ociConfig,
+  ociOptions,
+  swiftConfig,
+  swiftOptions,
+  type OciOptions,
+  type SwiftOptions,
+} from './oci-swift.ts'
 import {
   bosConfig,
   bosOptions,
@@ -55,7 +73,9 @@ function cloud<Section extends object, Options extends object, Kind extends stri
     check(value.config, (where, message) =>
       reader.problemIn(value, ['config', ...(typeof where === 'string' ? [where] : (where ?? []))], message),
     )
-    return reader.problems.length > 0 ? null : Object.freeze({ kind, prefix: prefixOf(value.prefix), ...options(value.config) })
+    return reader.problems.length > 0
+      ? null
+      : Object.freeze({ kind, prefix: prefixOf(value.prefix), ...options(value.config) })
   }
 }
 
@@ -87,7 +107,8 @@ export function parseObjstoreConfig(source: string, path: string): Parsed {
   const readWith = (ignoreUnknown: boolean): Parsed =>
     read(kind, root, type ?? root, new Reader(tree, { file: path, directory: baseDirectoryOf(path), ignoreUnknown }))
   const strict = readWith(false)
-  const mayBeIgnored = lenientTypes.includes(kind) && strict.problems.every((problem) => problem.path.startsWith('config.'))
+  const mayBeIgnored =
+    lenientTypes.includes(kind) && strict.problems.every((problem) => problem.path.startsWith('config.'))
   return strict.config === null && mayBeIgnored ? { config: readWith(true).config, problems: strict.problems } : strict
 }
 
@@ -97,16 +118,24 @@ function read(kind: string, root: YamlNode, type: YamlNode, reader: Reader): Par
   if (kind === 'FILESYSTEM') {
     const file = struct('client.BucketConfig', { ...common, config: field(filesystemConfig) })
     const value = file.read(root, reader, '')
-    if (value !== undefined && value.config.directory === '') reader.problemIn(value, 'config', 'missing directory for filesystem bucket')
+    if (value !== undefined && value.config.directory === '')
+      reader.problemIn(value, 'config', 'missing directory for filesystem bucket')
     if (value === undefined || reader.problems.length > 0) return refuse()
-    return { config: Object.freeze({ kind, directory: value.config.directory, prefix: prefixOf(value.prefix) }), problems: [] }
+    return {
+      config: Object.freeze({ kind, directory: value.config.directory, prefix: prefixOf(value.prefix) }),
+      problems: [],
+    }
   }
   const readCloud = clouds[kind]
   if (readCloud !== undefined) {
     const config = readCloud(root, reader)
     return config === null ? refuse() : { config, problems: [] }
   }
-  reader.problem(type.at, 'type', `bucket with type ${quote(kind)} is not supported: ${Object.keys(clouds).join(', ')} and FILESYSTEM are`)
+  reader.problem(
+    type.at,
+    'type',
+    `bucket with type ${quote(kind)} is not supported: ${Object.keys(clouds).join(', ')} and FILESYSTEM are`,
+  )
   return refuse()
 }
 

@@ -1,7 +1,18 @@
 // Buckets in Oracle's cloud and in OpenStack. Source: thanos-io/objstore providers/oci.Config, providers/swift.Config.
 import { quote } from '../../model/labels.ts'
 import { attemptsOf, httpConfig, httpFields, retryPolicy, toTransport } from './http.ts'
-import { bool, duration, field, goDuration, int, secret, struct, text, type Report, type ValueOf } from '../../schema/schema.ts'
+import {
+  bool,
+  duration,
+  field,
+  goDuration,
+  int,
+  secret,
+  struct,
+  text,
+  type Report,
+  type ValueOf,
+} from '../../schema/schema.ts'
 
 export type OciOptions = Readonly<ReturnType<typeof ociOptions>>
 
@@ -62,11 +73,14 @@ const ociPartBytesMin = 10 << 20
 export function checkOci(value: ValueOf<typeof ociConfig>, report: Report): void {
   const provider = value.provider.toLowerCase()
   if (value.bucket === '') report('bucket', 'missing')
-  if (provider === 'oke-workload-identity') report('provider', 'this version of Promhive cannot use the identity of a workload in OKE')
-  else if (!['default', 'instance-principal', 'raw'].includes(provider)) report('provider', `unsupported OCI provider: ${value.provider}`)
+  if (provider === 'oke-workload-identity')
+    report('provider', 'this version of Promhive cannot use the identity of a workload in OKE')
+  else if (!['default', 'instance-principal', 'raw'].includes(provider))
+    report('provider', `unsupported OCI provider: ${value.provider}`)
   if (provider === 'raw')
     for (const name of ['tenancy_ocid', 'user_ocid', 'region', 'fingerprint', 'privatekey'] as const)
-      if (value[name] === '' || (name === 'privatekey' && value[name].isEmpty)) report(name, 'missing: the provider raw needs it')
+      if (value[name] === '' || (name === 'privatekey' && value[name].isEmpty))
+        report(name, 'missing: the provider raw needs it')
   if (value.part_size !== 0 && value.part_size < ociPartBytesMin) report('part_size', 'must be at least 10 MiB')
 }
 
@@ -94,8 +108,10 @@ export function checkSwift(value: ValueOf<typeof swiftConfig>, report: Report): 
   if (value.container_name === '') report('container_name', 'missing')
   if (value.auth_url === '') report('auth_url', 'missing')
   const version = swiftVersion(value)
-  if (![1, 2, 3].includes(version)) report('auth_version', `there is no version ${version} of the authentication: 1, 2 and 3 are supported`)
-  if (value.large_object_chunk_size <= 0) report('large_object_chunk_size', `${quote(String(value.large_object_chunk_size))} is not a size`)
+  if (![1, 2, 3].includes(version))
+    report('auth_version', `there is no version ${version} of the authentication: 1, 2 and 3 are supported`)
+  if (value.large_object_chunk_size <= 0)
+    report('large_object_chunk_size', `${quote(String(value.large_object_chunk_size))} is not a size`)
 }
 
 /** The version in the URL, if the setting is missing. */
@@ -104,7 +120,9 @@ function swiftVersion({ auth_version: version, auth_url: url }: ValueOf<typeof s
 }
 
 export function swiftOptions(value: ValueOf<typeof swiftConfig>) {
-  const hasDomain = [value.domain_id, value.domain_name, value.user_domain_id, value.user_domain_name].some((name) => name !== '')
+  const hasDomain = [value.domain_id, value.domain_name, value.user_domain_id, value.user_domain_name].some(
+    (name) => name !== '',
+  )
   return {
     container: value.container_name,
     authUrl: value.auth_url,

@@ -1,5 +1,5 @@
-// Buckets in S3, and in other clouds that also support its protocol. Source: thanos-io/objstore providers/s3.Config, cos.Config,
-// oss.Config, bos.Config, obs.Config.
+// Buckets in S3, and in other clouds that also support its protocol. Source: thanos-io/objstore providers/s3.Config,
+// cos.Config, oss.Config, bos.Config, obs.Config.
 import type { Secret } from '../../base/secret.ts'
 import type { SigV4Options } from '../../model/http-options.ts'
 import { quote } from '../../model/labels.ts'
@@ -20,7 +20,10 @@ export type S3Options = BucketTransport &
     account: SigV4Options
     /** The region in the endpoint's name; '' if there is none. */
     likelyRegion: string
-    /** Whether a bucket in another region of AWS than its endpoint is reached by that region's host for both IPv4 and IPv6. */
+    /**
+     * Whether a bucket in another region of AWS than its endpoint is reached by that region's host for both IPv4 and
+     * IPv6.
+     */
     dualStack: boolean
     sessionToken: string
     stsEndpoint: string
@@ -79,7 +82,8 @@ export function checkS3(value: ValueOf<typeof s3Config>, report: Report): void {
     report('endpoint', `${quote(redactUrl(value.endpoint))} is a host and a port, without a scheme or a path`)
   if ((value.access_key === '') !== value.secret_key.isEmpty)
     report('access_key', 'access_key and secret_key belong together: one of them is missing')
-  if (value.aws_sdk_auth && value.access_key !== '') report('aws_sdk_auth', 'aws_sdk_auth and access_key exclude each other')
+  if (value.aws_sdk_auth && value.access_key !== '')
+    report('aws_sdk_auth', 'aws_sdk_auth and access_key exclude each other')
   if (!['', 'auto', 'path', 'virtual-hosted', 'virtual-host'].includes(value.bucket_lookup_type))
     report('bucket_lookup_type', `${quote(value.bucket_lookup_type)} is none of auto, path, virtual-hosted`)
   if (value.part_size !== 0 && value.part_size < partBytesMin) report('part_size', 'must be at least 5 MiB')
@@ -115,7 +119,9 @@ export function s3Options(value: ValueOf<typeof s3Config>): S3Options {
     customerKeyFile: sse.type === 'SSE-C' ? sse.encryption_key : '',
     ...toTransport(http, retryPolicy(value.max_retries), { trace: value.trace.enable }),
     putHeaders: {
-      ...Object.fromEntries(Object.entries(value.put_user_metadata).map(([name, text]) => [metadataHeader(name), text])),
+      ...Object.fromEntries(
+        Object.entries(value.put_user_metadata).map(([name, text]) => [metadataHeader(name), text]),
+      ),
       ...(sse.type === 'SSE-S3' && { 'x-amz-server-side-encryption': 'AES256' }),
       ...(sse.type === 'SSE-KMS' && {
         'x-amz-server-side-encryption': 'aws:kms',
@@ -142,7 +148,14 @@ function regionOf(endpoint: string): string {
   return /^s3[.-](?:dualstack\.)?([a-z]{2,}-[a-z-]+-\d+)\.amazonaws\.com/.exec(endpoint)?.[1] ?? ''
 }
 
-const standardHeaders = ['content-type', 'cache-control', 'content-encoding', 'content-disposition', 'content-language', 'expires']
+const standardHeaders = [
+  'content-type',
+  'cache-control',
+  'content-encoding',
+  'content-disposition',
+  'content-language',
+  'expires',
+]
 
 /** Standard headers of S3 are sent unchanged; other names become user metadata. */
 function metadataHeader(name: string): string {
@@ -166,16 +179,24 @@ export const cosConfig = struct('cos.Config', {
 export function checkCos(value: ValueOf<typeof cosConfig>, report: Report): void {
   if (value.secret_id === '' || value.secret_key.isEmpty) report('secret_id', 'secret_id or secret_key is empty')
   if (value.endpoint === '')
-    for (const name of ['bucket', 'app_id', 'region'] as const) if (value[name] === '') report(name, `needs ${name}, or the whole endpoint`)
+    for (const name of ['bucket', 'app_id', 'region'] as const)
+      if (value[name] === '') report(name, `needs ${name}, or the whole endpoint`)
   if (value.endpoint !== '' && placeOf(value.endpoint) === null) report('endpoint', notAPlace(value.endpoint))
 }
 
 export function cosOptions(value: ValueOf<typeof cosConfig>): S3Options {
   // unlike the default, a configured endpoint already contains the bucket
-  const { scheme, host } = placeOf(value.endpoint || `${value.bucket}-${value.app_id}.cos.${value.region}.myqcloud.com`)!
+  const { scheme, host } = placeOf(
+    value.endpoint || `${value.bucket}-${value.app_id}.cos.${value.region}.myqcloud.com`,
+  )!
   const region = value.region || (/\.cos\.([a-z0-9-]+)\./.exec(host)?.[1] ?? '')
   const place = { name: `cos://${value.bucket || host.split('.')[0]}`, url: `${scheme}://${host}/` }
-  return compatibleOptions(place, accountOf(region, value.secret_id, value.secret_key), value.http_config, value.max_retries)
+  return compatibleOptions(
+    place,
+    accountOf(region, value.secret_id, value.secret_key),
+    value.http_config,
+    value.max_retries,
+  )
 }
 
 /** Alibaba's Object Storage Service. */
@@ -192,7 +213,12 @@ export function checkOss(value: ValueOf<typeof ossConfig>, report: Report): void
     report('access_key_id', 'aliyun oss access_key_id or access_key_secret is not present in config file')
 }
 
-export function ossOptions({ bucket, endpoint, access_key_id: id, access_key_secret: secret }: ValueOf<typeof ossConfig>): S3Options {
+export function ossOptions({
+  bucket,
+  endpoint,
+  access_key_id: id,
+  access_key_secret: secret,
+}: ValueOf<typeof ossConfig>): S3Options {
   const { scheme, host } = placeOf(endpoint)!
   const region = /^oss-([a-z0-9-]+?)(-internal)?\./.exec(host)?.[1] ?? ''
   return compatibleOptions(
@@ -215,7 +241,12 @@ export function checkBos(value: ValueOf<typeof bosConfig>, report: Report): void
   checkKeys(value, report)
 }
 
-export function bosOptions({ bucket, endpoint, access_key: id, secret_key: secret }: ValueOf<typeof bosConfig>): S3Options {
+export function bosOptions({
+  bucket,
+  endpoint,
+  access_key: id,
+  secret_key: secret,
+}: ValueOf<typeof bosConfig>): S3Options {
   const { scheme, host } = placeOf(endpoint)!
   const region = /^([a-z]+)\.bcebos\.com$/.exec(host)?.[1] ?? ''
   // buckets have a second address for S3's protocol
@@ -242,7 +273,12 @@ export function obsOptions({ bucket, endpoint, ...value }: ValueOf<typeof obsCon
   const { scheme, host } = placeOf(endpoint)!
   const region = /^obs\.([a-z0-9-]+)\./.exec(host)?.[1] ?? ''
   const place = { name: `obs://${bucket}`, url: `${scheme}://${bucket}.${host}/` }
-  return compatibleOptions(place, accountOf(region, value.access_key, value.secret_key), value.http_config, attemptsOf(value.max_retries))
+  return compatibleOptions(
+    place,
+    accountOf(region, value.access_key, value.secret_key),
+    value.http_config,
+    attemptsOf(value.max_retries),
+  )
 }
 
 type Place = Readonly<{ scheme: string; host: string }>
@@ -253,7 +289,8 @@ function placeOf(endpoint: string): Place | null {
   return host === undefined ? null : { scheme, host }
 }
 
-const notAPlace = (endpoint: string): string => `${quote(redactUrl(endpoint))} is neither a host nor a URL without a path`
+const notAPlace = (endpoint: string): string =>
+  `${quote(redactUrl(endpoint))} is neither a host nor a URL without a path`
 
 function checkNamed({ bucket, endpoint }: Readonly<{ bucket: string; endpoint: string }>, report: Report): void {
   if (bucket === '') report('bucket', 'missing')

@@ -1,5 +1,5 @@
-// Finds the changes of changes.ts that apply to the flags, the configuration and the queries of a Prometheus. It reads plain YAML, because
-// some of the changes make a file invalid for Promhive.
+// Finds the changes of changes.ts that apply to the flags, the configuration and the queries of a Prometheus. It reads
+// plain YAML, because some of the changes make a file invalid for Promhive.
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatcher } from '../../model/matching.ts'
 import { openMetricsFloat } from '../../model/number-text.ts'
@@ -40,7 +40,9 @@ export function applicableChanges({ version, features, configYaml, queries }: Ol
     ...ofScraping(config, features),
     ...queries.flatMap((query) => [...ofQuery(query)]),
   ]
-  return findings.filter(({ id }) => predates(version, id)).map((finding) => ({ ...finding, ...describeChange(finding.id) }))
+  return findings
+    .filter(({ id }) => predates(version, id))
+    .map((finding) => ({ ...finding, ...describeChange(finding.id) }))
 }
 
 const replacedFeatures: ReadonlyMap<string, VersionChangeId> = new Map([
@@ -76,7 +78,11 @@ function* ofOutputs(config: Section, features: readonly string[]): Generator<Fin
   if (itemsOf(child(config, 'alerting'), 'alertmanagers').some((one) => setting(one, 'api_version') === 'v1'))
     yield { id: 'alertmanagerV1', effect: 'refused', name: 'alerting.alertmanagers' }
 
-  if (itemsOf(config, 'remote_write').some((one) => setting(one, 'url').startsWith('https:') && setting(one, 'enable_http2') === ''))
+  if (
+    itemsOf(config, 'remote_write').some(
+      (one) => setting(one, 'url').startsWith('https:') && setting(one, 'enable_http2') === '',
+    )
+  )
     yield { id: 'remoteWriteHttp2', effect: 'possible', name: 'remote_write' }
 }
 
@@ -84,8 +90,10 @@ function* ofScraping(config: Section, features: readonly string[]): Generator<Fi
   const jobs = itemsOf(config, 'scrape_configs')
   for (const job of jobs) {
     const name = `Job ${setting(job, 'job_name')}`
-    if (child(job, 'scrape_classic_histograms') !== undefined) yield { id: 'classicHistograms', effect: 'refused', name }
-    if (lacksPort(job) && !features.includes('no-default-scrape-port')) yield { id: 'defaultPort', effect: 'changed', name }
+    if (child(job, 'scrape_classic_histograms') !== undefined)
+      yield { id: 'classicHistograms', effect: 'refused', name }
+    if (lacksPort(job) && !features.includes('no-default-scrape-port'))
+      yield { id: 'defaultPort', effect: 'changed', name }
     if (itemsOf(job, 'metric_relabel_configs').some(relabelsWholeBound)) yield { id: 'bounds', effect: 'changed', name }
   }
 
@@ -93,9 +101,13 @@ function* ofScraping(config: Section, features: readonly string[]): Generator<Fi
   const allJobs = [...jobs, ...itemsOf(config, 'scrape_config_files')]
   const inherited = (job: Section, name: string): string => setting(job, name) || setting(child(config, 'global'), name)
   const asksForUtf8 = (job: Section): boolean =>
-    inherited(job, 'metric_name_escaping_scheme') !== 'underscores' && inherited(job, 'metric_name_validation_scheme') !== 'legacy'
+    inherited(job, 'metric_name_escaping_scheme') !== 'underscores' &&
+    inherited(job, 'metric_name_validation_scheme') !== 'legacy'
 
-  if (features.includes('native-histograms') && allJobs.some((job) => inherited(job, 'scrape_native_histograms') === ''))
+  if (
+    features.includes('native-histograms') &&
+    allJobs.some((job) => inherited(job, 'scrape_native_histograms') === '')
+  )
     yield { id: 'nativeHistograms', effect: 'changed', name: '--enable-feature=native-histograms' }
   if (allJobs.some(asksForUtf8)) yield { id: 'utf8Names', effect: 'possible', name: 'scrape_configs' }
   if (allJobs.some((job) => setting(job, 'fallback_scrape_protocol') === ''))
@@ -104,7 +116,10 @@ function* ofScraping(config: Section, features: readonly string[]): Generator<Fi
 
 /** Whether the instance of a static target is an address without a port. */
 function lacksPort(job: Section): boolean {
-  if (itemsOf(job, 'relabel_configs').some((rule) => ['instance', '__address__'].includes(setting(rule, 'target_label')))) return false
+  if (
+    itemsOf(job, 'relabel_configs').some((rule) => ['instance', '__address__'].includes(setting(rule, 'target_label')))
+  )
+    return false
   return itemsOf(job, 'static_configs')
     .filter((group) => setting(child(group, 'labels'), 'instance') === '')
     .some((group) => itemsOf(group, 'targets').some((target) => !/:\d+$/.test(textOf(target))))
@@ -112,7 +127,10 @@ function lacksPort(job: Section): boolean {
 
 const boundLabels = ['le', 'quantile']
 
-/** The expression covers several labels, so this only looks for an alternative that is a whole number, and for no ".0" anywhere. */
+/**
+ * The expression covers several labels, so this only looks for an alternative that is a whole number, and for no ".0"
+ * anywhere.
+ */
 function relabelsWholeBound(rule: Section): boolean {
   const readsBound = itemsOf(rule, 'source_labels').some((label) => boundLabels.includes(textOf(label)))
   const regex = setting(rule, 'regex')
@@ -132,7 +150,9 @@ function* ofQuery({ name, query }: NamedExpression): Generator<Finding> {
 /** Whether only the old name of the function makes a query invalid. */
 export function callsHoltWinters(query: string): boolean {
   const renamed = query.replace(/\bholt_winters\b/g, 'double_exponential_smoothing')
-  return renamed !== query && parseExpr(query, allFeatures).expr === null && parseExpr(renamed, allFeatures).expr !== null
+  return (
+    renamed !== query && parseExpr(query, allFeatures).expr === null && parseExpr(renamed, allFeatures).expr !== null
+  )
 }
 
 /** Whether a matcher names a bound, such as 1 or 1000000, but not the float that is now stored for it: 1.0 or 1e+06. */

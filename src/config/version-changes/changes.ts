@@ -1,4 +1,5 @@
-// The changes since Prometheus 2.42 that a move to Promhive brings with it, as an upgrade to Prometheus 3 would, and their remedies.
+// The changes since Prometheus 2.42 that a move to Promhive brings with it, as an upgrade to Prometheus 3 would, and
+// their remedies.
 // Source: prometheus docs/migration.md and CHANGELOG.md.
 
 export type VersionChange = Readonly<{

@@ -1,13 +1,32 @@
-// Edits Grafana's classic format. Its oldest variant, with `rows`, has no positions, and is converted when an edit needs them.
+// Edits Grafana's classic format. Its oldest variant, with `rows`, has no positions, and is converted when an edit
+// needs them.
 import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
-import { bottomOf, compacted, freePlace, inserted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
+import {
+  bottomOf,
+  compacted,
+  freePlace,
+  inserted,
+  rearranged,
+  type Place,
+} from '../../../protocols/http/dashboard-grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import { pathOf } from '../panel-paths.ts'
 import { allPanels } from '../rows.ts'
 import { libraryModelOf } from '../exports.ts'
 import { sourcesOf } from '../sources.ts'
 import { ClassicPanel } from './classic-panel.ts'
-import { listAt, mutable, nextId, noPanel, noRow, objectAt, removeWhere, type EditablePanel, type Format, type Mutable } from './format.ts'
+import {
+  listAt,
+  mutable,
+  nextId,
+  noPanel,
+  noRow,
+  objectAt,
+  removeWhere,
+  type EditablePanel,
+  type Format,
+  type Mutable,
+} from './format.ts'
 
 function placeOf(panel: Json): Place {
   const { x, y, w, h } = recordOf(panel['gridPos'])
@@ -27,8 +46,8 @@ function shiftTo(top: number, panels: readonly Mutable[]): void {
 type Located = Readonly<{ path: string; list: unknown[]; panel: Mutable }>
 type Placed = Readonly<{ panel: Mutable; place: Place }>
 /**
- * The panels below a title, or those without one. `list` is where the file has them: in a collapsed row, or else at the top level.
- * It is null while there are none.
+ * The panels below a title, or those without one. `list` is where the file has them: in a collapsed row, or else at the
+ * top level. It is null while there are none.
  */
 type Section = { readonly row: Mutable | null; list: unknown[] | null; panels: readonly Placed[] }
 
@@ -108,7 +127,8 @@ export class ClassicFormat implements Format {
 
   repeat(path: string, { variable, direction, maxPerRow }: RepeatChange): void {
     const { panel } = this.#locate(path)
-    if (variable === '') return void Object.assign(panel, { repeat: undefined, repeatDirection: undefined, maxPerRow: undefined })
+    if (variable === '')
+      return void Object.assign(panel, { repeat: undefined, repeatDirection: undefined, maxPerRow: undefined })
     panel['repeat'] = variable ?? panel['repeat']
     panel['repeatDirection'] = direction ?? panel['repeatDirection'] ?? 'h'
     panel['maxPerRow'] = maxPerRow ?? panel['maxPerRow']
@@ -151,7 +171,8 @@ export class ClassicFormat implements Format {
     const { sections, section } = this.#titled(row)
     const above = sections[row - 1]!
     if (keepsPanels) {
-      const top = above.panels.length === 0 ? placeOf(above.row ?? {})[1] + 1 : bottomOf(above.panels.map(({ place }) => place))
+      const top =
+        above.panels.length === 0 ? placeOf(above.row ?? {})[1] + 1 : bottomOf(above.panels.map(({ place }) => place))
       const kept = section.panels.map(({ panel }) => panel)
       shiftTo(top, kept)
       above.panels = [...above.panels, ...section.panels]
@@ -212,7 +233,9 @@ export class ClassicFormat implements Format {
       shiftTo(top, open)
       top = Math.max(top, bottomOf(open.map(placeOf)))
       // The order of the file stays where it can
-      const ordered = open.every((one) => before.includes(one)) ? open.toSorted((a, b) => before.indexOf(a) - before.indexOf(b)) : open
+      const ordered = open.every((one) => before.includes(one))
+        ? open.toSorted((a, b) => before.indexOf(a) - before.indexOf(b))
+        : open
       return row === null ? ordered : [row, ...ordered]
     })
   }
@@ -234,7 +257,10 @@ export class ClassicFormat implements Format {
   }
 
   /** Gives new places to the panels of the row that has this panel. If the row has grown, later rows move down. */
-  #arrange(path: string, arrange: <T extends Located & Readonly<{ place: Place }>>(panels: readonly T[]) => readonly T[]): void {
+  #arrange(
+    path: string,
+    arrange: <T extends Located & Readonly<{ place: Place }>>(panels: readonly T[]) => readonly T[],
+  ): void {
     const all = allPanels(this.#root)
     const at = all.findIndex((one) => pathOf(one) === path)
     const start = all.findLastIndex((one, i) => i < at && isRow(one)) + 1
@@ -282,7 +308,10 @@ export class ClassicFormat implements Format {
     return moved
   }
 
-  /** The data source for new panels and variables: a variable for it, or that of another panel, or else Grafana's default. */
+  /**
+   * The data source for new panels and variables: a variable for it, or that of another panel, or else Grafana's
+   * default.
+   */
   #datasource(): unknown {
     const sourceOf = sourcesOf(this.#root)
     const variables = recordsOf(recordOf(this.#root['templating'])['list'])
@@ -290,11 +319,14 @@ export class ClassicFormat implements Format {
     if (variable !== undefined) return { type: 'prometheus', uid: `\${${textOf(variable['name'])}}` }
     const named = allPanels(this.#root).flatMap(({ datasource, targets }) => {
       const queries = recordsOf(targets).filter((target) => 'expr' in target)
-      return queries.length > 0 || sourceOf(datasource).kind === 'own' ? [datasource, ...queries.map((one) => one['datasource'])] : []
+      return queries.length > 0 || sourceOf(datasource).kind === 'own'
+        ? [datasource, ...queries.map((one) => one['datasource'])]
+        : []
     })
     // Older files have only a name, without a type
     return structuredClone(
-      named.find((one) => sourceOf(one).kind === 'own') ?? named.find((one) => Boolean(one) && sourceOf(one).kind === ''),
+      named.find((one) => sourceOf(one).kind === 'own') ??
+        named.find((one) => Boolean(one) && sourceOf(one).kind === ''),
     )
   }
 }

@@ -34,7 +34,8 @@ export class ClassicPanel implements EditablePanel {
   setUnit(unit: string): void {
     const { json } = this
     if (json['type'] === 'singlestat') json['format'] = unit || 'none'
-    else if (json['type'] === 'graph' && recordsOf(json['yaxes']).length > 0) mutable(listOf(json['yaxes'])[0])['format'] = unit || 'none'
+    else if (json['type'] === 'graph' && recordsOf(json['yaxes']).length > 0)
+      mutable(listOf(json['yaxes'])[0])['format'] = unit || 'none'
     else defaultsOf(this)['unit'] = unit || undefined
   }
 

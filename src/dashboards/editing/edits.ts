@@ -1,5 +1,10 @@
 // Applies edits to the text of a dashboard, so that only the lines of the changed values differ.
-import type { DashboardEdit, DashboardSettings, DraftRequest, EditedPanel } from '../../../protocols/http/dashboard-edits.ts'
+import type {
+  DashboardEdit,
+  DashboardSettings,
+  DraftRequest,
+  EditedPanel,
+} from '../../../protocols/http/dashboard-edits.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import { documentsOf, withoutBom } from '../documents.ts'
@@ -27,7 +32,10 @@ const emptyDashboard = {
 /** The dashboard in a text, in the classic format. @throws PromhiveError DECODE or TOO_LARGE. */
 export function dashboardIn(text: string): Json {
   if (Buffer.byteLength(text) > limits.dashboardBytesMax)
-    throw new PromhiveError('TOO_LARGE', `cannot edit the dashboard: it has more than ${limits.dashboardBytesMax} bytes`)
+    throw new PromhiveError(
+      'TOO_LARGE',
+      `cannot edit the dashboard: it has more than ${limits.dashboardBytesMax} bytes`,
+    )
   checkDepth(text)
   return documentsOf(text, 'the text')[0]!.dashboard
 }
@@ -40,7 +48,10 @@ export function edited(request: DraftRequest): Readonly<{ text: string; panel: E
   const file = fileOf(json)
   let { path } = request
   for (const edit of request.edits) path = apply(file, edit) ?? path
-  return { text: request.edits.length === 0 ? text : patched(text, json), panel: path === '' ? null : described(file.format, path) }
+  return {
+    text: request.edits.length === 0 ? text : patched(text, json),
+    panel: path === '' ? null : described(file.format, path),
+  }
 }
 
 /** `root` is the dashboard itself. `metadata` is that of a resource around it, which then has the uid. */
@@ -50,7 +61,10 @@ type File = Readonly<{ root: Mutable; format: Format; metadata: Mutable | null }
 function fileOf(json: Mutable, resource: Mutable = {}): File {
   if (Object.keys(recordOf(json['dashboard'])).length > 0) return fileOf(mutable(json['dashboard']))
   if (Object.keys(recordOf(json['spec'])).length > 0) return fileOf(mutable(json['spec']), json)
-  const format = 'elements' in json && 'layout' in json ? new ResourceFormat(json, textOf(resource['apiVersion'])) : new ClassicFormat(json)
+  const format =
+    'elements' in json && 'layout' in json
+      ? new ResourceFormat(json, textOf(resource['apiVersion']))
+      : new ClassicFormat(json)
   return { root: json, metadata: 'metadata' in resource ? objectAt(resource, 'metadata') : null, format }
 }
 
@@ -130,7 +144,10 @@ function apply(file: File, edit: DashboardEdit): string | undefined {
   }
 }
 
-function changeDashboard({ root, format, metadata }: File, { title, tags, uid, folder, time }: DashboardSettings): void {
+function changeDashboard(
+  { root, format, metadata }: File,
+  { title, tags, uid, folder, time }: DashboardSettings,
+): void {
   if (title !== undefined) root['title'] = title
   if (tags !== undefined) root['tags'] = tags
   if (uid !== undefined && metadata !== null) metadata['name'] = uid
@@ -142,7 +159,10 @@ function changeDashboard({ root, format, metadata }: File, { title, tags, uid, f
   else objectAt(metadata, 'annotations')['grafana_folder'] = folder.trim() || undefined
 }
 
-function setVariable(format: Format, { name, type = 'query', query, isMulti }: Extract<DashboardEdit, { kind: 'variable' }>): void {
+function setVariable(
+  format: Format,
+  { name, type = 'query', query, isMulti }: Extract<DashboardEdit, { kind: 'variable' }>,
+): void {
   if (!/^[a-zA-Z]\w*$/.test(name))
     throw cannotEdit('the name of a variable must begin with a letter, and have only letters, digits and "_"')
   const variable = format.setVariable(name, type, query)
@@ -181,7 +201,11 @@ function replaceJson(panel: Mutable, text: string): void {
 function described(format: Format, path: string): EditedPanel | null {
   try {
     const { type, oldType, queries, json } = format.panel(path)
-    const texts = queries.map(({ ref, spec }) => ({ ref, expr: textOf(spec['expr']), legend: textOf(spec['legendFormat']) }))
+    const texts = queries.map(({ ref, spec }) => ({
+      ref,
+      expr: textOf(spec['expr']),
+      legend: textOf(spec['legendFormat']),
+    }))
     return { path, type, oldType, queries: texts, json: JSON.stringify(json, null, 2) }
   } catch (thrown) {
     if (thrown instanceof PromhiveError) return null

@@ -7,7 +7,10 @@ import { numberOf, recordOf, type Json } from '../json.ts'
 
 export type Mutable = Record<string, unknown>
 
-/** Methods that take a path throw BAD_REQUEST if there is no such panel. Those that return a path give that of the new or moved panel. */
+/**
+ * Methods that take a path throw BAD_REQUEST if there is no such panel. Those that return a path give that of the new
+ * or moved panel.
+ */
 export interface Format {
   setUid(uid: string): void
   /** Has `from` and `to`. */
@@ -58,7 +61,8 @@ export interface EditablePanel {
   removeQuery(index: number): void
 }
 
-export const cannotEdit = (why: string): PromhiveError => new PromhiveError('BAD_REQUEST', `cannot edit the dashboard: ${why}`)
+export const cannotEdit = (why: string): PromhiveError =>
+  new PromhiveError('BAD_REQUEST', `cannot edit the dashboard: ${why}`)
 export const noRow = (row: number): PromhiveError => cannotEdit(`it has no row ${row}`)
 export const noPanel = (path: string): PromhiveError => cannotEdit(`it has no panel at ${JSON.stringify(path)}`)
 
@@ -83,4 +87,5 @@ export function removeWhere(list: unknown[], isRemoved: (item: Mutable) => boole
   if (at >= 0) list.splice(at, 1)
 }
 
-export const nextId = (panels: readonly Json[]): number => 1 + panels.reduce((most, { id }) => Math.max(most, numberOf(id) ?? 0), 0)
+export const nextId = (panels: readonly Json[]): number =>
+  1 + panels.reduce((most, { id }) => Math.max(most, numberOf(id) ?? 0), 0)

@@ -1,5 +1,6 @@
-// Rewrites a JSON text so that it has a new value. Everything that is equal in both values keeps its bytes: the order of keys, the
-// spelling of numbers and strings, whitespace, and a byte order mark. New parts get the text's indentation and line ends.
+// Rewrites a JSON text so that it has a new value. Everything that is equal in both values keeps its bytes: the order
+// of keys, the spelling of numbers and strings, whitespace, and a byte order mark. New parts get the text's indentation
+// and line ends.
 import { createScanner, parseTree, type Node } from 'jsonc-parser'
 import { PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
@@ -16,7 +17,11 @@ export function patched(text: string, value: unknown): string {
   const json = text.slice(start)
   checkDepth(json)
   const root = parseTree(json)!
-  const source = { text: json, indent: /\n([ \t]+)\S/.exec(json)?.[1] ?? '', newline: json.includes('\r\n') ? '\r\n' : '\n' }
+  const source = {
+    text: json,
+    indent: /\n([ \t]+)\S/.exec(json)?.[1] ?? '',
+    newline: json.includes('\r\n') ? '\r\n' : '\n',
+  }
   return text.slice(0, start + root.offset) + rewritten(source, root, JSON.parse(json), value) + json.slice(endOf(root))
 }
 
@@ -28,7 +33,10 @@ export function checkDepth(json: string): void {
     const first = json[scanner.getTokenOffset()]
     if (first === '}' || first === ']') depth--
     else if ((first === '{' || first === '[') && ++depth > limits.dashboardDepthMax)
-      throw new PromhiveError('TOO_LARGE', `cannot edit the dashboard: it is nested deeper than ${limits.dashboardDepthMax} levels`)
+      throw new PromhiveError(
+        'TOO_LARGE',
+        `cannot edit the dashboard: it is nested deeper than ${limits.dashboardDepthMax} levels`,
+      )
   }
 }
 
@@ -54,10 +62,19 @@ function rewritten(source: Source, node: Node, before: unknown, after: unknown):
   return children.length === 0 ? printed(source, node, after) : joined(source, node, children)
 }
 
-const idOf = (item: unknown): number | undefined => (isObject(item) && typeof item['id'] === 'number' ? item['id'] : undefined)
+const idOf = (item: unknown): number | undefined =>
+  isObject(item) && typeof item['id'] === 'number' ? item['id'] : undefined
 
-/** Items that are equal at the beginning and at the end are matched with each other, and those between them by `id` or by position. */
-function itemsOf(source: Source, nodes: readonly Node[], before: readonly unknown[], after: readonly unknown[]): readonly Child[] {
+/**
+ * Items that are equal at the beginning and at the end are matched with each other, and those between them by `id` or
+ * by position.
+ */
+function itemsOf(
+  source: Source,
+  nodes: readonly Node[],
+  before: readonly unknown[],
+  after: readonly unknown[],
+): readonly Child[] {
   const common = Math.min(before.length, after.length)
   let head = 0
   let tail = 0
@@ -69,7 +86,9 @@ function itemsOf(source: Source, nodes: readonly Node[], before: readonly unknow
     const position = i >= after.length - tail ? i + before.length - after.length : i < before.length - tail ? i : -1
     const sameId = byId.get(idOf(value)) ?? []
     const was = sameId.length === 1 ? sameId[0]! : position
-    return was < 0 ? { text: printed(source, nodes[0]!, value) } : { text: rewritten(source, nodes[was]!, before[was], value), was }
+    return was < 0
+      ? { text: printed(source, nodes[0]!, value) }
+      : { text: rewritten(source, nodes[was]!, before[was], value), was }
   })
 }
 
@@ -81,12 +100,18 @@ function membersOf(source: Source, nodes: readonly Node[], before: Json, after: 
   const kept = members.flatMap(({ key, value }, was): Child[] => {
     const name = key.value as string
     if (!has(after, name)) return []
-    const own = last.get(name) === was ? rewritten(source, value, before[name], after[name]) : text.slice(value.offset, endOf(value))
+    const own =
+      last.get(name) === was
+        ? rewritten(source, value, before[name], after[name])
+        : text.slice(value.offset, endOf(value))
     return [{ text: text.slice(key.offset, value.offset) + own, was }]
   })
   const colon = text.slice(endOf(members[0]!.key), members[0]!.value.offset)
   const added = keysOf(after).filter((name) => !last.has(name))
-  return [...kept, ...added.map((name) => ({ text: JSON.stringify(name) + colon + printed(source, nodes[0]!, after[name]) }))]
+  return [
+    ...kept,
+    ...added.map((name) => ({ text: JSON.stringify(name) + colon + printed(source, nodes[0]!, after[name]) })),
+  ]
 }
 
 /** Puts the node's brackets, commas and whitespace around other children. */
@@ -95,7 +120,9 @@ function joined({ text, indent }: Source, node: Node, children: readonly Child[]
   const opening = text.slice(node.offset, nodes[0]!.offset)
   const separatorBefore = (i: number): string => text.slice(endOf(nodes[i - 1]!), nodes[i]!.offset)
   const usual = nodes.length > 1 ? separatorBefore(1) : `,${opening.slice(1) || (indent === '' ? '' : ' ')}`
-  const parts = children.map(({ text: own, was = 0 }, i) => (i === 0 ? '' : was > 0 ? separatorBefore(was) : usual) + own)
+  const parts = children.map(
+    ({ text: own, was = 0 }, i) => (i === 0 ? '' : was > 0 ? separatorBefore(was) : usual) + own,
+  )
   return opening + parts.join('') + text.slice(endOf(nodes.at(-1)!), endOf(node))
 }
 

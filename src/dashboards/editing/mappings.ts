@@ -4,10 +4,13 @@ import { mappingsOf } from '../fields.ts'
 import { numberOf, recordOf, type Json } from '../json.ts'
 import type { Mutable } from './format.ts'
 
-/** A mapping of the file. `result` has its text, its colour, and keys that the editor does not know, such as an icon. */
+/**
+ * A mapping of the file. `result` has its text, its colour, and keys that the editor does not know, such as an icon.
+ */
 type Stored = Readonly<{ mapping: MappingData; entry: Json; result: Json }>
 
-const keyOf = ({ kind, match, from, to, text, color }: MappingData): string => JSON.stringify([kind, match, from, to, text, color])
+const keyOf = ({ kind, match, from, to, text, color }: MappingData): string =>
+  JSON.stringify([kind, match, from, to, text, color])
 
 /** The entries for the wanted mappings. They keep what they can of the present entries. */
 export function withMappings(entries: readonly Json[], wanted: readonly MappingData[]): readonly Json[] {
@@ -22,7 +25,10 @@ export function withMappings(entries: readonly Json[], wanted: readonly MappingD
   // The remaining mappings were changed, in the order of the file, or are new
   const taken = new Set(equal)
   const changed = stored.filter((one) => !taken.has(one))
-  let nextIndex = stored.reduce((next, { result }) => Math.max(next, (numberOf(result['index']) ?? 0) + 1), stored.length)
+  let nextIndex = stored.reduce(
+    (next, { result }) => Math.max(next, (numberOf(result['index']) ?? 0) + 1),
+    stored.length,
+  )
   const written: Json[] = []
   let values: Readonly<{ options: Mutable; origin: Json | undefined }> | null = null
   for (const [i, mapping] of wanted.entries()) {
@@ -30,7 +36,11 @@ export function withMappings(entries: readonly Json[], wanted: readonly MappingD
     const { kind, match, from, to, text, color } = mapping
     // Before Grafana 8, an entry was a flat object with one mapping
     const origin = before !== undefined && 'options' in before.entry ? before.entry : undefined
-    const result = equal[i]?.result ?? { ...(before?.result ?? { index: nextIndex++ }), text: text || undefined, color: color || undefined }
+    const result = equal[i]?.result ?? {
+      ...(before?.result ?? { index: nextIndex++ }),
+      text: text || undefined,
+      color: color || undefined,
+    }
     if (equal[i] !== undefined && equal[i].entry['type'] !== 'value') {
       values = null
       written.push(equal[i].entry)

@@ -15,7 +15,8 @@ function removeProperty(panel: EditablePanel, name: string, id: string, by = 'by
     const properties = listAt(override, 'properties')
     const count = properties.length
     removeWhere(properties, (one) => one['id'] === id)
-    if (count === 1 && properties.length === 0) removeWhere(listAt(panel.fieldConfig(), 'overrides'), (one) => one === override)
+    if (count === 1 && properties.length === 0)
+      removeWhere(listAt(panel.fieldConfig(), 'overrides'), (one) => one === override)
   }
 }
 
@@ -30,7 +31,8 @@ export function setSeriesColor(panel: EditablePanel, name: string, color: string
   const value = { fixedColor: color, mode: 'fixed' }
   const own = overridesFor(panel, name).at(-1)
   // The last override wins, and one with a pattern may match this series too
-  const mayWin = (one: unknown): boolean => colorIn(one) !== undefined && recordOf(mutable(one)['matcher'])['id'] !== 'byName'
+  const mayWin = (one: unknown): boolean =>
+    colorIn(one) !== undefined && recordOf(mutable(one)['matcher'])['id'] !== 'byName'
   if (own === undefined || all.slice(all.indexOf(own)).some(mayWin)) {
     removeProperty(panel, name, 'color')
     all.push({ matcher: { id: 'byName', options: name }, properties: [{ id: 'color', value }] })
@@ -46,7 +48,11 @@ function setForQuery(panel: EditablePanel, ref: string, id: string, value: strin
   if (value === '') return
   const own = overridesFor(panel, ref, byQuery).at(-1)
   if (own !== undefined) listAt(own, 'properties').push({ id, value })
-  else listAt(panel.fieldConfig(), 'overrides').push({ matcher: { id: byQuery, options: ref }, properties: [{ id, value }] })
+  else
+    listAt(panel.fieldConfig(), 'overrides').push({
+      matcher: { id: byQuery, options: ref },
+      properties: [{ id, value }],
+    })
 }
 
 type AxisChange = Readonly<{ name: string; isOn: boolean; unit?: string | undefined }>

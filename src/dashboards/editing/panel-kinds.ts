@@ -17,7 +17,10 @@ const redBelowOne = {
     { color: 'green', value: 1 },
   ],
 }
-/** For the kinds that are coloured by value. Without thresholds, values from 80 on would be red, and the states 0 and 1 both green. */
+/**
+ * For the kinds that are coloured by value. Without thresholds, values from 80 on would be red, and the states 0 and 1
+ * both green.
+ */
 const defaultThresholds: ReadonlyMap<string, Json> = new Map<string, Json>([
   ['stat', neutral('text')],
   ['gauge', neutral('blue')],
@@ -28,9 +31,11 @@ const defaultThresholds: ReadonlyMap<string, Json> = new Map<string, Json>([
 export function changeType(panel: EditablePanel, type: string): void {
   const previous = panel.type
   const needsSeries = queryFormats.has(previous) || type === 'timeseries' || type === 'state-timeline'
-  const wanted = queryFormats.get(type) ?? (needsSeries ? { format: undefined, instant: undefined, range: undefined } : {})
+  const wanted =
+    queryFormats.get(type) ?? (needsSeries ? { format: undefined, instant: undefined, range: undefined } : {})
   for (const { spec } of panel.queries) Object.assign(spec, wanted)
-  // Set before the type: a heat map without options is one of Grafana 8, which takes the counts of buckets for observations
+  // Set before the type: a heat map without options is one of Grafana 8, which takes the counts of buckets for
+  // observations
   if (type === 'heatmap') panel.options()['calculate'] = false
   panel.type = type
   if (type === 'heatmap') inferBucketUnit(panel)
@@ -46,7 +51,8 @@ function changeColors(panel: EditablePanel, previous: string): void {
   // With the other mode, a number would ignore its thresholds, and all lines or slices would have one colour
   const color = mutable(defaults['color'])
   if (thresholds !== undefined && color['mode'] === 'palette-classic') color['mode'] = 'thresholds'
-  if (['timeseries', 'piechart'].includes(panel.type) && color['mode'] === 'thresholds') color['mode'] = 'palette-classic'
+  if (['timeseries', 'piechart'].includes(panel.type) && color['mode'] === 'thresholds')
+    color['mode'] = 'palette-classic'
 }
 
 const bucketUnits: Readonly<Record<string, string>> = { seconds: 's', milliseconds: 'ms', bytes: 'bytes' }

@@ -7,14 +7,28 @@ import { withMappings } from './mappings.ts'
 import { changeType, queryFormats, setUnit } from './panel-kinds.ts'
 
 export function changePanel(panel: EditablePanel, change: PanelChange): void {
-  const { title, description, type, content, unit, reducer, style, stacking, colorScheme, coloring, thresholds, mappings, isMerged } =
-    change
+  const {
+    title,
+    description,
+    type,
+    content,
+    unit,
+    reducer,
+    style,
+    stacking,
+    colorScheme,
+    coloring,
+    thresholds,
+    mappings,
+    isMerged,
+  } = change
   if (title !== undefined) panel.heading()['title'] = title
   if (description !== undefined) panel.heading()['description'] = description
   if (type !== undefined && type !== panel.type) changeType(panel, type)
   if (content !== undefined) panel.setContent(content)
   if (unit !== undefined) setUnit(panel, unit)
-  for (const key of ['decimals', 'min', 'max'] as const) if (change[key] !== undefined) defaultsOf(panel)[key] = change[key] ?? undefined
+  for (const key of ['decimals', 'min', 'max'] as const)
+    if (change[key] !== undefined) defaultsOf(panel)[key] = change[key] ?? undefined
   if (reducer !== undefined) objectAt(panel.options(), 'reduceOptions')['calcs'] = [reducer]
   if (style !== undefined) setStyle(panel, style)
   if (stacking !== undefined) objectAt(defaultsOf(panel), 'custom', 'stacking')['mode'] = stacking
@@ -22,8 +36,10 @@ export function changePanel(panel: EditablePanel, change: PanelChange): void {
   if (colorScheme !== undefined) objectAt(defaultsOf(panel), 'color')['mode'] = colorScheme
   if (coloring !== undefined) setColoring(panel, coloring)
   if (thresholds !== undefined) setThresholds(panel, thresholds)
-  if (mappings !== undefined) defaultsOf(panel)['mappings'] = withMappings(recordsOf(defaultsOf(panel)['mappings']), mappings)
-  if (change.queryFormat !== undefined) for (const { spec } of panel.queries) Object.assign(spec, queryFormats.get(change.queryFormat))
+  if (mappings !== undefined)
+    defaultsOf(panel)['mappings'] = withMappings(recordsOf(defaultsOf(panel)['mappings']), mappings)
+  if (change.queryFormat !== undefined)
+    for (const { spec } of panel.queries) Object.assign(spec, queryFormats.get(change.queryFormat))
   if (isMerged !== undefined) setMerged(panel, isMerged)
 }
 

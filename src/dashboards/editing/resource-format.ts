@@ -1,6 +1,14 @@
-// Edits the format that Grafana writes since version 13: panels are in `elements`, and a tree of layouts refers to them by name.
+// Edits the format that Grafana writes since version 13: panels are in `elements`, and a tree of layouts refers to them
+// by name.
 import type { RepeatChange, VariableType } from '../../../protocols/http/dashboard-edits.ts'
-import { bottomOf, compacted, freePlace, inserted, rearranged, type Place } from '../../../protocols/http/dashboard-grid.ts'
+import {
+  bottomOf,
+  compacted,
+  freePlace,
+  inserted,
+  rearranged,
+  type Place,
+} from '../../../protocols/http/dashboard-grid.ts'
 import { listOf, numberOf, recordOf, recordsOf, textOf, type Json } from '../json.ts'
 import {
   cannotEdit,
@@ -17,7 +25,12 @@ import {
 } from './format.ts'
 import { dataQuery, ResourcePanel, specOf } from './resource-panel.ts'
 
-const variableKinds = { query: 'QueryVariable', custom: 'CustomVariable', interval: 'IntervalVariable', text: 'TextVariable' }
+const variableKinds = {
+  query: 'QueryVariable',
+  custom: 'CustomVariable',
+  interval: 'IntervalVariable',
+  text: 'TextVariable',
+}
 
 const nameIn = (item: unknown): string => textOf(recordOf(specOf(item)['element'])['name'])
 
@@ -42,7 +55,8 @@ const isGrid = (part: Grid | Title): part is Grid => 'items' in part
 const isTitle = (part: Grid | Title): part is Title => 'row' in part
 
 /** The key of a layout's rows or tabs; `items` if it has neither. */
-const childrenKeyOf = ({ kind }: Json): string => (kind === 'RowsLayout' ? 'rows' : kind === 'TabsLayout' ? 'tabs' : 'items')
+const childrenKeyOf = ({ kind }: Json): string =>
+  kind === 'RowsLayout' ? 'rows' : kind === 'TabsLayout' ? 'tabs' : 'items'
 const childrenOf = (layout: Json): unknown[] => listAt(specOf(layout), childrenKeyOf(layout))
 
 /** The grids of a layout and the titles of its rows, in the order of the page. */
@@ -55,7 +69,10 @@ function partsOf(layout: Json): readonly (Grid | Title)[] {
     ])
   const grid = (items: unknown): readonly Grid[] =>
     Array.isArray(items) ? [{ items, hasPlaces: layout['kind'] !== 'AutoGridLayout' }] : []
-  return [...grid(children), ...rowsAmong(children).flatMap((row) => [{ row, layout }, ...grid(specOf(row)['elements'])])]
+  return [
+    ...grid(children),
+    ...rowsAmong(children).flatMap((row) => [{ row, layout }, ...grid(specOf(row)['elements'])]),
+  ]
 }
 
 const gridsOf = (layout: Json): readonly Grid[] => partsOf(layout).filter(isGrid)
@@ -92,7 +109,10 @@ export class ResourceFormat implements Format {
       version: '',
       spec: { options: {}, fieldConfig: { defaults: {}, overrides: [] } },
     }
-    const element = this.#insert({ kind: 'Panel', spec: { id: 0, title: '', description: '', links: [], data, vizConfig } })
+    const element = this.#insert({
+      kind: 'Panel',
+      spec: { id: 0, title: '', description: '', links: [], data, vizConfig },
+    })
     grid.items.push(
       grid.hasPlaces
         ? { kind: 'GridLayoutItem', spec: { ...positionOf(freePlace(grid.items.map(placeOf))), element } }
@@ -157,7 +177,10 @@ export class ResourceFormat implements Format {
     if (layout['kind'] === 'TabsLayout') children.push({ kind: 'TabsLayoutTab', spec })
     else if (layout['kind'] === 'RowsLayout') children.push(row)
     else if (rowsAmong(children).length > 0) {
-      children.push({ kind: 'GridLayoutRow', spec: { y: bottomOf(children.map(placeOf)), collapsed: false, title, elements: [] } })
+      children.push({
+        kind: 'GridLayoutRow',
+        spec: { y: bottomOf(children.map(placeOf)), collapsed: false, title, elements: [] },
+      })
       this.#stackRows()
     } else {
       // As in Grafana, the panels above the first row get a row without a title
@@ -197,11 +220,13 @@ export class ResourceFormat implements Format {
 
   removeRow(index: number, keepsPanels: boolean): void {
     const { row, layout } = this.#title(index)
-    if (partsOf(recordOf(specOf(row)['layout'])).some(isTitle)) throw cannotEdit('this row contains other rows or tabs. Delete those first')
+    if (partsOf(recordOf(specOf(row)['layout'])).some(isTitle))
+      throw cannotEdit('this row contains other rows or tabs. Delete those first')
     const panels = compacted(panelsAmong(this.#gridOfRow(index)?.items))
     const above = this.#gridOfRow(index - 1)
     if (keepsPanels && panels.length > 0 && above === null) {
-      if (layout['kind'] === 'TabsLayout') throw cannotEdit('this row is a tab in Grafana, and there is no row above it for its panels')
+      if (layout['kind'] === 'TabsLayout')
+        throw cannotEdit('this row is a tab in Grafana, and there is no row above it for its panels')
       return void Object.assign(specOf(row), { hideHeader: true, collapse: false })
     }
     const top = bottomOf(panelsAmong(above?.items).map(({ place }) => place))

@@ -60,7 +60,9 @@ export class ResourcePanel implements EditablePanel {
   }
 
   transformations(): ReturnType<EditablePanel['transformations']> {
-    return this.#transformations.map(mutable).map((one) => ({ id: textOf(one['group'] ?? one['kind']), spec: specOf(one) }))
+    return this.#transformations
+      .map(mutable)
+      .map((one) => ({ id: textOf(one['group'] ?? one['kind']), spec: specOf(one) }))
   }
 
   /** The alpha and beta versions of the format have the id in `kind`. */
@@ -80,7 +82,10 @@ export class ResourcePanel implements EditablePanel {
   addQuery(ref: string): void {
     const example = structuredClone(specOf(this.#queries.at(-1) ?? prometheusQueryIn(this.#elements)))
     const query = { ...dataQuery(), ...recordOf(example['query']), spec: { expr: '' } }
-    this.#queries.push({ kind: 'PanelQuery', spec: { refId: ref, hidden: false, datasource: example['datasource'], query } })
+    this.#queries.push({
+      kind: 'PanelQuery',
+      spec: { refId: ref, hidden: false, datasource: example['datasource'], query },
+    })
   }
 
   removeQuery(index: number): void {

@@ -27,7 +27,9 @@ export class GrafanaApi {
     this.#sleep = sleep
   }
 
-  /** Throws if they cannot be listed. A dashboard that cannot be read completely is left out, and added to `problems`. */
+  /**
+   * Throws if they cannot be listed. A dashboard that cannot be read completely is left out, and added to `problems`.
+   */
   async *dashboards(onProgress: (text: string) => void): AsyncGenerator<FetchedDashboard> {
     const hits = await this.#search('dash-db')
     const folders = await this.#search('dash-folder')
@@ -36,12 +38,19 @@ export class GrafanaApi {
       const title = textOf(hit['title'], uid)
       try {
         const dashboard = await this.#dashboard(uid)
-        if (Object.keys(dashboard).length === 0) throw new PromhiveError('DECODE', 'the response of Grafana has no dashboard')
+        if (Object.keys(dashboard).length === 0)
+          throw new PromhiveError('DECODE', 'the response of Grafana has no dashboard')
         const panels = 'rows' in dashboard || 'elements' in dashboard ? {} : { panels: dashboard['panels'] ?? [] }
         yield {
           uid,
           title,
-          json: { ...dashboard, ...panels, uid, folderTitle: folderPath(hit, folders), __elements: await this.#elementsOf(dashboard) },
+          json: {
+            ...dashboard,
+            ...panels,
+            uid,
+            folderTitle: folderPath(hit, folders),
+            __elements: await this.#elementsOf(dashboard),
+          },
         }
       } catch (thrown) {
         this.problems.push({ name: title, detail: messageOf(thrown) })
@@ -63,7 +72,9 @@ export class GrafanaApi {
     return names
   }
 
-  /** Grafana 12 refuses a dashboard of schema v2 with status 406, and names the path that has its version and namespace. */
+  /**
+   * Grafana 12 refuses a dashboard of schema v2 with status 406, and names the path that has its version and namespace.
+   */
   async #dashboard(uid: string): Promise<Json> {
     const name = encodeURIComponent(uid)
     try {
@@ -82,14 +93,17 @@ export class GrafanaApi {
     for (let [page, known] = [1, -1]; hits.size > known; page++) {
       known = hits.size
       const found = await this.#get(`/api/search?type=${type}&limit=${pageSize}&page=${page}`)
-      if (!Array.isArray(found)) throw new PromhiveError('DECODE', 'the search of Grafana has returned no list: check its URL')
+      if (!Array.isArray(found))
+        throw new PromhiveError('DECODE', 'the search of Grafana has returned no list: check its URL')
       for (const hit of recordsOf(found)) hits.set(textOf(hit['uid']), hit)
     }
     return hits
   }
 
   async #elementsOf(dashboard: Json): Promise<Json> {
-    const ofSchema2 = Object.values(recordOf(dashboard['elements'])).map((element) => recordOf(recordOf(element)['spec']))
+    const ofSchema2 = Object.values(recordOf(dashboard['elements'])).map((element) =>
+      recordOf(recordOf(element)['spec']),
+    )
     const outer = [...recordsOf(dashboard['panels']), ...recordsOf(dashboard['rows']), ...ofSchema2]
     const panels = outer.flatMap((panel) => [panel, ...recordsOf(panel['panels'])])
     const uids = panels.map((panel) => textOf(recordOf(panel['libraryPanel'])['uid'])).filter((uid) => uid !== '')
@@ -103,13 +117,23 @@ export class GrafanaApi {
       const { name, kind, model } = recordOf(recordOf(response)['result'])
       this.#libraryPanels.set(uid, model === undefined ? null : { uid, name, kind, model })
     }
-    return Object.fromEntries(uids.map((uid) => [uid, this.#libraryPanels.get(uid)] as const).filter(([, element]) => element !== null))
+    return Object.fromEntries(
+      uids.map((uid) => [uid, this.#libraryPanels.get(uid)] as const).filter(([, element]) => element !== null),
+    )
   }
 
   async #get(path: string): Promise<unknown> {
-    const request = { method: 'GET', url: `${this.#url}${path}`, headers: { accept: 'application/json' }, timeoutMs: 30_000 } as const
+    const request = {
+      method: 'GET',
+      url: `${this.#url}${path}`,
+      headers: { accept: 'application/json' },
+      timeoutMs: 30_000,
+    } as const
     for (let attempt = 1; ; attempt++) {
-      const { status, headers, body } = await this.#client.request({ ...request, bodyBytesMax: limits.dashboardBytesMax })
+      const { status, headers, body } = await this.#client.request({
+        ...request,
+        bodyBytesMax: limits.dashboardBytesMax,
+      })
       const json = jsonOrNull(body)
       if (status === 200 && json !== null) return json
       if ((status !== 429 && status < 500) || attempt === attemptsMax) {

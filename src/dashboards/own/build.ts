@@ -1,4 +1,5 @@
-// Builds built-in dashboards in the format of Grafana's files, so that they are drawn like all others, and Grafana can open them.
+// Builds built-in dashboards in the format of Grafana's files, so that they are drawn like all others, and Grafana can
+// open them.
 import { appendAll } from '../../base/append-all.ts'
 import type { Json } from '../json.ts'
 
@@ -50,9 +51,17 @@ type More = Partial<Omit<Panel, 'title' | 'queries'>>
 /** Lines that begin at zero. */
 export const graph = (title: string, unit: string, queries: Queries): Panel => ({ title, unit, min: 0, queries })
 /** Areas that are stacked on each other. */
-export const stack = (title: string, unit: string, queries: Queries): Panel => ({ ...graph(title, unit, queries), isStacked: true })
+export const stack = (title: string, unit: string, queries: Queries): Panel => ({
+  ...graph(title, unit, queries),
+  isStacked: true,
+})
 /** Two directions, such as what is received and sent. @param negative pattern for the legends of lines below zero */
-export const opposite = (title: string, unit: string, negative: string, queries: Queries): Panel => ({ title, unit, negative, queries })
+export const opposite = (title: string, unit: string, negative: string, queries: Queries): Panel => ({
+  title,
+  unit,
+  negative,
+  queries,
+})
 /** The newest value as a number. */
 export const stat = (title: string, queries: Queries, more: More = {}): Panel => ({
   title,
@@ -69,7 +78,16 @@ export const gauge = (title: string, queries: Queries, worse: readonly [number, 
 const source = { type: 'prometheus', uid: '${datasource}' }
 const columns = 24
 
-export function dashboard({ uid, title, description, tags, variables, hasFilters = false, rows, from = 'now-1h' }: Description): Json {
+export function dashboard({
+  uid,
+  title,
+  description,
+  tags,
+  variables,
+  hasFilters = false,
+  rows,
+  from = 'now-1h',
+}: Description): Json {
   const panels: Json[] = []
   let id = 1
   let top = 0
@@ -156,7 +174,15 @@ function panelOf(panel: Panel): Json {
     nothing,
   } = panel
   const isGraph = kind === 'timeseries'
-  const steps = panel.steps ?? (worse === undefined ? [{ color: isGraph ? 'green' : 'blue', value: null }] : [{ color: 'green', value: null }, { color: 'orange', value: worse[0] }, { color: 'red', value: worse[1] }]) // prettier-ignore
+  const steps =
+    panel.steps ??
+    (worse === undefined
+      ? [{ color: isGraph ? 'green' : 'blue', value: null }]
+      : [
+          { color: 'green', value: null },
+          { color: 'orange', value: worse[0] },
+          { color: 'red', value: worse[1] },
+        ])
   const custom = {
     fillOpacity: isStacked ? 35 : 10,
     lineWidth: 1,
@@ -193,11 +219,16 @@ function panelOf(panel: Panel): Json {
       },
       overrides: [
         ...(negative === undefined ? [] : [override('byRegexp', negative, 'custom.transform', 'negative-Y')]),
-        ...Object.entries(panel.colors ?? {}).map(([name, fixedColor]) => override('byName', name, 'color', { mode: 'fixed', fixedColor })),
+        ...Object.entries(panel.colors ?? {}).map(([name, fixedColor]) =>
+          override('byName', name, 'color', { mode: 'fixed', fixedColor }),
+        ),
       ],
     },
     options: isGraph
-      ? { legend: { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] }, tooltip: { mode: 'multi', sort: 'desc' } }
+      ? {
+          legend: { displayMode: 'list', placement: 'bottom', showLegend: true, calcs: [] },
+          tooltip: { mode: 'multi', sort: 'desc' },
+        }
       : kind === 'table'
         ? { showHeader: true }
         : {

@@ -19,7 +19,8 @@ export type JobMetrics = Readonly<{
 
 export type LabelledMetric = Metric & Readonly<{ labels: LabelValues }>
 
-export const isStatus = (label: string): boolean => /(^|[_.])(code|status|state|result|outcome)$|^statusCode$/.test(label)
+export const isStatus = (label: string): boolean =>
+  /(^|[_.])(code|status|state|result|outcome)$|^statusCode$/.test(label)
 
 /** `le` and `quantile` are no properties of what is measured, and the series `_count` has neither. */
 export const withLabels = async (metric: Metric, { labelsOf }: JobMetrics): Promise<LabelledMetric> => ({
@@ -33,7 +34,8 @@ export function selectorOf(job: string, name: string, ...more: readonly string[]
   return /^[a-zA-Z_:][\w:]*$/.test(name) ? `${name}{${matchers}}` : `{${JSON.stringify(name)}, ${matchers}}`
 }
 
-export const rateOf = (...selector: Parameters<typeof selectorOf>): string => `rate(${selectorOf(...selector)}[$__rate_interval])`
+export const rateOf = (...selector: Parameters<typeof selectorOf>): string =>
+  `rate(${selectorOf(...selector)}[$__rate_interval])`
 
 export const labelText = (label: string): string => (/^[a-zA-Z_]\w*$/.test(label) ? label : JSON.stringify(label))
 
@@ -41,7 +43,9 @@ export const aggregated = (operator: 'sum' | 'avg', labels: readonly string[], e
   labels.length === 0 ? `${operator}(${expr})` : `${operator} by (${labels.map(labelText).join(', ')}) (${expr})`
 
 export function quantileOf(job: string, { name, hasBuckets }: Metric, quantile: number, by: readonly string[]): string {
-  const buckets = hasBuckets ? aggregated('sum', ['le', ...by], rateOf(job, `${name}_bucket`)) : aggregated('sum', by, rateOf(job, name))
+  const buckets = hasBuckets
+    ? aggregated('sum', ['le', ...by], rateOf(job, `${name}_bucket`))
+    : aggregated('sum', by, rateOf(job, name))
   return `histogram_quantile(${quantile}, ${buckets})`
 }
 

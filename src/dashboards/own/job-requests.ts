@@ -1,6 +1,13 @@
-// The first row of a job's dashboard: the rate, errors and duration of its requests, if the names of its metrics reveal them.
+// The first row of a job's dashboard: the rate, errors and duration of its requests, if the names of its metrics reveal
+// them.
 import type { Metric } from '../../../protocols/http/metric-types.ts'
-import { countSuffix, durationSuffix, failures, failureWords, requestRank } from '../../../protocols/http/request-metrics.ts'
+import {
+  countSuffix,
+  durationSuffix,
+  failures,
+  failureWords,
+  requestRank,
+} from '../../../protocols/http/request-metrics.ts'
 import { graph, type Row } from './build.ts'
 import { aggregated, isStatus, labelText, meanOf, quantileOf, rateOf, withLabels } from './job-metrics.ts'
 import type { JobMetrics, LabelledMetric } from './job-metrics.ts'
@@ -24,9 +31,13 @@ const candidatesMax = 5
 /** Null if no metric is about requests. */
 export async function requestsRow(job: string, metrics: readonly Metric[], source: JobMetrics): Promise<Row | null> {
   const isCount = ({ name, type }: Metric): boolean => type === 'counter' && countSuffix.test(name)
-  const isDuration = ({ name, type }: Metric): boolean => (type === 'histogram' || type === 'summary') && durationSuffix.test(name)
-  const prefixOf = (metric: Metric): string => metric.name.replace(isDuration(metric) ? durationSuffix : countSuffix, '')
-  const candidates = metrics.filter((one) => isCount(one) || isDuration(one)).sort((a, b) => requestRank(a.name) - requestRank(b.name))
+  const isDuration = ({ name, type }: Metric): boolean =>
+    (type === 'histogram' || type === 'summary') && durationSuffix.test(name)
+  const prefixOf = (metric: Metric): string =>
+    metric.name.replace(isDuration(metric) ? durationSuffix : countSuffix, '')
+  const candidates = metrics
+    .filter((one) => isCount(one) || isDuration(one))
+    .sort((a, b) => requestRank(a.name) - requestRank(b.name))
   for (const [prefix, own] of [...Map.groupBy(candidates, prefixOf)].slice(0, candidatesMax)) {
     // A histogram counts its observations too, and may be the only metric with the status
     const ordered = [...own.filter(isCount), ...own.filter(isDuration)]
@@ -35,7 +46,11 @@ export async function requestsRow(job: string, metrics: readonly Metric[], sourc
     const errors = metrics.find(
       ({ name, type }) => type === 'counter' && errorSuffix.test(name) && name.replace(errorSuffix, '') === prefix,
     )
-    const panels = [ratePanel(job, count), ...errorPanels(job, count, errors), ...durationPanels(job, own.find(isDuration))]
+    const panels = [
+      ratePanel(job, count),
+      ...errorPanels(job, count, errors),
+      ...durationPanels(job, own.find(isDuration)),
+    ]
     // A counter alone, such as node_nfs_requests_total, rarely is the main work of a job
     if (panels.length > 1 || prefix.includes('http'))
       return { title: 'Requests', panels: panels.map((panel) => ({ ...panel, width: 24 / panels.length, height: 7 })) }
@@ -64,17 +79,28 @@ function ratePanel(job: string, count: LabelledMetric): Row['panels'][number] {
   const label = statusOf(count)?.label
   const expr = aggregated('sum', label === undefined ? [] : [label], countRate(job, count))
   const description = `Requests per second of all chosen instances, from ${count.name}.`
-  return { ...graph('Rate', 'reqps', { [label === undefined ? 'requests' : `{{${label}}}`]: expr }), description, colors: statusColors }
+  return {
+    ...graph('Rate', 'reqps', { [label === undefined ? 'requests' : `{{${label}}}`]: expr }),
+    description,
+    colors: statusColors,
+  }
 }
 
 function errorPanels(job: string, count: LabelledMetric, errors: Metric | undefined): Row['panels'] {
   const panelOf = (failed: string, description: string): Row['panels'] => {
     // The series of failures usually appear with the first one
     const share = `(sum(${failed}) or vector(0)) / sum(${countRate(job, count)})`
-    return [{ ...graph('Errors', 'percentunit', { 'failed requests': share }), description, colors: { 'failed requests': 'red' } }]
+    return [
+      {
+        ...graph('Errors', 'percentunit', { 'failed requests': share }),
+        description,
+        colors: { 'failed requests': 'red' },
+      },
+    ]
   }
   const status = statusOf(count)
-  if (status !== null) return panelOf(countRate(job, count, status.failed), `The share of ${count.name} with ${status.failed}.`)
+  if (status !== null)
+    return panelOf(countRate(job, count, status.failed), `The share of ${count.name} with ${status.failed}.`)
   return errors === undefined ? [] : panelOf(rateOf(job, errors.name), `${errors.name} as a share of ${count.name}.`)
 }
 

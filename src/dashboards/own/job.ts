@@ -1,9 +1,19 @@
-// Generates a dashboard for the metrics of any job: first its requests, then one graph for each metric, with a suitable expression for
-// its type and a line for each value of its small labels.
+// Generates a dashboard for the metrics of any job: first its requests, then one graph for each metric, with a suitable
+// expression for its type and a line for each value of its small labels.
 import { mayBeTimestamp, metricsOf, type Metric } from '../../../protocols/http/metric-types.ts'
 import type { Json } from '../json.ts'
 import { dashboard, type Row } from './build.ts'
-import { aggregated, isStatus, labelValuesMax, meanOf, quantileOf, rateOf, selectorOf, statusValuesMax, withLabels } from './job-metrics.ts'
+import {
+  aggregated,
+  isStatus,
+  labelValuesMax,
+  meanOf,
+  quantileOf,
+  rateOf,
+  selectorOf,
+  statusValuesMax,
+  withLabels,
+} from './job-metrics.ts'
 import type { JobMetrics, LabelledMetric } from './job-metrics.ts'
 import { requestsRow } from './job-requests.ts'
 
@@ -22,14 +32,26 @@ const readings: Readonly<Record<Metric['type'], string>> = {
   summary: 'Shown: the mean of the observations.',
 }
 
-/** The most combinations of label values that get their own lines. Gauges have no limit, because a mean of them hides the most. */
-const combinationsMax: Readonly<Record<Metric['type'], number>> = { counter: 30, summary: 30, histogram: 5, gauge: Infinity, unknown: Infinity } // prettier-ignore
+/**
+ * The most combinations of label values that get their own lines. Gauges have no limit, because a mean of them hides
+ * the most.
+ */
+const combinationsMax: Readonly<Record<Metric['type'], number>> = {
+  counter: 30,
+  summary: 30,
+  histogram: 5,
+  gauge: Infinity,
+  unknown: Infinity,
+}
 
 /** The uid by which the dashboard of a job is opened. */
 export const jobUid = (job: string): string => `job:${job}`
 
 export async function jobDashboard(job: string, source: JobMetrics): Promise<Json> {
-  const metrics = metricsOf(source.names, Object.fromEntries(Array.from(source.types, ([name, about]) => [name, [about]])))
+  const metrics = metricsOf(
+    source.names,
+    Object.fromEntries(Array.from(source.types, ([name, about]) => [name, [about]])),
+  )
   const sorted = metrics
     .filter(({ name }) => !/_(created|info)$/.test(name) && !ofAlerts.test(name))
     .sort((a, b) => Number(usual.test(a.name)) - Number(usual.test(b.name)) || a.name.localeCompare(b.name))
@@ -47,7 +69,14 @@ export async function jobDashboard(job: string, source: JobMetrics): Promise<Jso
     title: `Job ${job}${sorted.length > panelsMax ? ` (${panelsMax} of ${sorted.length} metrics)` : ''}`,
     description: `Metrics of the job ${job}, ${sorted.length > panelsMax ? `the first ${panelsMax} of ${sorted.length}` : 'all of them'}.`,
     tags: ['job'],
-    variables: [{ name: 'instance', label: 'Instance', query: `label_values(up{job=${JSON.stringify(job)}}, instance)`, isMulti: true }],
+    variables: [
+      {
+        name: 'instance',
+        label: 'Instance',
+        query: `label_values(up{job=${JSON.stringify(job)}}, instance)`,
+        isMulti: true,
+      },
+    ],
     rows: requests === null ? rows : [requests, ...rows],
   })
 }
@@ -55,13 +84,19 @@ export async function jobDashboard(job: string, source: JobMetrics): Promise<Jso
 /** Such as the number of a CPU or a shard. */
 const isIndex = (label: string, values: readonly string[]): boolean =>
   !isStatus(label) && values.every((value) => !Number.isNaN(Number(value)))
-const rankOf = (label: string, values: readonly string[]): number => (isStatus(label) ? 0 : isIndex(label, values) ? 2 : 1)
+const rankOf = (label: string, values: readonly string[]): number =>
+  isStatus(label) ? 0 : isIndex(label, values) ? 2 : 1
 
-/** The labels whose values get their own lines: first those of a status, then those with the fewest values, and numbers last. */
+/**
+ * The labels whose values get their own lines: first those of a status, then those with the fewest values, and numbers
+ * last.
+ */
 function splitLabels({ type, labels }: LabelledMetric): string[] {
   const small = [...labels]
     // A status with one value gets a second one with the first failure
-    .filter(([name, { length }]) => (isStatus(name) ? length <= statusValuesMax : length > 1 && length <= labelValuesMax))
+    .filter(([name, { length }]) =>
+      isStatus(name) ? length <= statusValuesMax : length > 1 && length <= labelValuesMax,
+    )
     .sort(([a, ofA], [b, ofB]) => rankOf(a, ofA) - rankOf(b, ofB) || ofA.length - ofB.length)
   const chosen: string[] = []
   let combinations = 1
@@ -97,7 +132,10 @@ function queriesOf(job: string, metric: LabelledMetric, split: readonly string[]
   if (type === 'counter') return { [legend]: aggregated('sum', by, rateOf(job, name)) }
   if (type === 'summary') return { [legend]: meanOf(job, metric, by) }
   if (type === 'histogram')
-    return { [`${values}median`]: quantileOf(job, metric, 0.5, split), [`${values}99th percentile`]: quantileOf(job, metric, 0.99, split) }
+    return {
+      [`${values}median`]: quantileOf(job, metric, 0.5, split),
+      [`${values}99th percentile`]: quantileOf(job, metric, 0.99, split),
+    }
   const mean = aggregated('avg', by, selectorOf(job, name))
   if (!mayBeTimestamp(name)) return { [legend]: mean }
   // No duration has a billion seconds

@@ -1,4 +1,5 @@
-// Dashboards for a cluster, a namespace and a pod, from the metrics of kubelets and kube-state-metrics. No recording rules are needed.
+// Dashboards for a cluster, a namespace and a pod, from the metrics of kubelets and kube-state-metrics. No recording
+// rules are needed.
 import { dashboard, gauge, graph, opposite, stack, stat, type Row } from './build.ts'
 
 /** Selects real containers, because the kubelet also has series for each pod and its pause container. */
@@ -6,8 +7,10 @@ const real = 'container!="", container!="POD"'
 const rate = (metric: string, matchers: string): string => `rate(${metric}{${matchers}}[$__rate_interval])`
 const cpu = (matchers: string, by: string): string =>
   `sum by (${by}) (${rate('container_cpu_usage_seconds_total', `${matchers}, ${real}`)})`
-const memory = (matchers: string, by: string): string => `sum by (${by}) (container_memory_working_set_bytes{${matchers}, ${real}})`
-const share = (used: string, resource: string): string => `${used} / sum(kube_node_status_allocatable{resource="${resource}"})`
+const memory = (matchers: string, by: string): string =>
+  `sum by (${by}) (container_memory_working_set_bytes{${matchers}, ${real}})`
+const share = (used: string, resource: string): string =>
+  `${used} / sum(kube_node_status_allocatable{resource="${resource}"})`
 
 const trouble = (matchers: string): Row => ({
   title: 'Problems',
@@ -166,7 +169,9 @@ export const pod = dashboard({
           written: `sum(${rate('container_fs_writes_bytes_total', of)})`,
           read: `sum(${rate('container_fs_reads_bytes_total', of)})`,
         }),
-        graph('Restarts', 'short', { '{{container}}': `sum by (container) (kube_pod_container_status_restarts_total{${of}})` }),
+        graph('Restarts', 'short', {
+          '{{container}}': `sum by (container) (kube_pod_container_status_restarts_total{${of}})`,
+        }),
       ],
     },
   ],

@@ -8,13 +8,15 @@ const networks = `${of}, device!~"lo|veth.*|br-.*|docker.*|cali.*"`
 const available = `node_filesystem_avail_bytes{${systems}}`
 const used = `1 - ${available} / node_filesystem_size_bytes{${systems}}`
 const idle = `node_cpu_seconds_total{${of}, mode="idle"}`
-// `rate` would count the time without samples as busy. Without `and`, a machine that is down would keep its value for the whole range
+// `rate` would count the time without samples as busy. Without `and`, a machine that is down would keep its value for
+// the whole range
 const busy = `1 - avg(irate(${idle}[$__rate_interval]) and ${idle})`
 const memory = `1 - node_memory_MemAvailable_bytes{${of}} / node_memory_MemTotal_bytes{${of}}`
 
 const cpus = `scalar(count(count by (cpu) (node_cpu_seconds_total{${of}})))`
 const rate = (metric: string, matchers = of): string => `rate(${metric}{${matchers}}[$__rate_interval])`
-const cpuShare = (modes: string): string => `sum by (mode) (${rate('node_cpu_seconds_total', `${of}, ${modes}`)}) / ${cpus}`
+const cpuShare = (modes: string): string =>
+  `sum by (mode) (${rate('node_cpu_seconds_total', `${of}, ${modes}`)}) / ${cpus}`
 const daySeconds = 86_400
 const tall = { height: 5 }
 
@@ -58,7 +60,10 @@ export const machine = dashboard({
       panels: [
         {
           // The largest part comes last, because the lines of parts that are almost zero would cover its line
-          ...stack('CPU by mode', 'percentunit', { '{{mode}}': cpuShare('mode!~"idle|user"'), user: cpuShare('mode="user"') }),
+          ...stack('CPU by mode', 'percentunit', {
+            '{{mode}}': cpuShare('mode!~"idle|user"'),
+            user: cpuShare('mode="user"'),
+          }),
           colors: { user: 'blue', iowait: 'orange', irq: 'yellow' },
         },
         stack('Memory usage', 'bytes', {
@@ -66,7 +71,11 @@ export const machine = dashboard({
           'cache and buffers': `node_memory_Buffers_bytes{${of}} + node_memory_Cached_bytes{${of}}`,
           free: `node_memory_MemFree_bytes{${of}}`,
         }),
-        graph('Load', 'short', { '1 min': `node_load1{${of}}`, '5 min': `node_load5{${of}}`, '15 min': `node_load15{${of}}` }),
+        graph('Load', 'short', {
+          '1 min': `node_load1{${of}}`,
+          '5 min': `node_load5{${of}}`,
+          '15 min': `node_load15{${of}}`,
+        }),
         {
           ...graph('Pressure', 'percentunit', {
             CPU: rate('node_pressure_cpu_waiting_seconds_total'),
@@ -105,7 +114,10 @@ export const machine = dashboard({
           '{{device}} errors': `${rate('node_network_receive_errs_total', networks)} + ${rate('node_network_transmit_errs_total', networks)}`,
           '{{device}} dropped': `${rate('node_network_receive_drop_total', networks)} + ${rate('node_network_transmit_drop_total', networks)}`,
         }),
-        graph('TCP connections', 'short', { open: `node_netstat_Tcp_CurrEstab{${of}}`, closing: `node_sockstat_TCP_tw{${of}}` }),
+        graph('TCP connections', 'short', {
+          open: `node_netstat_Tcp_CurrEstab{${of}}`,
+          closing: `node_sockstat_TCP_tw{${of}}`,
+        }),
         graph('Open files', 'short', { open: `node_filefd_allocated{${of}}` }),
       ],
     },

@@ -16,7 +16,9 @@ export const promhive = dashboard({
   title: 'Promhive',
   description: 'What Promhive ingests, stores, queries and sends, from its own metrics.',
   tags: ['prometheus'],
-  variables: [{ name: 'instance', label: 'Server', query: 'label_values(prometheus_build_info, instance)', isMulti: true }],
+  variables: [
+    { name: 'instance', label: 'Server', query: 'label_values(prometheus_build_info, instance)', isMulti: true },
+  ],
   rows: [
     {
       title: 'Now',
@@ -36,7 +38,10 @@ export const promhive = dashboard({
           '{{instance}}': `sum by (instance) (${rate('prometheus_tsdb_head_samples_appended_total')})`,
         }),
         // The server's own histogram of scrapes stays empty unless a job has extra_scrape_metrics
-        graph('Duration of scrapes', 's', { median: 'quantile(0.5, scrape_duration_seconds)', slowest: 'max(scrape_duration_seconds)' }),
+        graph('Duration of scrapes', 's', {
+          median: 'quantile(0.5, scrape_duration_seconds)',
+          slowest: 'max(scrape_duration_seconds)',
+        }),
         stack('Targets by pool', 'short', {
           '{{scrape_job}}': `sum by (scrape_job) (prometheus_target_scrape_pool_targets{${of}})`,
         }),
@@ -104,7 +109,10 @@ export const promhive = dashboard({
       title: 'Hive',
       isCollapsed: true,
       panels: [
-        { ...graph('Connected to NATS', 'bool_yes_no', { '{{instance}}': `promhive_cluster_nats_connected{${of}}` }), max: 1 },
+        {
+          ...graph('Connected to NATS', 'bool_yes_no', { '{{instance}}': `promhive_cluster_nats_connected{${of}}` }),
+          max: 1,
+        },
         graph('Spooled records', 'short', { '{{instance}}': `promhive_cluster_records_kept{${of}}` }),
         graph('Appended to the log', 'short', { '{{instance}}': rate('promhive_cluster_log_appends_total') }),
       ],

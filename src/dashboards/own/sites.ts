@@ -13,7 +13,9 @@ export const sites = dashboard({
   title: 'Web sites',
   description: 'Whether web sites respond, how fast, and when their certificates expire.',
   tags: ['blackbox_exporter'],
-  variables: [{ name: 'instance', label: 'Site', query: 'label_values(probe_http_status_code, instance)', isMulti: true }],
+  variables: [
+    { name: 'instance', label: 'Site', query: 'label_values(probe_http_status_code, instance)', isMulti: true },
+  ],
   rows: [
     {
       title: 'Now',
@@ -40,7 +42,11 @@ export const sites = dashboard({
       panels: [
         // An average, so that a short outage between two points of a long range stays visible
         {
-          ...graph('Successful probes', 'percentunit', bySite(`avg_over_time(probe_success${of}[$__rate_interval]) and ${success}`)),
+          ...graph(
+            'Successful probes',
+            'percentunit',
+            bySite(`avg_over_time(probe_success${of}[$__rate_interval]) and ${success}`),
+          ),
           max: 1,
         },
         graph('Response time', 's', bySite(`probe_duration_seconds${of} and ${success} == 1`)),

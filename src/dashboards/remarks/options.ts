@@ -3,7 +3,10 @@ import { reducerNamed } from '../../../protocols/http/dashboard-reducers.ts'
 import { isDateFormat } from '../../../protocols/http/dashboard-syntax.ts'
 import { recordOf, textOf } from '../json.ts'
 
-/** A test for a value, or rules for the members of an object, where `*` stands for all others. It applies to each item of a list. */
+/**
+ * A test for a value, or rules for the members of an object, where `*` stands for all others. It applies to each item
+ * of a list.
+ */
 export type Rule = ((value: unknown) => boolean) | Rules
 export type Rules = { readonly [key: string]: Rule }
 
@@ -19,11 +22,16 @@ export const dateFormat: Rule = (value) => isDateFormat(textOf(value))
 /** Options whose values are all supported. */
 export const any = (...names: readonly string[]): Rules => Object.fromEntries(names.map((name) => [name, anything]))
 
-/** `text` is the option as a remark names it. `isKnown`: there is a rule for the option, but its value is not supported. */
+/**
+ * `text` is the option as a remark names it. `isKnown`: there is a rule for the option, but its value is not supported.
+ */
 export type Finding = Readonly<{ text: string; isKnown: boolean }>
 
 const isUnset = (value: unknown): boolean =>
-  value === undefined || value === null || value === '' || (typeof value === 'object' && Object.keys(value).length === 0)
+  value === undefined ||
+  value === null ||
+  value === '' ||
+  (typeof value === 'object' && Object.keys(value).length === 0)
 
 export function unsupported(given: unknown, rule: Rule | undefined, path = ''): readonly Finding[] {
   return [given].flat().flatMap((value: unknown): readonly Finding[] => {
@@ -33,6 +41,11 @@ export function unsupported(given: unknown, rule: Rule | undefined, path = ''): 
         unsupported(one, Object.hasOwn(rule, key) ? rule[key] : rule['*'], path === '' ? key : `${path}.${key}`),
       )
     if (rule?.(value) ?? value === false) return []
-    return [{ text: (typeof value === 'object' ? path : `${path}=${textOf(value)}`).slice(0, 100), isKnown: rule !== undefined }]
+    return [
+      {
+        text: (typeof value === 'object' ? path : `${path}=${textOf(value)}`).slice(0, 100),
+        isKnown: rule !== undefined,
+      },
+    ]
   })
 }

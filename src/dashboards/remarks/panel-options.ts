@@ -1,5 +1,5 @@
-// The options of each kind of panel, from Grafana's schema. Each one is applied, only cosmetic, or has a rule for the values that need
-// no remark. All others are named, so a new option of Grafana cannot go unnoticed.
+// The options of each kind of panel, from Grafana's schema. Each one is applied, only cosmetic, or has a rule for the
+// values that need no remark. All others are named, so a new option of Grafana cannot go unnoticed.
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'
 import { numberOf } from '../json.ts'
 import { any, anything, off, oneOf, reducer, type Rules } from './options.ts'
@@ -10,7 +10,16 @@ const cosmetic = any
 
 const legend: Rules = {
   ...applied('showLegend', 'show', 'displayMode', 'placement', 'sortBy', 'sortDesc'),
-  ...cosmetic('asTable', 'isVisible', 'limit', 'overflow', 'width', 'values', 'enableFacetedFilter', 'facetedFilterPinned'),
+  ...cosmetic(
+    'asTable',
+    'isVisible',
+    'limit',
+    'overflow',
+    'width',
+    'values',
+    'enableFacetedFilter',
+    'facetedFilterPinned',
+  ),
   calcs: reducer,
 }
 const ofCharts: Rules = { legend, ...cosmetic('tooltip') }
@@ -23,7 +32,12 @@ const sizes = cosmetic('sizing', 'minVizWidth', 'minVizHeight', 'maxVizHeight')
 const linearScale: Rules = { type: oneOf('linear'), ...cosmetic('log', 'linearThreshold') }
 
 export const panelOptions: Readonly<Partial<Record<PanelKind, Rules>>> = {
-  graph: { ...ofTimeAxes, ...cosmetic('orientation', 'disableKeyboardEvents'), xField: oneOf('Time'), timeCompare: off },
+  graph: {
+    ...ofTimeAxes,
+    ...cosmetic('orientation', 'disableKeyboardEvents'),
+    xField: oneOf('Time'),
+    timeCompare: off,
+  },
   columns: {
     ...ofCharts,
     ...applied('orientation', 'showValue', 'stacking', 'xField', 'oldSeriesAxis'),
@@ -43,17 +57,34 @@ export const panelOptions: Readonly<Partial<Record<PanelKind, Rules>>> = {
     ...cosmetic('showThresholdLabels', 'showThresholdMarkers', 'neutral', 'sparkline'),
     ...applied('textMode'),
   },
-  bars: { ...ofSingleValues, ...sizes, ...applied('namePlacement'), ...cosmetic('displayMode', 'showUnfilled', 'valueMode', 'legend') },
+  bars: {
+    ...ofSingleValues,
+    ...sizes,
+    ...applied('namePlacement'),
+    ...cosmetic('displayMode', 'showUnfilled', 'valueMode', 'legend'),
+  },
   // The list beside a pie always has names, values and percentages
   pie: { ...ofSingleValues, ...applied('pieType', 'sort'), ...cosmetic('displayLabels', 'legend', 'tooltip') },
   table: {
     ...applied('frameIndex', 'showHeader', 'sortBy', 'oldSort'),
-    ...cosmetic('cellHeight', 'maxRowHeight', 'enablePagination', 'pageSize', 'frozenColumns', 'showTypeIcons', 'disableKeyboardEvents'),
+    ...cosmetic(
+      'cellHeight',
+      'maxRowHeight',
+      'enablePagination',
+      'pageSize',
+      'frozenColumns',
+      'showTypeIcons',
+      'disableKeyboardEvents',
+    ),
     footer: { ...applied('show', 'fields', 'countRows'), ...cosmetic('enablePagination'), reducer },
   },
   // Without `combine`, the panel itself says so if it has counted several series together
   histogram: { ...ofCharts, ...applied('combine'), bucketSize: oneOf(0), bucketCount: off, bucketOffset: oneOf(0) },
-  timeline: { ...ofTimeAxes, ...applied('mergeValues', 'showValue'), ...cosmetic('alignValue', 'rowHeight', 'colWidth', 'perPage') },
+  timeline: {
+    ...ofTimeAxes,
+    ...applied('mergeValues', 'showValue'),
+    ...cosmetic('alignValue', 'rowHeight', 'colWidth', 'perPage'),
+  },
   heat: {
     // settings.ts checks `calculation` while it is in use
     ...applied('calculate', 'calculation', 'cellValues', 'color', 'legend'),
@@ -82,7 +113,16 @@ export const panelOptions: Readonly<Partial<Record<PanelKind, Rules>>> = {
   },
   // Grafana publishes no schema for this panel. Source: UnifiedAlertListOptions, and the panel of its earlier alerting
   alerts: {
-    ...applied('alertName', 'alertInstanceLabelFilter', 'stateFilter', 'sortOrder', 'maxItems', 'viewMode', 'groupMode', 'groupBy'),
+    ...applied(
+      'alertName',
+      'alertInstanceLabelFilter',
+      'stateFilter',
+      'sortOrder',
+      'maxItems',
+      'viewMode',
+      'groupMode',
+      'groupBy',
+    ),
     ...cosmetic('showInstances', 'statThresholds'),
     datasource: (name) => name !== '-- Grafana --',
     statColorMode: oneOf('none'),
@@ -99,6 +139,8 @@ export const panelOptions: Readonly<Partial<Record<PanelKind, Rules>>> = {
 
 /** Files keep the options of a panel's previous kind, and of older versions. Grafana ignores these too. */
 export const leftOverOptions: Rules = {
-  ...Object.fromEntries(Object.values(panelOptions).flatMap((rules) => Object.keys(rules).map((name) => [name, anything]))),
+  ...Object.fromEntries(
+    Object.values(panelOptions).flatMap((rules) => Object.keys(rules).map((name) => [name, anything])),
+  ),
   ...any('alertThreshold', 'dataLinks', 'fieldOptions', 'tooltipOptions', 'graph', 'showRowNums'),
 }

@@ -1,4 +1,5 @@
-// The settings of a panel that would change its values, rows or times, but are not applied. Those that only change its look are not named.
+// The settings of a panel that would change its values, rows or times, but are not applied. Those that only change its
+// look are not named.
 import { dateMath, isDateFormat } from '../../../protocols/http/dashboard-syntax.ts'
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'
 import { isSavedSelection, propertiesOf } from '../fields.ts'
@@ -11,7 +12,10 @@ const among = (rules: Rules): Rules => ({ '*': anything, ...rules })
 /** A variable is only known in the browser. */
 const distance: Rule = (value) => {
   const text = textOf(value).replace(/\s/g, '')
-  return /\$|\[\[|^(\d+(\.\d+)?(ms|[smhdwMy]|$))+$/.test(text) || dateMath.test(text.startsWith('now') ? text.slice(3) : `-${text}`)
+  return (
+    /\$|\[\[|^(\d+(\.\d+)?(ms|[smhdwMy]|$))+$/.test(text) ||
+    dateMath.test(text.startsWith('now') ? text.slice(3) : `-${text}`)
+  )
 }
 
 const ofPanels = among({
@@ -39,7 +43,9 @@ const buckets = among({ value: off, scale: among({ type: oneOf('linear') }) })
 /** For all panels, also those without queries. */
 export function unappliedOptions(kind: PanelKind, options: Json): readonly string[] {
   const rules = panelOptions[kind]
-  return rules === undefined ? [] : unsupported(options, { ...leftOverOptions, ...rules }).map(({ text }) => `the option ${text}`)
+  return rules === undefined
+    ? []
+    : unsupported(options, { ...leftOverOptions, ...rules }).map(({ text }) => `the option ${text}`)
 }
 
 export function unappliedSettings(kind: PanelKind, panel: Json): readonly string[] {
@@ -48,7 +54,11 @@ export function unappliedSettings(kind: PanelKind, panel: Json): readonly string
   const overrides = recordsOf(config['overrides'])
   const findings = [
     ...unsupported(panel, ofPanels),
-    ...unsupported(kind === 'heat' && options['calculate'] === true ? options['calculation'] : null, { '*': buckets }, 'calculation'),
+    ...unsupported(
+      kind === 'heat' && options['calculate'] === true ? options['calculation'] : null,
+      { '*': buckets },
+      'calculation',
+    ),
     ...unsupported([config['defaults'], ...overrides.map(propertiesOf)], ofFields),
     ...unsupported(overrides, among({ matcher: among({ options: among({ reducer }) }) })),
   ]

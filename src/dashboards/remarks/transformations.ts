@@ -11,8 +11,24 @@ const order = {
 }
 const names = any('names', 'pattern', 'variable')
 const emptyValue = oneOf('empty', 'null', 'zero', 'true', 'false')
-const operand = (...matchers: readonly string[]): Rules => ({ fixed: anything, matcher: { id: oneOf(...matchers), options: anything } })
-const conditions = ['isNull', 'isNotNull', 'equal', 'notEqual', 'greater', 'greaterOrEqual', 'lower', 'lowerOrEqual', 'between', 'regex', 'substring', 'notSubstring'] // prettier-ignore
+const operand = (...matchers: readonly string[]): Rules => ({
+  fixed: anything,
+  matcher: { id: oneOf(...matchers), options: anything },
+})
+const conditions = [
+  'isNull',
+  'isNotNull',
+  'equal',
+  'notEqual',
+  'greater',
+  'greaterOrEqual',
+  'lower',
+  'lowerOrEqual',
+  'between',
+  'regex',
+  'substring',
+  'notSubstring',
+]
 const cases = ['Upper', 'Lower', 'Sentence', 'Title', 'Pascal', 'Camel', 'Snake', 'Kebab'].map((name) => `${name} Case`)
 
 /** Grafana also writes options that it never reads, such as `reducers` for `merge` and `fields` for `sortBy`. */
@@ -44,7 +60,10 @@ export const supportedTransformations: Readonly<Record<string, Rules>> = {
     conversions: { targetField: anything, destinationType: oneOf('number', 'string', 'time', 'boolean'), dateFormat },
   },
   ensureColumns: {},
-  extractFields: { ...any('source', 'replace', 'keepTime', 'regExp', 'delimiter'), format: oneOf('auto', 'json', 'kvp', 'regexp') },
+  extractFields: {
+    ...any('source', 'replace', 'keepTime', 'regExp', 'delimiter'),
+    format: oneOf('auto', 'json', 'kvp', 'regexp'),
+  },
   filterByRefId: any('include', 'exclude'),
   filterByValue: {
     type: oneOf('include', 'exclude'),
@@ -52,7 +71,10 @@ export const supportedTransformations: Readonly<Record<string, Rules>> = {
     filters: { fieldName: anything, config: { id: oneOf(...conditions), options: anything } },
   },
   filterFieldsByName: { include: names, exclude: names, byVariable: anything },
-  formatString: { ...any('stringField', 'substringStart', 'substringEnd'), outputFormat: oneOf(...cases, 'Trim', 'Substring') },
+  formatString: {
+    ...any('stringField', 'substringStart', 'substringEnd'),
+    outputFormat: oneOf(...cases, 'Trim', 'Substring'),
+  },
   formatTime: { ...any('timeField', 'useTimezone'), outputFormat: dateFormat },
   groupBy: { fields: { '*': { operation: oneOf('groupby', 'aggregate'), aggregations: reducer } } },
   groupingToMatrix: { ...any('columnField', 'rowField', 'valueField'), emptyValue },
@@ -66,10 +88,17 @@ export const supportedTransformations: Readonly<Record<string, Rules>> = {
   organize: { ...order, ...any('excludeByName', 'includeByName', 'renameByName') },
   partitionByValues: { ...any('fields', 'keepFields'), naming: any('asLabels') },
   prepareTimeSeries: { format: oneOf('wide', 'multi', 'many') },
-  reduce: { ...any('includeTimeField', 'labelsToFields'), reducers: reducer, mode: oneOf('seriesToRows', 'reduceFields'), fields: off },
+  reduce: {
+    ...any('includeTimeField', 'labelsToFields'),
+    reducers: reducer,
+    mode: oneOf('seriesToRows', 'reduceFields'),
+    fields: off,
+  },
   rename: any('renameByName'),
   renameByRegex: any('regex', 'renamePattern'),
-  rowsToFields: { mappings: { fieldName: anything, handlerKey: oneOf('field.name', 'field.value', 'field.label', '__ignore') } },
+  rowsToFields: {
+    mappings: { fieldName: anything, handlerKey: oneOf('field.name', 'field.value', 'field.label', '__ignore') },
+  },
   seriesToColumns: { ...join, reducers: anything },
   seriesToRows: any('reducers'),
   sortBy: { fields: anything, sort: any('field', 'desc', 'index') },
@@ -78,14 +107,20 @@ export const supportedTransformations: Readonly<Record<string, Rules>> = {
 }
 
 /** A transformation with an unsupported mode is left out. One with an unknown option runs without it. */
-export function checkedTransformation(from: Json): Readonly<{ applied: readonly TransformationData[]; remarks: readonly string[] }> {
+export function checkedTransformation(
+  from: Json,
+): Readonly<{ applied: readonly TransformationData[]; remarks: readonly string[] }> {
   const id = textOf(from['id'])
   const options = recordOf(from['options'])
   const filter = recordOf(from['filter'])
   if (!Object.hasOwn(supportedTransformations, id)) return { applied: [], remarks: [`the transformation ${id}`] }
   const findings = [
     ...unsupported(options, supportedTransformations[id]),
-    ...unsupported(from, { '*': anything, topic: oneOf('series'), filter: { id: oneOf('byRefId'), options: anything } }),
+    ...unsupported(from, {
+      '*': anything,
+      topic: oneOf('series'),
+      filter: { id: oneOf('byRefId'), options: anything },
+    }),
   ]
   const modes = findings.filter(({ isKnown }) => isKnown).map(({ text }) => text)
   if (modes.length > 0) return { applied: [], remarks: [`the transformation ${id} with ${modes.join(', ')}`] }

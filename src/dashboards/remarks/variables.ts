@@ -12,14 +12,18 @@ export type VariableRemarks = (text: string) => readonly string[]
 function formatRemarks(given: string): readonly string[] {
   const [id, ...parameters] = given.split(':')
   const pattern = parameters.join(':')
-  const isKnown = variableFormats.some((one) => one === id) && (id !== 'date' || pattern === 'seconds' || isDateFormat(pattern))
+  const isKnown =
+    variableFormats.some((one) => one === id) && (id !== 'date' || pattern === 'seconds' || isDateFormat(pattern))
   return given === '' || isKnown ? [] : [`the variable format ${given}`]
 }
 
 /** Returns a function that names what is wrong with the variables in a text, and with those on which they depend. */
 export function variableRemarksOf(dashboard: Json, sourceOf: SourceOf): VariableRemarks {
   const declared = new Map(
-    recordsOf(recordOf(dashboard['templating'])['list']).map((one) => [textOf(one['name']), { one, read: variableOf(one, sourceOf) }]),
+    recordsOf(recordOf(dashboard['templating'])['list']).map((one) => [
+      textOf(one['name']),
+      { one, read: variableOf(one, sourceOf) },
+    ]),
   )
   return (text) => {
     const remarks = new Set<string>()

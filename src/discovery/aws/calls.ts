@@ -25,7 +25,13 @@ export async function requestXml(
 }
 
 /** @param target service and operation: `Lightsail_20161128.GetInstances`. */
-export async function requestJson<T>(api: Api, account: AwsAccount, service: Service, target: string, question: object): Promise<T> {
+export async function requestJson<T>(
+  api: Api,
+  account: AwsAccount,
+  service: Service,
+  target: string,
+  question: object,
+): Promise<T> {
   const headers = { 'Content-Type': 'application/x-amz-json-1.1', 'X-Amz-Target': target }
   return parseJson<T>(await account.call(api, { ...service, headers, body: JSON.stringify(question) }), service.service)
 }
@@ -55,7 +61,9 @@ export function numbered(name: string, values: readonly string[]): Record<string
 type Tag = Readonly<{ key?: string; value?: string }>
 /** Labels for tags. Tags without a value are omitted. */
 export function tagged(start: string, tags: readonly Tag[] | null | undefined): Meta {
-  const whole = (tags ?? []).flatMap(({ key, value }) => (key === undefined || value === undefined ? [] : [[key, value]]))
+  const whole = (tags ?? []).flatMap(({ key, value }) =>
+    key === undefined || value === undefined ? [] : [[key, value]],
+  )
   return keyed(start, Object.fromEntries(whole))
 }
 

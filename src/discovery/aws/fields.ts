@@ -1,10 +1,13 @@
-// Converts elements of a response to labels. The labels' names are derived from those in the API: `DBName` is `db_name`.
+// Converts elements of a response to labels. The labels' names are derived from those in the API: `DBName` is
+// `db_name`.
 import { readNames, type Meta } from '../meta-labels.ts'
 import type { Xml } from '../../cloud/xml.ts'
 
 /** Labels for the elements with these names, as in `fieldsOf`. */
 export function metaOf(element: Xml, names: string, start = ''): Meta {
-  return Object.fromEntries(readNames(names).map(({ path, label }) => [start + label, withoutFraction(element.get(...path).text)]))
+  return Object.fromEntries(
+    readNames(names).map(({ path, label }) => [start + label, withoutFraction(element.get(...path).text)]),
+  )
 }
 
 /** Formats times like Go, without fractions of a second. Other text is unchanged. */

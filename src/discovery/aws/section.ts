@@ -33,5 +33,6 @@ export const concurrency = (requests: number) => ({ request_concurrency: field(i
 export const checkConcurrency =
   (kind: string) =>
   ({ request_concurrency: requests }: Readonly<{ request_concurrency: number }>, report: Report): void => {
-    if (requests <= 0) report('request_concurrency', `${kind}_sd: request_concurrency must be positive, got ${requests}`)
+    if (requests <= 0)
+      report('request_concurrency', `${kind}_sd: request_concurrency must be positive, got ${requests}`)
   }

@@ -1,5 +1,5 @@
-// Address of the API server and credentials: from the section itself, a kubeconfig file, or the service account of this pod.
-// Token files are read again for every request, so that renewed tokens are used.
+// Address of the API server and credentials: from the section itself, a kubeconfig file, or the service account of this
+// pod. Token files are read again for every request, so that renewed tokens are used.
 import { PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { defaultHttpClientOptions, defaultTlsOptions, type HttpClientOptions } from '../../model/http-options.ts'
@@ -48,7 +48,8 @@ function fromPod(wantsNamespace: boolean, { disk, environment }: Surroundings): 
     )
   }
   const ownNamespace = wantsNamespace ? decodeText(disk.read(`${account}/namespace`)).trim() : ''
-  if (wantsNamespace && ownNamespace === '') throw new PromhiveError('CONFIG_INVALID', 'could not read own namespace name (empty file)')
+  if (wantsNamespace && ownNamespace === '')
+    throw new PromhiveError('CONFIG_INVALID', 'could not read own namespace name (empty file)')
   return {
     server: `https://${host.includes(':') ? `[${host}]` : host}:${port}`,
     http: {
@@ -65,7 +66,8 @@ type Plain = string | null | readonly Plain[] | { readonly [key: string]: Plain 
 
 /** Reads the cluster and user of the current context. */
 function fromKubeconfig(path: string, disk: Disk): Access {
-  const wrong = (why: string): PromhiveError => new PromhiveError('CONFIG_INVALID', `cannot use kubeconfig ${path}: ${why}`, { path })
+  const wrong = (why: string): PromhiveError =>
+    new PromhiveError('CONFIG_INVALID', `cannot use kubeconfig ${path}: ${why}`, { path })
   const { root, problems } = parseYaml(decodeText(disk.read(path)), path)
   if (problems[0] !== undefined) throw wrong(`line ${problems[0].line}: ${problems[0].message}`)
   const config = new Fields(plain(root))
@@ -113,7 +115,12 @@ function fromKubeconfig(path: string, disk: Disk): Access {
     ...(token + tokenFile !== ''
       ? { authorization: { type: 'Bearer', credentials: token, credentialsFile: tokenFile } }
       : user.text('username') !== '' && {
-          basicAuth: { username: user.text('username'), usernameFile: '', password: user.text('password'), passwordFile: '' },
+          basicAuth: {
+            username: user.text('username'),
+            usernameFile: '',
+            password: user.text('password'),
+            passwordFile: '',
+          },
         }),
     // like kubectl
     ...(proxyUrl !== '' ? { proxyUrl } : { proxyFromEnvironment: true }),
@@ -123,13 +130,20 @@ function fromKubeconfig(path: string, disk: Disk): Access {
   return { server, http, login: isLoggedIn ? null : loginOf(user, cluster, path, disk, wrong), ownNamespace: '' }
 }
 
-function loginOf(user: Fields, cluster: Fields, path: string, disk: Disk, wrong: (why: string) => PromhiveError): Login | null {
+function loginOf(
+  user: Fields,
+  cluster: Fields,
+  path: string,
+  disk: Disk,
+  wrong: (why: string) => PromhiveError,
+): Login | null {
   if (user.has('exec')) return execLogin(user.map('exec'), cluster, path, disk, wrong)
   if (!user.has('auth-provider')) return null
   const provider = user.map('auth-provider')
   const name = provider.text('name')
   const plugin = { gcp: 'gke-gcloud-auth-plugin', azure: 'kubelogin' }[name]
-  if (plugin !== undefined) throw wrong(`auth-provider ${name} was removed from Kubernetes' clients: use ${plugin} by exec`)
+  if (plugin !== undefined)
+    throw wrong(`auth-provider ${name} was removed from Kubernetes' clients: use ${plugin} by exec`)
   if (name !== 'oidc') throw wrong(`no auth-provider is called "${name}"`)
   const config = provider.map('config')
   const data = config.text('idp-certificate-authority-data')
@@ -148,12 +162,19 @@ function loginOf(user: Fields, cluster: Fields, path: string, disk: Disk, wrong:
   }
 }
 
-function execLogin(exec: Fields, cluster: Fields, path: string, disk: Disk, wrong: (why: string) => PromhiveError): Login {
+function execLogin(
+  exec: Fields,
+  cluster: Fields,
+  path: string,
+  disk: Disk,
+  wrong: (why: string) => PromhiveError,
+): Login {
   const apiVersion = exec.text('apiVersion')
   if (!/^client\.authentication\.k8s\.io\/v1(beta1)?$/.test(apiVersion)) {
     throw wrong(`exec.apiVersion is "${apiVersion}", not client.authentication.k8s.io/v1 or v1beta1`)
   }
-  if (exec.text('interactiveMode') === 'Always') throw wrong('exec.interactiveMode is Always, and nobody is here to answer')
+  if (exec.text('interactiveMode') === 'Always')
+    throw wrong('exec.interactiveMode is Always, and nobody is here to answer')
   const command = exec.text('command')
   if (command === '') throw wrong('exec has no command')
   const authority = cluster.text('certificate-authority')
@@ -192,7 +213,10 @@ function beside(kubeconfig: string, path: string): string {
 class Fields {
   readonly #fields: { readonly [key: string]: Plain }
   constructor(value: Plain | undefined) {
-    this.#fields = typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as { readonly [key: string]: Plain }) : {}
+    this.#fields =
+      typeof value === 'object' && value !== null && !Array.isArray(value)
+        ? (value as { readonly [key: string]: Plain })
+        : {}
   }
   has(key: string): boolean {
     return (this.#fields[key] ?? null) !== null

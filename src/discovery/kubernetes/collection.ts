@@ -30,7 +30,10 @@ export type RawObject = Readonly<{
     ownerReferences?: readonly Readonly<{ kind?: string; name?: string; controller?: boolean }>[]
   }>
 }>
-type RawList = Readonly<{ metadata?: Readonly<{ resourceVersion?: string; continue?: string }>; items?: readonly RawObject[] | null }>
+type RawList = Readonly<{
+  metadata?: Readonly<{ resourceVersion?: string; continue?: string }>
+  items?: readonly RawObject[] | null
+}>
 /** An unsuccessful response, or the object of an ERROR event. */
 type RawStatus = Readonly<{ kind?: string; code?: number; message?: string; reason?: string }>
 type RawEvent = Readonly<{ type?: string; object?: RawObject & RawStatus }> & RawStatus
@@ -48,7 +51,10 @@ export type CollectionOptions<T> = Readonly<{
   metadataOnly: boolean
   userAgent: string
   read: (raw: RawObject) => T
-  /** Called for every object that was added, removed or changed. `before` is undefined for new objects, `now` for removed ones. */
+  /**
+   * Called for every object that was added, removed or changed. `before` is undefined for new objects, `now` for
+   * removed ones.
+   */
   changed: (change: Change, key: string, before: T | undefined, now: T | undefined) => void
   /** Called when the first list is complete. */
   synced: () => void
@@ -65,9 +71,14 @@ const listTimeoutMs = 60_000
 const watchSeconds = 300
 /** After a failure. A watch without events proves the recovery only by its regular end. */
 const recoveryWatchSeconds = 10
-/** Statuses of a server that is overloaded or down. They say nothing about the version, and a new list would add load. */
+/**
+ * Statuses of a server that is overloaded or down. They say nothing about the version, and a new list would add load.
+ */
 const unavailable: ReadonlySet<unknown> = new Set([429, 502, 503])
-/** How often a page is requested again while the server is overloaded. A new list would meet the same limit at the same page. */
+/**
+ * How often a page is requested again while the server is overloaded. A new list would meet the same limit at the same
+ * page.
+ */
 const pageRetriesMax = 10
 const retryMsMin = 800
 const retryMsMax = 30_000
@@ -143,7 +154,10 @@ export class Collection<T> {
         } else {
           this.#failing = true
           failed(messageOf(thrown))
-          log.warn({ discovery: 'kubernetes', url: redactUrl(url), err: messageOf(thrown) }, 'Failed to list or watch Kubernetes objects')
+          log.warn(
+            { discovery: 'kubernetes', url: redactUrl(url), err: messageOf(thrown) },
+            'Failed to list or watch Kubernetes objects',
+          )
         }
       }
       if (clock.monotonicMs() - started >= steadyMs) retryMs = retryMsMin

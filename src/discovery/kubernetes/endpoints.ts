@@ -1,4 +1,5 @@
-// Endpoints and endpoint slices: the addresses of services. Source: prometheus discovery/kubernetes, endpoints.go and endpointslice.go.
+// Endpoints and endpoint slices: the addresses of services. Source: prometheus discovery/kubernetes, endpoints.go and
+// endpointslice.go.
 import type { Labels } from '../../model/labels.ts'
 import { hostPort, sanitized } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
@@ -93,37 +94,39 @@ export function readEndpointSlice(raw: RawObject): Endpoints {
     ]),
     service: service === undefined ? '' : `${namespace}/${service}`,
     addressType,
-    endpoints: (endpoints ?? []).flatMap(({ addresses = [], conditions, hostname, targetRef, nodeName, zone, deprecatedTopology }) => {
-      const meta: Record<string, string | undefined> = {
-        endpointslice_endpoint_conditions_ready: text(conditions?.ready),
-        endpointslice_endpoint_conditions_serving: text(conditions?.serving),
-        endpointslice_endpoint_conditions_terminating: text(conditions?.terminating),
-        endpointslice_endpoint_hostname: hostname,
-        endpointslice_endpoint_node_name: nodeName,
-        endpointslice_endpoint_zone: zone,
-        endpointslice_address_target_kind: targetRef?.kind,
-        endpointslice_address_target_name: targetRef?.name,
-      }
-      for (const [key, value] of Object.entries(deprecatedTopology ?? {})) {
-        meta[`endpointslice_endpoint_topology_${sanitized(key)}`] = value
-        meta[`endpointslice_endpoint_topology_present_${sanitized(key)}`] = 'true'
-      }
-      const node = (targetRef?.kind === 'Node' ? targetRef.name : nodeName) ?? ''
-      return (ports ?? []).flatMap(({ name, port, protocol, appProtocol }) =>
-        addresses.map((address) => ({
-          labels: targetLabels(port === undefined ? address : hostPort(address, port), {
-            ...meta,
-            endpointslice_port_name: name,
-            endpointslice_port_protocol: protocol,
-            endpointslice_port: port === undefined ? undefined : String(port),
-            endpointslice_port_app_protocol: appProtocol,
-          }),
-          port,
-          protocol: null,
-          pod: podKey(targetRef),
-          node,
-        })),
-      )
-    }),
+    endpoints: (endpoints ?? []).flatMap(
+      ({ addresses = [], conditions, hostname, targetRef, nodeName, zone, deprecatedTopology }) => {
+        const meta: Record<string, string | undefined> = {
+          endpointslice_endpoint_conditions_ready: text(conditions?.ready),
+          endpointslice_endpoint_conditions_serving: text(conditions?.serving),
+          endpointslice_endpoint_conditions_terminating: text(conditions?.terminating),
+          endpointslice_endpoint_hostname: hostname,
+          endpointslice_endpoint_node_name: nodeName,
+          endpointslice_endpoint_zone: zone,
+          endpointslice_address_target_kind: targetRef?.kind,
+          endpointslice_address_target_name: targetRef?.name,
+        }
+        for (const [key, value] of Object.entries(deprecatedTopology ?? {})) {
+          meta[`endpointslice_endpoint_topology_${sanitized(key)}`] = value
+          meta[`endpointslice_endpoint_topology_present_${sanitized(key)}`] = 'true'
+        }
+        const node = (targetRef?.kind === 'Node' ? targetRef.name : nodeName) ?? ''
+        return (ports ?? []).flatMap(({ name, port, protocol, appProtocol }) =>
+          addresses.map((address) => ({
+            labels: targetLabels(port === undefined ? address : hostPort(address, port), {
+              ...meta,
+              endpointslice_port_name: name,
+              endpointslice_port_protocol: protocol,
+              endpointslice_port: port === undefined ? undefined : String(port),
+              endpointslice_port_app_protocol: appProtocol,
+            }),
+            port,
+            protocol: null,
+            pod: podKey(targetRef),
+            node,
+          })),
+        )
+      },
+    ),
   }
 }

@@ -1,6 +1,8 @@
 import { PromhiveError } from '../../base/errors.ts'
 
-/** API servers store objects of at most 1.5 MiB; the names of the managers of their fields make them a few times larger. */
+/**
+ * API servers store objects of at most 1.5 MiB; the names of the managers of their fields make them a few times larger.
+ */
 const lineBytesMax = 32 << 20
 const LF = 10
 

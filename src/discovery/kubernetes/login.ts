@@ -101,11 +101,14 @@ export class LoginClient implements HttpClient {
     const { clock, http } = this.#ports
     const good = (token: string): Credentials => ({ token, cert: '', key: '', expiresMs: expiryOf(token) })
     if (expiryOf(idToken) - marginMs > clock.nowMs()) return good(idToken)
-    if (this.#refreshToken === '') throw refused('the id-token of the kubeconfig has expired, and it has no refresh-token')
+    if (this.#refreshToken === '')
+      throw refused('the id-token of the kubeconfig has expired, and it has no refresh-token')
     const basicAuth = { username: clientId, usernameFile: '', password: clientSecret, passwordFile: '' }
     const client = http.client({ ...cloudHttpClientOptions, tls, basicAuth })
     try {
-      const read = async (request: Pick<HttpRequest, 'method' | 'url' | 'body' | 'headers'>): Promise<Readonly<Record<string, string>>> => {
+      const read = async (
+        request: Pick<HttpRequest, 'method' | 'url' | 'body' | 'headers'>,
+      ): Promise<Readonly<Record<string, string>>> => {
         const { status, body } = await client.request({ ...request, timeoutMs, bodyBytesMax: 1 << 20 })
         const text = new TextDecoder().decode(body)
         if (status !== 200) throw refused(`${redactUrl(request.url)} answered ${status}: ${text.slice(0, 200)}`)
@@ -150,7 +153,12 @@ function expiryOf(token: string): number {
 type ExecCredential = Readonly<{
   kind?: string
   apiVersion?: string
-  status?: Readonly<{ token?: string; clientCertificateData?: string; clientKeyData?: string; expirationTimestamp?: string }>
+  status?: Readonly<{
+    token?: string
+    clientCertificateData?: string
+    clientKeyData?: string
+    expirationTimestamp?: string
+  }>
 }>
 
 async function runPlugin(login: ExecLogin, { programs }: LoginPorts): Promise<Credentials> {
@@ -159,7 +167,9 @@ async function runPlugin(login: ExecLogin, { programs }: LoginPorts): Promise<Cr
   const spec = { interactive: false, ...(cluster !== null && { cluster }) }
   const info = JSON.stringify({ kind: 'ExecCredential', apiVersion, spec })
   const call = { command, args, environment: { ...environment, KUBERNETES_EXEC_INFO: info }, timeoutMs }
-  const { exitCode, output, errors } = await programs.run(call).catch((thrown: Error) => Promise.reject(wrong(thrown.message)))
+  const { exitCode, output, errors } = await programs
+    .run(call)
+    .catch((thrown: Error) => Promise.reject(wrong(thrown.message)))
   if (exitCode !== 0) throw wrong(`${command} failed with exit code ${exitCode}: ${errors.trim().slice(0, 500)}`)
   let printed: ExecCredential
   try {
@@ -170,7 +180,12 @@ async function runPlugin(login: ExecLogin, { programs }: LoginPorts): Promise<Cr
   if (printed.apiVersion !== apiVersion) {
     throw wrong(`${command} speaks ${printed.apiVersion ?? 'no apiVersion'}, the kubeconfig wants ${apiVersion}`)
   }
-  const { token = '', clientCertificateData: cert = '', clientKeyData: key = '', expirationTimestamp } = printed.status ?? {}
+  const {
+    token = '',
+    clientCertificateData: cert = '',
+    clientKeyData: key = '',
+    expirationTimestamp,
+  } = printed.status ?? {}
   if (token === '' && cert === '' && key === '') throw wrong(`${command} gave neither a token nor a certificate`)
   if ((cert === '') !== (key === '')) throw wrong(`${command} gave only one of certificate and key`)
   return { token, cert, key, expiresMs: expirationTimestamp === undefined ? Infinity : Date.parse(expirationTimestamp) }

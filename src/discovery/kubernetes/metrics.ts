@@ -12,9 +12,11 @@ export function kubernetesMetrics(registry: MetricsRegistry) {
   const name = (rest: string): string => `prometheus_sd_kubernetes_${rest}`
   const events = registry.counter(name('events_total'), 'The number of Kubernetes events handled.', ['role', 'event'])
   for (const role of roles) for (const event of ['add', 'delete', 'update']) events.labels(role, event)
-  const requests = registry.counter(name('http_request_total'), 'Total number of HTTP requests to the Kubernetes API by status code.', [
-    'status_code',
-  ])
+  const requests = registry.counter(
+    name('http_request_total'),
+    'Total number of HTTP requests to the Kubernetes API by status code.',
+    ['status_code'],
+  )
   const latencies = registry.summary(
     name('http_request_duration_seconds'),
     'Summary of latencies for HTTP requests to the Kubernetes API by endpoint.',
@@ -23,8 +25,17 @@ export function kubernetesMetrics(registry: MetricsRegistry) {
   )
   const ofQueue = ['queue_name']
   const depth = registry.gauge(name('workqueue_depth'), 'Current depth of the work queue.', ofQueue)
-  const items = registry.counter(name('workqueue_items_total'), 'Total number of items added to the work queue.', ofQueue)
-  const latency = registry.summary(name('workqueue_latency_seconds'), 'How long an item stays in the work queue.', [], ofQueue)
+  const items = registry.counter(
+    name('workqueue_items_total'),
+    'Total number of items added to the work queue.',
+    ofQueue,
+  )
+  const latency = registry.summary(
+    name('workqueue_latency_seconds'),
+    'How long an item stays in the work queue.',
+    [],
+    ofQueue,
+  )
   const duration = registry.summary(
     name('workqueue_work_duration_seconds'),
     'How long processing an item from the work queue takes.',
@@ -50,13 +61,24 @@ export function kubernetesMetrics(registry: MetricsRegistry) {
     queue(role: string) {
       unfinished.labels(role)
       longest.labels(role)
-      return { depth: depth.labels(role), items: items.labels(role), latency: latency.labels(role), duration: duration.labels(role) }
+      return {
+        depth: depth.labels(role),
+        items: items.labels(role),
+        latency: latency.labels(role),
+        duration: duration.labels(role),
+      }
     },
   }
 }
 
-/** The client with metrics about its requests. Watches have no latency, because the server determines their duration. */
-export function countedClient(client: HttpClient, clock: Clock, { requests, latencies }: KubernetesMetrics): HttpClient {
+/**
+ * The client with metrics about its requests. Watches have no latency, because the server determines their duration.
+ */
+export function countedClient(
+  client: HttpClient,
+  clock: Clock,
+  { requests, latencies }: KubernetesMetrics,
+): HttpClient {
   return {
     async request(request) {
       const startMs = clock.monotonicMs()
@@ -71,7 +93,8 @@ export function countedClient(client: HttpClient, clock: Clock, { requests, late
         throw thrown
       } finally {
         requests.labels(status).inc()
-        if (request.into === undefined) latencies.labels(endpointOf(request.url)).observe((clock.monotonicMs() - startMs) / 1000)
+        if (request.into === undefined)
+          latencies.labels(endpointOf(request.url)).observe((clock.monotonicMs() - startMs) / 1000)
       }
     },
     close: () => client.close(),

@@ -1,4 +1,5 @@
-// Nodes, as targets of the role node and as metadata of pods and endpoints. Source: prometheus discovery/kubernetes/node.go.
+// Nodes, as targets of the role node and as metadata of pods and endpoints. Source: prometheus
+// discovery/kubernetes/node.go.
 import { labelsFrom, type Labels } from '../../model/labels.ts'
 import { hostPort, merged, sanitized } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
@@ -23,7 +24,8 @@ const addressTypes = ['InternalIP', 'InternalDNS', 'ExternalIP', 'ExternalDNS', 
 export function readNode(raw: RawObject): Node {
   const { metadata, spec, status } = raw as RawNode
   const addresses = new Map<string, string>()
-  for (const { type = '', address = '' } of status?.addresses ?? []) if (!addresses.has(type)) addresses.set(type, address)
+  for (const { type = '', address = '' } of status?.addresses ?? [])
+    if (!addresses.has(type)) addresses.set(type, address)
   const type = addressTypes.find((one) => addresses.has(one))
   const target: Pair[] = [...addresses].map(([kind, address]) => [sanitized(`${prefix}node_address_${kind}`), address])
   if (type !== undefined) {

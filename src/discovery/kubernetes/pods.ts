@@ -12,7 +12,11 @@ type RawContainer = Readonly<{
 type RawContainerStatus = Readonly<{ name?: string; containerID?: string }>
 type RawPod = RawObject &
   Readonly<{
-    spec?: Readonly<{ nodeName?: string; containers?: readonly RawContainer[]; initContainers?: readonly RawContainer[] }>
+    spec?: Readonly<{
+      nodeName?: string
+      containers?: readonly RawContainer[]
+      initContainers?: readonly RawContainer[]
+    }>
     status?: Readonly<{
       podIP?: string
       hostIP?: string
@@ -61,7 +65,11 @@ export function readPod(raw: RawObject): Pod {
       image,
       id: statuses.find((one) => one.name === name)?.containerID ?? '',
       init,
-      ports: ports.map((port) => ({ name: port.name ?? '', number: port.containerPort ?? 0, protocol: port.protocol ?? '' })),
+      ports: ports.map((port) => ({
+        name: port.name ?? '',
+        number: port.containerPort ?? 0,
+        protocol: port.protocol ?? '',
+      })),
     })
   }
   return {
@@ -104,7 +112,11 @@ export function podTargets({ ip, containers }: Pod): Labels[] {
 }
 
 /** Labels of the container that serves an endpoint's port; of several containers, the last one. */
-export function containerLabels({ containers }: Pod, number: number | undefined, protocol: string | null): Record<string, string> {
+export function containerLabels(
+  { containers }: Pod,
+  number: number | undefined,
+  protocol: string | null,
+): Record<string, string> {
   let found: Record<string, string> = {}
   for (const container of containers) {
     const port = container.ports.find((one) => one.number === number)
@@ -123,7 +135,11 @@ export function otherPortTargets({ ip, containers }: Pod, named: ReadonlySet<num
   )
 }
 
-function portLabels({ name, image, init }: Container, port: Container['ports'][number], protocol: string): Record<string, string> {
+function portLabels(
+  { name, image, init }: Container,
+  port: Container['ports'][number],
+  protocol: string,
+): Record<string, string> {
   return {
     pod_container_name: name,
     pod_container_image: image,

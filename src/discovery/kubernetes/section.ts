@@ -23,7 +23,9 @@ export const section = discoverySection('kubernetes', {
     { api_server: field(url()), role: always(role), kubeconfig_file: always(filePath()) },
     {
       namespaces: field(struct('kubernetes.plain', { own_namespace: always(bool()), names: always(list(text())) })),
-      selectors: field(list(struct('kubernetes.SelectorConfig', { role: field(role), label: field(text()), field: field(text()) }))),
+      selectors: field(
+        list(struct('kubernetes.SelectorConfig', { role: field(role), label: field(text()), field: field(text()) })),
+      ),
       attach_metadata: field(
         struct('kubernetes.AttachMetadataConfig', {
           node: always(bool()),
@@ -36,26 +38,36 @@ export const section = discoverySection('kubernetes', {
     },
   ),
   check: (written, report) => {
-    if (written.role === '') report('role', 'role missing (one of: pod, service, endpoints, endpointslice, node, ingress)')
+    if (written.role === '')
+      report('role', 'role missing (one of: pod, service, endpoints, endpointslice, node, ingress)')
     const value = checkHttpClient(written, report)
     const hasServer = value.api_server !== ''
     const hasKubeconfig = value.kubeconfig_file !== ''
-    if (hasServer && hasKubeconfig) report('kubeconfig_file', "cannot use 'kubeconfig_file' and 'api_server' simultaneously")
+    if (hasServer && hasKubeconfig)
+      report('kubeconfig_file', "cannot use 'kubeconfig_file' and 'api_server' simultaneously")
     if (!isDefaultHttpClient(value)) {
       if (hasKubeconfig) report(null, "cannot use a custom HTTP client configuration together with 'kubeconfig_file'")
-      else if (!hasServer) report(null, "to use custom HTTP client configuration please provide the 'api_server' URL explicitly")
+      else if (!hasServer)
+        report(null, "to use custom HTTP client configuration please provide the 'api_server' URL explicitly")
     }
     if (value.namespaces.own_namespace) {
-      if (hasServer) report(['namespaces', 'own_namespace'], "cannot use 'api_server' and 'namespaces.own_namespace' simultaneously")
+      if (hasServer)
+        report(['namespaces', 'own_namespace'], "cannot use 'api_server' and 'namespaces.own_namespace' simultaneously")
       if (hasKubeconfig)
-        report(['namespaces', 'own_namespace'], "cannot use 'kubeconfig_file' and 'namespaces.own_namespace' simultaneously")
+        report(
+          ['namespaces', 'own_namespace'],
+          "cannot use 'kubeconfig_file' and 'namespaces.own_namespace' simultaneously",
+        )
     }
     const seen = new Set<string>()
     for (const [i, selector] of value.selectors.entries()) {
       if (seen.has(selector.role)) report(['selectors', i, 'role'], `duplicated selector role: ${selector.role}`)
       seen.add(selector.role)
       if (value.role !== '' && !allowedSelectors[value.role].includes(selector.role)) {
-        report(['selectors', i, 'role'], `${value.role} role supports only ${allowedSelectors[value.role].join(', ')} selectors`)
+        report(
+          ['selectors', i, 'role'],
+          `${value.role} role supports only ${allowedSelectors[value.role].join(', ')} selectors`,
+        )
       }
       const why = fieldSelectorProblem(selector.field) ?? labelSelectorProblem(selector.label)
       if (why !== null) report(['selectors', i], why)

@@ -1,4 +1,5 @@
-// Services and ingresses, which are mostly targets of probes. Source: prometheus discovery/kubernetes, service.go and ingress.go.
+// Services and ingresses, which are mostly targets of probes. Source: prometheus discovery/kubernetes, service.go and
+// ingress.go.
 import type { Labels } from '../../model/labels.ts'
 import { hostPort, listed } from '../meta-labels.ts'
 import type { RawObject } from './collection.ts'
@@ -39,8 +40,13 @@ export function readService(raw: RawObject): Service {
         service_port_number: String(port.port ?? 0),
         service_port_protocol: port.protocol,
         service_type: type,
-        ...(type === 'ExternalName' ? { service_external_name: spec?.externalName } : { service_cluster_ip: spec?.clusterIP }),
-        ...(type === 'LoadBalancer' && { service_loadbalancer_ip: spec?.loadBalancerIP, service_loadbalancer_ips: listed(given) }),
+        ...(type === 'ExternalName'
+          ? { service_external_name: spec?.externalName }
+          : { service_cluster_ip: spec?.clusterIP }),
+        ...(type === 'LoadBalancer' && {
+          service_loadbalancer_ip: spec?.loadBalancerIP,
+          service_loadbalancer_ips: listed(given),
+        }),
       }),
     ),
     primaryFamily: (dual && spec?.ipFamilies?.[0]) || '',
@@ -52,7 +58,10 @@ type RawIngress = RawObject &
     spec?: Readonly<{
       ingressClassName?: string
       tls?: readonly Readonly<{ hosts?: readonly string[] }>[]
-      rules?: readonly Readonly<{ host?: string; http?: Readonly<{ paths?: readonly Readonly<{ path?: string }>[] }> }>[]
+      rules?: readonly Readonly<{
+        host?: string
+        http?: Readonly<{ paths?: readonly Readonly<{ path?: string }>[] }>
+      }>[]
     }>
   }>
 
@@ -70,7 +79,9 @@ export function readIngress(raw: RawObject): Ingress {
     targets: (spec?.rules ?? []).flatMap(({ host = '', http }) => {
       const scheme = secured.some((pattern) => matchesHost(pattern, host)) ? 'https' : 'http'
       const paths = http === undefined ? [''] : (http.paths ?? []).map(({ path }) => path ?? '')
-      return paths.map((path) => targetLabels(host, { ingress_scheme: scheme, ingress_host: host, ingress_path: path === '' ? '/' : path }))
+      return paths.map((path) =>
+        targetLabels(host, { ingress_scheme: scheme, ingress_host: host, ingress_path: path === '' ? '/' : path }),
+      )
     }),
   }
 }

@@ -1,4 +1,5 @@
-// Watches that several jobs share: if two jobs need the same objects of one API server, these are listed, watched and stored once.
+// Watches that several jobs share: if two jobs need the same objects of one API server, these are listed, watched and
+// stored once.
 import type { Access } from './access.ts'
 import { Collection, type Change, type CollectionOptions } from './collection.ts'
 import { LoginClient, type LoginPorts } from './login.ts'
@@ -114,7 +115,10 @@ export class SharedWatches {
     let found = this.#clients.get(id)
     if (found === undefined) {
       const client = clientOf(access, this.#ports)
-      found = { client: this.#metrics === null ? client : countedClient(client, this.#ports.clock, this.#metrics), users: 0 }
+      found = {
+        client: this.#metrics === null ? client : countedClient(client, this.#ports.clock, this.#metrics),
+        users: 0,
+      }
       this.#clients.set(id, found)
     }
     found.users++

@@ -22,7 +22,8 @@ const roles = {
   msk: mskDiscovery,
   rds: rdsDiscovery,
 }
-type Role = Ec2Discovery | EcsDiscovery | ElasticacheDiscovery | LightsailDiscovery | MqDiscovery | MskDiscovery | RdsDiscovery
+type Role =
+  Ec2Discovery | EcsDiscovery | ElasticacheDiscovery | LightsailDiscovery | MqDiscovery | MskDiscovery | RdsDiscovery
 
 const role = oneOf(Object.keys(roles) as (keyof typeof roles)[], (name) => `unknown AWS SD role ${quote(name)}`)
 
@@ -87,5 +88,9 @@ function httpDefaultsOff() {
 }
 
 function open({ role }: OptionsOf<typeof section>, config: string, ports: DiscoveryPorts): Mechanism {
-  return (roles[role.kind].open as (options: Role, config: string, ports: DiscoveryPorts) => Mechanism)(role, config, ports)
+  return (roles[role.kind].open as (options: Role, config: string, ports: DiscoveryPorts) => Mechanism)(
+    role,
+    config,
+    ports,
+  )
 }

@@ -67,7 +67,10 @@ type Nic = Readonly<{
   properties?: Readonly<{
     primary?: boolean
     ipConfigurations?: readonly Readonly<{
-      properties?: Readonly<{ privateIPAddress?: string; publicIPAddress?: Readonly<{ properties?: Readonly<{ ipAddress?: string }> }> }>
+      properties?: Readonly<{
+        privateIPAddress?: string
+        publicIPAddress?: Readonly<{ properties?: Readonly<{ ipAddress?: string }> }>
+      }>
     }>[]
   }>
 }>
@@ -104,7 +107,8 @@ function open(options: AzureDiscovery, config: string, ports: DiscoveryPorts): M
       return found
     }
     /**
-     * Reads which machines are running, from a list of all machines of the subscription. If the request fails, the last states are kept.
+     * Reads which machines are running, from a list of all machines of the subscription. If the request fails, the last
+     * states are kept.
      */
     const newStates = async (): Promise<void> => {
       try {
@@ -112,21 +116,27 @@ function open(options: AzureDiscovery, config: string, ports: DiscoveryPorts): M
         states = new Map(all.map((vm) => [vm.id.toLowerCase(), stateOf(vm)]))
       } catch (thrown) {
         ports.metrics.azureFailures.inc()
-        ports.log.warn({ discovery: 'azure', config, err: messageOf(thrown) }, 'Could not see which machines are running')
+        ports.log.warn(
+          { discovery: 'azure', config, err: messageOf(thrown) },
+          'Could not see which machines are running',
+        )
       }
     }
     try {
       const statesKnown = newStates()
-      const machines = (await pages<Machine>(`${base}${inGroup}/providers/Microsoft.Compute/virtualMachines`)).map((vm) => ({
-        vm,
-        scaleSet: '',
-      }))
+      const machines = (await pages<Machine>(`${base}${inGroup}/providers/Microsoft.Compute/virtualMachines`)).map(
+        (vm) => ({
+          vm,
+          scaleSet: '',
+        }),
+      )
       for (const { id, name, properties } of await pages<ScaleSet>(
         `${base}${inGroup}/providers/Microsoft.Compute/virtualMachineScaleSets`,
       )) {
         // the list of all machines gives the states of machines in flexible sets
         const withState = properties?.orchestrationMode === 'Flexible' ? '' : '&$expand=instanceView'
-        for (const vm of await pages<Machine>(`${manager}${id}/virtualMachines`, withState)) machines.push({ vm, scaleSet: name })
+        for (const vm of await pages<Machine>(`${manager}${id}/virtualMachines`, withState))
+          machines.push({ vm, scaleSet: name })
       }
       await statesKnown
       const nowMs = ports.clock.nowMs()
@@ -137,7 +147,12 @@ function open(options: AzureDiscovery, config: string, ports: DiscoveryPorts): M
           ports.metrics.azureCacheHits.inc()
           return known.nic
         }
-        const nic = await getNic(api, `${manager}${id}`, scaleSet === '' ? networkVersion : scaleSetNetworkVersion, headers)
+        const nic = await getNic(
+          api,
+          `${manager}${id}`,
+          scaleSet === '' ? networkVersion : scaleSetNetworkVersion,
+          headers,
+        )
         if (nic !== null) nics.set(id, { nic, untilMs: nowMs + nicRefreshes * refreshIntervalMs })
         return nic
       }
@@ -164,7 +179,12 @@ function stateOf({ properties }: Machine): string {
 }
 
 /** Null if the interface no longer exists. */
-async function getNic(api: Api, url: string, version: string, headers: Readonly<Record<string, string>>): Promise<Nic | null> {
+async function getNic(
+  api: Api,
+  url: string,
+  version: string,
+  headers: Readonly<Record<string, string>>,
+): Promise<Nic | null> {
   try {
     return await api.json<Nic>(`${url}?api-version=${version}&$expand=IPConfigurations/PublicIPAddress`, { headers })
   } catch (thrown) {
@@ -191,15 +211,21 @@ async function targetOf(
     if (!nic.properties.primary || nic.properties.ipConfigurations?.[0] === undefined) continue
     const address = ip?.privateIPAddress
     if (address === undefined) throw new PromhiveError('DISCOVERY', `unable to find a private IP for VM ${vm.name}`)
-    return targetLabels('__meta_azure_', hostPort(address, port), fieldsOf(vm, ofMachines, 'machine_'), keyed('machine_tag_', vm.tags), {
-      subscription_id: subscriptionId,
-      tenant_id: tenantId,
-      machine_resource_group: /\/resourceGroups\/([^/]+)/i.exec(vm.id)?.[1],
-      machine_scale_set: scaleSet,
-      machine_state: stateOf(vm) || states.get(vm.id.toLowerCase()),
-      machine_private_ip: address,
-      machine_public_ip: ip?.publicIPAddress?.properties?.ipAddress,
-    })
+    return targetLabels(
+      '__meta_azure_',
+      hostPort(address, port),
+      fieldsOf(vm, ofMachines, 'machine_'),
+      keyed('machine_tag_', vm.tags),
+      {
+        subscription_id: subscriptionId,
+        tenant_id: tenantId,
+        machine_resource_group: /\/resourceGroups\/([^/]+)/i.exec(vm.id)?.[1],
+        machine_scale_set: scaleSet,
+        machine_state: stateOf(vm) || states.get(vm.id.toLowerCase()),
+        machine_private_ip: address,
+        machine_public_ip: ip?.publicIPAddress?.properties?.ipAddress,
+      },
+    )
   }
   return null
 }

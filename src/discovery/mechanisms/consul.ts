@@ -47,10 +47,16 @@ const section = httpSection('consul', {
     if (value.server.trim() === '') report('server', 'consul SD configuration requires a server address')
     if (value.username !== '' || !value.password.isEmpty) {
       if (value.basic_auth !== null) {
-        report('basic_auth', 'at most one of consul SD configuration username and password and basic auth can be configured')
+        report(
+          'basic_auth',
+          'at most one of consul SD configuration username and password and basic auth can be configured',
+        )
       } else {
         const { username, password } = value
-        value = { ...value, basic_auth: { username, username_file: '', username_ref: '', password, password_file: '', password_ref: '' } }
+        value = {
+          ...value,
+          basic_auth: { username, username_file: '', username_ref: '', password, password_file: '', password_ref: '' },
+        }
       }
     }
     if (!value.token.isEmpty && (value.authorization !== null || value.oauth2 !== null)) {
@@ -117,7 +123,10 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
     ['partition', options.partition || env('CONSUL_PARTITION')],
   ]
 
-  /** Sends a request. With the parameter `index`, the server waits until the response differs from the one with that index. */
+  /**
+   * Sends a request. With the parameter `index`, the server waits until the response differs from the one with that
+   * index.
+   */
   const ask = async <T>(
     path: string,
     parameters: readonly [string, string][],
@@ -136,7 +145,10 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
     })
     const text = new TextDecoder().decode(response.body)
     if (response.status !== 200)
-      throw new PromhiveError('DISCOVERY', `Unexpected response code: ${response.status} (${text.slice(0, 500).trim()})`)
+      throw new PromhiveError(
+        'DISCOVERY',
+        `Unexpected response code: ${response.status} (${text.slice(0, 500).trim()})`,
+      )
     return { value: parseJsonText(text) as T, index: Number(response.headers['x-consul-index'] ?? 0) }
   }
 
@@ -193,7 +205,8 @@ function consulApi(options: ConsulDiscovery, ports: DiscoveryPorts, client: Http
       try {
         const { value } = await ask<{ Config?: { Datacenter?: string } }>('agent/self', [], signal)
         datacenter = value.Config?.Datacenter ?? ''
-        if (datacenter === '') throw new PromhiveError('DISCOVERY', `invalid value '${datacenter}' for Config.Datacenter`)
+        if (datacenter === '')
+          throw new PromhiveError('DISCOVERY', `invalid value '${datacenter}' for Config.Datacenter`)
         trouble('', '')
       } catch (thrown) {
         if (signal.aborted) break
@@ -219,7 +232,10 @@ async function watchServices(
 ): Promise<void> {
   const datacenter = await findDatacenter(signal)
   const watched = new Map<string, AbortController>()
-  /** Services without a first response. The first groups are emitted together, so that a reload removes no targets in between. */
+  /**
+   * Services without a first response. The first groups are emitted together, so that a reload removes no targets in
+   * between.
+   */
   const pending = new Set<string>()
   let held: TargetGroup[] | null = []
   let deadline: Timer | null = null
@@ -244,13 +260,19 @@ async function watchServices(
       [`${prefix}service`, name],
       [`${prefix}dc`, datacenter],
     ])
-    const parameters = [...options.tags.map((tag): [string, string] => ['tag', tag]), ['filter', options.healthFilter] as [string, string]]
+    const parameters = [
+      ...options.tags.map((tag): [string, string] => ['tag', tag]),
+      ['filter', options.healthFilter] as [string, string],
+    ]
     void follow<readonly Entry[] | null>(
       'service',
       `health/service/${encodeURIComponent(name)}`,
       parameters,
       stopped.signal,
-      (entries) => publish([{ source: name, labels, targets: listOf(entries).map((entry) => targetOf(entry, options.tagSeparator)) }]),
+      (entries) =>
+        publish([
+          { source: name, labels, targets: listOf(entries).map((entry) => targetOf(entry, options.tagSeparator)) },
+        ]),
       () => settled(name),
     )
   }
@@ -301,7 +323,9 @@ function targetOf({ Node: node = {}, Service: service = {}, Checks }: Entry, sep
   )
 }
 
-/** The worst state of all checks; '' if a check has an unknown state. Source: consul api, HealthChecks.AggregatedStatus. */
+/**
+ * The worst state of all checks; '' if a check has an unknown state. Source: consul api, HealthChecks.AggregatedStatus.
+ */
 function health(checks: readonly Readonly<{ CheckID?: string; Status?: string }>[]): string {
   const found = new Set<string>()
   for (const { CheckID = '', Status = '' } of checks) {

@@ -13,7 +13,8 @@ const role = oneOf(['droplets', 'databases'], (name) => `unknown DigitalOcean SD
 
 /** Prometheus prints this field by mistake, always as null. */
 const nothing: Schema<null> = {
-  read: (node, reader, path) => (isNull(node) ? null : reader.problem(node.at, path, 'httpclient cannot be configured')),
+  read: (node, reader, path) =>
+    isNull(node) ? null : reader.problem(node.at, path, 'httpclient cannot be configured'),
   zero: () => null,
   isZero: () => true,
   print: () => null,
@@ -22,7 +23,12 @@ const nothing: Schema<null> = {
 const section = discoverySection('digitalocean', {
   fields: withHttp(
     {},
-    { refresh_interval: always(duration(), 60_000), port: always(int(), 80), role: always(role, 'droplets'), httpclient: always(nothing) },
+    {
+      refresh_interval: always(duration(), 60_000),
+      port: always(int(), 80),
+      role: always(role, 'droplets'),
+      httpclient: always(nothing),
+    },
   ),
   check: (value, report) => {
     if (value.role === '') report('role', 'role missing (one of: droplets, databases)')
@@ -52,17 +58,23 @@ type Page = Readonly<{ links?: Readonly<{ pages?: Readonly<{ next?: string }> | 
 
 const base = 'https://api.digitalocean.com/v2'
 const prefix = '__meta_digitalocean_'
-const ofDroplets = 'id:droplet_id name:droplet_name image.slug:image image.name region.slug:region size_slug:size status vpc_uuid:vpc'
-const ofDatabases = 'id name engine version status region size num_nodes=0 connection.host:host private_connection.host:private_host'
+const ofDroplets =
+  'id:droplet_id name:droplet_name image.slug:image image.name region.slug:region size_slug:size status vpc_uuid:vpc'
+const ofDatabases =
+  'id name engine version status region size num_nodes=0 connection.host:host private_connection.host:private_host'
 
 function open(options: DigitaloceanDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
-  return pollingApi(options, config, ports, (api) => (options.role === 'databases' ? databases(api, options) : droplets(api, options)))
+  return pollingApi(options, config, ports, (api) =>
+    options.role === 'databases' ? databases(api, options) : droplets(api, options),
+  )
 }
 
 async function pages<T>(api: Api, what: string): Promise<T[]> {
   const found: T[] = []
   for (let page = 1; ; page++) {
-    const response: Page & Readonly<Record<string, unknown>> = await api.json(`${base}/${what}?page=${page}&per_page=200`)
+    const response: Page & Readonly<Record<string, unknown>> = await api.json(
+      `${base}/${what}?page=${page}&per_page=200`,
+    )
     appendAll(found, listIn<T>(response, what))
     if ((response.links?.pages?.next ?? '') === '') return found
   }
@@ -72,7 +84,8 @@ async function droplets(api: Api, { port }: DigitaloceanDiscovery): Promise<Labe
   return (await pages<Droplet>(api, 'droplets')).flatMap((droplet) => {
     const v4 = droplet.networks?.v4 ?? []
     if (v4.length === 0) return [] // it is being created
-    const address = (of: readonly Address[], type: string): string => of.find((one) => one.type === type)?.ip_address ?? ''
+    const address = (of: readonly Address[], type: string): string =>
+      of.find((one) => one.type === type)?.ip_address ?? ''
     const publicIp = address(v4, 'public')
     return [
       targetLabels(prefix, hostPort(publicIp, port), fieldsOf(droplet, ofDroplets), {

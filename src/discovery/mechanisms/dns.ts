@@ -19,9 +19,13 @@ const section = discoverySection('dns', {
     if (value.names.length === 0) report('names', 'DNS-SD config must contain at least one SRV record name')
     const type = value.type.toUpperCase()
     if (!['SRV', 'A', 'AAAA', 'MX', 'NS'].includes(type)) report('type', `invalid DNS-SD records type ${value.type}`)
-    else if (type !== 'SRV' && value.port === 0) report('port', 'a port is required in DNS-SD configs for all record types except SRV')
+    else if (type !== 'SRV' && value.port === 0)
+      report('port', 'a port is required in DNS-SD configs for all record types except SRV')
   },
-  options: (value) => ({ ...plainOptions(value), type: value.type.toUpperCase() as 'SRV' | 'A' | 'AAAA' | 'MX' | 'NS' }),
+  options: (value) => ({
+    ...plainOptions(value),
+    type: value.type.toUpperCase() as 'SRV' | 'A' | 'AAAA' | 'MX' | 'NS',
+  }),
 })
 type DnsDiscovery = OptionsOf<typeof section>
 
@@ -66,7 +70,9 @@ async function targetsOf(resolver: Resolver, name: string, { type, port }: DnsDi
   }
   switch (type) {
     case 'SRV':
-      return (await resolver.resolve(name, 'SRV')).map((r) => target(hostPort(r.target, r.port), { srv: r.target, port: String(r.port) }))
+      return (await resolver.resolve(name, 'SRV')).map((r) =>
+        target(hostPort(r.target, r.port), { srv: r.target, port: String(r.port) }),
+      )
     case 'A':
     case 'AAAA':
       return (await resolver.resolve(name, type)).map((r) => target(hostPort(r.address, port)))

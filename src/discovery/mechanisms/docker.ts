@@ -86,7 +86,9 @@ function networksOf(container: Container, byId: ReadonlyMap<string, Container>, 
     seen.add(at)
     const networks = Object.entries(at.NetworkSettings?.Networks ?? {})
     if (networks.length > 0) {
-      const known = networks.filter((entry): entry is [string, Endpoint] => entry[1] !== null).sort(([a], [b]) => (a < b ? -1 : 1))
+      const known = networks
+        .filter((entry): entry is [string, Endpoint] => entry[1] !== null)
+        .sort(([a], [b]) => (a < b ? -1 : 1))
       return known.slice(0, firstOnly ? 1 : undefined).map(([, network]) => network)
     }
     at = byId.get(/^container:(.*)$/.exec(at.HostConfig?.NetworkMode ?? '')?.[1] ?? '')

@@ -58,7 +58,8 @@ type Task = Readonly<{
   NodeID?: string
   Spec?: Readonly<{ ContainerSpec?: Readonly<{ Labels?: Keys }> | null }>
   Status?: Readonly<{ PortStatus?: Readonly<{ Ports?: readonly Port[] | null }> }>
-  NetworksAttachments?: readonly Readonly<{ Network?: Readonly<{ ID?: string }>; Addresses?: readonly string[] | null }>[] | null
+  NetworksAttachments?:
+    readonly Readonly<{ Network?: Readonly<{ ID?: string }>; Addresses?: readonly string[] | null }>[] | null
 }>
 
 const prefix = '__meta_dockerswarm_'
@@ -89,7 +90,10 @@ async function nodes(engine: DockerEngine, api: Api, { filters, port }: DockerSw
   )
 }
 
-const nodeLabels = (node: Node): Meta => ({ ...fieldsOf(node, ofNodes, 'node_'), ...keyed('node_label_', node.Spec?.Labels) })
+const nodeLabels = (node: Node): Meta => ({
+  ...fieldsOf(node, ofNodes, 'node_'),
+  ...keyed('node_label_', node.Spec?.Labels),
+})
 
 async function services(engine: DockerEngine, api: Api, { filters, port }: DockerSwarmDiscovery): Promise<Labels[]> {
   const found = await engine.list<Service>(api, '/services', filters)
@@ -141,13 +145,16 @@ async function tasks(engine: DockerEngine, api: Api, { filters, port }: DockerSw
       const open = tcp(service?.Endpoint?.Ports)
       return (Addresses ?? []).flatMap((address) => {
         const ip = ipOf(address)
-        return open.length === 0 ? [targetLabels(prefix, hostPort(ip, port), common, network)] : open.map((one) => at(ip, one, network))
+        return open.length === 0
+          ? [targetLabels(prefix, hostPort(ip, port), common, network)]
+          : open.map((one) => at(ip, one, network))
       })
     })
     return [...onNode, ...inNetworks]
   })
 }
 
-const tcp = (ports: readonly Port[] | null | undefined): readonly Port[] => (ports ?? []).filter(({ Protocol }) => Protocol === 'tcp')
+const tcp = (ports: readonly Port[] | null | undefined): readonly Port[] =>
+  (ports ?? []).filter(({ Protocol }) => Protocol === 'tcp')
 /** The address in `10.0.0.2/24`. */
 const ipOf = (network: string): string => network.split('/')[0]!

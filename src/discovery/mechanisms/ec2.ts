@@ -46,7 +46,11 @@ function open(options: Ec2Discovery, config: string, ports: DiscoveryPorts): Mec
       ports.log.debug({ discovery: 'ec2', err: messageOf(thrown) }, 'Unable to describe availability zones')
     }
     const reservations = await allPages(async (token) => {
-      const page = await requestXml(api, account, service, 'DescribeInstances', { ...filters, MaxResults: '1000', NextToken: token })
+      const page = await requestXml(api, account, service, 'DescribeInstances', {
+        ...filters,
+        MaxResults: '1000',
+        NextToken: token,
+      })
       return { items: page.get('reservationSet').all('item'), next: page.get('nextToken').text }
     })
     return reservations.flatMap((reservation) => {
@@ -63,7 +67,12 @@ const ofInstances = `
   imageId:ami architecture placement.availabilityZone:availability_zone instanceId instanceLifecycle instanceState.name:instance_state instanceType platform
   privateDnsName privateIpAddress:private_ip ipAddress:public_ip vpcId`
 
-type TargetContext = Readonly<{ owner: string; region: string; zones: ReadonlyMap<string, string> | null; port: number }>
+type TargetContext = Readonly<{
+  owner: string
+  region: string
+  zones: ReadonlyMap<string, string> | null
+  port: number
+}>
 
 /** Empty if the instance has no private address. */
 function targetOf(instance: Xml, { owner, region, zones, port }: TargetContext): Labels[] {

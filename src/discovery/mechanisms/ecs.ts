@@ -1,4 +1,5 @@
-// Tasks of ECS, with labels of their service, cluster and machine. Source: prometheus discovery/aws/ecs.go; API version 2014-11-13.
+// Tasks of ECS, with labels of their service, cluster and machine. Source: prometheus discovery/aws/ecs.go; API version
+// 2014-11-13.
 //
 //   clusters ─▶ services, tasks ─▶ network interfaces, container instances ─▶ EC2 instances
 import { PromhiveError } from '../../base/errors.ts'
@@ -30,7 +31,9 @@ type Service = Readonly<{ serviceName?: string; tags?: Tags }>
 type Task = Readonly<{
   group?: string
   containerInstanceArn?: string
-  attachments?: readonly Readonly<{ type?: string; details?: readonly Readonly<{ name?: string; value?: string }>[] | null }>[] | null
+  attachments?:
+    | readonly Readonly<{ type?: string; details?: readonly Readonly<{ name?: string; value?: string }>[] | null }>[]
+    | null
   tags?: Tags
 }>
 type Instance = Readonly<{ containerInstanceArn?: string; ec2InstanceId?: string }>
@@ -66,10 +69,19 @@ function open(options: EcsDiscovery, config: string, ports: DiscoveryPorts): Mec
       const taskArns = await list('ListTasks', 'taskArns', asked)
       if (taskArns.length === 0) return []
       const serviceArns = await list('ListServices', 'serviceArns', asked)
-      const services = await describe<Service>('DescribeServices', 'services', serviceArns, 10, { ...asked, ...withTags })
+      const services = await describe<Service>('DescribeServices', 'services', serviceArns, 10, {
+        ...asked,
+        ...withTags,
+      })
       const tasks = await describe<Task>('DescribeTasks', 'tasks', taskArns, 100, { ...asked, ...withTags })
       const instanceArns = [...new Set(tasks.flatMap(({ containerInstanceArn }) => containerInstanceArn ?? []))]
-      const instances = await describe<Instance>('DescribeContainerInstances', 'containerInstances', instanceArns, 100, asked)
+      const instances = await describe<Instance>(
+        'DescribeContainerInstances',
+        'containerInstances',
+        instanceArns,
+        100,
+        asked,
+      )
       const around: TargetContext = {
         cluster,
         services: new Map(services.map((service) => [service.serviceName ?? '', service])),
@@ -88,7 +100,13 @@ function ecsApi(api: Api, account: AwsAccount, { endpoint, requestConcurrency }:
   const limited = concurrencyLimit(requestConcurrency)
   const ask = (operation: string, question: object): Promise<Page> =>
     limited(() =>
-      requestJson<Page>(api, account, { service: 'ecs', endpoint }, `AmazonEC2ContainerServiceV20141113.${operation}`, question),
+      requestJson<Page>(
+        api,
+        account,
+        { service: 'ecs', endpoint },
+        `AmazonEC2ContainerServiceV20141113.${operation}`,
+        question,
+      ),
     )
   return {
     list: (operation: string, name: string, question: object): Promise<string[]> =>
@@ -97,7 +115,13 @@ function ecsApi(api: Api, account: AwsAccount, { endpoint, requestConcurrency }:
         return { items: page[name] as readonly string[] | undefined, next: page['nextToken'] as string | undefined }
       }),
     /** `name` is the name of the list in the request and the response. A request may contain up to `max` ARNs. */
-    async describe<T>(operation: string, name: string, arns: readonly string[], max: number, question: object): Promise<T[]> {
+    async describe<T>(
+      operation: string,
+      name: string,
+      arns: readonly string[],
+      max: number,
+      question: object,
+    ): Promise<T[]> {
       const pages = await Promise.all(chunks(arns, max).map((batch) => ask(operation, { ...question, [name]: batch })))
       return pages.flatMap((page) => listOf(page[name] as readonly T[] | undefined))
     },
@@ -105,12 +129,21 @@ function ecsApi(api: Api, account: AwsAccount, { endpoint, requestConcurrency }:
 }
 
 /** Sends a request to EC2, which has machines and interfaces, and an endpoint of its own. */
-function requestEc2(api: Api, account: AwsAccount, action: string, ids: Readonly<Record<string, string>>): Promise<Xml> {
+function requestEc2(
+  api: Api,
+  account: AwsAccount,
+  action: string,
+  ids: Readonly<Record<string, string>>,
+): Promise<Xml> {
   return requestXml(api, account, { service: 'ec2', endpoint: '', version: ec2Version }, action, ids)
 }
 
 /** By the container instance's ARN. */
-async function machinesOf(api: Api, account: AwsAccount, instances: readonly Instance[]): Promise<Map<string, Machine>> {
+async function machinesOf(
+  api: Api,
+  account: AwsAccount,
+  instances: readonly Instance[],
+): Promise<Map<string, Machine>> {
   const machines = new Map<string, Machine>()
   for (const batch of chunks([...new Set(instances.flatMap(({ ec2InstanceId }) => ec2InstanceId ?? []))], 100)) {
     const response = await requestEc2(api, account, 'DescribeInstances', numbered('InstanceId', batch))
@@ -121,7 +154,8 @@ async function machinesOf(api: Api, account: AwsAccount, instances: readonly Ins
       const id = text('instanceId')
       const privateIp = text('privateIpAddress')
       const publicIp = text('ipAddress')
-      if (privateIp !== '') machines.set(id, { id, privateIp, publicIp, subnet: text('subnetId'), type: text('instanceType'), tags })
+      if (privateIp !== '')
+        machines.set(id, { id, privateIp, publicIp, subnet: text('subnetId'), type: text('instanceType'), tags })
     }
   }
   const unknown = { privateIp: '', publicIp: '', subnet: '', type: '', tags: [] }
@@ -151,7 +185,12 @@ function interfaceOf({ attachments }: Task): Map<string, string> | null {
 }
 
 /** Empty if the task has no address yet. */
-function targetOf(task: Task, { cluster, services, machines, publicIps }: TargetContext, region: string, port: number): Labels[] {
+function targetOf(
+  task: Task,
+  { cluster, services, machines, publicIps }: TargetContext,
+  region: string,
+  port: number,
+): Labels[] {
   const own = interfaceOf(task)
   const machine = task.containerInstanceArn === undefined ? undefined : machines.get(task.containerInstanceArn)
   const place: Meta =

@@ -31,7 +31,8 @@ const ofClusters = `
   CacheClusterCreateTime CacheNodeType CacheSubnetGroupName ClientDownloadLandingPage Engine EngineVersion IpDiscovery NetworkType NumCacheNodes
   PreferredAvailabilityZone PreferredMaintenanceWindow PreferredOutpostArn ReplicationGroupId ReplicationGroupLogDeliveryEnabled SnapshotRetentionLimit
   SnapshotWindow TransitEncryptionEnabled TransitEncryptionMode`
-const ofPendingChanges = 'AuthTokenStatus CacheNodeType EngineVersion NumCacheNodes TransitEncryptionEnabled TransitEncryptionMode'
+const ofPendingChanges =
+  'AuthTokenStatus CacheNodeType EngineVersion NumCacheNodes TransitEncryptionEnabled TransitEncryptionMode'
 const ofNodes = `
   CacheNodeId:id CacheNodeStatus:status CacheNodeCreateTime:create_time CustomerAvailabilityZone:availability_zone CustomerOutpostArn SourceCacheNodeId
   ParameterGroupStatus`
@@ -65,14 +66,24 @@ function open(options: ElasticacheDiscovery, config: string, ports: DiscoveryPor
       ),
       each('replicationgroup', (CacheClusterId) =>
         allPages(async (Marker) => {
-          const page = await ask('DescribeCacheClusters', { MaxRecords: '100', Marker, ShowCacheNodeInfo: 'true', CacheClusterId })
+          const page = await ask('DescribeCacheClusters', {
+            MaxRecords: '100',
+            Marker,
+            ShowCacheNodeInfo: 'true',
+            CacheClusterId,
+          })
           return { items: page.get('CacheClusters').all('CacheCluster'), next: page.get('Marker').text }
         }),
       ),
     ])
-    const withTags = async (cache: Xml, targetsOf: (cache: Xml, tags: Meta) => Labels[], start: string): Promise<Labels[]> => {
+    const withTags = async (
+      cache: Xml,
+      targetsOf: (cache: Xml, tags: Meta) => Labels[],
+      start: string,
+    ): Promise<Labels[]> => {
       const ResourceName = cache.get('ARN').text
-      const tags = ResourceName === '' ? [] : (await ask('ListTagsForResource', { ResourceName })).get('TagList').all('Tag')
+      const tags =
+        ResourceName === '' ? [] : (await ask('ListTagsForResource', { ResourceName })).get('TagList').all('Tag')
       return targetsOf(cache, tagged(start, xmlTags(tags)))
     }
     const targets = await Promise.all([

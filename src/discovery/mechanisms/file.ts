@@ -1,5 +1,6 @@
-// Target groups in files, which are read at the start, when a directory changes, and every refresh_interval. If a file is invalid, or it or
-// its directory cannot be read, its last groups are kept; if it is deleted, they are removed. Source: prometheus discovery/file.
+// Target groups in files, which are read at the start, when a directory changes, and every refresh_interval. If a file
+// is invalid, or it or its directory cannot be read, its last groups are kept; if it is deleted, they are removed.
+// Source: prometheus discovery/file.
 import { appendAll } from '../../base/append-all.ts'
 import { directoryOf } from '../../ports/disk.ts'
 import { hexOf, sha256 } from '../../base/digests.ts'
@@ -21,7 +22,11 @@ const pattern = /^[^*]*(\*[^/]*)?\.(json|yml|yaml|JSON|YML|YAML)$/
 const section = discoverySection('file', {
   fields: {
     files: always(
-      list(filePath({ check: (name) => (pattern.test(name) ? null : `path name ${quote(name)} is not valid for file discovery`) })),
+      list(
+        filePath({
+          check: (name) => (pattern.test(name) ? null : `path name ${quote(name)} is not valid for file discovery`),
+        }),
+      ),
     ),
     refresh_interval: field(duration(), 300_000),
   },
@@ -44,7 +49,10 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
   const owner = {}
   /** The number of groups in each file when it was last read successfully; 0 for a file that never was. */
   const known = new Map<string, number>()
-  /** Digests of the files whose groups have been emitted. Any change makes all files be read, and parsing them would cost much more. */
+  /**
+   * Digests of the files whose groups have been emitted. Any change makes all files be read, and parsing them would
+   * cost much more.
+   */
   const digests = new Map<string, string>()
   const watches = new Map<string, Watch>()
   let timer: Timer | null = null
@@ -65,7 +73,8 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
   /** Null if the file is unchanged. */
   const read = (path: string): TargetGroup[] | null => {
     const { sizeBytes, modifiedMs } = disk.stat(path)
-    if (sizeBytes > limits.configBytesMax) throw new PromhiveError('DISCOVERY', `${sizeBytes} bytes, limit ${limits.configBytesMax}`)
+    if (sizeBytes > limits.configBytesMax)
+      throw new PromhiveError('DISCOVERY', `${sizeBytes} bytes, limit ${limits.configBytesMax}`)
     const bytes = disk.read(path)
     const digest = hexOf(sha256(bytes))
     const format = /\.json$/i.test(path) ? 'json' : 'yaml'
@@ -126,14 +135,17 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
   }
 
   /**
-   * Replaces all watches, because a directory may be new, or may have been deleted and created again, which its old watch does not report.
+   * Replaces all watches, because a directory may be new, or may have been deleted and created again, which its old
+   * watch does not report.
    */
   const watchAll = (changed: () => void, onShortage: () => void): void => {
     for (const watch of watches.values()) watch.close()
     watches.clear()
     // The scan that follows reports the paths that cannot be examined
     for (const directory of new Set(
-      options.files.flatMap((pattern) => matching(directoryOf(pattern), (_, thrown) => isShortage(thrown) && onShortage())),
+      options.files.flatMap((pattern) =>
+        matching(directoryOf(pattern), (_, thrown) => isShortage(thrown) && onShortage()),
+      ),
     )) {
       const watch = watcher.watch(directory, changed, (why, mayPass) => {
         metrics.fileWatcherErrors.inc()
@@ -179,9 +191,14 @@ function open(options: FileDiscovery, _config: string, ports: DiscoveryPorts): M
   }
 }
 
-const isAtOrBelow = (path: string, top: string): boolean => top === '.' || top === '/' || `${path}/`.startsWith(`${top}/`)
+const isAtOrBelow = (path: string, top: string): boolean =>
+  top === '.' || top === '/' || `${path}/`.startsWith(`${top}/`)
 
 /** Empty groups, which remove the groups that a file no longer contains. */
 function removed(path: string, from: number, to: number): TargetGroup[] {
-  return Array.from({ length: Math.max(0, to - from) }, (_, i) => ({ source: `${path}:${from + i}`, targets: [], labels: [] }))
+  return Array.from({ length: Math.max(0, to - from) }, (_, i) => ({
+    source: `${path}:${from + i}`,
+    targets: [],
+    labels: [],
+  }))
 }

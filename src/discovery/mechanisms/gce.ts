@@ -53,7 +53,9 @@ function open(options: GceDiscovery, config: string, ports: DiscoveryPorts): Mec
     do {
       const parameters = Object.entries({ filter, pageToken: next }).filter(([, value]) => value !== '')
       const query = parameters.length === 0 ? '' : `?${new URLSearchParams(parameters).toString()}`
-      const page = await api.json<Readonly<{ items?: readonly Instance[]; nextPageToken?: string }>>(url + query, { headers })
+      const page = await api.json<Readonly<{ items?: readonly Instance[]; nextPageToken?: string }>>(url + query, {
+        headers,
+      })
       for (const instance of listOf(page.items)) appendAll(targets, targetOf(instance, project, port, tagSeparator))
       next = page.nextPageToken ?? ''
     } while (next !== '')
@@ -66,7 +68,9 @@ function targetOf(instance: Instance, project: string, port: number, separator: 
   const [first] = interfaces
   if (first === undefined) return []
   const nat = first.accessConfigs?.[0]
-  const metadata = (instance.metadata?.items ?? []).flatMap(({ key, value }) => (value === undefined ? [] : [[key, value]]))
+  const metadata = (instance.metadata?.items ?? []).flatMap(({ key, value }) =>
+    value === undefined ? [] : [[key, value]],
+  )
   return [
     targetLabels(
       '__meta_gce_',

@@ -13,7 +13,12 @@ const role = oneOf(['robot', 'hcloud'], (name) => `unknown role ${quote(name)}`)
 const section = discoverySection('hetzner', {
   fields: withHttp(
     {},
-    { refresh_interval: always(duration(), 60_000), port: always(int(), 80), role: always(role), label_selector: field(text()) },
+    {
+      refresh_interval: always(duration(), 60_000),
+      port: always(int(), 80),
+      role: always(role),
+      label_selector: field(text()),
+    },
   ),
   check: (value, report) => {
     if (value.role === '') report('role', 'role missing (one of: robot, hcloud)')
@@ -36,7 +41,11 @@ type CloudServer = Readonly<{
 }>
 type Page = Readonly<{ meta?: Readonly<{ pagination?: Readonly<{ next_page?: number | null }> }> }>
 type RobotServer = Readonly<{
-  server: Readonly<{ server_ip?: string | null; dc?: string; subnet?: readonly Readonly<{ ip: string; mask: string }>[] | null }>
+  server: Readonly<{
+    server_ip?: string | null
+    dc?: string
+    subnet?: readonly Readonly<{ ip: string; mask: string }>[] | null
+  }>
 }>
 
 const cloud = 'https://api.hetzner.cloud/v1'
@@ -45,16 +54,21 @@ const ofCloudServers = `
   id:server_id name:server_name status:server_status public_net.ipv6.ip:public_ipv6_network server_type.name:hcloud_server_type
   server_type.cores:hcloud_cpu_cores=0 server_type.cpu_type:hcloud_cpu_type server_type.disk:hcloud_disk_size_gb=0 image.name:hcloud_image_name
   image.description:hcloud_image_description image.os_version:hcloud_image_os_version image.os_flavor:hcloud_image_os_flavor`
-const ofRobotServers = 'server_number:server_id=0 server_name status:server_status product:robot_product cancelled:robot_cancelled=false'
+const ofRobotServers =
+  'server_number:server_id=0 server_name status:server_status product:robot_product cancelled:robot_cancelled=false'
 
 function open(options: HetznerDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
-  return pollingApi(options, config, ports, (api) => (options.role === 'robot' ? robotServers(api, options) : cloudServers(api, options)))
+  return pollingApi(options, config, ports, (api) =>
+    options.role === 'robot' ? robotServers(api, options) : cloudServers(api, options),
+  )
 }
 
 async function pages<T>(api: Api, what: string, query = ''): Promise<T[]> {
   const found: T[] = []
   for (let page: number | null = 1; page !== null;) {
-    const response: Page & Readonly<Record<string, unknown>> = await api.json(`${cloud}/${what}?page=${page}&per_page=50${query}`)
+    const response: Page & Readonly<Record<string, unknown>> = await api.json(
+      `${cloud}/${what}?page=${page}&per_page=50${query}`,
+    )
     appendAll(found, listIn<T>(response, what))
     page = response.meta?.pagination?.next_page ?? null
   }
@@ -64,7 +78,9 @@ async function pages<T>(api: Api, what: string, query = ''): Promise<T[]> {
 async function cloudServers(api: Api, { port, labelSelector }: HetznerDiscovery): Promise<Labels[]> {
   const selector = labelSelector === '' ? '' : `&label_selector=${encodeURIComponent(labelSelector)}`
   const servers = await pages<CloudServer>(api, 'servers', selector)
-  const networks = new Map((await pages<Readonly<{ id: number; name: string }>>(api, 'networks')).map(({ id, name }) => [id, name]))
+  const networks = new Map(
+    (await pages<Readonly<{ id: number; name: string }>>(api, 'networks')).map(({ id, name }) => [id, name]),
+  )
   return servers.map((server) => {
     const location = server.location ?? server.datacenter?.location
     const ipv4 = server.public_net?.ipv4?.ip ?? ''

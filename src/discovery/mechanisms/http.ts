@@ -1,4 +1,5 @@
-// Target groups from an HTTP endpoint: JSON, status 200, Content-Type application/json. Source: prometheus discovery/http.
+// Target groups from an HTTP endpoint: JSON, status 200, Content-Type application/json. Source: prometheus
+// discovery/http.
 import { PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import { address, always, duration, field } from '../../schema/schema.ts'
@@ -38,7 +39,8 @@ function open(options: HttpDiscovery, config: string, ports: DiscoveryPorts): Me
         bodyBytesMax: limits.configBytesMax,
         signal,
       })
-      if (response.status !== 200) throw new PromhiveError('DISCOVERY', `server returned HTTP status ${response.status}`)
+      if (response.status !== 200)
+        throw new PromhiveError('DISCOVERY', `server returned HTTP status ${response.status}`)
       const contentType = response.headers['content-type'] ?? ''
       if (!/^application\/json(;\s*charset=("utf-8"|utf-8))?$/i.test(contentType.trim())) {
         throw new PromhiveError('DISCOVERY', `unsupported content type ${JSON.stringify(contentType)}`)

@@ -9,7 +9,10 @@ import type { DiscoveryPorts, Mechanism } from '../mechanism.ts'
 import { fieldsOf, hostPort, keyed, listed, targetLabels } from '../meta-labels.ts'
 
 const section = httpSection('ionos', {
-  fields: withHttp({ datacenter_id: always(text()) }, { refresh_interval: always(duration(), 60_000), port: always(int(), 80) }),
+  fields: withHttp(
+    { datacenter_id: always(text()) },
+    { refresh_interval: always(duration(), 60_000), port: always(int(), 80) },
+  ),
   check: (value, report) => {
     if (value.datacenter_id === '') report('datacenter_id', "datacenter id can't be empty")
   },
@@ -21,7 +24,11 @@ export const ionosDiscovery = { ...section, open }
 type Server = Readonly<{
   entities?: Readonly<{
     nics?: Readonly<{
-      items?: readonly Readonly<{ properties?: Readonly<{ name?: string | null; ips?: readonly string[] | null }> | null }>[] | null
+      items?:
+        | readonly Readonly<{
+            properties?: Readonly<{ name?: string | null; ips?: readonly string[] | null }> | null
+          }>[]
+        | null
     }>
   }> | null
 }>
@@ -61,9 +68,15 @@ function targetOf(server: Server, serversId: string | undefined, port: number): 
   if (ips.length === 0) return []
   const nicIps = Object.fromEntries(Object.entries(byNic).map(([name, of]) => [name, listed(of) || ',,']))
   return [
-    targetLabels('__meta_ionos_server_', hostPort(ips[0]!, port), keyed('nic_ip_', nicIps), fieldsOf(server, ofServers), {
-      ip: listed(ips),
-      servers_id: serversId,
-    }),
+    targetLabels(
+      '__meta_ionos_server_',
+      hostPort(ips[0]!, port),
+      keyed('nic_ip_', nicIps),
+      fieldsOf(server, ofServers),
+      {
+        ip: listed(ips),
+        servers_id: serversId,
+      },
+    ),
   ]
 }

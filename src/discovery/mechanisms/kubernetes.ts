@@ -1,10 +1,11 @@
-// Targets from the objects of a Kubernetes cluster, with one group for each pod, service, node, … Source: prometheus discovery/kubernetes.
+// Targets from the objects of a Kubernetes cluster, with one group for each pod, service, node, … Source: prometheus
+// discovery/kubernetes.
 //
 //   collections (pods, services, nodes, …) ─▶ objects that refer to a changed one ─▶ their groups, which are rebuilt together
 //
-// A group may contain labels of other objects: for a pod those of its node, for an endpoint those of its pod and of the pod's deployment.
-// So every object has a list of objects that it refers to, and a change spreads from an object to all that refer to it,
-// up to those that have targets.
+// A group may contain labels of other objects: for a pod those of its node, for an endpoint those of its pod and of the
+// pod's deployment. So every object has a list of objects that it refers to, and a change spreads from an object to all
+// that refer to it, up to those that have targets.
 import type { Labels } from '../../model/labels.ts'
 import { addTo } from '../../base/multi-map.ts'
 import type { TargetGroup } from '../../model/target-group.ts'
@@ -37,18 +38,29 @@ type Objects = {
 }
 type Kind = keyof Objects
 
-const kinds: { readonly [K in Kind]: Readonly<{ api: string; name: string; metadataOnly?: true; read: (raw: RawObject) => Objects[K] }> } =
-  {
-    pod: { api: 'api/v1', name: 'pods', read: readPod },
-    node: { api: 'api/v1', name: 'nodes', read: readNode },
-    service: { api: 'api/v1', name: 'services', read: readService },
-    endpoints: { api: 'api/v1', name: 'endpoints', read: readEndpoints },
-    endpointslice: { api: 'apis/discovery.k8s.io/v1', name: 'endpointslices', read: readEndpointSlice },
-    ingress: { api: 'apis/networking.k8s.io/v1', name: 'ingresses', read: readIngress },
-    namespace: { api: 'api/v1', name: 'namespaces', metadataOnly: true, read: (raw) => labelsFrom(keyPairs('namespace', raw)) },
-    replicaset: { api: 'apis/apps/v1', name: 'replicasets', metadataOnly: true, read: controllerOf },
-    job: { api: 'apis/batch/v1', name: 'jobs', metadataOnly: true, read: controllerOf },
-  }
+const kinds: {
+  readonly [K in Kind]: Readonly<{
+    api: string
+    name: string
+    metadataOnly?: true
+    read: (raw: RawObject) => Objects[K]
+  }>
+} = {
+  pod: { api: 'api/v1', name: 'pods', read: readPod },
+  node: { api: 'api/v1', name: 'nodes', read: readNode },
+  service: { api: 'api/v1', name: 'services', read: readService },
+  endpoints: { api: 'api/v1', name: 'endpoints', read: readEndpoints },
+  endpointslice: { api: 'apis/discovery.k8s.io/v1', name: 'endpointslices', read: readEndpointSlice },
+  ingress: { api: 'apis/networking.k8s.io/v1', name: 'ingresses', read: readIngress },
+  namespace: {
+    api: 'api/v1',
+    name: 'namespaces',
+    metadataOnly: true,
+    read: (raw) => labelsFrom(keyPairs('namespace', raw)),
+  },
+  replicaset: { api: 'apis/apps/v1', name: 'replicasets', metadataOnly: true, read: controllerOf },
+  job: { api: 'apis/batch/v1', name: 'jobs', metadataOnly: true, read: controllerOf },
+}
 
 /** The wait for further changes, because a rollout or the failure of a node changes many objects. */
 const settleMs = 50
@@ -75,7 +87,8 @@ function open(options: KubernetesDiscovery, _config: string, ports: DiscoveryPor
   /** Ends the wait for these lists; null once the wait is over. */
   let firstListsTimer: Timer | null = null
   /**
-   * The number of unread lists by namespace, '' for the whole cluster. Groups of a namespace are only emitted when all its lists are read.
+   * The number of unread lists by namespace, '' for the whole cluster. Groups of a namespace are only emitted when all
+   * its lists are read.
    */
   const unread = new Map<string, number>()
   const isKnown = (key: string): boolean => {
@@ -203,7 +216,10 @@ function references({ role, attachMetadata: attach }: KubernetesDiscovery, kind:
   return found
 }
 
-function watched({ role, attachMetadata: attach }: KubernetesDiscovery): [kind: Kind, wanted: boolean, scope: 'cluster' | 'namespaces'][] {
+function watched({
+  role,
+  attachMetadata: attach,
+}: KubernetesDiscovery): [kind: Kind, wanted: boolean, scope: 'cluster' | 'namespaces'][] {
   const endpoints = role === 'endpoints' || role === 'endpointslice'
   const pods = endpoints || role === 'pod'
   return [
@@ -241,11 +257,18 @@ function groupOf(options: KubernetesDiscovery, key: string, get: Get): Group {
   // a selector for nodes excludes pods on other nodes
   if (pod === undefined || node === undefined) return noGroup
   const ownNamespace = labelsFrom([[`${prefix}namespace`, pod.namespace]])
-  return { labels: merged(podLabels(pod, options, get), ownNamespace, node?.labels ?? [], namespace), targets: podTargets(pod) }
+  return {
+    labels: merged(podLabels(pod, options, get), ownNamespace, node?.labels ?? [], namespace),
+    targets: podTargets(pod),
+  }
 }
 
 /** The pod's labels, and the names of the deployment or job that created it. */
-function podLabels({ namespace, controller, labels }: Pod, { attachMetadata: attach }: KubernetesDiscovery, get: Get): Labels {
+function podLabels(
+  { namespace, controller, labels }: Pod,
+  { attachMetadata: attach }: KubernetesDiscovery,
+  get: Get,
+): Labels {
   const more: [string, string][] = []
   if (controller?.kind === 'ReplicaSet' && attach.deployment) {
     const owner = get('replicaset', `${namespace}/${controller.name}`)
@@ -267,7 +290,8 @@ function endpointsGroup(
 ): Group {
   const service = serviceKey === '' ? undefined : get('service', serviceKey)
   // this slice has the same pods with their secondary address
-  if (role === 'endpointslice' && (service?.primaryFamily ?? '') !== '' && service!.primaryFamily !== addressType) return noGroup
+  if (role === 'endpointslice' && (service?.primaryFamily ?? '') !== '' && service!.primaryFamily !== addressType)
+    return noGroup
   const targets: Labels[] = []
   /** The ports of each pod that endpoints contain. */
   const named = new Map<string, Set<number | undefined>>()

@@ -71,7 +71,11 @@ function open(options: KumaDiscovery, config: string, ports: DiscoveryPorts): Me
   url.pathname = `${url.pathname.replace(/\/+$/, '')}/v3/discovery:monitoringassignments`
   url.search = `?fetch-timeout=${printDuration(options.fetchTimeoutMs)}`
   const id = options.clientId || ports.hostname
-  let known: Readonly<{ version: string; nonce: string; targets: readonly Labels[] }> = { version: '', nonce: '', targets: [] }
+  let known: Readonly<{ version: string; nonce: string; targets: readonly Labels[] }> = {
+    version: '',
+    nonce: '',
+    targets: [],
+  }
 
   const ask = async (api: Api): Promise<ApiResponse | null> => {
     const question = {
@@ -83,7 +87,12 @@ function open(options: KumaDiscovery, config: string, ports: DiscoveryPorts): Me
     const body = new TextEncoder().encode(JSON.stringify(question))
     const headers = { 'content-type': 'application/json' }
     try {
-      return await api.json<ApiResponse>(url.href, { method: 'POST', headers, body, timeoutMs: options.fetchTimeoutMs + marginMs })
+      return await api.json<ApiResponse>(url.href, {
+        method: 'POST',
+        headers,
+        body,
+        timeoutMs: options.fetchTimeoutMs + marginMs,
+      })
     } catch (thrown) {
       if (thrown instanceof PromhiveError && thrown.detail['status'] === 304) return null // not modified
       throw thrown
@@ -114,7 +123,11 @@ function targetsOf({ '@type': type, mesh, service, labels, targets }: Assignment
   if (type !== resourceType) throw new PromhiveError('DISCOVERY', `received a resource of type "${type ?? ''}"`)
   return listOf(targets).map(({ name = '', address = '', scheme = '', metricsPath, metrics_path: path, labels: own }) =>
     merged(
-      targetLabels('__meta_kuma_', address, keyed('label_', own), keyed('label_', labels), { mesh, service, dataplane: name }),
+      targetLabels('__meta_kuma_', address, keyed('label_', own), keyed('label_', labels), {
+        mesh,
+        service,
+        dataplane: name,
+      }),
       labelsFrom([
         ['instance', name],
         ['__scheme__', scheme],

@@ -42,10 +42,16 @@ function open(options: LightsailDiscovery, config: string, ports: DiscoveryPorts
       const address = instance.privateIpAddress
       if (!address) return []
       return [
-        targetLabels('__meta_lightsail_', hostPort(address, options.port), tagged('tag_', instance.tags), fieldsOf(instance, ofInstances), {
-          ipv6_addresses: listed(instance.ipv6Addresses),
-          region,
-        }),
+        targetLabels(
+          '__meta_lightsail_',
+          hostPort(address, options.port),
+          tagged('tag_', instance.tags),
+          fieldsOf(instance, ofInstances),
+          {
+            ipv6_addresses: listed(instance.ipv6Addresses),
+            region,
+          },
+        ),
       ]
     })
   })

@@ -33,7 +33,8 @@ type Instance = Readonly<{
 type Ip = Readonly<{ address: string; public?: boolean; rdns?: string | null }>
 type Range = Readonly<{ range?: string; prefix?: number; route_target?: string | null }>
 
-const ofInstances = 'id:instance_id label:instance_label image region type status group hypervisor specs.gpus:gpus=0 specs.vcpus=0'
+const ofInstances =
+  'id:instance_id label:instance_label image region type status group hypervisor specs.gpus:gpus=0 specs.vcpus=0'
 /** Instances rarely change: while the account has no events, they are only requested at every tenth refresh. */
 const quietRefreshesMax = 10
 
@@ -47,9 +48,12 @@ function open(options: LinodeDiscovery, config: string, ports: DiscoveryPorts): 
     if (known !== null && hasEvents) {
       const since = JSON.stringify({ created: { '+gte': new Date(known.atMs).toISOString().slice(0, 19) } })
       try {
-        const events = await api.json<Readonly<{ data?: readonly unknown[] }>>(`${base}/account/events?page=1&page_size=25`, {
-          headers: { 'x-filter': since },
-        })
+        const events = await api.json<Readonly<{ data?: readonly unknown[] }>>(
+          `${base}/account/events?page=1&page_size=25`,
+          {
+            headers: { 'x-filter': since },
+          },
+        )
         if (listIn(events, 'data').length === 0 && ++known.quiet < quietRefreshesMax) {
           known.atMs = nowMs
           return known.targets
@@ -74,9 +78,12 @@ async function pages<T>(api: Api, url: string, region: string): Promise<T[]> {
   const found: T[] = []
   const headers: Record<string, string> = region === '' ? {} : { 'x-filter': JSON.stringify({ region }) }
   for (let page = 1; ; page++) {
-    const response = await api.json<Readonly<{ data?: readonly T[] | null; pages?: number }>>(`${url}?page=${page}&page_size=500`, {
-      headers,
-    })
+    const response = await api.json<Readonly<{ data?: readonly T[] | null; pages?: number }>>(
+      `${url}?page=${page}&page_size=500`,
+      {
+        headers,
+      },
+    )
     appendAll(found, listIn<T>(response, 'data'))
     if (page >= (response.pages ?? 1)) return found
   }
@@ -114,7 +121,9 @@ async function instances(api: Api, base: string, { region, port, tagSeparator }:
           tagSeparator,
         ),
         ipv6_ranges: listed(
-          ranges.filter((range) => slaac !== undefined && range.route_target === slaac).map((range) => `${range.range}/${range.prefix}`),
+          ranges
+            .filter((range) => slaac !== undefined && range.route_target === slaac)
+            .map((range) => `${range.range}/${range.prefix}`),
           tagSeparator,
         ),
       }),

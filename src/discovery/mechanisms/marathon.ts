@@ -23,14 +23,21 @@ const section = httpSection('marathon', {
     if (value.servers.length === 0) report('servers', 'marathon_sd: must contain at least one Marathon server')
     const hasToken = !value.auth_token.isEmpty
     const hasFile = value.auth_token_file !== ''
-    if (hasToken && hasFile) report('auth_token', 'marathon_sd: at most one of auth_token & auth_token_file must be configured')
+    if (hasToken && hasFile)
+      report('auth_token', 'marathon_sd: at most one of auth_token & auth_token_file must be configured')
     if (hasToken || hasFile) {
       if (value.basic_auth !== null) {
         report('basic_auth', 'marathon_sd: at most one of basic_auth, auth_token & auth_token_file must be configured')
       } else if (!value.bearer_token.isEmpty || value.bearer_token_file !== '') {
-        report(null, 'marathon_sd: at most one of bearer_token, bearer_token_file, auth_token & auth_token_file must be configured')
+        report(
+          null,
+          'marathon_sd: at most one of bearer_token, bearer_token_file, auth_token & auth_token_file must be configured',
+        )
       } else if (value.authorization !== null) {
-        report('authorization', 'marathon_sd: at most one of auth_token, auth_token_file & authorization must be configured')
+        report(
+          'authorization',
+          'marathon_sd: at most one of auth_token, auth_token_file & authorization must be configured',
+        )
       }
     }
   },
@@ -71,7 +78,9 @@ function open(options: MarathonDiscovery, config: string, ports: DiscoveryPorts)
     const server = servers[attempt++ % servers.length]
     if (server === undefined) throw new PromhiveError('DISCOVERY', 'no server')
     const headers: Record<string, string> = token === '' ? {} : { authorization: `token=${token}` }
-    return listIn<App>(await api.json<unknown>(`${server}/v2/apps/?embed=apps.tasks`, { headers }), 'apps').flatMap(targetsOf)
+    return listIn<App>(await api.json<unknown>(`${server}/v2/apps/?embed=apps.tasks`, { headers }), 'apps').flatMap(
+      targetsOf,
+    )
   })
 }
 

@@ -28,7 +28,10 @@ type Broker = Readonly<{
   tags?: Readonly<Record<string, string>> | null
 }>
 
-/** Fields that become labels unchanged. The labels' names are derived: `logs.auditLogGroup` becomes `logs_audit_log_group`. */
+/**
+ * Fields that become labels unchanged. The labels' names are derived: `logs.auditLogGroup` becomes
+ * `logs_audit_log_group`.
+ */
 const plainFields = `
   authenticationStrategy autoMinorVersionUpgrade brokerArn brokerId brokerName brokerState dataReplicationMetadata dataReplicationMode deploymentMode
   encryptionOptions engineType engineVersion hostInstanceType ldapServerMetadata logs maintenanceWindowStartTime pendingAuthenticationStrategy
@@ -50,7 +53,9 @@ function open(options: MqDiscovery, config: string, ports: DiscoveryPorts): Mech
       const page = await get<Readonly<{ nextToken?: string | null }>>(`/v1/brokers?${query.toString()}`)
       return { items: listIn<Readonly<{ brokerId?: string }>>(page, 'brokerSummaries'), next: page.nextToken }
     })
-    const targets = brokers.map(async ({ brokerId = '' }) => targetsOf(await get<Broker>(`/v1/brokers/${encodeURIComponent(brokerId)}`)))
+    const targets = brokers.map(async ({ brokerId = '' }) =>
+      targetsOf(await get<Broker>(`/v1/brokers/${encodeURIComponent(brokerId)}`)),
+    )
     return (await Promise.all(targets)).flat()
   })
 }
@@ -58,8 +63,14 @@ function open(options: MqDiscovery, config: string, ports: DiscoveryPorts): Mech
 function targetsOf(broker: Broker): Labels[] {
   const { id, revision } = broker.configurations?.current ?? {}
   const common: readonly Meta[] = [
-    Object.fromEntries(plainFields.flatMap((name) => flat(snakeCase(name), (broker as Readonly<Record<string, unknown>>)[name]))),
-    { created: withoutFraction(broker.created ?? ''), configurations_current_id: id, configurations_current_revision: revision },
+    Object.fromEntries(
+      plainFields.flatMap((name) => flat(snakeCase(name), (broker as Readonly<Record<string, unknown>>)[name])),
+    ),
+    {
+      created: withoutFraction(broker.created ?? ''),
+      configurations_current_id: id,
+      configurations_current_revision: revision,
+    },
     keyed('tags_', broker.tags),
   ]
   return listOf(broker.brokerInstances).flatMap(({ endpoints, ipAddress }) =>
@@ -78,6 +89,7 @@ function targetsOf(broker: Broker): Labels[] {
 function flat(name: string, value: unknown): [string, string][] {
   if (value === undefined || value === null) return []
   if (Array.isArray(value)) return [[name, value.join()]]
-  if (typeof value === 'object') return Object.entries(value).flatMap(([key, inner]) => flat(`${name}_${snakeCase(key)}`, inner))
+  if (typeof value === 'object')
+    return Object.entries(value).flatMap(([key, inner]) => flat(`${name}_${snakeCase(key)}`, inner))
   return [[name, String(value)]]
 }

@@ -39,7 +39,8 @@ const ofClusters = `
   provisioned.currentBrokerSoftwareInfo.configurationArn:cluster_configuration_arn
   provisioned.currentBrokerSoftwareInfo.configurationRevision:cluster_configuration_revision`
 const ofNodes = 'nodeARN addedToClusterTime:node_added_time instanceType:node_instance_type'
-const ofBrokers = 'attachedENIId:node_attached_eni brokerId=0 clientSubnet:broker_client_subnet clientVpcIpAddress:broker_client_vpc_ip'
+const ofBrokers =
+  'attachedENIId:node_attached_eni brokerId=0 clientSubnet:broker_client_subnet clientVpcIpAddress:broker_client_vpc_ip'
 const provisioned = 'PROVISIONED'
 
 function open(options: MskDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
@@ -48,15 +49,23 @@ function open(options: MskDiscovery, config: string, ports: DiscoveryPorts): Mec
   return pollingApi(options, config, ports, async (api) => {
     const limited = concurrencyLimit(options.requestConcurrency)
     const get = <T>(path: string): Promise<T> =>
-      limited(async () => parseJson<T>(await account.call(api, { service: 'kafka', endpoint, path, headers: {} }), 'kafka'))
+      limited(async () =>
+        parseJson<T>(await account.call(api, { service: 'kafka', endpoint, path, headers: {} }), 'kafka'),
+      )
     const list = <T>(path: string, name: string, parameters: Readonly<Record<string, string>>): Promise<T[]> =>
       allPages(async (token) => {
-        const query = new URLSearchParams({ ...parameters, maxResults: '100', ...(token !== '' && { nextToken: token }) })
+        const query = new URLSearchParams({
+          ...parameters,
+          maxResults: '100',
+          ...(token !== '' && { nextToken: token }),
+        })
         const page = await get<Readonly<Record<string, unknown>>>(`${path}?${query.toString()}`)
         return { items: page[name] as readonly T[] | undefined, next: page['nextToken'] as string | undefined }
       })
     const named = async (arn: string): Promise<Cluster[]> => {
-      const { clusterInfo } = await get<Readonly<{ clusterInfo?: Cluster }>>(`/api/v2/clusters/${encodeURIComponent(arn)}`)
+      const { clusterInfo } = await get<Readonly<{ clusterInfo?: Cluster }>>(
+        `/api/v2/clusters/${encodeURIComponent(arn)}`,
+      )
       // other clusters have no reachable brokers
       return clusterInfo?.clusterType === provisioned ? [clusterInfo] : []
     }
@@ -65,7 +74,11 @@ function open(options: MskDiscovery, config: string, ports: DiscoveryPorts): Mec
         ? (await Promise.all(options.clusters.map(named))).flat()
         : await list<Cluster>('/api/v2/clusters', 'clusterInfoList', { clusterTypeFilter: provisioned })
     const targets = clusters.map(async (cluster) => {
-      const nodes = await list<Node>(`/v1/clusters/${encodeURIComponent(cluster.clusterArn ?? '')}/nodes`, 'nodeInfoList', {})
+      const nodes = await list<Node>(
+        `/v1/clusters/${encodeURIComponent(cluster.clusterArn ?? '')}/nodes`,
+        'nodeInfoList',
+        {},
+      )
       return nodes.flatMap((node) => targetsOf(cluster, node, port))
     })
     return (await Promise.all(targets)).flat()

@@ -31,7 +31,9 @@ type Instance = Readonly<{ Address?: string; Port?: number; Tags?: readonly stri
 
 function open(options: NomadDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const { server, namespace, region, allowStale, tagSeparator } = options
-  const parameters = Object.entries({ namespace, region, stale: allowStale ? 'true' : '' }).filter(([, value]) => value !== '')
+  const parameters = Object.entries({ namespace, region, stale: allowStale ? 'true' : '' }).filter(
+    ([, value]) => value !== '',
+  )
   const query = parameters.length === 0 ? '' : `?${new URLSearchParams(parameters).toString()}`
   const base = `${server.replace(/\/+$/, '')}/v1`
   return pollingApi(options, config, ports, async (api) => {
@@ -39,7 +41,9 @@ function open(options: NomadDiscovery, config: string, ports: DiscoveryPorts): M
       const targets: Labels[] = []
       const found = listOf(await api.json<readonly Namespace[] | null>(`${base}/services${query}`))
       for (const { ServiceName } of found.flatMap(({ Services }) => Services ?? [])) {
-        const instances = await api.json<readonly Instance[] | null>(`${base}/service/${encodeURIComponent(ServiceName)}${query}`)
+        const instances = await api.json<readonly Instance[] | null>(
+          `${base}/service/${encodeURIComponent(ServiceName)}${query}`,
+        )
         for (const instance of listOf(instances)) targets.push(targetOf(instance, tagSeparator))
       }
       return targets
@@ -50,9 +54,12 @@ function open(options: NomadDiscovery, config: string, ports: DiscoveryPorts): M
   })
 }
 
-const ofInstances = 'Address Datacenter:dc NodeID Namespace ServiceName:service Address:service_address ID:service_id Port:service_port=0'
+const ofInstances =
+  'Address Datacenter:dc NodeID Namespace ServiceName:service Address:service_address ID:service_id Port:service_port=0'
 
 function targetOf(instance: Instance, separator: string): Labels {
   const { Address = '', Port = 0, Tags } = instance
-  return targetLabels('__meta_nomad_', hostPort(Address, Port), fieldsOf(instance, ofInstances), { tags: listed(Tags, separator) })
+  return targetLabels('__meta_nomad_', hostPort(Address, Port), fieldsOf(instance, ofInstances), {
+    tags: listed(Tags, separator),
+  })
 }

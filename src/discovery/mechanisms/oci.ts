@@ -1,4 +1,5 @@
-// Instances of Oracle's cloud, with the address of their primary network card. Source: prometheus discovery/oci; API version 20160918.
+// Instances of Oracle's cloud, with the address of their primary network card. Source: prometheus discovery/oci; API
+// version 20160918.
 //
 //   compartments, recursively ─▶ instances, attachments of cards ─▶ cards until the primary one
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -41,7 +42,10 @@ const section = discoverySection('oci', {
       }
     } else if (value.auth === 'instance_principal') {
       const { tenancy, user, fingerprint, key_file, key_passphrase_file } = value
-      if (!value.key_passphrase.isEmpty || [tenancy, user, fingerprint, key_file, key_passphrase_file].some((text) => text !== '')) {
+      if (
+        !value.key_passphrase.isEmpty ||
+        [tenancy, user, fingerprint, key_file, key_passphrase_file].some((text) => text !== '')
+      ) {
         report(
           'auth',
           'oci_sd: instance_principal auth must not have tenancy, user, fingerprint, key_file, key_passphrase, or key_passphrase_file set',
@@ -54,7 +58,10 @@ const section = discoverySection('oci', {
       if (id === '') report(['compartments', i], `oci_sd: compartments[${i}] must not be empty`)
     })
     if (value.refresh_interval <= 0) {
-      report('refresh_interval', `oci_sd: refresh_interval must be positive, got ${printDuration(value.refresh_interval)}`)
+      report(
+        'refresh_interval',
+        `oci_sd: refresh_interval must be positive, got ${printDuration(value.refresh_interval)}`,
+      )
     }
     return checkHttpClient(value, report)
   },
@@ -87,7 +94,9 @@ const requestsMax = 10
 function open(options: OciDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const { log, environment } = ports
   const login = new OciLogin(options, ports)
-  const [iaas, identity] = (['iaas', 'identity'] as const).map((name) => `${ociUrl(name, options.region, environment)}/20160918`)
+  const [iaas, identity] = (['iaas', 'identity'] as const).map(
+    (name) => `${ociUrl(name, options.region, environment)}/20160918`,
+  )
   return pollingApi(options, config, ports, async (api) => {
     const limited = concurrencyLimit(requestsMax)
     const tenancy = await login.tenancy(api)
@@ -130,7 +139,10 @@ function open(options: OciDiscovery, config: string, ports: DiscoveryPorts): Mec
     const targets = ids.map(async (compartmentId) => {
       const instances = await list<Instance>(`${iaas}/instances`, { compartmentId })
       if (instances.length === 0) return []
-      const attachments = Map.groupBy(await list<Attachment>(`${iaas}/vnicAttachments`, { compartmentId }), ({ instanceId }) => instanceId)
+      const attachments = Map.groupBy(
+        await list<Attachment>(`${iaas}/vnicAttachments`, { compartmentId }),
+        ({ instanceId }) => instanceId,
+      )
       const found = instances.map(async (instance) => {
         try {
           return targetOf(instance, await primaryOf(attachments.get(instance.id) ?? []), tenancy, options.port)

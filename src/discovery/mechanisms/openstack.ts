@@ -59,7 +59,11 @@ type Server = Readonly<{
 type Hypervisor = Readonly<{ host_ip?: string }>
 type FloatingIp = Readonly<{ port_id?: string | null; fixed_ip_address?: string | null; floating_ip_address: string }>
 type LoadBalancer = Readonly<{ id: string; vip_address?: string; vip_port_id?: string; tags?: readonly string[] }>
-type Listener = Readonly<{ protocol?: string; protocol_port?: number; loadbalancers?: readonly Readonly<{ id: string }>[] }>
+type Listener = Readonly<{
+  protocol?: string
+  protocol_port?: number
+  loadbalancers?: readonly Readonly<{ id: string }>[]
+}>
 
 const prefix = '__meta_openstack_'
 const ofHypervisors = 'id hypervisor_hostname:hostname host_ip status state hypervisor_type:type'
@@ -89,10 +93,15 @@ async function instances(cloud: Cloud, { port, allTenants }: OpenstackDiscovery)
   const floating = new Map<string, string>()
   for (const ip of await cloud.list<FloatingIp>('network', '/v2.0/floatingips', 'floatingips')) {
     const device = devices.get(ip.port_id ?? '')
-    if (device !== undefined && ip.fixed_ip_address) floating.set(`${device} ${ip.fixed_ip_address}`, ip.floating_ip_address)
+    if (device !== undefined && ip.fixed_ip_address)
+      floating.set(`${device} ${ip.fixed_ip_address}`, ip.floating_ip_address)
   }
   const isFloating = new Set(floating.values())
-  const servers = await cloud.list<Server>('compute', `/servers/detail${allTenants ? '?all_tenants=true' : ''}`, 'servers')
+  const servers = await cloud.list<Server>(
+    'compute',
+    `/servers/detail${allTenants ? '?all_tenants=true' : ''}`,
+    'servers',
+  )
   return servers.flatMap((server) => {
     const flavor = server.flavor?.original_name ?? server.flavor?.id
     if (flavor === undefined) return []
@@ -117,10 +126,15 @@ async function loadBalancers(cloud: Cloud): Promise<Labels[]> {
   const balancers = await cloud.list<LoadBalancer>('load-balancer', '/v2.0/lbaas/loadbalancers', 'loadbalancers')
   const listeners = await cloud.list<Listener>('load-balancer', '/v2.0/lbaas/listeners', 'listeners')
   const floating = new Map(
-    (await cloud.list<FloatingIp>('network', '/v2.0/floatingips', 'floatingips')).map((ip) => [ip.port_id ?? '', ip.floating_ip_address]),
+    (await cloud.list<FloatingIp>('network', '/v2.0/floatingips', 'floatingips')).map((ip) => [
+      ip.port_id ?? '',
+      ip.floating_ip_address,
+    ]),
   )
   return balancers.flatMap((balancer) => {
-    const listener = listeners.find((one) => one.protocol === 'PROMETHEUS' && one.loadbalancers?.some(({ id }) => id === balancer.id))
+    const listener = listeners.find(
+      (one) => one.protocol === 'PROMETHEUS' && one.loadbalancers?.some(({ id }) => id === balancer.id),
+    )
     if (listener === undefined) return []
     return [
       targetLabels(prefix, hostPort(balancer.vip_address ?? '', listener.protocol_port ?? 0), {

@@ -1,4 +1,5 @@
-// Virtual machines of OUTSCALE. Requests are signed as for AWS. Source: prometheus discovery/outscale, docs.outscale.com "ReadVms".
+// Virtual machines of OUTSCALE. Requests are signed as for AWS. Source: prometheus discovery/outscale,
+// docs.outscale.com "ReadVms".
 import { signRequest } from '../../base/aws/sigv4.ts'
 import { decodeText } from '../../base/text-file.ts'
 import { address, always, duration, field, filePath, int, secret, text } from '../../schema/schema.ts'
@@ -59,7 +60,11 @@ function open(options: OutscaleDiscovery, config: string, ports: DiscoveryPorts)
       const request = { method: 'POST', url, headers: { 'Content-Type': 'application/json' }, body }
       const page = await withRetries(ports.clock, () => {
         const headers = signRequest(request, { region, service: 'oapi' }, credentials, ports.clock.nowMs())
-        return api.json<Readonly<{ NextPageToken?: string }>>(url, { method: 'POST', headers, body: new TextEncoder().encode(body) })
+        return api.json<Readonly<{ NextPageToken?: string }>>(url, {
+          method: 'POST',
+          headers,
+          body: new TextEncoder().encode(body),
+        })
       })
       return { items: listIn<Vm>(page, 'Vms'), next: page.NextPageToken }
     })

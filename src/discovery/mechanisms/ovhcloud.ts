@@ -1,4 +1,5 @@
-// Dedicated and virtual private servers of OVHcloud, with its signed API. Source: prometheus discovery/ovhcloud, github.com/ovh/go-ovh.
+// Dedicated and virtual private servers of OVHcloud, with its signed API. Source: prometheus discovery/ovhcloud,
+// github.com/ovh/go-ovh.
 import { hexOf, sha1 } from '../../base/digests.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { address, always, duration, secret, text } from '../../schema/schema.ts'
@@ -25,7 +26,8 @@ const section = discoverySection('ovhcloud', {
     if (value.application_key === '') report('application_key', 'application key can not be empty')
     if (value.application_secret.isEmpty) report('application_secret', 'application secret can not be empty')
     if (value.consumer_key.isEmpty) report('consumer_key', 'consumer key can not be empty')
-    if (value.service !== 'dedicated_server' && value.service !== 'vps') report('service', `unknown service: ${value.service}`)
+    if (value.service !== 'dedicated_server' && value.service !== 'vps')
+      report('service', `unknown service: ${value.service}`)
   },
   options: (value) => ({ ...plainOptions(value), service: value.service as 'dedicated_server' | 'vps' }),
 })
@@ -53,7 +55,8 @@ const endpoints: Readonly<Record<string, string>> = {
 
 function open(options: OvhcloudDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const base = endpoints[options.endpoint] ?? options.endpoint
-  if (!/^https?:\/\//.test(base)) throw new PromhiveError('CONFIG_INVALID', `unknown endpoint '${redactUrl(options.endpoint)}'`)
+  if (!/^https?:\/\//.test(base))
+    throw new PromhiveError('CONFIG_INVALID', `unknown endpoint '${redactUrl(options.endpoint)}'`)
   const path = options.service === 'vps' ? '/vps' : '/dedicated/server'
   return pollingApi({ ...options, http: cloudHttpClientOptions }, config, ports, async (api) => {
     // a signature is valid for a short time, according to the server's clock
@@ -96,7 +99,10 @@ type Ips = Readonly<{ ipv4: string; ipv6: string }>
 function addressesOf(list: readonly string[]): Ips {
   const single = list.filter((ip) => !ip.includes('/') || ip.endsWith('/32')).map((ip) => ip.split('/')[0]!)
   if (single.length === 0) throw new PromhiveError('DISCOVERY', 'could not parse IP addresses from list')
-  return { ipv4: single.findLast((ip) => !ip.includes(':')) ?? '', ipv6: single.findLast((ip) => ip.includes(':')) ?? '' }
+  return {
+    ipv4: single.findLast((ip) => !ip.includes(':')) ?? '',
+    ipv6: single.findLast((ip) => ip.includes(':')) ?? '',
+  }
 }
 
 function targetOf(server: Server, service: OvhcloudDiscovery['service'], ips: Ips): Labels {

@@ -67,7 +67,8 @@ function parameters(start: string, values: Readonly<Record<string, unknown>>): R
   for (const [key, value] of Object.entries(values)) {
     const name = start + sanitized(key)
     if (Array.isArray(value)) found[name] = value.map(scalar).join(',')
-    else if (typeof value === 'object' && value !== null) Object.assign(found, parameters(`${name}_`, value as Record<string, unknown>))
+    else if (typeof value === 'object' && value !== null)
+      Object.assign(found, parameters(`${name}_`, value as Record<string, unknown>))
     else found[name] = scalar(value)
   }
   return found

@@ -69,7 +69,9 @@ function targetsOf(cluster: Xml, instances: readonly Xml[], port: number): Label
   const tags = (start: string, of: Xml): Meta => tagged(start, xmlTags(of.get('TagList').all('Tag')))
   const common = { ...metaOf(cluster, ofClusters, 'cluster_'), ...tags('cluster_tag_', cluster) }
   const members = cluster.get('DBClusterMembers').all('DBClusterMember')
-  const isWriter = new Map(members.map((member) => [member.get('DBInstanceIdentifier').text, member.get('IsClusterWriter').text]))
+  const isWriter = new Map(
+    members.map((member) => [member.get('DBInstanceIdentifier').text, member.get('IsClusterWriter').text]),
+  )
   return instances.map((instance) => {
     const endpoint = instance.get('Endpoint')
     // a database that is being created has no address yet

@@ -33,7 +33,10 @@ const section = discoverySection('scaleway', {
       report('project_id', `scaleway-sdk-go: invalid project ID format '${value.project_id}', ${aUuid}`)
     if (value.access_key === '') report('access_key', 'access_key is mandatory')
     else if (!/^SCW[A-Z0-9]{17}$/.test(value.access_key)) {
-      report('access_key', `scaleway-sdk-go: invalid access key format '${value.access_key}', expected SCWXXXXXXXXXXXXXXXXX format`)
+      report(
+        'access_key',
+        `scaleway-sdk-go: invalid access key format '${value.access_key}', expected SCWXXXXXXXXXXXXXXXXX format`,
+      )
     }
     if (value.secret_key.isEmpty && value.secret_key_file === '') {
       report('secret_key', 'one of secret_key & secret_key_file must be configured')
@@ -42,7 +45,8 @@ const section = discoverySection('scaleway', {
     } else if (!value.secret_key.isEmpty && !uuid.test(value.secret_key.reveal())) {
       report('secret_key', `scaleway-sdk-go: invalid secret key format, ${aUuid}`)
     }
-    if (!/^[a-z]{2}-[a-z]{3,7}-[0-9]{1,2}$/.test(value.zone)) report('zone', `scaleway-sdk-go: invalid default zone format '${value.zone}'`)
+    if (!/^[a-z]{2}-[a-z]{3,7}-[0-9]{1,2}$/.test(value.zone))
+      report('zone', `scaleway-sdk-go: invalid default zone format '${value.zone}'`)
     return checkHttpClient(value, report)
   },
   options: (value) => ({ ...optionsWithHttp(value), role: value.role as 'instance' | 'baremetal' }),
@@ -86,7 +90,12 @@ function open(options: ScalewayDiscovery, config: string, ports: DiscoveryPorts)
 }
 
 /** Returns the list `name` from all pages. */
-async function pages<T>(api: Api, url: string, name: string, parameters: readonly [string, string][] = []): Promise<T[]> {
+async function pages<T>(
+  api: Api,
+  url: string,
+  name: string,
+  parameters: readonly [string, string][] = [],
+): Promise<T[]> {
   const found: T[] = []
   for (let page = 1; ; page++) {
     const query = new URLSearchParams([...parameters, ['page', String(page)]])
@@ -99,8 +108,13 @@ async function pages<T>(api: Api, url: string, name: string, parameters: readonl
   }
 }
 
-async function instances(api: Api, { apiUrl, zone, port, nameFilter, tagsFilter }: ScalewayDiscovery): Promise<Labels[]> {
-  const filters = Object.entries({ order: 'creation_date_desc', name: nameFilter, tags: tagsFilter.join(',') }).filter(([, v]) => v !== '')
+async function instances(
+  api: Api,
+  { apiUrl, zone, port, nameFilter, tagsFilter }: ScalewayDiscovery,
+): Promise<Labels[]> {
+  const filters = Object.entries({ order: 'creation_date_desc', name: nameFilter, tags: tagsFilter.join(',') }).filter(
+    ([, v]) => v !== '',
+  )
   const servers = await pages<Instance>(api, `${apiUrl}/instance/v1/zones/${zone}/servers`, 'servers', filters)
   const region = zone.replace(/-\d+$/, '')
   // only servers without another address need the addresses of their network cards
@@ -111,8 +125,11 @@ async function instances(api: Api, { apiUrl, zone, port, nameFilter, tagsFilter 
     ...nics.map((id): [string, string] => ['resource_ids', id]),
     ['resource_types', 'instance_private_nic'],
   ]
-  const ips = nics.length === 0 ? [] : await pages<PrivateIp>(api, `${apiUrl}/ipam/v1/regions/${region}/ips`, 'ips', query)
-  const ipOfNic = new Map(ips.filter((ip) => ip.is_ipv6 !== true).map((ip) => [ip.resource?.id ?? '', ip.address?.split('/')[0] ?? '']))
+  const ips =
+    nics.length === 0 ? [] : await pages<PrivateIp>(api, `${apiUrl}/ipam/v1/regions/${region}/ips`, 'ips', query)
+  const ipOfNic = new Map(
+    ips.filter((ip) => ip.is_ipv6 !== true).map((ip) => [ip.resource?.id ?? '', ip.address?.split('/')[0] ?? '']),
+  )
   return servers.flatMap((server) => {
     const addresses = (family: string): string[] =>
       (server.public_ips ?? []).flatMap((ip) => (ip.family === family && ip.address !== undefined ? [ip.address] : []))
@@ -134,7 +151,10 @@ async function instances(api: Api, { apiUrl, zone, port, nameFilter, tagsFilter 
   })
 }
 
-async function machines(api: Api, { apiUrl, zone, port, nameFilter, tagsFilter }: ScalewayDiscovery): Promise<Labels[]> {
+async function machines(
+  api: Api,
+  { apiUrl, zone, port, nameFilter, tagsFilter }: ScalewayDiscovery,
+): Promise<Labels[]> {
   const base = `${apiUrl}/baremetal/v1/zones/${zone}`
   const filters = tagsFilter.map((tag): [string, string] => ['tags', tag])
   if (nameFilter !== '') filters.push(['name', nameFilter])

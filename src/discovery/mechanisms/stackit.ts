@@ -31,7 +31,8 @@ const section = httpSection('stackit', {
   check: (value, report) => {
     if (value.endpoint === '' && value.region === '') report('endpoint', 'stackit_sd: endpoint and region missing')
     const { problem } = parseGoUrl(value.endpoint)
-    if (problem !== null) report('endpoint', `stackit_sd: invalid endpoint ${quote(redactUrl(value.endpoint))}: ${problem}`)
+    if (problem !== null)
+      report('endpoint', `stackit_sd: invalid endpoint ${quote(redactUrl(value.endpoint))}: ${problem}`)
   },
 })
 type StackitDiscovery = OptionsOf<typeof section>
@@ -44,7 +45,14 @@ type Server = Readonly<{
 }>
 /** The key of a service account, in the format of STACKIT's portal. */
 type AccountKey = Readonly<{
-  credentials?: Readonly<{ aud?: string; iss?: string; kid?: string; sub?: string; privateKey?: string; tokenEndpoint?: string }>
+  credentials?: Readonly<{
+    aud?: string
+    iss?: string
+    kid?: string
+    sub?: string
+    privateKey?: string
+    tokenEndpoint?: string
+  }>
 }>
 
 const tokenUrl = 'https://service-account.api.stackit.cloud/token'
@@ -64,21 +72,28 @@ function targetOf(server: Server, project: string, port: number): Labels[] {
   const publicIp = nics.find((nic) => nic.publicIp)?.publicIp
   const address = publicIp ?? nics.find((nic) => nic.ipv4)?.ipv4
   if (!address) return []
-  const labels = Object.entries(server.labels ?? {}).filter((pair): pair is [string, string] => typeof pair[1] === 'string')
+  const labels = Object.entries(server.labels ?? {}).filter(
+    (pair): pair is [string, string] => typeof pair[1] === 'string',
+  )
   return [
     targetLabels(
       '__meta_stackit_',
       hostPort(address, port),
       { project, public_ipv4: publicIp },
       fieldsOf(server, 'id name availabilityZone status powerStatus machineType:type'),
-      keyed('private_ipv4_', Object.fromEntries(nics.flatMap(({ networkName = '', ipv4 }) => (ipv4 ? [[networkName, ipv4]] : [])))),
+      keyed(
+        'private_ipv4_',
+        Object.fromEntries(nics.flatMap(({ networkName = '', ipv4 }) => (ipv4 ? [[networkName, ipv4]] : []))),
+      ),
       keyed('label_', Object.fromEntries(labels)),
       keyed('labelpresent_', Object.fromEntries(labels.map(([name]) => [name, 'true']))),
     ),
   ]
 }
 
-/** The section's own credentials, or those of a service account's key. Throws CONFIG_INVALID if the key can't be used. */
+/**
+ * The section's own credentials, or those of a service account's key. Throws CONFIG_INVALID if the key can't be used.
+ */
 function withAccount(options: StackitDiscovery, { disk, environment }: DiscoveryPorts): HttpClientOptions {
   const { http, serviceAccountKey, serviceAccountKeyPath, credentialsFilePath } = options
   if (serviceAccountKey.isEmpty && serviceAccountKeyPath === '') return http
@@ -92,14 +107,24 @@ function withAccount(options: StackitDiscovery, { disk, environment }: Discovery
     const key = environment['STACKIT_PRIVATE_KEY'] ?? ''
     const path = environment['STACKIT_PRIVATE_KEY_PATH'] ?? ''
     if (key + path !== '') return path === '' ? key : text('', path)
-    const file = credentialsFilePath || environment['STACKIT_CREDENTIALS_PATH'] || `${environment['HOME'] ?? ''}/.stackit/credentials.json`
+    const file =
+      credentialsFilePath ||
+      environment['STACKIT_CREDENTIALS_PATH'] ||
+      `${environment['HOME'] ?? ''}/.stackit/credentials.json`
     if (!hasOptionalFile(disk, file)) return ''
     const known = JSON.parse(decodeJsonText(disk.read(file))) as Readonly<Record<string, string | undefined>>
-    return text(known['STACKIT_PRIVATE_KEY_PATH'] ? '' : (known['STACKIT_PRIVATE_KEY'] ?? ''), known['STACKIT_PRIVATE_KEY_PATH'] ?? '')
+    return text(
+      known['STACKIT_PRIVATE_KEY_PATH'] ? '' : (known['STACKIT_PRIVATE_KEY'] ?? ''),
+      known['STACKIT_PRIVATE_KEY_PATH'] ?? '',
+    )
   }
-  const privateKey = text(options.privateKey.reveal(), options.privateKeyPath) || elsewhere() || (credentials.privateKey ?? '')
+  const privateKey =
+    text(options.privateKey.reveal(), options.privateKeyPath) || elsewhere() || (credentials.privateKey ?? '')
   if (privateKey === '')
-    throw new PromhiveError('CONFIG_INVALID', 'stackit_sd: the service account key has no private key, and none is given')
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      'stackit_sd: the service account key has no private key, and none is given',
+    )
   const oauth2 = {
     clientId: credentials.sub ?? '',
     clientSecret: '',

@@ -43,7 +43,8 @@ export const tritonDiscovery = { ...section, open }
 type Container = Readonly<{ groups?: readonly string[] | null; vm_uuid: string }>
 type Node = Readonly<{ server_uuid: string }>
 
-const ofContainers = 'vm_uuid:machine_id vm_alias:machine_alias vm_brand:machine_brand vm_image_uuid:machine_image server_uuid:server_id'
+const ofContainers =
+  'vm_uuid:machine_id vm_alias:machine_alias vm_brand:machine_brand vm_image_uuid:machine_image server_uuid:server_id'
 
 function open(options: TritonDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   const { role, endpoint, port, version, groups, dnsSuffix, tls } = options
@@ -55,11 +56,17 @@ function open(options: TritonDiscovery, config: string, ports: DiscoveryPorts): 
     const response = await api.json<unknown>(url)
     if (role === 'cn') {
       return listIn<Node>(response, 'cns').map((node) =>
-        targetLabels('__meta_triton_', address(node.server_uuid), fieldsOf(node, 'server_uuid:machine_id server_hostname:machine_alias')),
+        targetLabels(
+          '__meta_triton_',
+          address(node.server_uuid),
+          fieldsOf(node, 'server_uuid:machine_id server_hostname:machine_alias'),
+        ),
       )
     }
     return listIn<Container>(response, 'containers').map((container) =>
-      targetLabels('__meta_triton_', address(container.vm_uuid), fieldsOf(container, ofContainers), { groups: listed(container.groups) }),
+      targetLabels('__meta_triton_', address(container.vm_uuid), fieldsOf(container, ofContainers), {
+        groups: listed(container.groups),
+      }),
     )
   })
 }

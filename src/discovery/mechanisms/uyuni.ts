@@ -12,7 +12,11 @@ import { readXml, type Xml } from '../../cloud/xml.ts'
 const section = httpSection('uyuni', {
   fields: withHttp(
     { server: always(address()), username: always(text()), password: always(secret()) },
-    { entitlement: field(text(), 'monitoring_entitled'), separator: field(text(), ','), refresh_interval: field(duration(), 60_000) },
+    {
+      entitlement: field(text(), 'monitoring_entitled'),
+      separator: field(text(), ','),
+      refresh_interval: field(duration(), 60_000),
+    },
   ),
   check: (value, report) => {
     const { problem } = parseGoUrl(value.server)
@@ -44,7 +48,9 @@ function open(options: UyuniDiscovery, config: string, ports: DiscoveryPorts): M
     }
     const { token } = session
     try {
-      const systems = structs(await call(api, url, 'system.listSystemGroupsForSystemsWithEntitlement', [token, entitlement]))
+      const systems = structs(
+        await call(api, url, 'system.listSystemGroupsForSystemsWithEntitlement', [token, entitlement]),
+      )
       const ids = systems.map(({ id = 0 }) => id)
       const endpoints = structs(await call(api, url, 'system.monitoring.listEndpoints', [token, ids]))
       const networks = structs(await call(api, url, 'system.getNetworkForSystems', [token, ids]))
@@ -77,7 +83,11 @@ const structs = (value: Value): readonly Struct[] => (Array.isArray(value) ? (va
 async function call(api: Api, url: string, method: string, parameters: readonly Value[]): Promise<Value> {
   const params = parameters.map((value) => `<param>${printed(value)}</param>`).join('')
   const body = `<?xml version="1.0" encoding="UTF-8"?><methodCall><methodName>${method}</methodName><params>${params}</params></methodCall>`
-  const response = await api.request(url, { method: 'POST', headers: { 'content-type': 'text/xml' }, body: new TextEncoder().encode(body) })
+  const response = await api.request(url, {
+    method: 'POST',
+    headers: { 'content-type': 'text/xml' },
+    body: new TextEncoder().encode(body),
+  })
   const root = readXml(response.body, 'methodResponse')
   const fault = root.get('fault', 'value')
   if (fault.exists) throw new PromhiveError('DISCOVERY', `${method}: ${textOf((read(fault) as Struct)['faultString'])}`)
@@ -86,8 +96,11 @@ async function call(api: Api, url: string, method: string, parameters: readonly 
 
 function printed(value: Value): string {
   const escaped = (plain: string): string => plain.replace(/&/g, '&amp;').replace(/</g, '&lt;').replace(/>/g, '&gt;')
-  if (Array.isArray(value)) return `<value><array><data>${(value as readonly Value[]).map(printed).join('')}</data></array></value>`
-  return typeof value === 'number' ? `<value><int>${value}</int></value>` : `<value><string>${escaped(textOf(value))}</string></value>`
+  if (Array.isArray(value))
+    return `<value><array><data>${(value as readonly Value[]).map(printed).join('')}</data></array></value>`
+  return typeof value === 'number'
+    ? `<value><int>${value}</int></value>`
+    : `<value><string>${escaped(textOf(value))}</string></value>`
 }
 
 function read(value: Xml): Value {
@@ -104,7 +117,9 @@ function read(value: Xml): Value {
     case 'array':
       return typed.get('data').all('value').map(read)
     case 'struct':
-      return Object.fromEntries(typed.all('member').map((member) => [member.get('name').text, read(member.get('value'))]))
+      return Object.fromEntries(
+        typed.all('member').map((member) => [member.get('name').text, read(member.get('value'))]),
+      )
     default:
       return typed.text
   }

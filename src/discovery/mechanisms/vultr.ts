@@ -15,7 +15,10 @@ type VultrDiscovery = OptionsOf<typeof section>
 export const vultrDiscovery = { ...section, open }
 
 type Instance = Readonly<{ main_ip?: string; features?: readonly string[] | null; tags?: readonly string[] | null }>
-type ApiResponse = Readonly<{ instances?: readonly Instance[] | null; meta?: Readonly<{ links?: Readonly<{ next?: string }> }> }>
+type ApiResponse = Readonly<{
+  instances?: readonly Instance[] | null
+  meta?: Readonly<{ links?: Readonly<{ next?: string }> }>
+}>
 
 const url = 'https://api.vultr.com/v2/instances?per_page=100'
 
@@ -38,5 +41,10 @@ const ofInstances = `
 
 function targetOf(instance: Instance, port: number): Labels {
   const lists = { features: listed(instance.features), tags: listed(instance.tags) }
-  return targetLabels('__meta_vultr_instance_', hostPort(instance.main_ip ?? '', port), fieldsOf(instance, ofInstances), lists)
+  return targetLabels(
+    '__meta_vultr_instance_',
+    hostPort(instance.main_ip ?? '', port),
+    fieldsOf(instance, ofInstances),
+    lists,
+  )
 }

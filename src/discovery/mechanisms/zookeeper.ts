@@ -35,7 +35,12 @@ const serverset = discoverySection('serverset', {
 type ServersetDiscovery = OptionsOf<typeof serverset>
 export const serversetDiscovery = { ...serverset, open: openServerset }
 
-const nerve = discoverySection('nerve', { goType: 'zookeeper.NerveSDConfig', fields, check: check('nerve'), options: plainOptions })
+const nerve = discoverySection('nerve', {
+  goType: 'zookeeper.NerveSDConfig',
+  fields,
+  check: check('nerve'),
+  options: plainOptions,
+})
 type NerveDiscovery = OptionsOf<typeof nerve>
 export const nerveDiscovery = { ...nerve, open: openNerve }
 
@@ -48,7 +53,9 @@ const retryMsMax = 10_000
 function openServerset(options: ServersetDiscovery, config: string, ports: DiscoveryPorts): Mechanism {
   return zookeeperDiscovery(options, config, ports, (member, path) => {
     const { host, port } = endpointOf(member.fields('serviceEndpoint'))
-    const others = Object.entries(member.fields('additionalEndpoints').all()).map(([name, fields]) => [name, endpointOf(fields)] as const)
+    const others = Object.entries(member.fields('additionalEndpoints').all()).map(
+      ([name, fields]) => [name, endpointOf(fields)] as const,
+    )
     return targetLabels(
       '__meta_serverset_',
       hostPort(host, port),

@@ -3,7 +3,8 @@
 //
 //   frame: length <4b> | request: number <4b>, operation <4b>, …    response: number <4b>, transaction <8b>, error <4b>, …
 //
-// Answers arrive in the order of the requests. Two numbers are special: −1 is a notification about a watched node, −2 the answer to a ping.
+// Answers arrive in the order of the requests. Two numbers are special: −1 is a notification about a watched node, −2
+// the answer to a ping.
 import { ByteReader, ByteWriter, utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
@@ -22,7 +23,11 @@ const notificationNumber = 0xffffffff
 const pingNumber = 0xfffffffe
 const dialMs = 5_000
 
-type Waiting = Readonly<{ number: number; resolve: (response: ByteReader | null) => void; reject: (why: PromhiveError) => void }>
+type Waiting = Readonly<{
+  number: number
+  resolve: (response: ByteReader | null) => void
+  reject: (why: PromhiveError) => void
+}>
 
 export class ZookeeperConnection {
   readonly #stream: Stream
@@ -163,7 +168,10 @@ export class ZookeeperConnection {
     if (waiting?.number !== number) throw new PromhiveError('DECODE', 'answers out of order')
     if (error === 0) waiting.resolve(frame)
     else if (error === noNode) waiting.resolve(null)
-    else waiting.reject(new PromhiveError('DISCOVERY', `ZooKeeper at ${this.#server}: ${errors[error] ?? `error ${error}`}`, { error }))
+    else
+      waiting.reject(
+        new PromhiveError('DISCOVERY', `ZooKeeper at ${this.#server}: ${errors[error] ?? `error ${error}`}`, { error }),
+      )
   }
 
   /** The next frame; null if the server has closed the connection. */

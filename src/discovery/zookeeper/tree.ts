@@ -29,7 +29,8 @@ export class ZookeeperTree {
   }
 
   /**
-   * Reads these nodes again, and all unknown nodes below them. Throws DISCOVERY or UNAVAILABLE; then the connection can't be used any more.
+   * Reads these nodes again, and all unknown nodes below them. Throws DISCOVERY or UNAVAILABLE; then the connection
+   * can't be used any more.
    */
   async read(paths: Iterable<string>): Promise<Found> {
     const found = new Map<string, Uint8Array | null>()

@@ -1,8 +1,10 @@
-// Checks a block in the bucket (checksums.ts), and stores the outcome beside it. There it outlasts restarts, reaches all nodes of a hive,
-// and is removed with the block. Thanos ignores both files.
+// Checks a block in the bucket (checksums.ts), and stores the outcome beside it. There it outlasts restarts, reaches
+// all nodes of a hive, and is removed with the block. Thanos ignores both files.
 //
-//   ULID/promhive-check.json   when the last check began, and whether it has passed. It only saves downloads, so it need not be written
-//   ULID/damage-mark.json      makes the block a damaged one in the catalog, so that its local samples are uploaded again
+//   ULID/promhive-check.json   when the last check began, and whether it has passed. It only saves downloads, so it
+//                              need not be written
+//   ULID/damage-mark.json      makes the block a damaged one in the catalog, so that its local samples are uploaded
+//                              again
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { isDamage } from '../../tsdb/block/corrupt.ts'
 import { uploadOf, type Bucket } from '../buckets/bucket.ts'
@@ -58,8 +60,14 @@ export async function checkBlock(
 /** Null if there is none, or it cannot be understood, or it was copied here from another bucket. */
 async function readRecord(bucket: Bucket, key: string): Promise<CheckRecord | null> {
   try {
-    const { bucket: name, startedMs, hasPassed } = (JSON.parse(utf8Text(await bucket.get(key))) ?? {}) as Record<string, unknown>
-    return name === bucket.name && typeof startedMs === 'number' ? { bucket: name, startedMs, hasPassed: hasPassed === true } : null
+    const {
+      bucket: name,
+      startedMs,
+      hasPassed,
+    } = (JSON.parse(utf8Text(await bucket.get(key))) ?? {}) as Record<string, unknown>
+    return name === bucket.name && typeof startedMs === 'number'
+      ? { bucket: name, startedMs, hasPassed: hasPassed === true }
+      : null
   } catch (thrown) {
     if (!(thrown instanceof SyntaxError) && !isDamage(thrown)) throw thrown
     return null

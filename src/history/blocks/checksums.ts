@@ -1,7 +1,9 @@
-// Reads a block in a bucket from beginning to end, and compares the CRCs that its files carry (src/tsdb/index/format.ts,
-// src/tsdb/block/chunk-segments.ts). Every program writes these, so nothing has to be recorded at the upload.
+// Reads a block in a bucket from beginning to end, and compares the CRCs that its files carry
+// (src/tsdb/index/format.ts, src/tsdb/block/chunk-segments.ts). Every program writes these, so nothing has to be
+// recorded at the upload.
 //
-// It does not use the readers of queries. They need room for the index on the disk, and a full disk gets room only after this check.
+// It does not use the readers of queries. They need room for the index on the disk, and a full disk gets room only
+// after this check.
 import { utf8Text } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { smallest } from '../../base/extremes.ts'
@@ -16,12 +18,20 @@ const requestBytesUsual = 2 << 20
 const checksumBytes = 4
 const lengthBytesMax = 5
 
-/** Records of the form ┌ length │ content │ CRC ┐. `align`: each begins at a multiple of it. `uncounted`: bytes that the length omits. */
+/**
+ * Records of the form ┌ length │ content │ CRC ┐. `align`: each begins at a multiple of it. `uncounted`: bytes that the
+ * length omits.
+ */
 type Section = Readonly<{ start: number; end: number; length: 'u32' | 'uvarint'; align?: number; uncounted?: number }>
 
 /** What is wrong with the block; null if nothing is. Throws if the bucket fails. */
-export async function findDamage(bucket: Bucket, block: HistoryBlock, requestBytes = requestBytesUsual): Promise<string | null> {
-  const fileOf = (name: string, sizeBytes: number): RemoteFile => new RemoteFile(bucket, `${block.ulid}/${name}`, sizeBytes, requestBytes)
+export async function findDamage(
+  bucket: Bucket,
+  block: HistoryBlock,
+  requestBytes = requestBytesUsual,
+): Promise<string | null> {
+  const fileOf = (name: string, sizeBytes: number): RemoteFile =>
+    new RemoteFile(bucket, `${block.ulid}/${name}`, sizeBytes, requestBytes)
   try {
     const described = await checkDescription(bucket, block)
     await checkIndex(fileOf('index', block.indexBytes))
@@ -41,8 +51,16 @@ async function checkDescription(bucket: Bucket, known: HistoryBlock): Promise<nu
   const key = `${known.ulid}/meta.json`
   const bytes = await bucket.get(key)
   const essence = (block: HistoryBlock): string =>
-    JSON.stringify([block.ulid, block.minTime, block.maxTime, storedLabelsOf(block), block.resolutionMs, [...block.sources]])
-  if (essence(readDescription(bytes, key, known).block) !== essence(known)) throw corrupt(key, 0, 'it has changed since it was first read')
+    JSON.stringify([
+      block.ulid,
+      block.minTime,
+      block.maxTime,
+      storedLabelsOf(block),
+      block.resolutionMs,
+      [...block.sources],
+    ])
+  if (essence(readDescription(bytes, key, known).block) !== essence(known))
+    throw corrupt(key, 0, 'it has changed since it was first read')
   return Number((JSON.parse(utf8Text(bytes)) as { stats?: { numChunks?: unknown } | null }).stats?.numChunks ?? 0)
 }
 
@@ -50,7 +68,10 @@ async function checkDescription(bucket: Bucket, known: HistoryBlock): Promise<nu
 async function checkIndex(file: RemoteFile): Promise<void> {
   const tocAt = file.sizeBytes - tocBytes
   const toc = await file.view(tocAt, tocBytes)
-  if (crc32c(new Uint8Array(toc.buffer, toc.byteOffset, tocBytes - checksumBytes)) !== toc.getUint32(tocBytes - checksumBytes))
+  if (
+    crc32c(new Uint8Array(toc.buffer, toc.byteOffset, tocBytes - checksumBytes)) !==
+    toc.getUint32(tocBytes - checksumBytes)
+  )
     throw corrupt(file.key, tocAt, 'checksum of the table of contents does not match')
   const offset = (i: number): number => Number(toc.getBigUint64(i * 8))
   const symbols = offset(0)
@@ -61,7 +82,8 @@ async function checkIndex(file: RemoteFile): Promise<void> {
   const table = offset(5)
   const header = await file.view(0, indexHeaderBytes)
   const version = header.getUint8(4)
-  if (header.getUint32(0) !== indexMagic || version < 1 || version > 3) throw corrupt(file.key, 0, 'this is not the header of an index')
+  if (header.getUint32(0) !== indexMagic || version < 1 || version > 3)
+    throw corrupt(file.key, 0, 'this is not the header of an index')
   const seriesEnd = smallest([labelIndices, postings].filter((at) => at >= series))
   const postingsEnd = labelTable > postings ? Math.min(labelTable, table) : table
   await file.check({ start: symbols, end: series, length: 'u32' }, 1)
@@ -74,7 +96,8 @@ async function checkIndex(file: RemoteFile): Promise<void> {
 /** Returns the number of chunks. */
 async function checkSegment(file: RemoteFile): Promise<number> {
   const header = await file.view(0, segmentHeaderBytes)
-  if (header.getUint32(0) !== segmentMagic || header.getUint8(4) !== 1) throw corrupt(file.key, 0, 'this is not the header of a segment')
+  if (header.getUint32(0) !== segmentMagic || header.getUint8(4) !== 1)
+    throw corrupt(file.key, 0, 'this is not the header of a segment')
   // The length of a chunk does not count its encoding
   return file.check({ start: segmentHeaderBytes, end: file.sizeBytes, length: 'uvarint', uncounted: 1 })
 }
@@ -101,7 +124,10 @@ class RemoteFile {
     return new DataView(this.#bytes.buffer, this.#bytes.byteOffset + offset - this.#start, length)
   }
 
-  /** Returns the number of records. It awaits only requests, because a block has millions of records. Throws STORAGE_CORRUPT. */
+  /**
+   * Returns the number of records. It awaits only requests, because a block has millions of records. Throws
+   * STORAGE_CORRUPT.
+   */
   async check({ start, end, length: form, align = 1, uncounted = 0 }: Section, recordsMax = Infinity): Promise<number> {
     let at = start
     for (let records = 0; ; records++) {
@@ -119,7 +145,8 @@ class RemoteFile {
         }
       const contentEnd = at + length + uncounted
       // Zeroed bytes would pass as empty records, whose CRC is 0
-      if (length === 0 || contentEnd + checksumBytes > end) throw corrupt(this.key, first, `a record of ${length} bytes`)
+      if (length === 0 || contentEnd + checksumBytes > end)
+        throw corrupt(this.key, first, `a record of ${length} bytes`)
       let crc = 0
       while (at < contentEnd) {
         if (!this.#has(at, 1)) await this.#load(at, 1)
@@ -138,7 +165,8 @@ class RemoteFile {
   }
 
   async #load(offset: number, lengthMin: number): Promise<void> {
-    if (offset < 0 || offset + lengthMin > this.sizeBytes) throw corrupt(this.key, this.sizeBytes, 'the file ends too early')
+    if (offset < 0 || offset + lengthMin > this.sizeBytes)
+      throw corrupt(this.key, this.sizeBytes, 'the file ends too early')
     const length = Math.min(Math.max(lengthMin, this.#requestBytes), this.sizeBytes - offset)
     this.#bytes = await this.#bucket.get(this.key, { offset, length })
     this.#start = offset

@@ -1,4 +1,5 @@
-// The chunks of some series of one block in a bucket. They are listed first, then fetched in few requests into one buffer, which is reused.
+// The chunks of some series of one block in a bucket. They are listed first, then fetched in few requests into one
+// buffer, which is reused.
 //
 //   a chunk in a segment file:  ┌ length <uvarint> │ encoding <u8> │ data │ CRC32 <u32> ┐
 import type { Cancellation } from '../../base/cancel.ts'
@@ -23,7 +24,10 @@ const checksumBytes = 4
 const refUnit = 4294967296
 const rangesAtOnce = 32
 
-/** Bytes of a segment file. `offset` is a chunk's reference, so ranges of different segments are never close to each other. */
+/**
+ * Bytes of a segment file. `offset` is a chunk's reference, so ranges of different segments are never close to each
+ * other.
+ */
 type RefRange = { offset: number; length: number }
 
 export class FetchedChunks {
@@ -68,7 +72,9 @@ export class FetchedChunks {
     if (this.#bounds.length < this.length * 2) this.#bounds = new Uint32Array(this.#refs.length * 2)
     // A second round fetches the rest of chunks that are longer than was guessed
     for (let isComplete = this.length === 0; !isComplete;) {
-      const ranges = joinedSparingly(this.#wanted.sort((a, b) => a.offset - b.offset)).map((range) => this.#withinSegment(range))
+      const ranges = joinedSparingly(this.#wanted.sort((a, b) => a.offset - b.offset)).map((range) =>
+        this.#withinSegment(range),
+      )
       const starts = [0]
       for (const { length } of ranges) starts.push(starts.at(-1)! + length)
       this.#reserve(starts.at(-1)! + lookAheadBytes)
@@ -81,15 +87,23 @@ export class FetchedChunks {
   }
 
   /** Appends the samples, or the downsampled points, of the chunks [from, to) that lie in the range. Throws DECODE. */
-  decode(from: number, to: number, { startMs, endMs }: TimeRange, aggregate: Aggregate | 'count', into: SampleColumns): void {
+  decode(
+    from: number,
+    to: number,
+    { startMs, endMs }: TimeRange,
+    aggregate: Aggregate | 'count',
+    into: SampleColumns,
+  ): void {
     const bytes = this.#bytes
     for (let i = from; i < to; i++) {
       const start = this.#bounds[i * 2]! + 1
       const end = this.#bounds[i * 2 + 1]!
       const encoding = bytes[start - 1]!
-      if (encoding === downsampledEncoding) decodeDownsampled(bytes.subarray(start, end), aggregate, startMs, endMs, into)
+      if (encoding === downsampledEncoding)
+        decodeDownsampled(bytes.subarray(start, end), aggregate, startMs, endMs, into)
       else if (aggregate === 'count') continue
-      else if (encoding === chunkEncoding.xor) decodeXorWithin(bytes, this.#view, start, end - start, startMs, endMs, into)
+      else if (encoding === chunkEncoding.xor)
+        decodeXorWithin(bytes, this.#view, start, end - start, startMs, endMs, into)
       else decodeChunk(encoding, bytes.subarray(start, end), startMs, endMs, into)
     }
   }
@@ -112,7 +126,10 @@ export class FetchedChunks {
     this.#view = new DataView(this.#bytes.buffer)
   }
 
-  /** Finds each chunk in the buffer. Returns false, and notes what is missing, if some end behind the bytes that were fetched. */
+  /**
+   * Finds each chunk in the buffer. Returns false, and notes what is missing, if some end behind the bytes that were
+   * fetched.
+   */
   #locate(ranges: readonly RefRange[], starts: readonly number[]): boolean {
     const bytes = this.#bytes
     let isComplete = true
@@ -134,10 +151,12 @@ export class FetchedChunks {
       const end = at + 1 + length
       if (end + checksumBytes > limit) {
         const size = end + checksumBytes - first
-        if ((ref % refUnit) + size > this.#segmentBytes(ref)) throw this.#corrupt(ref, `a chunk of ${length} bytes goes beyond the end`)
+        if ((ref % refUnit) + size > this.#segmentBytes(ref))
+          throw this.#corrupt(ref, `a chunk of ${length} bytes goes beyond the end`)
         this.#wanted.push({ offset: ref, length: size })
         isComplete = false
-      } else if (crc32c(bytes, at, end) !== this.#view.getUint32(end)) throw this.#corrupt(ref, 'checksum of the chunk does not match')
+      } else if (crc32c(bytes, at, end) !== this.#view.getUint32(end))
+        throw this.#corrupt(ref, 'checksum of the chunk does not match')
       this.#bounds[i * 2] = at
       this.#bounds[i * 2 + 1] = end
     }

@@ -33,7 +33,10 @@ export type HistoryBlock = Readonly<{
   segmentBytes: readonly number[]
 }>
 
-/** A block whose description can be read, but whose files are not those that were uploaded. `isReadable`: they have their sizes. */
+/**
+ * A block whose description can be read, but whose files are not those that were uploaded. `isReadable`: they have
+ * their sizes.
+ */
 export type DamagedBlock = Readonly<{ block: HistoryBlock; why: string; isReadable?: boolean }>
 
 const ulid = textOf(isUlid, 'a ULID')
@@ -46,7 +49,10 @@ const metaShape = object({
   ulid,
   minTime: integer,
   maxTime: integer,
-  stats: withDefault(object({ numSamples: withDefault(count, 0), numSeries: withDefault(count, 0) }), { numSamples: 0, numSeries: 0 }),
+  stats: withDefault(object({ numSamples: withDefault(count, 0), numSeries: withDefault(count, 0) }), {
+    numSamples: 0,
+    numSeries: 0,
+  }),
   compaction: object({ level: integer, sources: withDefault(list(ulid), []), hints: withDefault(list(text), []) }),
   thanos: withDefault<Readonly<{
     labels: Record<string, string>
@@ -78,8 +84,14 @@ export function readDescription(
     let damage: string | null = null
     for (const { rel_path: name, size_bytes: bytes } of meta.thanos.files) {
       const segment = /^chunks\/(\d+)$/.exec(name)?.[1]
-      const there = name === 'index' ? files.indexBytes : segment === undefined ? bytes : (files.segmentBytes[Number(segment) - 1] ?? 0)
-      if (there !== bytes) damage ??= `block ${meta.ulid} is damaged: ${name} has ${there} bytes in the bucket, and ${bytes} were uploaded`
+      const there =
+        name === 'index'
+          ? files.indexBytes
+          : segment === undefined
+            ? bytes
+            : (files.segmentBytes[Number(segment) - 1] ?? 0)
+      if (there !== bytes)
+        damage ??= `block ${meta.ulid} is damaged: ${name} has ${there} bytes in the bucket, and ${bytes} were uploaded`
     }
     const { sources, hints } = meta.compaction
     const exemptions = parseExemptions(hints)
@@ -119,7 +131,10 @@ export function interned(labels: Labels): Labels {
 
 const letters = '0123456789ABCDEFGHJKMNPQRSTVWXYZ'
 
-/** A ULID as a number: 51 bits of its time and random letters distinguish the blocks of any bucket, in a tenth of the text's memory. */
+/**
+ * A ULID as a number: 51 bits of its time and random letters distinguish the blocks of any bucket, in a tenth of the
+ * text's memory.
+ */
 export function sourceNumber(name: string): number {
   const bitsOf = (from: number, to: number): number => {
     let bits = 0

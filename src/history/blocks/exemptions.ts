@@ -1,4 +1,5 @@
-// The hints in a block's meta.json that exempt it from deletions (../deletions.ts). Other programs ignore hints that they do not know.
+// The hints in a block's meta.json that exempt it from deletions (../deletions.ts). Other programs ignore hints that
+// they do not know.
 
 /** A closed range of time in which the deletion with this id does not apply. */
 export type Exemption = Readonly<{ id: string; startMs: number; endMs: number }>

@@ -12,7 +12,10 @@ export const marks = {
 } as const
 export type Mark = (typeof marks)[keyof typeof marks]
 
-/** By default, marked blocks are kept as long as in Thanos, because servers with an old list of the bucket still read them. */
+/**
+ * By default, marked blocks are kept as long as in Thanos, because servers with an old list of the bucket still read
+ * them.
+ */
 export const defaultDeleteDelayMs = 48 * 3_600_000
 /** An upload that has not been completed in this time never will be. The same time as in Thanos. */
 export const abandonedAfterMs = 48 * 3_600_000
@@ -27,8 +30,17 @@ export async function markForNoCompaction(bucket: Bucket, ulid: string, details:
   await mark(bucket, ulid, marks.noCompaction, { details, no_compact_time: Math.floor(nowMs / 1000), reason: 'manual' })
 }
 
-export async function markForNoDownsampling(bucket: Bucket, ulid: string, details: string, nowMs: number): Promise<void> {
-  await mark(bucket, ulid, marks.noDownsampling, { details, no_downsample_time: Math.floor(nowMs / 1000), reason: 'manual' })
+export async function markForNoDownsampling(
+  bucket: Bucket,
+  ulid: string,
+  details: string,
+  nowMs: number,
+): Promise<void> {
+  await mark(bucket, ulid, marks.noDownsampling, {
+    details,
+    no_downsample_time: Math.floor(nowMs / 1000),
+    reason: 'manual',
+  })
 }
 
 export async function markAsDamaged(bucket: Bucket, ulid: string, details: string, nowMs: number): Promise<void> {
@@ -39,6 +51,11 @@ export async function removeMark(bucket: Bucket, ulid: string, name: Mark): Prom
   await bucket.remove(`${ulid}/${name}`)
 }
 
-async function mark(bucket: Bucket, ulid: string, name: Mark, members: Readonly<Record<string, string | number>>): Promise<void> {
+async function mark(
+  bucket: Bucket,
+  ulid: string,
+  name: Mark,
+  members: Readonly<Record<string, string | number>>,
+): Promise<void> {
   await bucket.put(`${ulid}/${name}`, uploadOf(utf8Bytes(JSON.stringify({ id: ulid, version: 1, ...members }))))
 }

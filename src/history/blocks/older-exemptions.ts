@@ -1,5 +1,5 @@
-// When release 0.3 merged the patches of consecutive windows, it did not exempt the time between the last sample of one and the first
-// sample of the next. The downsampled points on both sides would count as deleted.
+// When release 0.3 merged the patches of consecutive windows, it did not exempt the time between the last sample of one
+// and the first sample of the next. The downsampled points on both sides would count as deleted.
 import type { TimeRange } from '../cover.ts'
 import { union } from '../ranges.ts'
 

@@ -1,6 +1,6 @@
-// Patch blocks add samples to a time for which the bucket already has a block, such as late or backfilled ones. Thanos' compactor
-// halts when it finds overlapping blocks, so they lie in promhive/patches/, where it does not look, until they are merged into the
-// other block. Their names identify them, so all other code addresses them like any block.
+// Patch blocks add samples to a time for which the bucket already has a block, such as late or backfilled ones. Thanos'
+// compactor halts when it finds overlapping blocks, so they lie in promhive/patches/, where it does not look, until
+// they are merged into the other block. Their names identify them, so all other code addresses them like any block.
 import type { Bucket } from '../buckets/bucket.ts'
 
 const directory = 'promhive/patches/'
@@ -25,7 +25,9 @@ export function withPatches(bucket: Bucket): Bucket {
     },
     async *list(prefix, signal) {
       for await (const page of bucket.list(stored(prefix), signal))
-        yield page.map((one) => (one.key.startsWith(directory) ? { ...one, key: one.key.slice(directory.length) } : one))
+        yield page.map((one) =>
+          one.key.startsWith(directory) ? { ...one, key: one.key.slice(directory.length) } : one,
+        )
     },
     get: (key, range, signal) => bucket.get(stored(key), range, signal),
     put: (key, source, signal) => bucket.put(stored(key), source, signal),

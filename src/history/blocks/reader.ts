@@ -17,7 +17,10 @@ import { type Fetcher, joined } from '../fetcher.ts'
 
 /** The first request fetches an index up to this size whole. */
 const wholeIndexBytes = 2 << 20
-/** Of a larger index, the first request fetches this much of its end, which has the table of posting lists if that is short. */
+/**
+ * Of a larger index, the first request fetches this much of its end, which has the table of posting lists if that is
+ * short.
+ */
 const indexEndBytes = 256 << 10
 /** Bytes fetched beyond a posting list, because the lists of one label name follow each other. */
 const postingsAheadBytes = 64 << 10
@@ -32,7 +35,12 @@ export class RemoteBlock {
   readonly #paged: PagedFile
 
   /** Throws as the bucket does, and STORAGE_CORRUPT. */
-  static async open(block: HistoryBlock, fetcher: Fetcher, cache: PageCache, signal: Cancellation): Promise<RemoteBlock> {
+  static async open(
+    block: HistoryBlock,
+    fetcher: Fetcher,
+    cache: PageCache,
+    signal: Cancellation,
+  ): Promise<RemoteBlock> {
     const { ulid, indexBytes } = block
     const file = fetcher.files.file(`${ulid}/index`, indexBytes)
     fetcher.files.use(file, 1)
@@ -58,7 +66,13 @@ export class RemoteBlock {
     }
   }
 
-  private constructor(block: HistoryBlock, fetcher: Fetcher, index: IndexReader, indexFile: FetchedFile, paged: PagedFile) {
+  private constructor(
+    block: HistoryBlock,
+    fetcher: Fetcher,
+    index: IndexReader,
+    indexFile: FetchedFile,
+    paged: PagedFile,
+  ) {
     this.block = block
     this.#fetcher = fetcher
     this.#index = index
@@ -66,7 +80,10 @@ export class RemoteBlock {
     this.#paged = paged
   }
 
-  /** Hands all series that match and have a chunk in the closed range to `sink`, in label order. `ref` identifies a series in the block. */
+  /**
+   * Hands all series that match and have a chunk in the closed range to `sink`, in label order. `ref` identifies a
+   * series in the block.
+   */
   async select(
     matchers: readonly CompiledMatcher[],
     range: TimeRange,
@@ -86,7 +103,10 @@ export class RemoteBlock {
     await this.#fetcher.reading(listSeries, signal, postingsAheadBytes)
   }
 
-  /** The index entry of a series that `select` has found, valid until the next call. The block must have been in use since then. */
+  /**
+   * The index entry of a series that `select` has found, valid until the next call. The block must have been in use
+   * since then.
+   */
   entry(ref: number): SeriesEntry {
     this.#index.series(ref, entry)
     return entry
@@ -134,7 +154,8 @@ export class RemoteBlock {
 
   /** Marks the index as in use (1) or no longer in use (−1) by a query, so that it stays in the cache meanwhile. */
   use(by: 1 | -1): void {
-    // The file was removed from the cache. Pages that are still in memory would hide which bytes have to be fetched again.
+    // The file was removed from the cache. Pages that are still in memory would hide which bytes have to be fetched
+    // again.
     if (this.#indexFile.bytes === 0) this.#paged.close()
     this.#fetcher.files.use(this.#indexFile, by)
   }

@@ -1,5 +1,6 @@
-// The one function that destroys blocks: it marks them for deletion in the bucket, removes them from there, or expires local ones.
-// Callers must state their evidence, which is logged and counted. test/tidy/removals.test.ts checks that no other code does this.
+// The one function that destroys blocks: it marks them for deletion in the bucket, removes them from there, or expires
+// local ones. Callers must state their evidence, which is logged and counted. test/tidy/removals.test.ts checks that no
+// other code does this.
 import { appendAll } from '../../base/append-all.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -18,9 +19,15 @@ type ForMark =
   | { reason: 'replaced'; damage: string }
   | { reason: 'purged'; deletions: readonly string[]; by: string | null }
   | { reason: 'requested'; details: string }
-/** Evidence for removing the objects. `partial`: a direct request has found no meta.json, and no upload will add one. */
-type ForObjects = { reason: 'marked'; markedMs: number } | { reason: 'partial'; cause: 'half removed' | 'abandoned' | 'not needed' }
-/** Evidence for the expiry of a local block. `copies` is null without a bucket, and empty if its blocks were removed on purpose. */
+/**
+ * Evidence for removing the objects. `partial`: a direct request has found no meta.json, and no upload will add one.
+ */
+type ForObjects =
+  { reason: 'marked'; markedMs: number } | { reason: 'partial'; cause: 'half removed' | 'abandoned' | 'not needed' }
+/**
+ * Evidence for the expiry of a local block. `copies` is null without a bucket, and empty if its blocks were removed on
+ * purpose.
+ */
 type ForExpiry = { reason: 'local'; limit: 'time' | 'size'; copies: readonly BucketCopy[] | null }
 
 export type BucketRemoval = Readonly<{ ulid: string } & (ForMark | ForObjects)>
@@ -30,7 +37,8 @@ export type RemovalCounts = Record<(BucketRemoval | LocalRemoval)['reason'], num
 
 type Journal = Readonly<{ logger: Logger; removals?: RemovalCounts }>
 /** `requireClaim` throws if this server may not destroy blocks now. */
-export type FromBucket = Journal & Readonly<{ bucket: Bucket; clock: Pick<Clock, 'nowMs'>; requireClaim?: () => Promise<void> }>
+export type FromBucket = Journal &
+  Readonly<{ bucket: Bucket; clock: Pick<Clock, 'nowMs'>; requireClaim?: () => Promise<void> }>
 /** `drop` gets all blocks at once, so that queries do not see a time with only some of its shards. */
 export type FromDisk = Journal & Readonly<{ drop: (blocks: readonly LocalRemoval[]) => Promise<unknown> }>
 
@@ -49,7 +57,10 @@ const markDetails = {
 /** Throws as the bucket and the disk do. */
 export function removeBlocks(from: FromBucket, blocks: readonly BucketRemoval[]): Promise<void>
 export function removeBlocks(from: FromDisk, blocks: readonly LocalRemoval[]): Promise<void>
-export async function removeBlocks(from: FromBucket | FromDisk, blocks: readonly (BucketRemoval | LocalRemoval)[]): Promise<void> {
+export async function removeBlocks(
+  from: FromBucket | FromDisk,
+  blocks: readonly (BucketRemoval | LocalRemoval)[],
+): Promise<void> {
   const note = (block: BucketRemoval | LocalRemoval, message: string): void => {
     from.logger.info(block, message)
     if (from.removals !== undefined) from.removals[block.reason]++
@@ -87,7 +98,10 @@ async function removeObjects(bucket: Bucket, ulid: string): Promise<void> {
   for (const key of [first, ...keys.filter((one) => one !== first && one !== last), last]) await bucket.remove(key)
 }
 
-/** Whether a direct request finds no description. A list is no proof: it may be old, or lack objects. Throws as the bucket does. */
+/**
+ * Whether a direct request finds no description. A list is no proof: it may be old, or lack objects. Throws as the
+ * bucket does.
+ */
 export async function lacksDescription(bucket: Bucket, ulid: string): Promise<boolean> {
   try {
     await bucket.get(`${ulid}/meta.json`)

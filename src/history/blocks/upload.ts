@@ -19,7 +19,10 @@ export type UploadedAs = Readonly<{
 
 const comparedAtOnceBytes = 4 << 20
 
-/** A block that is already complete in the bucket is overwritten with the same bytes. Throws as the bucket and the disk do. */
+/**
+ * A block that is already complete in the bucket is overwritten with the same bytes. Throws as the bucket and the disk
+ * do.
+ */
 export async function uploadBlock(
   bucket: Pick<Bucket, 'put' | 'get'>,
   disk: Disk,
@@ -29,7 +32,10 @@ export async function uploadBlock(
   signal?: Cancellation,
 ): Promise<void> {
   const segments = listNumbered(disk, `${directory}/chunks`).map((name) => `chunks/${name}`)
-  const files = [...segments, 'index'].map((path) => ({ rel_path: path, size_bytes: disk.stat(`${directory}/${path}`).sizeBytes }))
+  const files = [...segments, 'index'].map((path) => ({
+    rel_path: path,
+    size_bytes: disk.stat(`${directory}/${path}`).sizeBytes,
+  }))
   for (const { rel_path: path, size_bytes: sizeBytes } of files) {
     const file = disk.open(`${directory}/${path}`, 'read')
     const source: UploadSource = {

@@ -10,7 +10,11 @@ export type AzureRequest = Readonly<{
 }>
 
 /** The value of the Authorization header. @param key in Base64, as shown by Azure. */
-export function azureSignature({ method, url, headers, bodyBytes }: AzureRequest, account: string, key: string): string {
+export function azureSignature(
+  { method, url, headers, bodyBytes }: AzureRequest,
+  account: string,
+  key: string,
+): string {
   const { pathname, searchParams } = new URL(url)
   const ofService = Object.entries(headers)
     .filter(([name]) => name.startsWith('x-ms-'))

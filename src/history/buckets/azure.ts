@@ -8,7 +8,16 @@ import { readXml } from '../../cloud/xml.ts'
 import type { HttpResponse } from '../../ports/http.ts'
 import { azureSignature } from './azure-signature.ts'
 import { BucketClient } from './client.ts'
-import { aheadMsOf, loginApi, queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
+import {
+  aheadMsOf,
+  loginApi,
+  queryText,
+  rangeHeader,
+  requestTo,
+  wholePart,
+  type BucketPorts,
+  type ObjectRequest,
+} from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
 import { below, pagesOf, sizeIn, type Page } from './listing.ts'
 
@@ -33,7 +42,12 @@ export class AzureBucket implements Bucket {
     this.#prefix = options.prefix
     this.#ports = ports
     this.#client = new BucketClient(options, ports)
-    const authorize = azureTokens(identityOf(options), `${options.resource}/.default`, 'https://login.microsoftonline.com', ports)
+    const authorize = azureTokens(
+      identityOf(options),
+      `${options.resource}/.default`,
+      'https://login.microsoftonline.com',
+      ports,
+    )
     const logins = loginApi(ports, options.http)
     this.#token = () => authorize(logins)
   }
@@ -57,11 +71,20 @@ export class AzureBucket implements Bucket {
 
   async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
     const { timeoutMs } = this.#options
-    const write = async (body: Uint8Array, query: Readonly<Record<string, string>>, more: Readonly<Record<string, string>>) => {
-      const headers = { 'content-md5': Buffer.from(md5(body)).toString('base64'), 'content-type': 'application/octet-stream', ...more }
+    const write = async (
+      body: Uint8Array,
+      query: Readonly<Record<string, string>>,
+      more: Readonly<Record<string, string>>,
+    ) => {
+      const headers = {
+        'content-md5': Buffer.from(md5(body)).toString('base64'),
+        'content-type': 'application/octet-stream',
+        ...more,
+      }
       await this.#ask('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs })
     }
-    if (source.sizeBytes <= blockBytes) return write(source.read(0, source.sizeBytes), {}, { 'x-ms-blob-type': 'BlockBlob' })
+    if (source.sizeBytes <= blockBytes)
+      return write(source.read(0, source.sizeBytes), {}, { 'x-ms-blob-type': 'BlockBlob' })
     // Azure removes blocks that were never committed after a week
     const blocks: string[] = []
     for (let at = 0; at < source.sizeBytes; at += blockBytes) {
@@ -69,7 +92,11 @@ export class AzureBucket implements Bucket {
       await write(source.read(at, Math.min(blockBytes, source.sizeBytes - at)), { comp: 'block', blockid }, {})
       blocks.push(`<Latest>${blockid}</Latest>`)
     }
-    await write(utf8Bytes(`<?xml version="1.0" encoding="utf-8"?><BlockList>${blocks.join('')}</BlockList>`), { comp: 'blocklist' }, {})
+    await write(
+      utf8Bytes(`<?xml version="1.0" encoding="utf-8"?><BlockList>${blocks.join('')}</BlockList>`),
+      { comp: 'blocklist' },
+      {},
+    )
   }
 
   async remove(key: string): Promise<void> {

@@ -1,5 +1,5 @@
-// Object storage as the history needs it. Adapters: directory.ts (FILESYSTEM), s3.ts (S3 and other services with its protocol), gcs.ts,
-// azure.ts.
+// Object storage as the history needs it. Adapters: directory.ts (FILESYSTEM), s3.ts (S3 and other services with its
+// protocol), gcs.ts, azure.ts.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 
@@ -13,14 +13,17 @@ export type UploadSource = Readonly<{ sizeBytes: number; read: (offset: number, 
 /**
  * Objects by key; a key is a path without a leading slash.
  * Readers see only whole objects: one that is half uploaded does not exist for them.
- * Throws PromhiveError with a message that names bucket and key: NOT_FOUND (no such object), STORAGE_FULL (no room left), CONFIG_INVALID
- * (the credentials, or no such bucket), UNAVAILABLE (no answer, or none in time), STORAGE_CORRUPT (this object cannot be read).
- * test/conformance/bucket.ts is the contract.
+ * Throws PromhiveError with a message that names bucket and key: NOT_FOUND (no such object), STORAGE_FULL (no room
+ * left), CONFIG_INVALID (the credentials, or no such bucket), UNAVAILABLE (no answer, or none in time), STORAGE_CORRUPT
+ * (this object cannot be read). test/conformance/bucket.ts is the contract.
  */
 export interface Bucket {
   /** For messages: `s3://name/prefix` or a directory. */
   readonly name: string
-  /** All objects whose keys begin with `prefix`, in byte order of the keys, page by page. Throws rather than ending early. */
+  /**
+   * All objects whose keys begin with `prefix`, in byte order of the keys, page by page. Throws rather than ending
+   * early.
+   */
   list(prefix: string, signal?: Cancellation): AsyncIterable<readonly BucketObject[]>
   /** The whole object, or a part of it, which must lie within it. */
   get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array>

@@ -24,7 +24,8 @@ const uploadBytesPerMs = 256
 const credentialCodes = /^(ExpiredToken|ExpiredTokenException|InvalidToken|TokenRefreshRequired)$/
 /** Of S3 (with status 403), Azure and Oracle, after a lifecycle rule has moved an object. */
 const archiveCodes = /^(InvalidObjectState|BlobArchived|BlobBeingRehydrated|NotRestored)$/
-const configurationCodes = /^(NoSuchBucket|ContainerNotFound|BucketNotFound|AuthorizationHeaderMalformed|PermanentRedirect)$/
+const configurationCodes =
+  /^(NoSuchBucket|ContainerNotFound|BucketNotFound|AuthorizationHeaderMalformed|PermanentRedirect)$/
 
 export class BucketClient {
   readonly #transport: BucketTransport
@@ -50,11 +51,15 @@ export class BucketClient {
     // headers are not logged, because they have credentials
     const log = (result: Readonly<Record<string, unknown>>): void => {
       const ms = Math.round(clock.monotonicMs() - startedMs)
-      if (trace) logger?.debug({ method: request.method, url: redactUrl(request.url), ms, ...result }, 'request to the bucket')
+      if (trace)
+        logger?.debug({ method: request.method, url: redactUrl(request.url), ms, ...result }, 'request to the bucket')
     }
     try {
       if (request.signal?.aborted === true) throw new PromhiveError('QUERY_CANCELED', 'context canceled')
-      const response = await this.#client.request({ ...request, timeoutMs: retries.attemptTimeoutMs || timeoutOf(request) })
+      const response = await this.#client.request({
+        ...request,
+        timeoutMs: retries.attemptTimeoutMs || timeoutOf(request),
+      })
       log({ status: response.status, requestId: response.headers['x-amz-request-id'] ?? '' })
       return response
     } catch (thrown) {
@@ -132,7 +137,13 @@ async function untilCancelled(wait: Promise<void>, signal: Cancellation | undefi
   signal?.removeEventListener('abort', resolve)
 }
 
-type Failure = Readonly<{ code: ErrorCode; why: string; isTransient: boolean; detail: Record<string, unknown>; cause?: unknown }>
+type Failure = Readonly<{
+  code: ErrorCode
+  why: string
+  isTransient: boolean
+  detail: Record<string, unknown>
+  cause?: unknown
+}>
 
 function failureOfTransport(thrown: unknown): Failure {
   const { code = 'UNAVAILABLE', detail = {} } = thrown instanceof PromhiveError ? thrown : {}
@@ -163,8 +174,10 @@ function failureOfResponse(response: HttpResponse, verb: string): Failure {
     detail: { status },
   })
   const said = code || `status ${status}`
-  if (status === 507 || /StorageFull|QuotaExceeded|InsufficientCapacity/.test(code)) return failure('STORAGE_FULL', said)
-  if (archiveCodes.test(code)) return failure('STORAGE_CORRUPT', `it is in an archive storage class, and must be restored first (${said})`)
+  if (status === 507 || /StorageFull|QuotaExceeded|InsufficientCapacity/.test(code))
+    return failure('STORAGE_FULL', said)
+  if (archiveCodes.test(code))
+    return failure('STORAGE_CORRUPT', `it is in an archive storage class, and must be restored first (${said})`)
   if (refusesCredentials(status, code)) return failure('CONFIG_INVALID', `the credentials are refused (${said})`)
   if (status === 404 && verb === 'list') return failure('CONFIG_INVALID', code || 'there is no such bucket')
   if (configurationCodes.test(code)) return failure('CONFIG_INVALID', said)

@@ -35,7 +35,8 @@ export class ConfiguredBucket implements Bucket {
       }
     } catch (thrown) {
       if (!this.#isReplaced(used, thrown)) throw thrown
-      for await (const page of this.#bucket.list(...args)) yield page.filter(({ key }) => Buffer.compare(Buffer.from(key), lastKey) > 0)
+      for await (const page of this.#bucket.list(...args))
+        yield page.filter(({ key }) => Buffer.compare(Buffer.from(key), lastKey) > 0)
     }
   }
 
@@ -63,8 +64,8 @@ export class ConfiguredBucket implements Bucket {
   }
 
   /**
-   * Reads the configuration again if the error calls for it. Returns whether there is a newer bucket than the one that failed, possibly
-   * from a concurrent request.
+   * Reads the configuration again if the error calls for it. Returns whether there is a newer bucket than the one that
+   * failed, possibly from a concurrent request.
    */
   #isReplaced(used: Bucket, thrown: unknown): boolean {
     if (used !== this.#bucket) return true

@@ -1,10 +1,14 @@
-// A bucket that is a directory (`type: FILESYSTEM`): for one machine, for disks that several machines share, and for trying things out.
+// A bucket that is a directory (`type: FILESYSTEM`): for one machine, for disks that several machines share, and for
+// trying things out.
 import { PromhiveError } from '../../base/errors.ts'
 import { compareText } from '../../model/labels.ts'
 import { makeDurableDirectory, replaceFileAsync, type Disk } from '../../ports/disk.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
 
-/** Suffix of files that are being written. Thanos writes in place, so its half-written files cannot be distinguished from complete ones. */
+/**
+ * Suffix of files that are being written. Thanos writes in place, so its half-written files cannot be distinguished
+ * from complete ones.
+ */
 const draftSuffix = '.promhive-draft'
 const pageObjects = 1_000
 const copiedAtOnceBytes = 4 << 20
@@ -43,7 +47,9 @@ export class DirectoryBucket implements Bucket {
       const bytes = new Uint8Array(range.length)
       const got = file.read(bytes, range.offset)
       if (got < range.length)
-        throw new PromhiveError('STORAGE_CORRUPT', `cannot read ${path}: it ends after ${range.offset + got} bytes`, { path })
+        throw new PromhiveError('STORAGE_CORRUPT', `cannot read ${path}: it ends after ${range.offset + got} bytes`, {
+          path,
+        })
       return bytes
     } finally {
       file.close()

@@ -1,5 +1,5 @@
-// Follows the pages of a list for all kinds of object storage. Whatever a list lacks looks lost or half uploaded, so a list that cannot be
-// read to its end is an error, and never a shorter list.
+// Follows the pages of a list for all kinds of object storage. Whatever a list lacks looks lost or half uploaded, so a
+// list that cannot be read to its end is an error, and never a shorter list.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { HttpResponse } from '../../ports/http.ts'
 import type { BucketObject } from './bucket.ts'
@@ -19,7 +19,12 @@ export type Listing<T> = Readonly<{
 }>
 
 /** Throws as `request` does, and UNAVAILABLE for a malformed page. */
-export async function* pagesOf<T extends BucketObject>({ name, prefix, request, decode }: Listing<T>): AsyncIterable<readonly T[]> {
+export async function* pagesOf<T extends BucketObject>({
+  name,
+  prefix,
+  request,
+  decode,
+}: Listing<T>): AsyncIterable<readonly T[]> {
   const requested = new Set<string>()
   for (let position: PagePosition | null = {}; position !== null;) {
     requested.add(JSON.stringify(position))

@@ -1,5 +1,6 @@
-// The mount point of a disk that is not mounted looks like an empty bucket. Queries would lack its samples without a warning, and new
-// blocks would be hidden by the next mount. So a directory that had blocks and is now empty counts as unavailable.
+// The mount point of a disk that is not mounted looks like an empty bucket. Queries would lack its samples without a
+// warning, and new blocks would be hidden by the next mount. So a directory that had blocks and is now empty counts as
+// unavailable.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Bucket } from './bucket.ts'
 
@@ -9,7 +10,10 @@ export function withMountCheck(bucket: Bucket, hadBlocks: () => boolean): Bucket
   const check = (): void => {
     if (!isUnmounted) return
     const advice = 'Mount its disk, or create any file in it if it was emptied on purpose'
-    throw new PromhiveError('UNAVAILABLE', `cannot use ${bucket.name}: the directory had blocks, and is empty now. ${advice}`)
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `cannot use ${bucket.name}: the directory had blocks, and is empty now. ${advice}`,
+    )
   }
   return {
     get name() {

@@ -30,12 +30,19 @@ import { below, pagesOf, type Page } from './listing.ts'
 const skewMsMin = 2 * 60_000
 
 const textOrNone: Shape<string> = (value, path) => text(value ?? '', path)
-const pageShape = object({ objects: list(object({ name: text, size: count, timeModified: textOrNone })), nextStartWith: textOrNone })
+const pageShape = object({
+  objects: list(object({ name: text, size: count, timeModified: textOrNone })),
+  nextStartWith: textOrNone,
+})
 
 function decodePage(body: Uint8Array): Page<BucketObject> {
   const { objects, nextStartWith: start } = pageShape(parseJsonText(new TextDecoder().decode(body)), '')
   return {
-    objects: objects.map(({ name, size, timeModified }) => ({ key: name, sizeBytes: size, modifiedMs: Date.parse(timeModified) })),
+    objects: objects.map(({ name, size, timeModified }) => ({
+      key: name,
+      sizeBytes: size,
+      modifiedMs: Date.parse(timeModified),
+    })),
     next: start === '' ? null : { start },
   }
 }
@@ -77,14 +84,23 @@ export class OciBucket implements Bucket {
   }
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
-    const { body } = await this.#ask('read', { method: 'GET', key, headers: rangeHeader(range), bytesMax: range?.length ?? 0, signal })
+    const { body } = await this.#ask('read', {
+      method: 'GET',
+      key,
+      headers: rangeHeader(range),
+      bytesMax: range?.length ?? 0,
+      signal,
+    })
     return wholePart(body, range, `${this.name}/${key}`)
   }
 
   async put(key: string, source: UploadSource, signal?: Cancellation): Promise<void> {
     const { partBytes, timeoutMs } = this.#options
     const write = (body: Uint8Array, query: Readonly<Record<string, string>>, folder?: 'u'): Promise<HttpResponse> => {
-      const headers = { 'content-md5': Buffer.from(md5(body)).toString('base64'), 'content-type': 'application/octet-stream' }
+      const headers = {
+        'content-md5': Buffer.from(md5(body)).toString('base64'),
+        'content-type': 'application/octet-stream',
+      }
       return this.#ask('write', { method: 'PUT', key, query, headers, body, signal, timeoutMs }, folder)
     }
     if (source.sizeBytes <= partBytes) return void (await write(source.read(0, source.sizeBytes), {}))
@@ -128,7 +144,13 @@ export class OciBucket implements Bucket {
     const object = asked.key === '' ? '' : `/${encodeURIComponent(this.#prefix + asked.key)}`
     const url = `${await this.#bucketUrl()}/${folder}${object}`
     const what = `${this.name}${asked.key === '' ? '' : `/${asked.key}`}`
-    return this.#client.run({ verb, what, request: asked, send: () => this.#send(url, asked), mend: (_, response) => this.#mend(response) })
+    return this.#client.run({
+      verb,
+      what,
+      request: asked,
+      send: () => this.#send(url, asked),
+      mend: (_, response) => this.#mend(response),
+    })
   }
 
   async #send(url: string, asked: ObjectRequest): Promise<HttpResponse> {
@@ -182,7 +204,10 @@ function identityOf(options: OciOptions, ports: BucketPorts): Readonly<{ identit
 }
 
 /** The profile DEFAULT of ~/.oci/config, which Oracle's own tools use. */
-function profileOf({ disk, environment }: BucketPorts, region: string): Readonly<{ identity: OciIdentity; region: string }> {
+function profileOf(
+  { disk, environment }: BucketPorts,
+  region: string,
+): Readonly<{ identity: OciIdentity; region: string }> {
   const home = environment['HOME'] ?? ''
   const path = environment['OCI_CONFIG_FILE'] || `${home}/.oci/config`
   const settings = new Map<string, string>()
@@ -195,7 +220,9 @@ function profileOf({ disk, environment }: BucketPorts, region: string): Readonly
   const setting = (name: string): string => settings.get(name) ?? ''
   for (const name of ['tenancy', 'user', 'fingerprint', 'key_file'])
     if (setting(name) === '')
-      throw new PromhiveError('CONFIG_INVALID', `cannot use the profile DEFAULT of ${path}: it has no ${name}`, { path })
+      throw new PromhiveError('CONFIG_INVALID', `cannot use the profile DEFAULT of ${path}: it has no ${name}`, {
+        path,
+      })
   return {
     identity: {
       auth: 'api_key',

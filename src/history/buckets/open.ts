@@ -14,7 +14,10 @@ import { SwiftBucket } from './swift.ts'
 export function objstoreConfigOf(source: string, path: string, logger?: BucketPorts['logger']): ObjstoreConfig {
   const { config, problems } = parseObjstoreConfig(source, path)
   if (config === null)
-    throw new PromhiveError('CONFIG_INVALID', `cannot use the bucket of ${path}:\n${problems.map(printProblem).join('\n')}`)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot use the bucket of ${path}:\n${problems.map(printProblem).join('\n')}`,
+    )
   for (const problem of problems)
     logger?.warn({ problem: printProblem(problem) }, 'an unknown setting of the bucket is ignored, as in Thanos')
   return config

@@ -59,7 +59,10 @@ export function queryText(query: Readonly<Record<string, string>> = {}): string 
 /** The part of an object that was asked for. Throws UNAVAILABLE if another length has come. */
 export function wholePart(body: Uint8Array, range: ByteRange | undefined, path: string): Uint8Array {
   if (range === undefined || body.length === range.length) return body
-  throw new PromhiveError('UNAVAILABLE', `cannot read ${path}: ${range.length} bytes requested, ${body.length} received`)
+  throw new PromhiveError(
+    'UNAVAILABLE',
+    `cannot read ${path}: ${range.length} bytes requested, ${body.length} received`,
+  )
 }
 
 /** The header that asks for a part of an object. */
@@ -83,21 +86,27 @@ export function errorIn({ body }: HttpResponse): { code: string; message: string
   const text = new TextDecoder().decode(body.subarray(0, 4096))
   // Oracle answers in JSON, the others in XML
   const member = (name: string): string =>
-    (new RegExp(`<${name}>([^<]*)</${name}>`).exec(text) ?? new RegExp(`"${name.toLowerCase()}"\\s*:\\s*"([^"]*)"`).exec(text))?.[1] ?? ''
+    (new RegExp(`<${name}>([^<]*)</${name}>`).exec(text) ??
+      new RegExp(`"${name.toLowerCase()}"\\s*:\\s*"([^"]*)"`).exec(text))?.[1] ?? ''
   // Azure adds lines with the id and time of the request
   return { code: member('Code'), message: member('Message').split('\n')[0]!, region: member('Region') }
 }
 
 /**
- * Waits for the request that completes an upload in parts. If its response was lost, the retry finds no such upload any more: then the
- * object itself shows whether it succeeded.
+ * Waits for the request that completes an upload in parts. If its response was lost, the retry finds no such upload any
+ * more: then the object itself shows whether it succeeded.
  */
-export async function completed(completing: Promise<unknown>, bucket: Bucket, { key, sizeBytes }: BucketObject): Promise<void> {
+export async function completed(
+  completing: Promise<unknown>,
+  bucket: Bucket,
+  { key, sizeBytes }: BucketObject,
+): Promise<void> {
   try {
     await completing
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND')) throw thrown
-    for await (const page of bucket.list(key)) if (page.some((one) => one.key === key && one.sizeBytes === sizeBytes)) return
+    for await (const page of bucket.list(key))
+      if (page.some((one) => one.key === key && one.sizeBytes === sizeBytes)) return
     throw thrown
   }
 }

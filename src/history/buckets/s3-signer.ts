@@ -1,5 +1,5 @@
-// Signs the requests to an S3 bucket, and learns from error responses what a signature depends on: the bucket's region, the service's time,
-// and when credentials expire.
+// Signs the requests to an S3 bucket, and learns from error responses what a signature depends on: the bucket's region,
+// the service's time, and when credentials expire.
 import { awsDomain } from '../../base/aws/domain.ts'
 import { hexOf, hmacSha1, sha256 } from '../../base/digests.ts'
 import { signRequest, unsignedPayload, type AwsCredentials } from '../../base/aws/sigv4.ts'
@@ -18,11 +18,16 @@ export type UnsignedRequest = Readonly<{
 }>
 
 const defaultRegion = 'us-east-1'
-const wrongRegionCodes = /^(AuthorizationHeaderMalformed|InvalidRegion|PermanentRedirect|IllegalLocationConstraintException)$/
+const wrongRegionCodes =
+  /^(AuthorizationHeaderMalformed|InvalidRegion|PermanentRedirect|IllegalLocationConstraintException)$/
 /** A region becomes part of a host name and of a header. */
 const regionName = /^[\w-]{1,64}$/
-/** The public endpoints of AWS, after the bucket's name if that is in the host. Private and FIPS endpoints are never replaced. */
-const awsEndpoint = /(?<=^https?:\/\/(?:[^/]*\.)?)s3(?:[.-](?:dualstack\.)?[a-z]{2,}-[a-z-]+-\d+)?\.amazonaws\.com(?:\.cn)?(?=\/)/
+/**
+ * The public endpoints of AWS, after the bucket's name if that is in the host. Private and FIPS endpoints are never
+ * replaced.
+ */
+const awsEndpoint =
+  /(?<=^https?:\/\/(?:[^/]*\.)?)s3(?:[.-](?:dualstack\.)?[a-z]{2,}-[a-z-]+-\d+)?\.amazonaws\.com(?:\.cn)?(?=\/)/
 
 export class S3Signer {
   /** The URL of the bucket, with a trailing slash. */
@@ -42,7 +47,12 @@ export class S3Signer {
     this.#ports = ports
     this.#client = client
     this.#logins = loginApi(ports, options.http)
-    this.#region = options.account.region || options.likelyRegion || given['AWS_REGION'] || given['AWS_DEFAULT_REGION'] || defaultRegion
+    this.#region =
+      options.account.region ||
+      options.likelyRegion ||
+      given['AWS_REGION'] ||
+      given['AWS_DEFAULT_REGION'] ||
+      defaultRegion
     const environment = {
       ...given,
       // Thanos also reads these older names
@@ -91,15 +101,24 @@ export class S3Signer {
   #moveTo(region: string): void {
     if (!regionName.test(region)) return
     this.#region = region
-    this.url = this.url.replace(awsEndpoint, `s3.${this.#options.dualStack ? 'dualstack.' : ''}${region}.${awsDomain(region)}`)
+    this.url = this.url.replace(
+      awsEndpoint,
+      `s3.${this.#options.dualStack ? 'dualstack.' : ''}${region}.${awsDomain(region)}`,
+    )
   }
 
-  /** Requests the bucket's region, which services name in the response to a request that is signed for the default one. */
+  /**
+   * Requests the bucket's region, which services name in the response to a request that is signed for the default one.
+   */
   async #locate(): Promise<string> {
     const request = { method: 'GET', key: '' } as const
-    const headers = await this.sign({ ...request, url: `${this.url}?location=`, headers: {}, body: undefined }, defaultRegion)
+    const headers = await this.sign(
+      { ...request, url: `${this.url}?location=`, headers: {}, body: undefined },
+      defaultRegion,
+    )
     const response = await this.#client.request(requestTo(this.url, 'location=', headers, request))
-    const location = /<LocationConstraint[^>]*>([^<]+)</.exec(new TextDecoder().decode(response.body))?.[1]?.trim() ?? ''
+    const location =
+      /<LocationConstraint[^>]*>([^<]+)</.exec(new TextDecoder().decode(response.body))?.[1]?.trim() ?? ''
     return location === 'EU' ? 'eu-west-1' : location || errorIn(response).region || defaultRegion
   }
 }
@@ -108,7 +127,12 @@ export class S3Signer {
 const subresources = ['location', 'partNumber', 'uploadId', 'uploads']
 
 /** Source: docs.aws.amazon.com "Signing and authenticating REST requests (AWS signature version 2)". */
-function signVersion2(request: UnsignedRequest, bucketInHost: string, credentials: AwsCredentials, nowMs: number): Record<string, string> {
+function signVersion2(
+  request: UnsignedRequest,
+  bucketInHost: string,
+  credentials: AwsCredentials,
+  nowMs: number,
+): Record<string, string> {
   const { accessKey, secretKey, sessionToken } = credentials
   const { pathname, searchParams } = new URL(request.url)
   const headers: Record<string, string> = {

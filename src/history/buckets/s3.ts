@@ -7,7 +7,16 @@ import type { S3Options } from '../../config/objstore/s3.ts'
 import { readXml } from '../../cloud/xml.ts'
 import type { HttpResponse } from '../../ports/http.ts'
 import { BucketClient } from './client.ts'
-import { completed, errorIn, queryText, rangeHeader, requestTo, wholePart, type BucketPorts, type ObjectRequest } from './requests.ts'
+import {
+  completed,
+  errorIn,
+  queryText,
+  rangeHeader,
+  requestTo,
+  wholePart,
+  type BucketPorts,
+  type ObjectRequest,
+} from './requests.ts'
 import type { Bucket, BucketObject, ByteRange, UploadSource } from './bucket.ts'
 import { below, pagesOf, sizeIn, type Page } from './listing.ts'
 import { S3Signer, type UnsignedRequest } from './s3-signer.ts'
@@ -97,12 +106,28 @@ export class S3Bucket implements Bucket {
         const body = source.read(at, Math.min(partBytes, source.sizeBytes - at))
         const query = { partNumber: String(number), uploadId }
         const partHeaders = { ...contentHeaders, ...checksumHeaders(body) }
-        const response = await this.#ask('write', { method: 'PUT', key, query, headers: partHeaders, body, signal, timeoutMs })
+        const response = await this.#ask('write', {
+          method: 'PUT',
+          key,
+          query,
+          headers: partHeaders,
+          body,
+          signal,
+          timeoutMs,
+        })
         const tag = response.headers['etag'] ?? ''
         parts.push(`<Part><PartNumber>${number}</PartNumber><ETag>${tag}</ETag></Part>`)
       }
       const body = utf8Bytes(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`)
-      const completing = this.#ask('write', { method: 'POST', key, query: { uploadId }, headers: contentHeaders, body, signal, timeoutMs })
+      const completing = this.#ask('write', {
+        method: 'POST',
+        key,
+        query: { uploadId },
+        headers: contentHeaders,
+        body,
+        signal,
+        timeoutMs,
+      })
       await completed(completing, this, { key, sizeBytes: source.sizeBytes })
     } catch (thrown) {
       // parts of an unfinished upload cost money until the upload is aborted
@@ -147,7 +172,9 @@ function decodePage(body: Uint8Array, listsByMarker: boolean): Page<BucketObject
   // If a service does not say whether more follows, only an empty page proves the end
   if (truncated === '') return { objects, next: lastKey === '' ? null : { 'start-after': lastKey } }
   if (listsByMarker) throw new Error('a truncated page has neither objects nor a NextMarker')
-  throw new Error('a truncated page has no NextContinuationToken. If the service knows only the older API, set list_objects_version: v1')
+  throw new Error(
+    'a truncated page has no NextContinuationToken. If the service knows only the older API, set list_objects_version: v1',
+  )
 }
 
 /** Throws CONFIG_INVALID if the key for SSE-C cannot be used. */

@@ -24,18 +24,26 @@ export function swiftLogin(options: SwiftOptions, ports: BucketPorts): SwiftLogi
 
 /** Ceph and small installations have this version. */
 async function version1({ authUrl, username, password }: SwiftOptions, logins: Api): Promise<Access> {
-  const { headers } = await logins.request(authUrl, { headers: { 'x-auth-user': username, 'x-auth-key': password.reveal() } })
+  const { headers } = await logins.request(authUrl, {
+    headers: { 'x-auth-user': username, 'x-auth-key': password.reveal() },
+  })
   return { url: headers['x-storage-url'] ?? '', token: headers['x-auth-token'] ?? '' }
 }
 
 type Version2Response = Readonly<{
   access?: Readonly<{
     token?: Readonly<{ id?: string }>
-    serviceCatalog?: readonly Readonly<{ type?: string; endpoints?: readonly Readonly<{ region?: string; publicURL?: string }>[] }>[]
+    serviceCatalog?: readonly Readonly<{
+      type?: string
+      endpoints?: readonly Readonly<{ region?: string; publicURL?: string }>[]
+    }>[]
   }>
 }>
 
-async function version2({ authUrl, username, password, projectId, projectName, region }: SwiftOptions, logins: Api): Promise<Access> {
+async function version2(
+  { authUrl, username, password, projectId, projectName, region }: SwiftOptions,
+  logins: Api,
+): Promise<Access> {
   const auth = {
     passwordCredentials: { username, password: password.reveal() },
     ...(projectName !== '' && { tenantName: projectName }),
@@ -48,7 +56,8 @@ async function version2({ authUrl, username, password, projectId, projectName, r
   })
   const endpoints = access?.serviceCatalog?.find(({ type }) => type === 'object-store')?.endpoints ?? []
   const url = endpoints.find((one) => region === '' || one.region === region)?.publicURL
-  if (url === undefined) throw new PromhiveError('CONFIG_INVALID', `no public endpoint of service object-store in region ${region}`)
+  if (url === undefined)
+    throw new PromhiveError('CONFIG_INVALID', `no public endpoint of service object-store in region ${region}`)
   return { url, token: access?.token?.id ?? '' }
 }
 

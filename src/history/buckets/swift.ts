@@ -24,9 +24,14 @@ const manifestBytesMax = 2 << 20
 const sizeRequestsAtOnce = 8
 
 const textOrNone: Shape<string> = (value, path) => text(value ?? '', path)
-const pageShape = list(object({ name: text, bytes: count, hash: textOrNone, last_modified: textOrNone, slo_etag: textOrNone }))
+const pageShape = list(
+  object({ name: text, bytes: count, hash: textOrNone, last_modified: textOrNone, slo_etag: textOrNone }),
+)
 
-/** `version` changes with the content. `isSizeExact`: only servers that list the right size of a static large object list `slo_etag`. */
+/**
+ * `version` changes with the content. `isSizeExact`: only servers that list the right size of a static large object
+ * list `slo_etag`.
+ */
 type Listed = BucketObject & Readonly<{ modifiedMs: number; version: string; isSizeExact: boolean }>
 
 function decodePage({ status, body }: HttpResponse): Page<Listed> {
@@ -75,7 +80,9 @@ export class SwiftBucket implements Bucket {
       const sizes = new Map<string, number | null>()
       await inParallel(listed, sizeRequestsAtOnce, async (one) => sizes.set(one.key, await this.#sizeOf(one, signal)))
       for (const { key } of listed) gone.delete(key)
-      yield listed.flatMap(({ key, modifiedMs }) => (sizes.get(key) === null ? [] : [{ key, sizeBytes: sizes.get(key)!, modifiedMs }]))
+      yield listed.flatMap(({ key, modifiedMs }) =>
+        sizes.get(key) === null ? [] : [{ key, sizeBytes: sizes.get(key)!, modifiedMs }],
+      )
     }
     for (const key of gone) this.#sizes.delete(key)
   }
@@ -85,23 +92,28 @@ export class SwiftBucket implements Bucket {
     return pagesOf({
       name: this.name,
       prefix,
-      request: (position) => this.#ask('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }, container),
+      request: (position) =>
+        this.#ask('list', { method: 'GET', key: '', query: { ...query, ...position }, signal }, container),
       decode: decodePage,
     })
   }
 
   /**
    * Ceph lists a static large object with the size of its manifest, and all servers list a dynamic one as empty.
-   * So the size of an object that may be a manifest is requested, once for each version. Descriptions and marks of blocks are never large.
-   * Null if the object is gone.
+   * So the size of an object that may be a manifest is requested, once for each version. Descriptions and marks of
+   * blocks are never large. Null if the object is gone.
    */
-  async #sizeOf({ key, sizeBytes: bytes, version, isSizeExact }: Listed, signal?: Cancellation): Promise<number | null> {
+  async #sizeOf(
+    { key, sizeBytes: bytes, version, isSizeExact }: Listed,
+    signal?: Cancellation,
+  ): Promise<number | null> {
     if (bytes > manifestBytesMax || isSizeExact || key.endsWith('.json')) return bytes
     const known = this.#sizes.get(key)
     if (known?.version === version) return known.sizeBytes
     const first = await this.#firstByte(key, signal)
     if (first === 'missing') return null
-    const sizeBytes = first === 'empty' ? 0 : Number(/\/(\d+)$/.exec(first.headers['content-range'] ?? '')?.[1] ?? first.body.length)
+    const sizeBytes =
+      first === 'empty' ? 0 : Number(/\/(\d+)$/.exec(first.headers['content-range'] ?? '')?.[1] ?? first.body.length)
     this.#sizes.set(key, { version, sizeBytes })
     return sizeBytes
   }
@@ -118,7 +130,13 @@ export class SwiftBucket implements Bucket {
   }
 
   async get(key: string, range?: ByteRange, signal?: Cancellation): Promise<Uint8Array> {
-    const { body } = await this.#ask('read', { method: 'GET', key, headers: rangeHeader(range), bytesMax: range?.length ?? 0, signal })
+    const { body } = await this.#ask('read', {
+      method: 'GET',
+      key,
+      headers: rangeHeader(range),
+      bytesMax: range?.length ?? 0,
+      signal,
+    })
     return wholePart(body, range, `${this.name}/${key}`)
   }
 
@@ -168,7 +186,10 @@ export class SwiftBucket implements Bucket {
     return this.#client.close()
   }
 
-  /** @param verb for messages: `cannot ‹verb› swift://…`. @param path container and object; default: those of the key. */
+  /**
+   * @param verb for messages: `cannot ‹verb› swift://…`.
+   * @param path container and object; default: those of the key.
+   */
   #ask(verb: string, asked: ObjectRequest, path?: string): Promise<HttpResponse> {
     const { key } = asked
     const what = `${this.name}${key === '' ? '' : `/${key}`}`

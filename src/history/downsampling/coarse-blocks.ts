@@ -1,4 +1,5 @@
-// Writes blocks of downsampled points: from one finer block, or by joining several consecutive blocks of the same resolution.
+// Writes blocks of downsampled points: from one finer block, or by joining several consecutive blocks of the same
+// resolution.
 import type { Steps } from '../../base/steps.ts'
 import type { Labels } from '../../model/labels.ts'
 import { SampleColumns } from '../../model/samples.ts'
@@ -20,8 +21,8 @@ export type ChunkedSeries = Readonly<{ labels: Labels; chunks: readonly ChunkDat
 const seriesPerStep = 64
 
 /**
- * Writes a block of coarser points to the directory `parent`, one step per `next()`. It has the same sources as the finer block.
- * Null if no sample is a number.
+ * Writes a block of coarser points to the directory `parent`, one step per `next()`. It has the same sources as the
+ * finer block. Null if no sample is a number.
  */
 export function downsampleBlock(
   disk: Disk,
@@ -32,14 +33,23 @@ export function downsampleBlock(
 ): Steps<BlockMeta | null> {
   const { ulid, minTime, maxTime, compaction } = block.meta
   const name = ulidFrom(maxTime, `downsampled ${resolutionMs} ${ulid}`)
-  return writeSeries(disk, parent, name, { minTime, maxTime, compaction, shard: null }, downsampledSeries(block, from === 0, resolutionMs))
+  return writeSeries(
+    disk,
+    parent,
+    name,
+    { minTime, maxTime, compaction, shard: null },
+    downsampledSeries(block, from === 0, resolutionMs),
+  )
 }
 
 /** Joins several blocks of one resolution without changing their chunks. */
 export function joinCoarseBlocks(disk: Disk, parent: string, blocks: readonly BlockReader[]): Steps<BlockMeta | null> {
   const metas = blocks.map(({ meta }) => meta)
   const description = mergedDescription(metas)
-  const name = compactedUlid(description.maxTime, metas.map(({ ulid }) => ulid)) // prettier-ignore
+  const name = compactedUlid(
+    description.maxTime,
+    metas.map(({ ulid }) => ulid),
+  )
   return writeSeries(disk, parent, name, description, mergedSeries(blocks, description.minTime, description.maxTime))
 }
 
@@ -81,7 +91,8 @@ export function* writeSeries(
     let points = 0
     for (const { labels, chunks } of all) {
       writer.add(labels, chunks)
-      for (const { encoding, bytes } of chunks) points += encoding === downsampledEncoding ? pointsIn(bytes) : sampleCount(encoding, bytes)
+      for (const { encoding, bytes } of chunks)
+        points += encoding === downsampledEncoding ? pointsIn(bytes) : sampleCount(encoding, bytes)
       if (++series % seriesPerStep === 0) yield
     }
     const meta = yield* writer.finishing(() => description)

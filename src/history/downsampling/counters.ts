@@ -1,10 +1,11 @@
-// Counters of downsampled blocks. Their points continue to grow over resets. After the last point of a chunk comes the counter's true last
-// value, with the same timestamp.
+// Counters of downsampled blocks. Their points continue to grow over resets. After the last point of a chunk comes the
+// counter's true last value, with the same timestamp.
 import type { SampleColumns } from '../../model/samples.ts'
 import { beforeWindow, type Points } from '../points.ts'
 
 /**
- * Appends one counter without resets. Source: thanos pkg/compact/downsample/downsample.go, ApplyCounterResetsSeriesIterator.
+ * Appends one counter without resets. Source: thanos pkg/compact/downsample/downsample.go,
+ * ApplyCounterResetsSeriesIterator.
  * @param points floats, in the order of time; where they overlap, the first one counts.
  * @returns the true last value; NaN where there is none.
  */
@@ -30,7 +31,10 @@ export function joinCounters({ length, times, values }: SampleColumns, into: Sam
   return lastValue
 }
 
-/** Shifts a counter so that it ends with its true last value: later samples, from other blocks or the storage, continue from that value. */
+/**
+ * Shifts a counter so that it ends with its true last value: later samples, from other blocks or the storage, continue
+ * from that value.
+ */
 export function endAt({ length, values }: SampleColumns, lastValue: number): void {
   if (length === 0) return
   const shift = values[length - 1]! - lastValue
@@ -38,14 +42,18 @@ export function endAt({ length, values }: SampleColumns, lastValue: number): voi
 }
 
 /**
- * The first and last point of a chunk have the times of their samples, while the others have the ends of their windows, up to one scrape
- * interval later. That would distort rates around each edge of a chunk. So between chunks, each window gets one point at its end.
+ * The first and last point of a chunk have the times of their samples, while the others have the ends of their windows,
+ * up to one scrape interval later. That would distort rates around each edge of a chunk. So between chunks, each window
+ * gets one point at its end.
  */
 export function alignToWindows({ columns, resolutions }: Points): void {
   if (resolutions === null) return
   const { times, bits, weights, startTimes, histograms, length } = columns
   let kept = 0
-  /** The points from here on have not been moved yet. They are moved together, because only about one in a hundred is dropped. */
+  /**
+   * The points from here on have not been moved yet. They are moved together, because only about one in a hundred is
+   * dropped.
+   */
   let from = 0
   const keepUntil = (to: number): void => {
     for (const column of [times, resolutions, weights, startTimes, histograms]) column?.copyWithin(kept, from, to)
@@ -54,7 +62,8 @@ export function alignToWindows({ columns, resolutions }: Points): void {
   }
   for (let i = 0; i + 1 < length; i++) {
     const resolutionMs = resolutions[i]!
-    if (times[i + 1]! - times[i]! === resolutionMs || resolutionMs === 0 || resolutions[i + 1] !== resolutionMs) continue
+    if (times[i + 1]! - times[i]! === resolutionMs || resolutionMs === 0 || resolutions[i + 1] !== resolutionMs)
+      continue
     const endMs = beforeWindow(times[i]!, resolutionMs) + resolutionMs
     const previousMs = i > from ? times[i - 1]! : kept > 0 ? times[kept - 1]! : -Infinity
     // Histograms stay, because they are not added up over resets

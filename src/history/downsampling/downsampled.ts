@@ -1,11 +1,11 @@
-// Chunks of downsampled blocks. Each point stands for a window of 5 minutes or an hour, and lies at the window's last millisecond.
+// Chunks of downsampled blocks. Each point stands for a window of 5 minutes or an hour, and lies at the window's last
+// millisecond.
 // Source: thanos pkg/compact/downsample/aggr.go and downsample.go.
 //
 //   ┌ for count, sum, min, max, counter: length <uvarint> │ encoding <u8> │ data ┐      length 0: this part is missing, without encoding and data
 //
-// The counter adds up growth over resets. It begins with the first true value, and its last point is followed by the last true value,
-// with the same timestamp.
-// This gives the growth up to the next chunk.
+// The counter adds up growth over resets. It begins with the first true value, and its last point is followed by the
+// last true value, with the same timestamp. This gives the growth up to the next chunk.
 import { PromhiveError } from '../../base/errors.ts'
 import { divide } from '../../model/histogram-arithmetic.ts'
 import { SampleColumns } from '../../model/samples.ts'
@@ -30,19 +30,24 @@ export function decodeDownsampled(
 ): void {
   if (aggregate !== 'average') {
     const part = partOf(chunk, parts[aggregate])
-    if (aggregate === 'counter' && part?.[0] === chunkEncoding.xor) return decodeCounter(chunk, part, startMs, endMs, into)
+    if (aggregate === 'counter' && part?.[0] === chunkEncoding.xor)
+      return decodeCounter(chunk, part, startMs, endMs, into)
     // native histograms have neither minimum nor maximum
     if (part !== null) return decodeChunk(part[0]!, part.subarray(1), startMs, endMs, into)
   }
   const sum = partOf(chunk, parts.sum)
   const count = partOf(chunk, parts.count)
-  if (sum === null || count === null) throw new PromhiveError('DECODE', 'cannot decode a downsampled chunk: it has no sums')
+  if (sum === null || count === null)
+    throw new PromhiveError('DECODE', 'cannot decode a downsampled chunk: it has no sums')
   sums.clear()
   counts.clear()
   decodeChunk(sum[0]!, sum.subarray(1), startMs, endMs, sums)
   decodeChunk(count[0]!, count.subarray(1), startMs, endMs, counts)
   if (sums.length !== counts.length)
-    throw new PromhiveError('DECODE', `cannot decode a downsampled chunk: ${sums.length} sums of ${counts.length} windows`)
+    throw new PromhiveError(
+      'DECODE',
+      `cannot decode a downsampled chunk: ${sums.length} sums of ${counts.length} windows`,
+    )
   into.reserve(sums.length)
   for (let i = 0; i < sums.length; i++) {
     const weight = counts.values[i]!
@@ -57,8 +62,8 @@ const counter = new SampleColumns()
 const maxima = new SampleColumns()
 
 /**
- * Like a whole chunk, a section of it begins and ends with true values, so that samples of other blocks can continue the counter. Where the
- * range cuts a chunk with resets, the maximum of the window there is used as the true value.
+ * Like a whole chunk, a section of it begins and ends with true values, so that samples of other blocks can continue
+ * the counter. Where the range cuts a chunk with resets, the maximum of the window there is used as the true value.
  */
 function decodeCounter(chunk: Uint8Array, part: Uint8Array, startMs: number, endMs: number, into: SampleColumns): void {
   counter.clear()
@@ -95,7 +100,10 @@ const columns: DownsampledParts = {
   counter: new SampleColumns(),
 }
 
-/** All parts of a chunk, valid until the next call; native histograms have neither minimum nor maximum. Throws PromhiveError DECODE. */
+/**
+ * All parts of a chunk, valid until the next call; native histograms have neither minimum nor maximum. Throws
+ * PromhiveError DECODE.
+ */
 export function decodeParts(chunk: Uint8Array): DownsampledParts {
   for (const name of ['count', 'sum', 'min', 'max', 'counter'] as const) {
     const part = partOf(chunk, parts[name])
@@ -125,7 +133,8 @@ function partOf(chunk: Uint8Array, wanted: number): Uint8Array | null {
     let length = 0
     for (let scale = 1; ; scale *= 128) {
       const byte = chunk[at++]
-      if (byte === undefined || scale > 2 ** 28) throw new PromhiveError('DECODE', 'cannot decode a downsampled chunk: it ends too early')
+      if (byte === undefined || scale > 2 ** 28)
+        throw new PromhiveError('DECODE', 'cannot decode a downsampled chunk: it ends too early')
       length += (byte & 0x7f) * scale
       if (byte < 0x80) break
     }

@@ -16,7 +16,9 @@ import { encodeXorView } from '../../tsdb/chunks/xor.ts'
 import { decodeParts, downsampledEncoding } from './downsampled.ts'
 
 /** Finer points, or samples: then `counts` is null, and all other values are the same column. */
-type FloatColumns = Readonly<Record<'times' | 'sums' | 'minima' | 'maxima' | 'counters', Float64Array> & { counts: Float64Array | null }>
+type FloatColumns = Readonly<
+  Record<'times' | 'sums' | 'minima' | 'maxima' | 'counters', Float64Array> & { counts: Float64Array | null }
+>
 
 export class Downsampler {
   readonly #resolutionMs: number
@@ -68,13 +70,25 @@ export class Downsampler {
     const { count, sum, min, max, counter } = decodeParts(chunk)
     if (sum.histograms !== null) {
       for (let i = 0; i < count.length; i++)
-        this.#addHistogram(count.times[i]!, count.values[i]!, sum.histograms[i]!, counter.histograms?.[i] ?? sum.histograms[i]!)
+        this.#addHistogram(
+          count.times[i]!,
+          count.values[i]!,
+          sum.histograms[i]!,
+          counter.histograms?.[i] ?? sum.histograms[i]!,
+        )
       return
     }
     if (this.#histogram !== null || this.#count.length >= samplesPerChunk - 1) this.#cut()
     this.#grow(counter.times[0]!, counter.values[0]!)
     const counters = counter.values.subarray(1)
-    const floats = { times: count.times, counts: count.values, sums: sum.values, minima: min.values, maxima: max.values, counters }
+    const floats = {
+      times: count.times,
+      counts: count.values,
+      sums: sum.values,
+      minima: min.values,
+      maxima: max.values,
+      counters,
+    }
     for (let i = 0; i < count.length; i = this.#addRun(floats, i + 1, count.length, Infinity)) {
       this.#grow(count.times[i]!, counter.values[i + 1]!)
       this.#addFloat(count.times[i]!, count.values[i]!, sum.values[i]!, min.values[i]!, max.values[i]!)
@@ -91,10 +105,15 @@ export class Downsampler {
   }
 
   /**
-   * The fast path, which continues after `#addFloat` with its state in local variables. It stops at a NaN, and before it would close more
-   * than `windowsMax` windows of the chunk. Returns the index at which it has stopped.
+   * The fast path, which continues after `#addFloat` with its state in local variables. It stops at a NaN, and before
+   * it would close more than `windowsMax` windows of the chunk. Returns the index at which it has stopped.
    */
-  #addRun({ times, counts, sums, minima, maxima, counters }: FloatColumns, from: number, to: number, windowsMax: number): number {
+  #addRun(
+    { times, counts, sums, minima, maxima, counters }: FloatColumns,
+    from: number,
+    to: number,
+    windowsMax: number,
+  ): number {
     const parts = [this.#count, this.#sum, this.#min, this.#max, this.#counter] as const
     for (const part of parts) part.reserve(Math.min(to - from, windowsMax))
     const [count, sum, min, max, counter] = parts
@@ -112,7 +131,12 @@ export class Downsampler {
       if (times[i]! > endMs) {
         if (closed >= windowsMax) break
         // the counter has the chunk's first value before its windows
-        count.times[closed] = sum.times[closed] = min.times[closed] = max.times[closed] = counter.times[closed + 1] = endMs
+        count.times[closed] =
+          sum.times[closed] =
+          min.times[closed] =
+          max.times[closed] =
+          counter.times[closed + 1] =
+            endMs
         count.values[closed] = samples
         sum.values[closed] = total
         min.values[closed] = lowest
@@ -202,7 +226,8 @@ export class Downsampler {
   }
 
   /**
-   * Ends the chunk. Later samples may be in the same window, so the last point gets the time of its newest sample, not the window's end.
+   * Ends the chunk. Later samples may be in the same window, so the last point gets the time of its newest sample, not
+   * the window's end.
    */
   #cut(): void {
     this.#close(Math.min(this.#endMs, this.#lastMs))
@@ -224,12 +249,19 @@ export class Downsampler {
 
 /** Whether both histograms fit into one chunk, and the counter was not reset between them. */
 function canFollow(next: Histogram, before: Histogram): boolean {
-  if (next.schema !== before.schema || next.zeroThreshold !== before.zeroThreshold || !boundsMatch(next.customBounds, before.customBounds))
+  if (
+    next.schema !== before.schema ||
+    next.zeroThreshold !== before.zeroThreshold ||
+    !boundsMatch(next.customBounds, before.customBounds)
+  )
     return false
   const isGauge = next.counterReset === counterReset.gauge
   if (isGauge !== (before.counterReset === counterReset.gauge)) return false
   // a reset hint refers to the previous sample, which may not be the one that is compared here
-  return isGauge || (next.counterReset !== counterReset.reset && !detectReset(withCounterReset(next, counterReset.unknown), before))
+  return (
+    isGauge ||
+    (next.counterReset !== counterReset.reset && !detectReset(withCounterReset(next, counterReset.unknown), before))
+  )
 }
 
 function asFloat(histogram: Histogram, isGauge: boolean): Histogram {

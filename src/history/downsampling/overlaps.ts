@@ -1,5 +1,6 @@
-// A series may have both downsampled points and finer samples for one time: in the storage, or in a patch block. They cannot be merged,
-// because a point does not tell which samples it stands for. So each window is taken from the side that has more samples of it.
+// A series may have both downsampled points and finer samples for one time: in the storage, or in a patch block. They
+// cannot be merged, because a point does not tell which samples it stands for. So each window is taken from the side
+// that has more samples of it.
 import { firstAtOrBeyond } from '../../kernels/counter.ts'
 import { firstAfter } from '../../kernels/window.ts'
 import { SampleColumns } from '../../model/samples.ts'
@@ -29,9 +30,14 @@ export function hasCoarseOverlap(pieces: readonly Piece[], local: SampleColumns 
   return pieces.some(({ range }, i) => i > 0 && i <= last + 1 && range.startMs <= pieces[i - 1]!.range.endMs)
 }
 
-/** Returns pieces that do not overlap, by start. They include the local samples. @param read the time of which raw samples were read. */
+/**
+ * Returns pieces that do not overlap, by start. They include the local samples.
+ * @param read the time of which raw samples were read.
+ */
 export function disjointPieces(pieces: readonly Piece[], local: SampleColumns | null, read: TimeRange): Piece[] {
-  const { raw = [], coarse = [] } = Object.groupBy(pieces, ({ resolutionMs }) => (resolutionMs === 0 ? 'raw' : 'coarse'))
+  const { raw = [], coarse = [] } = Object.groupBy(pieces, ({ resolutionMs }) =>
+    resolutionMs === 0 ? 'raw' : 'coarse',
+  )
   const samples = decoded(raw, 'average')
   if (local !== null) mergeInto(samples, local)
   let chosen = [rawPiece(samples, pieces[0]!.replica)]

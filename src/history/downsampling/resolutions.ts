@@ -1,4 +1,5 @@
-// Decides which blocks of a server are due for downsampling, and which are older than the retention of their resolution.
+// Decides which blocks of a server are due for downsampling, and which are older than the retention of their
+// resolution.
 // Source: thanos cmd/thanos/downsample.go, pkg/compact/retention.go.
 //
 //   samples ─ when their two days are over ─▶ 5 minutes ─ when their two weeks are over ─▶ 1 hour
@@ -62,14 +63,17 @@ export class Resolutions {
   }
 
   expired(): CatalogEntry[] {
-    return this.#entries.filter((entry) => this.#isOld(entry.block, entry.block.resolutionMs) && this.#missing(entry) === null)
+    return this.#entries.filter(
+      (entry) => this.#isOld(entry.block, entry.block.resolutionMs) && this.#missing(entry) === null,
+    )
   }
 
   /** The next coarser resolution that does not exist yet for a block; null: none is missing. */
   #missing({ block, marks: set }: CatalogEntry): number | null {
     const { fiveMinutes, hour } = resolutionsMs
     if (block.resolutionMs >= hour || set.has(marks.noDownsampling)) return null
-    const lacks = (resolutionMs: number): boolean => !block.sources.every((source) => this.#sources.get(resolutionMs)!.has(source))
+    const lacks = (resolutionMs: number): boolean =>
+      !block.sources.every((source) => this.#sources.get(resolutionMs)!.has(source))
     const lacksHours = lacks(hour) && !this.#isOld(block, hour)
     if (block.resolutionMs === fiveMinutes) return lacksHours ? hour : null
     // points of an hour are made from points of five minutes, which retention may have removed
@@ -78,7 +82,8 @@ export class Resolutions {
 
   #isOld({ maxTime }: HistoryBlock, resolutionMs: number): boolean {
     const { raw, fiveMinutes, hour } = this.#retention
-    const keptMs = resolutionMs === resolutionsMs.raw ? raw : resolutionMs === resolutionsMs.fiveMinutes ? fiveMinutes : hour
+    const keptMs =
+      resolutionMs === resolutionsMs.raw ? raw : resolutionMs === resolutionsMs.fiveMinutes ? fiveMinutes : hour
     return keptMs > 0 && maxTime + keptMs < this.#nowMs
   }
 }

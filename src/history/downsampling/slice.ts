@@ -17,11 +17,22 @@ export function pointsWithin(chunk: ChunkData, range: TimeRange): ChunkData[] {
     for (let i = from; i < to; i++) copySample(part, i, kept)
     return kept
   }
-  const rest = sum.histograms === null ? [slice(min), slice(max), counterSlice(all, from, to)] : [null, null, slice(counter)]
-  return [{ ...chunk, minTime: count.times[from]!, maxTime: count.times[to - 1]!, bytes: encodeParts([slice(count), slice(sum), ...rest]) }]
+  const rest =
+    sum.histograms === null ? [slice(min), slice(max), counterSlice(all, from, to)] : [null, null, slice(counter)]
+  return [
+    {
+      ...chunk,
+      minTime: count.times[from]!,
+      maxTime: count.times[to - 1]!,
+      bytes: encodeParts([slice(count), slice(sum), ...rest]),
+    },
+  ]
 }
 
-/** A float counter begins and ends with true values. Where it is cut, the maximum of the window stands for them, as in queries. */
+/**
+ * A float counter begins and ends with true values. Where it is cut, the maximum of the window stands for them, as in
+ * queries.
+ */
 function counterSlice({ count, max, counter }: DownsampledParts, from: number, to: number): SampleColumns {
   const kept = new SampleColumns()
   const shift = from === 0 ? 0 : max.values[from]! - counter.values[from + 1]!

@@ -1,9 +1,11 @@
-// Downsampled points lie far apart: with one point an hour, most steps of a query that looks back five minutes would find no point, and no
-// rate would find two. So the points are resampled at the times that the steps look at, and a graph that is zoomed in has no gaps.
+// Downsampled points lie far apart: with one point an hour, most steps of a query that looks back five minutes would
+// find no point, and no rate would find two. So the points are resampled at the times that the steps look at, and a
+// graph that is zoomed in has no gaps.
 //
 //   selector         a step that finds no point gets the mean of the window that it lies in
 //   counter          grows evenly from point to point, and gets samples at both ends of each range
-//   other functions  a window is cut at the ends of the ranges, and its samples are divided among the pieces by their length
+//   other functions  a window is cut at the ends of the ranges, and its samples are divided among the pieces by their
+//                    length
 import { add, multiply, subtract, withCounterReset } from '../../model/histogram-arithmetic.ts'
 import { detectReset } from '../../model/histogram-reset.ts'
 import { counterReset, type Histogram } from '../../model/histogram.ts'
@@ -14,7 +16,8 @@ import { beforeWindow, type Points } from '../points.ts'
 
 /**
  * The steps of a query are at firstMs + k · stepMs, k < steps; if stepMs is 0, all are at firstMs.
- * The step at t reads the samples in (t − windowMs, t]: all of them, or only the newest. `isWeighted`: the function adds up samples.
+ * The step at t reads the samples in (t − windowMs, t]: all of them, or only the newest. `isWeighted`: the function
+ * adds up samples.
  */
 export type LookedAt = Readonly<{
   firstMs: number
@@ -36,10 +39,12 @@ export class Spreader {
     const { firstMs, stepMs, steps, windowMs, newestOnly } = lookedAt
     this.#lookedAt = lookedAt
     this.#isCounter = isCounter
-    // A range is open at its start, so a counter also needs a sample right after it. Other functions get two samples in each range.
+    // A range is open at its start, so a counter also needs a sample right after it. Other functions get two samples in
+    // each range.
     const backMs = newestOnly ? [0] : [0, windowMs, isCounter ? windowMs - 1 : Math.floor(windowMs / 2)]
     const times = new Float64Array((stepMs === 0 ? 1 : steps) * backMs.length)
-    for (let i = 0; i < times.length; i++) times[i] = firstMs + Math.floor(i / backMs.length) * stepMs - backMs[i % backMs.length]!
+    for (let i = 0; i < times.length; i++)
+      times[i] = firstMs + Math.floor(i / backMs.length) * stepMs - backMs[i % backMs.length]!
     this.#times = times.sort().filter((time, i) => i === 0 || time !== times[i - 1])
   }
 
@@ -61,7 +66,8 @@ export class Spreader {
         i = copyFloats(columns, resolutions!, i, nextMs, into) - 1
         continue
       }
-      // The last point of a chunk has the time of its last sample, so a window begins at the point before it if no window is missing
+      // The last point of a chunk has the time of its last sample, so a window begins at the point before it if no
+      // window is missing
       const windowAfterMs = beforeWindow(timeMs, resolutionMs)
       const follows = i > 0 && times[i - 1]! > windowAfterMs - resolutionMs
       const afterMs = follows ? times[i - 1]! : windowAfterMs
@@ -70,7 +76,15 @@ export class Spreader {
       while (to < wanted.length && wanted[to]! < timeMs) to++
       if (this.#isCounter) this.#interpolate(columns, i, follows ? from : to, to, into)
       else if (newestOnly) this.#repeat(columns, i, from, to, into)
-      else this.#divide(columns, i, Math.max(afterMs, windowAfterMs), from, isWeighted || windowMs < resolutionMs * 2 ? to : from, into)
+      else
+        this.#divide(
+          columns,
+          i,
+          Math.max(afterMs, windowAfterMs),
+          from,
+          isWeighted || windowMs < resolutionMs * 2 ? to : from,
+          into,
+        )
     }
   }
 
@@ -87,7 +101,8 @@ export class Spreader {
     let startMs = afterMs
     for (let k = from; k < to; k++) {
       const cutMs = this.#times[k]!
-      // Windows end a millisecond before round times. A range that ends at such a time is not meant to include the next window.
+      // Windows end a millisecond before round times. A range that ends at such a time is not meant to include the next
+      // window.
       if (cutMs <= afterMs + 1) continue
       copyPoint(columns, index, cutMs, (cutMs - startMs) / (endMs - afterMs), into)
       startMs = cutMs
@@ -102,11 +117,13 @@ export class Spreader {
     if (from === to || (histogram === null) !== ((histograms?.[index - 1] ?? null) === null))
       return into.push(endMs, values[index]!, histogram)
     const startMs = times[index - 1]!
-    if (histogram !== null) return this.#interpolateHistograms(histograms![index - 1]!, histogram, startMs, endMs, from, to, into)
+    if (histogram !== null)
+      return this.#interpolateHistograms(histograms![index - 1]!, histogram, startMs, endMs, from, to, into)
     const end = values[index]!
     const start = end < values[index - 1]! ? 0 : values[index - 1]!
     const slope = (end - start) / (endMs - startMs)
-    for (let k = from; k < to; k++) into.push(this.#times[k]!, Math.min(end, start + slope * (this.#times[k]! - startMs)))
+    for (let k = from; k < to; k++)
+      into.push(this.#times[k]!, Math.min(end, start + slope * (this.#times[k]! - startMs)))
     into.push(endMs, end)
   }
 
@@ -123,7 +140,8 @@ export class Spreader {
     for (let k = from; k <= to; k++) {
       const timeMs = k < to ? this.#times[k]! : endMs
       const share = (timeMs - startMs) / (endMs - startMs)
-      const value = k === to ? end : growth === null ? multiply(end, share) : add(start, multiply(growth, share))!.result
+      const value =
+        k === to ? end : growth === null ? multiply(end, share) : add(start, multiply(growth, share))!.result
       // With these hints, rounding errors are not taken for resets
       const hint = growth === null && k === from ? counterReset.reset : counterReset.notReset
       into.push(timeMs, value.sum, end.counterReset === counterReset.gauge ? value : withCounterReset(value, hint))
@@ -131,8 +149,17 @@ export class Spreader {
   }
 }
 
-/** Copies downsampled points from `from` on, up to a time. Most points need nothing else. @returns the index after the last one. */
-function copyFloats(columns: SampleColumns, resolutions: Float64Array, from: number, untilMs: number, into: SampleColumns): number {
+/**
+ * Copies downsampled points from `from` on, up to a time. Most points need nothing else.
+ * @returns the index after the last one.
+ */
+function copyFloats(
+  columns: SampleColumns,
+  resolutions: Float64Array,
+  from: number,
+  untilMs: number,
+  into: SampleColumns,
+): number {
   const { times, values, length } = columns
   into.reserve(length - from)
   const { times: intoTimes, values: intoValues } = into

@@ -1,8 +1,10 @@
-// Takes and renews the claim on this server's external labels (claims.ts), and records changes of these labels (renames.ts).
+// Takes and renews the claim on this server's external labels (claims.ts), and records changes of these labels
+// (renames.ts).
 //
-// A claim with a token that this data directory lacks was written by another one: this is a copy, a restored backup or an unrelated server,
-// or one of these has started elsewhere. The claim's id tells whether the two are related, and its renewals whether the other one runs.
-// A holder reads its claim every minute. It renews it before it changes the bucket, and when another server needs to know that it runs.
+// A claim with a token that this data directory lacks was written by another one: this is a copy, a restored backup or
+// an unrelated server, or one of these has started elsewhere. The claim's id tells whether the two are related, and its
+// renewals whether the other one runs. A holder reads its claim every minute. It renews it before it changes the
+// bucket, and when another server needs to know that it runs.
 //
 //   the claim on the configured labels is                  this server
 //   missing, its own, or its hive's                        holds it
@@ -54,7 +56,9 @@ type Move = Readonly<{ from: Labels; old: Holders; isOwner: boolean }>
 type Occasion = 'timer' | 'write' | 'stop'
 
 const replacedMax = 32
-/** Until then, the original of a data directory that was copied while it was stopped may return, and keeps its blocks. */
+/**
+ * Until then, the original of a data directory that was copied while it was stopped may return, and keeps its blocks.
+ */
 const renameFinalAfterMs = 86_400_000
 /** A replacement with an empty disk may start before the old server stops, as in a Kubernetes Deployment. */
 const overlappingRenewalsMax = 10
@@ -71,7 +75,9 @@ export class Claimant {
   /** The labels whose claim this process holds. */
   #held: Labels | null = null
   #standing: Standing
-  /** The last attempt at a renewal: its time on the monotonic clock, and the number of claims and renames in the bucket. */
+  /**
+   * The last attempt at a renewal: its time on the monotonic clock, and the number of claims and renames in the bucket.
+   */
   #renewal = { atMs: -Infinity, records: 0 }
   /** Why the last check could not read or write the claim; '' if it could. */
   #failure = ''
@@ -105,13 +111,25 @@ export class Claimant {
     await this.#check().catch(() => {})
   }
 
-  /** To be called before each write. Throws unless this server may upload samples, mark and remove blocks, or store deletions. */
+  /**
+   * To be called before each write. Throws unless this server may upload samples, mark and remove blocks, or store
+   * deletions.
+   */
   async require(write: 'samples' | 'removals' | 'deletions'): Promise<void> {
     const isRecent = this.#deps.clock.monotonicMs() - this.#renewal.atMs < 2 * this.#options.renewEveryMs
-    if (write === 'deletions' || !isRecent) await this.#check('write').catch((thrown) => write === 'samples' || Promise.reject(thrown))
+    if (write === 'deletions' || !isRecent)
+      await this.#check('write').catch((thrown) => write === 'samples' || Promise.reject(thrown))
     const { state, problem } = this.#standing
-    if (state === 'held' || (state === 'recovering' && write !== 'deletions') || (state === 'unclaimed' && write === 'samples')) return
-    throw new PromhiveError('UNAVAILABLE', problem || `the claim on the labels ${printLabels(this.#wanted)} is being checked`)
+    if (
+      state === 'held' ||
+      (state === 'recovering' && write !== 'deletions') ||
+      (state === 'unclaimed' && write === 'samples')
+    )
+      return
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      problem || `the claim on the labels ${printLabels(this.#wanted)} is being checked`,
+    )
   }
 
   /** Lets the next server with these samples continue at once. */
@@ -135,9 +153,12 @@ export class Claimant {
       this.#failure = ''
       if (history.listed === null) await history.list()
       const listed = new Set(history.listed!.renames.map(renameKey))
-      for (const rename of this.#identity.stored.renames) if (!listed.has(renameKey(rename))) await this.#putRename(rename)
+      for (const rename of this.#identity.stored.renames)
+        if (!listed.has(renameKey(rename))) await this.#putRename(rename)
       const previous = this.#previousLabels()
-      this.#stand(await (labelsEqual(previous, this.#wanted) ? this.#take(previous, occasion) : this.#move(previous, occasion)))
+      this.#stand(
+        await (labelsEqual(previous, this.#wanted) ? this.#take(previous, occasion) : this.#move(previous, occasion)),
+      )
     })
   }
 
@@ -151,7 +172,10 @@ export class Claimant {
   #stand(standing: Standing): void {
     const { history, logger } = this.#deps
     if (standing.problem !== '' && standing.problem !== this.#standing.problem)
-      logger.warn({ problem: standing.problem }, 'this server does not hold the claim on its external labels in the bucket')
+      logger.warn(
+        { problem: standing.problem },
+        'this server does not hold the claim on its external labels in the bucket',
+      )
     this.#standing = standing
     history.stand(standing, this.#identity.stored.unnamedMs)
   }
@@ -185,22 +209,33 @@ export class Claimant {
     await this.#claim({ labels, isStopped: occasion === 'stop' }, holders, rivals, move)
     if (successors.length > 0) await this.#putRename({ ...this.#rename(successors[0]!.labels, labels), finalMs: 0 })
     const problem = `this server deletes nothing in the bucket until it can renew its claim: ${this.#failure}`
-    if (this.#failure !== '') return { ...holding(labels), state: 'unclaimed', deletionsUntilMs: this.#startedMs, problem }
-    if (rivals.length > 0) this.#deps.logger.info({ labels: printLabels(labels) }, 'this server replaces an earlier one in the bucket')
+    if (this.#failure !== '')
+      return { ...holding(labels), state: 'unclaimed', deletionsUntilMs: this.#startedMs, problem }
+    if (rivals.length > 0)
+      this.#deps.logger.info({ labels: printLabels(labels) }, 'this server replaces an earlier one in the bucket')
     return holding(labels)
   }
 
-  /** New servers, copies, and nodes of this hive with other labels all tell by a renewal that these labels are in use (lineage.ts). */
+  /**
+   * New servers, copies, and nodes of this hive with other labels all tell by a renewal that these labels are in use
+   * (lineage.ts).
+   */
   async #isRenewalDue({ all }: Holders): Promise<boolean> {
     const { claims, renames } = this.#deps.history.listed!
     const own = all.find((claim) => this.#identity.hasWritten(claim))
-    if (own === undefined || own.isStopped || own.isReleased || this.#standing.state !== 'held' || this.#failure !== '') return true
-    const apart = claims.filter(({ hive, labels }) => hive !== '' && hive === own.hive && !labelsEqual(labels, own.labels))
+    if (own === undefined || own.isStopped || own.isReleased || this.#standing.state !== 'held' || this.#failure !== '')
+      return true
+    const apart = claims.filter(
+      ({ hive, labels }) => hive !== '' && hive === own.hive && !labelsEqual(labels, own.labels),
+    )
     const hasNewRecords = claims.length + renames.length !== this.#renewal.records
     return hasNewRecords || runningAmong(apart, own.renewedMs) !== undefined || isProbed(this.#deps.bucket, own)
   }
 
-  /** Writes the claim, then the change of labels, and last the data directory, so that a start after a crash repeats the missing steps. */
+  /**
+   * Writes the claim, then the change of labels, and last the data directory, so that a start after a crash repeats the
+   * missing steps.
+   */
   async #claim(
     { labels, isStopped }: Pick<Claim, 'labels' | 'isStopped'>,
     holders: Holders,
@@ -227,19 +262,33 @@ export class Claimant {
     const isReuse = known !== '' && rivals.some((rival) => rival.isReleased && familyOf(rival.id) !== familyOf(known))
     const reusedMs = isReuse ? renewedMs : (holders.all[0]?.reusedMs ?? 0)
     const claim = { labels, id, hive, node, term, token, renewedMs, isStopped, isReleased: false, replaced, reusedMs }
-    if (this.#failure === '') await this.#putClaim(claim).catch((thrown: unknown) => (this.#failure = messageOf(thrown)))
+    if (this.#failure === '')
+      await this.#putClaim(claim).catch((thrown: unknown) => (this.#failure = messageOf(thrown)))
     if (rename) await this.#putRename(rename)
     // Its token stays, because the original of a copy must still recognize it
     for (const old of move?.old.all ?? [])
       if (this.#identity.hasWritten(old)) await putClaim(bucket, { ...old, isStopped: true }).catch(() => {})
-    this.#renewal = { atMs: clock.monotonicMs(), records: history.listed!.claims.length + history.listed!.renames.length }
-    this.#identity.update({ labels, id, startedMs: 0, renames: [], ...(labelsEqual(labels, this.#wanted) && { rivalRenewals: 0 }) })
+    this.#renewal = {
+      atMs: clock.monotonicMs(),
+      records: history.listed!.claims.length + history.listed!.renames.length,
+    }
+    this.#identity.update({
+      labels,
+      id,
+      startedMs: 0,
+      renames: [],
+      ...(labelsEqual(labels, this.#wanted) && { rivalRenewals: 0 }),
+    })
   }
 
-  /** The claims on the labels to which the last holder has changed. It also holds the old ones, unless only those were released. */
+  /**
+   * The claims on the labels to which the last holder has changed. It also holds the old ones, unless only those were
+   * released.
+   */
   async #successorsOf(labels: Labels, { all }: Holders): Promise<readonly Claim[]> {
     const { history, clock } = this.#deps
-    // Until the change is final, a directory that had the labels before may take them back: the other one was then only a copy
+    // Until the change is final, a directory that had the labels before may take them back: the other one was then only
+    // a copy
     const isOriginal = all.some((claim) => this.#identity.hasWritten(claim) || this.#identity.wasReplacedBy(claim))
     const present = lineageOf(history.listed!, isOriginal ? clock.nowMs() : Infinity).presentOf(labels)
     const successors = labelsEqual(present, labels) ? [] : (await this.#holders(present)).rivals
@@ -247,9 +296,15 @@ export class Claimant {
   }
 
   /** Why the labels cannot be taken now; null if they can. */
-  async #obstacle(labels: Labels, { all }: Holders, rivals: readonly Claim[], move: Move | undefined): Promise<Standing | null> {
+  async #obstacle(
+    labels: Labels,
+    { all }: Holders,
+    rivals: readonly Claim[],
+    move: Move | undefined,
+  ): Promise<Standing | null> {
     const listed = this.#deps.history.listed!
-    const refused = (): Standing => refusal(labels, this.#deps.history.unappliedDeletions([labels, ...rivals.map((rival) => rival.labels)]))
+    const refused = (): Standing =>
+      refusal(labels, this.#deps.history.unappliedDeletions([labels, ...rivals.map((rival) => rival.labels)]))
     const renames = move === undefined ? [] : renamesBetween(move.from, labels, listed)
     if (all.length + rivals.length === 0) {
       // Thanos' sidecar and releases before 0.5 make no claims
@@ -257,9 +312,12 @@ export class Claimant {
       return isKnown || !hasBlocks(labels, listed) ? null : refused()
     }
     if (rivals.length === 0) {
-      // After a crash, the last token is here. It also is in a copy of a running server's directory, until that server renews its claim.
+      // After a crash, the last token is here. It also is in a copy of a running server's directory, until that server
+      // renews its claim.
       const mayBeRunning = this.#options.hive === '' && this.#held === null && move === undefined && !all[0]!.isStopped
-      return mayBeRunning && !(await this.#haveExpired(labels, all)) ? { ...holding(labels), state: 'recovering' } : null
+      return mayBeRunning && !(await this.#haveExpired(labels, all))
+        ? { ...holding(labels), state: 'recovering' }
+        : null
     }
     if (rivals.every(({ isReleased }) => isReleased)) return null
     const haveExpired = await this.#haveExpired(labels, rivals)
@@ -273,13 +331,17 @@ export class Claimant {
     return waiting(labels, isRestored ? startedMs || this.#startedMs : -Infinity)
   }
 
-  /** Whether this server replaces the holders by itself once they have stopped. @param renames those that `move` repeats. */
+  /**
+   * Whether this server replaces the holders by itself once they have stopped.
+   * @param renames those that `move` repeats.
+   */
   #mayReplace(labels: Labels, rivals: readonly Claim[], renames: readonly Rename[], move: Move | undefined): boolean {
     const { history } = this.#deps
     const { id, rivalRenewals } = this.#identity.stored
     const isConfirmed = renames.some(({ kind }) => kind === 'same' || kind === 'copy')
     // A newer backup may replace an earlier copy of the same original
-    const isSame = (rival: Claim): boolean => rival.id === id || (renames.length > 0 && familyOf(rival.id) === familyOf(id))
+    const isSame = (rival: Claim): boolean =>
+      rival.id === id || (renames.length > 0 && familyOf(rival.id) === familyOf(id))
     if (!isConfirmed && !(id === '' ? move === undefined : rivals.every(isSame))) return false
     const isEmpty = id === '' && !this.#identity.hasLabels
     const hasRunBeside = rivalRenewals > (isEmpty ? overlappingRenewalsMax : 0)
@@ -297,7 +359,8 @@ export class Claimant {
     const before = this.#watched.get(labelsKey(labels))
     let watched = before?.versions === versions ? before : { versions, sinceMs: clock.monotonicMs() }
     const { rivalRenewals } = this.#identity.stored
-    if (before && before !== watched && rivalRenewals <= overlappingRenewalsMax) this.#identity.update({ rivalRenewals: rivalRenewals + 1 })
+    if (before && before !== watched && rivalRenewals <= overlappingRenewalsMax)
+      this.#identity.update({ rivalRenewals: rivalRenewals + 1 })
     // A server that cannot write a probe cannot take the claim either, so the expiry only lets it upload
     if (!watched.isProbed && (await probe(bucket, claims).catch(() => false)))
       watched = { versions, sinceMs: clock.monotonicMs(), isProbed: true }
@@ -312,10 +375,16 @@ export class Claimant {
     // A data directory was copied before its original's next renewal, and a backup says when it was made
     const copiedMs = renewedMs === 0 ? Infinity : renewedMs + (tokens.length === 0 ? 0 : this.#options.renewEveryMs)
     const forkedMs = startedMs || rename.atMs
-    const shared = { ...rename, forkedMs, sharedUntilMs: Math.ceil(Math.min(this.#deps.clock.nowMs(), forkedMs, copiedMs)) }
+    const shared = {
+      ...rename,
+      forkedMs,
+      sharedUntilMs: Math.ceil(Math.min(this.#deps.clock.nowMs(), forkedMs, copiedMs)),
+    }
     if (isOwner) return { ...shared, isRelated: true, finalMs: this.#startedMs + renameFinalAfterMs }
     if (id !== '') return old.all[0]?.id === id && rivals[0]?.id !== id ? { ...shared, isRelated: true } : null
-    return hasBlocks(from, this.#deps.history.listed!) && ['', this.#deps.bucket.name].includes(this.#olderBucket) ? shared : null
+    return hasBlocks(from, this.#deps.history.listed!) && ['', this.#deps.bucket.name].includes(this.#olderBucket)
+      ? shared
+      : null
   }
 
   #rename(from: Labels, to: Labels): Rename {
@@ -331,14 +400,17 @@ export class Claimant {
       this.#failure = messageOf(thrown)
       return listed
     })
-    // A node that joins may bring a rename. And only a whole list tells a bucket without claims from a disk that is not mounted.
+    // A node that joins may bring a rename. And only a whole list tells a bucket without claims from a disk that is not
+    // mounted.
     const hasNewNode = this.#held !== null && holdersOf(labels, claims).length > listed.length && listed.length > 0
     if (hasNewNode || (claims.length === 0 && listed.length > 0)) await history.list()
     history.note({ claims })
     const all = holdersOf(labels, claims)
     return {
       all,
-      rivals: all.filter((claim) => !this.#identity.hasWritten(claim) && (hive === '' || claim.hive !== hive || claim.node === node)),
+      rivals: all.filter(
+        (claim) => !this.#identity.hasWritten(claim) && (hive === '' || claim.hive !== hive || claim.node === node),
+      ),
     }
   }
 

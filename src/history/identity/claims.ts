@@ -1,9 +1,11 @@
-// Records which storage uses a set of external labels in a bucket. Thanos knows a server only by its labels, so blocks and deletions are
-// filed under them. Only the storage that holds their claim may write there (claimant.ts).
+// Records which storage uses a set of external labels in a bucket. Thanos knows a server only by its labels, so blocks
+// and deletions are filed under them. Only the storage that holds their claim may write there (claimant.ts).
 //
-//   promhive/claims/‹hash of the labels›/‹node›.json     ‹node›.probe: a token. If its server is running, it renews the claim
+//   promhive/claims/‹hash of the labels›/‹node›.json     ‹node›.probe: a token. If its server is running, it renews the
+//                                                        claim
 //
-// Each node of a hive has its own object, so no two processes of one storage write the same key, and no conditional write is needed.
+// Each node of a hive has its own object, so no two processes of one storage write the same key, and no conditional
+// write is needed.
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { count, flag, integer, list, object, text, withDefault } from '../../base/shape.ts'
 import { labelsEqual, type Labels } from '../../model/labels.ts'
@@ -30,12 +32,18 @@ export type Claim = Readonly<{
   isReleased: boolean
   /** The last tokens of earlier holders. One that returns finds its token here, and so knows that it was replaced. */
   replaced: readonly string[]
-  /** When the labels last passed to an unrelated storage, for whose samples no earlier deletion was meant. Release 0.5 drops it. */
+  /**
+   * When the labels last passed to an unrelated storage, for whose samples no earlier deletion was meant. Release 0.5
+   * drops it.
+   */
   reusedMs?: number
 }>
 
 export const claimsPrefix = 'promhive/claims/'
-/** A server checks its claim at each interval. The claim has expired if it is not renewed within this many of them after a probe. */
+/**
+ * A server checks its claim at each interval. The claim has expired if it is not renewed within this many of them after
+ * a probe.
+ */
 export const missedRenewalsMax = 3
 export const renewEveryMsUsual = 60_000
 
@@ -83,7 +91,10 @@ export async function isProbed(bucket: Bucket, { labels, node, token }: Claim): 
   return token === (await bucket.get(`${prefixOf(labels)}${node}.probe`).then(utf8Text, () => null))
 }
 
-/** Throws as the bucket does. A damaged claim is left out, so that its holder writes it again; the catalog reports it meanwhile. */
+/**
+ * Throws as the bucket does. A damaged claim is left out, so that its holder writes it again; the catalog reports it
+ * meanwhile.
+ */
 export async function readClaims(bucket: Bucket, labels: Labels): Promise<Claim[]> {
   const claims: Claim[] = []
   for await (const page of bucket.list(prefixOf(labels)))

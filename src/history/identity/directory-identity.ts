@@ -1,10 +1,18 @@
-// The identity of this data directory while its server runs (identity-file.ts). It makes the tokens, and recognizes them in claims.
+// The identity of this data directory while its server runs (identity-file.ts). It makes the tokens, and recognizes
+// them in claims.
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 import type { Claim } from './claims.ts'
-import { identityOfOrigin, noIdentity, readIdentityFile, writeIdentityFile, type Origin, type StoredIdentity } from './identity-file.ts'
+import {
+  identityOfOrigin,
+  noIdentity,
+  readIdentityFile,
+  writeIdentityFile,
+  type Origin,
+  type StoredIdentity,
+} from './identity-file.ts'
 
 export type DirectoryIdentityDependencies = Readonly<{ disk: Disk; clock: Clock; logger: Logger; directory: string }>
 
@@ -19,7 +27,8 @@ export class DirectoryIdentity {
     const { disk, directory, logger } = deps
     this.#deps = deps
     const found = readIdentityFile(disk, directory)
-    if (typeof found === 'string') logger.warn({ path: `${directory}/labels.json`, err: found }, 'the file is damaged: it is made again')
+    if (typeof found === 'string')
+      logger.warn({ path: `${directory}/labels.json`, err: found }, 'the file is damaged: it is made again')
     this.#stored = (typeof found === 'string' ? null : found) ?? identityOfOrigin(origin) ?? noIdentity
   }
 
@@ -27,7 +36,10 @@ export class DirectoryIdentity {
     return this.#stored
   }
 
-  /** Whether its samples were ever uploaded under some labels, by this directory or by the one from which it was restored. */
+  /**
+   * Whether its samples were ever uploaded under some labels, by this directory or by the one from which it was
+   * restored.
+   */
   get hasLabels(): boolean {
     return this.#stored.labels.length + this.#stored.tokens.length > 0
   }
@@ -67,7 +79,10 @@ export class DirectoryIdentity {
       writeIdentityFile(disk, directory, stored)
       return true
     } catch (thrown) {
-      logger.debug({ err: messageOf(thrown) }, 'cannot store the claim on the external labels: the next renewal tries again')
+      logger.debug(
+        { err: messageOf(thrown) },
+        'cannot store the claim on the external labels: the next renewal tries again',
+      )
       return false
     }
   }

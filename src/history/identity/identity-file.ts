@@ -1,4 +1,5 @@
-// ‹data›/promhive/history/labels.json: who a data directory is in its bucket, and the tokens that prove it (claimant.ts).
+// ‹data›/promhive/history/labels.json: who a data directory is in its bucket, and the tokens that prove it
+// (claimant.ts).
 import { count, integer, list, object, text, withDefault } from '../../base/shape.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -15,7 +16,10 @@ export type StoredIdentity = Readonly<{
   tokens: readonly string[]
   /** A copy of this directory has the same samples as its original up to about this time; 0 if it is unknown. */
   renewedMs: number
-  /** Its first start since then; 0 if there was none. If it is a copy, the later deletions of its original are not its own. */
+  /**
+   * Its first start since then; 0 if there was none. If it is a copy, the later deletions of its original are not its
+   * own.
+   */
   startedMs: number
   /** How often another server has renewed the claim while this one was waiting for it. */
   rivalRenewals: number

@@ -8,12 +8,18 @@ import { lineageOf } from './lineage.ts'
 import type { Rename } from './renames.ts'
 
 /** It is dated after all that the bucket has of the old labels, whatever the clocks say. */
-export function newRename({ from, to, kind }: Pick<Rename, 'from' | 'to' | 'kind'>, listed: Catalog, nowMs: number): Rename {
+export function newRename(
+  { from, to, kind }: Pick<Rename, 'from' | 'to' | 'kind'>,
+  listed: Catalog,
+  nowMs: number,
+): Rename {
   const atMs = largest([
     Math.ceil(nowMs),
     ...holdersOf(from, listed.claims).map(({ renewedMs }) => renewedMs + 1),
     ...listed.deletions.flatMap(({ owner, id }) => (labelsEqual(owner, from) ? [ulidTimeMs(id) + 1] : [])),
-    ...listed.renames.flatMap((rename) => (labelsEqual(rename.from, from) || labelsEqual(rename.to, from) ? [rename.atMs + 1] : [])),
+    ...listed.renames.flatMap((rename) =>
+      labelsEqual(rename.from, from) || labelsEqual(rename.to, from) ? [rename.atMs + 1] : [],
+    ),
   ])
   const ends = listed.entries.flatMap(({ block }) => (labelsEqual(block.labels, from) ? [block.maxTime] : []))
   return { from, to, kind, atMs, untilMs: largest([atMs, ...ends]) }
@@ -22,7 +28,9 @@ export function newRename({ from, to, kind }: Pick<Rename, 'from' | 'to' | 'kind
 /** Those with earlier labels of the same storage count too. */
 export function hasBlocks(labels: Labels, listed: Catalog): boolean {
   const { presentOf } = lineageOf(listed, Infinity)
-  return listed.entries.some(({ block }) => labelsEqual(block.labels, labels) || labelsEqual(presentOf(block.labels), labels))
+  return listed.entries.some(
+    ({ block }) => labelsEqual(block.labels, labels) || labelsEqual(presentOf(block.labels), labels),
+  )
 }
 
 /** The recorded changes from one set of labels to another. */

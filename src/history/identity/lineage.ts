@@ -1,4 +1,5 @@
-// Works out from a bucket's renames (renames.ts) and claims (claims.ts) which external labels are one storage's, and which are a fork's.
+// Works out from a bucket's renames (renames.ts) and claims (claims.ts) which external labels are one storage's, and
+// which are a fork's.
 import { largest } from '../../base/extremes.ts'
 import { labelsEqual, withoutLabels, type Labels } from '../../model/labels.ts'
 import { interned } from '../blocks/description.ts'
@@ -11,7 +12,8 @@ import { asReplica, type HistoryIdentity } from '../sources.ts'
  * A storage whose past is in blocks that it may not change. `from` and `to` are present labels.
  * - `fork`: the owner of the blocks is another storage, which had the same samples up to `untilMs`.
  * - `pending`: the storage has changed its labels, and that becomes final by itself.
- * - `open`: it is a copy or a backup of a storage that has not been seen since. Only the operator knows whether it replaces that one.
+ * - `open`: it is a copy or a backup of a storage that has not been seen since. Only the operator knows whether it
+ *   replaces that one.
  */
 export type SharedPast = Readonly<{
   from: Labels
@@ -30,22 +32,40 @@ export type Lineage = Readonly<{
 }>
 
 /** All renames between two sets of labels. The nodes of a hive each record one, and the operator may add a decision. */
-type Link = Readonly<{ last: Rename; shared: Rename | undefined; decision: Rename | undefined; isUsed: boolean; isFinal: boolean }>
+type Link = Readonly<{
+  last: Rename
+  shared: Rename | undefined
+  decision: Rename | undefined
+  isUsed: boolean
+  isFinal: boolean
+}>
 
 /** @param own labels that are known to be in use. */
 export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineage {
   const renames = catalog.renames.filter(({ kind }) => kind !== 'occupied').sort((a, b) => a.atMs - b.atMs)
-  const links = [...Map.groupBy(renames, ({ from, to }) => JSON.stringify([from, to])).values()].flatMap((all): Link[] => {
-    const last = all.findLast(({ kind }) => kind !== 'copy')
-    if (last === undefined) return []
-    const decision = all.findLast(({ kind }) => kind !== 'unconfirmed')
-    const isRetaken = renames.some(({ kind, to, atMs }) => kind !== 'copy' && atMs > last.atMs && labelsEqual(to, last.from))
-    const isUsed = isRetaken || (own !== undefined && labelsEqual(last.from, own)) || isUsedSince(last.from, last, catalog)
-    const isFinal = decision === undefined ? all.some(({ finalMs }) => finalMs !== undefined && finalMs <= nowMs) : decision.kind === 'same'
-    return [{ last, shared: all.findLast(({ sharedUntilMs }) => sharedUntilMs !== undefined), decision, isUsed, isFinal }]
-  })
+  const links = [...Map.groupBy(renames, ({ from, to }) => JSON.stringify([from, to])).values()].flatMap(
+    (all): Link[] => {
+      const last = all.findLast(({ kind }) => kind !== 'copy')
+      if (last === undefined) return []
+      const decision = all.findLast(({ kind }) => kind !== 'unconfirmed')
+      const isRetaken = renames.some(
+        ({ kind, to, atMs }) => kind !== 'copy' && atMs > last.atMs && labelsEqual(to, last.from),
+      )
+      const isUsed =
+        isRetaken || (own !== undefined && labelsEqual(last.from, own)) || isUsedSince(last.from, last, catalog)
+      const isFinal =
+        decision === undefined
+          ? all.some(({ finalMs }) => finalMs !== undefined && finalMs <= nowMs)
+          : decision.kind === 'same'
+      return [
+        { last, shared: all.findLast(({ sharedUntilMs }) => sharedUntilMs !== undefined), decision, isUsed, isFinal },
+      ]
+    },
+  )
   // The operator's last decision counts, or else the first change
-  const moves = links.filter(({ isUsed, isFinal }) => isFinal && !isUsed).sort((a, b) => (b.decision?.atMs ?? 0) - (a.decision?.atMs ?? 0))
+  const moves = links
+    .filter(({ isUsed, isFinal }) => isFinal && !isUsed)
+    .sort((a, b) => (b.decision?.atMs ?? 0) - (a.decision?.atMs ?? 0))
   const present = new Map<Labels, Labels>()
   const presentOf = (given: Labels): Labels => {
     const labels = interned(given)
@@ -69,12 +89,14 @@ export function lineageOf(catalog: Catalog, nowMs: number, own?: Labels): Lineag
 }
 
 /**
- * The labels of the storages that have a common origin with this one, which is not recorded here because they parted in another bucket.
- * Those that were in use last come first.
+ * The labels of the storages that have a common origin with this one, which is not recorded here because they parted in
+ * another bucket. Those that were in use last come first.
  */
 export function unlinkedRelatives(labels: Labels, { claims, renames }: Catalog): Labels[] {
   const family = familyOf(holdersOf(labels, claims)[0]?.id ?? '')
-  const relatives = claims.filter(({ id }) => family !== '' && familyOf(id) === family).sort((a, b) => b.renewedMs - a.renewedMs)
+  const relatives = claims
+    .filter(({ id }) => family !== '' && familyOf(id) === family)
+    .sort((a, b) => b.renewedMs - a.renewedMs)
   const pairs = renames.map(({ from, to }) => [interned(from), interned(to)])
   const linked = reachable(interned(labels), pairs)
   return relatives.map((claim) => interned(claim.labels)).filter((one) => !linked.has(one))
@@ -82,7 +104,8 @@ export function unlinkedRelatives(labels: Labels, { claims, renames }: Catalog):
 
 function reachable(start: Labels, links: readonly (readonly Labels[])[]): Set<Labels> {
   const reached = new Set([start])
-  for (const labels of reached) for (const link of links) if (link.includes(labels)) for (const other of link) reached.add(other)
+  for (const labels of reached)
+    for (const link of links) if (link.includes(labels)) for (const other of link) reached.add(other)
   return reached
 }
 
@@ -94,12 +117,14 @@ function isUsedSince(labels: Labels, { to, atMs, untilMs }: Rename, { claims, en
   // The nodes of a hive change their labels one by one, and some stop for good instead
   if (users[0]?.hive && users[0].hive === moved[0]?.hive)
     return runningAmong(renewing, largest(moved.map(({ renewedMs }) => renewedMs))) !== undefined
-  return renewing.length > 0 || entries.some(({ block }) => block.maxTime > untilMs && labelsEqual(block.labels, labels))
+  return (
+    renewing.length > 0 || entries.some(({ block }) => block.maxTime > untilMs && labelsEqual(block.labels, labels))
+  )
 }
 
 /**
- * Returns a test for the labels of a partner, or of another node of this hive, where only one of the two has made a change of labels.
- * Queries then read the same samples as those of two servers.
+ * Returns a test for the labels of a partner, or of another node of this hive, where only one of the two has made a
+ * change of labels. Queries then read the same samples as those of two servers.
  */
 export function separatedByRename(
   { renames, claims }: Catalog,
@@ -114,12 +139,19 @@ export function separatedByRename(
     // Nodes of older releases make no claims
     return a === undefined ? isInHive : a !== '' && a === b
   }
-  const apart = [...renames.filter(({ kind }) => kind === 'copy'), ...shared.filter((one) => one.kind === 'fork' && !isOneHive(one))]
-  const areApart = (groups: readonly Labels[]): boolean => apart.some((link) => groups.every((group) => groupsOf(link).includes(group)))
-  const links = renames.flatMap((rename) => (rename.kind === 'occupied' || areApart(groupsOf(rename)) ? [] : [groupsOf(rename)]))
+  const apart = [
+    ...renames.filter(({ kind }) => kind === 'copy'),
+    ...shared.filter((one) => one.kind === 'fork' && !isOneHive(one)),
+  ]
+  const areApart = (groups: readonly Labels[]): boolean =>
+    apart.some((link) => groups.every((group) => groupsOf(link).includes(group)))
+  const links = renames.flatMap((rename) =>
+    rename.kind === 'occupied' || areApart(groupsOf(rename)) ? [] : [groupsOf(rename)],
+  )
   const own = groupOf(identity.externalLabels)
   const linked = reachable(own, links)
   // A single server has one set of labels at a time, so whoever uses the other set is its copy or its original
-  const isCopy = (labels: Labels): boolean => !isInHive && labelsEqual(asReplica(labels, identity), identity.externalLabels)
+  const isCopy = (labels: Labels): boolean =>
+    !isInHive && labelsEqual(asReplica(labels, identity), identity.externalLabels)
   return (labels) => linked.has(groupOf(labels)) && !areApart([own, groupOf(labels)]) && !isCopy(labels)
 }

@@ -1,4 +1,5 @@
-// Release 0.3 recorded its external labels only as text, in the target of its coverage, and its backups do not name their server.
+// Release 0.3 recorded its external labels only as text, in the target of its coverage, and its backups do not name
+// their server.
 import { utf8Text } from '../../base/bytes.ts'
 import { labelPairs, labelsEqual, labelValue, printLabels, type Labels } from '../../model/labels.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -25,7 +26,12 @@ export function olderLabels(disk: Disk, directory: string): Labels | undefined {
  * - this server's old labels, if release 0.4 has changed them to labels that were in use.
  * @param unnamedMs when this data directory began a new history in the bucket without a known origin; 0 if it did not.
  */
-export function possibleOrigins(servers: readonly SourceExtent[], labels: Labels, unnamedMs: number, listed: Catalog): SourceExtent[] {
+export function possibleOrigins(
+  servers: readonly SourceExtent[],
+  labels: Labels,
+  unnamedMs: number,
+  listed: Catalog,
+): SourceExtent[] {
   const own = servers.filter((server) => labelsEqual(server.labels, labels))
   // A server with another value of a label is usually a neighbour, so it gets time for its next upload
   const isNeighbour = (server: SourceExtent): boolean =>

@@ -1,4 +1,5 @@
-// Relates the deletions of a storage to those in the bucket. It stores its own under the labels whose claim it holds (claims.ts).
+// Relates the deletions of a storage to those in the bucket. It stores its own under the labels whose claim it holds
+// (claims.ts).
 import { labelsEqual, type Labels } from '../../model/labels.ts'
 import { ulidTimeMs } from '../../tsdb/block/ulid.ts'
 import type { Catalog } from '../catalog.ts'
@@ -8,8 +9,8 @@ import { lineageOf, type Lineage, type SharedPast } from './lineage.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 
 /**
- * Gives a deletion of the ledger the present labels. One that came with the samples of another storage stays `isInherited`: it applies
- * only to the past that the two share, and the bucket does not get it.
+ * Gives a deletion of the ledger the present labels. One that came with the samples of another storage stays
+ * `isInherited`: it applies only to the past that the two share, and the bucket does not get it.
  */
 export function withPresentOwner(deletion: Deletion, own: Labels, { presentOf }: Lineage): Deletion {
   const owner = presentOf(deletion.owner)
@@ -18,14 +19,24 @@ export function withPresentOwner(deletion: Deletion, own: Labels, { presentOf }:
   return { ...deletion, owner: deletion.isInherited === true ? owner : own, ofAllServers: false }
 }
 
-/** The deletions of the storage from which some blocks come. Without an id, as in backups of release 0.4, only equal labels show that. */
+/**
+ * The deletions of the storage from which some blocks come. Without an id, as in backups of release 0.4, only equal
+ * labels show that.
+ */
 export function deletionsOfOrigin({ labels, id }: Origin, own: Labels, catalog: Catalog): Deletion[] {
   const { presentOf } = lineageOf(catalog, Infinity)
-  const last = id ? lastLabelsOf(id, catalog.claims) : labels.length > 0 && presentOf(labels) === presentOf(own) ? labels : undefined
+  const last = id
+    ? lastLabelsOf(id, catalog.claims)
+    : labels.length > 0 && presentOf(labels) === presentOf(own)
+      ? labels
+      : undefined
   return last === undefined ? [] : catalog.deletions.filter(({ owner }) => presentOf(owner) === presentOf(last))
 }
 
-/** Leaves out the deletions from before their labels passed to an unrelated storage, because these may be another server's. */
+/**
+ * Leaves out the deletions from before their labels passed to an unrelated storage, because these may be another
+ * server's.
+ */
 export function deletionsSinceReuse(deletions: readonly Deletion[], catalog: Catalog): Deletion[] {
   const { presentOf } = lineageOf(catalog, Infinity)
   const reusedMsOf = (labels: Labels): number => holdersOf(labels, catalog.claims)[0]?.reusedMs ?? 0
@@ -34,5 +45,7 @@ export function deletionsSinceReuse(deletions: readonly Deletion[], catalog: Cat
 
 /** The deletions that the owners of these pasts had made when their copies first started. */
 export function deletionsBefore(pasts: readonly SharedPast[], deletions: readonly Deletion[]): Deletion[] {
-  return deletions.filter(({ id, owner }) => pasts.some(({ from, forkedMs }) => labelsEqual(from, owner) && ulidTimeMs(id) <= forkedMs))
+  return deletions.filter(({ id, owner }) =>
+    pasts.some(({ from, forkedMs }) => labelsEqual(from, owner) && ulidTimeMs(id) <= forkedMs),
+  )
 }

@@ -14,7 +14,9 @@ export type Duplicate = SourceExtent & Readonly<{ problem: string }>
 /** Asks for each of this server's pasts whose owner has not been seen whether it replaces that one. */
 export function openQuestions(pasts: readonly SharedPast[], { listed, identity }: View): string[] {
   // A replica label may change with each start, and the old blocks then count as those of a partner
-  const open = pasts.filter(({ kind, from }) => kind === 'open' && kindOf(from, identity) === 'other' && hasBlocks(from, listed))
+  const open = pasts.filter(
+    ({ kind, from }) => kind === 'open' && kindOf(from, identity) === 'other' && hasBlocks(from, listed),
+  )
   return open.map(({ from, to }) => renameQuestion(from, to))
 }
 

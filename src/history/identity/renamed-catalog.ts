@@ -12,7 +12,9 @@ import type { Lineage, SharedPast } from './lineage.ts'
 import { allTime, before, difference, intersection, rangeOf, union } from '../ranges.ts'
 import { asReplica, kindOf, type HistoryIdentity } from '../sources.ts'
 
-/** Gives blocks and deletions the present labels of the storages that own them. This is the list for changing blocks. */
+/**
+ * Gives blocks and deletions the present labels of the storages that own them. This is the list for changing blocks.
+ */
 export function renamed(catalog: Catalog, { presentOf }: Lineage): Catalog {
   if (catalog.renames.length === 0) return catalog
   const deletions = catalog.deletions.map((deletion) => ({ ...deletion, owner: presentOf(deletion.owner) }))
@@ -30,31 +32,46 @@ export function withSharedPast(catalog: Catalog, { shared }: Lineage, identity: 
     const past = pasts.find((one) => one.from === block.labels) ?? pastOfPartner(block.labels, pasts, identity)
     const skipped = repeated.get(block.labels) ?? []
     if (past === undefined) return skipped.length === 0 ? [block] : clipped(block, difference(range, skipped))
-    const inherited = { ...relabelled(block, past.to), sharedBy: [{ labels: block.labels, untilMs: past.forkedMs }, ...sharedBy] }
+    const inherited = {
+      ...relabelled(block, past.to),
+      sharedBy: [{ labels: block.labels, untilMs: past.forkedMs }, ...sharedBy],
+    }
     const times = before(past.untilMs + 1)
-    return [...clipped(inherited, intersection(range, times)), ...clipped(block, difference(range, [...times, ...skipped]))]
+    return [
+      ...clipped(inherited, intersection(range, times)),
+      ...clipped(block, difference(range, [...times, ...skipped])),
+    ]
   })
 }
 
 /**
- * For each other server: the times at which a preferred relative has the same samples. This server is preferred, because it also has
- * samples that are not uploaded yet, and then originals before their copies.
+ * For each other server: the times at which a preferred relative has the same samples. This server is preferred,
+ * because it also has samples that are not uploaded yet, and then originals before their copies.
  */
-function repeatedTimes({ blocks }: Catalog, shared: readonly SharedPast[], identity: HistoryIdentity): Map<Labels, TimeRange[]> {
+function repeatedTimes(
+  { blocks }: Catalog,
+  shared: readonly SharedPast[],
+  identity: HistoryIdentity,
+): Map<Labels, TimeRange[]> {
   const own = interned(identity.externalLabels)
   const relatives = Array.from(new Set(shared.flatMap(({ from, to }) => [from, to])), (labels) => {
     const pasts = pastsOf(shared, { externalLabels: labels, replicaLabels: [] })
     return {
       labels,
       rank: labels === own ? -1 : pasts.filter(({ kind }) => kind === 'fork').length,
-      times: labels === own ? [allTime] : union(blocks.flatMap((block) => (block.labels === labels ? [rangeOf(block)] : []))),
+      times:
+        labels === own
+          ? [allTime]
+          : union(blocks.flatMap((block) => (block.labels === labels ? [rangeOf(block)] : []))),
       /** By original: the time up to which it has the samples of that one. */
       untilMs: new Map([[labels, Infinity], ...pasts.map(({ from, untilMs }) => [from, untilMs] as const)]),
     }
   }).sort((a, b) => a.rank - b.rank)
   const repeated = relatives.map(({ labels, untilMs }, i) => {
     const times = relatives.slice(0, i).flatMap((preferred) => {
-      const commonMs = largest(Array.from(untilMs, ([original, ms]) => Math.min(ms, preferred.untilMs.get(original) ?? -Infinity)))
+      const commonMs = largest(
+        Array.from(untilMs, ([original, ms]) => Math.min(ms, preferred.untilMs.get(original) ?? -Infinity)),
+      )
       // While the original has not been seen, its copy uploads only what that lacks
       return Number.isFinite(commonMs) ? intersection(preferred.times, before(commonMs + 1)) : []
     })
@@ -63,26 +80,50 @@ function repeatedTimes({ blocks }: Catalog, shared: readonly SharedPast[], ident
   return new Map(repeated.filter(([labels]) => kindOf(labels, identity) === 'other'))
 }
 
-/** The pasts that this server and its partners share, also through earlier copies and changes. `to` is always one of these servers. */
+/**
+ * The pasts that this server and its partners share, also through earlier copies and changes. `to` is always one of
+ * these servers.
+ */
 export function pastsOf(shared: readonly SharedPast[], identity: HistoryIdentity): SharedPast[] {
   const own = interned(identity.externalLabels)
   // Queries merge the blocks of replicas anyway
-  const usable = shared.filter(({ kind, from }) => from !== own && (kind !== 'fork' || kindOf(from, identity) === 'other'))
-  const pasts = [...usable.filter(({ to }) => to === own), ...usable.filter(({ to }) => kindOf(to, identity) === 'partner')]
+  const usable = shared.filter(
+    ({ kind, from }) => from !== own && (kind !== 'fork' || kindOf(from, identity) === 'other'),
+  )
+  const pasts = [
+    ...usable.filter(({ to }) => to === own),
+    ...usable.filter(({ to }) => kindOf(to, identity) === 'partner'),
+  ]
   for (const later of pasts)
     for (const past of usable) {
       if (past.to !== later.from || pasts.some(({ from }) => from === past.from)) continue
       const kind = later.kind === 'fork' ? later.kind : past.kind
       const untilMs = Math.min(past.untilMs, later.untilMs)
       const forkedMs = Math.min(past.forkedMs, later.forkedMs)
-      pasts.push({ from: past.from, to: later.to, kind, untilMs, forkedMs, isRelated: past.isRelated && later.isRelated })
+      pasts.push({
+        from: past.from,
+        to: later.to,
+        kind,
+        untilMs,
+        forkedMs,
+        isRelated: past.isRelated && later.isRelated,
+      })
     }
   return pasts
 }
 
-/** The copy of one server of a pair also has the past of the other one, which would otherwise count as a second server's. */
-function pastOfPartner(labels: Labels, pasts: readonly SharedPast[], identity: HistoryIdentity): SharedPast | undefined {
-  const past = pasts.find(({ kind, from }) => kind === 'fork' && kindOf(labels, { ...identity, externalLabels: from }) === 'partner')
+/**
+ * The copy of one server of a pair also has the past of the other one, which would otherwise count as a second
+ * server's.
+ */
+function pastOfPartner(
+  labels: Labels,
+  pasts: readonly SharedPast[],
+  identity: HistoryIdentity,
+): SharedPast | undefined {
+  const past = pasts.find(
+    ({ kind, from }) => kind === 'fork' && kindOf(labels, { ...identity, externalLabels: from }) === 'partner',
+  )
   const to = interned(asReplica(labels, identity))
   return past === undefined || labelsEqual(to, identity.externalLabels) ? undefined : { ...past, to }
 }

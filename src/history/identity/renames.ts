@@ -1,8 +1,10 @@
-// Changes of a server's external labels. Its blocks keep the labels of their upload, as Thanos expects. Each change is an object in
-// promhive/renames/, by which readers give old blocks and deletions the present labels, so that no other code has to know of it.
+// Changes of a server's external labels. Its blocks keep the labels of their upload, as Thanos expects. Each change is
+// an object in promhive/renames/, by which readers give old blocks and deletions the present labels, so that no other
+// code has to know of it.
 //
-// The owner of the old labels has proved that by its claim (claimant.ts), and its change becomes final by itself. A copy or a backup that
-// starts with new labels only shares the past of the old ones, unless the operator says that it replaces their owner (lineage.ts).
+// The owner of the old labels has proved that by its claim (claimant.ts), and its change becomes final by itself. A
+// copy or a backup that starts with new labels only shares the past of the old ones, unless the operator says that it
+// replaces their owner (lineage.ts).
 import { shellWord } from '../../base/escapes.ts'
 import { flag, integer, list, object, text, textOf, withDefault, type Shape } from '../../base/shape.ts'
 import { labelPairs, printLabels, type Labels } from '../../model/labels.ts'
@@ -10,7 +12,10 @@ import { ulidFrom } from '../../tsdb/block/ulid.ts'
 import type { Bucket } from '../buckets/bucket.ts'
 import { putRecord, recordDecoder } from '../buckets/records.ts'
 
-/** Servers record `unconfirmed`, and the operator `same` or `copy`. Release 0.4 recorded `occupied` for labels that were in use. */
+/**
+ * Servers record `unconfirmed`, and the operator `same` or `copy`. Release 0.4 recorded `occupied` for labels that were
+ * in use.
+ */
 const kinds = ['same', 'copy', 'unconfirmed', 'occupied'] as const
 export type Rename = Readonly<{
   from: Labels
@@ -19,7 +24,10 @@ export type Rename = Readonly<{
   atMs: number
   /** The server has uploaded no later samples with the old labels. */
   untilMs: number
-  /** If it is a copy, it has the samples of its original up to this time. Release 0.4 ignores this field and those below. */
+  /**
+   * If it is a copy, it has the samples of its original up to this time. Release 0.4 ignores this field and those
+   * below.
+   */
   sharedUntilMs?: number | undefined
   /** If it is a copy, it has run by itself since this time. */
   forkedMs?: number | undefined

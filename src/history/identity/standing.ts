@@ -9,13 +9,18 @@ export type Standing = Readonly<{
   labels: Labels
   /**
    * - `unchecked`: the bucket has not been read yet.
-   * - `recovering`: it has the last token, but may be a copy of a running server. It uploads samples, but stores no deletions.
-   * - `unclaimed`: no rival is visible, but the claim cannot be read or written. It uploads samples, but destroys nothing.
+   * - `recovering`: it has the last token, but may be a copy of a running server. It uploads samples, but stores no
+   *   deletions.
+   * - `unclaimed`: no rival is visible, but the claim cannot be read or written. It uploads samples, but destroys
+   *   nothing.
    * - `waiting`: for the claim of the server that it replaces to expire.
    * - `refused`: the labels are another server's, until the operator decides.
    */
   state: 'unchecked' | 'held' | 'recovering' | 'unclaimed' | 'waiting' | 'refused'
-  /** The bucket's deletions under these labels are meant for its local samples if they were made by this time; null: all are. */
+  /**
+   * The bucket's deletions under these labels are meant for its local samples if they were made by this time; null: all
+   * are.
+   */
   deletionsUntilMs: number | null
   /** Whether the configured labels are another server's, even if it still holds its old ones. */
   isRefused: boolean

@@ -1,5 +1,5 @@
-// Decides when the bucket's blocks are checked (src/history/blocks/check.ts): before the local samples of their time expire, when they
-// are marked for deletion while the storage still has those samples, and for `cluster verify`.
+// Decides when the bucket's blocks are checked (src/history/blocks/check.ts): before the local samples of their time
+// expire, when they are marked for deletion while the storage still has those samples, and for `cluster verify`.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { CheckRequest, CheckResult } from '../blocks/check.ts'
@@ -23,7 +23,10 @@ const hourMs = 3_600_000
 /** How long a block is not downloaded again after its check has failed although the bucket works. */
 const restMs = hourMs
 
-/** The local blocks of a merged block expire one by one, over its whole length. This limits their checks to two, or five for two weeks. */
+/**
+ * The local blocks of a merged block expire one by one, over its whole length. This limits their checks to two, or five
+ * for two weeks.
+ */
 function validMs({ minTime, maxTime }: BucketBlock): number {
   return Math.min(Math.max(2 * hourMs, (maxTime - minTime) / 2), 72 * hourMs)
 }
@@ -47,14 +50,19 @@ export class BlockChecks {
     return this.#deps.status().ownBlocks.some(({ ulid }) => this.#failed.has(ulid))
   }
 
-  /** The blocks with the samples of this time, if each has passed a recent check. Otherwise null, and the missing checks begin. */
+  /**
+   * The blocks with the samples of this time, if each has passed a recent check. Otherwise null, and the missing checks
+   * begin.
+   */
   copiesOf(range: TimeRange): BucketCopy[] | null {
     const { clock, state, status } = this.#deps
     const { ownBlocks } = status()
     const isMeant = (block: BucketBlock): boolean => touches([range], rangeOf(block))
     if (markedAmong(state.coverage.expected ?? [], ownBlocks).some(isMeant)) return null
     const blocks = finestBlocks(ownBlocks).filter(isMeant)
-    const unchecked = blocks.filter((block) => Math.abs(clock.nowMs() - (this.#checkedMs.get(block.ulid) ?? Infinity)) >= validMs(block))
+    const unchecked = blocks.filter(
+      (block) => Math.abs(clock.nowMs() - (this.#checkedMs.get(block.ulid) ?? Infinity)) >= validMs(block),
+    )
     if (unchecked.length === 0) return blocks.map(({ ulid }) => ({ ulid, checkedMs: this.#checkedMs.get(ulid)! }))
     const isIdle = this.#queue.size === 0
     for (const block of unchecked) this.#queue.set(block.ulid, block)
@@ -67,7 +75,9 @@ export class BlockChecks {
     return (await this.#attempt({ ulid, ageMsMax: 0 })).kind === 'intact'
   }
 
-  /** Downloads all blocks in the storage's time. Damaged ones are in the next status. Returns what could not be checked. */
+  /**
+   * Downloads all blocks in the storage's time. Damaged ones are in the next status. Returns what could not be checked.
+   */
   async verify(): Promise<string[]> {
     const { state, status, check } = this.#deps
     const problems: string[] = []
@@ -95,16 +105,21 @@ export class BlockChecks {
     const listed = new Set(status().ownBlocks.map((block) => block.ulid))
     for (const map of [this.#checkedMs, this.#restsUntilMs, this.#failed])
       for (const name of map.keys()) if (!listed.has(name)) map.delete(name)
-    if (status().trouble !== null || clock.monotonicMs() < (this.#restsUntilMs.get(ulid) ?? -Infinity)) return { kind: 'unknown' }
+    if (status().trouble !== null || clock.monotonicMs() < (this.#restsUntilMs.get(ulid) ?? -Infinity))
+      return { kind: 'unknown' }
     try {
       const result = await check(request)
       this.#failed.delete(ulid)
       if (result.kind === 'intact') this.#checkedMs.set(ulid, result.checkedMs)
       return result
     } catch (thrown) {
-      if (!(thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE')) this.#restsUntilMs.set(ulid, clock.monotonicMs() + restMs)
+      if (!(thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE'))
+        this.#restsUntilMs.set(ulid, clock.monotonicMs() + restMs)
       this.#failed.add(ulid)
-      logger.warn({ ulid, err: messageOf(thrown) }, 'A block in the bucket cannot be checked now: its local samples stay until it is')
+      logger.warn(
+        { ulid, err: messageOf(thrown) },
+        'A block in the bucket cannot be checked now: its local samples stay until it is',
+      )
       return { kind: 'unknown' }
     }
   }

@@ -1,5 +1,5 @@
-// The main thread's client of the history thread, which reads and writes the bucket. It matches responses to calls by id, forwards
-// cancellations, and restarts the thread if it exits.
+// The main thread's client of the history thread, which reads and writes the bucket. It matches responses to calls by
+// id, forwards cancellations, and restarts the thread if it exits.
 import type { Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -101,7 +101,8 @@ export class HistoryClient {
   async #serve({ id, call, name, body }: FromHistory & { kind: 'local' }): Promise<ToHistory> {
     try {
       const storage = this.#storages.get(call)
-      if (storage === undefined) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
+      if (storage === undefined)
+        throw new PromhiveError('QUERY_CANCELED', 'query was canceled in expression evaluation')
       return { kind: 'answer', id, body: await storage[name](body as never) }
     } catch (thrown) {
       return failureOf(id, thrown)

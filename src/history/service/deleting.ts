@@ -2,7 +2,8 @@
 //
 //   delete_series ─▶ ledger ─▶ this node's state ─▶ other nodes ─▶ bucket          after a restore: bucket ─▶ restored blocks
 //
-// A deletion that the storage has missed enters its ledger, but deletes only in the blocks that `restore-backup` has recorded.
+// A deletion that the storage has missed enters its ledger, but deletes only in the blocks that `restore-backup` has
+// recorded.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { doubted } from '../coverage.ts'
@@ -17,7 +18,10 @@ import { missingFrom, recordOnly, requestsOf, type RequestedDeletion } from '../
 import type { KeptSamples } from './kept-samples.ts'
 import { olderDeletions, recordOlderDeletions } from './older-deletions.ts'
 
-/** Nothing shows that the storage's samples come from the server that had its labels before, as in the directory of a Prometheus. */
+/**
+ * Nothing shows that the storage's samples come from the server that had its labels before, as in the directory of a
+ * Prometheus.
+ */
 export type UnknownOrigin = Readonly<{
   isInHive: boolean
   /** Records that further deletions under these labels are the storage's own. */
@@ -43,7 +47,10 @@ export type DeletingDependencies = Readonly<{
   ledger: () => Promise<readonly BatchDeletion[]>
   /** Resolves when all shards have applied it. */
   append: (deletion: BatchDeletion) => Promise<unknown>
-  /** Null unless the storage was restored. A node of a hive does this before it starts (src/server/hive/missed-deletions.ts). */
+  /**
+   * Null unless the storage was restored. A node of a hive does this before it starts
+   * (src/server/hive/missed-deletions.ts).
+   */
   deleteInRestored: ((deletions: readonly Deletion[]) => Promise<unknown>) | null
   /** Returns the deletions that match local samples. */
   matchingSamples: (deletions: readonly Deletion[]) => Promise<readonly Deletion[]>
@@ -70,7 +77,10 @@ export class Deleting {
     return { newestMs: uploadedUntilMs - 1, ofAllServers: this.#deps.ofAllServers, owner: identity.externalLabels }
   }
 
-  /** To be called once, before any query. @param inherited those of the storage's origin, which the ledger may not have yet. */
+  /**
+   * To be called once, before any query.
+   * @param inherited those of the storage's origin, which the ledger may not have yet.
+   */
   async load(ledger: readonly BatchDeletion[], inherited: readonly RequestedDeletion[] = []): Promise<void> {
     await this.#adopt(requestsOf(ledger))
     await this.#adopt(inherited)
@@ -80,20 +90,32 @@ export class Deleting {
   /** Applies deletions of the ledger to reads of the bucket, and to the next upload. */
   async #adopt(requests: readonly RequestedDeletion[]): Promise<void> {
     const own = this.scope().owner
-    const deletions = requests.map(({ owner = own, isInherited = false, ...request }) => ({ ...request, owner, isInherited }))
+    const deletions = requests.map(({ owner = own, isInherited = false, ...request }) => ({
+      ...request,
+      owner,
+      isInherited,
+    }))
     await this.#deps.state.noteApplied(deletions.filter(({ startMs, endMs }) => startMs <= endMs))
   }
 
-  /** Extends new deletions to the bucket at once. Throws UNAVAILABLE if they would not survive the loss of the storage. */
+  /**
+   * Extends new deletions to the bucket at once. Throws UNAVAILABLE if they would not survive the loss of the storage.
+   */
   async publish(deletions: readonly BatchDeletion[]): Promise<void> {
     const { announce, upload, clock, renewEveryMs, status } = this.#deps
     await this.#adopt(requestsOf(deletions))
     await announce()
     // After a crash or a restore, it takes some minutes to rule out that this is a copy of a running server
-    for (let i = 0; i <= missedRenewalsMax * pollsPerRenewal && ['recovering', 'waiting'].includes(status().standing.state); i++)
+    for (
+      let i = 0;
+      i <= missedRenewalsMax * pollsPerRenewal && ['recovering', 'waiting'].includes(status().standing.state);
+      i++
+    )
       await clock.sleep(renewEveryMs / pollsPerRenewal)
     await upload().catch((thrown: unknown) => {
-      const when = ['refused', 'unclaimed'].includes(status().standing.state) ? 'this server holds its labels' : 'it is back'
+      const when = ['refused', 'unclaimed'].includes(status().standing.state)
+        ? 'this server holds its labels'
+        : 'it is back'
       const message = `the samples are deleted here, but the bucket learns of it only when ${when}: ${messageOf(thrown)}`
       throw new PromhiveError('UNAVAILABLE', message, {}, thrown)
     })
@@ -102,7 +124,8 @@ export class Deleting {
   /** Whether the storage may have samples that are deleted in the bucket, as after a restore. */
   lacksDeletions(): boolean {
     const status = this.#deps.status()
-    if (status !== this.#applied && this.#missed([...status.deletions, ...status.unprovenDeletions]).length === 0) this.#applied = status
+    if (status !== this.#applied && this.#missed([...status.deletions, ...status.unprovenDeletions]).length === 0)
+      this.#applied = status
     return status !== this.#applied
   }
 
@@ -120,8 +143,11 @@ export class Deleting {
     if (isFinal && this.#hasWaited) await list()
     this.#hasWaited = true
     const { deletions, unprovenDeletions, unrelatedDeletions, partnerDeletions } = status()
-    // While this node is refused, an empty one may take the claim for the hive. Releases up to 0.6 would then repeat the deletions
-    const own = this.#missed([...new Set([...deletions, ...unprovenDeletions, ...(isInHive ? unrelatedDeletions : [])])])
+    // While this node is refused, an empty one may take the claim for the hive. Releases up to 0.6 would then repeat
+    // the deletions
+    const own = this.#missed([
+      ...new Set([...deletions, ...unprovenDeletions, ...(isInHive ? unrelatedDeletions : [])]),
+    ])
     await this.#report(own)
     await this.#skip([...own, ...state.unapplied(partnerDeletions)])
     if (!isFinal) return
@@ -129,7 +155,10 @@ export class Deleting {
     this.#unknownOrigin = null
   }
 
-  /** Enters deletions in the ledger without applying them. Local samples then count as written later, and are exempt in the bucket. */
+  /**
+   * Enters deletions in the ledger without applying them. Local samples then count as written later, and are exempt in
+   * the bucket.
+   */
   async #skip(deletions: readonly Deletion[]): Promise<void> {
     const skipped = deletions.map((one) => ({ ...one, isInherited: true }))
     for (const deletion of skipped) await this.#deps.append(recordOnly(deletion))
@@ -146,7 +175,9 @@ export class Deleting {
     else logger.info({ deletions: deletions.length }, 'The deletions in the bucket are applied to the storage')
   }
 
-  /** Makes up for the deletions that either side has missed. Those of the ledger may be from a time without the bucket. */
+  /**
+   * Makes up for the deletions that either side has missed. Those of the ledger may be from a time without the bucket.
+   */
   async repeatMissed(): Promise<void> {
     const { state, announce, ledger, append, status, deleteInRestored } = this.#deps
     await this.#adopt(requestsOf(await ledger()))

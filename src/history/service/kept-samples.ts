@@ -1,5 +1,5 @@
-// Reports local samples that match a deletion which the storage has missed. They may have been written after that deletion, so only the
-// operator may delete them.
+// Reports local samples that match a deletion which the storage has missed. They may have been written after that
+// deletion, so only the operator may delete them.
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -29,12 +29,18 @@ export class KeptSamples {
   report(deletions: readonly Deletion[]): void {
     const added = missingFrom(this.#deletions, deletions)
     for (const deletion of added)
-      this.#deps.logger.warn({ file: `${deletionsPrefix}${deletion.id}.json`, request: this.#requestOf(deletion) }, message)
+      this.#deps.logger.warn(
+        { file: `${deletionsPrefix}${deletion.id}.json`, request: this.#requestOf(deletion) },
+        message,
+      )
 
     if (added.length > 0) this.#show([...this.#deletions, ...added])
   }
 
-  /** Ends the notice for the deletions that the operator has sent again. @param ledger also has the reported deletions. */
+  /**
+   * Ends the notice for the deletions that the operator has sent again.
+   * @param ledger also has the reported deletions.
+   */
   update(ledger: readonly Deletion[]): void {
     if (this.#deletions.length === 0) return
 
@@ -58,7 +64,10 @@ export class KeptSamples {
 }
 
 /** The deletions that match samples of a storage, or may do so because it cannot be read. */
-export async function matchingSamples(holders: Pick<SeriesHolders, 'requestAll'>, deletions: readonly Deletion[]): Promise<Deletion[]> {
+export async function matchingSamples(
+  holders: Pick<SeriesHolders, 'requestAll'>,
+  deletions: readonly Deletion[],
+): Promise<Deletion[]> {
   const matching: Deletion[] = []
   for (const deletion of deletions) {
     const { matchers, startMs, endMs } = deletion

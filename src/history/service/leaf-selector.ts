@@ -1,4 +1,5 @@
-// What a leaf needs of a bucket: the resolution to read, the aggregate of downsampled windows, and the steps that the bucket serves.
+// What a leaf needs of a bucket: the resolution to read, the aggregate of downsampled windows, and the steps that the
+// bucket serves.
 import type { TimeRange } from '../cover.ts'
 import type { Aggregate } from '../downsampling/downsampled.ts'
 import type { LookedAt } from '../downsampling/spread.ts'
@@ -8,8 +9,8 @@ import type { Leaf } from '../../promql/engine.ts'
 import { stepsReading } from '../../promql/leaf/windows.ts'
 
 /**
- * `auto`: a fifth of the step, as in Thanos. `finest`: the finest that there is. Both fall back to coarser blocks where there are no
- * others. A number is a client's limit in ms, which is never exceeded.
+ * `auto`: a fifth of the step, as in Thanos. `finest`: the finest that there is. Both fall back to coarser blocks where
+ * there are no others. A number is a client's limit in ms, which is never exceeded.
  */
 export type Resolution = 'auto' | 'finest' | number
 
@@ -44,13 +45,17 @@ export function selectorOf(leaf: Leaf, resolution: Resolution): HistorySelector 
 
 function lookedAtBy({ work, grid, shiftMs, fixedMs, lookbackMs }: Leaf): LookedAt | null {
   if (work.kind === 'raw') return null
-  const times = fixedMs === null ? { firstMs: grid.startMs - shiftMs, stepMs: grid.stepMs } : { firstMs: fixedMs, stepMs: 0 }
+  const times =
+    fixedMs === null ? { firstMs: grid.startMs - shiftMs, stepMs: grid.stepMs } : { firstMs: fixedMs, stepMs: 0 }
   const newestOnly = work.kind === 'lookback'
   const isWeighted = !newestOnly && weighted.has(work.call.func)
   return { ...times, steps: grid.steps, windowMs: newestOnly ? lookbackMs : work.call.rangeMs, newestOnly, isWeighted }
 }
 
-/** The coarsest usable resolution. For a range function, it is at most half of the range, so that the range contains two points. */
+/**
+ * The coarsest usable resolution. For a range function, it is at most half of the range, so that the range contains two
+ * points.
+ */
 function resolutionFor({ work, grid }: Leaf, resolution: Resolution): number {
   const automaticMs = resolution === 'auto' && grid.steps > 1 ? grid.stepMs / 5 : 0
   const allowedMs = typeof resolution === 'number' ? resolution : automaticMs

@@ -1,4 +1,5 @@
-// Runs the leaves of a query in the history thread, over series that stream from the bucket. Only the results stay in memory.
+// Runs the leaves of a query in the history thread, over series that stream from the bucket. Only the results stay in
+// memory.
 //
 //   time              ───────────────────────────────────────────────────▶
 //   own blocks        ████████████████
@@ -6,8 +7,9 @@
 //   partner's blocks  ████████████████████████████████████████████
 //   steps run here    ╰─────────────────╯        ╰────────╯
 //
-// Each step of this server's series is evaluated on one side. Steps that read a time which the storage may lack, or a gap that a partner
-// may fill, are evaluated here, with the local samples of their windows. Series of other servers are evaluated here at all steps.
+// Each step of this server's series is evaluated on one side. Steps that read a time which the storage may lack, or a
+// gap that a partner may fill, are evaluated here, with the local samples of their windows. Series of other servers are
+// evaluated here at all steps.
 import { appendAll } from '../../base/append-all.ts'
 import type { TimeRange } from '../cover.ts'
 import { timesRead, type HistorySelector, type MissingPart, type Reading } from '../reading.ts'
@@ -56,14 +58,18 @@ type Pass = Readonly<{
   omitted: Uint8Array
 }>
 
-/** The most ranges of steps that get a pass each. Each pass allocates rows for all steps, so beyond this the closest ranges are joined. */
+/**
+ * The most ranges of steps that get a pass each. Each pass allocates rows for all steps, so beyond this the closest
+ * ranges are joined.
+ */
 const rangesMax = 4
 /** Partial aggregates of this many batches are merged into one. */
 const batchesToMerge = 8
 
 /** Throws the errors of the budget, and PROMQL_EXECUTION. Samples that cannot be read are listed in `missing`. */
 export async function runHistoryLeaf(request: HistoryLeaf, deps: LeafDependencies): Promise<LeafResponse> {
-  // A query that was planned before its blocks were listed lets leaves stop at sparse series, but restarts only for the storage's leaves
+  // A query that was planned before its blocks were listed lets leaves stop at sparse series, but restarts only for the
+  // storage's leaves
   const { sparse: _, isSurvey = false, ...plain } = request.leaf
   const leaf = isSurvey ? { ...plain, wantsVector: false, aggregates: [] } : plain
   const { reading } = deps
@@ -100,12 +106,20 @@ function ownSteps({ leaf, isSkippedLocally, incomplete }: HistoryLeaf, { sources
     own.flatMap((source) => timesRead(source.kind, source, scope)),
   )
   if (incomplete === null) return steps
-  const fillable = stepsWithin(leaf, own.filter(({ kind }) => kind === 'partner')) // prettier-ignore
+  const fillable = stepsWithin(
+    leaf,
+    own.filter(({ kind }) => kind === 'partner'),
+  )
   return steps.map((isOlder, k) => isOlder | (incomplete[k]! & fillable[k]!))
 }
 
 /** One pass for other servers' series, and one for each range of this server's steps. */
-function separatePasses(leaf: Leaf, selector: Pass['selector'], steps: Uint8Array, deps: LeafDependencies): Promise<Pass[]> {
+function separatePasses(
+  leaf: Leaf,
+  selector: Pass['selector'],
+  steps: Uint8Array,
+  deps: LeafDependencies,
+): Promise<Pass[]> {
   const { sources } = deps.reading
   const own = sources.filter(({ kind }) => kind !== 'other')
   const others = sources.filter(({ kind }) => kind === 'other')
@@ -113,7 +127,10 @@ function separatePasses(leaf: Leaf, selector: Pass['selector'], steps: Uint8Arra
     const omitted = steps.map((isOwn, k) => Number(isOwn === 0 || k < from || k >= to))
     return passOf({ ...selector, ...rangeOfSteps(leaf, from, to) }, own, omitted, deps)
   }
-  return Promise.all([passOf(selector, others, new Uint8Array(steps.length), deps, false), ...stepRanges(leaf, steps).map(ownPass)])
+  return Promise.all([
+    passOf(selector, others, new Uint8Array(steps.length), deps, false),
+    ...stepRanges(leaf, steps).map(ownPass),
+  ])
 }
 
 async function passOf(
@@ -123,8 +140,12 @@ async function passOf(
   { reading, storage, budget, rawSamplesMax }: LeafDependencies,
   hasLocal = true,
 ): Promise<Pass> {
-  const select = (one: HistorySelector): Promise<Selection> => reading.select(one, sources, (bytes) => budget.expect(bytes))
-  const [selection, local] = await Promise.all([select(selector), hasLocal ? localSeries(storage, selector, reading.scope) : null])
+  const select = (one: HistorySelector): Promise<Selection> =>
+    reading.select(one, sources, (bytes) => budget.expect(bytes))
+  const [selection, local] = await Promise.all([
+    select(selector),
+    hasLocal ? localSeries(storage, selector, reading.scope) : null,
+  ])
   const pass = { selector, sources, selection, local, omitted, isForCost: false }
   if (rawSamplesMax <= 0 || !reading.hasFiner(selector, sources)) return pass
   // The estimate comes from the coarse blocks, whose indexes are much smaller
@@ -132,7 +153,9 @@ async function passOf(
   const finest = { ...selector, resolutionMaxMs: 0 }
   const raw = await select(finest)
   // Their indexes may not fit into the cache
-  return raw.parts.some(({ failure }) => failure?.code === 'STORAGE_FULL') ? pass : { ...pass, selector: finest, selection: raw }
+  return raw.parts.some(({ failure }) => failure?.code === 'STORAGE_FULL')
+    ? pass
+    : { ...pass, selector: finest, selection: raw }
 }
 
 /** Ranges [from, to) that contain all marked steps. Those whose windows overlap are one range. */
@@ -141,14 +164,18 @@ function stepRanges(leaf: Leaf, steps: Uint8Array): (readonly [number, number])[
   if (marked.length === 0) return []
   const timeOf = (k: number): TimeRange => rangeOfSteps(leaf, k, k + 1)
   const breaks = Array.from(marked.keys())
-    .filter((i) => i > 0 && marked[i]! > marked[i - 1]! + 1 && timeOf(marked[i]!).startMs > timeOf(marked[i - 1]!).endMs)
+    .filter(
+      (i) => i > 0 && marked[i]! > marked[i - 1]! + 1 && timeOf(marked[i]!).startMs > timeOf(marked[i - 1]!).endMs,
+    )
     .sort((a, b) => marked[b]! - marked[b - 1]! - (marked[a]! - marked[a - 1]!))
     .slice(0, rangesMax - 1)
     .sort((a, b) => a - b)
   return [0, ...breaks].map((first, i) => [marked[first]!, marked[(breaks[i] ?? marked.length) - 1]! + 1])
 }
 
-/** Whether this server has a series of another one as well, as after federation. Separate passes would count it twice. */
+/**
+ * Whether this server has a series of another one as well, as after federation. Separate passes would count it twice.
+ */
 async function haveCommonSeries(passes: readonly Pass[], storage: LocalStorage): Promise<boolean> {
   for (const { selector, selection, local } of passes) {
     if (local !== null || selection.length === 0) continue
@@ -158,7 +185,8 @@ async function haveCommonSeries(passes: readonly Pass[], storage: LocalStorage):
       ...Array.from(labelPairs(added), (pair) => equals(...pair)),
     ])
     const own = passes.flatMap((pass) => (pass.local === null ? [] : pass.selection.labels()))
-    if ([...own, ...(await localLabels(storage, matchers, selector))].some((labels) => selection.has(labels))) return true
+    if ([...own, ...(await localLabels(storage, matchers, selector))].some((labels) => selection.has(labels)))
+      return true
   }
   return false
 }
@@ -218,7 +246,10 @@ function samplesIn({ vector, kept, parts, raw }: LeafResult): number {
 
 const noSeries: SeriesSet = { length: 0, labels: () => [], read: () => {} }
 
-/** @param isNative whether the batch has the native histograms that the leaf shows as classic ones, for which it selects a second time. */
+/**
+ * @param isNative whether the batch has the native histograms that the leaf shows as classic ones, for which it selects
+ * a second time.
+ */
 function sourceOf({ matchers, work }: Leaf, batch: SeriesSet, isNative: boolean): SeriesSource {
   const func = work.kind === 'range' ? work.call.func : ''
   const read = (index: number, into: SampleColumns): void => {
@@ -232,5 +263,6 @@ function sourceOf({ matchers, work }: Leaf, batch: SeriesSet, isNative: boolean)
 function weighHistograms(columns: SampleColumns, func: string): void {
   const { histograms, weights } = columns
   if (func === 'count_over_time') columns.histograms = null
-  else if (func === 'sum_over_time') columns.histograms = histograms!.map((one, i) => one && multiply(one, weights![i]!))
+  else if (func === 'sum_over_time')
+    columns.histograms = histograms!.map((one, i) => one && multiply(one, weights![i]!))
 }

@@ -1,5 +1,6 @@
-// The history thread's view of this server's storage, for steps whose windows have samples both there and in the bucket.
-// It requests local samples for a few series at a time, with the operations that serve the series API and remote read.
+// The history thread's view of this server's storage, for steps whose windows have samples both there and in the
+// bucket. It requests local samples for a few series at a time, with the operations that serve the series API and
+// remote read.
 import type { TimeRange } from '../cover.ts'
 import type { LocalSeries } from '../selection.ts'
 import { labelsKey, labelValue, type Labels } from '../../model/labels.ts'
@@ -20,7 +21,11 @@ const seriesBytes = 600
 const intervalMsAssumed = 5_000
 const patternLengthMax = 256 << 10
 
-export async function localLabels(storage: LocalStorage, matchers: readonly (readonly Matcher[])[], range: TimeRange): Promise<Labels[]> {
+export async function localLabels(
+  storage: LocalStorage,
+  matchers: readonly (readonly Matcher[])[],
+  range: TimeRange,
+): Promise<Labels[]> {
   const { startMs, endMs } = range
   return (await storage.series({ matchers, startMs, endMs })).flatMap(unpackLabels)
 }
@@ -42,7 +47,10 @@ export async function localSeries(
     async samples(wanted) {
       const found = await storage.samples({ matchers: [...matchers, ...matchersOf(wanted)], startMs, endMs })
       // The estimate is at most halved for each batch, because the next series may have more samples than these
-      samplesPerSeries = Math.max(samplesPerSeries / 2, found.reduce((sum, { times }) => sum + times.length, 0) / wanted.length)
+      samplesPerSeries = Math.max(
+        samplesPerSeries / 2,
+        found.reduce((sum, { times }) => sum + times.length, 0) / wanted.length,
+      )
       const byLabels = Map.groupBy(found, (series) => labelsKey(series.labels))
       return wanted.map((one) => () => {
         const [first, ...others] = byLabels.get(labelsKey(one)) ?? []
@@ -60,7 +68,10 @@ export function localBytes({ labels, batchLength }: LocalSeries): number {
   return labels.length * seriesBytes + Math.min(1, labels.length / batchLength) * batchSamples * sampleBytes
 }
 
-/** Matchers for the label values that these series have. As the series are neighbours in the order of labels, few others match. */
+/**
+ * Matchers for the label values that these series have. As the series are neighbours in the order of labels, few others
+ * match.
+ */
 export function matchersOf(series: readonly Labels[]): Matcher[] {
   const names = new Set(series.flatMap((labels) => labels.filter((_, i) => i % 2 === 0)))
   return Array.from(names, (name): Matcher => {

@@ -1,5 +1,5 @@
-// Serves the history thread's requests for local samples on the main thread: from the storage of this server or of the whole hive, and
-// from the series that remote read has fetched for the query.
+// Serves the history thread's requests for local samples on the main thread: from the storage of this server or of the
+// whole hive, and from the series that remote read has fetched for the query.
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { labelValue } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
@@ -10,18 +10,26 @@ import { operations, type Operation, type SeriesColumns, type SeriesHolders } fr
 import type { LocalStorage } from './protocol.ts'
 
 /** @param gaps collects the shards that cannot be read. */
-export function localStorage(holders: SeriesHolders, remote: readonly SeriesColumns[], gaps: Gaps, query: Cancellation): LocalStorage {
+export function localStorage(
+  holders: SeriesHolders,
+  remote: readonly SeriesColumns[],
+  gaps: Gaps,
+  query: Cancellation,
+): LocalStorage {
   const matching = (matchers: readonly Matcher[]): SeriesColumns[] => {
     if (remote.length === 0) return []
     const compiled = compileMatchers(matchers)
     return remote.filter(({ labels }) => compiled.every((matcher) => matcher.matches(labelValue(labels, matcher.name))))
   }
-  // The query's own signal would charge its reservation for every batch. Instead, the history thread reserves room for one.
+  // The query's own signal would charge its reservation for every batch. Instead, the history thread reserves room for
+  // one.
   const requestAll = async <Q, A>(operation: Operation<Q, A>, request: Q): Promise<A[]> => {
     const signal = new Cancel()
     const cancel = (): void => signal.cancel()
     query.addEventListener('abort', cancel, { once: true })
-    return holders.requestAll(operation, request, signal, gaps).finally(() => query.removeEventListener('abort', cancel))
+    return holders
+      .requestAll(operation, request, signal, gaps)
+      .finally(() => query.removeEventListener('abort', cancel))
   }
   return {
     async series(request) {

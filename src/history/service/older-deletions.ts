@@ -1,5 +1,6 @@
-// Release 0.3 has no ledger. It lists the deletions that the storage has applied in history/deletions.json, and its nodes pass them on to
-// the others. They are added to the ledger, or they would count as missed and be repeated. The file stays as it is.
+// Release 0.3 has no ledger. It lists the deletions that the storage has applied in history/deletions.json, and its
+// nodes pass them on to the others. They are added to the ledger, or they would count as missed and be repeated. The
+// file stays as it is.
 import { deletionShape } from '../deletions.ts'
 import { recordOnly } from '../../storage/shared/ledger.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
@@ -12,7 +13,10 @@ export function olderDeletions(state: HistoryState): Deletion[] {
   return (state.read<unknown[]>('deletions.json') ?? []).map((deletion) => deletionShape(deletion, ''))
 }
 
-export async function recordOlderDeletions(state: HistoryState, append: (deletion: BatchDeletion) => Promise<unknown>): Promise<void> {
+export async function recordOlderDeletions(
+  state: HistoryState,
+  append: (deletion: BatchDeletion) => Promise<unknown>,
+): Promise<void> {
   for (const deletion of state.deletions) {
     if (deletion.isInherited !== undefined || recorded.has(deletion)) continue
     await append(recordOnly(deletion))

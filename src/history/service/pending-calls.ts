@@ -27,5 +27,11 @@ export class PendingCalls {
 }
 
 export function failureOf(id: number, thrown: unknown): Reply {
-  return { kind: 'failure', id, code: thrown instanceof PromhiveError ? thrown.code : 'INTERNAL', message: messageOf(thrown), detail: {} }
+  return {
+    kind: 'failure',
+    id,
+    code: thrown instanceof PromhiveError ? thrown.code : 'INTERNAL',
+    message: messageOf(thrown),
+    detail: {},
+  }
 }

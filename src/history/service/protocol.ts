@@ -1,4 +1,5 @@
-// The messages between the main thread (client.ts) and the history thread (worker.ts), which reads and writes the bucket.
+// The messages between the main thread (client.ts) and the history thread (worker.ts), which reads and writes the
+// bucket.
 import type { HistoryOverview } from '../../../protocols/http/history-responses.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { ErrorCode } from '../../base/errors.ts'
@@ -22,7 +23,10 @@ import type { BucketExtraction } from '../extract.ts'
 export type HistorySetup = Readonly<{
   options: HistoryOptions
   claim: ClaimOptions
-  /** The text of --objstore.config, or '' if `configFile` is used. That file is read again when the bucket rejects the credentials. */
+  /**
+   * The text of --objstore.config, or '' if `configFile` is used. That file is read again when the bucket rejects the
+   * credentials.
+   */
   config: string
   configFile: string
   userAgent: string
@@ -42,7 +46,12 @@ export type HistoryLeaf = Readonly<{
 /** `reservation`: the request's slot in the pool of query memory. */
 export type QueryScope = ReadScope & Readonly<{ reservation: number }>
 export type HistoryLeavesRequest = QueryScope &
-  Readonly<{ leaves: readonly HistoryLeaf[]; resolution: Resolution; rawSamplesMax: number; limits: LeavesRequest['request'] }>
+  Readonly<{
+    leaves: readonly HistoryLeaf[]
+    resolution: Resolution
+    rawSamplesMax: number
+    limits: LeavesRequest['request']
+  }>
 export type LeafResponse = LeafOverlay &
   Readonly<{
     missing: readonly MissingPart[]
@@ -56,7 +65,10 @@ export type LeafResponse = LeafOverlay &
 export type SeriesRequest = TimeRange & Readonly<{ matchers: readonly (readonly Matcher[])[] }>
 export type SeriesResponse = Readonly<{ series: PackedLabels; missing: readonly MissingPart[] }>
 
-/** What the history thread requests from the main thread while it runs leaves. A series may be in a response more than once. */
+/**
+ * What the history thread requests from the main thread while it runs leaves. A series may be in a response more than
+ * once.
+ */
 export interface LocalStorage {
   series(request: SeriesRequest): Promise<readonly PackedLabels[]>
   samples(request: RangeRequest): Promise<readonly SeriesColumns[]>
@@ -64,7 +76,10 @@ export interface LocalStorage {
 
 /** For each call, the types of its argument and its result. */
 export type HistoryCalls = Readonly<{
-  /** Lists the bucket, and checks the claim on the external labels for the first time. Fails if the bucket can't be used. */
+  /**
+   * Lists the bucket, and checks the claim on the external labels for the first time. Fails if the bucket can't be
+   * used.
+   */
   list: [null, null]
   leaves: [HistoryLeavesRequest, readonly LeafResponse[]]
   series: [QueryScope & SeriesRequest, SeriesResponse]
@@ -94,11 +109,19 @@ export type HistoryCall = keyof HistoryCalls
 
 export type Reply =
   | Readonly<{ kind: 'answer'; id: number; body: unknown }>
-  | Readonly<{ kind: 'failure'; id: number; code: ErrorCode; message: string; detail: Readonly<Record<string, unknown>> }>
+  | Readonly<{
+      kind: 'failure'
+      id: number
+      code: ErrorCode
+      message: string
+      detail: Readonly<Record<string, unknown>>
+    }>
 
 /** The messages to the history thread. A `Reply` answers one of its `local` requests. */
 export type ToHistory =
-  Readonly<{ kind: 'call'; id: number; name: HistoryCall; body: unknown }> | Readonly<{ kind: 'cancel'; id: number }> | Reply
+  | Readonly<{ kind: 'call'; id: number; name: HistoryCall; body: unknown }>
+  | Readonly<{ kind: 'cancel'; id: number }>
+  | Reply
 
 export type FromHistory =
   | Reply
@@ -106,4 +129,9 @@ export type FromHistory =
   | Readonly<{ kind: 'local'; id: number; call: number; name: keyof LocalStorage; body: unknown }>
   /** Sent after each listing, so that queries need not request the status. */
   | Readonly<{ kind: 'status'; status: HistoryStatus }>
-  | Readonly<{ kind: 'log'; level: 'debug' | 'info' | 'warn' | 'error'; fields: Readonly<Record<string, unknown>>; message: string }>
+  | Readonly<{
+      kind: 'log'
+      level: 'debug' | 'info' | 'warn' | 'error'
+      fields: Readonly<Record<string, unknown>>
+      message: string
+    }>

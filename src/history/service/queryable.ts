@@ -36,7 +36,10 @@ export function withBucket(inner: Queryable, history: HistoryQueries, holders: S
     },
     async labelTexts(name, selection, read) {
       if (selection.skipsBucket === true) return inner.labelTexts(name, selection, read)
-      const [own, past] = await Promise.all([inner.labelTexts(name, selection, read), history.labelTexts(name, selection, read.signal)])
+      const [own, past] = await Promise.all([
+        inner.labelTexts(name, selection, read),
+        history.labelTexts(name, selection, read.signal),
+      ])
       read.note(past)
       return [...own, ...past.texts]
     },

@@ -1,5 +1,6 @@
-// The main thread's part in queries that read the bucket. It decides which leaves (the parts of a query that read samples) need the
-// history thread, serves that thread's requests for local samples, and works out which steps must be omitted if samples cannot be read.
+// The main thread's part in queries that read the bucket. It decides which leaves (the parts of a query that read
+// samples) need the history thread, serves that thread's requests for local samples, and works out which steps must be
+// omitted if samples cannot be read.
 //
 //   leaves ─▶ storage ─▶ results, and steps with gaps ─▶ history thread (leaves.ts) ─▶ results that replace some steps, missing parts
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
@@ -50,7 +51,11 @@ export type HistoryStage = Readonly<{
   /** What the storage runs in place of the stage's leaves. */
   localLeaves: readonly Leaf[]
   /** Throws the errors of a query. @param local the storage's results, for each holder of series. */
-  read(local: readonly (readonly PackedLeafResult[])[], storage: LocalStorage, signal: Cancellation): Promise<FromHistory | null>
+  read(
+    local: readonly (readonly PackedLeafResult[])[],
+    storage: LocalStorage,
+    signal: Cancellation,
+  ): Promise<FromHistory | null>
 }>
 export type FromHistory = Readonly<{
   /** For each leaf. */
@@ -91,13 +96,16 @@ export class HistoryQueries {
     const { own, always, fillable } = this.#times(scope, query.form)
     const readsBucket = (leaf: Leaf): boolean =>
       touches(always, leaf) && (!isRule || touches(timesOfRule(leaf, this.#deps.client.status!, scope), leaf))
-    const isSkipped = leaves.map((leaf) => touches(own, leaf) && readsBucket(leaf) && !stepsWithin(leaf, own).includes(0))
+    const isSkipped = leaves.map(
+      (leaf) => touches(own, leaf) && readsBucket(leaf) && !stepsWithin(leaf, own).includes(0),
+    )
     const localLeaves = leaves.map((leaf, i): Leaf => {
       if (isSkipped[i]) return { ...leaf, startMs: Infinity }
       return touches(fillable, leaf) ? { ...leaf, notesCoverage: true } : leaf
     })
     const isNeeded = ({ leaf, incomplete }: HistoryLeaf): boolean =>
-      readsBucket(leaf) || (incomplete !== null && stepsWithin(leaf, fillable).some((isFillable, k) => isFillable & incomplete[k]!))
+      readsBucket(leaf) ||
+      (incomplete !== null && stepsWithin(leaf, fillable).some((isFillable, k) => isFillable & incomplete[k]!))
     return {
       localLeaves,
       read: async (local, storage, signal) => {
@@ -114,16 +122,25 @@ export class HistoryQueries {
     }
   }
 
-  /** The hive's samples that a rule lacks, because only the bucket has them, and they count as another server's there. */
+  /**
+   * The hive's samples that a rule lacks, because only the bucket has them, and they count as another server's there.
+   */
   #unreadByRule(leaf: Leaf, scope: ReadScope): MissingPart[] {
     const { identity, ownBlocks } = this.#deps.client.status!
     const skipped = (this.#deps.ofOtherNodes?.() ?? []).filter(
       ({ labels }) => !isReadByRule(labels, compileMatchers(leaf.matchers), identity),
     )
     if (skipped.length === 0) return []
-    const notLocal = [...timesRead('own', leaf, scope), ...intersection([leaf], before(scope.allShardsFromMs ?? scope.ownUntilMs))]
+    const notLocal = [
+      ...timesRead('own', leaf, scope),
+      ...intersection([leaf], before(scope.allShardsFromMs ?? scope.ownUntilMs)),
+    ]
     const why = 'another node of the hive has uploaded them with other external labels'
-    return difference(intersection(skipped, notLocal), ownBlocks.map(rangeOf)).map((range) => ({ ...range, why, uncovered: [range] }))
+    return difference(intersection(skipped, notLocal), ownBlocks.map(rangeOf)).map((range) => ({
+      ...range,
+      why,
+      uncovered: [range],
+    }))
   }
 
   /** The time from which a query's leaves read only the storage, according to the last listing of the bucket. */
@@ -137,7 +154,9 @@ export class HistoryQueries {
   warnings(): string[] {
     const { lacksDeletions, sharesLabels } = this.#deps
     return [
-      ...(lacksDeletions?.() === true ? ['deleted samples may be shown until the deletions in the bucket have been repeated here'] : []),
+      ...(lacksDeletions?.() === true
+        ? ['deleted samples may be shown until the deletions in the bucket have been repeated here']
+        : []),
       ...(sharesLabels?.() === true
         ? ['samples may be counted twice, because another server has the same external labels: see the page History']
         : []),
@@ -145,9 +164,14 @@ export class HistoryQueries {
   }
 
   /** The label sets of series that match at least one selector; they may repeat. */
-  async series(request: ListRequest, signal?: Cancellation): Promise<Readonly<{ series: readonly Labels[]; lacks: readonly string[] }>> {
+  async series(
+    request: ListRequest,
+    signal?: Cancellation,
+  ): Promise<Readonly<{ series: readonly Labels[]; lacks: readonly string[] }>> {
     const found = await this.#list('series', request, {}, signal)
-    return found === null ? { series: [], lacks: [] } : { series: unpackLabels(found.series), lacks: lacksOf(found.missing) }
+    return found === null
+      ? { series: [], lacks: [] }
+      : { series: unpackLabels(found.series), lacks: lacksOf(found.missing) }
   }
 
   /** The label names, if `name` is null, or the values of this label. */
@@ -185,7 +209,10 @@ export class HistoryQueries {
     )
     const about = (ranges: readonly TimeRange[] = [], what: string): string[] =>
       ranges.length === 0 ? [] : [`samples ${timesText(ranges)} ${what}`]
-    const doubled = scope.isRule === true ? [] : client.status!.duplicates.filter((one) => leaves.some(({ leaf }) => touches([one], leaf)))
+    const doubled =
+      scope.isRule === true
+        ? []
+        : client.status!.duplicates.filter((one) => leaves.some(({ leaf }) => touches([one], leaf)))
     return {
       overlays: responses.map(({ steps, results }) => ({ steps, results })),
       hidden: missing.flatMap((parts, i) =>
@@ -195,7 +222,10 @@ export class HistoryQueries {
       warnings: [
         ...about(doubled, 'may be counted twice, under former external labels too: see the page History'),
         ...about(tooCoarse, 'are left out: they are coarser than max_source_resolution'),
-        ...about(costly, 'are downsampled, because they exceed --query.raw-samples-max: max_source_resolution=0s reads the raw ones'),
+        ...about(
+          costly,
+          'are downsampled, because they exceed --query.raw-samples-max: max_source_resolution=0s reads the raw ones',
+        ),
       ],
       infos: about(coarse, 'are downsampled'),
     }
@@ -221,7 +251,9 @@ export class HistoryQueries {
     try {
       return await client.call(name, request as HistoryCalls[Name][0], stop)
     } catch (thrown) {
-      throw stop.aborted && signal?.aborted !== true ? new PromhiveError('QUERY_TIMEOUT', 'query timed out in reading the bucket') : thrown
+      throw stop.aborted && signal?.aborted !== true
+        ? new PromhiveError('QUERY_TIMEOUT', 'query timed out in reading the bucket')
+        : thrown
     } finally {
       release?.()
       timer.cancel()
@@ -237,15 +269,18 @@ export class HistoryQueries {
 
   #times(scope: ReadScope, form?: QueryRequest['form']): BucketTimes {
     const status = this.#deps.client.status!
-    if (this.#kept?.scope !== scope || this.#kept.status !== status) this.#kept = { scope, status, times: timesOf(status, scope) }
+    if (this.#kept?.scope !== scope || this.#kept.status !== status)
+      this.#kept = { scope, status, times: timesOf(status, scope) }
     // Rules do not wait for the bucket while the storage covers their time
     return form === 'vector' ? { ...this.#kept.times, fillable: [] } : this.#kept.times
   }
 }
 
 function timesOf({ identity, sources, unlisted }: HistoryStatus, scope: ReadScope): BucketTimes {
-  const kind = ({ labels }: SourceExtent) => kindOf(labels, { ...identity, replicaLabels: scope.replicaLabels ?? identity.replicaLabels })
-  const read = (extents: readonly SourceExtent[]): TimeRange[] => union(extents.flatMap((extent) => timesRead(kind(extent), extent, scope)))
+  const kind = ({ labels }: SourceExtent) =>
+    kindOf(labels, { ...identity, replicaLabels: scope.replicaLabels ?? identity.replicaLabels })
+  const read = (extents: readonly SourceExtent[]): TimeRange[] =>
+    union(extents.flatMap((extent) => timesRead(kind(extent), extent, scope)))
   return {
     own: read(sources.filter((source) => kind(source) !== 'other')),
     always: read([...sources, ...unlisted]),
@@ -256,7 +291,8 @@ function timesOf({ identity, sources, unlisted }: HistoryStatus, scope: ReadScop
 function timesOfRule(leaf: Leaf, status: HistoryStatus, scope: ReadScope): readonly TimeRange[] {
   const matchers = compileMatchers(leaf.matchers)
   const isRead = ({ labels }: SourceExtent): boolean => isReadByRule(labels, matchers, status.identity)
-  return timesOf({ ...status, sources: status.sources.filter(isRead), unlisted: status.unlisted.filter(isRead) }, scope).always
+  return timesOf({ ...status, sources: status.sources.filter(isRead), unlisted: status.unlisted.filter(isRead) }, scope)
+    .always
 }
 
 /** The time range of the query steps that depend on the given part of a leaf's samples. */
@@ -287,5 +323,9 @@ function timesText(ranges: readonly TimeRange[]): string {
 }
 
 function timeText(ms: number): string {
-  return Number.isFinite(ms) && Math.abs(ms) < 8.64e15 ? new Date(ms).toISOString() : ms < 0 ? 'the beginning' : 'the end'
+  return Number.isFinite(ms) && Math.abs(ms) < 8.64e15
+    ? new Date(ms).toISOString()
+    : ms < 0
+      ? 'the beginning'
+      : 'the end'
 }

@@ -1,4 +1,5 @@
-// Works out for which times queries need this server's blocks in the bucket, by checking the recorded coverage against the present blocks.
+// Works out for which times queries need this server's blocks in the bucket, by checking the recorded coverage against
+// the present blocks.
 import type { HistoryState } from './state.ts'
 import { Gaps } from '../../storage/shared/gaps.ts'
 import { operations, type SeriesHolders } from '../../storage/shared/operations.ts'
@@ -29,7 +30,10 @@ type ListedBlock = LocalBlock & Readonly<{ promhive?: unknown; compaction: Reado
 /** Retention announces a removal for longer than this. */
 const keptMs = 10_000
 
-/** Returns a function that caches the scope for some seconds, unless the record, the bucket's list or the known damage changes. */
+/**
+ * Returns a function that caches the scope for some seconds, unless the record, the bucket's list or the known damage
+ * changes.
+ */
 export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope> {
   let kept: Readonly<{ scope: ReadScope; sinceMs: number; inputs: readonly unknown[] }> | null = null
   return async () => {
@@ -44,8 +48,9 @@ export function readScopes(deps: ReadScopeDependencies): () => Promise<ReadScope
 }
 
 /**
- * The scope of a rule. Without a list of the bucket, a query warns of all blocks that might exist. A rule would fail, and its alerts would
- * not page. So it does without the bucket, except where an earlier list or the coverage shows samples that the storage lacks.
+ * The scope of a rule. Without a list of the bucket, a query warns of all blocks that might exist. A rule would fail,
+ * and its alerts would not page. So it does without the bucket, except where an earlier list or the coverage shows
+ * samples that the storage lacks.
  */
 export function scopeOfRule(scope: ReadScope, { listedMs, trouble, lastSources, identity }: HistoryStatus): ReadScope {
   if (listedMs !== null) return scope
@@ -60,7 +65,10 @@ export function scopeOfRule(scope: ReadScope, { listedMs, trouble, lastSources, 
 
 /** −∞ if there is none. */
 export async function newestSampleMs({ workers }: Readonly<{ workers: StorageWorkers }>): Promise<number> {
-  const [blocks, heads] = await Promise.all([workers.requestAll(operations.blocks, null), workers.requestAll(operations.status, null)])
+  const [blocks, heads] = await Promise.all([
+    workers.requestAll(operations.blocks, null),
+    workers.requestAll(operations.status, null),
+  ])
   return largest([...(blocks.flat() as ListedBlock[]), ...heads].map(({ maxTime }) => maxTime))
 }
 
@@ -71,8 +79,8 @@ export async function hasForeignBlocks({ workers }: Readonly<{ workers: StorageW
 }
 
 /**
- * For a single server at its start: the time after its newest sample that could have been uploaded by now. Only the bucket's list shows
- * whether the server was down then, or its disk is an old copy.
+ * For a single server at its start: the time after its newest sample that could have been uploaded by now. Only the
+ * bucket's list shows whether the server was down then, or its disk is an old copy.
  */
 export function downtimeOf(newestMs: number, chunkRangeMs: number, nowMs: number): TimeRange[] {
   const startMs = newestMs + 1
@@ -99,9 +107,14 @@ async function scopeOf(coverage: Coverage, status: HistoryStatus, deps: ReadScop
   const downtime = status.listedMs === null ? difference(deps.downtime, before(coverage.uploadedUntilMs)) : []
   const uncovered = [...before(leavingMs), ...downtime, ...uncoveredBy(coverage, blocks, status.ownBlocks), ...damaged]
   // A partner may have any series of the time before this server's first scrape, whatever was backfilled there
-  const scraped = blocks.filter(({ promhive, compaction }) => promhive !== undefined && !compaction.hints?.includes(blockHints.outOfOrder))
+  const scraped = blocks.filter(
+    ({ promhive, compaction }) => promhive !== undefined && !compaction.hints?.includes(blockHints.outOfOrder),
+  )
   const ownUntilMs = Math.max(startOf(scraped), largest(uncovered.map(({ endMs }) => endMs + 1)))
   const shards = Map.groupBy(blocks, ({ promhive }) => promhive?.shard)
-  const allShardsFromMs = largest([localFromMs, ...shards.values().map((some) => smallest(some.map(({ minTime }) => minTime)))])
+  const allShardsFromMs = largest([
+    localFromMs,
+    ...shards.values().map((some) => smallest(some.map(({ minTime }) => minTime))),
+  ])
   return { ownUntilMs, localFromMs, allShardsFromMs, downtime, covered: difference(before(ownUntilMs), uncovered) }
 }

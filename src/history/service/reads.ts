@@ -42,7 +42,11 @@ export function readLeaves(
   return history.read(request, signal, work).finally(() => account.close())
 }
 
-export async function readSeries(reading: Reading, request: SeriesRequest, memory: MemoryAccount): Promise<SeriesResponse> {
+export async function readSeries(
+  reading: Reading,
+  request: SeriesRequest,
+  memory: MemoryAccount,
+): Promise<SeriesResponse> {
   const series: Labels[] = []
   const missing: MissingPart[] = []
   const sources = reading.listedSources(request)

@@ -1,5 +1,5 @@
-// Brings the bucket up to date, one window after the other, and records the result (src/history/coverage.ts). New windows, late samples
-// and backfilled blocks all take this route, on a single server and in a hive.
+// Brings the bucket up to date, one window after the other, and records the result (src/history/coverage.ts). New
+// windows, late samples and backfilled blocks all take this route, on a single server and in a hive.
 //
 //   observe both sides ─▶ a pending window ─▶ blocks of all shards ─▶ what the bucket lacks of them ─▶ bucket ─▶ record
 import type { TimeRange } from '../cover.ts'
@@ -47,7 +47,10 @@ export type ShippingDependencies = Readonly<{
 const runMs = 60_000
 /** How long an earlier window is skipped after it has failed. */
 const restMs = 5 * 60_000
-/** How long a new window that fails holds up later ones. A damaged block may wait for an operator, while the disk fills up. */
+/**
+ * How long a new window that fails holds up later ones. A damaged block may wait for an operator, while the disk fills
+ * up.
+ */
 const patienceMs = 3_600_000
 const listedWindowsMax = 10_000
 
@@ -73,7 +76,10 @@ export class Shipping {
     return coverage
   }
 
-  /** Checks newly marked blocks first. This cannot be left to the background, because compaction may remove them right after this run. */
+  /**
+   * Checks newly marked blocks first. This cannot be left to the background, because compaction may remove them right
+   * after this run.
+   */
   async #checkAndObserve(): Promise<Coverage> {
     const { state, status, checks } = this.#deps
     const released = new Set<string>()
@@ -103,7 +109,13 @@ export class Shipping {
       const { deletions } = state
       const isLost = touches(coverage.lost ?? [], range)
       try {
-        const comparison = await ship({ ...window, directory, isLost, deletions, parts: await storage.collect(window, directory) })
+        const comparison = await ship({
+          ...window,
+          directory,
+          isLost,
+          deletions,
+          parts: await storage.collect(window, directory),
+        })
         if (comparison.source !== null) this.shippedUntilMs = status().uploadedUntilMs
         state.record(target, (coverage = compared(coverage, range, comparison)))
       } catch (thrown) {
@@ -112,20 +124,29 @@ export class Shipping {
       }
       if (clock.monotonicMs() - startedMs > runMs) return true
     }
-    if (this.#replaced(coverage).length > 0) for (const ulid of this.#replaced(await this.#checkAndObserve())) await discard(ulid)
+    if (this.#replaced(coverage).length > 0)
+      for (const ulid of this.#replaced(await this.#checkAndObserve())) await discard(ulid)
     return false
   }
 
-  /** The damaged blocks of which the storage had all samples, and has uploaded them again. @param coverage observed with the last list. */
+  /**
+   * The damaged blocks of which the storage had all samples, and has uploaded them again.
+   * @param coverage observed with the last list.
+   */
   #replaced({ uncovered, pending }: Coverage): string[] {
-    const damaged = this.#deps.status().ownBlocks.filter(({ state, resolutionMs }) => state === 'damaged' && resolutionMs === 0)
+    const damaged = this.#deps
+      .status()
+      .ownBlocks.filter(({ state, resolutionMs }) => state === 'damaged' && resolutionMs === 0)
     return damaged.filter((block) => !touches([...uncovered, ...pending], rangeOf(block))).map(({ ulid }) => ulid)
   }
 
   /** Whether a window after the bucket's newest block has samples, and has been due for this long. Records nothing. */
   async isOverdue(byMs: number): Promise<boolean> {
     const { storage, status, rangeMs } = this.#deps
-    const overdue = { startMs: status().uploadedUntilMs, endMs: Math.floor((storage.dueUntilMs() - byMs) / rangeMs) * rangeMs - 1 }
+    const overdue = {
+      startMs: status().uploadedUntilMs,
+      endMs: Math.floor((storage.dueUntilMs() - byMs) / rangeMs) * rangeMs - 1,
+    }
     if (status().listedMs === null || overdue.startMs > overdue.endMs) return false
     return intersection((await this.#observed()).pending, [overdue]).length > 0
   }
@@ -138,7 +159,8 @@ export class Shipping {
     const unobserved = unobservedMs === neverMs ? [] : [{ startMs: unobservedMs, endMs: Infinity }]
     const starts = new Set<number>()
     for (const { startMs, endMs } of this.#due([...pending, ...unobserved]))
-      for (let at = this.#windowAt(startMs).startMs; at <= endMs && starts.size < listedWindowsMax; at += rangeMs) starts.add(at)
+      for (let at = this.#windowAt(startMs).startMs; at <= endMs && starts.size < listedWindowsMax; at += rangeMs)
+        starts.add(at)
     return Array.from(starts, (startMs) => ({ startMs, endMs: startMs + rangeMs }))
   }
 
@@ -146,7 +168,13 @@ export class Shipping {
     const { clock, state, storage, status } = this.#deps
     const times = { nowMs: clock.nowMs(), dueUntilMs: this.#windowAt(storage.dueUntilMs()).startMs }
     const survey = await storage.survey()
-    return observed(state.coverage, { ...survey, ...times, bucket: status().ownBlocks, released, deletions: state.deletions })
+    return observed(state.coverage, {
+      ...survey,
+      ...times,
+      bucket: status().ownBlocks,
+      released,
+      deletions: state.deletions,
+    })
   }
 
   #noteFailure(range: TimeRange): void {
@@ -160,8 +188,8 @@ export class Shipping {
   }
 
   /**
-   * New windows come first, and in order, so that they leave no gaps. Of earlier ones, the newest matters most to queries, and those that
-   * have failed come last.
+   * New windows come first, and in order, so that they leave no gaps. Of earlier ones, the newest matters most to
+   * queries, and those that have failed come last.
    */
   #next({ pending }: Coverage): TimeRange | null {
     const due = this.#due(pending)
@@ -176,12 +204,15 @@ export class Shipping {
   }
 
   /**
-   * After `bucket upload`, the bucket may end inside the present window. That part is due at once, because rules depend on the bucket until
-   * it is compared.
+   * After `bucket upload`, the bucket may end inside the present window. That part is due at once, because rules depend
+   * on the bucket until it is compared.
    */
   #due(ranges: readonly TimeRange[]): TimeRange[] {
     const { storage, status } = this.#deps
-    return intersection(ranges, before(Math.max(this.#windowAt(storage.dueUntilMs()).startMs, status().uploadedUntilMs)))
+    return intersection(
+      ranges,
+      before(Math.max(this.#windowAt(storage.dueUntilMs()).startMs, status().uploadedUntilMs)),
+    )
   }
 
   #windowAt(timeMs: number): TimeRange {

@@ -1,6 +1,7 @@
-// What a storage knows about its relation to the bucket: the coverage (src/history/coverage.ts), the deletions that it has applied, and
-// its uploaded blocks. All are statements about this storage's samples, so they are kept in its data directory, and not in a backup.
-// The deletions are only a copy, in memory, of the ledgers of all shards (src/storage/shared/ledger.ts).
+// What a storage knows about its relation to the bucket: the coverage (src/history/coverage.ts), the deletions that it
+// has applied, and its uploaded blocks. All are statements about this storage's samples, so they are kept in its data
+// directory, and not in a backup. The deletions are only a copy, in memory, of the ledgers of all shards
+// (src/storage/shared/ledger.ts).
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { noCoverage } from '../coverage.ts'
@@ -63,7 +64,9 @@ export class HistoryState {
   get coverage(): Coverage {
     // It outlasts a change of labels, because blocks that are no longer this server's count as lost
     const bucketOf = (target: string): string => target.replace(/ \{.*/s, '')
-    return this.#recorded !== null && bucketOf(this.#recorded.target) === bucketOf(this.target) ? this.#recorded.coverage : noCoverage
+    return this.#recorded !== null && bucketOf(this.#recorded.target) === bucketOf(this.target)
+      ? this.#recorded.coverage
+      : noCoverage
   }
 
   get deletions(): readonly Deletion[] {

@@ -27,7 +27,10 @@ export type UploadLoop = Readonly<{
 
 /** What uploads need from a hive, in which one node uploads for all. */
 export type UploadingHive = Readonly<{
-  membership: Readonly<{ clocks: Readonly<{ isDoubted: boolean }>; work: Readonly<{ onChange(listener: () => void): () => void }> }>
+  membership: Readonly<{
+    clocks: Readonly<{ isDoubted: boolean }>
+    work: Readonly<{ onChange(listener: () => void): () => void }>
+  }>
   turns: Readonly<{ isAtWork(): Promise<boolean> }>
   exchange: Readonly<{ pull(): Promise<void>; announce(): Promise<void> }>
 }>
@@ -85,7 +88,8 @@ export function startUploadLoop({
       note('upload')
       return hasMore
     } catch (thrown) {
-      if (thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL') await client.call('emptyCache', null).catch(() => {})
+      if (thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL')
+        await client.call('emptyCache', null).catch(() => {})
       note('upload', messageOf(thrown))
       return false
     }
@@ -97,7 +101,11 @@ export function startUploadLoop({
       for (let hasMore = isAtWork; hasMore && !closed && !isClockDoubted() && clock.monotonicMs() < untilMs;)
         hasMore = await client.call('compact', null)
     } catch (thrown) {
-      if (!closed) logger.warn({ err: messageOf(thrown) }, 'Blocks in the bucket are not compacted now: it is tried again in an hour')
+      if (!closed)
+        logger.warn(
+          { err: messageOf(thrown) },
+          'Blocks in the bucket are not compacted now: it is tried again in an hour',
+        )
     }
   }
   let closed = false
@@ -113,7 +121,8 @@ export function startUploadLoop({
     isRunning = true
     const hasMore = !uploadJump.check() && !isClockDoubted() && (await upload())
     void repair.run(false)
-    // Compaction also applies the bucket's retention. It waits for the end of a backfill, so that it rewrites each block only once.
+    // Compaction also applies the bucket's retention. It waits for the end of a backfill, so that it rewrites each
+    // block only once.
     if (!retentionJump.check() && !hasMore) await compact()
     isRunning = false
     uploadAfter(hasMore ? firstUploadMs : hive !== null && troubles.upload !== '' ? againMs : uploadEveryMs)

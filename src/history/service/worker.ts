@@ -1,5 +1,5 @@
-// The history thread: runs the calls of client.ts against the bucket. It is a thread of its own, so that bucket requests and decompressing
-// years of samples delay neither scrapes nor queries of recent samples.
+// The history thread: runs the calls of client.ts against the bucket. It is a thread of its own, so that bucket
+// requests and decompressing years of samples delay neither scrapes nor queries of recent samples.
 import { Cancel } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -39,9 +39,21 @@ export function startHistory(
   const logger = forwardingLogger(post)
   const bucket = new ConfiguredBucket(readConfig, configFile || '--objstore.config', { ...ports, userAgent, logger })
   const requireClaim = (): Promise<void> => claimant.require('removals')
-  const history = new History(options, { ...ports, bucket, logger, requireClaim, listed: (status) => post({ kind: 'status', status }) })
+  const history = new History(options, {
+    ...ports,
+    bucket,
+    logger,
+    requireClaim,
+    listed: (status) => post({ kind: 'status', status }),
+  })
   history.hide(setup.deletions ?? [])
-  const claimant = new Claimant(setup.claim, options.identity.externalLabels, { ...ports, ...options, bucket, logger, history })
+  const claimant = new Claimant(setup.claim, options.identity.externalLabels, {
+    ...ports,
+    ...options,
+    bucket,
+    logger,
+    history,
+  })
   const briefly = (work: Promise<void>): Promise<void> => Promise.race([work, ports.clock.sleep(claimWaitMs)])
   const memory = new ThreadMemory(new MemoryPool(setup.queryPool), collectGarbage)
   const handlers: Handlers = {
@@ -49,7 +61,9 @@ export function startHistory(
     leaves: (request, cancel, storage) => readLeaves(history, request, { storage, clock: ports.clock, memory }, cancel),
     series: (request, cancel) => {
       const account = memory.open(request.reservation)
-      return history.read(request, cancel, (reading) => readSeries(reading, request, account)).finally(() => account.close())
+      return history
+        .read(request, cancel, (reading) => readSeries(reading, request, account))
+        .finally(() => account.close())
     },
     labelTexts: (request, cancel) => history.read(request, cancel, (reading) => reading.labelTexts(request)),
     identify: async ({ externalLabels }) => (await briefly(claimant.relabel(externalLabels)), null),
@@ -95,10 +109,19 @@ export function startHistory(
     Promise.resolve()
       .then(() => handler(body, cancel, storageFor(id)))
       .then(
-        (response) => port.send({ kind: 'answer', id, body: response } satisfies FromHistory, name === 'leaves' ? buffersOf(response) : []),
+        (response) =>
+          port.send(
+            { kind: 'answer', id, body: response } satisfies FromHistory,
+            name === 'leaves' ? buffersOf(response) : [],
+          ),
         (thrown: unknown) => {
           if (!(thrown instanceof PromhiveError))
-            post({ kind: 'log', level: 'error', fields: { err: (thrown as Error).stack }, message: 'BUG: the history has failed' })
+            post({
+              kind: 'log',
+              level: 'error',
+              fields: { err: (thrown as Error).stack },
+              message: 'BUG: the history has failed',
+            })
           post(failureOf(id, thrown))
         },
       )
@@ -106,7 +129,8 @@ export function startHistory(
         // Stops what a failed call may still be fetching
         cancel.cancel()
         running.delete(id)
-        // Other calls, such as uploads, come at regular intervals, so even an idle server gets here and frees the memory of past queries
+        // Other calls, such as uploads, come at regular intervals, so even an idle server gets here and frees the
+        // memory of past queries
         if (name === 'leaves') memory.limitGarbage()
         else if (running.size === 0) memory.trim()
       })
@@ -122,6 +146,12 @@ function forwardingLogger(post: (message: FromHistory) => void): Logger {
     (level: 'debug' | 'info' | 'warn' | 'error'): Logger['info'] =>
     (fields, message) =>
       post({ kind: 'log', level, fields, message })
-  const logger: Logger = { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error'), child: () => logger }
+  const logger: Logger = {
+    debug: at('debug'),
+    info: at('info'),
+    warn: at('warn'),
+    error: at('error'),
+    child: () => logger,
+  }
   return logger
 }

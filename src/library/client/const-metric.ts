@@ -39,7 +39,10 @@ export class ConstMetric {
     const missing = desc.labelNames.find((name) => labels[name] === undefined)
     if (missing !== undefined) throw new MetricError(`${desc.name}: label ${JSON.stringify(missing)} has no value`)
     this.desc = desc
-    this.pairs = [...desc.constLabels, ...desc.labelNames.flatMap((name) => [name, String(labels[name]).toWellFormed()])]
+    this.pairs = [
+      ...desc.constLabels,
+      ...desc.labelNames.flatMap((name) => [name, String(labels[name]).toWellFormed()]),
+    ]
     this.data = data
     // A fraction, as in the `mtimeMs` of a file, would make the whole exposition invalid in the text format
     this.timeMs = Math.trunc(timeMs)
@@ -58,7 +61,8 @@ export class ConstDesc<L extends string = never> extends Desc {
     const [labels, value, timeMs = 0] = this.#split(args) as [LabelObject, number, number?]
     if (this.kind === 'histogram' || this.kind === 'summary')
       throw new MetricError(`${this.name} is a ${this.kind}: a number is not enough`)
-    if (typeof value !== 'number') throw new MetricError(`${this.name} requires a number, not ${value === null ? 'null' : typeof value}`)
+    if (typeof value !== 'number')
+      throw new MetricError(`${this.name} requires a number, not ${value === null ? 'null' : typeof value}`)
     return new ConstMetric(this, labels, { kind: 'number', value }, timeMs)
   }
   histogram(...args: Labeled<L, [histogram: ConstHistogram, timeMs?: number]>): ConstMetric {
@@ -67,14 +71,26 @@ export class ConstDesc<L extends string = never> extends Desc {
     const sorted = [...buckets].filter(([bound]) => bound !== Infinity).sort(([a], [b]) => a - b)
     const upTo = [...sorted.map(([, below]) => below), count]
     const counts = upTo.map((below, i) => below - (upTo[i - 1] ?? 0))
-    if (counts.some((each) => !(each >= 0))) throw new MetricError(`${this.name}: the counts of its buckets must not fall`)
-    return new ConstMetric(this, labels, { kind: 'histogram', bounds: sorted.map(([bound]) => bound), counts, sum, count }, timeMs)
+    if (counts.some((each) => !(each >= 0)))
+      throw new MetricError(`${this.name}: the counts of its buckets must not fall`)
+    return new ConstMetric(
+      this,
+      labels,
+      { kind: 'histogram', bounds: sorted.map(([bound]) => bound), counts, sum, count },
+      timeMs,
+    )
   }
   summary(...args: Labeled<L, [summary: ConstSummary, timeMs?: number]>): ConstMetric {
     const [labels, { quantiles, sum, count }, timeMs = 0] = this.#split(args) as [LabelObject, ConstSummary, number?]
     if (this.kind !== 'summary') throw new MetricError(`${this.name} is a ${this.kind}, not a summary`)
     const sorted = [...quantiles].sort(([a], [b]) => a - b)
-    const data = { kind: 'summary', quantiles: sorted.map(([q]) => q), values: sorted.map(([, value]) => value), sum, count } as const
+    const data = {
+      kind: 'summary',
+      quantiles: sorted.map(([q]) => q),
+      values: sorted.map(([, value]) => value),
+      sum,
+      count,
+    } as const
     return new ConstMetric(this, labels, data, timeMs)
   }
   #split(args: readonly unknown[]): readonly unknown[] {
@@ -91,7 +107,8 @@ export class ConstRows implements RowLabels {
   putText(out: ByteWriter, row: number): void {
     const { pairs } = this.#metrics[row]!
     let text = ''
-    for (let i = 0; i < pairs.length; i += 2) if (pairs[i + 1] !== '') text += `,${pairs[i]!}="${escapeValue(pairs[i + 1]!)}"`
+    for (let i = 0; i < pairs.length; i += 2)
+      if (pairs[i + 1] !== '') text += `,${pairs[i]!}="${escapeValue(pairs[i + 1]!)}"`
     out.raw(utf8Bytes(text))
   }
   putPairs(out: ProtoWriter, row: number): void {

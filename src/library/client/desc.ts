@@ -6,7 +6,9 @@ import { MetricError } from './metric-error.ts'
 
 export type LabelValues<L extends string> = Readonly<Record<L, LabelValue>>
 /** Arguments of a method. If the metric has labels, they come first. */
-export type Labeled<L extends string, Rest extends unknown[]> = [L] extends [never] ? Rest : [labels: LabelValues<L>, ...rest: Rest]
+export type Labeled<L extends string, Rest extends unknown[]> = [L] extends [never]
+  ? Rest
+  : [labels: LabelValues<L>, ...rest: Rest]
 
 export type MetricOptions<L extends readonly string[] = readonly string[]> = Readonly<{
   /** The name. What the type adds may be omitted: `_total` of a counter, and `_info` of an info. */

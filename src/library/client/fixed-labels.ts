@@ -1,5 +1,5 @@
-// `metric.labels({ method: 'GET' })`: a metric with some fixed labels. If all labels are fixed, it is a single series, which is looked up
-// once. Otherwise, the remaining labels are passed with each call.
+// `metric.labels({ method: 'GET' })`: a metric with some fixed labels. If all labels are fixed, it is a single series,
+// which is looked up once. Otherwise, the remaining labels are passed with each call.
 import type { LabelObject } from './label-table.ts'
 import { noLabels, type Metric } from './metric.ts'
 
@@ -7,7 +7,12 @@ import { noLabels, type Metric } from './metric.ts'
  * @param methods methods of the metric whose first argument is labels.
  * @param one creates the object for a single series.
  */
-export function fixLabels(metric: Metric, fixed: LabelObject, methods: readonly string[], one: (labels: LabelObject) => object): object {
+export function fixLabels(
+  metric: Metric,
+  fixed: LabelObject,
+  methods: readonly string[],
+  one: (labels: LabelObject) => object,
+): object {
   const rest = metric.table.names.filter((name) => fixed[name] === undefined)
   if (rest.length === 0 || metric.table.isPartial) return one(fixed)
   metric.table.checkNames(fixed)

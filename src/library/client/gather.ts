@@ -13,7 +13,9 @@ export interface Collector {
   /** Describes the metrics in advance. Without this method, they are checked only when they are collected. */
   describe?(): Iterable<Desc>
   /** @param signal aborts when the result is not needed any more. */
-  collect(signal: AbortSignal | null): Iterable<ConstMetric> | AsyncIterable<ConstMetric> | Promise<Iterable<ConstMetric>>
+  collect(
+    signal: AbortSignal | null,
+  ): Iterable<ConstMetric> | AsyncIterable<ConstMetric> | Promise<Iterable<ConstMetric>>
 }
 
 export type Source = Instrument | Collector
@@ -40,13 +42,21 @@ export async function gather(sources: Iterable<Source>, signal: AbortSignal | nu
     if (isInstrument(source)) {
       instruments.push(source)
       if (typeof source.refresh === 'function') {
-        work.push(Promise.race([attempt(() => source.refresh!(signal)), late]).catch((thrown: unknown) => failed(source.desc.name, thrown)))
+        work.push(
+          Promise.race([attempt(() => source.refresh!(signal)), late]).catch((thrown: unknown) =>
+            failed(source.desc.name, thrown),
+          ),
+        )
       }
       continue
     }
     const metrics: ConstMetric[] = []
     collected.push(metrics)
-    work.push(Promise.race([collectInto(metrics, source, signal), late]).catch((thrown: unknown) => failed(nameOf(source), thrown)))
+    work.push(
+      Promise.race([collectInto(metrics, source, signal), late]).catch((thrown: unknown) =>
+        failed(nameOf(source), thrown),
+      ),
+    )
   }
   // If there are no collectors, nothing is awaited, so that the values are those of this moment
   if (work.length > 0) await Promise.all(work)
@@ -54,7 +64,10 @@ export async function gather(sources: Iterable<Source>, signal: AbortSignal | nu
   return join(instruments, collected.flat(), errors)
 }
 
-/** `late` rejects when the signal aborts, so that slow collectors are left out. `release` removes the listener from the signal. */
+/**
+ * `late` rejects when the signal aborts, so that slow collectors are left out. `release` removes the listener from the
+ * signal.
+ */
 function watchDeadline(signal: AbortSignal | null): Readonly<{ late: Promise<never>; release: () => void }> {
   let abort = (): void => {}
   const late = new Promise<never>((_, reject) => {
@@ -71,7 +84,8 @@ const attempt = async (run: () => unknown): Promise<unknown> => run()
 
 async function collectInto(metrics: ConstMetric[], source: Collector, signal: AbortSignal | null): Promise<void> {
   for await (const metric of await source.collect(signal)) {
-    if (!(metric instanceof ConstMetric)) throw new MetricError('it returned a value that is not a series of a ConstDesc')
+    if (!(metric instanceof ConstMetric))
+      throw new MetricError('it returned a value that is not a series of a ConstDesc')
     metrics.push(metric)
   }
 }

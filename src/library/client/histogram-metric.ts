@@ -18,8 +18,10 @@ export function linearBuckets(start: number, width: number, count: number): numb
 }
 export function exponentialBuckets(start: number, factor: number, count: number): number[] {
   if (!(count >= 1)) throw new MetricError(`cannot make ${count} buckets: there must be at least one`)
-  if (!(start > 0)) throw new MetricError(`cannot make exponential buckets from ${start}: the first bound must be above 0`)
-  if (!(factor > 1)) throw new MetricError(`cannot make exponential buckets with the factor ${factor}: it must be above 1`)
+  if (!(start > 0))
+    throw new MetricError(`cannot make exponential buckets from ${start}: the first bound must be above 0`)
+  if (!(factor > 1))
+    throw new MetricError(`cannot make exponential buckets with the factor ${factor}: it must be above 1`)
   return Array.from({ length: count }, (_, i) => start * factor ** i)
 }
 
@@ -32,11 +34,20 @@ export class HistogramMetric extends ObservingMetric {
   readonly #native: NativeSettings | null
   readonly #nativeRows: NativeBuckets[] = []
   #exemplars: Map<number, (RowExemplar | null)[]> | null = null
-  constructor(desc: Desc, context: MetricContext, bounds: readonly number[], native: NativeSettings | null, partial = false) {
+  constructor(
+    desc: Desc,
+    context: MetricContext,
+    bounds: readonly number[],
+    native: NativeSettings | null,
+    partial = false,
+  ) {
     super(desc, context, partial)
     const finite = bounds.at(-1) === Infinity ? bounds.slice(0, -1) : bounds
     const wrong = finite.findIndex((bound, i) => !Number.isFinite(bound) || (i > 0 && bound <= finite[i - 1]!))
-    if (wrong >= 0) throw new MetricError(`cannot make ${desc.name}: its buckets must be numbers that rise, and ${finite[wrong]} does not`)
+    if (wrong >= 0)
+      throw new MetricError(
+        `cannot make ${desc.name}: its buckets must be numbers that rise, and ${finite[wrong]} does not`,
+      )
     this.#bounds = Float64Array.from(finite)
     this.#counts = new Float64Array(4 * (finite.length + 1))
     this.#native = native
@@ -67,7 +78,12 @@ export class HistogramMetric extends ObservingMetric {
     this.row(labels)
   }
   labels(labels: LabelObject): object {
-    return fixLabels(this, labels, ['observe', 'zero', 'startTimer', 'remove', 'clear', 'get'], (fixed) => new OneHistogram(this, fixed))
+    return fixLabels(
+      this,
+      labels,
+      ['observe', 'zero', 'startTimer', 'remove', 'clear', 'get'],
+      (fixed) => new OneHistogram(this, fixed),
+    )
   }
   /** Returns zeros if there is no such series. */
   get(labels: LabelObject = noLabels): { count: number; sum: number } {
@@ -130,7 +146,8 @@ export class HistogramMetric extends ObservingMetric {
     if (exemplar === null) return
     this.#exemplars ??= new Map()
     let all = this.#exemplars.get(row)
-    if (all === undefined) this.#exemplars.set(row, (all = new Array<RowExemplar | null>(this.#bounds.length + 1).fill(null)))
+    if (all === undefined)
+      this.#exemplars.set(row, (all = new Array<RowExemplar | null>(this.#bounds.length + 1).fill(null)))
     all[bucket] = exemplar
   }
 }

@@ -33,7 +33,9 @@ export interface Gauge<L extends string = never> extends Series<L> {
 
 /** The methods that histograms and summaries have in common. */
 interface Observer<L extends string> extends Series<L> {
-  /** Starts a timer. The returned function takes the remaining labels, observes the duration, and returns it in seconds. */
+  /**
+   * Starts a timer. The returned function takes the remaining labels, observes the duration, and returns it in seconds.
+   */
   startTimer<K extends L = never>(labels?: LabelValues<K>): (...args: Labeled<Exclude<L, K>, []>) => number
   get(...args: Labeled<L, []>): Readonly<{ count: number; sum: number }>
 }

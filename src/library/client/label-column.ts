@@ -1,4 +1,5 @@
-// The values of one label for all series of a metric. Each value has a number, and is stored once, as the text in expositions.
+// The values of one label for all series of a metric. Each value has a number, and is stored once, as the text in
+// expositions.
 //
 //   '200', 200 ─▶ id 3 ─▶ `,status="200"` in #pieces[starts[3], ends[3])
 import { growTo } from '../../base/grow-column.ts'

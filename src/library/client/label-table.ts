@@ -1,4 +1,5 @@
-// Finds the series of a metric by their labels. A series is a row, and metrics store their numbers in columns, at the index of the row.
+// Finds the series of a metric by their labels. A series is a row, and metrics store their numbers in columns, at the
+// index of the row.
 //
 //   { method: 'GET', status: 200 } ─▶ ids (1, 3) ─▶ hash ─▶ #slots ─▶ row 7          #ids[7 · 2 …] = 1, 3
 //
@@ -54,7 +55,9 @@ export class LabelTable implements RowLabels {
     this.#scratch = new Uint32Array(this.#width)
     this.#ids = new Uint32Array(this.#width * 4)
     const pairs = options.constLabels
-    this.#constText = utf8Bytes(pairs.map((name, i) => (i % 2 === 0 ? `,${name}="${escapeValue(pairs[i + 1]!)}"` : '')).join(''))
+    this.#constText = utf8Bytes(
+      pairs.map((name, i) => (i % 2 === 0 ? `,${name}="${escapeValue(pairs[i + 1]!)}"` : '')).join(''),
+    )
   }
 
   get isPartial(): boolean {
@@ -156,7 +159,8 @@ export class LabelTable implements RowLabels {
       return row
     }
     if ((row + 1) * width > this.#ids.length) this.#ids = growTo(this.#ids, (row + (row >> 1) + 4) * width)
-    for (let i = 0; i < width; i++) this.#ids[row * width + i] = this.#columns[i]!.take(labels[this.names[i]!], texts[i]!)
+    for (let i = 0; i < width; i++)
+      this.#ids[row * width + i] = this.#columns[i]!.take(labels[this.names[i]!], texts[i]!)
     this.size++
     if (this.size * 3 > this.#slots.length * 2) this.#growSlots()
     else this.#setSlot(row)
@@ -255,8 +259,19 @@ export class LabelTable implements RowLabels {
   }
 }
 
-/** A factor for each position, so that equal ids at different positions give different hashes. They repeat after eight. */
-const factors = Int32Array.of(0x9e3779b1, 0x85ebca77, 0xc2b2ae3d, 0x27d4eb2f, 0x165667b1, 0x2c1b3c6d, 0x297a2d39, 0x1b56c4e9)
+/**
+ * A factor for each position, so that equal ids at different positions give different hashes. They repeat after eight.
+ */
+const factors = Int32Array.of(
+  0x9e3779b1,
+  0x85ebca77,
+  0xc2b2ae3d,
+  0x27d4eb2f,
+  0x165667b1,
+  0x2c1b3c6d,
+  0x297a2d39,
+  0x1b56c4e9,
+)
 const mix = (hash: number, id: number, place: number): number => (hash + Math.imul(id, factors[place & 7]!)) | 0
 const finish = (hash: number): number => {
   const mixed = Math.imul(hash ^ (hash >>> 15), 0x2c1b3c6d)

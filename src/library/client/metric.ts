@@ -10,7 +10,10 @@ export interface MetricContext {
   nowMs(): number
   /** A monotonic clock, for durations. */
   monotonicMs(): number
-  /** Returns exemplar labels for the present moment (names and values alternately), such as the current trace; null if there are none. */
+  /**
+   * Returns exemplar labels for the present moment (names and values alternately), such as the current trace; null if
+   * there are none.
+   */
   exemplarLabels: (() => readonly string[] | null) | null
 }
 
@@ -56,9 +59,14 @@ export abstract class Metric implements Instrument {
   }
   /** Removes all series, or those with the given labels. A metric without labels starts at 0 again. */
   clear(labels: LabelObject = noLabels): void {
-    const wanted = Object.entries(labels).map(([name, value]) => [this.table.names.indexOf(name), String(value)] as const)
+    const wanted = Object.entries(labels).map(
+      ([name, value]) => [this.table.names.indexOf(name), String(value)] as const,
+    )
     for (let row = 0; row < this.table.length; row++) {
-      if (this.table.has(row) && wanted.every(([column, value]) => column >= 0 && this.table.value(row, column) === value)) {
+      if (
+        this.table.has(row) &&
+        wanted.every(([column, value]) => column >= 0 && this.table.value(row, column) === value)
+      ) {
         this.table.removeRow(row)
       }
     }
@@ -73,12 +81,17 @@ export abstract class Metric implements Instrument {
     return labels === null || labels.length === 0 ? null : { labels, value, timeMs: this.context.nowMs() }
   }
   #pairsOf(labels: LabelObject): string[] {
-    const pairs = Object.entries(labels).flatMap(([name, value]) => (value === undefined ? [] : [name, String(value).toWellFormed()]))
+    const pairs = Object.entries(labels).flatMap(([name, value]) =>
+      value === undefined ? [] : [name, String(value).toWellFormed()],
+    )
     const wrong = pairs.find((name, i) => i % 2 === 0 && !isLegacyLabelName(name))
-    if (wrong !== undefined) throw new MetricError(`${this.desc.name}: an exemplar cannot have the label ${quote(wrong)}`)
+    if (wrong !== undefined)
+      throw new MetricError(`${this.desc.name}: an exemplar cannot have the label ${quote(wrong)}`)
     const size = pairs.reduce((sum, text) => sum + text.length, 0)
     if (size > exemplarCharsMax) {
-      throw new MetricError(`${this.desc.name}: the labels of an exemplar have ${size} characters, and ${exemplarCharsMax} is the limit`)
+      throw new MetricError(
+        `${this.desc.name}: the labels of an exemplar have ${size} characters, and ${exemplarCharsMax} is the limit`,
+      )
     }
     return pairs
   }

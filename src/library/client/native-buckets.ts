@@ -1,7 +1,12 @@
 // The exponential buckets of a native histogram that have observations.
 // If there are too many, the histogram starts again, or its resolution is reduced.
 // Source: client_golang prometheus/histogram.go.
-import { exponentialIndex, exponentialSchemaMax, exponentialSchemaMin, reducedIndex } from '../../model/histogram-bounds.ts'
+import {
+  exponentialIndex,
+  exponentialSchemaMax,
+  exponentialSchemaMin,
+  reducedIndex,
+} from '../../model/histogram-bounds.ts'
 import { noSpans, spansOf } from '../../model/histogram-buckets.ts'
 import type { NativeRow, NativeSide } from '../../../protocols/exposition/family-writer.ts'
 
@@ -15,7 +20,12 @@ export type NativeOptions = Readonly<{
   /** If there are too many buckets, the series starts again if it is at least this old; 0: never. */
   resetAfterMs?: number
 }>
-export type NativeSettings = Readonly<{ schema: number; bucketsMax: number; zeroThreshold: number; resetAfterMs: number }>
+export type NativeSettings = Readonly<{
+  schema: number
+  bucketsMax: number
+  zeroThreshold: number
+  resetAfterMs: number
+}>
 
 /** The coarsest resolution whose buckets grow by at most this factor. */
 export function schemaOf(factor: number): number {
@@ -48,7 +58,8 @@ export class NativeBuckets {
     }
     // NaN counts as an observation, but belongs to no bucket
     if (size !== size) return
-    const index = size === Infinity ? exponentialIndex(Number.MAX_VALUE, this.#schema) + 1 : exponentialIndex(size, this.#schema)
+    const index =
+      size === Infinity ? exponentialIndex(Number.MAX_VALUE, this.#schema) + 1 : exponentialIndex(size, this.#schema)
     const side = value > 0 ? this.#positive : this.#negative
     side.set(index, (side.get(index) ?? 0) + 1)
   }

@@ -31,7 +31,8 @@ export class NumberMetric extends Metric {
   }
 
   inc(first?: LabelObject | number, second?: number | LabelObject, third?: LabelObject): void {
-    if (typeof first === 'object' && first !== null) this.add(this.row(first), (second as number | undefined) ?? 1, third ?? null)
+    if (typeof first === 'object' && first !== null)
+      this.add(this.row(first), (second as number | undefined) ?? 1, third ?? null)
     else this.add(this.row(noLabels), first ?? 1, (second as LabelObject | undefined) ?? null)
   }
   dec(first?: LabelObject | number, second?: number): void {
@@ -141,7 +142,9 @@ export class StateSetMetric extends NumberMetric {
     const named = typeof given === 'string' ? [given] : Object.keys(given as object)
     const unknown = named.find((state) => !this.#states.includes(state))
     if (unknown !== undefined)
-      throw new MetricError(`${this.desc.name} has no state ${JSON.stringify(unknown)}: its states are ${this.#states.join(', ')}`)
+      throw new MetricError(
+        `${this.desc.name} has no state ${JSON.stringify(unknown)}: its states are ${this.#states.join(', ')}`,
+      )
     for (const state of this.#states) super.set({ ...labels, [this.desc.name]: state }, isOn(state) ? 1 : 0)
   }
 }

@@ -1,5 +1,5 @@
-// Estimates quantiles of a stream within given errors, with little memory. Source: Cormode, Korn, Muthukrishnan and Srivastava, "Effective
-// Computation of Biased Quantiles over Data Streams" (2005), with targeted quantiles.
+// Estimates quantiles of a stream within given errors, with little memory. Source: Cormode, Korn, Muthukrishnan and
+// Srivastava, "Effective Computation of Biased Quantiles over Data Streams" (2005), with targeted quantiles.
 
 /** Quantiles with their allowed errors: { 0.99: 0.001 } gives a value between the 0.989 and the 0.991 quantile. */
 export type Objectives = readonly (readonly [quantile: number, error: number])[]
@@ -65,7 +65,10 @@ export class QuantileStream {
   #error(rank: number): number {
     let least = Infinity
     for (const [quantile, error] of this.#objectives) {
-      const here = quantile * this.#count <= rank ? (2 * error * rank) / quantile : (2 * error * (this.#count - rank)) / (1 - quantile)
+      const here =
+        quantile * this.#count <= rank
+          ? (2 * error * rank) / quantile
+          : (2 * error * (this.#count - rank)) / (1 - quantile)
       if (here < least) least = here
     }
     return least

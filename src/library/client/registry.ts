@@ -38,7 +38,10 @@ export type HistogramOptions<L extends readonly string[]> = MetricOptions<L> &
   }>
 export type SummaryOptions<L extends readonly string[]> = MetricOptions<L> &
   Readonly<{
-    /** Quantiles with their allowed errors, such as { 0.5: 0.05, 0.99: 0.001 }. Without them, there are only sum and count. */
+    /**
+     * Quantiles with their allowed errors, such as { 0.5: 0.05, 0.99: 0.001 }. Without them, there are only sum and
+     * count.
+     */
     objectives?: Readonly<Record<number, number>>
     /** How long observations count, and in how many steps they are forgotten. */
     maxAgeSeconds?: number
@@ -80,7 +83,9 @@ export class MetricRegistry {
   }
   histogram<const L extends readonly string[] = []>(options: HistogramOptions<L>): Histogram<L[number]> {
     const native =
-      options.native === undefined || options.native === false ? null : nativeSettings(options.native === true ? {} : options.native)
+      options.native === undefined || options.native === false
+        ? null
+        : nativeSettings(options.native === true ? {} : options.native)
     const buckets = options.buckets ?? (native === null ? defaultBuckets : [])
     return this.#add(new HistogramMetric(this.#desc('histogram', options), this.#context, buckets, native))
   }
@@ -104,14 +109,17 @@ export class MetricRegistry {
   }
 
   /**
-   * Adds a collector, or a metric of another registry. Throws AlreadyRegisteredError if it has been registered, and MetricError if it
-   * contradicts another metric.
+   * Adds a collector, or a metric of another registry. Throws AlreadyRegisteredError if it has been registered, and
+   * MetricError if it contradicts another metric.
    */
   register<T extends object>(source: T & (Collector | Registrable)): T {
     const known = source as unknown as Source
     const descs = isInstrument(known) ? [known.desc] : [...(known.describe?.() ?? [])]
     if (this.#sources.has(known))
-      throw new AlreadyRegisteredError(`cannot register ${descs[0]?.name ?? 'a collector'}: it is registered already`, source)
+      throw new AlreadyRegisteredError(
+        `cannot register ${descs[0]?.name ?? 'a collector'}: it is registered already`,
+        source,
+      )
     for (const desc of descs) this.#check(desc)
     this.#sources.add(known)
     for (const desc of descs) {
@@ -194,9 +202,15 @@ export class MetricRegistry {
 }
 
 /** A metric that was created with a registry. */
-export type Registrable = Readonly<{ clear: (...args: never[]) => void }> | Readonly<{ set: (...args: never[]) => void }>
+export type Registrable =
+  Readonly<{ clear: (...args: never[]) => void }> | Readonly<{ set: (...args: never[]) => void }>
 
-function nativeSettings({ factor = 1.1, bucketsMax = 160, zeroThreshold = 2 ** -128, resetAfterMs = 0 }: NativeOptions): NativeSettings {
+function nativeSettings({
+  factor = 1.1,
+  bucketsMax = 160,
+  zeroThreshold = 2 ** -128,
+  resetAfterMs = 0,
+}: NativeOptions): NativeSettings {
   if (!(factor > 1)) throw new MetricError(`cannot make native buckets with the factor ${factor}: it must be above 1`)
   return { schema: schemaOf(factor), bucketsMax, zeroThreshold, resetAfterMs }
 }

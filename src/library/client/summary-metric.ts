@@ -1,5 +1,5 @@
-// Summaries: quantiles over the last minutes. Several streams start one after the other, and each gets all later observations.
-// The oldest is shown, and is replaced when it is `maxAgeMs` old.
+// Summaries: quantiles over the last minutes. Several streams start one after the other, and each gets all later
+// observations. The oldest is shown, and is replaced when it is `maxAgeMs` old.
 import { growTo } from '../../base/grow-column.ts'
 import type { FamilyWriter } from '../../../protocols/exposition/family-writer.ts'
 import type { Desc } from './desc.ts'
@@ -77,9 +77,12 @@ export class SummaryMetric extends ObservingMetric {
       if (!(quantile > 0 && quantile < 1))
         throw new MetricError(`cannot create ${desc.name}: ${quantile} is not a quantile between 0 and 1`)
       if (!(error > 0 && error < 1))
-        throw new MetricError(`cannot make ${desc.name}: the error ${error} of quantile ${quantile} is not between 0 and 1`)
+        throw new MetricError(
+          `cannot make ${desc.name}: the error ${error} of quantile ${quantile} is not between 0 and 1`,
+        )
     }
-    if (!(settings.maxAgeMs > 0)) throw new MetricError(`cannot make ${desc.name}: its age must be above 0, not ${settings.maxAgeMs}`)
+    if (!(settings.maxAgeMs > 0))
+      throw new MetricError(`cannot make ${desc.name}: its age must be above 0, not ${settings.maxAgeMs}`)
     if (!Number.isInteger(settings.ageBuckets) || settings.ageBuckets < 1) {
       throw new MetricError(`cannot make ${desc.name}: it needs one or more age buckets, not ${settings.ageBuckets}`)
     }
@@ -106,7 +109,12 @@ export class SummaryMetric extends ObservingMetric {
     else this.add(this.row(noLabels), first)
   }
   labels(labels: LabelObject): object {
-    return fixLabels(this, labels, ['observe', 'startTimer', 'remove', 'clear', 'get'], (fixed) => new OneSummary(this, fixed))
+    return fixLabels(
+      this,
+      labels,
+      ['observe', 'startTimer', 'remove', 'clear', 'get'],
+      (fixed) => new OneSummary(this, fixed),
+    )
   }
   get(labels: LabelObject = noLabels): { count: number; sum: number } {
     const row = this.table.find(labels)

@@ -1,10 +1,16 @@
-// Network addresses as people write them in flags and files. Source: Go's net.SplitHostPort, net.JoinHostPort and net.LookupPort.
+// Network addresses as people write them in flags and files. Source: Go's net.SplitHostPort, net.JoinHostPort and
+// net.LookupPort.
 
-/** `host` is a name, or an IP address without brackets. '' means all interfaces for listening, and this machine for connecting. */
+/**
+ * `host` is a name, or an IP address without brackets. '' means all interfaces for listening, and this machine for
+ * connecting.
+ */
 export type Address = Readonly<{ host: string; port: number }>
 
 /** Names that may stand for a port. Go also reads /etc/services. */
-const services = new Map(Object.entries({ smtp: 25, http: 80, https: 443, smtps: 465, ssmtp: 465, submissions: 465, submission: 587 }))
+const services = new Map(
+  Object.entries({ smtp: 25, http: 80, https: 443, smtps: 465, ssmtp: 465, submissions: 465, submission: 587 }),
+)
 
 /** Splits `host:port`, `[v6]:port`, or a host alone, whose port is ''. Removes the brackets, and checks nothing. */
 export function splitHostPort(text: string): Readonly<{ host: string; port: string }> {
@@ -15,7 +21,12 @@ export function splitHostPort(text: string): Readonly<{ host: string; port: stri
 /** Null if the text is not an address, or if it has no port and there is no default. */
 export function parseAddress(text: string, defaultPort = NaN): Address | null {
   const { host, port: written } = splitHostPort(text)
-  const port = written === '' ? defaultPort : /^\d+$/.test(written) ? Number(written) : (services.get(written.toLowerCase()) ?? NaN)
+  const port =
+    written === ''
+      ? defaultPort
+      : /^\d+$/.test(written)
+        ? Number(written)
+        : (services.get(written.toLowerCase()) ?? NaN)
   return port < 65_536 && !/[[\]]/.test(host) ? { host, port } : null
 }
 

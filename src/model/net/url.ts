@@ -44,7 +44,8 @@ function parse(text: string): GoUrl {
     const authority = slash < 0 ? rest.slice(2) : rest.slice(2, slash)
     path = slash < 0 ? '' : rest.slice(slash)
     const at = authority.lastIndexOf('@')
-    if (at >= 0 && !/^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/.test(authority.slice(0, at))) return fail('net/url: invalid userinfo')
+    if (at >= 0 && !/^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/.test(authority.slice(0, at)))
+      return fail('net/url: invalid userinfo')
     host = authority.slice(at + 1)
     const bracket = host.startsWith('[') ? host.lastIndexOf(']') : -1
     if (host.startsWith('[') && bracket < 0) return fail("missing ']' in host")

@@ -8,8 +8,8 @@ const skippableMagic = 0x184d2a50
 const runLengthBlock = 1
 
 /**
- * The next frame (RFC 8878 §3.1). Throws DECODE if it is incomplete. Node's decompressor ignores all frames but the first, and that of
- * Node 22 accepts a truncated one.
+ * The next frame (RFC 8878 §3.1). Throws DECODE if it is incomplete. Node's decompressor ignores all frames but the
+ * first, and that of Node 22 accepts a truncated one.
  */
 export function readZstdFrame(reader: ByteReader): Uint8Array {
   const start = reader.position

@@ -1,10 +1,11 @@
-// Tells the storage which server of an HA pair has sent a series. The tag replaces the replica label, and precedes the canonical label
-// bytes (label-bytes.ts) in the form of a label without a name, which no series can have:
+// Tells the storage which server of an HA pair has sent a series. The tag replaces the replica label, and precedes the
+// canonical label bytes (label-bytes.ts) in the form of a label without a name, which no series can have:
 //
 //   ┌ 0 <u8> │ length <u8> │ replica <u32> │ state, optional ┐ canonical label bytes
 //
-// So code that only stores or repeats announcements handles tagged series like all others. The replica is a hash of the removed labels,
-// and never 0. Only checkpoints for remote write have the state, which is a row of src/pairs/series-state.ts.
+// So code that only stores or repeats announcements handles tagged series like all others. The replica is a hash of the
+// removed labels, and never 0. Only checkpoints for remote write have the state, which is a row of
+// src/pairs/series-state.ts.
 import type { ByteWriter } from '../../base/bytes.ts'
 import { hashBytes, labelBytes, labelEnd } from '../label-bytes.ts'
 
@@ -35,7 +36,10 @@ export function taggedState(bytes: Uint8Array, from: number): Uint8Array {
   return bytes.subarray(from + 6, from + 2 + bytes[from + 1]!)
 }
 
-/** Finds replica labels in canonical label bytes. It creates no strings, because a first request may have a million new series. */
+/**
+ * Finds replica labels in canonical label bytes. It creates no strings, because a first request may have a million new
+ * series.
+ */
 export class ReplicaLabels {
   readonly #names: readonly string[]
   readonly #encoded: readonly Uint8Array[]

@@ -1,17 +1,20 @@
-// What the receiver knows about written samples, and the storage cannot find out itself. It is part of the log's records, so that all
-// readers of the log treat a sample alike.
+// What the receiver knows about written samples, and the storage cannot find out itself. It is part of the log's
+// records, so that all readers of the log treat a sample alike.
 
 export const origin = {
   plain: 0,
   /** From a tenant. A backlog is accepted, however far others have advanced the shard's time. */
   tenant: 1,
-  /** From the server of an HA pair that is elected for the target at the sample's time. A backlog is accepted, and may fill a gap. */
+  /**
+   * From the server of an HA pair that is elected for the target at the sample's time. A backlog is accepted, and may
+   * fill a gap.
+   */
   elected: 2,
   /** From another server of an HA pair. Stored only where the elected one does not send the series. */
   standby: 3,
   /**
-   * Added by Promhive: a zero at a series' start time, or a staleness marker of a removed target. It is no scrape, and is never stored
-   * before a newer sample of its series, where it would be a false counter reset or gap.
+   * Added by Promhive: a zero at a series' start time, or a staleness marker of a removed target. It is no scrape, and
+   * is never stored before a newer sample of its series, where it would be a false counter reset or gap.
    */
   synthetic: 4,
 } as const

@@ -1,11 +1,13 @@
-// The elections for all targets of all HA pairs. One process runs them, in a hive too. It keeps them only in memory, because receivers
-// remind it of their last results, and the storage guards each series against a wrong one (src/pairs/series-rule.ts).
+// The elections for all targets of all HA pairs. One process runs them, in a hive too. It keeps them only in memory,
+// because receivers remind it of their last results, and the storage guards each series against a wrong one
+// (src/pairs/series-rule.ts).
 //
-// Mimir elects one server for each value of a cluster label, and drops everything from the others. That loses data where the label is
-// missing or means something else. Here, servers compete only after they have sent an equal series, and only for targets that both send.
+// Mimir elects one server for each value of a cluster label, and drops everything from the others. That loses data
+// where the label is missing or means something else. Here, servers compete only after they have sent an equal series,
+// and only for targets that both send.
 //
-// A pair prefers the server whose last failure is the older one, and else the lower name. So it does not return to a server that has just
-// restarted, whose rules lack the samples that it missed.
+// A pair prefers the server whose last failure is the older one, and else the lower name. So it does not return to a
+// server that has just restarted, whose rules lack the samples that it missed.
 import { limits } from '../../base/limits.ts'
 import { TargetElection, type Pair } from './target-election.ts'
 import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
@@ -13,7 +15,10 @@ import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
 /** Returns a timeline for each claim. Never rejects. */
 export type Elect = (claims: readonly Claim[]) => Promise<readonly Timeline[]>
 
-/** A server's progress at one site. It counts as down while it has sent nothing after `dueMs`. It last failed at `failedMs`. */
+/**
+ * A server's progress at one site. It counts as down while it has sent nothing after `dueMs`. It last failed at
+ * `failedMs`.
+ */
 type Progress = { newestMs: number; dueMs: number; failedMs: number }
 
 const partnersMax = 16
@@ -64,7 +69,8 @@ export class Elections {
         this.#progressOf(claim, replica).dueMs = dueMs
         if (wasSending) this.#noteFailure(claim, replica, dueMs)
       },
-      prefers: (replica, other) => (failedMs(replica) === failedMs(other) ? replica < other : failedMs(replica) < failedMs(other)),
+      prefers: (replica, other) =>
+        failedMs(replica) === failedMs(other) ? replica < other : failedMs(replica) < failedMs(other),
     }
   }
 
@@ -105,10 +111,14 @@ export class Elections {
     const earlier = claim.known?.terms.findLast(({ replica }) => replica !== claim.replica)
     if (earlier !== undefined) pairWith(earlier.replica)
     for (const { candidates } of elections)
-      for (const [replica, { probeRank }] of candidates) if (replica !== claim.replica && probeRank === claim.probe?.rank) pairWith(replica)
+      for (const [replica, { probeRank }] of candidates)
+        if (replica !== claim.replica && probeRank === claim.probe?.rank) pairWith(replica)
   }
 
-  /** Finds or starts an election. If a server had one of its own before its partner was known, the older one counts from then on. */
+  /**
+   * Finds or starts an election. If a server had one of its own before its partner was known, the older one counts from
+   * then on.
+   */
   #electionOf(claim: Claim, elections: TargetElection[]): TargetElection {
     const pair = [claim.replica, ...this.#partnersOf(claim, claim.replica)]
     const known = elections.find(({ candidates }) => pair.some((replica) => candidates.has(replica)))
@@ -118,7 +128,11 @@ export class Elections {
       return replica === claim.replica || newestMs > Math.max(dueMs, claim.times[0]! - behindMsMax)
     })
     if (elections.length === limits.pairsPerTargetMax) elections.shift()
-    elections.push(new TargetElection(working.reduce((best, replica) => (this.#pairOf(claim).prefers(replica, best) ? replica : best))))
+    elections.push(
+      new TargetElection(
+        working.reduce((best, replica) => (this.#pairOf(claim).prefers(replica, best) ? replica : best)),
+      ),
+    )
     return elections.at(-1)!
   }
 }

@@ -1,8 +1,9 @@
-// Keeps what a receiver knows about HA pairs on its own disk: the held samples (pair-writer.ts), which have been acknowledged, and the last
-// timeline of each source. The log of the shards has these samples too, but it is trimmed without regard to them.
+// Keeps what a receiver knows about HA pairs on its own disk: the held samples (pair-writer.ts), which have been
+// acknowledged, and the last timeline of each source. The log of the shards has these samples too, but it is trimmed
+// without regard to them.
 //
-// A record has timelines and a write batch whose refs are the receiver's handles. Labels are written only when a series is opened, so the
-// log is compacted: the announcements of open series and all timelines are copied to its end.
+// A record has timelines and a write batch whose refs are the receiver's handles. Labels are written only when a series
+// is opened, so the log is compacted: the announcements of open series and all timelines are copied to its end.
 //
 //   ─ trimmed ─┼─ `base`: announcements and timelines count ─┼─ `floor`: samples count too ─┤ the last record has both offsets
 import { growTo } from '../../base/grow-column.ts'
@@ -29,7 +30,13 @@ export interface JournalLog {
   readonly segmentBytes: number
 }
 
-type JournalRecord = Readonly<{ version: number; base: number; floor: number; timelines: [string, Timeline][]; batch: Uint8Array }>
+type JournalRecord = Readonly<{
+  version: number
+  base: number
+  floor: number
+  timelines: [string, Timeline][]
+  batch: Uint8Array
+}>
 
 const version = 1
 const recordBytesMax = 256 << 10
@@ -66,8 +73,8 @@ export class Journal {
   }
 
   /**
-   * Reads what the previous run has left, and returns samples that it may have held. The caller must hold them again before it calls
-   * `advance`. @param reopen opens a series with the bytes that `announce` was given.
+   * Reads what the previous run has left, and returns samples that it may have held. The caller must hold them again
+   * before it calls `advance`. @param reopen opens a series with the bytes that `announce` was given.
    */
   async open(log: JournalLog, reopen: (series: Uint8Array) => SeriesHandle): Promise<WriteColumns> {
     this.#log = log
@@ -94,7 +101,9 @@ export class Journal {
     return samples
   }
 
-  async *#read(from: number): AsyncGenerator<Omit<JournalRecord, 'batch'> & Readonly<{ offset: number; batch: WriteBatch }>> {
+  async *#read(
+    from: number,
+  ): AsyncGenerator<Omit<JournalRecord, 'batch'> & Readonly<{ offset: number; batch: WriteBatch }>> {
     for await (const { offset, bytes } of this.#log!.read(from)) {
       const record = codec.unpack(bytes) as JournalRecord
       if (record.version === version) yield { ...record, offset, batch: decodeWriteBatch(record.batch) }
@@ -122,7 +131,8 @@ export class Journal {
 
   announce(handle: SeriesHandle, series: Uint8Array): void {
     if (this.#log === null) return
-    if (handle >= this.#announcedAt.length) this.#announcedAt = growTo(this.#announcedAt, Math.ceil(1.25 * (handle + 1)))
+    if (handle >= this.#announcedAt.length)
+      this.#announcedAt = growTo(this.#announcedAt, Math.ceil(1.25 * (handle + 1)))
     this.#announcedAt[handle] = this.offset
     this.#builder.announce(handle, series)
     this.#sealIfFull()
@@ -220,7 +230,8 @@ export class Journal {
     }
     this.#seal()
     this.#copies = { from, to: this.offset }
-    this.#compactsAtBytes = this.#writtenBytes + Math.max(this.#log!.segmentBytes, 2 * (this.#writtenBytes - bytesBefore))
+    this.#compactsAtBytes =
+      this.#writtenBytes + Math.max(this.#log!.segmentBytes, 2 * (this.#writtenBytes - bytesBefore))
   }
 }
 
@@ -232,5 +243,6 @@ function addSamples(batch: WriteBatch, handles: ReadonlyMap<number, SeriesHandle
     into.add(handle, batch.times[i]!, batch.values[i]!)
     into.startedAt(batch.startTimes?.[i] ?? 0)
   }
-  for (const { ref, ...sample } of batch.histograms) if (handles.has(ref)) into.histograms.push({ ...sample, handle: handles.get(ref)! })
+  for (const { ref, ...sample } of batch.histograms)
+    if (handles.has(ref)) into.histograms.push({ ...sample, handle: handles.get(ref)! })
 }

@@ -1,5 +1,6 @@
 // The appender of the remote-write receiver. When a series is opened, it replaces the replica label by a tag
-// (src/model/senders/replica-tag.ts), so that both servers of an HA pair write to one series. Their samples pass an election (pairs/).
+// (src/model/senders/replica-tag.ts), so that both servers of an HA pair write to one series. Their samples pass an
+// election (pairs/).
 import { ByteWriter } from '../../base/bytes.ts'
 import type { Appender } from '../../model/appender.ts'
 import type { Scope } from '../../model/scope.ts'
@@ -48,7 +49,10 @@ export class PairAppender implements Appender {
     this.#looksForCommon = options.labels.length === 0
   }
 
-  /** Must be called before each request. Returns true if tagging has started or stopped: all series must then be opened again. */
+  /**
+   * Must be called before each request. Returns true if tagging has started or stopped: all series must then be opened
+   * again.
+   */
   refresh(): boolean {
     const wasTagging = this.#isTagging
     this.#isTagging = this.#options.labels.length > 0 && this.#options.isSupported()
@@ -71,7 +75,8 @@ export class PairAppender implements Appender {
   }
   open: Appender['open'] = (labels) => this.#appender.open(labels)
   isRefused: Appender['isRefused'] = (handle) => this.#appender.isRefused(handle)
-  release: Appender['release'] = (handle) => (this.#sources.of(handle) === null ? this.#appender : this.#writer).release(handle)
+  release: Appender['release'] = (handle) =>
+    (this.#sources.of(handle) === null ? this.#appender : this.#writer).release(handle)
   append: Appender['append'] = (batch) => {
     const isElecting = this.#isTagging && batch.origin !== origin.synthetic && this.#options.isElecting()
     return (isElecting ? this.#writer : this.#appender).append(batch)

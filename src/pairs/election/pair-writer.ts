@@ -4,9 +4,16 @@
 //                                  ├─ standby ───────────────────────────────────────────────▶ log, for series that the other one lacks
 //                                  └─ undecided ─▶ as standby, and held ─ the leader fails ──▶ log again, as elected
 //
-// Held samples are those that the standby is ahead by: a scrape or two. They are in the journal before they are acknowledged.
+// Held samples are those that the standby is ahead by: a scrape or two. They are in the journal before they are
+// acknowledged.
 import { PromhiveError } from '../../base/errors.ts'
-import { Transaction, type Appender, type AppendResult, type SampleBatch, type SeriesHandle } from '../../model/appender.ts'
+import {
+  Transaction,
+  type Appender,
+  type AppendResult,
+  type SampleBatch,
+  type SeriesHandle,
+} from '../../model/appender.ts'
 import { failoverMs, unknownStepMs } from '../timing.ts'
 import { origin, type Origin } from '../../model/senders/sample-origin.ts'
 import { isStale } from '../../model/staleness.ts'
@@ -51,7 +58,9 @@ export class PairWriter {
   readonly #deps: PairWriterDependencies
   readonly #held = new Map<Source, Held>()
   #heldSize = 0
-  /** Samples that were held and are being appended, with their offset in the journal. They are held again if that fails. */
+  /**
+   * Samples that were held and are being appended, with their offset in the journal. They are held again if that fails.
+   */
   readonly #appending = new Map<WriteColumns, number>()
   /** Released handles, which stay open while samples refer to them. */
   #released: SeriesHandle[] = []
@@ -85,7 +94,9 @@ export class PairWriter {
     this.#sort(samples, timelines, sorted, 'held')
     this.#holdAgain(sorted.elected, timelines)
     // The elected server never sends a target again that has ended, but its partner's backlog may
-    const reminders = [...journal.timelines].flatMap(([key, known]) => (known.terms.length === 0 ? [] : [reminderOf(key, known)]))
+    const reminders = [...journal.timelines].flatMap(([key, known]) =>
+      known.terms.length === 0 ? [] : [reminderOf(key, known)],
+    )
     while (reminders.length > 0) await elect(reminders.splice(-claimsPerPollMax))
     this.#pollLater()
   }
@@ -104,7 +115,8 @@ export class PairWriter {
     if (paired.isEmpty) return this.#deps.appender.append(batch)
     this.#pollLater()
     // Retries of senders would otherwise pile up in the journal's queue
-    if (journal.hasFailed) throw new PromhiveError('UNAVAILABLE', 'cannot append: the journal of HA pairs cannot be written')
+    if (journal.hasFailed)
+      throw new PromhiveError('UNAVAILABLE', 'cannot append: the journal of HA pairs cannot be written')
 
     const transaction = batch.transaction?.join() ?? new Transaction()
     const appending = this.#inOrder(this.#elect(sources.claims(paired, false)), (timelines) => {
@@ -114,11 +126,17 @@ export class PairWriter {
       this.#sort(paired, timelines, this.#sorted, 'new')
       elected.exemplars = paired.exemplars
       elected.zeros = paired.zeros
-      const writes = [this.#write(elected, origin.elected, transaction), this.#write(standby, origin.standby, transaction)]
+      const writes = [
+        this.#write(elected, origin.elected, transaction),
+        this.#write(standby, origin.standby, transaction),
+      ]
       transaction.leave()
       return Promise.all([Promise.all(writes), earlier, journal.flush()])
     })
-    const [ofPlain, [ofPair]] = await Promise.all([this.#write(plain, batch.origin ?? origin.plain, transaction), appending])
+    const [ofPlain, [ofPair]] = await Promise.all([
+      this.#write(plain, batch.origin ?? origin.plain, transaction),
+      appending,
+    ])
     return [ofPlain, ...ofPair].filter((result) => result !== null).reduce(addResults, nothingAppended)
   }
 
@@ -144,7 +162,8 @@ export class PairWriter {
     const results = await elect(
       Array.from(claims, ([source, claim]) => {
         const held = this.#held.get(source)
-        const times = held === undefined ? claim.times : [...new Set([...held.times, ...claim.times])].sort((a, b) => a - b)
+        const times =
+          held === undefined ? claim.times : [...new Set([...held.times, ...claim.times])].sort((a, b) => a - b)
         return { ...claim, times, known: journal.timelines.get(source.key) }
       }),
     )
@@ -160,12 +179,24 @@ export class PairWriter {
     ).result
   }
 
-  async #write(columns: WriteColumns, role: Origin, transaction: Transaction | undefined): Promise<AppendResult | null> {
+  async #write(
+    columns: WriteColumns,
+    role: Origin,
+    transaction: Transaction | undefined,
+  ): Promise<AppendResult | null> {
     return columns.isEmpty ? null : this.#deps.appender.append({ ...columns.batch(), origin: role, transaction })
   }
 
-  /** Distributes samples by their roles. Those that were held are in the log as the standby's already, except for staleness markers. */
-  #sort(samples: WriteColumns, timelines: ReadonlyMap<Source, Timeline>, into: Sorted, age: 'new' | 'held' | 'overdue'): void {
+  /**
+   * Distributes samples by their roles. Those that were held are in the log as the standby's already, except for
+   * staleness markers.
+   */
+  #sort(
+    samples: WriteColumns,
+    timelines: ReadonlyMap<Source, Timeline>,
+    into: Sorted,
+    age: 'new' | 'held' | 'overdue',
+  ): void {
     const { length, handles, times, values, histograms, zeros } = samples
     const nowMs = this.#deps.clock.monotonicMs()
     let source: Source | null = null
@@ -181,13 +212,18 @@ export class PairWriter {
       }
       const own = this.#deps.sources.of(handle)!
       if (own !== source) timeline = timelines.get((source = own))!
-      const marker = isStale(sample === null ? values[i]! : sample.histogram.sum) ? placeMarker(timeline, own.replica, timeMs) : null
+      const marker = isStale(sample === null ? values[i]! : sample.histogram.sum)
+        ? placeMarker(timeline, own.replica, timeMs)
+        : null
       let role = marker?.role ?? roleOfSample(timeline, own.replica, timeMs)
-      // Failed scrapes do not cover a backlog. A held sample stays out, because another node may have dropped its marker already
+      // Failed scrapes do not cover a backlog. A held sample stays out, because another node may have dropped its
+      // marker already
       if (role === 'standby' && age === 'new' && marker === null && isUnreached(timeline, timeMs)) role = 'elected'
       if (role === 'undecided') {
         const isHeld = age !== 'overdue' && this.#heldSize < this.#deps.heldMax
-        if (isHeld) this.#hold(own, samples, i, timeMs, marker !== null, timeline).overdueAtMs = nowMs + 2 * failoverMs(timeline.stepMs)
+        if (isHeld)
+          this.#hold(own, samples, i, timeMs, marker !== null, timeline).overdueAtMs =
+            nowMs + 2 * failoverMs(timeline.stepMs)
         if (isHeld && marker !== null) continue
         // The last samples of a dropped target would revive series that the leader has ended a little earlier
         role = age === 'overdue' && (marker !== null || !timeline.hasEnded) ? 'elected' : 'standby'
@@ -198,11 +234,26 @@ export class PairWriter {
     }
   }
 
-  #hold(source: Source, samples: WriteColumns, entry: number, timeMs: number, isMarker: boolean, timeline: Timeline): Held {
+  #hold(
+    source: Source,
+    samples: WriteColumns,
+    entry: number,
+    timeMs: number,
+    isMarker: boolean,
+    timeline: Timeline,
+  ): Held {
     let held = this.#held.get(source)
     if (held === undefined) {
       const { offset } = this.#deps.journal
-      held = { samples: new WriteColumns(8), times: new Set(), offset, endMs: endOf(timeline), size: 0, hasMarkers: false, overdueAtMs: 0 }
+      held = {
+        samples: new WriteColumns(8),
+        times: new Set(),
+        offset,
+        endMs: endOf(timeline),
+        size: 0,
+        hasMarkers: false,
+        overdueAtMs: 0,
+      }
       this.#held.set(source, held)
       this.#pollLater()
     }
@@ -222,7 +273,11 @@ export class PairWriter {
   }
 
   /** Appends or drops the held samples on which these timelines decide. */
-  async #resolveHeld(timelines: ReadonlyMap<Source, Timeline>, overdue: ReadonlySet<Source>, transaction?: Transaction): Promise<void> {
+  async #resolveHeld(
+    timelines: ReadonlyMap<Source, Timeline>,
+    overdue: ReadonlySet<Source>,
+    transaction?: Transaction,
+  ): Promise<void> {
     let offset = Infinity
     const sorted = { elected: new WriteColumns(8), standby: new WriteColumns(8) }
     for (const [source, timeline] of timelines) {
@@ -240,7 +295,10 @@ export class PairWriter {
     const { elected, standby } = sorted
     this.#appending.set(elected, offset)
     try {
-      await Promise.all([this.#write(elected, origin.elected, transaction), this.#write(standby, origin.standby, transaction)])
+      await Promise.all([
+        this.#write(elected, origin.elected, transaction),
+        this.#write(standby, origin.standby, transaction),
+      ])
     } catch (thrown) {
       this.#holdAgain(elected, timelines)
       throw thrown
@@ -257,7 +315,10 @@ export class PairWriter {
     })
   }
 
-  /** Looks after held samples whose server has stopped, or sends to other nodes now. Markers are urgent, because queries fail without. */
+  /**
+   * Looks after held samples whose server has stopped, or sends to other nodes now. Markers are urgent, because queries
+   * fail without.
+   */
   async #poll(nowMs: number): Promise<void> {
     const due: Source[] = []
     // On a full disk, each attempt would add the samples to the journal's queue again
@@ -267,7 +328,8 @@ export class PairWriter {
       const claims = new Map<Source, Claim>()
       for (const source of due.slice(from, from + claimsPerPollMax)) {
         const held = this.#held.get(source)
-        if (held !== undefined) claims.set(source, this.#deps.sources.claims(held.samples, held.overdueAtMs <= nowMs).get(source)!)
+        if (held !== undefined)
+          claims.set(source, this.#deps.sources.claims(held.samples, held.overdueAtMs <= nowMs).get(source)!)
       }
       await this.#inOrder(this.#elect(claims), (timelines) => {
         const overdue = new Set<Source>()
@@ -295,7 +357,8 @@ export class PairWriter {
     const unused = new Set(handles)
     const held = new Set(handles.flatMap((handle) => this.#held.get(sources.of(handle)!)?.samples ?? []))
     for (const samples of [...held, ...this.#appending.keys()]) {
-      for (const handle of samples.handles.subarray(0, samples.length)) if (unused.delete(handle)) this.#released.push(handle)
+      for (const handle of samples.handles.subarray(0, samples.length))
+        if (unused.delete(handle)) this.#released.push(handle)
       for (const { handle } of samples.histograms) if (unused.delete(handle)) this.#released.push(handle)
     }
     for (const handle of unused) {

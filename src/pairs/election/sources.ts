@@ -1,6 +1,6 @@
-// Groups the open series of HA pairs by their source: one target, as one server sends it. Remote write does not say which labels are a
-// target's, so the usual names count. Either mistake is tolerable: the parts of a divided target prefer the same server, and where targets
-// are mixed, the storage lets each series fail over on its own.
+// Groups the open series of HA pairs by their source: one target, as one server sends it. Remote write does not say
+// which labels are a target's, so the usual names count. Either mistake is tolerable: the parts of a divided target
+// prefer the same server, and where targets are mixed, the storage lets each series fail over on its own.
 import { ByteWriter } from '../../base/bytes.ts'
 import { growTo } from '../../base/grow-column.ts'
 import { limits } from '../../base/limits.ts'
@@ -16,7 +16,18 @@ import { upRanks } from './target-election.ts'
 
 export type Source = Pick<Claim, 'tenant' | 'site' | 'target' | 'replica'> & { readonly key: string; handles: number }
 
-const siteNames = ['cluster', 'prometheus', 'datacenter', 'dc', 'env', 'environment', 'region', 'site', 'vm_account_id', 'vm_project_id']
+const siteNames = [
+  'cluster',
+  'prometheus',
+  'datacenter',
+  'dc',
+  'env',
+  'environment',
+  'region',
+  'site',
+  'vm_account_id',
+  'vm_project_id',
+]
 const identifying = new ReplicaLabels([...siteNames, 'job', 'instance', 'metrics_path'])
 const upName = labelBytes(['__name__', 'up'])
 
@@ -47,7 +58,10 @@ export class Sources {
     })
   }
 
-  /** What `reopen` needs of a series: its tenant and replica in the form of a label, then `tagged`. Valid until the next call. */
+  /**
+   * What `reopen` needs of a series: its tenant and replica in the form of a label, then `tagged`. Valid until the next
+   * call.
+   */
   describe(handle: SeriesHandle, tagged: Uint8Array): Uint8Array {
     const { tenant, replica } = this.#byHandle[handle]!
     this.#description.length = 0
@@ -96,10 +110,16 @@ export class Sources {
     this.#ranks[handle] = (hashBytes(tagged, start, tagged.length) & (upRanks - 1)) + (isUp ? 0 : upRanks)
   }
 
-  /** The labels of a series that its scope restricts. A scope may allow several tenants, and `extra_label` may set the replica label. */
+  /**
+   * The labels of a series that its scope restricts. A scope may allow several tenants, and `extra_label` may set the
+   * replica label.
+   */
   #tenantOf({ matchers }: Scope, sent: Uint8Array): string {
     const restricted = matchers.filter(({ name }) => !this.#replicaLabels.includes(name))
-    const labels = restricted.map(({ name, kind, value }) => [name, kind === '=' ? value : labelValue(decodeLabels(sent), name)])
+    const labels = restricted.map(({ name, kind, value }) => [
+      name,
+      kind === '=' ? value : labelValue(decodeLabels(sent), name),
+    ])
     return [...new Set(labels.map((label) => JSON.stringify(label)))].sort().join()
   }
 
@@ -127,7 +147,10 @@ export class Sources {
   }
 }
 
-/** A claim without samples, which only passes on the last timeline of the source with this key. The timeline must have a term. */
+/**
+ * A claim without samples, which only passes on the last timeline of the source with this key. The timeline must have a
+ * term.
+ */
 export function reminderOf(key: string, known: Timeline): Claim {
   const [target, , ...tenant] = key.split(' ')
   const { replica, toMs } = known.terms.at(-1)!
@@ -168,6 +191,15 @@ class ClaimDraft {
   finish(isOverdue: boolean): Claim {
     const { tenant, site, target, replica } = this.source
     const times = [...this.#times].sort((a, b) => a - b)
-    return { tenant, site, target, replica, times, sampleMs: this.#probe && this.#sampleMs, probe: this.#probe, isOverdue }
+    return {
+      tenant,
+      site,
+      target,
+      replica,
+      times,
+      sampleMs: this.#probe && this.#sampleMs,
+      probe: this.#probe,
+      isOverdue,
+    }
   }
 }

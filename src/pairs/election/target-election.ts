@@ -1,8 +1,10 @@
-// Elects the server of an HA pair for one target. Only the leader's scrapes extend the terms (terms.ts); the newer scrapes of the others
-// wait. Another server becomes the leader
-//   - when it is far ahead, because the leader is down or slow. Its term begins with the scrapes that have waited, so there is no gap;
+// Elects the server of an HA pair for one target. Only the leader's scrapes extend the terms (terms.ts); the newer
+// scrapes of the others wait. Another server becomes the leader
+//   - when it is far ahead, because the leader is down or slow. Its term begins with the scrapes that have waited, so
+//     there is no gap;
 //   - when it reaches the target and the leader does not;
-//   - when the pair prefers it (elections.ts) and it has caught up, so that all targets of a healthy pair come from one server.
+//   - when the pair prefers it (elections.ts) and it has caught up, so that all targets of a healthy pair come from one
+//     server.
 // A time between two terms goes to the first backlog that has it.
 import { limits } from '../../base/limits.ts'
 import { failoverMs, nextStepMs, unknownStepMs } from '../timing.ts'
@@ -26,7 +28,9 @@ const failuresMax = 8
 const waitingMax = 1_024
 /** Scrapes that are further apart belong to different terms, so that the partner's backlog can fill the gap. */
 const gapSteps = 2.5
-/** The distances that a term keeps from the previous and the next one of another server. See src/pairs/series-rule.ts. */
+/**
+ * The distances that a term keeps from the previous and the next one of another server. See src/pairs/series-rule.ts.
+ */
 const afterSteps = 0.5
 const beforeSteps = 0.6
 /** A server that is so far behind another is forgotten, because servers may get a new name with every start. */
@@ -37,7 +41,10 @@ class Candidate {
   waiting: readonly number[] = []
   newestMs = -Infinity
   sampleMs = -Infinity
-  /** Since when the server has scraped without interruption. It sends staleness markers only for series that it has seen since. */
+  /**
+   * Since when the server has scraped without interruption. It sends staleness markers only for series that it has seen
+   * since.
+   */
   steadyFromMs = -Infinity
   probeRank = Infinity
   probeMs = -Infinity
@@ -58,7 +65,10 @@ export class TargetElection {
   readonly #terms: Term[] = []
   #failures: Timeline['failures'] = []
   #leader: string
-  /** Adopted terms may be out of date, so the wait for their leader begins anew, with the next samples. Null until these arrive. */
+  /**
+   * Adopted terms may be out of date, so the wait for their leader begins anew, with the next samples. Null until these
+   * arrive.
+   */
   #resumedMs: number | null = -Infinity
   #learnedStepMs = 0
   #distanceMs = 0
@@ -79,7 +89,11 @@ export class TargetElection {
     const candidate = this.#note(claim)
     const endMs = this.#terms.at(-1)?.toMs ?? candidate.waiting[0]!
     if (claim.replica !== this.#leader && this.#hasLeaderFailed(claim, candidate, endMs)) {
-      pair.fail(this.#leader, endMs + this.#stepMs, this.#terms.length > 0 && this.candidates.get(this.#leader)?.hasEnded !== true)
+      pair.fail(
+        this.#leader,
+        endMs + this.#stepMs,
+        this.#terms.length > 0 && this.candidates.get(this.#leader)?.hasEnded !== true,
+      )
       this.#leader = claim.replica
     } else if (this.#isPreferred(claim.replica, candidate, endMs, pair)) this.#leader = claim.replica
     this.#settle(this.#leader)
@@ -99,7 +113,8 @@ export class TargetElection {
       this.#failures = known.failures
       this.#resumedMs = null
     }
-    if (this.#learnedStepMs === 0 && known.stepMs !== unknownStepMs) this.#learnedStepMs = this.#distanceMs = known.stepMs
+    if (this.#learnedStepMs === 0 && known.stepMs !== unknownStepMs)
+      this.#learnedStepMs = this.#distanceMs = known.stepMs
     for (const term of known.terms) mergeTerm(this.#terms, term)
   }
 
@@ -112,7 +127,8 @@ export class TargetElection {
       candidate.newestMs = Math.max(candidate.newestMs, timeMs)
     }
     candidate.sampleMs = Math.max(candidate.sampleMs, sampleMs ?? -Infinity)
-    candidate.waiting = candidate.waiting.length === 0 ? times : [...new Set(candidate.waiting.concat(times))].sort((a, b) => a - b)
+    candidate.waiting =
+      candidate.waiting.length === 0 ? times : [...new Set(candidate.waiting.concat(times))].sort((a, b) => a - b)
     return candidate
   }
 
@@ -141,16 +157,20 @@ export class TargetElection {
         candidate.steadyFromMs = timeMs
       }
     }
-    // A target that goes down or comes up is seen so by one server first. Only a failure between two successes of another one counts.
+    // A target that goes down or comes up is seen so by one server first. Only a failure between two successes of
+    // another one counts.
     for (const failed of this.candidates.values()) {
       if (failed.isUp) continue
       for (const { probeRank, isUp, sameFromMs, probeMs } of this.candidates.values())
-        failed.isCutOff ||= isUp && probeRank === failed.probeRank && sameFromMs < failed.probeMs && failed.sameFromMs <= probeMs
+        failed.isCutOff ||=
+          isUp && probeRank === failed.probeRank && sameFromMs < failed.probeMs && failed.sameFromMs <= probeMs
     }
   }
 
   #noteFailure(failure: Term): void {
-    const others = this.#failures.filter(({ replica, fromMs }) => replica !== failure.replica || fromMs !== failure.fromMs)
+    const others = this.#failures.filter(
+      ({ replica, fromMs }) => replica !== failure.replica || fromMs !== failure.fromMs,
+    )
     this.#failures = [...others, failure].slice(-failuresMax)
   }
 
@@ -164,7 +184,8 @@ export class TargetElection {
   #isPreferred(replica: string, candidate: Candidate, endMs: number, pair: Pair): boolean {
     const isLeaderCutOff = this.candidates.get(this.#leader)?.isCutOff ?? false
     if (candidate.isCutOff === isLeaderCutOff ? !pair.prefers(replica, this.#leader) : candidate.isCutOff) return false
-    // Less than the lag of a failure, so that a server that has only just caught up does not lose the target again at once
+    // Less than the lag of a failure, so that a server that has only just caught up does not lose the target again at
+    // once
     const lagMsMax = ((failoverMs(this.#stepMs) - this.#stepMs) * 2) / 3
     return candidate.steadyFromMs <= endMs && candidate.sampleMs >= endMs - lagMsMax
   }

@@ -1,5 +1,5 @@
-// The result of an election: which server of an HA pair supplies a target at which time. Times are those of samples, not of their arrival,
-// so all series of a scrape are treated alike, whenever and wherever they arrive.
+// The result of an election: which server of an HA pair supplies a target at which time. Times are those of samples,
+// not of their arrival, so all series of a scrape are treated alike, whenever and wherever they arrive.
 //
 //   a       ● ● ● ●             ● ● ● ● ●
 //   b        ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○ ○
@@ -32,7 +32,8 @@ export function roleOfSample(timeline: Timeline, replica: string, timeMs: number
 /** Whether the server that is elected at a time could not reach the target then, or up to `marginMs` before. */
 export function isUnreached(timeline: Timeline, timeMs: number, marginMs = 0): boolean {
   for (const { replica, fromMs, toMs } of timeline.failures)
-    if (fromMs < timeMs && timeMs < toMs + marginMs && roleOfSample(timeline, replica, timeMs) === 'elected') return true
+    if (fromMs < timeMs && timeMs < toMs + marginMs && roleOfSample(timeline, replica, timeMs) === 'elected')
+      return true
   return false
 }
 
@@ -43,7 +44,11 @@ export function endOf({ terms }: Pick<Timeline, 'terms'>): number {
 /** The part of a timeline that a backlog may still need. */
 export function recentPart(timeline: Timeline): Timeline {
   const isRecent = ({ toMs }: Term): boolean => toMs >= endOf(timeline) - limits.backlogMsMax
-  return { ...timeline, terms: timeline.terms.slice(-termsMax).filter(isRecent), failures: timeline.failures.filter(isRecent) }
+  return {
+    ...timeline,
+    terms: timeline.terms.slice(-termsMax).filter(isRecent),
+    failures: timeline.failures.filter(isRecent),
+  }
 }
 
 export function isSameTimeline(a: Timeline, b: Timeline): boolean {
@@ -64,10 +69,15 @@ export function mergeTerm(terms: Term[], { replica, fromMs, toMs }: Term): void 
 }
 
 /**
- * A server sends a staleness marker only once, possibly with a scrape that is skipped between two terms. The series would then overlap its
- * successor for five minutes. So such a marker moves to just before the later term, where a sample of that term can still follow it.
+ * A server sends a staleness marker only once, possibly with a scrape that is skipped between two terms. The series
+ * would then overlap its successor for five minutes. So such a marker moves to just before the later term, where a
+ * sample of that term can still follow it.
  */
-export function placeMarker(timeline: Timeline, replica: string, timeMs: number): Readonly<{ role: Role; timeMs: number }> {
+export function placeMarker(
+  timeline: Timeline,
+  replica: string,
+  timeMs: number,
+): Readonly<{ role: Role; timeMs: number }> {
   const role = roleOfSample(timeline, replica, timeMs)
   if (role !== 'standby') return { role, timeMs }
   const { terms, stepMs } = timeline

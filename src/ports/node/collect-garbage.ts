@@ -3,7 +3,10 @@ import { runInNewContext } from 'node:vm'
 
 let collect: ((options?: object) => void) | undefined
 
-/** Shrinking stops the thread for 2 to 3 ms for each megabyte of living objects. Beside a larger heap, it would also gain little. */
+/**
+ * Shrinking stops the thread for 2 to 3 ms for each megabyte of living objects. Beside a larger heap, it would also
+ * gain little.
+ */
 const shrunkHeapBytesMax = 128 << 20
 
 /** The memory of this thread's buffers, including the dead ones that V8 has yet to free. */
@@ -15,12 +18,13 @@ export const bufferBytes = (): number => getHeapStatistics().external_memory
  */
 export function collectGarbage(mode?: 'shrink'): void {
   if (collect === undefined) {
-    // The flag is taken back at once, because V8 accepts compiled code only with the flags that it was compiled with. Flags apply to all
-    // threads, so another thread may take it back too early: then the next call tries again.
+    // The flag is taken back at once, because V8 accepts compiled code only with the flags that it was compiled with.
+    // Flags apply to all threads, so another thread may take it back too early: then the next call tries again.
     setFlagsFromString('--expose-gc')
     collect = runInNewContext('globalThis.gc') as (() => void) | undefined
     setFlagsFromString('--no-expose-gc')
   }
   if (mode === undefined) collect?.()
-  else if (getHeapStatistics().used_heap_size <= shrunkHeapBytesMax) collect?.({ type: 'major', execution: 'sync', flavor: 'last-resort' })
+  else if (getHeapStatistics().used_heap_size <= shrunkHeapBytesMax)
+    collect?.({ type: 'major', execution: 'sync', flavor: 'last-resort' })
 }

@@ -1,10 +1,17 @@
-// Runs storage workers as worker threads. The module of a worker exports `worker(port, setup)`, which its WorkerEntry also has as `inline`.
-// Each thread starts with worker-thread.js.
+// Runs storage workers as worker threads. The module of a worker exports `worker(port, setup)`, which its WorkerEntry
+// also has as `inline`. Each thread starts with worker-thread.js.
 import { statSync } from 'node:fs'
 import module from 'node:module'
 import { availableParallelism } from 'node:os'
 import { dirname } from 'node:path'
-import { MessageChannel, receiveMessageOnPort, Worker, type MessagePort, type ResourceLimits, type Transferable } from 'node:worker_threads'
+import {
+  MessageChannel,
+  receiveMessageOnPort,
+  Worker,
+  type MessagePort,
+  type ResourceLimits,
+  type Transferable,
+} from 'node:worker_threads'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { errnoOf } from '../../base/file-errors.ts'
 import type { Compute, RunningWorker, WorkerEntry, WorkerPort } from '../compute.ts'
@@ -19,8 +26,8 @@ export type NodeComputeOptions = Readonly<{
 }>
 
 /**
- * The first message to a thread: the programs of the thread and the worker, both built (.cjs) or sources, and the directory of the compile
- * cache. The worker's setup follows.
+ * The first message to a thread: the programs of the thread and the worker, both built (.cjs) or sources, and the
+ * directory of the compile cache. The worker's setup follows.
  */
 export type WorkerStart = Readonly<{ thread: string; module: string; port: MessagePort; codeCache: string | undefined }>
 /** Messages from the thread on its parent port. All others use the worker's own port. */
@@ -56,7 +63,8 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
   const refuseChanged = (module: URL): void => {
     const { mtimeMs } = statSync(module)
     if (!changedMs.has(module.href)) changedMs.set(module.href, mtimeMs)
-    if (changedMs.get(module.href) !== mtimeMs) throw new Error('the files of the program have changed since its start: restart it')
+    if (changedMs.get(module.href) !== mtimeMs)
+      throw new Error('the files of the program have changed since its start: restart it')
   }
   // The directory that was configured. Node adds a subdirectory for its version and flags
   const caching = module.getCompileCacheDir()
@@ -76,17 +84,29 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
     const { resourceLimits = threadLimits } = options
     const worker = started.shift() ?? new Worker(first, { name, resourceLimits })
     worker.postMessage(start, [port2])
-    const made: Thread = { name, module: start.module, worker, port: port1, profiles: new Map(), why: '', ready: false, exited: false }
+    const made: Thread = {
+      name,
+      module: start.module,
+      worker,
+      port: port1,
+      profiles: new Map(),
+      why: '',
+      ready: false,
+      exited: false,
+    }
     threads.add(made)
     worker.on(
       'error',
-      (thrown) => (made.why = thrown instanceof Error && errnoOf(thrown) === '' ? (thrown.stack ?? thrown.message) : messageOf(thrown)),
+      (thrown) =>
+        (made.why =
+          thrown instanceof Error && errnoOf(thrown) === '' ? (thrown.stack ?? thrown.message) : messageOf(thrown)),
     )
     worker.on('exit', (code) => {
       made.exited = true
       made.why ||= `exit code ${code}`
       threads.delete(made)
-      for (const { reject } of made.profiles.values()) reject(new PromhiveError('UNAVAILABLE', `${name} ended: ${made.why}`))
+      for (const { reject } of made.profiles.values())
+        reject(new PromhiveError('UNAVAILABLE', `${name} ended: ${made.why}`))
       port1.close()
     })
     return made
@@ -133,7 +153,8 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
       }
     },
     start(entry, setup, onExit) {
-      const made = prepared.values().find(({ module, exited }) => module === entry.module.href && !exited) ?? thread(entry)
+      const made =
+        prepared.values().find(({ module, exited }) => module === entry.module.href && !exited) ?? thread(entry)
       prepared.delete(made)
       const { worker } = made
       const id = worker.threadId
@@ -142,13 +163,15 @@ export function nodeCompute(options: NodeComputeOptions = {}): NodeCompute {
       return new Promise<RunningWorker>((resolve, reject) => {
         worker.on('message', (notice: WorkerNotice) => {
           if (notice.kind === 'profile') made.profiles.get(notice.id)?.resolve(notice.answer)
-          else if (notice.kind === 'no profile') made.profiles.get(notice.id)?.reject(new PromhiveError('UNAVAILABLE', notice.why))
+          else if (notice.kind === 'no profile')
+            made.profiles.get(notice.id)?.reject(new PromhiveError('UNAVAILABLE', notice.why))
           if (notice.kind !== 'ready') return
           made.ready = true
           resolve({ id, ...port, end: async () => void ((made.why ||= 'ended'), await worker.terminate()) })
         })
         worker.on('exit', () => {
-          if (!made.ready) reject(new PromhiveError('INTERNAL', `cannot start worker ${id}: ${made.why}`, { worker: id }))
+          if (!made.ready)
+            reject(new PromhiveError('INTERNAL', `cannot start worker ${id}: ${made.why}`, { worker: id }))
           onExit(made.why)
         })
         worker.postMessage(setup)

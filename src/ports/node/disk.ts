@@ -30,7 +30,8 @@ export function nodeDisk(): Disk {
         throw diskError('list', path, thrown)
       }
     },
-    makeDirectory: (path) => attempt('create directory', path, () => void fs.mkdirSync(path, { recursive: true, mode: 0o777 })),
+    makeDirectory: (path) =>
+      attempt('create directory', path, () => void fs.mkdirSync(path, { recursive: true, mode: 0o777 })),
     makePrivate,
     rename: (from, to) => attempt('rename', from, () => fs.renameSync(from, to)),
     link: (from, to) => attempt('link', from, () => fs.linkSync(from, to)),
@@ -104,7 +105,8 @@ class NodeFile implements DiskFile {
   write(bytes: Uint8Array, position: number): void {
     let written = 0
     try {
-      while (written < bytes.length) written += fs.writeSync(this.#fd, bytes, written, bytes.length - written, position + written)
+      while (written < bytes.length)
+        written += fs.writeSync(this.#fd, bytes, written, bytes.length - written, position + written)
     } catch (thrown) {
       throw diskError('write', this.path, thrown)
     }
@@ -202,7 +204,8 @@ function attempt<T>(verb: string, path: string, action: () => T): T {
 }
 
 /**
- * Makes an error from one of Node, such as `ENOENT: no such file or directory, open '/x'`, with the text of the C library in the middle.
+ * Makes an error from one of Node, such as `ENOENT: no such file or directory, open '/x'`, with the text of the C
+ * library in the middle.
  */
 export function diskError(verb: string, path: string, thrown: unknown): PromhiveError {
   if (thrown instanceof PromhiveError) return thrown

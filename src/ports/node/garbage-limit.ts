@@ -1,14 +1,20 @@
-// Keeps garbage within the memory that the process has left, as GOMEMLIMIT does in Go. After each full collection, V8 lets a thread's heap
-// and its buffers grow by some percentage before the next one. That percentage is a flag, which applies to all threads.
+// Keeps garbage within the memory that the process has left, as GOMEMLIMIT does in Go. After each full collection, V8
+// lets a thread's heap and its buffers grow by some percentage before the next one. That percentage is a flag, which
+// applies to all threads.
 import { setFlagsFromString } from 'node:v8'
 import { residentBytes } from './resident-memory.ts'
 
-/** The memory is measured before growth at this speed could use up a quarter of what is free, but within these bounds. */
+/**
+ * The memory is measured before growth at this speed could use up a quarter of what is free, but within these bounds.
+ */
 const growthBytesPerMs = 1 << 18
 const checkMs = { min: 250, max: 5_000 }
 /** Below this, a thread would do little else than collect. */
 const percentMin = 10
-/** Above this share of the limit, collections also shrink the spaces of young objects and compact the rest, which takes longer. */
+/**
+ * Above this share of the limit, collections also shrink the spaces of young objects and compact the rest, which takes
+ * longer.
+ */
 const shrinkFrom = 0.95
 
 /**

@@ -1,25 +1,31 @@
 /** V8 prints an error about each flag that it does not know. */
 const v8Major = parseInt(process.versions.v8, 10)
 
-/** How much a heap may grow between two full collections. V8 would collect that of a quiet process after every few megabytes. */
+/**
+ * How much a heap may grow between two full collections. V8 would collect that of a quiet process after every few
+ * megabytes.
+ */
 export const growthPercent = 50
 
 // Flags of V8 for a process that moves much data and keeps much, each with its default value
 const flags = /** @type {const} */ ([
-  // Buffers of sockets are allocated and freed by the megabyte. Without this flag, V8 collects the whole heap for every 64 MiB of them.
-  // The older V8 of Node 22 lacks it
-  ...(v8Major >= 13 ? [['--external-memory-accounted-in-global-limit', '--no-external-memory-accounted-in-global-limit']] : []),
+  // Buffers of sockets are allocated and freed by the megabyte. Without this flag, V8 collects the whole heap for every
+  // 64 MiB of them. The older V8 of Node 22 lacks it
+  ...(v8Major >= 13
+    ? [['--external-memory-accounted-in-global-limit', '--no-external-memory-accounted-in-global-limit']]
+    : []),
   // After a burst, the main thread frees memory later, and with a single collection.
-  // By default, V8 begins after eight seconds to mark all living objects twice, which costs as much as ten seconds of scraping
+  // By default, V8 begins after eight seconds to mark all living objects twice, which costs as much as ten seconds of
+  // scraping
   ['--gc-memory-reducer-start-delay-ms=120000', '--gc-memory-reducer-start-delay-ms=8000'],
   ['--memory-reducer-gc-count=1', '--memory-reducer-gc-count=2'],
 ])
 /** For a process that should stay small: the space for young objects does not grow any more. */
 const smallFlags = /** @type {const} */ ([['--semi-space-growth-factor=1', '--semi-space-growth-factor=2']])
 /**
- * For a process that also does little work. V8's larger optimizing compiler takes 4 MB of code, and up to 10 MB for each run.
- * The smaller compiler takes a few megabytes for each function that is being optimized, and there are many of them when the first work
- * arrives. With these flags, only functions that are called very often are optimized.
+ * For a process that also does little work. V8's larger optimizing compiler takes 4 MB of code, and up to 10 MB for
+ * each run. The smaller compiler takes a few megabytes for each function that is being optimized, and there are many of
+ * them when the first work arrives. With these flags, only functions that are called very often are optimized.
  */
 const lightFlags = /** @type {const} */ ([
   ['--no-turbofan', '--turbofan'],
@@ -34,22 +40,23 @@ const setGrowth = (percent) => v8().setFlagsFromString(`--heap-growing-percent=$
 
 /**
  * To be called before threads are started. Threads do not free memory after a burst, such as their start.
- * For a storage worker, the next snapshot makes V8 collect the heap anyway. This flag does not affect whether V8 accepts compiled code.
+ * For a storage worker, the next snapshot makes V8 collect the heap anyway. This flag does not affect whether V8
+ * accepts compiled code.
  */
 export function setThreadFlags() {
   v8().setFlagsFromString('--no-memory-reducer')
 }
 
 /**
- * The resource limits of a worker thread. During a burst of queries, V8 would let the space for young objects grow to more than 100 MB in
- * each thread, and the dead buffers that wait for its next collection grow with it.
+ * The resource limits of a worker thread. During a burst of queries, V8 would let the space for young objects grow to
+ * more than 100 MB in each thread, and the dead buffers that wait for its next collection grow with it.
  * Half of this size costs large aggregations up to a fifth more CPU. Node's --max-semi-space-size overrides the limit.
  */
 export const threadLimits = { maxYoungGenerationSizeMb: 24 }
 
 /**
- * To be called when the program has been loaded. V8 accepts compiled code, even that of Node's own modules, only with the flags with which
- * it was compiled. A thread that starts with other flags takes three times as long.
+ * To be called when the program has been loaded. V8 accepts compiled code, even that of Node's own modules, only with
+ * the flags with which it was compiled. A thread that starts with other flags takes three times as long.
  */
 export function setHeapFlags() {
   for (const [flag] of flags) v8().setFlagsFromString(flag)
@@ -84,8 +91,8 @@ export function withoutLightFlags(task) {
 }
 
 /**
- * Runs a task with V8's default flags. Asks V8 which flags are set, because a built program has a copy of this file, which does not know
- * what was set through the original.
+ * Runs a task with V8's default flags. Asks V8 which flags are set, because a built program has a copy of this file,
+ * which does not know what was set through the original.
  * @template T
  * @param {() => T} task
  * @returns {T}
@@ -103,6 +110,7 @@ export function withoutHeapFlags(task) {
   } finally {
     for (const group of wereSet) for (const [flag] of group) v8().setFlagsFromString(flag)
     // V8 does not tell a flag's value, and garbage-limit.ts may have chosen any
-    for (let percent = 1; percent <= growthPercent && v8().cachedDataVersionTag() !== before; percent++) setGrowth(percent)
+    for (let percent = 1; percent <= growthPercent && v8().cachedDataVersionTag() !== before; percent++)
+      setGrowth(percent)
   }
 }

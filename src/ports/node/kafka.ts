@@ -1,5 +1,6 @@
 // Writes to Kafka. A library implements the protocol and the compressions. It is loaded with the first batch.
-// It has no option for a socket or a lookup function, so it resolves and dials by Node's defaults, and not through net/dial.ts.
+// It has no option for a socket or a lookup function, so it resolves and dials by Node's defaults, and not through
+// net/dial.ts.
 import type { Broker, Producer } from '@platformatic/kafka'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { parseAddress } from '../../model/net/address.ts'
@@ -56,9 +57,12 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
       metadataMaxAge: Number.MAX_SAFE_INTEGER,
       ...(settings !== undefined && { tls: secure, tlsServerName: false }),
     })
-    // The library opens its own sockets. It has one set of TLS options for all brokers, which it reads right after this event
+    // The library opens its own sockets. It has one set of TLS options for all brokers, which it reads right after this
+    // event
     if (settings !== undefined)
-      client.connections.on('connecting', ({ broker }) => Object.assign(secure, handshakeOptions(settings, [broker.host])))
+      client.connections.on('connecting', ({ broker }) =>
+        Object.assign(secure, handshakeOptions(settings, [broker.host])),
+      )
     return client
   }
 
@@ -68,12 +72,17 @@ export function nodeKafkaProducer(options: KafkaProducerOptions, timeoutMs = 10_
       const producer = client ?? (await connect())
       // For a topic without partitions, the library would throw in a socket's event handler, which ends the process
       const { topics } = await producer.metadata({ topics: [topic], metadataMaxAge: metadataAgeMsMax })
-      if (!topics.get(topic)?.partitionsCount) return { kind: 'broker', message: `topic ${topic} has no partitions`, isPermanent: false }
+      if (!topics.get(topic)?.partitionsCount)
+        return { kind: 'broker', message: `topic ${topic} has no partitions`, isPermanent: false }
       isProducing = true
       const shared = { topic, key: bufferOf(key) }
       await producer.send({
         acks: { none: 0, leader: 1, all: -1 }[options.acks],
-        messages: records.map(({ timeMs, value }) => ({ ...shared, value: bufferOf(value), timestamp: BigInt(Math.floor(timeMs)) })),
+        messages: records.map(({ timeMs, value }) => ({
+          ...shared,
+          value: bufferOf(value),
+          timestamp: BigInt(Math.floor(timeMs)),
+        })),
       })
       return null
     } catch (thrown) {
@@ -120,7 +129,8 @@ function failureOf(thrown: unknown, isProducing: boolean): KafkaFailure {
   const causes = rootCauses(thrown)
   const message = [...new Set(causes.map(messageOf))].join('; ')
   const refusals = causes.flatMap((cause) => (cause instanceof Error && 'apiId' in cause ? [String(cause.apiId)] : []))
-  if (refusals.length > 0) return { kind: 'broker', message, isPermanent: isProducing && refusals.some((id) => permanentErrors.has(id)) }
+  if (refusals.length > 0)
+    return { kind: 'broker', message, isPermanent: isProducing && refusals.some((id) => permanentErrors.has(id)) }
   // The library has no codes for these two
   const kind = message.startsWith('Unknown topic ') ? 'broker' : /\btimed out\b/.test(message) ? 'timeout' : 'network'
   return { kind, message: message + certificateRemedy(message), isPermanent: false }

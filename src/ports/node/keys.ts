@@ -7,13 +7,17 @@ const crypto = () => process.getBuiltinModule('node:crypto')
 export function nodeKeys(): Keys {
   return {
     sign(text, privateKey, passphrase) {
-      const key = read('private key', () => crypto().createPrivateKey({ key: privateKey, ...(passphrase !== '' && { passphrase }) }))
+      const key = read('private key', () =>
+        crypto().createPrivateKey({ key: privateKey, ...(passphrase !== '' && { passphrase }) }),
+      )
       return crypto().sign('sha256', Buffer.from(text), key).toString('base64')
     },
     token(claims, { certificates, privateKey, passphrase, sendsChain }) {
       const chain = certificates.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
       const { fingerprint256 } = read('certificate', () => new (crypto().X509Certificate)(chain[0] ?? certificates))
-      const key = read('private key', () => crypto().createPrivateKey({ key: privateKey, ...(passphrase !== '' && { passphrase }) }))
+      const key = read('private key', () =>
+        crypto().createPrivateKey({ key: privateKey, ...(passphrase !== '' && { passphrase }) }),
+      )
       const header = {
         alg: 'PS256',
         typ: 'JWT',

@@ -1,4 +1,5 @@
-// Appends lines to a file with libuv's thread pool. There is one write at a time, and lines that arrive meanwhile are written together.
+// Appends lines to a file with libuv's thread pool. There is one write at a time, and lines that arrive meanwhile are
+// written together.
 import { closeSync, constants, openSync, write } from 'node:fs'
 import { messageOf } from '../../base/errors.ts'
 import type { LineFile, LinesLost } from '../line-file.ts'

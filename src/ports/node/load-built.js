@@ -1,15 +1,16 @@
 // Loads the CommonJS files that `npm run build` has made, each with the code that V8 has compiled from it.
-// Node's own compile cache only has functions that V8 compiles immediately. Most functions are compiled when they are first called, so with
-// that cache every start would have to compile them again, which takes most of its time.
+// Node's own compile cache only has functions that V8 compiles immediately. Most functions are compiled when they are
+// first called, so with that cache every start would have to compile them again, which takes most of its time.
 //
 //   x.cjs.code   CRC-32 of x.cjs u32 │ CRC-32 of the rest u32 │ compiled code of x.cjs
 //
-// If there is no usable code (because it is missing, or was compiled by another version of Node or for another processor), a thread stores
-// its own when it has run for a while, or ends. The build ends with such runs, which recover a snapshot and a log
-// (src/cli/build/compile.ts).
+// If there is no usable code (because it is missing, or was compiled by another version of Node or for another
+// processor), a thread stores its own when it has run for a while, or ends. The build ends with such runs, which
+// recover a snapshot and a log (src/cli/build/compile.ts).
 import { isLateThread, withoutHeapFlags, withoutLightFlags } from './heap-flags.js'
 
-const { closeSync, existsSync, fstatSync, fsyncSync, openSync, readSync, renameSync, writeSync } = process.getBuiltinModule('node:fs')
+const { closeSync, existsSync, fstatSync, fsyncSync, openSync, readSync, renameSync, writeSync } =
+  process.getBuiltinModule('node:fs')
 const { fileURLToPath } = process.getBuiltinModule('node:url')
 const { constants, Script } = process.getBuiltinModule('node:vm')
 const { crc32 } = process.getBuiltinModule('node:zlib')
@@ -40,7 +41,12 @@ function load(url) {
   const text = source.toString('latin1')
   release(source)
   const script = withoutLightFlags(
-    () => new Script(text, { filename: url, cachedData, importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER }),
+    () =>
+      new Script(text, {
+        filename: url,
+        cachedData,
+        importModuleDynamically: constants.USE_MAIN_CONTEXT_DEFAULT_LOADER,
+      }),
   )
   if (cachedData === undefined || script.cachedDataRejected === true) keepLater(path, script, sourceCrc)
   if (cachedData !== undefined) release(cachedData)
@@ -50,26 +56,29 @@ function load(url) {
   try {
     script.runInThisContext()(made.exports, requireFrom(url), made, path)
   } catch (thrown) {
-    // A file that this one needs could not be read. The next attempt must not find these unfinished exports, nor files that refer to them
+    // A file that this one needs could not be read. The next attempt must not find these unfinished exports, nor files
+    // that refer to them
     for (const unfinished of [...loaded.keys()].slice(loadedBefore)) loaded.delete(unfinished)
     throw thrown
   }
-  // Other files reach these exports through getters. V8 keeps an object with many getters as a hash table, and looks them up for every
-  // call, even in a loop over samples. An object that has been used as a prototype gets a fixed shape again,
-  // so that V8 can inline the calls
+  // Other files reach these exports through getters. V8 keeps an object with many getters as a hash table, and looks
+  // them up for every call, even in a loop over samples. An object that has been used as a prototype gets a fixed shape
+  // again, so that V8 can inline the calls
   Object.create(made.exports)
   return made.exports
 }
 
 /**
- * Reads a file into a buffer of its own. The result of `readFileSync` may be a part of a shared pool, which cannot be freed.
+ * Reads a file into a buffer of its own. The result of `readFileSync` may be a part of a shared pool, which cannot be
+ * freed.
  * @param {string} path
  */
 function readWhole(path) {
   const file = openSync(path, 'r')
   try {
     const bytes = Buffer.from(new ArrayBuffer(fstatSync(file).size))
-    for (let at = 0, read = -1; at < bytes.length && read !== 0; at += read) read = readSync(file, bytes, at, bytes.length - at, null)
+    for (let at = 0, read = -1; at < bytes.length && read !== 0; at += read)
+      read = readSync(file, bytes, at, bytes.length - at, null)
     return bytes
   } finally {
     closeSync(file)
@@ -77,7 +86,8 @@ function readWhole(path) {
 }
 
 /**
- * Frees the memory of a file from `readWhole` at once. It takes megabytes, and V8 might not collect it before the start is over.
+ * Frees the memory of a file from `readWhole` at once. It takes megabytes, and V8 might not collect it before the start
+ * is over.
  * @param {Buffer} bytes
  */
 function release({ buffer }) {
@@ -152,7 +162,8 @@ function keepLater(path, script, sourceCrc) {
       setFlagsFromString('--flush-bytecode')
       withoutHeapFlags(keep)
     }
-    // Flags apply to all threads, so threads store their code one after the other: in the build the main thread last, otherwise first
+    // Flags apply to all threads, so threads store their code one after the other: in the build the main thread last,
+    // otherwise first
     const { isMainThread } = process.getBuiltinModule('node:worker_threads')
     if (keepWhen === undefined) setTimeout(keepAll, isMainThread ? keepAfterMs : keepAfterMs * 2).unref()
     else if (!isMainThread) whenThere(keepWhen, keepAll)

@@ -1,17 +1,19 @@
-// Locks a data directory. Node has no flock, but it includes SQLite, which takes a kernel lock (fcntl) on the file that it opens.
-// This lock ends with the process, however that ends. No process ids have to be checked, which would be wrong after a reboot and between
-// containers that share a volume. Of two processes that start at the same time, one gets the lock.
-// The file stays empty, because SQLite never writes to it.
+// Locks a data directory. Node has no flock, but it includes SQLite, which takes a kernel lock (fcntl) on the file that
+// it opens. This lock ends with the process, however that ends. No process ids have to be checked, which would be wrong
+// after a reboot and between containers that share a volume. Of two processes that start at the same time, one gets the
+// lock. The file stays empty, because SQLite never writes to it.
 //
-// Like in Prometheus, the file is removed when the lock is released, so a file that exists at the start shows that the last run did not end
-// in order. Nobody must keep a lock on a file that was removed meanwhile. So the identity of the file is compared before opening and after
-// locking. A file with the same name is always a new one, so if the identity is the same, other processes will open the locked file.
+// Like in Prometheus, the file is removed when the lock is released, so a file that exists at the start shows that the
+// last run did not end in order. Nobody must keep a lock on a file that was removed meanwhile. So the identity of the
+// file is compared before opening and after locking. A file with the same name is always a new one, so if the identity
+// is the same, other processes will open the locked file.
 //
-// A Prometheus on the same directory has a BSD lock (flock) on the same file, which Linux shows in /proc/locks. To prevent a Prometheus
-// from starting, such a lock is needed too. It belongs to the open file and not to a process. So a child process takes it on an inherited
-// descriptor (util-linux' `flock -n 3`) and ends; the lock remains until this process closes the file. The start continues meanwhile.
-// POSIX locks are released when the process closes any descriptor of the file. So no other code in this process may open the file, and the
-// descriptor of the BSD lock is closed after that of SQLite.
+// A Prometheus on the same directory has a BSD lock (flock) on the same file, which Linux shows in /proc/locks. To
+// prevent a Prometheus from starting, such a lock is needed too. It belongs to the open file and not to a process. So a
+// child process takes it on an inherited descriptor (util-linux' `flock -n 3`) and ends; the lock remains until this
+// process closes the file. The start continues meanwhile. POSIX locks are released when the process closes any
+// descriptor of the file. So no other code in this process may open the file, and the descriptor of the BSD lock is
+// closed after that of SQLite.
 import * as fs from 'node:fs'
 import type * as Sqlite from 'node:sqlite'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -24,12 +26,14 @@ const sqliteNotDatabase = 26
 const sqliteCorrupt = 11
 
 /**
- * @throws PromhiveError UNAVAILABLE if another process, or another lock of this one, has the file; INTERNAL if the file cannot be created.
+ * @throws PromhiveError UNAVAILABLE if another process, or another lock of this one, has the file; INTERNAL if the file
+ * cannot be created.
  */
 export function lockFile(path: string): DiskLock {
   // Not imported statically, because other adapters must also load on a Node without SQLite
   const sqlite = loadSqlite()
-  if (sqlite === undefined) throw new PromhiveError('INTERNAL', `cannot lock ${path}: needs Node 22.13 or newer`, { path })
+  if (sqlite === undefined)
+    throw new PromhiveError('INTERNAL', `cannot lock ${path}: needs Node 22.13 or newer`, { path })
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const before = identity(path, true)
     let database: Sqlite.DatabaseSync | undefined
@@ -104,9 +108,13 @@ function lockAsPrometheus(path: string, file: number): Promise<void> {
       else reject(heldBy(path, foreign))
     }
     child.on('error', (error) =>
-      isShortage(error) ? reject(new PromhiveError('UNAVAILABLE', `cannot lock ${path}: ${error.message}`, { path }, error)) : unlessHeld(),
+      isShortage(error)
+        ? reject(new PromhiveError('UNAVAILABLE', `cannot lock ${path}: ${error.message}`, { path }, error))
+        : unlessHeld(),
     )
-    child.on('exit', (code) => (code === 0 ? resolve() : code === 1 ? reject(heldBy(path, holder(path, 'FLOCK'))) : unlessHeld()))
+    child.on('exit', (code) =>
+      code === 0 ? resolve() : code === 1 ? reject(heldBy(path, holder(path, 'FLOCK'))) : unlessHeld(),
+    )
   })
 }
 
@@ -116,14 +124,16 @@ function identity(path: string, create: boolean): string {
     if (create) fs.closeSync(fs.openSync(path, 'wx'))
   } catch (thrown) {
     const code = (thrown as { code?: unknown }).code
-    if (code !== 'EEXIST') throw new PromhiveError('INTERNAL', `cannot lock ${path}: ${messageOf(thrown)}`, { path }, thrown)
+    if (code !== 'EEXIST')
+      throw new PromhiveError('INTERNAL', `cannot lock ${path}: ${messageOf(thrown)}`, { path }, thrown)
   }
   const stat = fs.statSync(path, { bigint: true, throwIfNoEntry: false })
   return stat === undefined ? '' : `${stat.dev} ${stat.ino} ${stat.birthtimeNs}`
 }
 
 /**
- * The process that has a lock on the file, for the error message. (Reading the table blocks all locking on the machine for
+ * The process that has a lock on the file, for the error message. (Reading the table blocks all locking on the machine
+ * for
  * some 10 ms.) Lines of /proc/locks look like `1: POSIX  ADVISORY  WRITE 4711 fe:00:10339050 1073741824 1073742335`.
  * Null if there is none, or if the system does not show it.
  */

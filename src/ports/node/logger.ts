@@ -1,6 +1,7 @@
 // Writes log lines like Prometheus 3 (Go's slog handlers):
 //   logfmt  time=2026-01-01T00:00:00.000Z level=INFO source=serve.ts:42 msg="Server is ready" component=web
-//   json    {"time":"2026-01-01T00:00:00Z","level":"INFO","source":"serve.ts:42","msg":"Server is ready","component":"web"}
+//   json    {"time":"2026-01-01T00:00:00Z","level":"INFO","source":"serve.ts:42","msg":"Server is
+//           ready","component":"web"}
 // Lines of one turn of the event loop are written together.
 // Errors are written at once, and remaining lines at the end of the process.
 import type { Logger } from '../../base/logger.ts'
@@ -29,8 +30,12 @@ export function flushLogs(): void {
 }
 
 /** @param destination default: standard error. */
-export function nodeLogger(options: Readonly<{ level: LogLevel; format: LogFormat; destination?: LogDestination }>): RootLogger {
-  const standardError = new StandardError((lines) => logger.error({ lines }, 'Dropped log lines, because standard error was not read'))
+export function nodeLogger(
+  options: Readonly<{ level: LogLevel; format: LogFormat; destination?: LogDestination }>,
+): RootLogger {
+  const standardError = new StandardError((lines) =>
+    logger.error({ lines }, 'Dropped log lines, because standard error was not read'),
+  )
   const destination = options.destination ?? standardError
   let pending = ''
   const flush = (): void => {
@@ -46,8 +51,10 @@ export function nodeLogger(options: Readonly<{ level: LogLevel; format: LogForma
     if (level === 'error' || pending.length > pendingCharsMax) flush()
   }
   const print = options.format === 'json' ? printJson : printLogfmt
-  const logger: RootLogger = new LineLogger({ level: logLevels.indexOf(options.level) }, [], (level, source, message, fields) =>
-    write(print(new Date(), level.toUpperCase(), source, message, fields), level),
+  const logger: RootLogger = new LineLogger(
+    { level: logLevels.indexOf(options.level) },
+    [],
+    (level, source, message, fields) => write(print(new Date(), level.toUpperCase(), source, message, fields), level),
   )
   return logger
 }
@@ -155,7 +162,8 @@ function jsonText(value: unknown): string {
   }
 }
 
-// Values that slog does not quote: printable, without spaces, quotes and equals signs. All others are quoted like Go's strconv.Quote
+// Values that slog does not quote: printable, without spaces, quotes and equals signs. All others are quoted like Go's
+// strconv.Quote
 const bare = /^[^\s"=\p{C}\p{Z}]+$/u
 
 function logfmtText(text: string): string {

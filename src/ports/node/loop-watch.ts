@@ -4,8 +4,9 @@
 //   turn of the loop:  note('request', '/api/v1/query') ── 2 ms ── note('scrape', 'http://a:9100') ── 300 ms ── end of the turn
 //                                                                    └▶ counted under 'scrape', and logged with the target
 //
-// Code that begins work names it (src/base/work.ts). The first name in a turn of the event loop schedules a call at the end of the turn,
-// before the loop waits again, so that an idle process does not wake up for this. Each name costs one look at the clock.
+// Code that begins work names it (src/base/work.ts). The first name in a turn of the event loop schedules a call at the
+// end of the turn, before the loop waits again, so that an idle process does not wake up for this. Each name costs one
+// look at the clock.
 import type { Logger } from '../../base/logger.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
 import { onWork } from '../../base/work.ts'
@@ -88,7 +89,10 @@ export class LoopWatch {
     const ms = nowMs - this.#sinceMs
     let held = this.#held.get(this.#kind)
     if (held === undefined)
-      this.#held.set(this.#kind, (held = { times: 0, ms: 0, cpuMs: 0, longestMs: 0, longestCpuMs: 0, loggedAtMs: -Infinity }))
+      this.#held.set(
+        this.#kind,
+        (held = { times: 0, ms: 0, cpuMs: 0, longestMs: 0, longestCpuMs: 0, loggedAtMs: -Infinity }),
+      )
     held.times++
     held.ms += ms
     const cpuMs = this.#cpuMs()
@@ -108,22 +112,42 @@ export class LoopWatch {
 
   /** Metrics for all kinds of work that have blocked the event loop. */
   metrics(): MetricFamily[] {
-    const family = (kind: 'counter' | 'gauge', name: string, help: string, value: (held: Held) => number): MetricFamily => ({
+    const family = (
+      kind: 'counter' | 'gauge',
+      name: string,
+      help: string,
+      value: (held: Held) => number,
+    ): MetricFamily => ({
       name,
       help,
       kind,
       samples: Array.from(this.#held, ([work, held]) => ({ suffix: '', labels: ['work', work], value: value(held) })),
     })
     const families = [
-      family('counter', 'promhive_loop_held_total', 'Times that work held up the main thread for 10 ms or more.', (held) => held.times),
-      family('counter', 'promhive_loop_held_seconds_total', 'Time in which such work held up the main thread.', (held) => held.ms / 1000),
+      family(
+        'counter',
+        'promhive_loop_held_total',
+        'Times that work held up the main thread for 10 ms or more.',
+        (held) => held.times,
+      ),
+      family(
+        'counter',
+        'promhive_loop_held_seconds_total',
+        'Time in which such work held up the main thread.',
+        (held) => held.ms / 1000,
+      ),
       family(
         'counter',
         'promhive_loop_held_cpu_seconds_total',
         'CPU time of it: the rest the machine gave to others.',
         (held) => held.cpuMs / 1000,
       ),
-      family('gauge', 'promhive_loop_held_longest_seconds', 'Longest such time since the start.', (held) => held.longestMs / 1000),
+      family(
+        'gauge',
+        'promhive_loop_held_longest_seconds',
+        'Longest such time since the start.',
+        (held) => held.longestMs / 1000,
+      ),
       family(
         'gauge',
         'promhive_loop_held_longest_cpu_seconds',

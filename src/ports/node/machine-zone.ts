@@ -1,5 +1,5 @@
-// Like Go, takes the local time zone from the content of its file. The runtime goes by the name that /etc/localtime links to,
-// which is still UTC after a container has mounted another zone there.
+// Like Go, takes the local time zone from the content of its file. The runtime goes by the name that /etc/localtime
+// links to, which is still UTC after a container has mounted another zone there.
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { setLocalZone } from '../../base/time-zone.ts'

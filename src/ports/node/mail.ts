@@ -26,8 +26,9 @@ type Library = Awaited<ReturnType<typeof load>>
 type Connection = InstanceType<Library['SmtpConnection']>
 
 /**
- * RFC 5321, section 4.5.3.2. The library has one limit for all replies after the greeting, so it is the longest one, for the end of the
- * data: a server that is still scanning a mail will deliver it, and a retry would be a duplicate. The signal may end a wait sooner.
+ * RFC 5321, section 4.5.3.2. The library has one limit for all replies after the greeting, so it is the longest one,
+ * for the end of the data: a server that is still scanning a mail will deliver it, and a retry would be a duplicate.
+ * The signal may end a wait sooner.
  */
 const smtpTimeouts = { connectMs: 30_000, greetingMs: 300_000, replyMs: 600_000 }
 
@@ -39,7 +40,8 @@ export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mai
       const loaded = await library()
       const from = addressesOf(mail.from, 'from', loaded)
       const to = addressesOf(mail.to, 'to', loaded)
-      if (from.length !== 1) throw new PromhiveError('BAD_REQUEST', `must be exactly one 'from' address (got: ${from.length})`)
+      if (from.length !== 1)
+        throw new PromhiveError('BAD_REQUEST', `must be exactly one 'from' address (got: ${from.length})`)
       const message = await write(mail, loaded)
       // Reads certificate files and reports their errors before connecting
       const { options: tls } = new TlsSource(server.tls, files, rootsOf(process.env)).current()
@@ -61,7 +63,9 @@ export function nodeMail({ connectMs, greetingMs, replyMs } = smtpTimeouts): Mai
         greetingTimeout: greetingMs,
         socketTimeout: replyMs,
         socketCloseTimeout: 0,
-        customAuth: { PLAIN: ({ auth, ...context }) => plainLogin(context, auth.credentials, server.login?.identity ?? '') },
+        customAuth: {
+          PLAIN: ({ auth, ...context }) => plainLogin(context, auth.credentials, server.login?.identity ?? ''),
+        },
       })
       return await deliver(connection, server, { from: from[0]!, to }, message, signal)
     },
@@ -99,7 +103,10 @@ async function write(mail: OutgoingMail, library: Library): Promise<Buffer> {
   return root.build()
 }
 
-/** SMTP allows 998 characters in a line, and a header is folded only between words. This leaves room for the rest of the line. */
+/**
+ * SMTP allows 998 characters in a line, and a header is folded only between words. This leaves room for the rest of the
+ * line.
+ */
 const wordLengthMax = 900
 
 /** The value of a header as it is sent; null if the library's own encoding is right. */
@@ -159,7 +166,10 @@ const isPermanent = ({ responseCode = 0 }: SmtpError): boolean => responseCode >
 
 function unreached(errors: readonly SmtpError[]): UnreachedRecipients {
   const addresses = (some: readonly SmtpError[]): string[] => some.map(({ recipient = '' }) => recipient)
-  return { refused: addresses(errors.filter(isPermanent)), deferred: addresses(errors.filter((error) => !isPermanent(error))) }
+  return {
+    refused: addresses(errors.filter(isPermanent)),
+    deferred: addresses(errors.filter((error) => !isPermanent(error))),
+  }
 }
 
 function failure(thrown: unknown, server: MailServer, signal: Cancellation): PromhiveError {
@@ -170,7 +180,12 @@ function failure(thrown: unknown, server: MailServer, signal: Cancellation): Pro
     isContent: error.code === 'EMESSAGE' && isPermanent(error),
     ...(error.rejectedErrors !== undefined && { recipients: unreached(error.rejectedErrors) }),
   }
-  return new PromhiveError('UNAVAILABLE', `cannot send mail by ${printAddress(server)}: ${failureReason(thrown)}`, detail, thrown)
+  return new PromhiveError(
+    'UNAVAILABLE',
+    `cannot send mail by ${printAddress(server)}: ${failureReason(thrown)}`,
+    detail,
+    thrown,
+  )
 }
 
 /** The first mechanism that the server offers and for which there is a password or secret. */
@@ -195,7 +210,9 @@ async function plainLogin(
   { user = '', pass = '' }: Readonly<{ user?: string; pass?: string }>,
   identity: string,
 ): Promise<void> {
-  const { status, text } = await sendCommand(`AUTH PLAIN ${Buffer.from(`${identity}\0${user}\0${pass}`).toString('base64')}`)
+  const { status, text } = await sendCommand(
+    `AUTH PLAIN ${Buffer.from(`${identity}\0${user}\0${pass}`).toString('base64')}`,
+  )
   if (status === 235) resolve()
   else reject(`Invalid login: ${status} ${text}`)
 }

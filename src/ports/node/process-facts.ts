@@ -14,7 +14,8 @@ export function memoryUsage(): Pick<NodeJS.MemoryUsage, 'rss' | 'arrayBuffers'> 
   const usage = read(() => process.memoryUsage())
   return typeof usage === 'number' ? { rss: NaN, arrayBuffers: NaN } : usage
 }
-export const virtualBytes = (): number => read(() => Number(readFileSync('/proc/self/statm', 'utf8').split(' ')[0]) * 4096)
+export const virtualBytes = (): number =>
+  read(() => Number(readFileSync('/proc/self/statm', 'utf8').split(' ')[0]) * 4096)
 /** Size of data and heap in bytes. */
 export const dataBytes = (): number => read(() => Number(readFileSync('/proc/self/statm', 'utf8').split(' ')[5]) * 4096)
 export const openFiles = (): number => read(() => readdirSync('/proc/self/fd').length)
@@ -32,6 +33,9 @@ export function networkBytes(): readonly [received: number, sent: number] {
   const none = [NaN, NaN] as const
   const found = read(() => readFileSync('/proc/self/net/netstat', 'utf8'))
   if (typeof found === 'number') return none
-  const [names = [], values = []] = found.split('\n').filter((line) => line.startsWith('IpExt:')).map((line) => line.split(' ')) // prettier-ignore
+  const [names = [], values = []] = found
+    .split('\n')
+    .filter((line) => line.startsWith('IpExt:'))
+    .map((line) => line.split(' '))
   return [Number(values[names.indexOf('InOctets')]), Number(values[names.indexOf('OutOctets')])]
 }

@@ -20,13 +20,19 @@ export type ResolverOptions = Readonly<{
 
 type System = Readonly<{ servers: NameServers; search: readonly string[]; ndots: number; version: string }>
 
-export function nodeResolver({ servers, resolvConf = '/etc/resolv.conf', timeoutMs = 2_000 }: ResolverOptions = {}): Resolver {
+export function nodeResolver({
+  servers,
+  resolvConf = '/etc/resolv.conf',
+  timeoutMs = 2_000,
+}: ResolverOptions = {}): Resolver {
   let system: System | null = null
   const current = (): System => {
     const version = versionOf(resolvConf)
     if (system === null || system.version !== version) {
       const { listed, isTcpOnly, ...domains } = readResolvConf(resolvConf)
-      const addresses = (servers ?? (listed.length > 0 ? listed : getServers())).flatMap((server) => parseAddress(server, 53) ?? [])
+      const addresses = (servers ?? (listed.length > 0 ? listed : getServers())).flatMap(
+        (server) => parseAddress(server, 53) ?? [],
+      )
       system = { servers: new NameServers(addresses, timeoutMs, isTcpOnly), ...domains, version }
     }
     return system
@@ -45,12 +51,20 @@ export function nodeResolver({ servers, resolvConf = '/etc/resolv.conf', timeout
         }
       }
       if (failure === null) return []
-      throw new PromhiveError('DISCOVERY', `cannot resolve ${type} records of ${name}: ${messageOf(failure)}`, { name, type }, failure)
+      throw new PromhiveError(
+        'DISCOVERY',
+        `cannot resolve ${type} records of ${name}: ${messageOf(failure)}`,
+        { name, type },
+        failure,
+      )
     },
   }
 }
 
-/** The names to try. A name that ends with a dot is complete. For one with fewer dots than `ndots`, the search domains come first. */
+/**
+ * The names to try. A name that ends with a dot is complete. For one with fewer dots than `ndots`, the search domains
+ * come first.
+ */
 function namesToTry(name: string, search: readonly string[], ndots: number): string[] {
   if (name.endsWith('.')) return [name.slice(0, -1)]
   const searched = search.map((domain) => (domain === '' ? name : `${name}.${domain}`))

@@ -1,4 +1,5 @@
-// Streams and datagrams of the machine. A socket is read only when a caller waits for data, so that slow readers slow down the sender.
+// Streams and datagrams of the machine. A socket is read only when a caller waits for data, so that slow readers slow
+// down the sender.
 import * as net from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { createServer as createTlsServer, TLSSocket, type TlsOptions as TlsServerOptions } from 'node:tls'
@@ -53,7 +54,8 @@ async function connect(options: ConnectOptions, files: CredentialFiles): Promise
     const socket = await openSocket({ host, port }, timeoutMs + 1_000, late.signal)
     return new NodeStream(tls === null ? socket : await handshake(socket, tls, [host]), files)
   } catch (thrown) {
-    if (late.signal.aborted) throw new PromhiveError('QUERY_TIMEOUT', `dial tcp ${printAddress(options)}: i/o timeout`, { timeoutMs })
+    if (late.signal.aborted)
+      throw new PromhiveError('QUERY_TIMEOUT', `dial tcp ${printAddress(options)}: i/o timeout`, { timeoutMs })
     throw unavailable(thrown)
   } finally {
     clearTimeout(timer)
@@ -114,8 +116,14 @@ class NodeStream implements Stream {
   }
   async startTls(options: TlsOptions, serverName: string): Promise<Stream> {
     const tls = new TlsSource(options, this.#files).current().options
-    this.#socket.off('error', this.#onError).off('readable', this.#onChange).off('end', this.#onEnd).off('close', this.#onClose)
-    const socket = await handshake(this.#socket, tls, [serverName]).catch((thrown: unknown) => Promise.reject(unavailable(thrown)))
+    this.#socket
+      .off('error', this.#onError)
+      .off('readable', this.#onChange)
+      .off('end', this.#onEnd)
+      .off('close', this.#onClose)
+    const socket = await handshake(this.#socket, tls, [serverName]).catch((thrown: unknown) =>
+      Promise.reject(unavailable(thrown)),
+    )
     return new NodeStream(socket, this.#files)
   }
   close(): void {

@@ -1,9 +1,10 @@
-// Finds the source file and line for code of a built program, so that stacks, log lines and profiles name files that people can open.
-// `npm run build` writes a table for each file that it makes (x.js.places):
+// Finds the source file and line for code of a built program, so that stacks, log lines and profiles name files that
+// people can open. `npm run build` writes a table for each file that it makes (x.js.places):
 //
 //   JSON list of source paths │ newline │ zeroes to a multiple of 4 │ u32 × 3 per place, in order: line, column, source << 16 | source line
 //
-// Lines and columns begin at 1. An entry is valid up to the next one. The table is read when the first stack is printed.
+// Lines and columns begin at 1. An entry is valid up to the next one. The table is read when the first stack is
+// printed.
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { isShortage } from '../../base/file-errors.ts'
@@ -14,7 +15,10 @@ type Table = Readonly<{ paths: readonly string[]; places: Uint32Array }>
 const tables = new Map<string, Table | null | undefined>()
 
 /** Encodes a table. The entries must be sorted by line and column. */
-export function encodePlaces(paths: readonly string[], places: readonly (readonly [number, number, number, number])[]): Uint8Array {
+export function encodePlaces(
+  paths: readonly string[],
+  places: readonly (readonly [number, number, number, number])[],
+): Uint8Array {
   const head = `${JSON.stringify(paths)}\n`
   const bytes = Buffer.alloc(align(Buffer.byteLength(head)) + places.length * 12)
   bytes.write(head)
@@ -28,7 +32,10 @@ export function encodePlaces(paths: readonly string[], places: readonly (readonl
   return bytes
 }
 
-/** Null if the file was not built, or if its place is unknown. @param url as in stacks and in the inspector: file:///… or a path. */
+/**
+ * Null if the file was not built, or if its place is unknown.
+ * @param url as in stacks and in the inspector: file:///… or a path.
+ */
 export function sourcePlace(url: string, line: number, column: number): SourcePlace | null {
   let table = tables.get(url)
   if (table === undefined) tables.set(url, (table = readTable(url)))
@@ -56,7 +63,10 @@ function readTable(url: string): Table | null | undefined {
     const bytes = readFileSync(`${url.startsWith('/') ? url : fileURLToPath(url)}.places`)
     const end = bytes.indexOf(10)
     const numbers = bytes.subarray(align(end + 1))
-    return { paths: JSON.parse(bytes.toString('utf8', 0, end)) as string[], places: new Uint32Array(new Uint8Array(numbers).buffer) }
+    return {
+      paths: JSON.parse(bytes.toString('utf8', 0, end)) as string[],
+      places: new Uint32Array(new Uint8Array(numbers).buffer),
+    }
   } catch (thrown) {
     return isShortage(thrown) ? undefined : null
   }
@@ -64,10 +74,14 @@ function readTable(url: string): Table | null | undefined {
 
 const align = (length: number): number => (length + 3) & ~3
 
-/** Makes stacks of this thread show source files from now on. Has no effect unless this module is part of a built program. */
+/**
+ * Makes stacks of this thread show source files from now on. Has no effect unless this module is part of a built
+ * program.
+ */
 export function nameSourcesInStacks(): void {
   if (import.meta.url.endsWith('.ts')) return
-  Error.prepareStackTrace = (error, frames) => `${String(error)}${frames.map((frame) => `\n    at ${frameText(frame)}`).join('')}`
+  Error.prepareStackTrace = (error, frames) =>
+    `${String(error)}${frames.map((frame) => `\n    at ${frameText(frame)}`).join('')}`
 }
 
 function frameText(frame: NodeJS.CallSite): string {
@@ -75,5 +89,7 @@ function frameText(frame: NodeJS.CallSite): string {
   const text = String(frame)
   if (place === null) return text
   // The text is `name (file:line:column)` or `file:line:column`
-  return text.endsWith(')') ? `${text.slice(0, text.lastIndexOf('(') + 1)}${place.path}:${place.line}:1)` : `${place.path}:${place.line}:1`
+  return text.endsWith(')')
+    ? `${text.slice(0, text.lastIndexOf('(') + 1)}${place.path}:${place.line}:1)`
+    : `${place.path}:${place.line}:1`
 }

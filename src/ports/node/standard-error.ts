@@ -1,5 +1,5 @@
-// Writes to standard error without ever waiting for its reader, so that a stalled log driver does not stop scrapes and alerts.
-// Lines are written at once while the reader keeps up, so a crash loses none.
+// Writes to standard error without ever waiting for its reader, so that a stalled log driver does not stop scrapes and
+// alerts. Lines are written at once while the reader keeps up, so a crash loses none.
 import { writeSync } from 'node:fs'
 
 /** Limit of bytes that wait for the reader. Further lines are dropped. */
@@ -59,7 +59,9 @@ export class StandardError {
   }
 }
 
-/** 0 if the reader has no room. After other errors the bytes count as written, because there is nowhere to report this. */
+/**
+ * 0 if the reader has no room. After other errors the bytes count as written, because there is nowhere to report this.
+ */
 function writeSome(bytes: Buffer): number {
   const { isTTY, _handle: handle } = process.stderr as WithHandle
   // Set each time, because other processes that share a pipe can change its mode. Node itself needs terminals to block

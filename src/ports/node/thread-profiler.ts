@@ -1,5 +1,10 @@
 // Profiles its own thread with V8's inspector. Worker threads have one too (worker.ts), which the main thread controls.
-import { Session, type HeapProfiler as V8Heap, type Profiler as V8Profiler, type Runtime } from 'node:inspector/promises'
+import {
+  Session,
+  type HeapProfiler as V8Heap,
+  type Profiler as V8Profiler,
+  type Runtime,
+} from 'node:inspector/promises'
 import { sourcePlace } from './source-places.ts'
 import { cpuSampleUs, heapSampleBytes, type ProfileNode } from '../profiler.ts'
 
@@ -70,7 +75,13 @@ export class ThreadProfiler {
   }
 }
 
-function cpuResponse({ nodes, samples = [], timeDeltas = [], startTime, endTime }: V8Profiler.Profile): ProfileResponse {
+function cpuResponse({
+  nodes,
+  samples = [],
+  timeDeltas = [],
+  startTime,
+  endTime,
+}: V8Profiler.Profile): ProfileResponse {
   const indices = new Map(nodes.map(({ id }, index) => [id, index]))
   const parents = new Int32Array(nodes.length).fill(-1)
   nodes.forEach(({ children }, index) => {
@@ -95,7 +106,12 @@ function cpuResponse({ nodes, samples = [], timeDeltas = [], startTime, endTime 
   }
 }
 
-function functionOf({ functionName, url, lineNumber, columnNumber }: Runtime.CallFrame): Pick<ProfileNode, 'name' | 'url' | 'line'> {
+function functionOf({
+  functionName,
+  url,
+  lineNumber,
+  columnNumber,
+}: Runtime.CallFrame): Pick<ProfileNode, 'name' | 'url' | 'line'> {
   const place = sourcePlace(url, lineNumber + 1, columnNumber + 1)
   return { name: functionName, url: place?.path ?? url, line: place?.line ?? lineNumber + 1 }
 }
@@ -104,7 +120,8 @@ function functionOf({ functionName, url, lineNumber, columnNumber }: Runtime.Cal
  * A node of V8's heap profile, including members that are missing in the inspector's types.
  * Each sample stands for the half mebibyte of allocations around it.
  */
-type HeapNode = Pick<V8Heap.SamplingHeapProfileNode, 'callFrame' | 'selfSize'> & Readonly<{ id: number; children: readonly HeapNode[] }>
+type HeapNode = Pick<V8Heap.SamplingHeapProfileNode, 'callFrame' | 'selfSize'> &
+  Readonly<{ id: number; children: readonly HeapNode[] }>
 type HeapProfile = Readonly<{ head: HeapNode; samples: readonly Readonly<{ nodeId: number }>[] }>
 
 function heapResponse(profile: V8Heap.SamplingHeapProfile): ProfileResponse {

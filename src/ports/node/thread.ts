@@ -7,9 +7,15 @@ import { portOf, type WorkerNotice, type WorkerStart, type ThreadOrder } from '.
 import { nameSourcesInStacks } from './source-places.ts'
 
 /** @param setup resolves to the worker's setup. @param load imports a program, built or not. */
-export async function run(start: WorkerStart, setup: Promise<unknown>, load: (url: string) => Promise<object>): Promise<void> {
+export async function run(
+  start: WorkerStart,
+  setup: Promise<unknown>,
+  load: (url: string) => Promise<object>,
+): Promise<void> {
   nameSourcesInStacks()
-  const program = (await load(start.module)) as { worker?: (...args: Parameters<WorkerEntry['inline']>) => void | Promise<void> }
+  const program = (await load(start.module)) as {
+    worker?: (...args: Parameters<WorkerEntry['inline']>) => void | Promise<void>
+  }
   if (program.worker === undefined) throw new Error(`BUG: ${start.module} exports no function "worker"`)
   const notify = (notice: WorkerNotice): void => parentPort!.postMessage(notice)
   notify({ kind: 'loaded' })

@@ -1,4 +1,7 @@
-/** Resolves in the next turn of the event loop, so that sockets and timers are handled in between. Takes about a microsecond. */
+/**
+ * Resolves in the next turn of the event loop, so that sockets and timers are handled in between. Takes about a
+ * microsecond.
+ */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))
 }

@@ -7,7 +7,9 @@ import { loadProgram } from './load-built.js'
 
 detachFirstBuffer()
 
-const port = /** @type {import('node:worker_threads').MessagePort} */ (process.getBuiltinModule('node:worker_threads').parentPort)
+const port = /** @type {import('node:worker_threads').MessagePort} */ (
+  process.getBuiltinModule('node:worker_threads').parentPort
+)
 const message = () => new Promise((resolve) => port.once('message', resolve))
 
 // Listens for the second message at once, because a message without a listener would be lost

@@ -1,4 +1,5 @@
-// Reads a time zone in the format of /etc/localtime (RFC 8536): a list of transitions, and a rule for the time after the last one.
+// Reads a time zone in the format of /etc/localtime (RFC 8536): a list of transitions, and a rule for the time after
+// the last one.
 import type { ClockOffset, TimeZone } from '../../base/time-zone.ts'
 
 const headerBytes = 44
@@ -12,33 +13,55 @@ export function decodeZoneFile(file: Uint8Array): TimeZone {
   const { count, times, indexes, types, names, end } = layoutAt(bytes, layoutAt(bytes, 0, 4).end, 8)
   const offsetOf = (type: number): ClockOffset => {
     const name = names + bytes.readUInt8(types + 6 * type + 5)
-    return { seconds: bytes.readInt32BE(types + 6 * type), name: bytes.toString('latin1', name, bytes.indexOf(0, name)) }
+    return {
+      seconds: bytes.readInt32BE(types + 6 * type),
+      name: bytes.toString('latin1', name, bytes.indexOf(0, name)),
+    }
   }
   const transitions = [{ atMs: -Infinity, offset: offsetOf(0) }]
   for (let i = 0; i < count; i++)
-    transitions.push({ atMs: Number(bytes.readBigInt64BE(times + 8 * i)) * 1000, offset: offsetOf(bytes.readUInt8(indexes + i)) })
+    transitions.push({
+      atMs: Number(bytes.readBigInt64BE(times + 8 * i)) * 1000,
+      offset: offsetOf(bytes.readUInt8(indexes + i)),
+    })
   const rule = parseRule(bytes.toString('latin1', end).trim())
   return (ms) =>
-    rule !== null && ms >= transitions.at(-1)!.atMs ? rule(ms) : (transitions.findLast(({ atMs }) => atMs <= ms) ?? transitions[0]!).offset
+    rule !== null && ms >= transitions.at(-1)!.atMs
+      ? rule(ms)
+      : (transitions.findLast(({ atMs }) => atMs <= ms) ?? transitions[0]!).offset
 }
 
 function layoutAt(bytes: Buffer, start: number, timeBytes: number) {
-  const [utcFlags = 0, standardFlags = 0, leaps = 0, count = 0, typeCount = 0, nameBytes = 0] = Array.from({ length: 6 }, (_, i) =>
-    bytes.readUInt32BE(start + 20 + 4 * i),
+  const [utcFlags = 0, standardFlags = 0, leaps = 0, count = 0, typeCount = 0, nameBytes = 0] = Array.from(
+    { length: 6 },
+    (_, i) => bytes.readUInt32BE(start + 20 + 4 * i),
   )
   const times = start + headerBytes
   const indexes = times + count * timeBytes
   const types = indexes + count
   const names = types + typeCount * 6
-  return { count, times, indexes, types, names, end: names + nameBytes + leaps * (timeBytes + 4) + standardFlags + utcFlags }
+  return {
+    count,
+    times,
+    indexes,
+    types,
+    names,
+    end: names + nameBytes + leaps * (timeBytes + 4) + standardFlags + utcFlags,
+  }
 }
 
-/** Parses a rule such as `CET-1CEST,M3.5.0,M10.5.0/3`, whose offsets count westwards. Null if it has no daylight saving time. */
+/**
+ * Parses a rule such as `CET-1CEST,M3.5.0,M10.5.0/3`, whose offsets count westwards. Null if it has no daylight saving
+ * time.
+ */
 function parseRule(text: string): TimeZone | null {
   const match = /^(<.*?>|[a-z]+)([-+\d:]+)(<.*?>|[a-z]+)([-+\d:]*),M([^,]+),M([^,]+)$/i.exec(text)
   if (match === null) return null
   const standard = { name: match[1]!.replace(/[<>]/g, ''), seconds: 0 - secondsOf(match[2]!) }
-  const summer = { name: match[3]!.replace(/[<>]/g, ''), seconds: match[4] ? 0 - secondsOf(match[4]) : standard.seconds + 3600 }
+  const summer = {
+    name: match[3]!.replace(/[<>]/g, ''),
+    seconds: match[4] ? 0 - secondsOf(match[4]) : standard.seconds + 3600,
+  }
   return (ms) => {
     const year = new Date(ms).getUTCFullYear()
     const startMs = changeMs(match[5]!, year, standard)

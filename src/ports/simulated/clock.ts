@@ -1,10 +1,13 @@
-// Virtual time. Nothing happens until `advance`. Timers then run in the order of their times, or of their creation if the times are equal.
-// After each timer, all promises that can settle have settled.
+// Virtual time. Nothing happens until `advance`. Timers then run in the order of their times, or of their creation if
+// the times are equal. After each timer, all promises that can settle have settled.
 import type { Clock, Timer } from '../clock.ts'
 import { afterPromises, nextTurn } from '../node/turn.ts'
 
 export interface SimulatedClock extends Clock {
-  /** Advances the time by `ms`. Runs all timers that are due, including new ones, and settles the promises that they started. */
+  /**
+   * Advances the time by `ms`. Runs all timers that are due, including new ones, and settles the promises that they
+   * started.
+   */
   advance(ms: number): Promise<void>
   /** Jumps to the next timer and runs it. Returns false if there is none. */
   step(): Promise<boolean>
@@ -103,13 +106,19 @@ export function simulatedClock(startMs = 0, settle: () => Promise<void> = twoTur
   }
 }
 
-/** Waits for two turns of the event loop: promises settle in the first, and message ports and immediates run in the second. */
+/**
+ * Waits for two turns of the event loop: promises settle in the first, and message ports and immediates run in the
+ * second.
+ */
 async function twoTurns(): Promise<void> {
   await nextTurn()
   await nextTurn()
 }
 
-/** Also waits for the event loop now and then, so that a long simulation can be interrupted, and other work in its process continues. */
+/**
+ * Also waits for the event loop now and then, so that a long simulation can be interrupted, and other work in its
+ * process continues.
+ */
 export function promisesOnly(): () => Promise<void> {
   let settled = 0
   return () => (++settled % 4096 === 0 ? nextTurn() : afterPromises())

@@ -8,7 +8,10 @@ export interface SimulatedCompute extends Compute {
   kill(id: number, why: string): void
 }
 
-/** @param cross copies messages. `quickCopy` costs a fifth of a structured clone, but does not detect the use of a transferred buffer. */
+/**
+ * @param cross copies messages. `quickCopy` costs a fifth of a structured clone, but does not detect the use of a
+ * transferred buffer.
+ */
 export function simulatedCompute(cores = 2, cross: Cross = structuredCopy): SimulatedCompute {
   const running = new Map<number, (why: string) => void>()
   let ids = 0
@@ -52,7 +55,8 @@ export function simulatedCompute(cores = 2, cross: Cross = structuredCopy): Simu
 
 type Cross = (message: unknown, transfer: readonly unknown[]) => unknown
 
-const structuredCopy: Cross = (message, transfer) => structuredClone(message, { transfer: [...(transfer as ArrayBuffer[])] })
+const structuredCopy: Cross = (message, transfer) =>
+  structuredClone(message, { transfer: [...(transfer as ArrayBuffer[])] })
 
 /** Copies everything that messages consist of: plain objects, lists, maps, sets, typed arrays and buffers. */
 export const quickCopy: Cross = (message, transfer) => {

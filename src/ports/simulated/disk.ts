@@ -1,9 +1,11 @@
-// A disk in memory that loses unsynced data in a crash. It has two states: what programs see, and what is left after a crash.
+// A disk in memory that loses unsynced data in a crash. It has two states: what programs see, and what is left after a
+// crash.
 //
 //   write    ─▶ visible at once; after a crash, each sector of 512 bytes has its old, new or last synced content, drawn from the seed
 //   sync     ─▶ content and size of the file are durable
 //   create, makeDirectory, rename, link, remove ─▶ visible at once; a crash keeps the first of these changes and loses the rest, drawn from the seed, except for
-//                                                  those that syncDirectory has made durable. A directory is removed name by name.
+//                                                  those that syncDirectory has made durable. A directory is removed
+//                                                  name by name.
 //
 // Possible faults: a limit of space, read and write errors by path, and a crash at the n-th operation.
 import { PromhiveError } from '../../base/errors.ts'
@@ -35,7 +37,8 @@ export interface SimulatedDisk extends Disk {
   heldBytes(): number
 }
 
-export type DiskOperation = 'create' | 'write' | 'truncate' | 'sync' | 'make directory' | 'rename' | 'link' | 'remove' | 'sync directory'
+export type DiskOperation =
+  'create' | 'write' | 'truncate' | 'sync' | 'make directory' | 'rename' | 'link' | 'remove' | 'sync directory'
 
 /** The verb for `failing`, by operation. */
 const verbs = {
@@ -239,13 +242,15 @@ class MemoryDisk implements SimulatedDisk {
   }
   #file(verb: string, path: string): Inode {
     const entry = this.#find(path)
-    if (entry === undefined) throw new PromhiveError('NOT_FOUND', `cannot ${verb} ${path}: no such file or directory`, { path })
+    if (entry === undefined)
+      throw new PromhiveError('NOT_FOUND', `cannot ${verb} ${path}: no such file or directory`, { path })
     if (isDirectory(entry)) throw new PromhiveError('INTERNAL', `cannot ${verb} ${path}: is a directory`, { path })
     return entry
   }
   #parent(verb: string, path: string): { parent: Directory; name: string } {
     const { parent, name } = this.#split(path)
-    if (parent === null) throw new PromhiveError('NOT_FOUND', `cannot ${verb} ${path}: no such file or directory`, { path })
+    if (parent === null)
+      throw new PromhiveError('NOT_FOUND', `cannot ${verb} ${path}: no such file or directory`, { path })
     return { parent, name }
   }
 
@@ -271,7 +276,8 @@ class MemoryDisk implements SimulatedDisk {
     let open = true
     const check = (): void => {
       this.#alive()
-      if (!open || epoch !== this.#epoch) throw new PromhiveError('INTERNAL', `cannot use ${path}: file is closed`, { path })
+      if (!open || epoch !== this.#epoch)
+        throw new PromhiveError('INTERNAL', `cannot use ${path}: file is closed`, { path })
     }
     return {
       path,
@@ -381,7 +387,8 @@ class MemoryDisk implements SimulatedDisk {
   list(path: string): string[] {
     this.#alive()
     const entry = this.#find(path)
-    if (entry !== undefined && !isDirectory(entry)) throw new PromhiveError('INTERNAL', `cannot list ${path}: not a directory`, { path })
+    if (entry !== undefined && !isDirectory(entry))
+      throw new PromhiveError('INTERNAL', `cannot list ${path}: not a directory`, { path })
     return entry === undefined ? [] : [...entry.names.keys()].filter((name) => !isForeignFile(name)).sort()
   }
   makeDirectory(path: string): void {
@@ -394,7 +401,8 @@ class MemoryDisk implements SimulatedDisk {
         next = newDirectory()
         this.#rename([{ directory: at, name: part, entry: next }])
       }
-      if (!isDirectory(next)) throw new PromhiveError('INTERNAL', `cannot create directory ${path}: file exists`, { path })
+      if (!isDirectory(next))
+        throw new PromhiveError('INTERNAL', `cannot create directory ${path}: file exists`, { path })
       at = next
     }
   }
@@ -402,7 +410,8 @@ class MemoryDisk implements SimulatedDisk {
     this.#change('rename', from)
     const source = this.#parent('rename', from)
     const entry = source.parent.names.get(source.name)
-    if (entry === undefined) throw new PromhiveError('NOT_FOUND', `cannot rename ${from}: no such file or directory`, { path: from })
+    if (entry === undefined)
+      throw new PromhiveError('NOT_FOUND', `cannot rename ${from}: no such file or directory`, { path: from })
     const target = this.#parent('rename', to)
     const existing = target.parent.names.get(target.name)
     if (isDirectory(existing) && existing.names.size > 0)
@@ -440,7 +449,8 @@ class MemoryDisk implements SimulatedDisk {
   syncDirectory(path: string): void {
     this.#change('sync directory', path)
     const entry = this.#find(path)
-    if (!isDirectory(entry)) throw new PromhiveError('NOT_FOUND', `cannot sync directory ${path}: no such file or directory`, { path })
+    if (!isDirectory(entry))
+      throw new PromhiveError('NOT_FOUND', `cannot sync directory ${path}: no such file or directory`, { path })
     const waiting: NameStep[] = []
     for (const step of this.#unsafe) {
       if (step.some(({ directory }) => directory === entry)) applySafely(step)
@@ -454,7 +464,8 @@ class MemoryDisk implements SimulatedDisk {
   }
   lock(path: string): DiskLock {
     this.#alive()
-    if (this.#locks.has(path)) throw new PromhiveError('UNAVAILABLE', `cannot lock ${path}: held by another process`, { path })
+    if (this.#locks.has(path))
+      throw new PromhiveError('UNAVAILABLE', `cannot lock ${path}: held by another process`, { path })
     this.#locks.add(path)
     const epoch = this.#epoch
     return { settled: Promise.resolve(), release: () => void (epoch === this.#epoch && this.#locks.delete(path)) }
@@ -470,7 +481,10 @@ class MemoryDisk implements SimulatedDisk {
   }
 }
 
-/** Delays the end of a sync, so that work which was ready before continues first. Nobody may learn of the sync before it is done. */
+/**
+ * Delays the end of a sync, so that work which was ready before continues first. Nobody may learn of the sync before it
+ * is done.
+ */
 async function aWhile(): Promise<void> {
   for (let i = 0; i < syncMicrotasks; i++) await Promise.resolve()
 }

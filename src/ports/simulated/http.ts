@@ -28,12 +28,20 @@ export type ServedResponse = Readonly<{
 export type HostHandler = (request: ServedRequest) => ServedResponse | Promise<ServedResponse>
 
 /** Probabilities for each request, and the range of the delay in each direction. */
-export type NetworkFaults = { refused: number; resetBeforeHandler: number; lostAnswer: number; latencyMs: readonly [number, number] }
+export type NetworkFaults = {
+  refused: number
+  resetBeforeHandler: number
+  lostAnswer: number
+  latencyMs: readonly [number, number]
+}
 
 export interface SimulatedNetwork {
   /** The faults from now on. May be changed during a run. */
   readonly faults: NetworkFaults
-  /** Answers requests to `host` (with a port, as in a URL: `a:9100`; 80 and 443 may be omitted). Returns a function that stops the host. */
+  /**
+   * Answers requests to `host` (with a port, as in a URL: `a:9100`; 80 and 443 may be omitted). Returns a function that
+   * stops the host.
+   */
   serve(host: string, handler: HostHandler): () => void
   /** An HTTP client port for a machine in this network. */
   http(from: string): Http
@@ -51,7 +59,10 @@ export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
   const faults: NetworkFaults = { refused: 0, resetBeforeHandler: 0, lostAnswer: 0, latencyMs: [0, 0] }
   const latencyMs = (): number => faults.latencyMs[0] + rng.next() * (faults.latencyMs[1] - faults.latencyMs[0])
 
-  /** Delays what passes through a cut until a moment after it is restored, because TCP then sends it again. Ends if the caller gives up. */
+  /**
+   * Delays what passes through a cut until a moment after it is restored, because TCP then sends it again. Ends if the
+   * caller gives up.
+   */
   const passes = async (way: string, over: Promise<never>): Promise<void> => {
     for (let waiting = cuts.get(way); waiting !== undefined; waiting = cuts.get(way)) {
       const mended = new Promise<void>((resolve) => waiting!.push(resolve))
@@ -64,7 +75,8 @@ export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
     await clock.sleep(latencyMs())
     await passes(`${served.from} ${to}`, over)
     const handler = hosts.get(to)
-    if (handler === undefined || rng.chance(faults.refused)) throw new Error(`dial tcp ${to}: connect: connection refused`)
+    if (handler === undefined || rng.chance(faults.refused))
+      throw new Error(`dial tcp ${to}: connect: connection refused`)
     if (rng.chance(faults.resetBeforeHandler)) throw new Error('read: connection reset by peer')
     const response = await handler(served)
     await clock.sleep(latencyMs())
@@ -93,7 +105,11 @@ export function simulatedNetwork(clock: Clock, rng: Rng): SimulatedNetwork {
 const noFiles: Secrets = {
   secret(text, path, purpose) {
     if (text !== '' || path === '') return byteText(text)
-    throw new PromhiveError('CONFIG_INVALID', `unable to read ${purpose}: unable to read file ${path}: no such file or directory`, { path })
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `unable to read ${purpose}: unable to read file ${path}: no such file or directory`,
+      { path },
+    )
   },
 }
 
@@ -104,7 +120,11 @@ function simulatedClient(
   deliver: (served: ServedRequest, over: Promise<never>) => Promise<ServedResponse>,
 ): HttpClient {
   let closed = false
-  const hop = async (request: HttpRequest, { method, url, body, foreign }: Hop, over: Promise<never>): Promise<Plain> => {
+  const hop = async (
+    request: HttpRequest,
+    { method, url, body, foreign }: Hop,
+    over: Promise<never>,
+  ): Promise<Plain> => {
     try {
       if (closed) throw new PromhiveError('UNAVAILABLE', 'http: client closed')
       options.checkUrl?.(url)
@@ -118,7 +138,9 @@ function simulatedClient(
       const plain: Record<string, string> = {}
       for (const name in response.headers) plain[name.toLowerCase()] = [response.headers[name]!].flat()[0]!
       const received =
-        response.stream === undefined ? response.body : await Promise.race([flow(response, request.into ?? new BodyBuffer()), over])
+        response.stream === undefined
+          ? response.body
+          : await Promise.race([flow(response, request.into ?? new BodyBuffer()), over])
       return { status: response.status, headers: plain, body: received ?? new Uint8Array(0) }
     } catch (thrown) {
       throw requestError(method, url.href, thrown instanceof Error ? thrown.message : String(thrown), thrown)
@@ -129,7 +151,9 @@ function simulatedClient(
       let fail: (why: PromhiveError) => void = () => {}
       const over = new Promise<never>((_, reject) => (fail = reject))
       over.catch(() => {}) // prevents an unhandled rejection
-      const timer = clock.after(request.timeoutMs, () => fail(new PromhiveError('QUERY_TIMEOUT', 'context deadline exceeded')))
+      const timer = clock.after(request.timeoutMs, () =>
+        fail(new PromhiveError('QUERY_TIMEOUT', 'context deadline exceeded')),
+      )
       const abort = (): void => fail(new PromhiveError('QUERY_CANCELED', 'context canceled'))
       if (request.signal?.aborted === true) abort()
       request.signal?.addEventListener('abort', abort)
@@ -149,8 +173,10 @@ type Plain = { status: number; headers: Record<string, string>; body: Uint8Array
 async function finish(request: HttpRequest, response: Plain): Promise<HttpResponse> {
   const bytesMax = request.bodyBytesMax > 0 ? request.bodyBytesMax : limits.scrapeBodyBytesMax
   const wireBytes = response.body.length
-  const body = response.headers['content-encoding']?.toLowerCase() === 'gzip' ? await gunzip(response.body) : response.body
-  if (body.length > bytesMax) throw new PromhiveError('TOO_LARGE', 'body size limit exceeded', { bytesMax, status: response.status })
+  const body =
+    response.headers['content-encoding']?.toLowerCase() === 'gzip' ? await gunzip(response.body) : response.body
+  if (body.length > bytesMax)
+    throw new PromhiveError('TOO_LARGE', 'body size limit exceeded', { bytesMax, status: response.status })
   const { into } = request
   if (into === undefined) return { status: response.status, headers: response.headers, body, wireBytes }
   into.clear()

@@ -8,7 +8,14 @@ import { appendAll } from '../../base/append-all.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Rng } from '../../base/rng.ts'
 import type { Clock } from '../clock.ts'
-import { printAddress, type Address, type ConnectOptions, type Listener, type Sockets, type Stream } from '../sockets.ts'
+import {
+  printAddress,
+  type Address,
+  type ConnectOptions,
+  type Listener,
+  type Sockets,
+  type Stream,
+} from '../sockets.ts'
 
 /** Probabilities, and the range of the delay in each direction. */
 export type WireFaults = {
@@ -79,10 +86,17 @@ class Wire implements SimulatedWire {
   #at<T>(table: ReadonlyMap<string, T>, to: Address): T | undefined {
     return table.get(`${to.host} ${to.port}`)
   }
-  #bind<T>(table: Map<string, T>, host: string, at: Address, value: T, kind: string): { address: Address; release: () => void } {
+  #bind<T>(
+    table: Map<string, T>,
+    host: string,
+    at: Address,
+    value: T,
+    kind: string,
+  ): { address: Address; release: () => void } {
     const port = at.port === 0 ? ++this.#ports : at.port
     const key = `${host} ${port}`
-    if (table.has(key)) throw new PromhiveError('UNAVAILABLE', `listen ${kind} ${printAddress(at)}: bind: address already in use`)
+    if (table.has(key))
+      throw new PromhiveError('UNAVAILABLE', `listen ${kind} ${printAddress(at)}: bind: address already in use`)
     table.set(key, value)
     return { address: { host, port }, release: () => void (table.get(key) === value && table.delete(key)) }
   }
@@ -137,14 +151,20 @@ class Wire implements SimulatedWire {
       while (this.isCut(from, into)) {
         const left = deadline - this.clock.monotonicMs()
         if (left <= 0)
-          throw new PromhiveError('QUERY_TIMEOUT', `dial tcp ${printAddress(to)}: i/o timeout`, { timeoutMs: options.timeoutMs })
+          throw new PromhiveError('QUERY_TIMEOUT', `dial tcp ${printAddress(to)}: i/o timeout`, {
+            timeoutMs: options.timeoutMs,
+          })
         await this.clock.sleep(Math.min(left, resendMs))
       }
     }
     const listener = this.#at(this.#listeners, to)
-    if (listener === undefined) throw new PromhiveError('UNAVAILABLE', `dial tcp ${printAddress(to)}: connect: connection refused`)
+    if (listener === undefined)
+      throw new PromhiveError('UNAVAILABLE', `dial tcp ${printAddress(to)}: connect: connection refused`)
     if (listener.secure !== (options.tls !== undefined))
-      throw new PromhiveError('UNAVAILABLE', listener.secure ? 'EOF' : 'tls: first record does not look like a TLS handshake')
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        listener.secure ? 'EOF' : 'tls: first record does not look like a TLS handshake',
+      )
     const here = new End(this, host, to, listener.secure)
     const there = new End(this, address, { host, port: ++this.#ports }, listener.secure)
     here.peer = there

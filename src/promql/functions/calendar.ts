@@ -6,8 +6,8 @@ const dateAt = (seconds: number): CalendarDay => calendarDay(daysAt(seconds))
 const secondOfDay = (seconds: number): number => seconds - daysAt(seconds) * 86400
 
 /**
- * Results for NaN, infinities and seconds beyond 64 bits. Go converts all of them to the smallest int64, from which its calendar wraps
- * around. The numbers are meaningless, but the same as in Prometheus.
+ * Results for NaN, infinities and seconds beyond 64 bits. Go converts all of them to the smallest int64, from which its
+ * calendar wraps around. The numbers are meaningless, but the same as in Prometheus.
  */
 export const calendarBeyond: Readonly<Record<string, number>> = {
   year: 292277026596,

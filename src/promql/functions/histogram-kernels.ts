@@ -1,16 +1,25 @@
-// The two operations behind `sum(rate(…))` on native histograms, for the usual case in which no bucket has to be added or merged.
-// They give the same bits as the general operations of src/model/, without their temporary arrays.
+// The two operations behind `sum(rate(…))` on native histograms, for the usual case in which no bucket has to be added
+// or merged. They give the same bits as the general operations of src/model/, without their temporary arrays.
 import { pooledBuckets } from '../../model/bucket-pool.ts'
 import { Compensated } from '../../model/compensated.ts'
 import { counterReset, type Histogram, type Span } from '../../model/histogram.ts'
-import { boundsMatch, collision, combinedReset, usesCustomBuckets, type MutableHistogram } from '../../model/histogram-arithmetic.ts'
+import {
+  boundsMatch,
+  collision,
+  combinedReset,
+  usesCustomBuckets,
+  type MutableHistogram,
+} from '../../model/histogram-arithmetic.ts'
 import { exponentialBound } from '../../model/histogram-bounds.ts'
 import { noBuckets, noSpans, spansOf } from '../../model/histogram-buckets.ts'
 import type { HistogramSum } from '../../model/histogram-sum.ts'
 
 /** Larger histograms are left to the general operations. */
 export const bucketsMax = 1024
-/** Set by `contains`: the index of each bucket of the outer histogram, and where each bucket of the inner one is among them. */
+/**
+ * Set by `contains`: the index of each bucket of the outer histogram, and where each bucket of the inner one is among
+ * them.
+ */
 const indexes = new Int32Array(bucketsMax)
 const places = new Int32Array(bucketsMax)
 const counts = new Float64Array(bucketsMax)
@@ -19,12 +28,23 @@ const kahan = new Compensated()
 /** Whether `outer` has all buckets of `inner`, and neither has negative ones. */
 function contains(outer: Histogram, inner: Histogram): boolean {
   const { schema, zeroThreshold, positiveBuckets } = outer
-  if (inner.schema !== schema || inner.zeroThreshold !== zeroThreshold || !boundsMatch(outer.customBounds, inner.customBounds)) return false
+  if (
+    inner.schema !== schema ||
+    inner.zeroThreshold !== zeroThreshold ||
+    !boundsMatch(outer.customBounds, inner.customBounds)
+  )
+    return false
   if (outer.negativeBuckets.length + inner.negativeBuckets.length > 0) return false
   const { length } = inner.positiveBuckets
   if (positiveBuckets.length > bucketsMax || length > positiveBuckets.length) return false
-  if (expand(outer.positiveSpans, indexes) !== positiveBuckets.length || expand(inner.positiveSpans, places) !== length) return false
-  if (length > 0 && zeroThreshold !== 0 && (usesCustomBuckets(outer) || exponentialBound(places[0]!, schema) <= zeroThreshold)) return false
+  if (expand(outer.positiveSpans, indexes) !== positiveBuckets.length || expand(inner.positiveSpans, places) !== length)
+    return false
+  if (
+    length > 0 &&
+    zeroThreshold !== 0 &&
+    (usesCustomBuckets(outer) || exponentialBound(places[0]!, schema) <= zeroThreshold)
+  )
+    return false
   for (let i = 0, at = 0; i < length; i++) {
     while (at < positiveBuckets.length && indexes[at]! < places[i]!) at++
     if (at === positiveBuckets.length || indexes[at] !== places[i]) return false
@@ -45,7 +65,10 @@ function expand(spans: readonly Span[], into: Int32Array): number {
   return n
 }
 
-/** (last − first) × factor as a gauge without empty buckets. Its buckets are pooled. Null if the general operations are needed. */
+/**
+ * (last − first) × factor as a gauge without empty buckets. Its buckets are pooled. Null if the general operations are
+ * needed.
+ */
 export function scaledDifference(last: Histogram, first: Histogram, factor: number): Histogram | null {
   if (!contains(last, first)) return null
   const { length } = last.positiveBuckets

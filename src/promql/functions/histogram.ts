@@ -1,5 +1,6 @@
-// histogram_quantile, histogram_quantiles and histogram_fraction, for vectors with classic buckets, native histograms, or both. The buckets
-// of each classic histogram are found once, and then only their counts are collected at each step. Source: prometheus promql/functions.go.
+// histogram_quantile, histogram_quantiles and histogram_fraction, for vectors with classic buckets, native histograms,
+// or both. The buckets of each classic histogram are found once, and then only their counts are collected at each step.
+// Source: prometheus promql/functions.go.
 import { keyBytes, labelSetBytes } from '../../base/query-memory/estimate.ts'
 import { labelsKey, labelValue, metricName, withLabel, withoutLabels, type Labels } from '../../model/labels.ts'
 import { openMetricsFloat, parseGoFloat } from '../../model/number-text.ts'
@@ -45,7 +46,8 @@ class HistogramArgument {
       const labels = input.labels[i]!
       if (input.histograms !== null && input.histograms[i] !== null) this.native.push(i)
       let hasFloat = false
-      for (let cell = i * steps; cell < (i + 1) * steps && !hasFloat; cell++) hasFloat = input.presence[cell] === floatSample
+      for (let cell = i * steps; cell < (i + 1) * steps && !hasFloat; cell++)
+        hasFloat = input.presence[cell] === floatSample
       if (!hasFloat) continue
       const le = labelValue(labels, 'le')
       const bound = parseBound(le)
@@ -94,7 +96,10 @@ function parseBound(text: string): number | null {
   return bound === bound ? bound : null
 }
 
-/** Rows of the result by labels. Two samples of one series at the same step are an error, unless names are removed later. */
+/**
+ * Rows of the result by labels. Two samples of one series at the same step are an error, unless names are removed
+ * later.
+ */
 class Output {
   readonly vector: Vector
   readonly #context: FunctionContext
@@ -208,7 +213,8 @@ function quantileEvaluation(
     native: (histogram, step, name) => nativeQuantile(phis[step]!, histogram, name, span, annotations),
     classic: (buckets, step, name) => {
       const value = buckets.quantile(phis[step]!)
-      if (buckets.forced) annotations.forcedMonotonicity(name, span, timeOf(step), buckets.minBucket, buckets.maxBucket, buckets.maxDiff)
+      if (buckets.forced)
+        annotations.forcedMonotonicity(name, span, timeOf(step), buckets.minBucket, buckets.maxBucket, buckets.maxDiff)
       return value
     },
   }

@@ -1,5 +1,6 @@
-// info(): adds the labels of info series, such as target_info, to the series with the same identifying labels. Source: prometheus
-// promql/info.go. The value of an info series is the time of its sample here, so that the newer of two series with the same labels counts.
+// info(): adds the labels of info series, such as target_info, to the series with the same identifying labels. Source:
+// prometheus promql/info.go. The value of an info series is the time of its sample here, so that the newer of two
+// series with the same labels counts.
 import { keyPart, labelsKey, labelValue, metricName, printLabels, withLabel, type Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
@@ -127,7 +128,8 @@ class InfoSeries {
   /** Two info series with the same signature and sample time contradict each other, even if no series needs them. */
   #checkClashes(): void {
     const { steps } = this.#info
-    for (const rows of this.#bySignature.values()) if (rows.length > 1) for (let k = 0; k < steps; k++) this.#newest(rows, k)
+    for (const rows of this.#bySignature.values())
+      if (rows.length > 1) for (let k = 0; k < steps; k++) this.#newest(rows, k)
   }
   #newest(rows: readonly number[], step: number): number {
     const { steps, presence, values, labels } = this.#info

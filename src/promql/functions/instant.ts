@@ -64,7 +64,11 @@ export function floatFunction(name: string): ((x: number) => number) | undefined
 }
 
 /** Maps the floats of a vector, and removes the names. Histograms are left out. `each` gets the value and the step. */
-export function mapFloats(input: Vector, context: FunctionContext, each: (value: number, step: number) => number): Vector {
+export function mapFloats(
+  input: Vector,
+  context: FunctionContext,
+  each: (value: number, step: number) => number,
+): Vector {
   const { steps } = input
   const { budget, delayed } = context
   const out = startVector(steps, input.length, budget)
@@ -109,7 +113,14 @@ export function mapHistograms(input: Vector, context: FunctionContext, each: (hi
       budget.tick(8 + histogram.positiveBuckets.length)
       out.values[base + k] = each(histogram)
     }
-    if (any) pushRow(out, delayed ? input.labels[i]! : withLabel(input.labels[i]!, '__name__', ''), null, delayed, createdAt(input, i))
+    if (any)
+      pushRow(
+        out,
+        delayed ? input.labels[i]! : withLabel(input.labels[i]!, '__name__', ''),
+        null,
+        delayed,
+        createdAt(input, i),
+      )
   }
   return delayed || input.distinctWithoutNames ? out : mergeDuplicates(out, budget)
 }
@@ -125,7 +136,12 @@ export function goMin(a: number, b: number): number {
 export const clamped = (value: number, min: number, max: number): number => goMax(min, goMin(max, value))
 
 /** clamp: no result at steps at which the maximum is below the minimum. */
-export function clamp(input: Vector, min: Float64Array | null, max: Float64Array | null, context: FunctionContext): Vector {
+export function clamp(
+  input: Vector,
+  min: Float64Array | null,
+  max: Float64Array | null,
+  context: FunctionContext,
+): Vector {
   const out = mapFloats(input, context, (value, k) => clamped(value, min?.[k] ?? -Infinity, max?.[k] ?? Infinity))
   if (min === null || max === null) return out
   const { steps } = out
@@ -150,7 +166,13 @@ function compactRows(input: Vector, budget: Budget): Vector {
     const base = nextRow(out, budget)
     out.presence.set(row, base)
     out.values.set(input.values.subarray(i * steps, (i + 1) * steps), base)
-    pushRow(out, input.labels[i]!, input.histograms === null ? null : input.histograms[i]!, dropsName(input, i), createdAt(input, i))
+    pushRow(
+      out,
+      input.labels[i]!,
+      input.histograms === null ? null : input.histograms[i]!,
+      dropsName(input, i),
+      createdAt(input, i),
+    )
   }
   return out
 }
@@ -241,8 +263,12 @@ function absentLabels(matchers: readonly Matcher[]): Labels {
   const has = new Set<string>()
   const compiled = compileMatchers(matchers)
   const needed = new Set(compiled.filter(({ isEmptyMatch }) => !isEmptyMatch).map(({ name }) => name))
-  const excludes = ({ name, isNegative, isEmptyMatch }: CompiledMatcher): boolean => !needed.has(name) || (isNegative && isEmptyMatch)
-  for (const { name, kind, value } of [...compiled.filter((matcher) => !excludes(matcher)), ...compiled.filter(excludes)]) {
+  const excludes = ({ name, isNegative, isEmptyMatch }: CompiledMatcher): boolean =>
+    !needed.has(name) || (isNegative && isEmptyMatch)
+  for (const { name, kind, value } of [
+    ...compiled.filter((matcher) => !excludes(matcher)),
+    ...compiled.filter(excludes),
+  ]) {
     if (isMetadataLabel(name)) continue
     if (kind === '=' && !has.has(name)) {
       labels = withLabel(labels, name, value)
@@ -253,9 +279,14 @@ function absentLabels(matchers: readonly Matcher[]): Labels {
 }
 
 /** label_replace: labels change, samples stay. */
-export function labelReplace(input: Vector, [dst, replacement, src, pattern]: readonly string[], context: FunctionContext): Vector {
+export function labelReplace(
+  input: Vector,
+  [dst, replacement, src, pattern]: readonly string[],
+  context: FunctionContext,
+): Vector {
   const { regex, problem } = compiled(pattern!)
-  if (problem !== null || regex === null) throw executionError(`invalid regular expression in label_replace(): ${pattern}`)
+  if (problem !== null || regex === null)
+    throw executionError(`invalid regular expression in label_replace(): ${pattern}`)
   if (!isUtf8Name(dst!)) throw executionError(`invalid destination label name in label_replace(): ${dst}`)
   settleNames(input)
   const labels: Labels[] = []
@@ -293,7 +324,10 @@ const emptyMapBytes = 200
 
 function replacementsOf(pattern: string, replacement: string): Map<string, string | null> {
   const key = `${pattern.length} ${pattern}${replacement}`
-  return replacements.get(key) ?? threadCaches.results.keep(replacements, key, new Map<string, string | null>(), emptyMapBytes)
+  return (
+    replacements.get(key) ??
+    threadCaches.results.keep(replacements, key, new Map<string, string | null>(), emptyMapBytes)
+  )
 }
 
 function compiled(pattern: string): { regex: ReturnType<typeof compileRegex> | null; problem: unknown } {
@@ -305,8 +339,13 @@ function compiled(pattern: string): { regex: ReturnType<typeof compileRegex> | n
 }
 
 /** label_join: dst, separator, source labels. */
-export function labelJoin(input: Vector, [dst, separator, ...sources]: readonly string[], context: FunctionContext): Vector {
-  for (const source of sources) if (!isUtf8Name(source)) throw executionError(`invalid source label name in label_join(): ${source}`)
+export function labelJoin(
+  input: Vector,
+  [dst, separator, ...sources]: readonly string[],
+  context: FunctionContext,
+): Vector {
+  for (const source of sources)
+    if (!isUtf8Name(source)) throw executionError(`invalid source label name in label_join(): ${source}`)
   if (!isUtf8Name(dst!)) throw executionError(`invalid destination label name in label_join(): ${dst}`)
   settleNames(input)
   context.budget.tick(input.length * 32)
@@ -319,7 +358,10 @@ export function labelJoin(input: Vector, [dst, separator, ...sources]: readonly 
   return mergeDuplicates({ ...input, labels, dropNames, distinctWithoutNames: false }, context.budget)
 }
 
-/** sort, sort_desc: sorts the floats of an instant vector by value, NaN last. With several steps, only removes histograms. */
+/**
+ * sort, sort_desc: sorts the floats of an instant vector by value, NaN last. With several steps, only removes
+ * histograms.
+ */
 export function sortByValue(input: Vector, descending: boolean, budget: Budget): Vector {
   const { steps, values, presence } = input
   const rows: number[] = []
@@ -336,7 +378,8 @@ export function sortByValue(input: Vector, descending: boolean, budget: Budget):
   const out = takeRows(input, rows, budget)
   if (input.histograms === null) return out
   out.histograms = null
-  for (let cell = 0; cell < out.length * steps; cell++) if (out.presence[cell] === histogramSample) out.presence[cell] = absent
+  for (let cell = 0; cell < out.length * steps; cell++)
+    if (out.presence[cell] === histogramSample) out.presence[cell] = absent
   return compactRows(out, budget)
 }
 
@@ -372,7 +415,9 @@ function takeRows(input: Vector, rows: readonly number[], budget: Budget): Vecto
   return out
 }
 
-/** Natural order: digits are compared as numbers, everything else as text. Source: github.com/facette/natsort Compare. */
+/**
+ * Natural order: digits are compared as numbers, everything else as text. Source: github.com/facette/natsort Compare.
+ */
 function comesBefore(a: string, b: string): boolean {
   const x = a.match(/\d+|\D+/g) ?? []
   const y = b.match(/\d+|\D+/g) ?? []

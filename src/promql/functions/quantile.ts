@@ -81,7 +81,10 @@ export class ClassicBuckets {
     return start + (bounds[b]! - start) * (rank / count)
   }
 
-  /** Counts must not fall while bounds rise. Tiny differences are rounding errors and are ignored; others are corrected and recorded. */
+  /**
+   * Counts must not fall while bounds rise. Tiny differences are rounding errors and are ignored; others are corrected
+   * and recorded.
+   */
   #mend(): void {
     this.minBucket = Infinity
     this.maxBucket = -Infinity
@@ -121,7 +124,8 @@ export class ClassicBuckets {
       if (i > 0) start = bounds[i - 1]!
       const end = bounds[i]!
       const count = counts[i]!
-      const at = (v: number): number => (start === -Infinity ? count : rank + ((count - rank) * (v - start)) / (end - start))
+      const at = (v: number): number =>
+        start === -Infinity ? count : rank + ((count - rank) * (v - start)) / (end - start)
       if (lowerRank === null && start >= lower) lowerRank = rank
       if (upperRank === null && start >= upper) upperRank = rank
       if (lowerRank !== null && upperRank !== null) break
@@ -139,7 +143,13 @@ export class ClassicBuckets {
 const buckets = new BucketList()
 
 /** The φ-quantile of a native histogram. Interpolates exponential buckets on a logarithmic scale, others linearly. */
-export function nativeQuantile(phi: number, histogram: Histogram, name: string, span: Span, annotations: Annotations): number {
+export function nativeQuantile(
+  phi: number,
+  histogram: Histogram,
+  name: string,
+  span: Span,
+  annotations: Annotations,
+): number {
   if (phi < 0) return -Infinity
   if (phi > 1) return Infinity
   if (histogram.count === 0 || phi !== phi) return NaN

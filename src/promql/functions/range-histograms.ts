@@ -1,5 +1,5 @@
-// Range functions on native histograms, one window at a time. Source: prometheus promql/functions.go. A window is the range [a, b) of a
-// series' histograms. Results are new histograms, or null if there is none.
+// Range functions on native histograms, one window at a time. Source: prometheus promql/functions.go. A window is the
+// range [a, b) of a series' histograms. Results are new histograms, or null if there is none.
 import { growthFactor, growthFactorFromStart, startedAnew, startOverlaps } from '../../kernels/counter.ts'
 import { scaledDifference } from './histogram-kernels.ts'
 import { counterReset, type Histogram } from '../../model/histogram.ts'
@@ -21,7 +21,12 @@ import type { Annotations } from '../annotations.ts'
 import type { Span } from '../ast.ts'
 
 /** Histograms of one series, sorted by time. `starts` is null if start times are not used. */
-export type HistogramSeries = { times: Float64Array; histograms: Histogram[]; starts: Float64Array | null; length: number }
+export type HistogramSeries = {
+  times: Float64Array
+  histograms: Histogram[]
+  starts: Float64Array | null
+  length: number
+}
 
 /** Where annotations are recorded, with the metric's name and the position for them. */
 export type Noting = Readonly<{ annotations: Annotations; name: string; span: Span }>
@@ -41,7 +46,17 @@ export function histogramGrowth(
   const first = histograms[a]!
   if (isCounter && starts === null && b - a > 1 && onlyGrows(histograms, a, b)) {
     const last = histograms[b - 1]!
-    const factor = growthFactor(last.count - first.count, first.count, times[a]!, times[b - 1]!, b - a - 1, endMs, rangeMs, true, perSecond)
+    const factor = growthFactor(
+      last.count - first.count,
+      first.count,
+      times[a]!,
+      times[b - 1]!,
+      b - a - 1,
+      endMs,
+      rangeMs,
+      true,
+      perSecond,
+    )
     const difference = scaledDifference(last, first, factor)
     if (difference !== null) return difference
   }
@@ -54,10 +69,23 @@ export function histogramGrowth(
       growth = noted(add(growth, first), 'addition', noting)
       if (growth === null) return null
     }
-    return multiply(growth, growthFactorFromStart(began, times[a]!, times[b - 1]!, b - a - 1, endMs, perSecond, rangeMs))
+    return multiply(
+      growth,
+      growthFactorFromStart(began, times[a]!, times[b - 1]!, b - a - 1, endMs, perSecond, rangeMs),
+    )
   }
   if (growth === null) return null
-  const factor = growthFactor(growth.count, first.count, times[a]!, times[b - 1]!, b - a - 1, endMs, rangeMs, isCounter, perSecond)
+  const factor = growthFactor(
+    growth.count,
+    first.count,
+    times[a]!,
+    times[b - 1]!,
+    b - a - 1,
+    endMs,
+    rangeMs,
+    isCounter,
+    perSecond,
+  )
   return multiply(growth, factor)
 }
 
@@ -72,14 +100,21 @@ function onlyGrows(histograms: readonly Histogram[], a: number, b: number): bool
   return true
 }
 
-function rawGrowth(series: HistogramSeries, a: number, b: number, isCounter: boolean, noting: Noting): Histogram | null {
+function rawGrowth(
+  series: HistogramSeries,
+  a: number,
+  b: number,
+  isCounter: boolean,
+  noting: Noting,
+): Histogram | null {
   const { times, histograms, starts } = series
   const { annotations, name, span } = noting
   const last = histograms[b - 1]!
   let previous = histograms[a]!
   if (isCounter && (previous.counterReset === counterReset.gauge || last.counterReset === counterReset.gauge))
     annotations.notCounter(name, span)
-  const anew = (i: number): boolean => starts !== null && startedAnew(starts[i - 1]!, times[i - 1]!, starts[i]!, times[i]!)
+  const anew = (i: number): boolean =>
+    starts !== null && startedAnew(starts[i - 1]!, times[i - 1]!, starts[i]!, times[i]!)
   // If the counter was reset right after the first sample, the buckets of that sample do not matter
   if (isCounter && (anew(a + 1) || detectReset(histograms[a + 1]!, previous))) previous = emptyLike(histograms[a + 1]!)
   const custom = usesCustomBuckets(previous)
@@ -118,7 +153,10 @@ function rawGrowth(series: HistogramSeries, a: number, b: number, isCounter: boo
   return compact(withCounterReset(growth, counterReset.gauge))
 }
 
-/** Records the annotations of an addition and returns its result; null, with a warning, if the bucket layouts do not fit. */
+/**
+ * Records the annotations of an addition and returns its result; null, with a warning, if the bucket layouts do not
+ * fit.
+ */
 function noted(
   combined: ReturnType<typeof add>,
   operation: 'addition' | 'subtraction' | 'aggregation',
@@ -144,7 +182,8 @@ export function histogramInstantGrowth(
   noting: Noting,
 ): Histogram | null {
   const { annotations, name, span } = noting
-  const gauges = (before.counterReset === counterReset.gauge ? 1 : 0) + (last.counterReset === counterReset.gauge ? 1 : 0)
+  const gauges =
+    (before.counterReset === counterReset.gauge ? 1 : 0) + (last.counterReset === counterReset.gauge ? 1 : 0)
   if (isRate && gauges > 0) annotations.notCounter(name, span)
   if (!isRate && gauges < 2) annotations.notGauge(name, span)
   let growth: Histogram | null = last
@@ -157,7 +196,13 @@ export function histogramInstantGrowth(
 }
 
 /** sum_over_time or avg_over_time. */
-export function histogramSum(series: HistogramSeries, a: number, b: number, mean: boolean, noting: Noting): Histogram | null {
+export function histogramSum(
+  series: HistogramSeries,
+  a: number,
+  b: number,
+  mean: boolean,
+  noting: Noting,
+): Histogram | null {
   const { histograms } = series
   const { annotations, name, span } = noting
   let resetSeen = false
@@ -264,12 +309,28 @@ export function extendedHistogramGrowth(
   }
   const left =
     smoothed && times[first]! < startMs
-      ? interpolatedHistogram(times[first]!, histograms[first]!, times[first + 1]!, histograms[first + 1]!, startMs, isCounter, noting)
+      ? interpolatedHistogram(
+          times[first]!,
+          histograms[first]!,
+          times[first + 1]!,
+          histograms[first + 1]!,
+          startMs,
+          isCounter,
+          noting,
+        )
       : histograms[first]!
   if (left === null) return null
   const right =
     smoothed && last > a && times[last]! > endMs
-      ? interpolatedHistogram(times[last - 1]!, histograms[last - 1]!, times[last]!, histograms[last]!, endMs, isCounter, noting)
+      ? interpolatedHistogram(
+          times[last - 1]!,
+          histograms[last - 1]!,
+          times[last]!,
+          histograms[last]!,
+          endMs,
+          isCounter,
+          noting,
+        )
       : histograms[last]!
   if (right === null) return null
   if (!isCounter && (left.counterReset !== counterReset.gauge || right.counterReset !== counterReset.gauge))

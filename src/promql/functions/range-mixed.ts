@@ -10,7 +10,10 @@ import { histogramInstantGrowth, type HistogramSeries, type Noting } from './ran
 /** Window `k` of the frame's floats, and the histograms from `a` to before `b`. */
 type MixedWindow = Readonly<{ frame: WindowFrame; k: number; series: HistogramSeries; a: number; b: number }>
 
-/** Counts resets or changes over floats and histograms, sorted by time; −1 if an anchored range has no samples of its own. */
+/**
+ * Counts resets or changes over floats and histograms, sorted by time; −1 if an anchored range has no samples of its
+ * own.
+ */
 export function mixedEvents({ frame, series, a, b, k }: MixedWindow, resets: boolean, anchorMs: number | null): number {
   const { lo, hi, times, values, startTimes } = frame
   let f = lo[k]!
@@ -70,7 +73,11 @@ export function mixedEvents({ frame, series, a, b, k }: MixedWindow, resets: boo
 }
 
 /** irate or idelta of the last two samples of a window, if at least one of them is a histogram. */
-export function mixedInstantGrowth({ frame, series, a, b, k }: MixedWindow, isRate: boolean, noting: Noting): Histogram | null {
+export function mixedInstantGrowth(
+  { frame, series, a, b, k }: MixedWindow,
+  isRate: boolean,
+  noting: Noting,
+): Histogram | null {
   const { lo, hi, times, values, startTimes, out, present, base } = frame
   let f = hi[k]! - 1
   let h = b - 1
@@ -101,7 +108,8 @@ export function mixedInstantGrowth({ frame, series, a, b, k }: MixedWindow, isRa
   const elapsed = times[f + 1]! - times[f]!
   const anew =
     isRate &&
-    (values[f + 1]! < values[f]! || (startTimes !== null && startedAnew(startTimes[f]!, times[f]!, startTimes[f + 1]!, times[f + 1]!)))
+    (values[f + 1]! < values[f]! ||
+      (startTimes !== null && startedAnew(startTimes[f]!, times[f]!, startTimes[f + 1]!, times[f + 1]!)))
   const growth = anew ? values[f + 1]! : values[f + 1]! - values[f]!
   out[base + k] = isRate ? growth / (elapsed / 1000) : growth
   present[base + k] = floatSample

@@ -1,7 +1,13 @@
 // Range functions, which make one row from one series. Kernels compute the floats of all windows of a series at once.
 // A series with histograms has its floats computed in the same way, and then each window with histograms by itself.
 import { weightedOverTime, type WeightedResult } from '../../kernels/weighted.ts'
-import { countEvents, extendedGrowth, extrapolatedGrowth, growthWithStarts, instantGrowth } from '../../kernels/counter.ts'
+import {
+  countEvents,
+  extendedGrowth,
+  extrapolatedGrowth,
+  growthWithStarts,
+  instantGrowth,
+} from '../../kernels/counter.ts'
 import {
   countOverTime,
   edgeOverTime,
@@ -24,7 +30,13 @@ import type { Span } from '../ast.ts'
 import { executionError, type Budget } from '../budget.ts'
 import { functionSignatures, traitsOf } from './signatures.ts'
 import { absent, floatSample, histogramSample, type HistogramRow } from '../vector.ts'
-import { extendedHistogramGrowth, histogramGrowth, histogramSum, type HistogramSeries, type Noting } from './range-histograms.ts'
+import {
+  extendedHistogramGrowth,
+  histogramGrowth,
+  histogramSum,
+  type HistogramSeries,
+  type Noting,
+} from './range-histograms.ts'
 import { mixedEvents, mixedInstantGrowth } from './range-mixed.ts'
 import { removeStale, splitHistograms } from './sample-kinds.ts'
 
@@ -37,13 +49,22 @@ export type RangeCall = Readonly<{
   anchored: boolean
   smoothed: boolean
   lookbackMs: number
-  /** Positions for annotations: of the range argument, and of the first other argument or, if there is none, of the range again. */
+  /**
+   * Positions for annotations: of the range argument, and of the first other argument or, if there is none, of the
+   * range again.
+   */
   span: Span
   paramSpan: Span
 }>
 
 /** Times of window ends and evaluations, in ms. stepMs is 0 if all windows are the same (`@`). */
-export type WindowTimes = Readonly<{ firstEndMs: number; stepMs: number; evalStartMs: number; evalStepMs: number; steps: number }>
+export type WindowTimes = Readonly<{
+  firstEndMs: number
+  stepMs: number
+  evalStartMs: number
+  evalStepMs: number
+  steps: number
+}>
 
 /** Number of samples handled between two pauses. Sorting so many takes a few milliseconds. */
 const partWork = 1 << 16
@@ -81,10 +102,16 @@ const kernels: Readonly<Record<string, Kernel>> = {
 }
 
 /** Functions for which it matters how many samples a point stands for. */
-const weightedResults: Readonly<Record<string, WeightedResult>> = { avg_over_time: 'mean', count_over_time: 'count', sum_over_time: 'sum' }
+const weightedResults: Readonly<Record<string, WeightedResult>> = {
+  avg_over_time: 'mean',
+  count_over_time: 'count',
+  sum_over_time: 'sum',
+}
 
 function functionsWith(modifier: 'anchored' | 'smoothed'): string {
-  return [...functionSignatures.values()].flatMap((signature) => (signature[modifier] === true ? [signature.name] : [])).join(', ')
+  return [...functionSignatures.values()]
+    .flatMap((signature) => (signature[modifier] === true ? [signature.name] : []))
+    .join(', ')
 }
 
 /** Evaluates a range function for many series. Reuses its memory from series to series. */
@@ -144,17 +171,25 @@ export class RangeRunner {
     this.samples = budget.stepColumn(times.steps)
     this.read = budget.stepColumn(times.steps)
     if (func === 'quantile_over_time') this.#badParams = call.params[0]!.some((phi) => !(phi >= 0 && phi <= 1))
-    else if (func === 'integral' && call.params.length > 0) this.#badParams = call.params[0]!.some((rule) => !isIntegralRule(rule))
+    else if (func === 'integral' && call.params.length > 0)
+      this.#badParams = call.params[0]!.some((rule) => !isIntegralRule(rule))
   }
   #badParams = false
   /** How many samples each point of the series stands for; null if each stands for itself. */
   #weights: Float64Array | null = null
 
   /**
-   * Evaluates one series, and writes values[base …] and presence[base …]. Changes `columns`, from which it removes staleness markers.
+   * Evaluates one series, and writes values[base …] and presence[base …]. Changes `columns`, from which it removes
+   * staleness markers.
    * @returns the histograms of the row, or null if there are none.
    */
-  run(columns: SampleColumns, labels: Labels, values: Float64Array, presence: Uint8Array, base: number): HistogramRow | null {
+  run(
+    columns: SampleColumns,
+    labels: Labels,
+    values: Float64Array,
+    presence: Uint8Array,
+    base: number,
+  ): HistogramRow | null {
     const frame = this.#frame
     frame.out = values
     frame.present = presence
@@ -178,7 +213,8 @@ export class RangeRunner {
     const { firstEndMs, stepMs, steps } = this.#times
     const after = smoothed ? lookbackMs : 0
     const before = anchored || smoothed ? lookbackMs : 0
-    if (stepMs > 0 || steps === 1) windowBounds(times, length, firstEndMs + after, stepMs, rangeMs + before + after, steps, lo, hi)
+    if (stepMs > 0 || steps === 1)
+      windowBounds(times, length, firstEndMs + after, stepMs, rangeMs + before + after, steps, lo, hi)
     else {
       windowBounds(times, length, firstEndMs + after, 0, rangeMs + before + after, 1, lo, hi)
       lo.fill(lo[0]!, 0, steps)
@@ -234,7 +270,16 @@ export class RangeRunner {
       case 'increase':
       case 'delta':
         if (anchored || smoothed) {
-          extendedGrowth(frame, from, to, smoothed, this.#isCounter, this.#perSecond, this.#times.firstEndMs, this.#call.lookbackMs)
+          extendedGrowth(
+            frame,
+            from,
+            to,
+            smoothed,
+            this.#isCounter,
+            this.#perSecond,
+            this.#times.firstEndMs,
+            this.#call.lookbackMs,
+          )
         } else if (frame.startTimes !== null && this.#isCounter) {
           for (let n = growthWithStarts(frame, from, to, this.#perSecond); n > 0; n--)
             this.#annotations.startOverlap(metricName(labels), this.#call.span)
@@ -295,7 +340,8 @@ export class RangeRunner {
     const hHi = this.#hHi
     this.#bounds(series.times, series.length, hLo, hHi)
     this.#countMixed(series)
-    if (func === 'double_exponential_smoothing') checkFactors(this.#call.params, (k) => hi[k]! > lo[k]! || hHi[k]! > hLo[k]!)
+    if (func === 'double_exponential_smoothing')
+      checkFactors(this.#call.params, (k) => hi[k]! > lo[k]! || hHi[k]! > hLo[k]!)
     const noting: Noting = { annotations: this.#annotations, name: metricName(labels), span }
     let row: HistogramRow | null = null
     const ignores = this.#floatsOnly
@@ -317,7 +363,17 @@ export class RangeRunner {
         case 'delta':
           if (floats > 0) this.#annotations.mixedFloatsHistograms(noting.name, span)
           else if (anchored || smoothed)
-            result = extendedHistogramGrowth(series, a, b, end - rangeMs, end, smoothed, this.#isCounter, this.#perSecond, noting)
+            result = extendedHistogramGrowth(
+              series,
+              a,
+              b,
+              end - rangeMs,
+              end,
+              smoothed,
+              this.#isCounter,
+              this.#perSecond,
+              noting,
+            )
           else result = histogramGrowth(series, a, b, end, rangeMs, this.#isCounter, this.#perSecond, noting)
           break
         case 'sum_over_time':
@@ -360,8 +416,10 @@ export class RangeRunner {
     present[cell] = floatSample
     if (func === 'count_over_time') out[cell] = floats + b - a
     else if (func === 'present_over_time' || func === 'absent_over_time') out[cell] = 1
-    else if (func === 'ts_of_first_over_time') out[cell] = Math.min(series.times[a]!, floats > 0 ? times[lo[k]!]! : Infinity) / 1000
-    else if (func === 'ts_of_last_over_time') out[cell] = Math.max(series.times[b - 1]!, floats > 0 ? times[hi[k]! - 1]! : -Infinity) / 1000
+    else if (func === 'ts_of_first_over_time')
+      out[cell] = Math.min(series.times[a]!, floats > 0 ? times[lo[k]!]! : Infinity) / 1000
+    else if (func === 'ts_of_last_over_time')
+      out[cell] = Math.max(series.times[b - 1]!, floats > 0 ? times[hi[k]! - 1]! : -Infinity) / 1000
     else if (func === 'resets' || func === 'changes') {
       const anchorMs = this.#call.anchored ? this.#times.firstEndMs + k * this.#times.stepMs - this.#call.rangeMs : null
       const count = mixedEvents({ frame: this.#frame, series, a, b, k }, func === 'resets', anchorMs)

@@ -6,8 +6,8 @@ import type { ValueType } from '../ast.ts'
 /** Properties that only some functions have. Undefined means false. */
 type Traits = Readonly<{
   /**
-   * Undefined or 0: exactly the listed arguments. n > 0: the last argument is optional and may be repeated up to n times. −1:
-   * any number of times, including none.
+   * Undefined or 0: exactly the listed arguments. n > 0: the last argument is optional and may be repeated up to n
+   * times. −1: any number of times, including none.
    */
   variadic?: number
   /** Needs --enable-feature=promql-experimental-functions. */
@@ -27,12 +27,21 @@ type Traits = Readonly<{
   readsWindowsAgain?: true
   /** Returns samples unchanged, so the metric keeps its name. */
   keepsName?: true
-  /** `stats`: needs only count and sum of histograms, or less. `pass`: needs as much as its caller. Undefined: needs the buckets. */
+  /**
+   * `stats`: needs only count and sum of histograms, or less. `pass`: needs as much as its caller. Undefined: needs the
+   * buckets.
+   */
   histograms?: 'stats' | 'pass'
 }>
 
 export type FunctionSignature = Omit<Traits, 'variadic' | 'experimental'> &
-  Readonly<{ name: string; argTypes: readonly ValueType[]; variadic: number; returnType: ValueType; experimental: boolean }>
+  Readonly<{
+    name: string
+    argTypes: readonly ValueType[]
+    variadic: number
+    returnType: ValueType
+    experimental: boolean
+  }>
 
 const v = 'vector'
 const m = 'matrix'
@@ -46,7 +55,8 @@ function of(argTypes: readonly ValueType[], returnType: ValueType, traits: Trait
 }
 
 /**
- * Sorted by name. The function itself is in range.ts (`kernels`), instant.ts (`floatFunctions`) or, for all others, in evaluate.ts.
+ * Sorted by name. The function itself is in range.ts (`kernels`), instant.ts (`floatFunctions`) or, for all others, in
+ * evaluate.ts.
  * @see prometheus/promql/parser/functions.go
  */
 const functions: Readonly<Record<string, Row>> = {

@@ -1,5 +1,6 @@
-// Estimates the size of a large leaf's result from a few of its series. The query can then reserve all of its memory at once, and wait or
-// fail before it has done the work. The number of selected series alone says little, because many may have no samples in the range.
+// Estimates the size of a large leaf's result from a few of its series. The query can then reserve all of its memory at
+// once, and wait or fail before it has done the work. The number of selected series alone says little, because many may
+// have no samples in the range.
 import type { SeriesSet } from '../../model/samples.ts'
 import { LiveMemory } from '../memory.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -12,7 +13,10 @@ export type LeafEstimate = Readonly<{ rows: number; bytes: number; sparsity: num
 const seriesMin = 256
 /** One in 16 series is probed, up to this number. */
 export const probesMax = 128
-/** If fewer probes give a row, the estimate would be too uncertain to refuse a query by it: the result starts small and grows. */
+/**
+ * If fewer probes give a row, the estimate would be too uncertain to refuse a query by it: the result starts small and
+ * grows.
+ */
 const hitsMin = 8
 
 /** Runs the leaf on other series, and keeps their rows. */
@@ -20,8 +24,11 @@ export type ProbeRunner = (probes: SeriesSet) => Steps<LeafResult>
 
 /** Some series from all over a set, in its order. */
 export function probesOf(set: SeriesSet, length: number): SeriesSet {
-  // Multiples of the golden ratio are evenly spread, and do not fall in step with a pattern in the series as equal distances can
-  const indexes = Uint32Array.from({ length }, (_, probe) => Math.floor(((probe * 0.6180339887498949) % 1) * set.length)).sort()
+  // Multiples of the golden ratio are evenly spread, and do not fall in step with a pattern in the series as equal
+  // distances can
+  const indexes = Uint32Array.from({ length }, (_, probe) =>
+    Math.floor(((probe * 0.6180339887498949) % 1) * set.length),
+  ).sort()
   return {
     length,
     labels: (probe) => set.labels(indexes[probe]!),

@@ -1,5 +1,6 @@
-// Fingerprints of label sets. With 8 bytes for each series, they tell the coordinator whether two shards have made series with equal
-// labels. Different labels with the same fingerprint only cost time, because the coordinator then compares the series themselves.
+// Fingerprints of label sets. With 8 bytes for each series, they tell the coordinator whether two shards have made
+// series with equal labels. Different labels with the same fingerprint only cost time, because the coordinator then
+// compares the series themselves.
 import type { Labels } from '../../model/labels.ts'
 import type { Budget } from '../budget.ts'
 import { isMetadataLabel } from '../vector.ts'
@@ -34,7 +35,10 @@ export function haveCommonFingerprint(lists: readonly Float64Array[], budget: Bu
   return false
 }
 
-/** An integer of 53 bits, from two multiplicative hashes. All nodes of a hive must compute the same one, whatever their release. */
+/**
+ * An integer of 53 bits, from two multiplicative hashes. All nodes of a hive must compute the same one, whatever their
+ * release.
+ */
 function fingerprintOf(labels: Labels): number {
   let high = 0x811c9dc5 | 0
   let low = 0x1b873593

@@ -41,8 +41,8 @@ export type LeafResult = {
   /** For each step, how far the samples cover its window (windows.ts). */
   coverage?: Uint8Array
   /**
-   * Set if the leaf's pushdown was applied: fingerprints for each checked operation, and the annotations of the leaf and of each operation.
-   * Those of the very last step are the result's own.
+   * Set if the leaf's pushdown was applied: fingerprints for each checked operation, and the annotations of the leaf
+   * and of each operation. Those of the very last step are the result's own.
    */
   pushdown?: Readonly<{ fingerprints: readonly Float64Array[]; annotations: readonly (readonly Annotation[])[] }>
 }

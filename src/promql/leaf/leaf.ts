@@ -1,4 +1,5 @@
-// Leaves of a plan: the work that is done next to the data. A leaf and its result are plain data, and may be sent to other threads.
+// Leaves of a plan: the work that is done next to the data. A leaf and its result are plain data, and may be sent to
+// other threads.
 //
 //   selector → lookback | range function | raw samples      per series, decoded once
 //            → operators with scalars, and functions
@@ -52,9 +53,8 @@ export type { LeafResult, LeafStats, RawSeries }
 export type Grid = Readonly<{ startMs: number; stepMs: number; steps: number }>
 
 /**
- * How the value of a step is made from samples: the newest value within the lookback, its time or start time in seconds,
- * or an interpolated value.
- * `info`: the time, but histograms stay, so that info() can refuse them.
+ * How the value of a step is made from samples: the newest value within the lookback, its time or start time in
+ * seconds, or an interpolated value. `info`: the time, but histograms stay, so that info() can refuse them.
  */
 export type LookbackMode = 'value' | 'time' | 'startTime' | 'smoothed' | 'info'
 
@@ -81,11 +81,17 @@ export type Leaf = Readonly<{
   sameName: boolean
   /** Number of selectors in the query that share this leaf, because they are equal. */
   selectors: number
-  /** For estimates of a query's cost: the number of series that are read; the others are assumed to cost the same. 0: reads all series. */
+  /**
+   * For estimates of a query's cost: the number of series that are read; the others are assumed to cost the same. 0:
+   * reads all series.
+   */
   sampledMax: number
   /** If a source has more series than this, the result has only their number. */
   countsAbove?: number
-  /** `stop`: returns only their sparsity if the series are sparse. `sliced`: this is a slice, in which few of them may have samples. */
+  /**
+   * `stop`: returns only their sparsity if the series are sparse. `sliced`: this is a slice, in which few of them may
+   * have samples.
+   */
   sparse?: 'stop' | 'sliced'
   /** Whether the result has only `cells`. */
   isSurvey?: boolean
@@ -113,7 +119,8 @@ export function runLeaf(leaf: Leaf, source: SeriesSource, budget: Budget): LeafR
 
 /**
  * Like runLeaf, with pauses between series.
- * @param isAll no results of other sources will be merged, so creation times are not needed if series are already sorted by them.
+ * @param isAll no results of other sources will be merged, so creation times are not needed if series are already
+ * sorted by them.
  */
 export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isAll = false): Steps<LeafResult> {
   budget.poll()
@@ -137,7 +144,19 @@ export function* leafSteps(leaf: Leaf, source: SeriesSource, budget: Budget, isA
     budget.reserve(bytes)
     setBytes += bytes
   }
-  const set = from.select({ matchers, startMs, endMs, newestOnly, countsOnly, summary, windows, inAnyOrder, names, tick, reserve })
+  const set = from.select({
+    matchers,
+    startMs,
+    endMs,
+    newestOnly,
+    countsOnly,
+    summary,
+    windows,
+    inAnyOrder,
+    names,
+    tick,
+    reserve,
+  })
   const columns = takeColumns()
   const close = (): LeafResult => {
     returnColumns(columns)
@@ -196,11 +215,14 @@ const selectedSeriesBytes = 32
 const estimatedBytesMin = 8 << 20
 
 function mayBeLarge(leaf: Leaf, series: number): boolean {
-  return leaf.work.kind === 'raw' || (keepsRows(leaf) && series * (leaf.grid.steps * cellBytes + 256) > estimatedBytesMin)
+  return (
+    leaf.work.kind === 'raw' || (keepsRows(leaf) && series * (leaf.grid.steps * cellBytes + 256) > estimatedBytesMin)
+  )
 }
 
 function probeRunner(leaf: Leaf, budget: Budget): ProbeRunner {
-  // The set already has classic histograms in place of native ones. The probes must not count for the query's statistics and limits
+  // The set already has classic histograms in place of native ones. The probes must not count for the query's
+  // statistics and limits
   const features = { ...leaf.features, nativeAsClassic: false }
   const rowsOnly = { ...leaf, wantsVector: true, aggregates: [], isSurvey: false, countsAbove: Infinity, features }
   const pause = (): boolean => (budget.poll(), budget.takePause())
@@ -210,7 +232,10 @@ function probeRunner(leaf: Leaf, budget: Budget): ProbeRunner {
 /** Functions whose result depends only on the number of samples. */
 const countingFunctions: ReadonlySet<string> = new Set(['count_over_time', 'present_over_time'])
 
-/** Functions that give the same bits from a summary. Those that only count could use either kind, but gauges have only `extremes`. */
+/**
+ * Functions that give the same bits from a summary. Those that only count could use either kind, but gauges have only
+ * `extremes`.
+ */
 const summaryKinds: Readonly<Record<string, SummaryKind>> = {
   rate: 'resets',
   increase: 'resets',
@@ -274,7 +299,14 @@ class LeafRows {
   readonly #series: number
   readonly #sparsity = new SparsityCheck()
   #typed = false
-  constructor(leaf: Leaf, series: number, expectedRows: number | null, annotations: Annotations, stats: LeafStats, budget: Budget) {
+  constructor(
+    leaf: Leaf,
+    series: number,
+    expectedRows: number | null,
+    annotations: Annotations,
+    stats: LeafStats,
+    budget: Budget,
+  ) {
     const { grid, work, aggregates, features, operations = [] } = leaf
     this.#leaf = leaf
     this.#annotations = annotations
@@ -329,7 +361,8 @@ class LeafRows {
     if (this.#runner !== null) row = this.#runner.run(columns, labels, vector.values, vector.presence, base)
     else row = this.#lookback(columns, labels, base)
     if (!rowHasSamples(vector.presence, base, steps)) return
-    // Also counted if the row is not kept: --query.max-samples limits the samples that a query works through, as in Prometheus
+    // Also counted if the row is not kept: --query.max-samples limits the samples that a query works through, as in
+    // Prometheus
     let points = 0
     for (let i = base; i < base + steps; i++) if (vector.presence[i] === floatSample) points++
     if (row !== null) for (const histogram of row) if (histogram !== undefined) points += histogramSize(histogram)
@@ -342,7 +375,8 @@ class LeafRows {
     if (this.#leaf.sameName && !this.#typed) this.#typed = hasTypeOrUnit(labels)
     const delayed = this.#leaf.features.delayedNameRemoval
     for (const accumulator of this.#accumulators)
-      if (accumulator !== null) accumulator.add(labels, this.#dropsName && delayed, vector.values, vector.presence, base, row, createdUs)
+      if (accumulator !== null)
+        accumulator.add(labels, this.#dropsName && delayed, vector.values, vector.presence, base, row, createdUs)
     if (!this.#keepsRows) {
       vector.presence.fill(0, base, base + steps)
       return
@@ -355,7 +389,8 @@ class LeafRows {
   /** Null unless the rows or groups so far are many and sparse. */
   sparsity(): number | null {
     let found = this.#sparsity.of(this.#vector)
-    for (const accumulator of this.#accumulators) if (accumulator !== null) found ??= this.#sparsity.of(accumulator.rows)
+    for (const accumulator of this.#accumulators)
+      if (accumulator !== null) found ??= this.#sparsity.of(accumulator.rows)
     return found
   }
 
@@ -397,7 +432,10 @@ class LeafRows {
     return row
   }
 
-  /** Interpolates the value of each step between the samples around it. After the last sample, its value is repeated for the lookback. */
+  /**
+   * Interpolates the value of each step between the samples around it. After the last sample, its value is repeated for
+   * the lookback.
+   */
   #smoothed(columns: SampleColumns, labels: Labels, base: number): HistogramRow | null {
     const { grid, lookbackMs, span } = this.#leaf
     const { values, presence } = this.#vector
@@ -449,7 +487,11 @@ class LeafRows {
     aggregates.forEach((aggregate, i) => {
       const accumulator = this.#accumulators[i]!
       result.parts.push(accumulator === null ? null : accumulator.part())
-      result.kept.push(accumulator !== null ? null : keepExtremes(vector, aggregate, aggregate.k, this.#annotations, this.#budget, null))
+      result.kept.push(
+        accumulator !== null
+          ? null
+          : keepExtremes(vector, aggregate, aggregate.k, this.#annotations, this.#budget, null),
+      )
     })
   }
 }
@@ -515,8 +557,10 @@ function* rawSteps(
     const a = firstAfter(times, 0, count, startMs - reach)
     const b = firstAfter(times, a, count, work.smoothed ? firstMs + reach : firstMs)
     const ha = series === null ? 0 : firstAfter(series.times, 0, series.length, startMs - reach)
-    const hb = series === null ? 0 : firstAfter(series.times, ha, series.length, work.smoothed ? firstMs + reach : firstMs)
-    if (ha < hb && reach > 0) throw executionError(`${work.anchored ? 'anchored' : 'smoothed'} modifier is not supported with histograms`)
+    const hb =
+      series === null ? 0 : firstAfter(series.times, ha, series.length, work.smoothed ? firstMs + reach : firstMs)
+    if (ha < hb && reach > 0)
+      throw executionError(`${work.anchored ? 'anchored' : 'smoothed'} modifier is not supported with histograms`)
     const raw: RawSeries =
       reach > 0 && a < b
         ? extended(set.labels(i), times, values, a, b, startMs, firstMs, work.smoothed)

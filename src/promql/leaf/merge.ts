@@ -7,7 +7,10 @@ import type { Leaf, LeafResult, LeafStats } from './leaf.ts'
 import { keepExtremes } from '../ranking.ts'
 import { dropsName, pushRow, startVector, type Vector } from '../vector.ts'
 
-/** Gives the result that the leaf would have if it had run on one source with all series. No series may be in two sources. */
+/**
+ * Gives the result that the leaf would have if it had run on one source with all series. No series may be in two
+ * sources.
+ */
 export function mergeLeafResults(leaf: Leaf, results: readonly LeafResult[], budget: Budget): LeafResult {
   if (results.length === 1) return results[0]!
   const { steps } = leaf.grid
@@ -107,8 +110,13 @@ function mergedGroups(grouping: Grouping, parts: readonly PartialAggregate[]): I
   return groups
 }
 
-/** Indexes in the joined lists, sorted by creation; null if they are sorted already, or if some creation times are unknown. */
-function creationOrder(lists: readonly Readonly<{ length: number; createdUs: readonly number[] | null }>[]): number[] | null {
+/**
+ * Indexes in the joined lists, sorted by creation; null if they are sorted already, or if some creation times are
+ * unknown.
+ */
+function creationOrder(
+  lists: readonly Readonly<{ length: number; createdUs: readonly number[] | null }>[],
+): number[] | null {
   const filled = lists.filter(({ length }) => length > 0)
   if (filled.some(({ createdUs }) => createdUs === null)) return null
   const times = joined(filled.map(({ createdUs }) => createdUs!))

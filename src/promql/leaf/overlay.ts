@@ -7,7 +7,11 @@ import type { LeafResult } from './leaf.ts'
  * Replaces the steps that are marked with 1 in `results` by `others`, which have no other steps of the same series.
  * Returns results of which no two have the same series, as `mergeLeafResults` needs them. Changes its arguments.
  */
-export function overlaid(results: readonly LeafResult[], steps: Uint8Array, others: readonly LeafResult[]): LeafResult[] {
+export function overlaid(
+  results: readonly LeafResult[],
+  steps: Uint8Array,
+  others: readonly LeafResult[],
+): LeafResult[] {
   const all = [...results, ...others]
   if (!steps.includes(1)) return all
   for (const result of results) clearSteps(result, steps)
@@ -20,7 +24,8 @@ export function overlaid(results: readonly LeafResult[], steps: Uint8Array, othe
 export function clearSteps(result: LeafResult, marked: Uint8Array): void {
   const steps = marked.length
   const clear = (cells: Uint8Array | Float64Array, rows: number): void => {
-    for (let base = 0; base < rows * steps; base += steps) for (let k = 0; k < steps; k++) if (marked[k] === 1) cells[base + k] = 0
+    for (let base = 0; base < rows * steps; base += steps)
+      for (let k = 0; k < steps; k++) if (marked[k] === 1) cells[base + k] = 0
   }
   clear(result.stats.samples, 1)
   clear(result.stats.read, 1)
@@ -67,7 +72,9 @@ function moveRow(from: Vector, fromRow: number, to: Vector, toRow: number): void
 
 function removeEmptyRows(vector: Vector): void {
   const { steps, values, presence, dropNames } = vector
-  const rows = Array.from({ length: vector.length }, (_, row) => row).filter((row) => rowHasSamples(presence, row * steps, steps))
+  const rows = Array.from({ length: vector.length }, (_, row) => row).filter((row) =>
+    rowHasSamples(presence, row * steps, steps),
+  )
   if (rows.length === vector.length) return
   rows.forEach((row, i) => {
     values.copyWithin(i * steps, row * steps, (row + 1) * steps)

@@ -35,15 +35,20 @@ export function packLeafResult(result: LeafResult): { message: PackedLeafResult;
   return { message, transfer: columnBuffers([message]) }
 }
 
-/** The buffers of all columns, to be transferred to another thread. Afterwards these results are empty in this thread. */
+/**
+ * The buffers of all columns, to be transferred to another thread. Afterwards these results are empty in this thread.
+ */
 export function columnBuffers(results: readonly PackedLeafResult[]): ArrayBuffer[] {
   const buffers = new Set<ArrayBuffer>()
   const give = (...arrays: (Float64Array | Uint8Array | null)[]): void => {
-    for (const array of arrays) if (array !== null && array.byteLength > 0 && array.buffer instanceof ArrayBuffer) buffers.add(array.buffer)
+    for (const array of arrays)
+      if (array !== null && array.byteLength > 0 && array.buffer instanceof ArrayBuffer) buffers.add(array.buffer)
   }
   for (const { result } of results) {
-    for (const vector of [result.vector, ...result.kept]) if (vector !== null) give(vector.values, vector.presence, vector.dropNames)
-    for (const part of result.parts) if (part !== null) give(part.state, part.sum, part.rest, part.count, part.mean, part.dropNames)
+    for (const vector of [result.vector, ...result.kept])
+      if (vector !== null) give(vector.values, vector.presence, vector.dropNames)
+    for (const part of result.parts)
+      if (part !== null) give(part.state, part.sum, part.rest, part.count, part.mean, part.dropNames)
     for (const fingerprints of result.pushdown?.fingerprints ?? []) give(fingerprints)
     for (const series of result.raw ?? []) give(series.times, series.values, series.histogramTimes)
   }

@@ -1,5 +1,6 @@
-// The shard's part of a pushdown: it applies the operations that follow a leaf to its own series only. This gives a part of the whole
-// result unless series of different shards get equal labels, which the coordinator finds out from fingerprints (../leaf-schedule.ts).
+// The shard's part of a pushdown: it applies the operations that follow a leaf to its own series only. This gives a
+// part of the whole result unless series of different shards get equal labels, which the coordinator finds out from
+// fingerprints (../leaf-schedule.ts).
 //
 //   rows of the leaf → label_replace, join with a vector from the coordinator, … → rows | partial aggregate
 import { PromhiveError } from '../../base/errors.ts'
@@ -37,11 +38,12 @@ export function packOperand(vector: Vector, labels: readonly Labels[]): PackedOp
 }
 
 /**
- * Continues from the result of a leaf. Returns that result unchanged if an operation fails: only the coordinator, with all series, can tell
- * which error Prometheus would report. Throws the errors of the budget.
+ * Continues from the result of a leaf. Returns that result unchanged if an operation fails: only the coordinator, with
+ * all series, can tell which error Prometheus would report. Throws the errors of the budget.
  */
 export function* pushdownSteps(leaf: ExtendedLeaf, plain: LeafResult, budget: Budget): Steps<LeafResult> {
-  if (leaf.pushdown === undefined || plain.sparsity !== undefined || hasUnexpectedTypes(leaf, plain.vector!)) return plain
+  if (leaf.pushdown === undefined || plain.sparsity !== undefined || hasUnexpectedTypes(leaf, plain.vector!))
+    return plain
   try {
     return yield* operationSteps(leaf.pushdown, leaf.features.delayedNameRemoval, plain, budget)
   } catch (thrown) {
@@ -50,12 +52,20 @@ export function* pushdownSteps(leaf: ExtendedLeaf, plain: LeafResult, budget: Bu
   }
 }
 
-/** Without the feature type-and-unit-labels, the planner assumes that series of one name stay distinct when they lose it. */
+/**
+ * Without the feature type-and-unit-labels, the planner assumes that series of one name stay distinct when they lose
+ * it.
+ */
 function hasUnexpectedTypes({ sameName, features }: Leaf, vector: Vector): boolean {
   return sameName && !features.typeAndUnitLabels && !vector.distinctWithoutNames
 }
 
-function* operationSteps({ operations, aggregate }: Pushdown, delayed: boolean, plain: LeafResult, budget: Budget): Steps<LeafResult> {
+function* operationSteps(
+  { operations, aggregate }: Pushdown,
+  delayed: boolean,
+  plain: LeafResult,
+  budget: Budget,
+): Steps<LeafResult> {
   const annotated: (readonly Annotation[])[] = [plain.annotations]
   const fingerprints: Float64Array[] = []
   // Operations remove pending names in place, and the coordinator would not check a plain result whose names are gone
@@ -67,12 +77,23 @@ function* operationSteps({ operations, aggregate }: Pushdown, delayed: boolean, 
     const inputs = operands.map((operand) => (operand === null ? vector : unpackOperand(operand, budget)))
     // Two matches with equal labels are an error even if a comparison then drops them
     const matches: Labels[] = []
-    vector = applyOperation(operation, inputs, { delayed, annotations, budget, onMatch: (labels) => matches.push(labels) })
+    vector = applyOperation(operation, inputs, {
+      delayed,
+      annotations,
+      budget,
+      onMatch: (labels) => matches.push(labels),
+    })
     if (isChecked) fingerprints.push(fingerprintsOf(matches.length > 0 ? matches : vector.labels, budget))
     annotated.push(annotations.entries)
     columns.add(vector.values)
   }
-  const result: LeafResult = { ...plain, vector: null, parts: [], kept: [], pushdown: { fingerprints, annotations: annotated } }
+  const result: LeafResult = {
+    ...plain,
+    vector: null,
+    parts: [],
+    kept: [],
+    pushdown: { fingerprints, annotations: annotated },
+  }
   if (aggregate === null) {
     result.vector = vector
     result.annotations = annotated.pop()!

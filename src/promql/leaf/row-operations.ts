@@ -1,4 +1,5 @@
-// Operators and functions that a leaf applies to each series, before it aggregates or returns it. They change a row in place.
+// Operators and functions that a leaf applies to each series, before it aggregates or returns it. They change a row in
+// place.
 import { multiply } from '../../model/histogram-arithmetic.ts'
 import type { Annotations } from '../annotations.ts'
 import type { BinaryOp, Span } from '../ast.ts'
@@ -11,7 +12,14 @@ import { absent, floatSample, histogramSample, type HistogramRow, type Vector } 
 /** Scalar arguments have a value for each step. `isSwapped`: the scalar is the left operand. */
 export type RowOperation =
   | Readonly<{ kind: 'negate' }>
-  | Readonly<{ kind: 'operator'; op: BinaryOp; returnBool: boolean; scalar: Float64Array; isSwapped: boolean; span: Span }>
+  | Readonly<{
+      kind: 'operator'
+      op: BinaryOp
+      returnBool: boolean
+      scalar: Float64Array
+      isSwapped: boolean
+      span: Span
+    }>
   | Readonly<{ kind: 'function'; func: string; params: readonly Float64Array[] }>
 
 /** Changes the row that begins at `base`, and returns its new histograms. */
@@ -56,7 +64,12 @@ function floatChangeOf(func: string, [first, second]: readonly Float64Array[]): 
   return floatFunction(func)
 }
 
-function negate({ values, presence, steps }: Vector, base: number, histograms: HistogramRow | null): HistogramRow | null {
-  for (let cell = base; cell < base + steps; cell++) if (presence[cell] !== histogramSample) values[cell] = -values[cell]!
+function negate(
+  { values, presence, steps }: Vector,
+  base: number,
+  histograms: HistogramRow | null,
+): HistogramRow | null {
+  for (let cell = base; cell < base + steps; cell++)
+    if (presence[cell] !== histogramSample) values[cell] = -values[cell]!
   return histograms?.map((histogram) => histogram && multiply(histogram, -1)) ?? null
 }

@@ -1,5 +1,6 @@
-// Notices when the rows or groups of a leaf are many and mostly empty, so that the query is better evaluated in slices (plan/slicing.ts).
-// Sparsity is the number of steps, divided by the mean distance from the first sample of a row to its last.
+// Notices when the rows or groups of a leaf are many and mostly empty, so that the query is better evaluated in slices
+// (plan/slicing.ts). Sparsity is the number of steps, divided by the mean distance from the first sample of a row to
+// its last.
 
 export const sparsityMin = 8
 /** Fewer cells take so little memory that they are not worth another start. */

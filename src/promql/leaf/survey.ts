@@ -1,5 +1,6 @@
-// Estimates the cells of a leaf's result from series all over its selection. A leaf that stops at sparse series has seen only its first
-// ones, and nothing of the other leaves, so a survey of all leaves decides whether the query is sliced (plan/slicing.ts).
+// Estimates the cells of a leaf's result from series all over its selection. A leaf that stops at sparse series has
+// seen only its first ones, and nothing of the other leaves, so a survey of all leaves decides whether the query is
+// sliced (plan/slicing.ts).
 import type { Steps } from '../../base/steps.ts'
 import { labelsKey, metricNameLabel, valuesKey, withoutLabels, type Labels } from '../../model/labels.ts'
 import type { SeriesSet } from '../../model/samples.ts'
@@ -16,7 +17,12 @@ type ResultShape = Readonly<{ steps: number; aggregates: readonly Groups[] | nul
 /** Limits the memory of the probes, because a subquery may have very many steps. */
 const probedCellsMax = 1 << 19
 
-export function* surveySteps(set: SeriesSet, { steps, aggregates }: ResultShape, run: ProbeRunner, budget: Budget): Steps<CellCounts> {
+export function* surveySteps(
+  set: SeriesSet,
+  { steps, aggregates }: ResultShape,
+  run: ProbeRunner,
+  budget: Budget,
+): Steps<CellCounts> {
   const probes = probesOf(set, Math.min(probesMax, set.length, Math.ceil(probedCellsMax / steps)))
   const shares = aggregates?.map((groups) => shareOfGroup(set, probes, groups, budget)) ?? [() => 1]
   const vector = (yield* run(probes)).vector!
@@ -34,9 +40,15 @@ export function* surveySteps(set: SeriesSet, { steps, aggregates }: ResultShape,
 }
 
 /** The series of a group share one row. Returns the part of it that a probe stands for. */
-function shareOfGroup(set: SeriesSet, probes: SeriesSet, { grouping, without }: Groups, budget: Budget): (labels: Labels) => number {
+function shareOfGroup(
+  set: SeriesSet,
+  probes: SeriesSet,
+  { grouping, without }: Groups,
+  budget: Budget,
+): (labels: Labels) => number {
   const ignored = new Set([metricNameLabel, ...grouping])
-  const keyOf = (labels: Labels): string => (without ? labelsKey(withoutLabels(labels, ignored)) : valuesKey(labels, grouping))
+  const keyOf = (labels: Labels): string =>
+    without ? labelsKey(withoutLabels(labels, ignored)) : valuesKey(labels, grouping)
 
   const sizes = new Map<string, number>()
   for (let probe = 0; probe < probes.length; probe++) sizes.set(keyOf(probes.labels(probe)), 0)

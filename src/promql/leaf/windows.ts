@@ -1,5 +1,5 @@
-// The time that each step of a leaf reads, and how far a source's samples cover these windows. A server of a pair uses this to find the
-// steps for which it was down, so that its partner's samples are fetched only for those.
+// The time that each step of a leaf reads, and how far a source's samples cover these windows. A server of a pair uses
+// this to find the steps for which it was down, so that its partner's samples are fetched only for those.
 import type { SampleColumns, SeriesSource } from '../../model/samples.ts'
 import { isStaleAt } from '../../model/staleness.ts'
 import type { Leaf } from './leaf.ts'
@@ -50,16 +50,22 @@ export function notingCoverage(source: SeriesSource, leaf: Leaf, coverage: Uint8
   }
 }
 
-/** Marks with 1 the steps that may lack samples. @param coverages those of all sources that hold a part of the series. */
+/**
+ * Marks with 1 the steps that may lack samples.
+ * @param coverages those of all sources that hold a part of the series.
+ */
 export function incompleteSteps(coverages: readonly Uint8Array[], steps: number): Uint8Array {
-  return new Uint8Array(steps).map((_, k) => Number(coverages.reduce((flags, coverage) => flags | coverage[k]!, 0) !== spanned))
+  return new Uint8Array(steps).map((_, k) =>
+    Number(coverages.reduce((flags, coverage) => flags | coverage[k]!, 0) !== spanned),
+  )
 }
 
 function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns, coverage: Uint8Array): void {
   const mark = (flag: number, from: number, to: number): void => {
     for (let k = from; k < to; k++) coverage[k]! |= flag
   }
-  const distanceAt = (i: number): number => (i > 0 && i < length ? times[i]! - times[i - 1]! : length > 2 ? Infinity : intervalMsDefault)
+  const distanceAt = (i: number): number =>
+    i > 0 && i < length ? times[i]! - times[i - 1]! : length > 2 ? Infinity : intervalMsDefault
   let last = -1
   for (let i = 0; i < length; i++) {
     if (values[i] !== values[i] && isStaleAt(bits, i)) continue
@@ -72,7 +78,9 @@ function noteCoverage(leaf: Leaf, { times, values, bits, length }: SampleColumns
   const { steps } = leaf.grid
   // A selector needs only the newest sample of its window
   const from =
-    leaf.work.kind === 'lookback' ? stepsReading(leaf, times[0]!, Infinity)[0] : stepsReading(leaf, -Infinity, times[0]! - marginMs)[1]
+    leaf.work.kind === 'lookback'
+      ? stepsReading(leaf, times[0]!, Infinity)[0]
+      : stepsReading(leaf, -Infinity, times[0]! - marginMs)[1]
   const [late, end] = stepsReading(leaf, times[last]! + (last < length - 1 ? 1 : marginMs), Infinity)
   mark(spanned, from, late < end ? late : steps)
 }

@@ -1,5 +1,6 @@
-// Divides the text of a query into tokens. The meaning of a character depends on whether it is outside of all braces and brackets, in
-// braces (where all words are label names), or in brackets (which have only durations and arithmetic on them).
+// Divides the text of a query into tokens. The meaning of a character depends on whether it is outside of all braces
+// and brackets, in braces (where all words are label names), or in brackets (which have only durations and arithmetic
+// on them).
 
 import { quote } from '../../model/labels.ts'
 import { describeCodePoint, quoteChar } from './string.ts'
@@ -20,8 +21,8 @@ export class Lexer {
   #inBrackets = false
   #sawColon = false
   /**
-   * True once a duration was seen in brackets. Prometheus never resets this, so that `[:` in a second range is reported by the parser.
-   * Here, `step()` and similar words count as durations too, so that `[step():]` can be read.
+   * True once a duration was seen in brackets. Prometheus never resets this, so that `[:` in a second range is reported
+   * by the parser. Here, `step()` and similar words count as durations too, so that `[step():]` can be read.
    */
   #sawDuration = false
   #last: Token | null = null
@@ -255,11 +256,14 @@ export class Lexer {
     for (let i = isOctal ? 1 : 0; i < count; i++) {
       const digit = this.#pop()
       if (digit === null) return 'escape sequence not terminated'
-      if (!(isOctal ? /^[0-7]$/ : /^[0-9a-fA-F]$/).test(digit)) return `illegal character ${describeCodePoint(digit)} in escape sequence`
+      if (!(isOctal ? /^[0-7]$/ : /^[0-9a-fA-F]$/).test(digit))
+        return `illegal character ${describeCodePoint(digit)} in escape sequence`
       value = value * (isOctal ? 8 : 16) + parseInt(digit, 16)
     }
     const most = kind === 'u' || kind === 'U' ? 0x10ffff : 255
-    return value > most || (value >= 0xd800 && value < 0xe000) ? 'escape sequence is an invalid Unicode code point' : null
+    return value > most || (value >= 0xd800 && value < 0xe000)
+      ? 'escape sequence is an invalid Unicode code point'
+      : null
   }
 
   #numberOrDuration(): Token {

@@ -3,8 +3,8 @@
 import { quote } from '../../model/labels.ts'
 
 /**
- * A token kind: `keyword` words have their own name as kind (`sum`, `by`, `and`), signs are themselves, the rest is listed here.
- * `error` ends the stream; its text is the message.
+ * A token kind: `keyword` words have their own name as kind (`sum`, `by`, `and`), signs are themselves, the rest is
+ * listed here. `error` ends the stream; its text is the message.
  */
 export type TokenKind =
   | 'identifier'
@@ -21,8 +21,37 @@ export type TokenKind =
 export type Token = Readonly<{ kind: TokenKind; from: number; to: number; text: string }>
 
 const operatorWords = ['and', 'or', 'unless', 'atan2', 'bitand', 'bitor', 'bitxor'] as const
-export const aggregateWords = ['sum', 'avg', 'count', 'min', 'max', 'group', 'stddev', 'stdvar', 'topk', 'bottomk', 'count_values', 'quantile', 'limitk', 'limit_ratio'] as const // prettier-ignore
-export const modifierWords = ['offset', 'smoothed', 'anchored', 'by', 'without', 'on', 'ignoring', 'group_left', 'group_right', 'fill', 'fill_left', 'fill_right', 'bool'] as const // prettier-ignore
+export const aggregateWords = [
+  'sum',
+  'avg',
+  'count',
+  'min',
+  'max',
+  'group',
+  'stddev',
+  'stdvar',
+  'topk',
+  'bottomk',
+  'count_values',
+  'quantile',
+  'limitk',
+  'limit_ratio',
+] as const
+export const modifierWords = [
+  'offset',
+  'smoothed',
+  'anchored',
+  'by',
+  'without',
+  'on',
+  'ignoring',
+  'group_left',
+  'group_right',
+  'fill',
+  'fill_left',
+  'fill_right',
+  'bool',
+] as const
 const preprocessorWords = ['start', 'end', 'step', 'range', 'max_of', 'min_of'] as const
 export type Keyword =
   | (typeof operatorWords)[number]
@@ -40,7 +69,26 @@ export const keywords: ReadonlyMap<string, Keyword> = new Map<string, Keyword>([
 ])
 
 const signs: ReadonlySet<string> = new Set('(){}[],:=')
-const operators: ReadonlySet<string> = new Set([...operatorWords, '+', '-', '*', '/', '%', '^', '==', '!=', '<', '>', '<=', '>=', '</', '>/', '=~', '!~', '@']) // prettier-ignore
+const operators: ReadonlySet<string> = new Set([
+  ...operatorWords,
+  '+',
+  '-',
+  '*',
+  '/',
+  '%',
+  '^',
+  '==',
+  '!=',
+  '<',
+  '>',
+  '<=',
+  '>=',
+  '</',
+  '>/',
+  '=~',
+  '!~',
+  '@',
+])
 const aggregates: ReadonlySet<string> = new Set(aggregateWords)
 const modifiers: ReadonlySet<string> = new Set(modifierWords)
 const preprocessors: ReadonlySet<string> = new Set(preprocessorWords.map((word) => `${word}()`))
@@ -61,7 +109,12 @@ export function canBeLabelName(kind: TokenKind): boolean {
 }
 
 function isKeyword(kind: TokenKind): kind is Keyword {
-  return aggregates.has(kind) || modifiers.has(kind) || preprocessors.has(kind) || (operatorWords as readonly string[]).includes(kind)
+  return (
+    aggregates.has(kind) ||
+    modifiers.has(kind) ||
+    preprocessors.has(kind) ||
+    (operatorWords as readonly string[]).includes(kind)
+  )
 }
 
 /**
@@ -80,5 +133,7 @@ export function describeToken({ kind, text }: Token): string {
 
 /** Cuts long texts after ten characters. */
 function abridged(text: string): string {
-  return new TextEncoder().encode(text).length > 10 ? `${quote(Array.from(text).slice(0, 10).join(''))}...` : quote(text)
+  return new TextEncoder().encode(text).length > 10
+    ? `${quote(Array.from(text).slice(0, 10).join(''))}...`
+    : quote(text)
 }

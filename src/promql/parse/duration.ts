@@ -161,7 +161,8 @@ function constant(tokens: TokenStream, span: Span, blamed: Span, seconds: number
 const durationSecondsMax = 2 ** 63 / 1e9
 
 /**
- * Seconds as milliseconds. Like Prometheus, cuts off fractions of a millisecond, but not those that are rounding errors. NaN is refused.
+ * Seconds as milliseconds. Like Prometheus, cuts off fractions of a millisecond, but not those that are rounding
+ * errors. NaN is refused.
  */
 function wholeMs(seconds: number): number {
   const size = Math.abs(seconds)

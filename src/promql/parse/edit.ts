@@ -8,14 +8,19 @@ import type { Expr, VectorSelector } from '../ast.ts'
 export function setMatcher(expr: Expr, matcher: Matcher): Expr {
   return mapSelectors(expr, (selector) => {
     const had = selector.matchers.some(({ name }) => name === matcher.name)
-    const matchers = had ? selector.matchers.map((m) => (m.name === matcher.name ? matcher : m)) : [...selector.matchers, matcher]
+    const matchers = had
+      ? selector.matchers.map((m) => (m.name === matcher.name ? matcher : m))
+      : [...selector.matchers, matcher]
     return { ...selector, matchers }
   })
 }
 
 /** Removes all matchers for a label. */
 export function deleteMatchers(expr: Expr, label: string): Expr {
-  return mapSelectors(expr, (selector) => ({ ...selector, matchers: selector.matchers.filter(({ name }) => name !== label) }))
+  return mapSelectors(expr, (selector) => ({
+    ...selector,
+    matchers: selector.matchers.filter(({ name }) => name !== label),
+  }))
 }
 
 /** Copies the tree with every selector replaced. Parts without selectors are shared. */

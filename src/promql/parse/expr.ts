@@ -1,7 +1,7 @@
 // The grammar of expressions: binary operators by precedence, signs, modifiers, calls, aggregations, literals.
 //
-//   or < and unless < == != < <= > >= </ >/ < + - < * / % atan2 bitand bitor bitxor < ^ (from the right) < what follows an expression: [ ]
-//   offset @ anchored smoothed
+//   or < and unless < == != < <= > >= </ >/ < + - < * / % atan2 bitand bitor bitxor < ^ (from the right) < what follows
+//   an expression: [ ] offset @ anchored smoothed
 //   A sign binds like *, so that -2^2 is -(2^2).
 
 import { quote } from '../../model/labels.ts'
@@ -209,7 +209,10 @@ export class ExprParser {
     const wanted = withParam.has(op) ? 2 : 1
     if (args.length === 0) tokens.problem(span, 'no arguments for aggregate expression provided')
     else if (experimentalAggregates.has(op) && !this.#features.experimentalFunctions) {
-      tokens.problem(span, `${op}() is experimental and must be enabled with --enable-feature=promql-experimental-functions`)
+      tokens.problem(
+        span,
+        `${op}() is experimental and must be enabled with --enable-feature=promql-experimental-functions`,
+      )
     } else if (args.length !== wanted) {
       const counts = `expected ${wanted}, got ${args.length}`
       tokens.problem(span, `wrong number of arguments for aggregate expression provided, ${counts}`)

@@ -1,4 +1,5 @@
-// Parses what follows a selector or subquery: `offset`, `@`, `anchored`, `smoothed`, and the brackets of a range or subquery.
+// Parses what follows a selector or subquery: `offset`, `@`, `anchored`, `smoothed`, and the brackets of a range or
+// subquery.
 
 import type { AtModifier, DurationExpr, Expr, MatrixSelector, Span, Subquery, VectorSelector } from '../ast.ts'
 import { numberLiteral, parseOffsetDuration, parsePositiveDuration } from './duration.ts'
@@ -117,7 +118,8 @@ export function parseExtension(tokens: TokenStream, expr: Expr): Expr {
   const word = tokens.take()
   const kind = word.kind as 'anchored' | 'smoothed'
   if (expr.kind === 'subquery') tokens.problem(expr.span, `${kind} modifier is not supported for subqueries`)
-  else if (expr.kind !== 'selector' && expr.kind !== 'matrix') tokens.problem(expr.span, `${kind} modifier not implemented`)
+  else if (expr.kind !== 'selector' && expr.kind !== 'matrix')
+    tokens.problem(expr.span, `${kind} modifier not implemented`)
   else {
     const selector = expr.kind === 'matrix' ? expr.selector : expr
     if (kind === 'anchored' ? selector.smoothed : selector.anchored) {

@@ -57,7 +57,10 @@ export function parseExpr(text: string, features: PromqlFeatures): { expr: Expr 
  * The caller has to refuse selectors whose matchers all match empty values.
  * @see prometheus/promql/parser ParseMetricSelector
  */
-export function parseMetricSelector(text: string): { matchers: readonly Matcher[] | null; problems: readonly Problem[] } {
+export function parseMetricSelector(text: string): {
+  matchers: readonly Matcher[] | null
+  problems: readonly Problem[]
+} {
   const { expr, problems } = parseWith(text, (tokens) => {
     const first = tokens.peek()
     if (first.kind !== '{' && !canBeMetricName(first.kind)) tokens.unexpected()
@@ -68,7 +71,10 @@ export function parseMetricSelector(text: string): { matchers: readonly Matcher[
   return { matchers: expr?.matchers ?? null, problems }
 }
 
-function parseWith<T>(text: string, parse: (tokens: TokenStream) => T): { expr: T | null; problems: readonly Problem[] } {
+function parseWith<T>(
+  text: string,
+  parse: (tokens: TokenStream) => T,
+): { expr: T | null; problems: readonly Problem[] } {
   const tokens = new TokenStream(text)
   const bytes = text.length * 3 <= limits.queryBytesMax ? 0 : utf8Length(text)
   if (bytes > limits.queryBytesMax) {
@@ -122,13 +128,17 @@ function childrenOf(node: Expr | DurationExpr): readonly (Expr | DurationExpr)[]
 }
 
 /**
- * Formats a problem like Prometheus: `1:5: parse error: unexpected <op:*>`. Lines and columns begin at 1, and columns count UTF-8 bytes.
+ * Formats a problem like Prometheus: `1:5: parse error: unexpected <op:*>`. Lines and columns begin at 1, and columns
+ * count UTF-8 bytes.
  */
 export function printProblem(text: string, problem: Problem): string {
   return `${printPosition(text, problem.span.from)}: parse error: ${problem.message}`
 }
 
-/** `line:column` of an offset in a query, or what Prometheus prints if the offset is outside. @see promql/parser/posrange */
+/**
+ * `line:column` of an offset in a query, or what Prometheus prints if the offset is outside.
+ * @see promql/parser/posrange
+ */
 export function printPosition(text: string, offset: number): string {
   if (text === '') return 'unknown position'
   if (offset < 0 || offset > text.length) return 'invalid position'

@@ -13,7 +13,10 @@ const nameLabel = '__name__'
 /** A selector becomes a leaf of the plan, which is copied to the shards. */
 const selectorBytes = 4_000
 
-/** Parses a selector that starts with a name, which has been taken already, or with braces. The matcher of a name in front comes last. */
+/**
+ * Parses a selector that starts with a name, which has been taken already, or with braces. The matcher of a name in
+ * front comes last.
+ */
 export function parseSelector(tokens: TokenStream, name: Token | null): VectorSelector {
   const matchers: Matcher[] = []
   const from = name?.from ?? tokens.peek().from
@@ -50,7 +53,8 @@ function parseMatchers(tokens: TokenStream, into: Matcher[]): number {
 
 /** Null if the pattern is invalid; the problem has been recorded. */
 function parseMatcher(tokens: TokenStream): Matcher | null {
-  const label = tokens.takeIf('identifier') ?? tokens.takeIf('string') ?? tokens.unexpected('label matching', 'identifier or "}"')
+  const label =
+    tokens.takeIf('identifier') ?? tokens.takeIf('string') ?? tokens.unexpected('label matching', 'identifier or "}"')
   const name = label.kind === 'string' ? unquoteString(label.text) : label.text
   const sign = tokens.peek()
   if (!isMatchKind(sign.kind)) {

@@ -1,4 +1,5 @@
-// What all parts of the PromQL parser share: the tokens with one look ahead, the problems, and the limits of nesting and memory.
+// What all parts of the PromQL parser share: the tokens with one look ahead, the problems, and the limits of nesting
+// and memory.
 
 import { limits } from '../../base/limits.ts'
 import { compileLimit, memoryExcess } from '../../base/memory/client-memory.ts'
@@ -28,7 +29,8 @@ export class TokenStream {
   }
 
   /**
-   * The next token, without taking it. It is read only when it is needed, so that problems are reported in the same order as in Prometheus.
+   * The next token, without taking it. It is read only when it is needed, so that problems are reported in the same
+   * order as in Prometheus.
    */
   peek(): Token {
     if (this.#ahead === null) {
@@ -79,7 +81,10 @@ export class TokenStream {
     return this.takeIf(kind) ?? this.unexpected(context, expected)
   }
 
-  /** Ends the parsing if the tree is too high. A chain calls this for each operator, so that the rest of a long one is not read. */
+  /**
+   * Ends the parsing if the tree is too high. A chain calls this for each operator, so that the rest of a long one is
+   * not read.
+   */
   checkHeight(height: number, span: Span): void {
     if (height <= limits.queryHeightMax) return
     this.problem(span, `query is at least ${height} levels deep, limit is ${limits.queryHeightMax}`)

@@ -1,5 +1,5 @@
-// Finds the nodes above a leaf that shards can evaluate, each for its own series. The plan stays as it is, because whether they do is
-// decided while the query runs (../leaf-schedule.ts).
+// Finds the nodes above a leaf that shards can evaluate, each for its own series. The plan stays as it is, because
+// whether they do is decided while the query runs (../leaf-schedule.ts).
 //
 //   sum by (node) (label_replace(x, …) * on (pod) group_left (node) y)   →  leaf x, links [label_replace, * with operand y], sum by (node)
 import { onlyLabels, type Labels } from '../../model/labels.ts'
@@ -19,7 +19,10 @@ export type Chain = Readonly<{
 export type Link = Readonly<{
   node: Node
   operation: SeriesOperation
-  /** The node's children. Null stands for the previous link; the coordinator evaluates the others and sends them to the shards. */
+  /**
+   * The node's children. Null stands for the previous link; the coordinator evaluates the others and sends them to the
+   * shards.
+   */
   operands: readonly (Node | null)[]
   /** Whether series of different shards may get equal labels here. */
   isChecked: boolean
@@ -77,7 +80,12 @@ function chainFrom(base: Node, { sameName, features }: Leaf, onlyParentOf: (node
     const effect = effectOnLabels(operation, node)
     const isChecked = effect === 'changes' || (effect === 'removesNames' && !areDistinct)
     areDistinct ||= isChecked
-    links.push({ node, operation, operands: childrenOf(node).map((child) => (child === below ? null : child)), isChecked })
+    links.push({
+      node,
+      operation,
+      operands: childrenOf(node).map((child) => (child === below ? null : child)),
+      isChecked,
+    })
   }
   return { base, links, top: null }
 }

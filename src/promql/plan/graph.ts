@@ -1,4 +1,5 @@
-// The nodes and leaves of a plan while it is built. Equal ones are shared, and each leaf gets the stage in which its parameters are known.
+// The nodes and leaves of a plan while it is built. Equal ones are shared, and each leaf gets the stage in which its
+// parameters are known.
 import { labelsKey } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import type { PromqlFeatures, ValueType } from '../ast.ts'
@@ -72,7 +73,11 @@ export class PlanGraph {
     // Series that differ only in type or unit become equal too, and topk and bottomk would return both
     if ((op === 'topk' || op === 'bottomk') && source !== of && this.features.typeAndUnitLabels) return null
     const same = leaf.aggregates.findIndex(
-      (known) => known.op === op && known.k === k && known.without === without && labelsKey(known.grouping) === labelsKey(grouping),
+      (known) =>
+        known.op === op &&
+        known.k === k &&
+        known.without === without &&
+        labelsKey(known.grouping) === labelsKey(grouping),
     )
     const part = same >= 0 ? same : leaf.aggregates.length
     const aggregates = [...leaf.aggregates]

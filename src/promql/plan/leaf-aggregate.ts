@@ -1,4 +1,5 @@
-// Decides which aggregations can be divided: each shard aggregates its own series, and the coordinator merges the partial results.
+// Decides which aggregations can be divided: each shard aggregates its own series, and the coordinator merges the
+// partial results.
 import type { LeafAggregate } from '../leaf/leaf.ts'
 import { isMetadataLabel } from '../vector.ts'
 import type { NodeBody } from './node.ts'
@@ -6,7 +7,13 @@ import type { NodeBody } from './node.ts'
 const dividedOps: ReadonlySet<string> = new Set(['sum', 'avg', 'count', 'group', 'min', 'max'])
 
 /** Null if the aggregation needs all series in one place. */
-export function leafAggregateOf({ op, param, grouping, without, spans }: NodeBody & { kind: 'aggregate' }): LeafAggregate | null {
+export function leafAggregateOf({
+  op,
+  param,
+  grouping,
+  without,
+  spans,
+}: NodeBody & { kind: 'aggregate' }): LeafAggregate | null {
   let k = 0
   if (op === 'topk' || op === 'bottomk') {
     if (param === null || param.kind !== 'number' || !(param.value >= 1 && param.value < 2 ** 31)) return null

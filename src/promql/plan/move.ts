@@ -1,4 +1,5 @@
-// Moves the plan of an instant query to another time. Rules run the same query again and again, and this costs much less than planning.
+// Moves the plan of an instant query to another time. Rules run the same query again and again, and this costs much
+// less than planning.
 import { assert } from '../../base/assert.ts'
 import type { Node, Plan } from './node.ts'
 

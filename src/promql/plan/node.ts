@@ -73,8 +73,8 @@ export type Plan = Readonly<{
   root: Node
   leaves: readonly PlannedLeaf[]
   /**
-   * Numbers of leaves in the order in which they can run. The leaves of a stage need scalar arguments from earlier stages.
-   * Usually there is only one stage.
+   * Numbers of leaves in the order in which they can run. The leaves of a stage need scalar arguments from earlier
+   * stages. Usually there is only one stage.
    */
   stages: readonly (readonly number[])[]
   grid: Grid

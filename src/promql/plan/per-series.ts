@@ -1,8 +1,10 @@
-// Finds expressions that a leaf can evaluate as a whole, so that only their results, or aggregations of them, leave the shard.
+// Finds expressions that a leaf can evaluate as a whole, so that only their results, or aggregations of them, leave the
+// shard.
 //
 //   clamp_max(rate(x[5m]) * 8, 100) > 1      →  rate(x[5m]), then: * 8, clamp_max, > 1
 //
-// Only series with one metric name qualify. Others may become equal when they lose their names, which is an error that no shard can see.
+// Only series with one metric name qualify. Others may become equal when they lose their names, which is an error that
+// no shard can see.
 import { metricNameLabel } from '../../model/labels.ts'
 import type { Call, Expr, VectorSelector } from '../ast.ts'
 import { valueType } from '../check.ts'
@@ -21,8 +23,8 @@ export function hasOneName({ matchers }: VectorSelector): boolean {
 }
 
 /**
- * Known scalars are computed before the query has reserved memory, and are copied to each shard, so a query gets only this many values for
- * them. The coordinator evaluates the remaining operations.
+ * Known scalars are computed before the query has reserved memory, and are copied to each shard, so a query gets only
+ * this many values for them. The coordinator evaluates the remaining operations.
  */
 const knownValuesMax = 1 << 20
 /** Planning cannot be cancelled during a search, so it applies operators only this often. */
@@ -71,7 +73,9 @@ export class PerSeriesFinder {
         const { func, args } = expr
         const range = args.map(withoutParens).find(({ kind }) => kind === 'matrix')
         if (range?.kind === 'matrix')
-          return func !== 'absent_over_time' && this.of(range.selector, grid) !== null ? { base: expr, operations: [] } : null
+          return func !== 'absent_over_time' && this.of(range.selector, grid) !== null
+            ? { base: expr, operations: [] }
+            : null
         if (!isRowFunction(func) || args.length === 0) return null
         return followed(args[0]!, (found) => {
           // These functions remove the name but keep type and unit, which a leaf cannot do
@@ -85,7 +89,10 @@ export class PerSeriesFinder {
     }
   }
 
-  /** The value at each step of a scalar that depends on no samples; null for other scalars, and for those beyond the limits. */
+  /**
+   * The value at each step of a scalar that depends on no samples; null for other scalars, and for those beyond the
+   * limits.
+   */
   #knownScalar(expr: Expr, grid: Grid): Float64Array | null {
     const { startMs, stepMs, steps } = grid
     const known = this.#scalars.get(expr)
@@ -103,7 +110,9 @@ export class PerSeriesFinder {
 }
 
 /** Null if the scalar depends on more than the time. `operators` is the number that each call of `valueAt` applies. */
-function functionOfTime(whole: Expr): Readonly<{ valueAt: (seconds: number) => number; operators: number; usesTime: boolean }> | null {
+function functionOfTime(
+  whole: Expr,
+): Readonly<{ valueAt: (seconds: number) => number; operators: number; usesTime: boolean }> | null {
   const expr = withoutParens(whole)
   switch (expr.kind) {
     case 'number':

@@ -1,9 +1,10 @@
-// Makes a plan from a syntax tree. In a plan, all `@`, offsets and duration expressions are resolved, and each node knows the times at
-// which it is evaluated. Parts that do not depend on the step are evaluated once, equal parts are shared, and the work that can be done
-// next to the data is separated into leaves.
+// Makes a plan from a syntax tree. In a plan, all `@`, offsets and duration expressions are resolved, and each node
+// knows the times at which it is evaluated. Parts that do not depend on the step are evaluated once, equal parts are
+// shared, and the work that can be done next to the data is separated into leaves.
 //
 //   sum by (job) (rate(x[5m]) * 8) / 2  →  binary ( leaf 0 part 0 , number 2 )
-//                                          leaf 0 = selector x, range call rate, operations [* 8], aggregates [sum by (job)]
+//                                          leaf 0 = selector x, range call rate, operations [* 8], aggregates [sum by
+//                                          (job)]
 //
 // Source of the rules: prometheus promql/engine.go PreprocessExpr, promql/durations.go.
 import { appendAll } from '../../base/append-all.ts'
@@ -11,7 +12,17 @@ import { PromhiveError } from '../../base/errors.ts'
 import { limits } from '../../base/limits.ts'
 import { isUtf8Name, metricNameLabel, quote } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
-import type { Aggregate, Binary, Call, Expr, MatrixSelector, PromqlFeatures, Span, Subquery, VectorSelector } from '../ast.ts'
+import type {
+  Aggregate,
+  Binary,
+  Call,
+  Expr,
+  MatrixSelector,
+  PromqlFeatures,
+  Span,
+  Subquery,
+  VectorSelector,
+} from '../ast.ts'
 import { executionError } from '../budget.ts'
 import { documentedType, valueType } from '../check.ts'
 import type { RangeCall } from '../functions/range.ts'
@@ -39,15 +50,23 @@ export type PlanOptions = Readonly<{
   plainLeaves?: boolean
   /** Default: none. */
   features?: Partial<PromqlFeatures>
-  /** Matchers that all series must pass, also those that no selector names, such as the info series of info(). Default: none. */
+  /**
+   * Matchers that all series must pass, also those that no selector names, such as the info series of info(). Default:
+   * none.
+   */
   scope?: readonly Matcher[] | undefined
-  /** Divides the steps of a range query, and those of subqueries, into up to this many slices (slicing.ts). Default: 1. */
+  /**
+   * Divides the steps of a range query, and those of subqueries, into up to this many slices (slicing.ts). Default: 1.
+   */
   slices?: number
   /** Called after every few expressions. Throws to end the planning. */
   poll?: () => void
 }>
 
-/** Plans any valid expression. Throws PROMQL_PARSE if a duration is invalid, or if the type of the expression does not fit the query. */
+/**
+ * Plans any valid expression. Throws PROMQL_PARSE if a duration is invalid, or if the type of the expression does not
+ * fit the query.
+ */
 export function plan(expr: Expr, options: PlanOptions): Plan {
   const { startMs, endMs, stepMs } = options
   const isInstant = stepMs === 0
@@ -60,17 +79,26 @@ export function plan(expr: Expr, options: PlanOptions): Plan {
   const grid = gridOf(startMs, isInstant ? startMs : endMs, isInstant ? 1 : stepMs)
   const graph = new PlanGraph({ ...stableFeatures, ...options.features }, options.scope)
   const builder = new PlanBuilder(options, graph)
-  return { ...graph.finish(builder.buildSliced(expr, grid), grid, isInstant, type), isMovable: isInstant && !builder.hasOwnTimes }
+  return {
+    ...graph.finish(builder.buildSliced(expr, grid), grid, isInstant, type),
+    isMovable: isInstant && !builder.hasOwnTimes,
+  }
 }
 
 function gridOf(startMs: number, endMs: number, stepMs: number): Grid {
   const steps = endMs < startMs ? 0 : Math.floor((endMs - startMs) / stepMs) + 1
   if (steps > limits.querySamplesMax)
-    throw new PromhiveError('QUERY_LIMIT', 'query processing would load too many samples into memory in query execution')
+    throw new PromhiveError(
+      'QUERY_LIMIT',
+      'query processing would load too many samples into memory in query execution',
+    )
   return { startMs, stepMs, steps }
 }
 
-/** Aggregations and operators that need no more of a histogram than those who use their result. All others need the buckets. */
+/**
+ * Aggregations and operators that need no more of a histogram than those who use their result. All others need the
+ * buckets.
+ */
 const histogramsPass: ReadonlySet<string> = new Set([
   'sum',
   'avg',
@@ -101,7 +129,10 @@ class PlanBuilder {
   /** All slices share the value of an expression that is the same at every step. */
   readonly #constants = new Map<Expr, Node>()
   #hasSubquery = false
-  /** True inside histogram_count and similar functions, which need only count and sum, as long as nothing in between needs more. */
+  /**
+   * True inside histogram_count and similar functions, which need only count and sum, as long as nothing in between
+   * needs more.
+   */
   #statsSuffice = false
   #subqueries = 0
   #expressions = 0
@@ -253,7 +284,8 @@ class PlanBuilder {
     const rangeAt = args.findIndex((arg) => arg.kind === 'matrix' || arg.kind === 'subquery')
     const before = this.#statsSuffice
     this.#enterCall(func)
-    const node = rangeAt < 0 ? this.#plainCall(expr, args, grid) : this.#rangeCall(expr, args, rangeAt, grid, operations)
+    const node =
+      rangeAt < 0 ? this.#plainCall(expr, args, grid) : this.#rangeCall(expr, args, rangeAt, grid, operations)
     this.#statsSuffice = before
     return node
   }
@@ -272,7 +304,8 @@ class PlanBuilder {
     } else {
       if (func === 'absent' && args[0]!.kind === 'selector') matchers = args[0].matchers
       nodes = args.filter((arg) => arg.kind !== 'string').map((arg) => this.build(arg, grid))
-      if (nodes.length === 0 && traitsOf(func).dependsOnTime === true) nodes = [this.#graph.node(grid, 'scalar', { kind: 'time' }, '')]
+      if (nodes.length === 0 && traitsOf(func).dependsOnTime === true)
+        nodes = [this.#graph.node(grid, 'scalar', { kind: 'time' }, '')]
     }
     const spans = { list: [expr.span, ...args.map((arg) => arg.span)] }
     const key = JSON.stringify([func, nodes.map((node) => node.id), strings, matchers])
@@ -280,8 +313,8 @@ class PlanBuilder {
   }
 
   /**
-   * Adds a call node that checks results whose series may have lost their distinguishing labels. `distinct` refuses equal series;
-   * `merged` joins equal series that never have samples at the same step.
+   * Adds a call node that checks results whose series may have lost their distinguishing labels. `distinct` refuses
+   * equal series; `merged` joins equal series that never have samples at the same step.
    */
   #checked(node: Node, func: 'distinct' | 'merged'): Node {
     return this.#graph.node(
@@ -305,7 +338,9 @@ class PlanBuilder {
       paramSpan: (others[0] ?? range).span,
     }
     const node =
-      range.kind === 'matrix' ? this.#selectorCall(call, range, others, grid, operations) : this.#subqueryCall(call, range, others, grid)
+      range.kind === 'matrix'
+        ? this.#selectorCall(call, range, others, grid, operations)
+        : this.#subqueryCall(call, range, others, grid)
     if (func !== 'absent_over_time') return this.#checked(node, 'distinct')
     const matchers = range.kind === 'matrix' ? range.selector.matchers : []
     return this.#graph.node(
@@ -370,7 +405,15 @@ class PlanBuilder {
         slices,
         spans,
       },
-      JSON.stringify([call.func, rangeMs, of.id, params.map((param) => param.id), selectorTimes.firstMs, stepMs, slices?.length]),
+      JSON.stringify([
+        call.func,
+        rangeMs,
+        of.id,
+        params.map((param) => param.id),
+        selectorTimes.firstMs,
+        stepMs,
+        slices?.length,
+      ]),
     )
   }
 
@@ -401,8 +444,8 @@ class PlanBuilder {
   }
 
   /**
-   * Selects the info series for info(), with the time of their samples as values. Uses the time that all selectors of the first argument
-   * share, or else the evaluation time.
+   * Selects the info series for info(), with the time of their samples as values. Uses the time that all selectors of
+   * the first argument share, or else the evaluation time.
    */
   #infoSeries(expr: Expr, matchers: readonly Matcher[], span: Span, grid: Grid): Node {
     const names = matchers.filter((m) => m.name === metricNameLabel)
@@ -414,7 +457,9 @@ class PlanBuilder {
       appendAll(all, names)
     }
     const { fixed, ms } = sharedReference(expr, this.#times) ?? { fixed: false, ms: 0 }
-    const selectorTimes = fixed ? { shiftMs: 0, fixedMs: ms, firstMs: ms, lastMs: ms } : this.#times.shifted(null, ms, grid)
+    const selectorTimes = fixed
+      ? { shiftMs: 0, fixedMs: ms, firstMs: ms, lastMs: ms }
+      : this.#times.shifted(null, ms, grid)
     return this.#graph.leafNode('vector', [], {
       matchers: all,
       grid,

@@ -1,14 +1,15 @@
-// A vector has a cell for each series and step, which wastes memory if most series exist only briefly, as those of pods do. A query that
-// meets such series starts again with a plan that divides its steps into slices. Each slice has rows only for its own series.
+// A vector has a cell for each series and step, which wastes memory if most series exist only briefly, as those of pods
+// do. A query that meets such series starts again with a plan that divides its steps into slices. Each slice has rows
+// only for its own series.
 //
 //   one vector   a ██········      slices   a ██ │ b ██ │ c ·█ │ c █· │ d ██
 //                b ··██······
 //                c ·····██···
 //                d ········██
 //
-// Operators work on each slice as on any vector. The alternative, rows of different lengths, would slow down all of their loops.
-// Each slice selects its series again, so queries are sliced only when a leaf finds that it saves much (leaf/sparsity.ts), and a
-// survey of all leaves confirms that (leaf/survey.ts).
+// Operators work on each slice as on any vector. The alternative, rows of different lengths, would slow down all of
+// their loops. Each slice selects its series again, so queries are sliced only when a leaf finds that it saves much
+// (leaf/sparsity.ts), and a survey of all leaves confirms that (leaf/survey.ts).
 import type { Budget } from '../budget.ts'
 import { standaloneLeaves } from '../cost.ts'
 import type { Grid, Leaf, LeafResult } from '../leaf/leaf.ts'
@@ -21,7 +22,10 @@ const sliceStepsMin = 32
 const slicesMax = 256
 /** Each slice has its own copy of the plan's nodes. */
 const nodesMax = 4_096
-/** A cell takes 9 bytes, and a point of a sliced result 16 more. So below this sparsity, slices save little or no memory. */
+/**
+ * A cell takes 9 bytes, and a point of a sliced result 16 more. So below this sparsity, slices save little or no
+ * memory.
+ */
 const overallSparsityMin = 3
 /** With operators and aggregations, a query holds about this many times the cells of its leaves. */
 const evaluationCopies = 3
@@ -31,10 +35,14 @@ export function stoppingIfSparse(plan: Plan): Plan {
   const isLong = ({ steps }: Grid): boolean => steps >= sparsityMin * sliceStepsMin
   // With delayed removal of names, labels do not identify a series across slices
   if (plan.features.delayedNameRemoval || !plan.leaves.some(({ leaf }) => isLong(leaf.grid))) return plan
-  // A range function refuses series that differ only in their names even if they never overlap, which no slice would notice
+  // A range function refuses series that differ only in their names even if they never overlap, which no slice would
+  // notice
   if (plan.leaves.some(({ leaf }) => leaf.work.kind === 'range' && !leaf.sameName)) return plan
   if (sliceCount(plan, Infinity) < sparsityMin) return plan
-  return { ...plan, leaves: plan.leaves.map((one) => (isLong(one.leaf.grid) ? { ...one, leaf: { ...one.leaf, sparse: 'stop' } } : one)) }
+  return {
+    ...plan,
+    leaves: plan.leaves.map((one) => (isLong(one.leaf.grid) ? { ...one, leaf: { ...one.leaf, sparse: 'stop' } } : one)),
+  }
 }
 
 /** The same leaf, but it does not stop at sparse series. */
@@ -42,14 +50,22 @@ export function withoutStop({ sparse: _, ...leaf }: Leaf): Leaf {
   return leaf
 }
 
-/** What to run when a leaf has stopped. Nodes before 0.7 know no surveys, and only count the series because of `countsAbove`. */
+/**
+ * What to run when a leaf has stopped. Nodes before 0.7 know no surveys, and only count the series because of
+ * `countsAbove`.
+ */
 export function surveyLeaves(plan: Plan): Leaf[] {
   const long = standaloneLeaves(plan).filter(({ sparse }) => sparse === 'stop')
   return long.map((leaf) => ({ ...withoutStop(leaf), isSurvey: true, countsAbove: 0 }))
 }
 
 /** The number of slices for a query whose leaf has stopped with this sparsity; 1 if it is better not sliced. */
-export function surveyedSliceCount(plan: Plan, sparsity: number, surveys: readonly LeafResult[], budget: Budget): number {
+export function surveyedSliceCount(
+  plan: Plan,
+  sparsity: number,
+  surveys: readonly LeafResult[],
+  budget: Budget,
+): number {
   const all = surveys.reduce((sum, { cells }) => sum + (cells?.all ?? 0), 0)
   const used = surveys.reduce((sum, { cells }) => sum + (cells?.used ?? 0), 0)
 
@@ -61,7 +77,8 @@ export function surveyedSliceCount(plan: Plan, sparsity: number, surveys: readon
   const overall = all / used
   if (overall < overallSparsityMin) return 1
 
-  // Each slice decodes and matches the lasting series again. With this many slices, these have most of the cells, so more save little
+  // Each slice decodes and matches the lasting series again. With this many slices, these have most of the cells, so
+  // more save little
   return sliceCount(plan, Math.min(sparsity, 2 * overall))
 }
 
@@ -78,8 +95,13 @@ function sliceCount({ root, leaves }: Plan, sparsity: number): number {
 export function slicesOf({ startMs, stepMs, steps }: Grid, wanted: number): Grid[] {
   const count = Math.max(1, Math.min(wanted, Math.floor(steps / sliceStepsMin)))
   const firstOf = (slice: number): number => Math.floor((slice * steps) / count)
-  return Array.from({ length: count }, (_, i) => ({ startMs: startMs + firstOf(i) * stepMs, stepMs, steps: firstOf(i + 1) - firstOf(i) }))
+  return Array.from({ length: count }, (_, i) => ({
+    startMs: startMs + firstOf(i) * stepMs,
+    stepMs,
+    steps: firstOf(i + 1) - firstOf(i),
+  }))
 }
 
 /** The number of a slice's first step in the whole grid. */
-export const firstStepOf = (slice: Grid, whole: Grid): number => Math.round((slice.startMs - whole.startMs) / whole.stepMs)
+export const firstStepOf = (slice: Grid, whole: Grid): number =>
+  Math.round((slice.startMs - whole.startMs) / whole.stepMs)

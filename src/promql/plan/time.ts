@@ -56,7 +56,8 @@ export class InvarianceFinder {
           return { invariant: same, wrap: same }
         }
         const all = args.every((arg) => this.of(arg).invariant)
-        const safe = traits.dependsOnTime !== true || (expr.func === 'timestamp' && args.every((arg) => arg.kind === 'selector'))
+        const safe =
+          traits.dependsOnTime !== true || (expr.func === 'timestamp' && args.every((arg) => arg.kind === 'selector'))
         return { invariant: all && safe, wrap: all && safe }
       }
       case 'paren':

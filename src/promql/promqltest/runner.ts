@@ -1,12 +1,20 @@
-// Runs promqltest scripts against the engine. Behaviour: prometheus promql/promqltest/test.go; an instant query is also evaluated with `@`
-// on every selector at other times, and in the middle of a range query, and must give the same.
+// Runs promqltest scripts against the engine. Behaviour: prometheus promql/promqltest/test.go; an instant query is also
+// evaluated with `@` on every selector at other times, and in the middle of a range query, and must give the same.
 import type { Histogram } from '../../model/histogram.ts'
 import { boundsMatch, compact } from '../../model/histogram-arithmetic.ts'
 import { spansMatch } from '../../model/histogram-buckets.ts'
 import { printTestHistogram } from '../../model/histogram-text.ts'
 import { ClassicHistogram, classicPart } from '../../model/histogram-classic.ts'
 import { checkHistogram } from '../../model/histogram-check.ts'
-import { compareLabels, labelsKey, labelValue, metricName, printLabels, withLabel, type Labels } from '../../model/labels.ts'
+import {
+  compareLabels,
+  labelsKey,
+  labelValue,
+  metricName,
+  printLabels,
+  withLabel,
+  type Labels,
+} from '../../model/labels.ts'
 import { formatFloatG, parseGoFloat } from '../../model/number-text.ts'
 import { isStale } from '../../model/staleness.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -23,7 +31,10 @@ import type { SequenceValue } from './series-description.ts'
 import { MemoryStorage } from './storage.ts'
 
 export type EvalOutcome = Readonly<{ line: number; expr: string; problem: string | null }>
-export type ScriptOutcome = Readonly<{ evals: readonly EvalOutcome[]; problem: Readonly<{ line: number; message: string }> | null }>
+export type ScriptOutcome = Readonly<{
+  evals: readonly EvalOutcome[]
+  problem: Readonly<{ line: number; message: string }> | null
+}>
 
 export type RunnerOptions = Readonly<{
   delayedNameRemoval: boolean
@@ -249,13 +260,15 @@ class EvalRun {
     for (const one of all)
       if (!actual.some((text) => matches(one, text)))
         throw new Failed(`expected ${wanted} ${printExpectation(one)}, got: ${actual.join(' | ')}`)
-    for (const text of actual) if (!all.some((one) => matches(one, text))) throw new Failed(`unexpected ${wanted}: ${text}`)
+    for (const text of actual)
+      if (!all.some((one) => matches(one, text))) throw new Failed(`unexpected ${wanted}: ${text}`)
   }
 
   #compare(value: QueryValue): void {
     const { rangeVector, expectedString } = this.#command
     if (value.kind === 'string') {
-      if (value.value !== (expectedString ?? '')) throw new Failed(`expected string "${expectedString}", got "${value.value}"`)
+      if (value.value !== (expectedString ?? ''))
+        throw new Failed(`expected string "${expectedString}", got "${value.value}"`)
     } else if (value.kind === 'scalar') this.#compareScalar(value.value)
     else if (value.kind === 'vector') this.#compareVector(vectorSamplesOf(value))
     else {
@@ -267,7 +280,8 @@ class EvalRun {
   #compareScalar(actual: number): void {
     const { expectedScalar } = this.#command
     if (expectedScalar === null) throw new Failed(`expected vector or matrix, got scalar ${formatFloatG(actual)}`)
-    if (!close(expectedScalar, actual)) throw new Failed(`expected scalar ${formatFloatG(expectedScalar)}, got ${formatFloatG(actual)}`)
+    if (!close(expectedScalar, actual))
+      throw new Failed(`expected scalar ${formatFloatG(expectedScalar)}, got ${formatFloatG(actual)}`)
   }
 
   #compareVector(samples: readonly VectorSample[]): void {
@@ -290,7 +304,9 @@ class EvalRun {
     const seen = new Set(samples.map((sample) => labelsKey(sample.labels)))
     for (const [key, { series }] of left)
       if (!seen.has(key))
-        throw new Failed(`expected series ${printLabels(series.labels)} ${series.values.map(printWanted).join(' ')} not found`)
+        throw new Failed(
+          `expected series ${printLabels(series.labels)} ${series.values.map(printWanted).join(' ')} not found`,
+        )
   }
 
   #compareMatrix(value: QueryValue, startMs: number, endMs: number, stepMs: number): void {
@@ -300,7 +316,9 @@ class EvalRun {
     if (expectedScalar !== null) throw new Failed(`expected scalar, got matrix with ${all.length} series`)
     for (let i = 1; i < all.length; i++)
       if (compareLabels(all[i - 1]!.labels, all[i]!.labels) > 0)
-        throw new Failed(`matrix is not sorted by labels: ${printLabels(all[i - 1]!.labels)} before ${printLabels(all[i]!.labels)}`)
+        throw new Failed(
+          `matrix is not sorted by labels: ${printLabels(all[i - 1]!.labels)} before ${printLabels(all[i]!.labels)}`,
+        )
     const left = new Map(expected.map((series) => [labelsKey(series.labels), series] as const))
     for (const series of all) {
       const wanted = left.get(labelsKey(series.labels))
@@ -308,11 +326,18 @@ class EvalRun {
       compareSeries(series, wanted.values, startMs, endMs, stepMs)
     }
     const seen = new Set(all.map((series) => labelsKey(series.labels)))
-    for (const [key, series] of left) if (!seen.has(key)) throw new Failed(`expected series ${printLabels(series.labels)} not found`)
+    for (const [key, series] of left)
+      if (!seen.has(key)) throw new Failed(`expected series ${printLabels(series.labels)} not found`)
   }
 }
 
-function compareSeries(series: RawSeries, wanted: readonly SequenceValue[], startMs: number, endMs: number, stepMs: number): void {
+function compareSeries(
+  series: RawSeries,
+  wanted: readonly SequenceValue[],
+  startMs: number,
+  endMs: number,
+  stepMs: number,
+): void {
   let f = 0
   let h = 0
   const shown = printLabels(series.labels)
@@ -321,13 +346,15 @@ function compareSeries(series: RawSeries, wanted: readonly SequenceValue[], star
   }
   wanted.forEach((want, i) => {
     const time = startMs + i * stepMs
-    if (time > endMs) throw new Failed(`expected ${wanted.length} points for ${shown}, but the time range cannot have so many`)
+    if (time > endMs)
+      throw new Failed(`expected ${wanted.length} points for ${shown}, but the time range cannot have so many`)
     if (want.omitted) return
     if (want.histogram === null) {
       if (series.times[f] !== time || !close(want.value, series.values[f]!)) wrong(time, printWanted(want))
       f++
     } else {
-      if (series.histogramTimes[h] !== time || !histogramsMatch(want, series.histograms[h]!)) wrong(time, printWanted(want))
+      if (series.histogramTimes[h] !== time || !histogramsMatch(want, series.histograms[h]!))
+        wrong(time, printWanted(want))
       h++
     }
   })
@@ -344,7 +371,8 @@ function close(a: number, b: number): boolean {
 function histogramsMatch(want: SequenceValue, actual: Histogram): boolean {
   const a = compact(want.histogram!)
   const b = compact(actual)
-  const counts = (x: Float64Array, y: Float64Array): boolean => x.length === y.length && x.every((count, i) => close(count, y[i]!))
+  const counts = (x: Float64Array, y: Float64Array): boolean =>
+    x.length === y.length && x.every((count, i) => close(count, y[i]!))
   return (
     a.schema === b.schema &&
     close(a.count, b.count) &&
@@ -397,7 +425,10 @@ const atUnsafe: ReadonlySet<string> = new Set([
   'timestamp',
 ])
 
-/** The expression with `@ time` on all selectors and subqueries that have no `@`; null if its result still depends on the time. */
+/**
+ * The expression with `@ time` on all selectors and subqueries that have no `@`; null if its result still depends on
+ * the time.
+ */
 function withTimes(expr: Expr, timeMs: number): Expr | null {
   const at: AtModifier = { kind: 'time', timeMs }
   if (nodesOf(expr).some((node) => node.kind === 'call' && atUnsafe.has(node.func))) return null

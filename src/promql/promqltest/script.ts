@@ -1,4 +1,5 @@
-// Parses the promqltest language into commands with their line numbers. Grammar: prometheus promql/promqltest/README.md.
+// Parses the promqltest language into commands with their line numbers. Grammar: prometheus
+// promql/promqltest/README.md.
 import { pushTo } from '../../base/multi-map.ts'
 import { parseDuration } from '../../model/duration.ts'
 import { compileRegex, type Regex } from '../../model/regex.ts'
@@ -13,7 +14,11 @@ export type Command =
   | EvalCommand
 
 /** `startOffsets`: start times relative to the time of each sample; null if there are none. */
-export type LoadedSeries = Readonly<{ labels: Labels; values: readonly SequenceValue[]; startOffsets: readonly (number | null)[] | null }>
+export type LoadedSeries = Readonly<{
+  labels: Labels
+  values: readonly SequenceValue[]
+  startOffsets: readonly (number | null)[] | null
+}>
 
 export type ExpectKind = 'ordered' | 'fail' | 'warn' | 'no_warn' | 'info' | 'no_info'
 /** The expected text. If both are null, any text is right. */
@@ -45,7 +50,10 @@ export type ScriptProblem = Readonly<{ line: number; message: string }>
  * All commands up to the first line that cannot be read.
  * @param valuesMax number of values that are kept for each series.
  */
-export function parseScript(text: string, valuesMax = Infinity): { commands: readonly Command[]; problem: ScriptProblem | null } {
+export function parseScript(
+  text: string,
+  valuesMax = Infinity,
+): { commands: readonly Command[]; problem: ScriptProblem | null } {
   const lines = text.split('\n').map((line) => {
     const trimmed = line.trim()
     return trimmed.startsWith('#') ? '' : trimmed
@@ -96,7 +104,10 @@ class ScriptReader {
     throw new ScriptError(number, `invalid command "${line}"`)
   }
 
-  /** The lines of a block with their numbers. A block ends at an empty line, or at a line that can only be the next command. */
+  /**
+   * The lines of a block with their numbers. A block ends at an empty line, or at a line that can only be the next
+   * command.
+   */
   *#block(): Generator<[string, number]> {
     for (; this.#at < this.#lines.length; this.#at++) {
       const line = this.#lines[this.#at]!
@@ -126,7 +137,10 @@ class ScriptReader {
       if (starts !== null && !labelsEqual(starts.labels, parsed.labels))
         throw new ScriptError(starts.line, '@st metric does not match the following sample line metric')
       if (starts !== null && starts.offsets.length !== parsed.values.length)
-        throw new ScriptError(starts.line, `@st line has ${starts.offsets.length} values but sample line has ${parsed.values.length}`)
+        throw new ScriptError(
+          starts.line,
+          `@st line has ${starts.offsets.length} values but sample line has ${parsed.values.length}`,
+        )
       series.set(labelsKey(parsed.labels), { ...parsed, startOffsets: starts === null ? null : starts.offsets })
       starts = null
     }
@@ -163,7 +177,9 @@ class ScriptReader {
         continue
       }
       if (mode === 'fail' && text.startsWith('expected_fail_regexp')) {
-        expects.set('fail', [{ message: null, regex: this.#regex(text.slice('expected_fail_regexp'.length).trim(), at) }])
+        expects.set('fail', [
+          { message: null, regex: this.#regex(text.slice('expected_fail_regexp'.length).trim(), at) },
+        ])
         continue
       }
       if (text.startsWith('expect range vector')) {
@@ -179,7 +195,11 @@ class ScriptReader {
       }
       if (text.split(' ', 1)[0] === 'expect') {
         const match = expectLine.exec(text)
-        if (match === null) throw new ScriptError(at, 'invalid expect statement, must match `expect <type> <match_type>: <string>` format')
+        if (match === null)
+          throw new ScriptError(
+            at,
+            'invalid expect statement, must match `expect <type> <match_type>: <string>` format',
+          )
         const wanted = match[3]?.trim()
         const isRegex = match[2] === 'regex'
         pushTo(expects, match[1] as ExpectKind, {
@@ -233,7 +253,8 @@ class ScriptReader {
   #times(from: string, to: string, step: string, line: number): [number, number, number] {
     const startMs = this.#duration(from, line, 'start timestamp')
     const endMs = this.#duration(to, line, 'end timestamp')
-    if (endMs < startMs) throw new ScriptError(line, `invalid test definition, end timestamp (${to}) is before start timestamp (${from})`)
+    if (endMs < startMs)
+      throw new ScriptError(line, `invalid test definition, end timestamp (${to}) is before start timestamp (${from})`)
     return [startMs, endMs, this.#duration(step, line, 'step')]
   }
   #duration(text: string, line: number, what: string): number {
@@ -249,7 +270,8 @@ class ScriptReader {
     }
   }
   #string(text: string, line: number): string {
-    if (text === '') throw new ScriptError(line, 'expected string literal not valid - a quoted string literal is required')
+    if (text === '')
+      throw new ScriptError(line, 'expected string literal not valid - a quoted string literal is required')
     const quoted = text.length >= 2 && text[0] === text.at(-1) && '"\'`'.includes(text[0]!)
     try {
       if (quoted) return unquoteString(text)

@@ -32,7 +32,8 @@ export function parseSeriesDescription(line: string, valuesMax = Infinity): Seri
 export function parseMetric(text: string): Labels | string {
   const { matchers, problems } = parseMetricSelector(text)
   if (matchers === null) return problems[0]?.message ?? 'bad metric'
-  for (const matcher of matchers) if (matcher.kind !== '=') return `label ${matcher.name} needs "=", has "${matcher.kind}"`
+  for (const matcher of matchers)
+    if (matcher.kind !== '=') return `label ${matcher.name} needs "=", has "${matcher.kind}"`
   return labelsFrom(matchers.map((matcher) => [matcher.name, matcher.value] as const))
 }
 
@@ -64,7 +65,10 @@ function quoteEnd(line: string, from: number): number {
 const number = String.raw`(?:[0-9][0-9_]*\.?[0-9]*(?:[eE][+-]?[0-9]+)?|\.[0-9]+(?:[eE][+-]?[0-9]+)?|[iI][nN][fF]|[nN][aA][nN]|(?:[0-9]+(?:ms|[smhdwy]))+)`
 const floatItem = new RegExp(String.raw`^([+-]?${number}|stale)(?:([+-]${number})?x([0-9]+))?$`)
 
-/** Parses the items after the metric. Values beyond `valuesMax` are left out, because tests write `0x10000000` for "for ever". */
+/**
+ * Parses the items after the metric. Values beyond `valuesMax` are left out, because tests write `0x10000000` for "for
+ * ever".
+ */
 export function parseSequence(text: string, valuesMax = Infinity): SequenceValue[] | string {
   const out: SequenceValue[] = []
   let at = 0
@@ -132,7 +136,8 @@ function histogramItemEnd(text: string, from: number): number {
 
 function parseHistogramItem(item: string, out: SequenceValue[], most: number): string | null {
   const match = /^(\{\{[^}]*\}\})(?:([+-])(\{\{[^}]*\}\}))?(?:x([0-9]+))?$/.exec(item)
-  if (match === null || (match[2] !== undefined && match[4] === undefined)) return `unexpected ${quote(item)} in series values`
+  if (match === null || (match[2] !== undefined && match[4] === undefined))
+    return `unexpected ${quote(item)} in series values`
   const base = parseTestHistogram(match[1]!)
   if (typeof base === 'string') return base
   const times = Math.min(most - 1, match[4] === undefined ? 0 : Number(match[4]))
@@ -147,7 +152,8 @@ function parseHistogramItem(item: string, out: SequenceValue[], most: number): s
     if (histogram.schema > step.histogram.schema)
       return `error combining histograms: cannot merge from schema ${step.histogram.schema} to ${histogram.schema}`
     const combined = match[2] === '+' ? add(histogram, step.histogram) : subtract(histogram, step.histogram)
-    if (combined === null) return 'cannot apply this operation on histograms with a mix of exponential and custom bucket schemas'
+    if (combined === null)
+      return 'cannot apply this operation on histograms with a mix of exponential and custom bucket schemas'
     histogram = combined.result
   }
   return null
@@ -160,7 +166,10 @@ const hints: Readonly<Record<string, CounterReset>> = {
   gauge: counterReset.gauge,
 }
 
-/** `{{schema:1 count:3 sum:5 z_bucket:1 z_bucket_w:0.5 offset:2 buckets:[1 2] n_offset:1 n_buckets:[3] counter_reset_hint:gauge}}` */
+/**
+ * `{{schema:1 count:3 sum:5 z_bucket:1 z_bucket_w:0.5 offset:2 buckets:[1 2] n_offset:1 n_buckets:[3]
+ * counter_reset_hint:gauge}}`
+ */
 export function parseTestHistogram(text: string): { histogram: Histogram; hintSet: boolean } | string {
   const body = text.slice(2, -2)
   const fields = new Map<string, string>()
@@ -169,7 +178,8 @@ export function parseTestHistogram(text: string): { histogram: Histogram; hintSe
   for (; body.slice(at).trim() !== ''; at = pattern.lastIndex) {
     pattern.lastIndex = at
     const match = pattern.exec(body)
-    if (match === null) return `unexpected "${body.slice(at).trim()}" in histogram description, expected a key, e.g. buckets:[5 10 7]`
+    if (match === null)
+      return `unexpected "${body.slice(at).trim()}" in histogram description, expected a key, e.g. buckets:[5 10 7]`
     if (fields.has(match[1]!)) return `duplicate key "${match[1]}" in histogram`
     fields.set(match[1]!, match[2]!)
   }
@@ -193,7 +203,8 @@ export function parseTestHistogram(text: string): { histogram: Histogram; hintSe
   const spans = (buckets: Float64Array, offset: string): readonly Span[] =>
     buckets.length === 0 ? noSpans : [{ offset: scalar(offset), length: buckets.length }]
   const hint = fields.get('counter_reset_hint')
-  if (hint !== undefined && hints[hint] === undefined) problems.push(`error parsing counter_reset_hint: unknown value ${hint}`)
+  if (hint !== undefined && hints[hint] === undefined)
+    problems.push(`error parsing counter_reset_hint: unknown value ${hint}`)
   const histogram: Histogram = {
     isFloat: true,
     schema: scalar('schema'),
@@ -208,7 +219,8 @@ export function parseTestHistogram(text: string): { histogram: Histogram; hintSe
     customBounds: list('custom_values'),
     counterReset: hint === undefined ? counterReset.unknown : (hints[hint] ?? counterReset.unknown),
   }
-  for (const name of fields.keys()) if (!histogramKeys.has(name)) problems.push(`unknown key "${name}" in histogram description`)
+  for (const name of fields.keys())
+    if (!histogramKeys.has(name)) problems.push(`unknown key "${name}" in histogram description`)
   return problems[0] ?? { histogram, hintSet: hint !== undefined }
 }
 

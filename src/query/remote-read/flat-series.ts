@@ -1,6 +1,6 @@
-// Series of another server in a few long columns. A trial sends the same series to the storage workers at each evaluation of a rule, and
-// copying objects for each series between threads would take several times as long as the query.
-// The samples stay in their chunks, which take about an eighth of the memory of decoded samples.
+// Series of another server in a few long columns. A trial sends the same series to the storage workers at each
+// evaluation of a rule, and copying objects for each series between threads would take several times as long as the
+// query. The samples stay in their chunks, which take about an eighth of the memory of decoded samples.
 import type { ChunkedSeries, ReadChunk } from '../../../protocols/remote/read-chunks.ts'
 import { IdList, LabelIds } from '../../model/label-ids.ts'
 import { labelsKey, labelValue, metricNameLabel, type Labels } from '../../model/labels.ts'
@@ -10,11 +10,17 @@ import { decodeChunk } from '../../tsdb/chunks/decode.ts'
 import { mergeInto, type SeriesPart } from '../../tsdb/query/merged-source.ts'
 import { hashOf } from './series-part.ts'
 
-/** `isShared`: workers read the chunks without a copy. Shared memory is freed late, so it suits only series that are kept. */
+/**
+ * `isShared`: workers read the chunks without a copy. Shared memory is freed late, so it suits only series that are
+ * kept.
+ */
 export type FlatOptions = Readonly<{ startMs: number; endMs: number; isShared?: boolean }>
 
 /** Merges series that have the same labels. */
-export function flattenSeries(all: readonly ChunkedSeries[], { startMs, endMs, isShared = false }: FlatOptions): FlatSeries {
+export function flattenSeries(
+  all: readonly ChunkedSeries[],
+  { startMs, endMs, isShared = false }: FlatOptions,
+): FlatSeries {
   const series = Array.from(Map.groupBy(all, ({ labels }) => labelsKey(labels)).values(), (alike) => ({
     labels: alike[0]!.labels,
     chunks: alike.flatMap(({ chunks }) => chunks),
@@ -83,9 +89,13 @@ export function flatPart(series: FlatSeries, shardsTotal: number, isMeant: (shar
 
       const ofName = matchers.filter(({ name }) => name === metricNameLabel)
       const found = [...hashes.keys()].filter(
-        (i) => isMeant(hashes[i]! & (shardsTotal - 1)) && hasChunk(i) && ofName.every((matcher) => matcher.matches(texts[nameIds[i]!]!)),
+        (i) =>
+          isMeant(hashes[i]! & (shardsTotal - 1)) &&
+          hasChunk(i) &&
+          ofName.every((matcher) => matcher.matches(texts[nameIds[i]!]!)),
       )
-      const idsOf = (index: number): Uint32Array => labelIds.subarray(labelStarts[found[index]!], labelStarts[found[index]! + 1])
+      const idsOf = (index: number): Uint32Array =>
+        labelIds.subarray(labelStarts[found[index]!], labelStarts[found[index]! + 1])
       return {
         length: found.length,
         labels: (index) => Array.from(idsOf(index), (id) => texts[id]!),

@@ -4,12 +4,18 @@ import { largest, smallest } from '../../base/extremes.ts'
 /** @param headsFromMs time of the oldest sample that is not in a block. */
 export function wholeFromMs(metas: readonly Readonly<Record<string, unknown>>[], headsFromMs: number): number {
   if (metas.length === 0) return headsFromMs
-  const byShard = Map.groupBy(metas, (meta) => String((meta['promhive'] as { shard?: number } | undefined)?.shard ?? ''))
-  const firsts = Array.from(byShard.values(), (blocks) => blocks.reduce((a, b) => (Number(a['minTime']) <= Number(b['minTime']) ? a : b)))
+  const byShard = Map.groupBy(metas, (meta) =>
+    String((meta['promhive'] as { shard?: number } | undefined)?.shard ?? ''),
+  )
+  const firsts = Array.from(byShard.values(), (blocks) =>
+    blocks.reduce((a, b) => (Number(a['minTime']) <= Number(b['minTime']) ? a : b)),
+  )
   const oldest = smallest(firsts.map((meta) => Number(meta['minTime'])))
   // A shard whose first series came later has lost nothing.
   // Only blocks that overlap or directly follow the oldest ones show where retention has removed something
-  const oldestEnd = largest(firsts.filter((meta) => Number(meta['minTime']) === oldest).map((meta) => Number(meta['maxTime'])))
+  const oldestEnd = largest(
+    firsts.filter((meta) => Number(meta['minTime']) === oldest).map((meta) => Number(meta['maxTime'])),
+  )
   const ragged = firsts.map((meta) => Number(meta['minTime'])).filter((start) => start <= oldestEnd)
   return Math.min(largest(ragged), Math.max(oldest, headsFromMs))
 }

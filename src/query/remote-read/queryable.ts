@@ -1,4 +1,5 @@
-// Adds the series of the servers in `remote_read` to reads. Like Prometheus, it does not ask them for names and values of labels.
+// Adds the series of the servers in `remote_read` to reads. Like Prometheus, it does not ask them for names and values
+// of labels.
 import type { AskedQuery } from '../../../protocols/remote/read-client.ts'
 import { nativeMatchers } from '../../promql/native-as-classic.ts'
 import type { LeavesRequest } from '../../storage/shared/query-protocol.ts'
@@ -6,7 +7,10 @@ import type { Queryable } from '../queryable.ts'
 import { hintsOf } from './hints.ts'
 import type { RemoteRead } from './reader.ts'
 
-/** A leaf also gets the native histograms that it shows as classic ones, unless older nodes (`isPlain`) would return them unconverted. */
+/**
+ * A leaf also gets the native histograms that it shows as classic ones, unless older nodes (`isPlain`) would return
+ * them unconverted.
+ */
 export function selectorsOf(leaf: LeavesRequest['leaves'][number], isPlain: boolean): AskedQuery[] {
   const { matchers, startMs, endMs, features } = leaf
   const own = { matchers, startMs, endMs, ...hintsOf(leaf) }
@@ -25,14 +29,19 @@ export function withRemoteRead(inner: Queryable, remote: Pick<RemoteRead, 'isOn'
       const { series, warnings } = await remote.read(wanted.flat(), read.signal, read.span)
       read.note({ warnings })
       let next = 0
-      const found = wanted.map((selectors, i) => selectors.flatMap(() => series[next++]!).concat(stage.remote?.[i] ?? []))
+      const found = wanted.map((selectors, i) =>
+        selectors.flatMap(() => series[next++]!).concat(stage.remote?.[i] ?? []),
+      )
       return inner.leaves({ ...stage, remote: found }, query, read)
     },
     async series(selection, read) {
       if (!remote.isOn) return inner.series(selection, read)
       const { startMs, endMs } = selection
       const wanted = selection.matchers.map((matchers) => ({ matchers, startMs, endMs, stepMs: 0, func: 'series' }))
-      const [own, { series, warnings }] = await Promise.all([inner.series(selection, read), remote.read(wanted, read.signal)])
+      const [own, { series, warnings }] = await Promise.all([
+        inner.series(selection, read),
+        remote.read(wanted, read.signal),
+      ])
       read.note({ warnings })
       return [...own, ...series.flat().map(({ labels }) => labels)]
     },

@@ -1,5 +1,6 @@
-// Implements `remote_read`. For each leaf of a query (a part that reads samples for one selector), it fetches the matching series from
-// other servers, and the query merges them with local data. If a server fails, its samples are missing and the response has a warning.
+// Implements `remote_read`. For each leaf of a query (a part that reads samples for one selector), it fetches the
+// matching series from other servers, and the query merges them with local data. If a server fails, its samples are
+// missing and the response has a warning.
 //
 //   leaves of a query ─▶ those that match an endpoint ─▶ POST ─▶ chunks or samples ─▶ columns, by leaf
 import { appendAll } from '../../base/append-all.ts'
@@ -41,7 +42,13 @@ const responseExpansion = 16
 /** How long the result of `localStartMs` is cached. */
 const localStartKeptMs = 60_000
 
-type Endpoint = Readonly<{ options: RemoteReadOptions; name: string; url: string; external: Labels; client: HttpClient }>
+type Endpoint = Readonly<{
+  options: RemoteReadOptions
+  name: string
+  url: string
+  external: Labels
+  client: HttpClient
+}>
 
 export class RemoteRead {
   readonly #deps: RemoteReadDependencies
@@ -56,8 +63,16 @@ export class RemoteRead {
     this.#deps = deps
     const { metrics } = deps
     const labels = ['remote_name', 'url']
-    this.#inFlight = metrics.gauge('prometheus_remote_read_client_queries', 'The number of in-flight remote read queries.', labels)
-    this.#total = metrics.counter('prometheus_remote_read_client_queries_total', 'The total number of remote read queries.', [...labels, 'response_type', 'code']) // prettier-ignore
+    this.#inFlight = metrics.gauge(
+      'prometheus_remote_read_client_queries',
+      'The number of in-flight remote read queries.',
+      labels,
+    )
+    this.#total = metrics.counter(
+      'prometheus_remote_read_client_queries_total',
+      'The total number of remote read queries.',
+      [...labels, 'response_type', 'code'],
+    )
     this.#durations = metrics.histogram(
       'prometheus_remote_read_client_request_duration_seconds',
       'Histogram of the latency for remote read requests.',
@@ -90,7 +105,10 @@ export class RemoteRead {
     else await close()
   }
 
-  /** Errors become warnings. Throws only if the query's reservation was cancelled, for example to run it again with more memory. */
+  /**
+   * Errors become warnings. Throws only if the query's reservation was cancelled, for example to run it again with more
+   * memory.
+   */
   async read(wanted: readonly AskedQuery[], signal: Cancellation, within?: Span | null): Promise<RemoteSeries> {
     const series = wanted.map((): SeriesColumns[] => [])
     const warnings: string[] = []
@@ -105,7 +123,10 @@ export class RemoteRead {
           if (reservationOf(signal)?.aborted === true) throw thrown
           const warning = `remote_read: ${messageOf(thrown)}`
           warnings.push(warning)
-          this.#deps.logger.warn({ remote_name: endpoint.name, url: endpoint.url, err: messageOf(thrown) }, 'a remote read has failed')
+          this.#deps.logger.warn(
+            { remote_name: endpoint.name, url: endpoint.url, err: messageOf(thrown) },
+            'a remote read has failed',
+          )
         }
       }),
     )
@@ -114,8 +135,14 @@ export class RemoteRead {
     return { series, warnings }
   }
 
-  /** The leaves to request from an endpoint: those that have its `required_matchers`, and need samples that this server may lack. */
-  async #askedOf({ options }: Endpoint, wanted: readonly AskedQuery[]): Promise<(AskedQuery & { index: number; added: Set<string> })[]> {
+  /**
+   * The leaves to request from an endpoint: those that have its `required_matchers`, and need samples that this server
+   * may lack.
+   */
+  async #askedOf(
+    { options }: Endpoint,
+    wanted: readonly AskedQuery[],
+  ): Promise<(AskedQuery & { index: number; added: Set<string> })[]> {
     const required = Object.entries(options.requiredMatchers)
     const localStartMs = options.readRecent ? Infinity : await this.#localStartMs()
     return wanted.flatMap((leaf, index) => {
@@ -135,11 +162,16 @@ export class RemoteRead {
     return this.#localStart.ms
   }
 
-  async #request(endpoint: Endpoint, asked: readonly AskedQuery[], signal: Cancellation, within?: Span | null): Promise<SeriesColumns[][]> {
+  async #request(
+    endpoint: Endpoint,
+    asked: readonly AskedQuery[],
+    signal: Cancellation,
+    within?: Span | null,
+  ): Promise<SeriesColumns[][]> {
     const { options, name, url, external, client } = endpoint
     const { clock, userAgent } = this.#deps
-    // Series that were sent to the other server carry the external labels, but local ones do not. So these labels are added to the
-    // matchers, and removed from the results.
+    // Series that were sent to the other server carry the external labels, but local ones do not. So these labels are
+    // added to the matchers, and removed from the results.
     const added = asked.map(({ matchers }) =>
       [...labelPairs(external)].filter(([label]) => !matchers.some((matcher) => matcher.name === label)),
     )
@@ -173,7 +205,7 @@ export class RemoteRead {
           signal,
           within,
           ...(into !== undefined && { into }),
-        }) // prettier-ignore
+        })
         .catch((thrown: unknown) => {
           throw new PromhiveError('UNAVAILABLE', `error sending request: ${messageOf(thrown)}`, {}, thrown)
         })
@@ -189,9 +221,12 @@ export class RemoteRead {
       this.#durations.labels(name, url, kind).observe((clock.monotonicMs() - startedMs) / 1000)
       if (kind === 'unsupported') throw new PromhiveError('DECODE', `unsupported content type: ${contentType}`)
       const results: (readonly SeriesColumns[])[] = isChunked
-        ? decodeFrames(response.body, queries.length, options.chunkedReadLimitBytes).map((found, i) => found.map((one) => decodeSeries(one, queries[i]!))) // prettier-ignore
+        ? decodeFrames(response.body, queries.length, options.chunkedReadLimitBytes).map((found, i) =>
+            found.map((one) => decodeSeries(one, queries[i]!)),
+          )
         : decodeReadResponse(response.body, responseBytesMax)
-      if (results.length !== queries.length) throw new PromhiveError('DECODE', `responses: want ${queries.length}, got ${results.length}`)
+      if (results.length !== queries.length)
+        throw new PromhiveError('DECODE', `responses: want ${queries.length}, got ${results.length}`)
       return results.map((found, i) => {
         const names = new Set(added[i]!.map(([label]) => label))
         return found.map((one) => ({ ...one, labels: withoutLabels(one.labels, names) }))
@@ -203,10 +238,14 @@ export class RemoteRead {
 }
 
 /** Decodes chunks, and leaves out samples outside of the requested time. */
-export function decodeSeries({ labels, chunks }: ChunkedSeries, { startMs, endMs }: Pick<AskedQuery, 'startMs' | 'endMs'>): SeriesColumns {
+export function decodeSeries(
+  { labels, chunks }: ChunkedSeries,
+  { startMs, endMs }: Pick<AskedQuery, 'startMs' | 'endMs'>,
+): SeriesColumns {
   const columns = new SampleColumns()
   for (const { encoding, bytes } of chunks) {
-    if (!isChunkEncoding(encoding)) throw new PromhiveError('DECODE', `a chunk with encoding ${encoding}, which is not known`)
+    if (!isChunkEncoding(encoding))
+      throw new PromhiveError('DECODE', `a chunk with encoding ${encoding}, which is not known`)
     decodeChunk(encoding, bytes, startMs, endMs, columns)
   }
   const { length } = columns

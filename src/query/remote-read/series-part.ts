@@ -17,7 +17,11 @@ export function hashOf(labels: Labels): number {
 }
 
 /** @param isMeant whether this worker serves a shard. A series is read by the worker that has its local samples. */
-export function remotePart(all: readonly RemoteColumns[], shardsTotal: number, isMeant: (shard: number) => boolean): SeriesPart {
+export function remotePart(
+  all: readonly RemoteColumns[],
+  shardsTotal: number,
+  isMeant: (shard: number) => boolean,
+): SeriesPart {
   const own = all.filter(({ labels, times }) => times.length > 0 && isMeant(hashOf(labels) & (shardsTotal - 1)))
   // Two servers may have the same series
   const byLabels = new Map<string, RemoteColumns[]>()
@@ -32,7 +36,8 @@ export function remotePart(all: readonly RemoteColumns[], shardsTotal: number, i
     minTime: smallest(own.map(({ times }) => times[0]!)),
     maxTime: largest(own.map(({ times }) => times.at(-1)!)),
     select(matchers) {
-      // The other server has applied the matchers. But a leaf may select classic series and native histograms, which differ in their names.
+      // The other server has applied the matchers. But a leaf may select classic series and native histograms, which
+      // differ in their names.
       const ofName = matchers.filter(({ name }) => name === metricNameLabel)
       const series = [...byLabels.values()].filter(([one]) =>
         ofName.every((matcher) => matcher.matches(labelValue(one!.labels, metricNameLabel))),

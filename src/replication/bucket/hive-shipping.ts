@@ -1,5 +1,6 @@
-// Decides which node of a hive uploads (shipping.ts). One node is assigned the uploads, and another takes over if uploads stall. If two
-// nodes upload at once, the bucket has a window twice, and all readers ignore one of the two blocks.
+// Decides which node of a hive uploads (shipping.ts). One node is assigned the uploads, and another takes over if
+// uploads stall. If two nodes upload at once, the bucket has a window twice, and all readers ignore one of the two
+// blocks.
 import type { Clock } from '../../ports/clock.ts'
 import type { Shipping } from '../../history/service/shipping.ts'
 
@@ -15,12 +16,15 @@ export type HiveShippingDependencies = Readonly<{
 }>
 
 /**
- * The delay between the end of a window and its upload, as a fraction of its length. By then, most shards have written it to blocks, and
- * late samples have arrived.
+ * The delay between the end of a window and its upload, as a fraction of its length. By then, most shards have written
+ * it to blocks, and late samples have arrived.
  */
 export const restPart = 7 / 12
 
-/** Another node takes over when a due window has waited this long and uploads have made no progress. Each rank adds to the wait. */
+/**
+ * Another node takes over when a due window has waited this long and uploads have made no progress. Each rank adds to
+ * the wait.
+ */
 const patienceMs = 30 * 60_000
 const patienceByRankMs = 10 * 60_000
 
@@ -38,8 +42,8 @@ export class HiveShipping {
   }
 
   /**
-   * Whether this node should upload now: uploads are assigned to it, or the assigned node has uploaded nothing for too long. The assigned
-   * node may be unable to reach the bucket, or may have been started without one.
+   * Whether this node should upload now: uploads are assigned to it, or the assigned node has uploaded nothing for too
+   * long. The assigned node may be unable to reach the bucket, or may have been started without one.
    */
   async isAtWork(): Promise<boolean> {
     const { clock, shipping, isOwn, rank, uploadedUntilMs } = this.#deps

@@ -1,5 +1,6 @@
-// Shares the history's state (state.ts) between the nodes of a hive. It needs no consensus: deletions are only ever added, and an old
-// coverage is still true of the sources that it names. A node pulls when another one announces a change, and at regular intervals.
+// Shares the history's state (state.ts) between the nodes of a hive. It needs no consensus: deletions are only ever
+// added, and an old coverage is still true of the sources that it names. A node pulls when another one announces a
+// change, and at regular intervals.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
@@ -11,12 +12,19 @@ import type { HistoryState } from '../../history/service/state.ts'
 import { utf8Bytes } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 
-export type StateExchangeDependencies = Readonly<{ bus: Bus; membership: Pick<Membership, 'number' | 'table'>; state: HistoryState }>
+export type StateExchangeDependencies = Readonly<{
+  bus: Bus
+  membership: Pick<Membership, 'number' | 'table'>
+  state: HistoryState
+}>
 
 const deadlinesMs = { summary: 2_000, coverage: 10_000, pull: 5_000 } as const
 
 export class StateExchange {
-  /** A target is a bucket with external labels. `last`: each other node's latest target. `all`: every target reported since the start. */
+  /**
+   * A target is a bucket with external labels. `last`: each other node's latest target. `all`: every target reported
+   * since the start.
+   */
   readonly targets = { last: new Map<NodeId, string>(), all: new Set<string>() }
   readonly #deps: StateExchangeDependencies
   readonly #subscriptions: readonly (() => void)[]
@@ -36,11 +44,16 @@ export class StateExchange {
     ]
   }
 
-  /** Adopts the deletions and any newer coverage of other nodes. Skips nodes that do not respond. Throws if the disk fails. */
+  /**
+   * Adopts the deletions and any newer coverage of other nodes. Skips nodes that do not respond. Throws if the disk
+   * fails.
+   */
   async pull(nodes = this.#others()): Promise<void> {
     const { state } = this.#deps
     const check = this.#deletionsCheck()
-    const summaries = await Promise.all(nodes.map((node) => this.#request(subjects.historySummary(node), check, deadlinesMs.summary)))
+    const summaries = await Promise.all(
+      nodes.map((node) => this.#request(subjects.historySummary(node), check, deadlinesMs.summary)),
+    )
     for (const [i, summary] of summaries.entries()) {
       if (summary === null) continue
       this.targets.last.set(nodes[i]!, summary.target)
@@ -66,7 +79,10 @@ export class StateExchange {
     return crc32c(utf8Bytes(JSON.stringify(this.#deps.state.deletions.map(({ id }) => id).sort())))
   }
 
-  /** Includes nodes that seem to be down, because a node that has just started has not yet received everyone's heartbeats. */
+  /**
+   * Includes nodes that seem to be down, because a node that has just started has not yet received everyone's
+   * heartbeats.
+   */
   #others(): NodeId[] {
     const { table, number: own } = this.#deps.membership
     return otherNodes(table, own).map(({ number }) => number)

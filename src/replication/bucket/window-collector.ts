@@ -1,6 +1,6 @@
 // Collects the samples of all shards in one time window, usually two hours, on the node that uploads them to a bucket
-// (src/replication/bucket/hive-shipping.ts). For each shard, one node with an in-sync replica writes the window as blocks, which this
-// node then fetches.
+// (src/replication/bucket/hive-shipping.ts). For each shard, one node with an in-sync replica writes the window as
+// blocks, which this node then fetches.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { appendAll } from '../../base/append-all.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -27,10 +27,10 @@ export type WindowCollectorDependencies = Readonly<{
 }>
 
 /**
- * Collects the window's blocks in `directory`, which is emptied first. Returns their paths relative to `directory`; [] if the hive has no
- * samples in this window.
- * @throws PromhiveError UNAVAILABLE if the window could be incomplete: no live node has all samples of a shard, or a live node still has
- * spooled records or fails the request.
+ * Collects the window's blocks in `directory`, which is emptied first. Returns their paths relative to `directory`; []
+ * if the hive has no samples in this window.
+ * @throws PromhiveError UNAVAILABLE if the window could be incomplete: no live node has all samples of a shard, or a
+ * live node still has spooled records or fails the request.
  */
 export async function collectWindow(
   { startMs, endMs }: Readonly<{ startMs: number; endMs: number }>,
@@ -65,7 +65,10 @@ export async function collectWindow(
 
 export type BlockLists = ResponseOf<typeof operations.blocks>[]
 
-/** The blocks of the replicas from which windows are collected. Another replica may have a block earlier. Throws as `collectWindow`. */
+/**
+ * The blocks of the replicas from which windows are collected. Another replica may have a block earlier. Throws as
+ * `collectWindow`.
+ */
 export async function collectedBlocks({
   membership,
   peers,
@@ -83,29 +86,39 @@ export async function collectedBlocks({
 
 /** The disk space that each shard has on one of its live in-sync replicas. Shards without a report do not count. */
 export function collectingBytes(membership: WindowCollectorDependencies['membership']): number {
-  return smallest(membership.table.rows.map(({ ready }) => mostFreeBytes(membership, ready)).filter((bytes) => bytes >= 0))
+  return smallest(
+    membership.table.rows.map(({ ready }) => mostFreeBytes(membership, ready)).filter((bytes) => bytes >= 0),
+  )
 }
 
 /** −∞ if none of the live nodes has reported its disk. */
 function mostFreeBytes(membership: WindowCollectorDependencies['membership'], nodes: readonly number[]): number {
-  return largest(nodes.filter((node) => membership.isAlive(node)).flatMap((node) => membership.diskOf(node)?.freeBytes ?? []))
+  return largest(
+    nodes.filter((node) => membership.isAlive(node)).flatMap((node) => membership.diskOf(node)?.freeBytes ?? []),
+  )
 }
 
 /**
- * Chooses a node for each shard, and returns the shards of each node. This node is preferred, unless another has far more disk space. The
- * remaining live nodes get an empty list, and a request too, because a node fails the request while it has spooled records, which may have
- * samples of the window.
+ * Chooses a node for each shard, and returns the shards of each node. This node is preferred, unless another has far
+ * more disk space. The remaining live nodes get an empty list, and a request too, because a node fails the request
+ * while it has spooled records, which may have samples of the window.
  */
-function sharesOf(membership: WindowCollectorDependencies['membership'], startMs: number): ReadonlyMap<number, number[]> {
+function sharesOf(
+  membership: WindowCollectorDependencies['membership'],
+  startMs: number,
+): ReadonlyMap<number, number[]> {
   const { number: own, table } = membership
   const shares = new Map<number, number[]>()
   for (const node of table.nodes)
     if (node.number === own || (!hasLeft(node) && membership.isAlive(node.number))) shares.set(node.number, [])
   table.rows.forEach(({ ready }, shard) => {
     const live = ready.filter((one) => shares.has(one))
-    const roomy = live.filter((one) => (membership.diskOf(one)?.freeBytes ?? Infinity) >= mostFreeBytes(membership, live) / 2)
+    const roomy = live.filter(
+      (one) => (membership.diskOf(one)?.freeBytes ?? Infinity) >= mostFreeBytes(membership, live) / 2,
+    )
     const node = roomy.includes(own) ? own : roomy[0]
-    // After a lost log, even in-sync replicas may lack samples of the window until other nodes have appended them to the new log.
+    // After a lost log, even in-sync replicas may lack samples of the window until other nodes have appended them to
+    // the new log.
     if (node === undefined || owedUntilMs(membership, shard) > startMs)
       throw new PromhiveError('UNAVAILABLE', `no living node has all samples of shard ${shard}`, { shard })
     shares.get(node)!.push(shard)

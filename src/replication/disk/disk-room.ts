@@ -1,6 +1,7 @@
-// Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner uses the same
-// reports, but may have outdated reports or run an older release. So the node checks twice: before a copy, with the size that the source
-// reports, and afterwards, with the real size. Retention does not count a replica until it has passed the second check and become in-sync.
+// Reports this node's disk space to the hive, and keeps the node from taking a replica that does not fit. The planner
+// uses the same reports, but may have outdated reports or run an older release. So the node checks twice: before a
+// copy, with the size that the source reports, and afterwards, with the real size. Retention does not count a replica
+// until it has passed the second check and become in-sync.
 import { PromhiveError } from '../../base/errors.ts'
 import { Serial } from '../../base/serial.ts'
 import type { ShardId } from '../../model/ids.ts'

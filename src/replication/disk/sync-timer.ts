@@ -1,4 +1,5 @@
-// Measures how long the disk takes to make something durable, so that a slow disk can be found (actors/membership/slow-nodes.ts).
+// Measures how long the disk takes to make something durable, so that a slow disk can be found
+// (actors/membership/slow-nodes.ts).
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Disk } from '../../ports/disk.ts'
 
@@ -33,7 +34,10 @@ export class SyncTimer {
     }
   }
 
-  /** Keeps timing syncs of a directory, until the returned function is called. Errors are left for those who write there to report. */
+  /**
+   * Keeps timing syncs of a directory, until the returned function is called. Errors are left for those who write there
+   * to report.
+   */
   probe(disk: Disk, directory: string): () => void {
     return every(this.#clock, probeEveryMs, () => {
       if (this.#startMs === null) this.time(() => disk.syncNames(directory)).catch(() => {})

@@ -1,6 +1,6 @@
-// Releases before 0.3 cannot import blocks, so in a hive with such a member every node needs the blocks that this node had before it joined
-// (sealed-blocks.ts). This node asks each of the others to fetch them, and writes the file `told-‹node›` when that node has done so. When
-// no node needs the blocks, it removes the directory.
+// Releases before 0.3 cannot import blocks, so in a hive with such a member every node needs the blocks that this node
+// had before it joined (sealed-blocks.ts). This node asks each of the others to fetch them, and writes the file
+// `told-‹node›` when that node has done so. When no node needs the blocks, it removes the directory.
 //
 //   ‹data›/promhive/brought/{blocks/‹ULID›/…, told-‹node›}
 import { currentNodes } from '../../../protocols/http/node-states.ts'
@@ -46,7 +46,10 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
       await peers.request(node, { kind: 'bring', from: membership.number, files }, transferDeadlineMs)
       disk.write(markerOf(node), new Uint8Array(0))
     } catch (thrown) {
-      logger.debug({ node, err: messageOf(thrown) }, 'A node has not fetched the blocks that this one had before it joined: retrying')
+      logger.debug(
+        { node, err: messageOf(thrown) },
+        'A node has not fetched the blocks that this one had before it joined: retrying',
+      )
     }
     notifying.delete(node)
   }
@@ -65,7 +68,10 @@ export function distributeBroughtBlocks(deps: BroughtBlocksDependencies): () => 
   return stop
 }
 
-/** Returns the handler of `bring` requests. It handles one request at a time, because a node repeats a request that has timed out. */
+/**
+ * Returns the handler of `bring` requests. It handles one request at a time, because a node repeats a request that has
+ * timed out.
+ */
 export function broughtBlocksReceiver(
   fetcher: ReplicaFetcher,
   { disk, dataDirectory }: Pick<BroughtBlocksDependencies, 'disk' | 'dataDirectory'>,

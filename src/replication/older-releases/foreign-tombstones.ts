@@ -7,13 +7,19 @@ import { operations } from '../../storage/shared/operations.ts'
 import { foreignBlocksWorker } from '../../storage/shared/worker-protocol.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
 
-/** Merges tombstones that were fetched to a directory into this node's copies of their blocks, and removes the directory. */
+/**
+ * Merges tombstones that were fetched to a directory into this node's copies of their blocks, and removes the
+ * directory.
+ */
 export async function mergeTombstones(
   { disk, workers }: Readonly<{ disk: Disk; workers: StorageWorkers }>,
   directory: string,
 ): Promise<void> {
   for (const ulid of disk.list(`${directory}/blocks`))
-    await workers.request(foreignBlocksWorker, operations.mergeTombstones, { ulid, from: `${directory}/blocks/${ulid}` })
+    await workers.request(foreignBlocksWorker, operations.mergeTombstones, {
+      ulid,
+      from: `${directory}/blocks/${ulid}`,
+    })
   disk.remove(directory)
 }
 
@@ -23,7 +29,11 @@ export function setAsideUnreadBlocks(
   blocks: readonly BlockMeta[],
 ): void {
   // The other nodes may not yet have the blocks that this node had before it joined
-  if (listNumbered(disk, `${dataDirectory}/promhive/shards`).length > 0 || disk.exists(`${dataDirectory}/promhive/brought`)) return
+  if (
+    listNumbered(disk, `${dataDirectory}/promhive/shards`).length > 0 ||
+    disk.exists(`${dataDirectory}/promhive/brought`)
+  )
+    return
   for (const { ulid } of blocks.filter(({ shard }) => shard === null)) {
     const path = `${dataDirectory}/outdated-${ulid}`
     disk.remove(path)

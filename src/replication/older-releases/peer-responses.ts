@@ -5,7 +5,11 @@ import { PromhiveError } from '../../base/errors.ts'
 import type { NodeId } from '../../model/ids.ts'
 
 /** Throws UNAVAILABLE if the node does not know the request, and the caller cannot do without a response. */
-export function currentResponse<Request extends PeerRequest>(node: NodeId, request: Request, response: unknown): PeerResponse<Request>
+export function currentResponse<Request extends PeerRequest>(
+  node: NodeId,
+  request: Request,
+  response: unknown,
+): PeerResponse<Request>
 export function currentResponse(node: NodeId, request: PeerRequest, response: unknown): unknown {
   const refuse = (why: string): never => {
     throw new PromhiveError('UNAVAILABLE', why, { node })
@@ -14,7 +18,14 @@ export function currentResponse(node: NodeId, request: PeerRequest, response: un
     case 'look': {
       const zeroes = request.shards.map(() => 0)
       const noes = request.shards.map(() => false)
-      const defaults = { applied: zeroes, acked: zeroes, completeMs: zeroes, isSure: noes, isLost: noes, isForgotten: noes }
+      const defaults = {
+        applied: zeroes,
+        acked: zeroes,
+        completeMs: zeroes,
+        isSure: noes,
+        isLost: noes,
+        isForgotten: noes,
+      }
       return { ...defaults, places: [], kept: [], ...(response as OlderResponses['look']) } satisfies PeerView
     }
     case 'copy':

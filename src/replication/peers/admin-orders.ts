@@ -1,5 +1,5 @@
-// Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data. The caller runs the
-// command on this node.
+// Sends an admin command, such as a snapshot, to the other nodes of the hive, which each run it on their own data. The
+// caller runs the command on this node.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import type { AdminOrder } from '../../../protocols/bus/peer-message.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -10,12 +10,13 @@ import { longDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { Peers } from './peers.ts'
 
 /**
- * Returns the responses by node name, and throws if a node fails. Unresponsive nodes are skipped. But `cleanTombstones` must erase deleted
- * samples from every disk, so it fails while a node is down. A snapshot or backup fails unless the live nodes, this one included, have all
- * shards between them. A backup and a verification tolerate nodes that fail, for example with a full disk: the result has the error in
- * place of such a node's response. A verification also returns an error for each node that is down.
- * @param only the name of the only node that gets the request, even if it is unresponsive. Used to read the files of a backup from the node
- * that has them.
+ * Returns the responses by node name, and throws if a node fails. Unresponsive nodes are skipped. But `cleanTombstones`
+ * must erase deleted samples from every disk, so it fails while a node is down. A snapshot or backup fails unless the
+ * live nodes, this one included, have all shards between them. A backup and a verification tolerate nodes that fail,
+ * for example with a full disk: the result has the error in place of such a node's response. A verification also
+ * returns an error for each node that is down.
+ * @param only the name of the only node that gets the request, even if it is unresponsive. Used to read the files of a
+ * backup from the node that has them.
  * @param own this node's work on the same order.
  */
 export async function orderOthers<Order extends AdminOrder>(
@@ -27,15 +28,20 @@ export async function orderOthers<Order extends AdminOrder>(
 ): Promise<Map<string, PeerResponse<Order> | Error>> {
   const before = membership.table
   const recipients = currentNodes(before).filter(({ number, name }) =>
-    only === undefined ? ['cleanTombstones', 'verify'].includes(order.kind) || membership.isAlive(number) : name === only,
+    only === undefined
+      ? ['cleanTombstones', 'verify'].includes(order.kind) || membership.isAlive(number)
+      : name === only,
   )
   const failures = new Map<number, string>()
   const demandAllShards = (): void => {
     if (order.kind !== 'snapshot' && order.kind !== 'startBackup') return
-    // One node must have the shard both before and after the command. Nodes take their snapshots at different times, so a shard that moves
-    // may reach its new node after that node's snapshot, and leave the old node before the old node's.
+    // One node must have the shard both before and after the command. Nodes take their snapshots at different times, so
+    // a shard that moves may reach its new node after that node's snapshot, and leave the old node before the old
+    // node's.
     const isKept = (node: number, shard: number): boolean =>
-      !failures.has(node) && recipients.some(({ number }) => number === node) && membership.table.rows[shard]!.ready.includes(node)
+      !failures.has(node) &&
+      recipients.some(({ number }) => number === node) &&
+      membership.table.rows[shard]!.ready.includes(node)
     // If a split has created the shard meanwhile, its series were in the replicas of the shard that it came from.
     const readyBefore = (shard: number): readonly number[] => before.rows[shardOfHash(shard, before.rows.length)]!.ready
     const shard = membership.table.rows.findIndex((_, i) => !readyBefore(i).some((node) => isKept(node, i)))
@@ -55,7 +61,10 @@ export async function orderOthers<Order extends AdminOrder>(
   demandAllShards()
   const others = recipients.filter(({ number }) => number !== membership.number)
   const responses = await Promise.all(
-    others.map(async ({ number, name }) => [name, await outcomeOf(number, peers.request(number, order, longDeadlineMs))] as const),
+    others.map(
+      async ({ number, name }) =>
+        [name, await outcomeOf(number, peers.request(number, order, longDeadlineMs))] as const,
+    ),
   )
   await outcomeOf(membership.number, own)
   demandAllShards()

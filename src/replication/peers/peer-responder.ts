@@ -1,7 +1,7 @@
-// Handles HTTP requests from other nodes (protocols/bus/peer-message.ts). Most are passed on to other parts of the node, but file transfers
-// are served here. A transfer is a directory under ‹data›/promhive/outgoing with hard links to a replica's files, or with a block to
-// upload. The other node gets the transfer's id and list of files, reads the files in pieces, and then releases the transfer, which removes
-// the directory.
+// Handles HTTP requests from other nodes (protocols/bus/peer-message.ts). Most are passed on to other parts of the
+// node, but file transfers are served here. A transfer is a directory under ‹data›/promhive/outgoing with hard links to
+// a replica's files, or with a block to upload. The other node gets the transfer's id and list of files, reads the
+// files in pieces, and then releases the transfer, which removes the directory.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { every, type Clock } from '../../ports/clock.ts'
@@ -54,9 +54,15 @@ export type PeerResponderDependencies = Readonly<{
   /** Runs a hive-wide admin command on this node. */
   obey: (order: AdminOrder) => Promise<PeerResponse<AdminOrder>>
   pushgateway: (request: PushgatewayRequest) => Promise<PeerResponse<PushgatewayRequest>>
-  /** For remote write on another node: this node's newest base (the announcements up to an offset) below `before`; null if it has none. */
+  /**
+   * For remote write on another node: this node's newest base (the announcements up to an offset) below `before`; null
+   * if it has none.
+   */
   baseOf: (shard: ShardId, before: Offset) => Base | null
-  /** For remote write on another node: the encoded positions up to which a shard was sent; null if they are unknown here. */
+  /**
+   * For remote write on another node: the encoded positions up to which a shard was sent; null if they are unknown
+   * here.
+   */
   sentOf: (shard: ShardId) => Uint8Array | null
   /** Number of spooled records that NATS has yet to accept. */
   recordsSpooled: () => number
@@ -67,20 +73,44 @@ export type PeerResponderDependencies = Readonly<{
 /** Gossip is handled elsewhere, because it must work before the storage is open. */
 type StorageRequest = Exclude<PeerRequest, { kind: 'gossip' | 'rules' | 'incidents' }>
 
-/** An open transfer. `names`: the files that may be read. `usedMs`: when it was created or last read; Infinity if it never expires. */
+/**
+ * An open transfer. `names`: the files that may be read. `usedMs`: when it was created or last read; Infinity if it
+ * never expires.
+ */
 type Given = { readonly directory: string; readonly names: ReadonlySet<string>; usedMs: number }
 
 /** Operations that other nodes may request. */
 export const peerOperations = new Map<string, Operation<unknown, unknown>>(
   [
-    operations.runLeaves, operations.labelNames, operations.labelValues, operations.series, operations.latest, operations.lastFloats,
-    operations.samples, operations.chunks, operations.exemplars, operations.status, operations.cardinality, operations.blocks, operations.lacking, operations.cleanTombstones,
-    operations.scopedCardinality, operations.queriedMetrics, repairOperations.summary, repairOperations.countSamples,
+    operations.runLeaves,
+    operations.labelNames,
+    operations.labelValues,
+    operations.series,
+    operations.latest,
+    operations.lastFloats,
+    operations.samples,
+    operations.chunks,
+    operations.exemplars,
+    operations.status,
+    operations.cardinality,
+    operations.blocks,
+    operations.lacking,
+    operations.cleanTombstones,
+    operations.scopedCardinality,
+    operations.queriedMetrics,
+    repairOperations.summary,
+    repairOperations.countSamples,
   ].map((operation) => [operation.name, operation as Operation<unknown, unknown>]),
-) // prettier-ignore
-/** How long an operation waits for memory before it fails. The requesting node then frees the query's memory and restarts it (peers.ts). */
+)
+/**
+ * How long an operation waits for memory before it fails. The requesting node then frees the query's memory and
+ * restarts it (peers.ts).
+ */
 const memoryWaitMs = 15_000
-/** The memory of a response above this size stays reserved until it is sent. Smaller responses leave the process at once. */
+/**
+ * The memory of a response above this size stays reserved until it is sent. Smaller responses leave the process at
+ * once.
+ */
 const heldBytesMin = 1 << 20
 
 export class PeerResponder {
@@ -95,11 +125,15 @@ export class PeerResponder {
     deps.disk.remove(this.#root)
     // Remove abandoned transfers, because their hard links would keep deleted blocks on the disk.
     this.stop = every(deps.clock, abandonedMs, () => {
-      for (const [transferId, { usedMs }] of this.#given) if (deps.clock.monotonicMs() - usedMs > abandonedMs) this.#release(transferId)
+      for (const [transferId, { usedMs }] of this.#given)
+        if (deps.clock.monotonicMs() - usedMs > abandonedMs) this.#release(transferId)
     })
   }
 
-  /** Offers existing files as a transfer with the given id. Unlike other transfers, it never expires: the caller removes the directory. */
+  /**
+   * Offers existing files as a transfer with the given id. Unlike other transfers, it never expires: the caller removes
+   * the directory.
+   */
   give(transferId: string, directory: string, files: readonly CopiedFile[]): void {
     this.#given.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: Infinity })
   }
@@ -156,7 +190,10 @@ export class PeerResponder {
     }
   }
 
-  /** Runs an operation within this node's query memory. `signal` must also fire once the response is sent, to release that memory. */
+  /**
+   * Runs an operation within this node's query memory. `signal` must also fire once the response is sent, to release
+   * that memory.
+   */
   #runOperation(request: OperationRequest, signal: Cancellation): Promise<unknown[]> {
     const { own, workers, clock } = this.#deps
     const operation = peerOperations.get(request.operation)
@@ -172,32 +209,40 @@ export class PeerResponder {
     }
     const options = { ...request, isLastAttempt: request.isPatient }
     return workers.queryMemory.run(demand, async (reservation) => {
-      const responses = await reservation.handOver(() => own.request(operation, questionOf(request), options, reservation))
-      // Reserve three times the size: for the responses, for their encoded message, and for the buffers that the encoder outgrows.
+      const responses = await reservation.handOver(() =>
+        own.request(operation, questionOf(request), options, reservation),
+      )
+      // Reserve three times the size: for the responses, for their encoded message, and for the buffers that the
+      // encoder outgrows.
       const bytes = copiedBytes(responses)
       reservation.reserve(3 * bytes)
-      if (bytes > heldBytesMin && !signal.aborted) signal.addEventListener('abort', reservation.keepForResponse().release, { once: true })
+      if (bytes > heldBytesMin && !signal.aborted)
+        signal.addEventListener('abort', reservation.keepForResponse().release, { once: true })
       return responses
     })
   }
 
   async #transferShard(shard: ShardId, withManifest: boolean): Promise<ShardTransfer> {
     const { workers, replicas } = this.#deps
-    if (!replicas.isInUse(shard)) throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
+    if (!replicas.isInUse(shard))
+      throw new PromhiveError('UNAVAILABLE', `cannot copy shard ${shard}: it is not here`, { shard })
     const until = workers.receivedTo(shard)
     return {
-      ...(await this.#newTransfer((directory) => workers.requestOwner(shard, operations.linkShard, { shard, directory, withManifest }))),
+      ...(await this.#newTransfer((directory) =>
+        workers.requestOwner(shard, operations.linkShard, { shard, directory, withManifest }),
+      )),
       until,
     }
   }
 
   /**
-   * Writes the samples of some shards in a time window as blocks, and offers the blocks as a transfer to the node that uploads to the
-   * bucket. Fails while this node has spooled records, because the window might lack their samples.
+   * Writes the samples of some shards in a time window as blocks, and offers the blocks as a transfer to the node that
+   * uploads to the bucket. Fails while this node has spooled records, because the window might lack their samples.
    */
   window({ shards, total, startMs, endMs }: WindowRequest): Promise<FileTransfer> {
     const { own, disk, recordsSpooled } = this.#deps
-    if (recordsSpooled() > 0) throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)
+    if (recordsSpooled() > 0)
+      throw new PromhiveError('UNAVAILABLE', `${recordsSpooled()} records of this node wait for the NATS servers`)
     // An empty transfer gets no directory, because the disk may be full
     if (shards.length === 0) return Promise.resolve({ copy: '', files: [] })
     return this.#newTransfer(async (directory) => {
@@ -207,7 +252,9 @@ export class PeerResponder {
     })
   }
 
-  /** Writes a shard's samples in a range as a block, and offers it as a transfer to a replica that lacks the samples. */
+  /**
+   * Writes a shard's samples in a range as a block, and offers it as a transfer to a replica that lacks the samples.
+   */
   async extract({ shard, total, offset, span, key }: ExtractRequest): Promise<ExtractResponse> {
     const { own, workers, disk, membership } = this.#deps
     const caughtUp = { isLookedUp: true, isLastAttempt: false }
@@ -234,7 +281,10 @@ export class PeerResponder {
     return { ...transfer, lacking }
   }
 
-  /** Ends a transfer by moving its files to `directory`. This replaces the download when this node has requested the transfer itself. */
+  /**
+   * Ends a transfer by moving its files to `directory`. This replaces the download when this node has requested the
+   * transfer itself.
+   */
   take(transferId: string, directory: string): void {
     this.#deps.disk.rename(this.#given.get(transferId)!.directory, directory)
     this.#given.delete(transferId)
@@ -249,7 +299,11 @@ export class PeerResponder {
       disk.remove(directory)
       throw thrown
     })
-    this.#given.set(transferId, { directory, names: new Set(files.map(({ name }) => name)), usedMs: clock.monotonicMs() })
+    this.#given.set(transferId, {
+      directory,
+      names: new Set(files.map(({ name }) => name)),
+      usedMs: clock.monotonicMs(),
+    })
     return { copy: transferId, files }
   }
 

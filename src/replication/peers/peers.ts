@@ -1,6 +1,6 @@
-// Sends HTTP requests to other nodes of the hive. A request may run for minutes, so its timeout would reveal a failed peer too late. A
-// request is therefore also cancelled when the peer's heartbeats stop, when the peer fails a ping, or when a ping shows that the peer has
-// restarted.
+// Sends HTTP requests to other nodes of the hive. A request may run for minutes, so its timeout would reveal a failed
+// peer too late. A request is therefore also cancelled when the peer's heartbeats stop, when the peer fails a ping, or
+// when a ping shows that the peer has restarted.
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -34,7 +34,10 @@ export class Peers {
   readonly #membership: Membership
   readonly #http: Http
   readonly #clock: Clock
-  /** One client for each certificate of another node. The table lists these certificates, so nodes need no certificate authority. */
+  /**
+   * One client for each certificate of another node. The table lists these certificates, so nodes need no certificate
+   * authority.
+   */
   readonly #clients = new Map<string | undefined, HttpClient>()
 
   constructor(http: Http, membership: Membership, clock: Clock) {
@@ -48,7 +51,9 @@ export class Peers {
     if (client === undefined) {
       const files = { ca: '', caFile: '', cert: '', certFile: '', key: '', keyFile: '' }
       const checked =
-        certificate === undefined ? { insecureSkipVerify: true } : { insecureSkipVerify: false, knownCertificate: certificate }
+        certificate === undefined
+          ? { insecureSkipVerify: true }
+          : { insecureSkipVerify: false, knownCertificate: certificate }
       const tls = { ...files, serverName: '', minVersion: '', maxVersion: '', ...checked } as const
       this.#clients.set(certificate, (client = this.#http.client({ followRedirects: false, enableHttp2: false, tls })))
     }
@@ -65,7 +70,8 @@ export class Peers {
     const membership = this.#membership
     const { table } = membership
     const peer = nodeOf(table, node)
-    if (peer === undefined) throw new PromhiveError('UNAVAILABLE', `cannot send a request to node ${node}: the hive does not know it`)
+    if (peer === undefined)
+      throw new PromhiveError('UNAVAILABLE', `cannot send a request to node ${node}: the hive does not know it`)
     const stop = new Cancel()
     const cancel = (): void => stop.cancel()
     signal?.addEventListener('abort', cancel, { once: true })
@@ -94,15 +100,25 @@ export class Peers {
     if (response.status === 200) return currentResponse(node, request, decodePeerMessage(response.body))
     if (response.status === 500) {
       const failure = decodeFailure(response.body)
-      // The peer had no memory for its part of the query. Free the query's memory on this node and restart the query, because two queries
-      // could deadlock if each held memory on one node while it waited for memory on the other.
+      // The peer had no memory for its part of the query. Free the query's memory on this node and restart the query,
+      // because two queries could deadlock if each held memory on one node while it waited for memory on the other.
       if (failure.detail['isWaitingForMemory'] === true) reservation?.restart()
       throw failure
     }
-    throw new PromhiveError('UNAVAILABLE', `cannot send a request to ${peer.name}: it responds with ${response.status}`, { node })
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `cannot send a request to ${peer.name}: it responds with ${response.status}`,
+      { node },
+    )
   }
 
-  #send(peer: ClusterNode, request: PeerRequest, timeoutMs: number, signal?: Cancellation, into?: ReservedBody): Promise<HttpResponse> {
+  #send(
+    peer: ClusterNode,
+    request: PeerRequest,
+    timeoutMs: number,
+    signal?: Cancellation,
+    into?: ReservedBody,
+  ): Promise<HttpResponse> {
     return this.#client(peer).request({
       method: 'POST',
       url: peer.address + peerPath,
@@ -116,7 +132,10 @@ export class Peers {
     })
   }
 
-  /** Pings a node while a request is pending, and calls `lost` if a ping fails or the node has restarted. Returns a stop function. */
+  /**
+   * Pings a node while a request is pending, and calls `lost` if a ping fails or the node has restarted. Returns a stop
+   * function.
+   */
   #whileReached(peer: ClusterNode, lost: () => void): () => void {
     let timer = this.#clock.after(pingEveryMs, () => void request())
     let isOver = false
@@ -146,13 +165,15 @@ export class Peers {
 }
 
 /**
- * The bytes of query memory to reserve for each byte of the response to a request. The reservation covers the body, the buffers that are
- * outgrown while receiving it, and the decoded value. The decoded value is much larger if it has an object for each series instead of
- * columns.
+ * The bytes of query memory to reserve for each byte of the response to a request. The reservation covers the body, the
+ * buffers that are outgrown while receiving it, and the decoded value. The decoded value is much larger if it has an
+ * object for each series instead of columns.
  */
 function expansionOf(request: PeerRequest): number {
   if (request.kind !== 'ask') return 3
   const { latest, samples, chunks, runLeaves } = operations
-  const isRaw = request.operation === runLeaves.name && (request.question as LeavesRequest).leaves.some(({ work }) => work.kind === 'raw')
+  const isRaw =
+    request.operation === runLeaves.name &&
+    (request.question as LeavesRequest).leaves.some(({ work }) => work.kind === 'raw')
   return isRaw || [latest, samples, chunks].some(({ name }) => name === request.operation) ? 8 : 3
 }

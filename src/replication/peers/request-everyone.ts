@@ -18,16 +18,27 @@ export type RequestOwn = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A
 /** Asks all nodes. `onMissing` gets the name of each member whose part the response lacks. */
 export type RequestAll = <Q, A>(channel: Channel<Q, A>, request: Q, onMissing?: OnMissing) => Promise<A>
 type OnMissing = (node: string, isAlive: boolean) => void
-export type EveryoneDependencies = Readonly<{ bus: Bus; membership: NodeMembership; request: RequestOwn; logger: Logger }>
+export type EveryoneDependencies = Readonly<{
+  bus: Bus
+  membership: NodeMembership
+  request: RequestOwn
+  logger: Logger
+}>
 
 /** Well below the default `max_payload` of NATS, 1 MiB. The metadata of one target can take tens of kilobytes. */
 const pieceBytesMax = 128 << 10
 
 /** A channel whose response is a list, with the function that merges the lists of all nodes. */
-type Merged<Q, Item> = Readonly<{ channel: Channel<Q, readonly Item[]>; merge: (lists: Lists<Item>) => readonly Item[] }>
+type Merged<Q, Item> = Readonly<{
+  channel: Channel<Q, readonly Item[]>
+  merge: (lists: Lists<Item>) => readonly Item[]
+}>
 type Lists<Item> = readonly (readonly Item[])[]
 
-function merged<Q, Item>(channel: Channel<Q, readonly Item[]>, merge = (lists: Lists<Item>): readonly Item[] => lists.flat()) {
+function merged<Q, Item>(
+  channel: Channel<Q, readonly Item[]>,
+  merge = (lists: Lists<Item>): readonly Item[] => lists.flat(),
+) {
   // The table below holds channels of different types
   return [channel.name, { channel, merge } as Merged<unknown, unknown>] as const
 }
@@ -120,8 +131,8 @@ function* piecesOf(items: readonly unknown[]): Iterable<unknown[]> {
 }
 
 /**
- * Answers the requests of other nodes, and returns a function that asks all nodes if a request concerns their common work. If a live node
- * does not answer, this is logged, and its part is missing.
+ * Answers the requests of other nodes, and returns a function that asks all nodes if a request concerns their common
+ * work. If a live node does not answer, this is logged, and its part is missing.
  */
 export function requestEveryone({
   bus,
@@ -130,7 +141,9 @@ export function requestEveryone({
   logger,
 }: EveryoneDependencies): Readonly<{ request: RequestAll; close(): void }> {
   const endings = Array.from(hiveChannels.values(), ({ channel }) =>
-    servePieces(bus, statusSubject(membership.number, channel), async (payload) => piecesOf(await request(channel, payload))),
+    servePieces(bus, statusSubject(membership.number, channel), async (payload) =>
+      piecesOf(await request(channel, payload)),
+    ),
   )
   const requestOther = async (
     node: number,
@@ -140,11 +153,16 @@ export function requestEveryone({
   ): Promise<readonly unknown[]> => {
     const items: unknown[] = []
     try {
-      await requestPieces(bus, statusSubject(node, channel), payload, channel.deadlineMs, (piece) => appendAll(items, piece))
+      await requestPieces(bus, statusSubject(node, channel), payload, channel.deadlineMs, (piece) =>
+        appendAll(items, piece),
+      )
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
       const name = membership.table.nodes.find(({ number }) => number === node)?.name
-      logger.warn({ node: name, question: channel.name, err: messageOf(thrown) }, 'A node does not respond: status pages lack its part')
+      logger.warn(
+        { node: name, question: channel.name, err: messageOf(thrown) },
+        'A node does not respond: status pages lack its part',
+      )
       onFailure()
     }
     return items
@@ -160,7 +178,9 @@ export function requestEveryone({
       return shared.merge(
         await Promise.all([
           own,
-          ...others.map(({ number, name }) => requestOther(number, shared.channel, payload, () => onMissing?.(name, true))),
+          ...others.map(({ number, name }) =>
+            requestOther(number, shared.channel, payload, () => onMissing?.(name, true)),
+          ),
         ]),
       ) as A
     },

@@ -1,8 +1,8 @@
-// Fetches another node's report of its unfinished appends: through NATS, or else by HTTP, because a node without NATS keeps scraping and
-// sends its records to the replicas as hints.
+// Fetches another node's report of its unfinished appends: through NATS, or else by HTTP, because a node without NATS
+// keeps scraping and sends its records to the replicas as hints.
 //
-// A rule waits longer than a client, because half a scrape can fire a false alert. The wait is bounded, and is not repeated while the node
-// stays unresponsive, so that real outages still page.
+// A rule waits longer than a client, because half a scrape can fire a false alert. The wait is bounded, and is not
+// repeated while the node stays unresponsive, so that real outages still page.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { sendRequest } from '../../../cluster/messaging.ts'
 import type { Bus } from '../../../cluster/ports.ts'
@@ -23,9 +23,14 @@ const httpDeadlineMs = 2_500
 const clientWaitMs = 500
 /** How long a rule waits for a node whose last request has timed out. */
 const retryWaitMs = 250
-/** For how long NATS is not used for a node after a failure, and for how long clients skip a node that has kept one waiting. */
+/**
+ * For how long NATS is not used for a node after a failure, and for how long clients skip a node that has kept one
+ * waiting.
+ */
 const skipMs = 3_000
-/** How long a late report is reused. Replicas must still be able to hide what was appended since (`hiveHiddenMsMax`). */
+/**
+ * How long a late report is reused. Replicas must still be able to hide what was appended since (`hiveHiddenMsMax`).
+ */
 const reuseMs = 5_000
 
 export class AppendReports {
@@ -43,8 +48,8 @@ export class AppendReports {
   }
 
   /**
-   * Returns null if the node does not respond in time. The rules of a group run one after another, so their waits would add up. They share
-   * a late report instead, which hides nothing that was finished when their evaluation began.
+   * Returns null if the node does not respond in time. The rules of a group run one after another, so their waits would
+   * add up. They share a late report instead, which hides nothing that was finished when their evaluation began.
    */
   async forRule(timeMs: number): Promise<AppendReport | null> {
     const { clock } = this.#deps
@@ -85,11 +90,16 @@ export class AppendReports {
     }
   }
 
-  /** An unresponsive node gets one request at a time, which continues after `unresponsiveWaitMs`, so that a late response counts too. */
+  /**
+   * An unresponsive node gets one request at a time, which continues after `unresponsiveWaitMs`, so that a late
+   * response counts too.
+   */
   async #byHttp(unresponsiveWaitMs: number): Promise<HiddenAppends | null> {
     // A node without heartbeats may still be working behind a partition, but is more likely dead
     if (this.#state === 'responsive')
-      return this.#deps.membership.isTakenOver(this.#node) ? this.#within(retryWaitMs, this.#request()) : this.#request()
+      return this.#deps.membership.isTakenOver(this.#node)
+        ? this.#within(retryWaitMs, this.#request())
+        : this.#request()
     if (this.#state === 'retrying') return null
     this.#state = 'retrying'
     return this.#within(unresponsiveWaitMs, this.#request())

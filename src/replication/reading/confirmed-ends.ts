@@ -1,11 +1,13 @@
-// Tracks up to what time each local replica is known to be complete, so that queries can report from when on samples may be missing. NATS
-// confirms that a log ended at some offset at some time; once the replica has received that offset, it is complete up to that time. Each
-// shard is tracked separately, because NATS may respond for one log and not for another.
+// Tracks up to what time each local replica is known to be complete, so that queries can report from when on samples
+// may be missing. NATS confirms that a log ended at some offset at some time; once the replica has received that
+// offset, it is complete up to that time. Each shard is tracked separately, because NATS may respond for one log and
+// not for another.
 import type { Offset, ShardId } from '../../model/ids.ts'
 
 /**
- * The state of one replica: it has the records up to the offset `received`, and is complete up to the monotonic time `completeMs`. `end`
- * and `atMs` are the oldest confirmation whose offset it has not reached yet; `end` is Infinity if there is none.
+ * The state of one replica: it has the records up to the offset `received`, and is complete up to the monotonic time
+ * `completeMs`. `end` and `atMs` are the oldest confirmation whose offset it has not reached yet; `end` is Infinity if
+ * there is none.
  */
 type Progress = { received: number; completeMs: number; end: Offset; atMs: number }
 
@@ -41,8 +43,8 @@ export class ConfirmedEnds {
   }
 
   /**
-   * The first end of the log that NATS has confirmed since this process started; undefined until then. No record that an earlier run of
-   * this node wrote to the log or acknowledged has a higher offset.
+   * The first end of the log that NATS has confirmed since this process started; undefined until then. No record that
+   * an earlier run of this node wrote to the log or acknowledged has a higher offset.
    */
   firstEnd(shard: ShardId): number | undefined {
     return this.#firsts[shard]

@@ -1,12 +1,14 @@
-// Routes a query to one replica of each shard and collects the responses; replica-responder.ts is the other side. The shard leader
-// applies each record before the writer gets its ack, and therefore has all acknowledged samples. Any other replica, and a new leader, must
-// first catch up: to the query's read index, or else to the end of the log, which it fetches from NATS. replica-choice.ts decides when a
-// follower is worth that wait. If a node fails or has a loss, the next in-sync replica is tried.
+// Routes a query to one replica of each shard and collects the responses; replica-responder.ts is the other side. The
+// shard leader applies each record before the writer gets its ack, and therefore has all acknowledged samples. Any
+// other replica, and a new leader, must first catch up: to the query's read index, or else to the end of the log, which
+// it fetches from NATS. replica-choice.ts decides when a follower is worth that wait. If a node fails or has a loss,
+// the next in-sync replica is tried.
 //
-// If all in-sync replicas of a shard fail, this node polls the others over HTTP for their views: what each knows about the table and the
-// ends of the logs. It then makes a last attempt, in which nodes that are partitioned from NATS may respond too, if they have every record
-// that any node knows of. If that fails as well, it reads a partial replica. Unreadable shards and possibly missing samples are reported to
-// the caller as gaps (src/storage/shared/gaps.ts). While NATS is known to be down, a query begins with the poll.
+// If all in-sync replicas of a shard fail, this node polls the others over HTTP for their views: what each knows about
+// the table and the ends of the logs. It then makes a last attempt, in which nodes that are partitioned from NATS may
+// respond too, if they have every record that any node knows of. If that fails as well, it reads a partial replica.
+// Unreadable shards and possibly missing samples are reported to the caller as gaps (src/storage/shared/gaps.ts). While
+// NATS is known to be down, a query begins with the poll.
 import { appendAll } from '../../base/append-all.ts'
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -19,7 +21,13 @@ import type { Gaps } from '../../storage/shared/gaps.ts'
 import { operations, type LocalRead, type Operation, type SeriesHolders } from '../../storage/shared/operations.ts'
 import { leaderOf, type Membership } from '../../../actors/membership/membership.ts'
 import type { Peers } from '../peers/peers.ts'
-import { absentPeerMs, longDeadlineMs, partitionedMs, settledMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import {
+  absentPeerMs,
+  longDeadlineMs,
+  partitionedMs,
+  settledMs,
+  viewDeadlineMs,
+} from '../../../actors/membership/timers.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import { QueryLosses } from '../repair/query-losses.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
@@ -43,12 +51,15 @@ const probeMs = 500
 /** How often the nodes of an unavailable shard are pinged. */
 const pingEveryMs = 5_000
 /**
- * How long a query waits for the pings of an unavailable shard's nodes. The wait is short, because a request to a dead host takes seconds
- * to fail.
+ * How long a query waits for the pings of an unavailable shard's nodes. The wait is short, because a request to a dead
+ * host takes seconds to fail.
  */
 const pingWaitMs = 250
 
-/** The shards to request from one node. `isOptional`: for some shards, the node was preferred to a leader that could have responded. */
+/**
+ * The shards to request from one node. `isOptional`: for some shards, the node was preferred to a leader that could
+ * have responded.
+ */
 type Share = {
   readonly node: NodeId
   readonly shards: ShardId[]
@@ -58,7 +69,10 @@ type Share = {
   index?: ReadIndex | undefined
 }
 
-/** The hive's `SeriesHolders`: lets a query read the series of all nodes in the same way as those of the local storage workers. */
+/**
+ * The hive's `SeriesHolders`: lets a query read the series of all nodes in the same way as those of the local storage
+ * workers.
+ */
 export class HiveHolders implements SeriesHolders {
   readonly #membership: Membership
   readonly #own: OwnReplicas
@@ -68,14 +82,20 @@ export class HiveHolders implements SeriesHolders {
   readonly #leaders: { node: NodeId; sinceMs: number }[] = []
   readonly #poller: ViewPoller
   /**
-   * Unavailable shards: all their in-sync replicas failed a query's last attempt. Later queries that accept gaps do not try these replicas
-   * until one of their nodes sends heartbeats or responds to a ping.
+   * Unavailable shards: all their in-sync replicas failed a query's last attempt. Later queries that accept gaps do not
+   * try these replicas until one of their nodes sends heartbeats or responds to a ping.
    */
   readonly #lost = new Set<number>()
   readonly #choice: ReplicaChoice
-  /** Only leaders are read for a while after a follower has failed, because followers keep failing while NATS does not respond. */
+  /**
+   * Only leaders are read for a while after a follower has failed, because followers keep failing while NATS does not
+   * respond.
+   */
   #leadersOnlyUntilMs = -Infinity
-  /** Whether a first attempt has failed since this node began to spool. Some logs are then slow or lost, although others work. */
+  /**
+   * Whether a first attempt has failed since this node began to spool. Some logs are then slow or lost, although others
+   * work.
+   */
   #hasFailedWhileSpooling = false
   #pingedMs = -Infinity
   #probedMs = -Infinity
@@ -91,8 +111,9 @@ export class HiveHolders implements SeriesHolders {
     this.#membership.table.rows.forEach(({ ready }, shard) => {
       this.#leaders[shard] = { node: ready[0] ?? 0, sinceMs: -Infinity }
     })
-    // A leader is trusted to have all records only after it has led for `settledMs`. Follow every change of the membership, so that this
-    // time starts again for a leader that was briefly down, even if no query ran during its absence.
+    // A leader is trusted to have all records only after it has led for `settledMs`. Follow every change of the
+    // membership, so that this time starts again for a leader that was briefly down, even if no query ran during its
+    // absence.
     this.#membership.onChange(() => {
       for (const shard of this.#membership.table.rows.keys()) {
         this.#leaderOf(shard)
@@ -127,7 +148,8 @@ export class HiveHolders implements SeriesHolders {
     if (index === undefined) return null
     if (this.#own.quietMs > partitionedMs) await this.#probe()
     const shards = [...membership.table.rows.keys()]
-    const isWhole = (): boolean => membership.fence === null && shards.every((shard) => owedUntilMs(membership, shard) === -Infinity)
+    const isWhole = (): boolean =>
+      membership.fence === null && shards.every((shard) => owedUntilMs(membership, shard) === -Infinity)
     if (!this.#mayReadFollowers || this.#isSplitting || !this.#isValid(index, shards) || !isWhole()) return null
     const about = { shards, total: totalOf(membership.table), offsets: index.offsets, isIndexed: true }
     try {
@@ -145,25 +167,37 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * Runs a storage operation on one replica of each shard. Without `gaps`, a shard that cannot be read throws UNAVAILABLE. With `gaps`,
-   * such a shard is noted as a gap, and the call throws only if nothing can be read or this process is fenced.
+   * Runs a storage operation on one replica of each shard. Without `gaps`, a shard that cannot be read throws
+   * UNAVAILABLE. With `gaps`, such a shard is noted as a gap, and the call throws only if nothing can be read or this
+   * process is fenced.
    */
-  async requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps, index?: ReadIndex): Promise<A[]> {
+  async requestAll<Q, A>(
+    operation: Operation<Q, A>,
+    request: Q,
+    signal?: Cancellation,
+    gaps?: Gaps,
+    index?: ReadIndex,
+  ): Promise<A[]> {
     const responses: A[] = []
     /** Shards for which no in-sync replica responds. */
     const lost: number[] = []
     let why: PromhiveError | null = null
     const failures = new Map<number, string>()
     const losses = new QueryLosses(gaps)
-    const hasFailed = (shard: ShardId): boolean => this.#membership.table.rows[shard]!.ready.every((node) => failures.has(node))
+    const hasFailed = (shard: ShardId): boolean =>
+      this.#membership.table.rows[shard]!.ready.every((node) => failures.has(node))
     /** Shards that have yet to be read. */
     let open = this.#membership.table.rows.map((_, shard) => shard)
     let total = open.length
-    /** Adds the children of unread shards that have split. A shard that was read before its split has already returned their series. */
+    /**
+     * Adds the children of unread shards that have split. A shard that was read before its split has already returned
+     * their series.
+     */
     const followSplits = (): boolean => {
       const { length } = this.#membership.table.rows
       if (total === length) return false
-      for (; total < length; total++) for (const shards of [open, lost]) if (shards.includes(parentOf(total))) shards.push(total)
+      for (; total < length; total++)
+        for (const shards of [open, lost]) if (shards.includes(parentOf(total))) shards.push(total)
       if (gaps !== undefined) gaps.shards = total
       return true
     }
@@ -182,7 +216,8 @@ export class HiveHolders implements SeriesHolders {
     let hasRetried = false
     const read = new Set<ShardId>()
     while (open.length > 0) {
-      // A replica that has split refuses requests that assume the old number of shards, so the earlier failures may no longer apply.
+      // A replica that has split refuses requests that assume the old number of shards, so the earlier failures may no
+      // longer apply.
       if (followSplits()) {
         failures.clear()
         view = null
@@ -209,8 +244,8 @@ export class HiveHolders implements SeriesHolders {
       outcomes.forEach((outcome, i) => {
         const { node, shards, isOptional = false } = shares[i]!
         if (outcome.status === 'fulfilled') {
-          // NATS may have lost a log during the request, so that a shard must now be skipped (see `#isOwed`). The response covers all
-          // shards of the request together, so discard it and request the other shards again.
+          // NATS may have lost a log during the request, so that a shard must now be skipped (see `#isOwed`). The
+          // response covers all shards of the request together, so discard it and request the other shards again.
           const owed = gaps === undefined ? [] : shards.filter((shard) => this.#isOwed(shard, gaps))
           if (owed.length > 0) return appendAll(open, shards)
           for (const shard of shards) {
@@ -223,22 +258,30 @@ export class HiveHolders implements SeriesHolders {
         const reason: unknown = outcome.reason
         if (losses.note(node, reason)) return appendAll(open, shards)
         // Older releases fail with STORAGE_CORRUPT instead of reporting a loss.
-        if (signal?.aborted === true || !(reason instanceof PromhiveError) || !['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code))
+        if (
+          signal?.aborted === true ||
+          !(reason instanceof PromhiveError) ||
+          !['UNAVAILABLE', 'STORAGE_CORRUPT'].includes(reason.code)
+        )
           throw reason
         if (isOptional) this.#leadersOnlyUntilMs = this.#clock.monotonicMs() + absentPeerMs
-        // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing it. A node that was
-        // preferred to the leader and only refused is not excluded, because it may still answer for the shards that it leads.
+        // `node` in the error's detail means that the request itself failed (peers.ts), rather than a replica refusing
+        // it. A node that was preferred to the leader and only refused is not excluded, because it may still answer for
+        // the shards that it leads.
         if (!isOptional || 'node' in reason.detail) failures.set(node, reason.message)
         if ('node' in reason.detail) this.#poller.noteUnreached(node)
         appendAll(open, shards)
       })
     }
     followSplits()
-    if (gaps !== undefined && lost.length > 0) appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
-    // A fenced process must not answer: a newer incarnation of its node may have more samples. No poll would reveal those samples, because
-    // both processes have the same node number.
-    if (this.#membership.fence !== null) throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
-    if (responses.length === 0) throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
+    if (gaps !== undefined && lost.length > 0)
+      appendAll(responses, await this.#requestPartial(lost, operation, request, gaps, signal))
+    // A fenced process must not answer: a newer incarnation of its node may have more samples. No poll would reveal
+    // those samples, because both processes have the same node number.
+    if (this.#membership.fence !== null)
+      throw new PromhiveError('UNAVAILABLE', `cannot read samples: ${this.#membership.fence.why}`)
+    if (responses.length === 0)
+      throw why ?? new PromhiveError('UNAVAILABLE', 'cannot read anything: no node that has samples answers')
     return responses
   }
 
@@ -260,8 +303,8 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * Sends NATS a request after a long time without a response, which may only mean that this node is idle. A response resets `quietMs`, so
-   * that leaders are trusted again. One probe serves all queries of the next few seconds.
+   * Sends NATS a request after a long time without a response, which may only mean that this node is idle. A response
+   * resets `quietMs`, so that leaders are trusted again. One probe serves all queries of the next few seconds.
    */
   #probe(): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
@@ -273,9 +316,9 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * After a shard's log was lost and replaced, some nodes may have samples that they have yet to append to the new log. Adds a gap if such
-   * samples may lie in the query's range. Returns whether the shard must be skipped, because the query needs the whole range.
-   * Rules do without these samples, because their node may be dead for days.
+   * After a shard's log was lost and replaced, some nodes may have samples that they have yet to append to the new log.
+   * Adds a gap if such samples may lie in the query's range. Returns whether the shard must be skipped, because the
+   * query needs the whole range. Rules do without these samples, because their node may be dead for days.
    */
   #isOwed(shard: ShardId, gaps: Gaps): boolean {
     const untilMs = owedUntilMs(this.#membership, shard)
@@ -303,12 +346,18 @@ export class HiveHolders implements SeriesHolders {
     }
     const sendRequest = async ([node, shards]: [number, number[]]): Promise<A[]> => {
       const lacking = async (): Promise<Map<number, number>> =>
-        new Map((await this.#request({ node, shards, isLookedUp: true }, null, operations.lacking, null, signal, partial)).flat())
+        new Map(
+          (
+            await this.#request({ node, shards, isLookedUp: true }, null, operations.lacking, null, signal, partial)
+          ).flat(),
+        )
       try {
         const before = gaps.needsWholeRange ? await lacking() : new Map<number, number>()
         const used = shards.filter((shard) => (before.get(shard) ?? -Infinity) <= gaps.startMs)
         const found =
-          used.length === 0 ? [] : await this.#request({ node, shards: used, isLookedUp: true }, null, operation, request, signal, partial)
+          used.length === 0
+            ? []
+            : await this.#request({ node, shards: used, isLookedUp: true }, null, operation, request, signal, partial)
         const after = await lacking()
         for (const shard of shards) {
           if (!used.includes(shard)) gaps.lacksAll(shard)
@@ -316,7 +365,8 @@ export class HiveHolders implements SeriesHolders {
         }
         return found
       } catch (thrown) {
-        if (signal?.aborted === true || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE') throw thrown
+        if (signal?.aborted === true || !(thrown instanceof PromhiveError) || thrown.code !== 'UNAVAILABLE')
+          throw thrown
         for (const shard of shards) gaps.lacksAll(shard)
         return []
       }
@@ -324,7 +374,10 @@ export class HiveHolders implements SeriesHolders {
     return (await Promise.all(Array.from(byNode, sendRequest))).flat()
   }
 
-  /** Pings the nodes of unavailable shards. A node without heartbeats may still respond, for example if it uses other NATS servers now. */
+  /**
+   * Pings the nodes of unavailable shards. A node without heartbeats may still respond, for example if it uses other
+   * NATS servers now.
+   */
   async #pingLost(): Promise<void> {
     const { rows } = this.#membership.table
     for (const shard of this.#lost) if (!this.#isLost(shard)) this.#lost.delete(shard)
@@ -338,11 +391,18 @@ export class HiveHolders implements SeriesHolders {
     await Promise.race([Promise.allSettled(Array.from(unresponsive, ping)), this.#clock.sleep(pingWaitMs)])
   }
 
-  /** Whether a shard is still unavailable (see `#lost`). Always false on a partitioned node, which cannot know who is alive. */
+  /**
+   * Whether a shard is still unavailable (see `#lost`). Always false on a partitioned node, which cannot know who is
+   * alive.
+   */
   #isLost(shard: ShardId): boolean {
     const { ready } = this.#membership.table.rows[shard]!
     const { number, isPartitioned } = this.#membership
-    return !isPartitioned && this.#lost.has(shard) && !ready.some((node) => node === number || this.#membership.isAlive(node))
+    return (
+      !isPartitioned &&
+      this.#lost.has(shard) &&
+      !ready.some((node) => node === number || this.#membership.isAlive(node))
+    )
   }
 
   #request<Q, A>(
@@ -375,14 +435,25 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /** Polls the nodes for a last attempt, in which only those count as failed that are known to be gone. */
-  async #prepareLastAttempt(shards: readonly ShardId[], failures: Map<NodeId, string>, gaps: Gaps | undefined): Promise<HiveView> {
-    const view = await this.#poller.poll(shards, { acceptsGaps: gaps !== undefined, isWithoutLogs: this.#isWithoutLogs })
+  async #prepareLastAttempt(
+    shards: readonly ShardId[],
+    failures: Map<NodeId, string>,
+    gaps: Gaps | undefined,
+  ): Promise<HiveView> {
+    const view = await this.#poller.poll(shards, {
+      acceptsGaps: gaps !== undefined,
+      isWithoutLogs: this.#isWithoutLogs,
+    })
     failures.clear()
-    for (const { number, name } of this.#membership.table.nodes) if (this.#poller.isGone(number)) failures.set(number, `${name} is down`)
+    for (const { number, name } of this.#membership.table.nodes)
+      if (this.#poller.isGone(number)) failures.set(number, `${name} is down`)
     return view
   }
 
-  /** Whether a first attempt would only wait for NATS again, or could read a replica that lacks spooled records without noticing it. */
+  /**
+   * Whether a first attempt would only wait for NATS again, or could read a replica that lacks spooled records without
+   * noticing it.
+   */
   async #needsView(): Promise<boolean> {
     this.#hasFailedWhileSpooling &&= this.#own.isSpooling
     return this.#hasFailedWhileSpooling || (this.#poller.mayLackSpooled && (await this.#poller.lacksSpooled()))
@@ -421,9 +492,16 @@ export class HiveHolders implements SeriesHolders {
         continue
       }
       defaults.set(shard, best)
-      if (hasChoice) candidates.set(shard, left.filter((node) => membership.isAlive(node) && this.#poller.isReached(node))) // prettier-ignore
+      if (hasChoice)
+        candidates.set(
+          shard,
+          left.filter((node) => membership.isAlive(node) && this.#poller.isReached(node)),
+        )
     }
-    const chosen = this.#choice.choose(candidates, isIndexed && reservationOf(signal)?.rank.priority === priorities.rule)
+    const chosen = this.#choice.choose(
+      candidates,
+      isIndexed && reservationOf(signal)?.rank.priority === priorities.rule,
+    )
     for (const [shard, best] of defaults) {
       const node = chosen.get(shard) ?? best
       const share: Share = shares.get(node) ?? { node, shards: [], isLookedUp: false }
@@ -443,12 +521,17 @@ export class HiveHolders implements SeriesHolders {
 
   /** Whether the nodes that vouch for a read index certainly lead these shards. */
   #isValid(index: ReadIndex | undefined, shards: readonly ShardId[]): boolean {
-    return index?.revision === this.#membership.table.revision && shards.every((shard) => this.#isLeader(shard, index.leaders[shard] ?? -1))
+    return (
+      index?.revision === this.#membership.table.revision &&
+      shards.every((shard) => this.#isLeader(shard, index.leaders[shard] ?? -1))
+    )
   }
 
   #unreadable(shard: ShardId, failures: ReadonlyMap<number, string>): PromhiveError {
     const why = this.#membership.table.rows[shard]!.ready.map((one) => failures.get(one)).join('; ')
-    return new PromhiveError('UNAVAILABLE', `cannot read shard ${shard}: no node that has it answers: ${why}`, { shard })
+    return new PromhiveError('UNAVAILABLE', `cannot read shard ${shard}: no node that has it answers: ${why}`, {
+      shard,
+    })
   }
 
   /** Picks the replica to query. A recently unreachable node comes last, because it may again take seconds to fail. */
@@ -456,14 +539,21 @@ export class HiveHolders implements SeriesHolders {
     const { isPartitioned, number } = this.#membership
     const isReached = (node: NodeId): boolean => this.#poller.isReached(node)
     // A partitioned node misses other nodes' writes, so it prefers their replicas to its own.
-    if (isPartitioned) return nodes.find((node) => node !== number && isReached(node)) ?? nodes.find((node) => node === number) ?? nodes[0]
+    if (isPartitioned)
+      return (
+        nodes.find((node) => node !== number && isReached(node)) ?? nodes.find((node) => node === number) ?? nodes[0]
+      )
     const alive = nodes.filter((node) => this.#membership.isAlive(node))
     return alive.find(isReached) ?? alive[0] ?? nodes[0]
   }
 
   /** False while NATS may be down, because only a leader can respond without NATS. */
   get #mayReadFollowers(): boolean {
-    return !this.#membership.isPartitioned && this.#own.quietMs <= partitionedMs && this.#clock.monotonicMs() >= this.#leadersOnlyUntilMs
+    return (
+      !this.#membership.isPartitioned &&
+      this.#own.quietMs <= partitionedMs &&
+      this.#clock.monotonicMs() >= this.#leadersOnlyUntilMs
+    )
   }
 
   #leaderOf(shard: ShardId): Readonly<{ node: NodeId; sinceMs: number }> {
@@ -473,20 +563,31 @@ export class HiveHolders implements SeriesHolders {
   }
 
   /**
-   * Whether the planner may soon replace `node` as the shard's leader, because replicas are moving. If the leader were partitioned at that
-   * moment, it would not learn of the change, and would answer without the records that its successor acks.
+   * Whether the planner may soon replace `node` as the shard's leader, because replicas are moving. If the leader were
+   * partitioned at that moment, it would not learn of the change, and would answer without the records that its
+   * successor acks.
    */
   #mayMove(shard: ShardId, node: NodeId): boolean {
     const { rows, nodes, copies: replicas } = this.#membership.table
     const { ready, learning } = rows[shard]!
-    return learning.length > 0 || ready.length > replicas || nodes.find(({ number }) => number === node)?.state === 'draining'
+    return (
+      learning.length > 0 ||
+      ready.length > replicas ||
+      nodes.find(({ number }) => number === node)?.state === 'draining'
+    )
   }
 
-  /** Whether the node has certainly led the shard for `settledMs`, so that it need not fetch the end of the log before it responds. */
+  /**
+   * Whether the node has certainly led the shard for `settledMs`, so that it need not fetch the end of the log before
+   * it responds.
+   */
   #isLeader(shard: ShardId, node: NodeId): boolean {
     const leader = this.#leaderOf(shard)
     if (this.#own.quietMs > partitionedMs || this.#mayMove(shard, node)) return false
     // After a recent partition, this node cannot know whether another node was the leader meanwhile.
-    return node === leader.node && Math.min(this.#clock.monotonicMs() - leader.sinceMs, this.#membership.connectedForMs) > settledMs
+    return (
+      node === leader.node &&
+      Math.min(this.#clock.monotonicMs() - leader.sinceMs, this.#membership.connectedForMs) > settledMs
+    )
   }
 }

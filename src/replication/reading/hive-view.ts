@@ -1,13 +1,18 @@
-// What the nodes that respond know about some shards, when NATS cannot say: where the logs end, and which records a replica may lack.
+// What the nodes that respond know about some shards, when NATS cannot say: where the logs end, and which records a
+// replica may lack.
 //
-// A client is warned whenever samples may be missing. A rule is not, once the responding nodes do the work of all others: it then evaluates
-// on what they have, like the survivor of a pair of Prometheus servers. Waiting for certainty would page nobody until the others return.
+// A client is warned whenever samples may be missing. A rule is not, once the responding nodes do the work of all
+// others: it then evaluates on what they have, like the survivor of a pair of Prometheus servers. Waiting for certainty
+// would page nobody until the others return.
 import type { PeerView } from '../../../protocols/bus/peer-message.ts'
 import { largest } from '../../base/extremes.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
 
-/** A shard's in-sync replicas, and the wall time when one was last removed. That replica may have had records that the rest lack. */
+/**
+ * A shard's in-sync replicas, and the wall time when one was last removed. That replica may have had records that the
+ * rest lack.
+ */
 export type InSyncReplicas = Readonly<{ ready: readonly NodeId[]; droppedMs: number }>
 
 export type PollResult = Readonly<{
@@ -16,7 +21,10 @@ export type PollResult = Readonly<{
   views: ReadonlyMap<NodeId, PeerView>
   /** By node: the shards whose replica lacks records that writers have spooled. */
   lacksSpooled: ReadonlyMap<NodeId, readonly ShardId[]>
-  /** The members that did not respond. Even one that counts as down may have restarted, and written records behind a partition. */
+  /**
+   * The members that did not respond. Even one that counts as down may have restarted, and written records behind a
+   * partition.
+   */
   unreached: readonly NodeId[]
   /** Whether others do the work of all unreached members. */
   isTakenOver: boolean
@@ -53,8 +61,9 @@ export class HiveView {
   }
 
   /**
-   * The last offset of a node's replica if that is before `endOf`, and the replica cannot catch up now. It is then read as it is.
-   * This happens when a machine dies with the shard's leader and NATS just after an ack, and until a replica follows a new log.
+   * The last offset of a node's replica if that is before `endOf`, and the replica cannot catch up now. It is then read
+   * as it is. This happens when a machine dies with the shard's leader and NATS just after an ack, and until a replica
+   * follows a new log.
    */
   stuckAt(shard: ShardId, node: NodeId): Offset | undefined {
     const isLogDown = this.#poll.isWithoutLogs && this.#nodesWith('isSure', shard).length === 0
@@ -80,19 +89,21 @@ export class HiveView {
 
   /** Notes what a shard may lack that was read from a node. */
   noteGaps(gaps: Gaps, shard: ShardId, node: NodeId): void {
-    if (this.#lacksSpooled(shard, node) && !(gaps.isOfRule && this.#isBacklogUnreadable(shard))) gaps.lacksSpooled(shard)
+    if (this.#lacksSpooled(shard, node) && !(gaps.isOfRule && this.#isBacklogUnreadable(shard)))
+      gaps.lacksSpooled(shard)
     if (gaps.isOfRule && this.#poll.isTakenOver) return
 
     // Another replica may have more records of a lost log, even a replica that the table no longer lists
     if (this.#nodesWith('isLost', shard).length > 0) return gaps.lacksLog(shard)
     if (this.#nodesWith('isSure', shard).length > 0) return
     if (this.#isForgotten(shard)) gaps.lacksNewest(shard)
-    else if (this.#isOutdated(shard) || this.stuckAt(shard, node) !== undefined) gaps.lacksSince(shard, this.#completeMs(shard, node))
+    else if (this.#isOutdated(shard) || this.stuckAt(shard, node) !== undefined)
+      gaps.lacksSince(shard, this.#completeMs(shard, node))
   }
 
   /**
-   * Whether the log works, and no current replica has all spooled records. A node then returns from a long partition, and the rules that
-   * have run without it must not stop for its backlog.
+   * Whether the log works, and no current replica has all spooled records. A node then returns from a long partition,
+   * and the rules that have run without it must not stop for its backlog.
    */
   #isBacklogUnreadable(shard: ShardId): boolean {
     const lacks = (node: NodeId): boolean => this.#lacksSpooled(shard, node) || this.#isFarBehind(shard, node)
@@ -112,7 +123,10 @@ export class HiveView {
     return this.#poll.lacksSpooled.get(node)?.includes(shard) === true
   }
 
-  /** Whether the writer of the last records and the node that acked them may both have crashed, and have not reached NATS since. */
+  /**
+   * Whether the writer of the last records and the node that acked them may both have crashed, and have not reached
+   * NATS since.
+   */
   #isForgotten(shard: ShardId): boolean {
     const { ready } = this.#poll.shards.get(shard)!
     const crashed = this.#nodesWith('isForgotten', shard)

@@ -1,6 +1,7 @@
-// Collects the appends that a query must not see (src/storage/shared/isolation.ts). In a hive, every node writes, so each query requests a
-// list of unfinished appends from every node. A list that was published in advance would hide samples that have been acknowledged since.
-// The responses also say how far the logs have come, which gives the query a read index without another request.
+// Collects the appends that a query must not see (src/storage/shared/isolation.ts). In a hive, every node writes, so
+// each query requests a list of unfinished appends from every node. A list that was published in advance would hide
+// samples that have been acknowledged since. The responses also say how far the logs have come, which gives the query a
+// read index without another request.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
@@ -16,11 +17,22 @@ import { AppendReports } from './append-reports.ts'
 
 type Hive = Readonly<{ bus: Bus; membership: Membership; holders: SeriesHolders; metrics: MetricsRegistry }>
 
-/** Serves the other nodes until the bus is closed. The returned function never rejects. @param hive null for a lone node. */
-export function isolationSource(own: () => HiddenAppends, clock: Clock, hive: Hive | null): (ruleTimeMs?: number) => Promise<Visibility> {
+/**
+ * Serves the other nodes until the bus is closed. The returned function never rejects.
+ * @param hive null for a lone node.
+ */
+export function isolationSource(
+  own: () => HiddenAppends,
+  clock: Clock,
+  hive: Hive | null,
+): (ruleTimeMs?: number) => Promise<Visibility> {
   if (hive === null) return async () => ({ isolation: [own()] })
   const { bus, membership, holders, metrics } = hive
-  const report = (): AppendReport => ({ ...own(), progress: holders.progress?.(), ...(holders.hasBacklog?.() && { hasBacklog: true }) })
+  const report = (): AppendReport => ({
+    ...own(),
+    progress: holders.progress?.(),
+    ...(holders.hasBacklog?.() && { hasBacklog: true }),
+  })
   serve(bus, subjects.appends(membership.number), report)
   const waited = metrics.counter(
     'promhive_cluster_isolation_wait_seconds_total',
@@ -39,7 +51,8 @@ export function isolationSource(own: () => HiddenAppends, clock: Clock, hive: Hi
     if (!allRead(table, recordFormats.isolation)) return { isolation: [] }
     const startMs = clock.monotonicMs()
     const requests = table.nodes.map(async ({ number, state }) => {
-      if (number === membership.number || (state === 'left' && !membership.isAlive(number))) return [number, null] as const
+      if (number === membership.number || (state === 'left' && !membership.isAlive(number)))
+        return [number, null] as const
       const peer = (peers[number] ??= new AppendReports(number, deps))
       return [number, await (isRule ? peer.forRule(ruleTimeMs) : peer.forClient())] as const
     })
@@ -48,12 +61,19 @@ export function isolationSource(own: () => HiddenAppends, clock: Clock, hive: Hi
     reports.set(membership.number, report())
     if (isRule) {
       waited.inc((clock.monotonicMs() - startMs) / 1000)
-      if (table.nodes.some(({ number, state }) => state !== 'left' && reports.get(number) === null && !membership.isTakenOver(number)))
+      if (
+        table.nodes.some(
+          ({ number, state }) => state !== 'left' && reports.get(number) === null && !membership.isTakenOver(number),
+        )
+      )
         missed.inc()
     }
     const isolation = [...reports.values()]
       .filter((one) => one !== null)
-      .map(({ progress: _progress, hasBacklog: _hasBacklog, unacked, ...hidden }) => ({ ...hidden, ...(isRule && unacked && { unacked }) }))
+      .map(({ progress: _progress, hasBacklog: _hasBacklog, unacked, ...hidden }) => ({
+        ...hidden,
+        ...(isRule && unacked && { unacked }),
+      }))
     return { isolation, index: readIndex(table, reports) }
   }
 }

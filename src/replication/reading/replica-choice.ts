@@ -1,12 +1,15 @@
-// Chooses between the healthy replicas of a shard, in the first attempt of a read. The preferences, in order: a node that is not slow; a
-// node in this node's zone; for rules, this node and then as few other nodes as possible; the shard leader. Queries of clients stay with
-// the leaders, because more nodes finish a large query sooner.
+// Chooses between the healthy replicas of a shard, in the first attempt of a read. The preferences, in order: a node
+// that is not slow; a node in this node's zone; for rules, this node and then as few other nodes as possible; the shard
+// leader. Queries of clients stay with the leaders, because more nodes finish a large query sooner.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
 
-/** A node is slow if it takes `slowFactor` times as long as the quickest node would for as many shards, and `slowMs` more. */
+/**
+ * A node is slow if it takes `slowFactor` times as long as the quickest node would for as many shards, and `slowMs`
+ * more.
+ */
 const slowFactor = 4
 const slowMs = 150
 /** After this time, a slow node is tried again. */
@@ -26,7 +29,8 @@ export class ReplicaChoice {
   note(parts: readonly Readonly<{ node: NodeId; shards: number; ms: number }>[]): void {
     const shardMs = parts.reduce((least, { shards, ms }) => Math.min(least, ms / shards), Infinity)
     for (const { node, shards, ms } of parts)
-      if (ms > slowFactor * shardMs * shards + slowMs) this.#slowUntilMs.set(node, this.#clock.monotonicMs() + avoidedMs)
+      if (ms > slowFactor * shardMs * shards + slowMs)
+        this.#slowUntilMs.set(node, this.#clock.monotonicMs() + avoidedMs)
   }
 
   /** @param candidates for each shard, with its leader first. A shard without candidates gets no node. */
@@ -37,13 +41,20 @@ export class ReplicaChoice {
     const isQuick = (node: NodeId): boolean =>
       this.#membership.slowPartOf(node) === undefined && nowMs >= (this.#slowUntilMs.get(node) ?? -Infinity)
     const isNear = (node: NodeId): boolean => zone !== '' && nodeOf(table, node)?.zone === zone
-    let open = [...candidates].flatMap(([shard, all]) => (all.length === 0 ? [] : { shard, nodes: prefer(prefer(all, isQuick), isNear) }))
+    let open = [...candidates].flatMap(([shard, all]) =>
+      all.length === 0 ? [] : { shard, nodes: prefer(prefer(all, isQuick), isNear) },
+    )
     const chosen = new Map(open.map(({ shard, nodes }) => [shard, nodes[0]!]))
     // Of equally good peers, each node picks the next by number after itself, so that not all nodes pick the same peer
     const distance = (node: NodeId): number => (node - number) >>> 0
     while (wantsFewNodes && open.length > 0) {
-      const replicas = Map.groupBy(open.flatMap(({ nodes }) => nodes), (node) => node) // prettier-ignore
-      const [most] = [...replicas.keys()].sort((a, b) => replicas.get(b)!.length - replicas.get(a)!.length || distance(a) - distance(b))
+      const replicas = Map.groupBy(
+        open.flatMap(({ nodes }) => nodes),
+        (node) => node,
+      )
+      const [most] = [...replicas.keys()].sort(
+        (a, b) => replicas.get(b)!.length - replicas.get(a)!.length || distance(a) - distance(b),
+      )
       const next = replicas.has(number) ? number : most!
       for (const { shard, nodes } of open) if (nodes.includes(next)) chosen.set(shard, next)
       open = open.filter(({ nodes }) => !nodes.includes(next))

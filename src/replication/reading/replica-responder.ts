@@ -1,8 +1,8 @@
-// Serves queries from this node's replicas, for itself and for other nodes. Before it reads a shard, it waits until the replica has applied
-// every record that the query must see: up to the offset that the caller names and, if the replica may lack acked records, up to the end of
-// the log, which it fetches from NATS. If the replica cannot catch up, the responder throws UNAVAILABLE, and the caller (hive-holders.ts)
-// tries another replica. When all replicas have failed, the caller makes a last attempt (`isLastAttempt`), which waits longer and is served
-// even without NATS.
+// Serves queries from this node's replicas, for itself and for other nodes. Before it reads a shard, it waits until the
+// replica has applied every record that the query must see: up to the offset that the caller names and, if the replica
+// may lack acked records, up to the end of the log, which it fetches from NATS. If the replica cannot catch up, the
+// responder throws UNAVAILABLE, and the caller (hive-holders.ts) tries another replica. When all replicas have failed,
+// the caller makes a last attempt (`isLastAttempt`), which waits longer and is served even without NATS.
 import { encodeTable, firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
 import type { PeerView, ReadOptions, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { Cancellation } from '../../base/cancel.ts'
@@ -27,7 +27,9 @@ import { UnackedWait } from './unacked-wait.ts'
 
 /** This node's own replicas, and its knowledge of the logs. */
 export interface OwnReplicas {
-  /** Runs a storage operation on the local replicas of `about.shards`. Throws UNAVAILABLE if one of them cannot respond. */
+  /**
+   * Runs a storage operation on the local replicas of `about.shards`. Throws UNAVAILABLE if one of them cannot respond.
+   */
   request<Q, A>(operation: Operation<Q, A>, request: Q, about: ReadOptions, signal?: Cancellation): Promise<A[]>
   /** Waits as `request` does, for a read that the caller sends to the storage workers itself. */
   prepare(about: ReadOptions, isolation: Isolation): Promise<LocalRead>
@@ -65,7 +67,10 @@ export type ReplicaResponderDependencies = Readonly<{
 const appliedWaitMs = 2_000
 /** Replaces `appliedWaitMs` in the caller's last attempt, unless this node is partitioned. */
 const lastAttemptWaitMs = 10_000
-/** If a replica lags the known end of its log by more records than this, a query waits for it to catch up, except in the last attempt. */
+/**
+ * If a replica lags the known end of its log by more records than this, a query waits for it to catch up, except in the
+ * last attempt.
+ */
 const behindMax = 20
 const appliedPollMs = 5
 
@@ -116,12 +121,20 @@ export class ReplicaResponder implements OwnReplicas {
     const { membership, replicas, workers, hiveLog } = this.#deps
     const { table, number, isPartitioned, fence } = membership
     const shards = [...table.rows.keys()]
-    if (isPartitioned || fence !== null || shards.some((shard) => hiveLog.writer(shard).hasHints || replicas.isSplitting(shard)))
+    if (
+      isPartitioned ||
+      fence !== null ||
+      shards.some((shard) => hiveLog.writer(shard).hasHints || replicas.isSplitting(shard))
+    )
       return null
-    const isSteady = (shard: ShardId): boolean => replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
-    const led = shards.filter((shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLack(shard))
+    const isSteady = (shard: ShardId): boolean =>
+      replicas.isInUse(shard) && !replicas.isMoving(shard) && workers.isFollowing(shard)
+    const led = shards.filter(
+      (shard) => table.rows[shard]!.ready[0] === number && isSteady(shard) && !this.#mayLack(shard),
+    )
     const offsets = shards.map((shard) => this.written(shard))
-    // A restarted worker may still be replaying records that were already acknowledged, so the known end of the log counts too
+    // A restarted worker may still be replaying records that were already acknowledged, so the known end of the log
+    // counts too
     for (const shard of led) offsets[shard] = Math.max(offsets[shard]!, workers.receivedTo(shard), hiveLog.end(shard))
     return { revision: table.revision, offsets, led }
   }
@@ -132,9 +145,12 @@ export class ReplicaResponder implements OwnReplicas {
     const read = await this.prepare(about, isolationOf(operation, request) ?? [])
     const isRefused = ({ shard, id }: Loss): boolean =>
       shards.includes(shard) && !accepted.some((one) => one.shard === shard && one.id === id)
-    const demandAll = (losses: readonly Loss[]): void => refuseLosses(affecting(losses, spansOf(operation.name, request)).filter(isRefused))
+    const demandAll = (losses: readonly Loss[]): void =>
+      refuseLosses(affecting(losses, spansOf(operation.name, request)).filter(isRefused))
     demandAll(workers.losses.all)
-    const [responses, losses] = await workers.losses.during(() => workers.requestAbout(shards, operation, request, signal))
+    const [responses, losses] = await workers.losses.during(() =>
+      workers.requestAbout(shards, operation, request, signal),
+    )
     demandAll(losses)
     await read.verify()
     return responses
@@ -161,14 +177,21 @@ export class ReplicaResponder implements OwnReplicas {
         const { ready, partial = [] } = membership.table.rows[shard] ?? { ready: [] as number[] }
         const isNamed = ready.includes(membership.number) || (isPartial && partial.includes(membership.number))
         if (!isNamed || !replicas.isInUse(shard) || replicas.isMoving(shard))
-          throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, { shard })
-        // The log was lost, and this node has yet to find where the replica continues. Other nodes may already write to a new log.
+          throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: this node has no in-sync replica`, {
+            shard,
+          })
+        // The log was lost, and this node has yet to find where the replica continues. Other nodes may already write to
+        // a new log.
         if (!isLastAttempt && !workers.isFollowing(shard))
           throw new PromhiveError('UNAVAILABLE', `cannot answer for shard ${shard}: NATS has lost its log`, { shard })
         const end = log.end(shard)
         const isBehind = !isLastAttempt && end - received[i]! > behindMax
         const needsEnd = isLookedUp || (!isLastAttempt && !isIndexed && this.#mayLack(shard))
-        return Math.max(offsets[i]!, needsEnd && !isPartitioned ? await this.#endOf(shard, isLastAttempt) : 0, isBehind ? end : 0)
+        return Math.max(
+          offsets[i]!,
+          needsEnd && !isPartitioned ? await this.#endOf(shard, isLastAttempt) : 0,
+          isBehind ? end : 0,
+        )
       }),
     )
     await this.#untilApplied(shards, needed, waitMs)
@@ -177,10 +200,15 @@ export class ReplicaResponder implements OwnReplicas {
       // If a replica was dropped or replaced during the query, the result may be incomplete.
       const moved = shards.find((shard, i) => replicas.movesOf(shard) !== moves[i])
       if (moved !== undefined)
-        throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, { shard: moved })
-      // The caller's number of shards (`total`) determines which series it expects in each shard. A replica with another modulus has
-      // other series, because of a split. The caller learns of the split from the table, and then requests both parent and child.
-      const split = shards.find((shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)))
+        throw new PromhiveError('UNAVAILABLE', `the replica of shard ${moved} was moved in the meantime`, {
+          shard: moved,
+        })
+      // The caller's number of shards (`total`) determines which series it expects in each shard. A replica with
+      // another modulus has other series, because of a split. The caller learns of the split from the table, and then
+      // requests both parent and child.
+      const split = shards.find(
+        (shard) => workers.modulusOf(shard) !== modulusOf(shard, total ?? firstShardsOf(membership.table)),
+      )
       if (split !== undefined) {
         await this.#waitWhile(isSplitting, waitMs)
         throw new PromhiveError('UNAVAILABLE', `shard ${split} has split in the meantime`, { shard: split })
@@ -196,8 +224,9 @@ export class ReplicaResponder implements OwnReplicas {
   }
 
   /**
-   * Reports the state of this node's replicas and logs of some shards, with its table if that is newer than `revision`. Nodes compare these
-   * views when NATS is down or has lost a log. If NATS does not confirm the end of a log, the highest offset known here is reported.
+   * Reports the state of this node's replicas and logs of some shards, with its table if that is newer than `revision`.
+   * Nodes compare these views when NATS is down or has lost a log. If NATS does not confirm the end of a log, the
+   * highest offset known here is reported.
    */
   async view(shards: readonly ShardId[], revision: number): Promise<PeerView> {
     const { membership, workers, hiveLog, log, clock, hasCrashed } = this.#deps
@@ -205,14 +234,19 @@ export class ReplicaResponder implements OwnReplicas {
     const spooled = await hiveLog.newestSpooled(shards)
     const ends = shards.map(async (shard) => {
       const received = workers.holds(shard) ? workers.receivedTo(shard) : 0
-      const applied = { end: Math.max(this.written(shard), received, hiveLog.status.confirmed.firstEnd(shard) ?? 0), isSure: false }
+      const applied = {
+        end: Math.max(this.written(shard), received, hiveLog.status.confirmed.firstEnd(shard) ?? 0),
+        isSure: false,
+      }
       if (isPartitioned) return applied
       const confirm = async (): Promise<typeof applied> => {
         const end = await hiveLog.status.endOf(shard)
-        // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So trust the end only if
-        // it reaches all offsets known here, and the log exists.
+        // NATS reports a lost log as short or empty, and this node may have no replica that would notice the loss. So
+        // trust the end only if it reaches all offsets known here, and the log exists.
         const row = table.rows[shard]
-        const isIntact = end >= Math.max(applied.end, row === undefined ? 0 : logOf(row) - 1) && (end > 0 || (await log.isThere(shard)))
+        const isIntact =
+          end >= Math.max(applied.end, row === undefined ? 0 : logOf(row) - 1) &&
+          (end > 0 || (await log.isThere(shard)))
         return isIntact && workers.isFollowing(shard) ? { end, isSure: true } : applied
       }
       const confirmed = confirm().catch(() => applied)
@@ -231,28 +265,35 @@ export class ReplicaResponder implements OwnReplicas {
       isSure: found.map(({ isSure }) => isSure),
       isLost: shards.map((shard) => !workers.isFollowing(shard)),
       isForgotten: shards.map((shard) => hasCrashed && hiveLog.status.confirmed.firstEnd(shard) === undefined),
-      completeMs: shards.map((shard) => Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.status.confirmed.completeMs(shard))),
+      completeMs: shards.map((shard) =>
+        Math.max(0, clock.nowMs() - clock.monotonicMs() + hiveLog.status.confirmed.completeMs(shard)),
+      ),
       kept: spooled,
       table: table.revision > revision ? encodeTable(table) : null,
     }
   }
 
   /**
-   * Whether the replica may lack records that another node acked as the shard leader. This is assumed until the replica has reached an end
-   * of the log that NATS confirmed at least `settledMs` after another node can last have been the leader. Each shard is checked separately,
-   * because after a partition some logs recover long before others. Checking `isPartitioned` is not enough: a node that is cut off together
-   * with its NATS server still receives its own heartbeats.
+   * Whether the replica may lack records that another node acked as the shard leader. This is assumed until the replica
+   * has reached an end of the log that NATS confirmed at least `settledMs` after another node can last have been the
+   * leader. Each shard is checked separately, because after a partition some logs recover long before others. Checking
+   * `isPartitioned` is not enough: a node that is cut off together with its NATS server still receives its own
+   * heartbeats.
    */
   #mayLack(shard: ShardId): boolean {
     const { membership, hiveLog, clock } = this.#deps
-    // `presentMs` is the time since another node can last have led the shard: since its heartbeat last claimed that, or since this node's
-    // last partition, in which it would have missed such a claim. Only a pause in both the responses from NATS and the heartbeats counts as
-    // a partition. A pause in the responses alone means that there were few writes, and one in the heartbeats alone that a peer was down.
+    // `presentMs` is the time since another node can last have led the shard: since its heartbeat last claimed that, or
+    // since this node's last partition, in which it would have missed such a claim. Only a pause in both the responses
+    // from NATS and the heartbeats counts as a partition. A pause in the responses alone means that there were few
+    // writes, and one in the heartbeats alone that a peer was down.
     const presentMs = Math.min(Math.max(hiveLog.status.sureMs, membership.steadyMs), membership.unclaimedMs(shard))
     return hiveLog.status.confirmed.completeMs(shard) < clock.monotonicMs() - presentMs + settledMs
   }
 
-  /** Fetches the end of a shard's log. On failure, throws so that another replica is tried, or returns 0 in the last attempt. */
+  /**
+   * Fetches the end of a shard's log. On failure, throws so that another replica is tried, or returns 0 in the last
+   * attempt.
+   */
   async #endOf(shard: ShardId, isLastAttempt: boolean): Promise<number> {
     const { hiveLog } = this.#deps
     try {
@@ -269,9 +310,13 @@ export class ReplicaResponder implements OwnReplicas {
     for (const [i, shard] of shards.entries())
       while (workers.appliedTo(shard) < offsets[i]!) {
         if (clock.monotonicMs() > endMs)
-          throw new PromhiveError('UNAVAILABLE', `shard ${shard} has applied ${workers.appliedTo(shard)} of ${offsets[i]} records here`, {
-            shard,
-          })
+          throw new PromhiveError(
+            'UNAVAILABLE',
+            `shard ${shard} has applied ${workers.appliedTo(shard)} of ${offsets[i]} records here`,
+            {
+              shard,
+            },
+          )
         await clock.sleep(appliedPollMs)
         // Pass newly received records to the worker now. Otherwise they would be held back to be applied in a batch.
         workers.sendDeferred(shards)

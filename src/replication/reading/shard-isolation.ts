@@ -1,5 +1,5 @@
-// Sends a node only the part of a query's isolation that concerns the shards that it reads. Sending everything to every node would grow as
-// nodes² × shards.
+// Sends a node only the part of a query's isolation that concerns the shards that it reads. Sending everything to every
+// node would grow as nodes² × shards.
 import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 import type { OperationRequest } from '../../../protocols/bus/peer-message.ts'
 import type { Isolation } from '../../storage/shared/isolation.ts'
@@ -21,7 +21,9 @@ export function narrowIsolation<Request extends OperationRequest>(request: Reque
     unfinished: unfinished.filter(isRead),
     ...(unacked && { unacked: unacked.filter(isRead) }),
   }))
-  return shardIsolation ? { ...request, question: { ...(question as LeavesRequest), isolation: [] }, shardIsolation } : request
+  return shardIsolation
+    ? { ...request, question: { ...(question as LeavesRequest), isolation: [] }, shardIsolation }
+    : request
 }
 
 /** The question of a request, with the isolation that `narrowIsolation` has moved. */

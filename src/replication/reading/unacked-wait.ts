@@ -1,5 +1,6 @@
-// An append also finishes without acks: when its records are spooled, or when the acks are overdue. Queries then no longer hide it,
-// although it may not have reached every replica. So before a replica answers a rule, it waits for such records.
+// An append also finishes without acks: when its records are spooled, or when the acks are overdue. Queries then no
+// longer hide it, although it may not have reached every replica. So before a replica answers a rule, it waits for such
+// records.
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { ShardId } from '../../model/ids.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -7,7 +8,10 @@ import type { Isolation } from '../../storage/shared/isolation.ts'
 
 const waitMsMax = 2_000
 const pollMs = 50
-/** After a wait has timed out, rules do not wait for that publisher for this long, because it may be unable to reach this node. */
+/**
+ * After a wait has timed out, rules do not wait for that publisher for this long, because it may be unable to reach
+ * this node.
+ */
 const skipMs = 30_000
 
 export class UnackedWait {
@@ -24,7 +28,9 @@ export class UnackedWait {
   async wait(isolation: Isolation, shards: readonly ShardId[]): Promise<void> {
     const waits = isolation.flatMap(({ publisher, unacked = [] }) => {
       // The log doubles the appender's sequence numbers (shard-writer.ts).
-      const records = unacked.flatMap(([shard, sequence]) => (shards.includes(shard) ? { shard, publisher, sequence: 2 * sequence } : []))
+      const records = unacked.flatMap(([shard, sequence]) =>
+        shards.includes(shard) ? { shard, publisher, sequence: 2 * sequence } : [],
+      )
       return records.length === 0 ? [] : this.#waitFor(publisher, records)
     })
     await Promise.all(waits)

@@ -1,5 +1,5 @@
-// Polls the nodes over HTTP for their views (hive-view.ts), and remembers which of them do not respond. A request to a dead machine takes
-// seconds to fail, so queries must not repeat it.
+// Polls the nodes over HTTP for their views (hive-view.ts), and remembers which of them do not respond. A request to a
+// dead machine takes seconds to fail, so queries must not repeat it.
 import type { Membership } from '../../../actors/membership/membership.ts'
 import { absentPeerMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
@@ -13,7 +13,10 @@ import type { OwnReplicas } from './replica-responder.ts'
 
 export type ViewPollerDependencies = Readonly<{ membership: Membership; own: OwnReplicas; peers: Peers; clock: Clock }>
 
-/** The timeout for polling a node that is probably down. It must exceed `replyMs`, the time that the node may wait for NATS. */
+/**
+ * The timeout for polling a node that is probably down. It must exceed `replyMs`, the time that the node may wait for
+ * NATS.
+ */
 const pollUnresponsiveMs = 1_300
 /** How often a node is polled again that has failed a poll, but still has its work. */
 const pollAgainMs = 5_000
@@ -124,8 +127,8 @@ export class ViewPoller {
   }
 
   /**
-   * Returns, by node, the shards whose replica lacks the newest spooled record of some writer. Writers send such records as hinted records,
-   * but a node that has restarted or was unreachable gets them late.
+   * Returns, by node, the shards whose replica lacks the newest spooled record of some writer. Writers send such
+   * records as hinted records, but a node that has restarted or was unreachable gets them late.
    */
   async #shardsWithoutSpooled(views: ReadonlyMap<NodeId, PeerView>): Promise<Map<NodeId, readonly ShardId[]>> {
     const { membership, own, peers } = this.#deps
@@ -135,7 +138,8 @@ export class ViewPoller {
       const after = spooled.filter(({ shard }) => table.rows[shard]!.ready.includes(node))
       const all = after.map(({ shard }) => shard)
       if (after.length === 0 || !views.has(node)) return [node, all]
-      const response = node === number ? own.lacks(after) : peers.request(node, { kind: 'early', records: [], after }, viewDeadlineMs)
+      const response =
+        node === number ? own.lacks(after) : peers.request(node, { kind: 'early', records: [], after }, viewDeadlineMs)
       return [node, await response.catch(() => all)]
     }
     return new Map(await Promise.all(table.nodes.map((one) => request(one.number))))

@@ -1,6 +1,6 @@
-// Tracks the foreign blocks of a hive until they are divided into shards (docs/internals/repair.md#imports). A node announces each foreign
-// block that it has, every replica notes the block as a loss, and replica-repair.ts fetches the replica's series from the block. The node
-// then removes the block.
+// Tracks the foreign blocks of a hive until they are divided into shards (docs/internals/repair.md#imports). A node
+// announces each foreign block that it has, every replica notes the block as a loss, and replica-repair.ts fetches the
+// replica's series from the block. The node then removes the block.
 import { otherNodes } from '../../../protocols/http/node-states.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
@@ -22,18 +22,28 @@ export type BlockImportsDependencies = MeasuredSizesDependencies & Readonly<{ pe
 
 export type Holder = Readonly<{ node: NodeId; block: ForeignBlock }>
 
-/** What an import adds to a replica. A `bound` is the size of the whole block, used while the block's node is still measuring. */
+/**
+ * What an import adds to a replica. A `bound` is the size of the whole block, used while the block's node is still
+ * measuring.
+ */
 type AddedSize = Readonly<{ kind: 'measured' | 'estimated' | 'bound'; bytes: number }>
 
-/** How long replicas remember an import after its block is gone, so that a late announcement does not restart the import. */
+/**
+ * How long replicas remember an import after its block is gone, so that a late announcement does not restart the
+ * import.
+ */
 const rememberMs = 4 * requestDeadlineMs
 /**
- * How long a node with replicas pauses if no import is in progress. A new foreign block causes a loss, which ends the pause.
+ * How long a node with replicas pauses if no import is in progress. A new foreign block causes a loss, which ends the
+ * pause.
  */
 const idleMs = 60_000
 /** How long imports that would displace older samples wait for the next node to join. */
 const growingMs = 15 * 60_000
-/** Leaves room for the head to grow until more nodes have joined: a node that keeps a day of samples gains 1 % in `growingMs`. */
+/**
+ * Leaves room for the head to grow until more nodes have joined: a node that keeps a day of samples gains 1 % in
+ * `growingMs`.
+ */
 const limitShare = 0.99
 /** Shards differ in size, so an estimate needs more room. */
 const estimateShare = 0.9
@@ -98,8 +108,9 @@ export class BlockImports {
   }
 
   /**
-   * Whether imports wait for their sizes or for more nodes. The first nodes of a restored hive have more shards than they will keep, and if
-   * they imported all these shards now, retention by size would delete history that fits in the end.
+   * Whether imports wait for their sizes or for more nodes. The first nodes of a restored hive have more shards than
+   * they will keep, and if they imported all these shards now, retention by size would delete history that fits in the
+   * end.
    */
   async awaitsRoom(): Promise<boolean> {
     const { logger } = this.#deps
@@ -114,7 +125,8 @@ export class BlockImports {
         'Foreign blocks may not fit: their import waits for more nodes or a higher retention size. See promhive cluster status',
       )
     }
-    if (waitMs < 0 && this.#waitMs > 0) logger.warn({}, 'No node has joined: foreign blocks are imported, and retention deletes the oldest')
+    if (waitMs < 0 && this.#waitMs > 0)
+      logger.warn({}, 'No node has joined: foreign blocks are imported, and retention deletes the oldest')
     this.#waitMs = this.isOn ? Math.max(0, waitMs) : 0
     return waitMs > 0
   }
@@ -132,9 +144,9 @@ export class BlockImports {
   }
 
   /**
-   * The remaining time to wait for room. Blocks that exceed the limit by themselves come from a larger hive, and wait without a deadline.
-   * Other blocks have a deadline, because a hive whose history is limited by size is always nearly full. Negative if the deadline has
-   * passed.
+   * The remaining time to wait for room. Blocks that exceed the limit by themselves come from a larger hive, and wait
+   * without a deadline. Other blocks have a deadline, because a hive whose history is limited by size is always nearly
+   * full. Negative if the deadline has passed.
    */
   async #roomWaitMs(): Promise<number | 'measuring'> {
     const { membership, workers, clock } = this.#deps
@@ -146,8 +158,8 @@ export class BlockImports {
     }
     const held = [...membership.table.rows.keys()].filter((shard) => workers.holds(shard))
     const parts = new Set([...held.map(String), ...pending.map(({ shard, id }) => `${shard} ${id}`)])
-    // The decision stands until all imports have ended, because in between the samples that two blocks share would count as both stored and
-    // pending.
+    // The decision stands until all imports have ended, because in between the samples that two blocks share would
+    // count as both stored and pending.
     if (limitBytes >= this.#fitting.limitBytes && parts.isSubsetOf(this.#fitting.parts)) return 0
     const added = pending.map((loss) => this.#addedBy(loss))
     const addedBytes = added.reduce((sum, { bytes }) => sum + bytes, 0)
@@ -157,7 +169,10 @@ export class BlockImports {
     // The planner sees only empty replicas, and may give this node more of them.
     const share = this.#isMoving ? 1 : Math.min(1, copies / nodes.filter(({ state }) => state === 'member').length)
     const roomBytes = limitBytes / Math.max(1, (share * rows.length) / sizes.length)
-    if (ownBytes + addedBytes <= (added.every(({ kind }) => kind === 'measured') ? limitShare : estimateShare) * roomBytes) {
+    if (
+      ownBytes + addedBytes <=
+      (added.every(({ kind }) => kind === 'measured') ? limitShare : estimateShare) * roomBytes
+    ) {
       this.#fitting = { limitBytes, parts }
       return 0
     }
@@ -166,7 +181,9 @@ export class BlockImports {
   }
 
   get #isMoving(): boolean {
-    return this.#deps.membership.table.rows.some(({ learning, verified }) => learning.length > 0 || verified !== undefined)
+    return this.#deps.membership.table.rows.some(
+      ({ learning, verified }) => learning.length > 0 || verified !== undefined,
+    )
   }
 
   /** What this node's replicas have yet to import, as far as that is known. */
@@ -194,17 +211,23 @@ export class BlockImports {
   }
 
   /**
-   * The foreign blocks to which a deletion applies: all blocks that a live node knows, and any other block that has arrived earlier, with a
-   * tolerance for differing clocks.
+   * The foreign blocks to which a deletion applies: all blocks that a live node knows, and any other block that has
+   * arrived earlier, with a tolerance for differing clocks.
    */
   async presentBlocks(): Promise<Required<Pick<BatchDeletion, 'imports' | 'arrivedBeforeMs'>>> {
     const arrivedBeforeMs = Math.floor(this.#deps.clock.nowMs()) - toleranceMs
     const states = await this.#exchangeWithLive([])
     const held = this.#others.flatMap((node) => this.#states.get(node)?.blocks.map(({ key }) => key) ?? [])
-    return { imports: [...new Set([...states.flatMap(keysOf), ...held])].filter((key) => !this.isGone(key)), arrivedBeforeMs }
+    return {
+      imports: [...new Set([...states.flatMap(keysOf), ...held])].filter((key) => !this.isGone(key)),
+      arrivedBeforeMs,
+    }
   }
 
-  /** Passes deletions to the live nodes, so that backups include the deletions at once, even on nodes that follow no log. */
+  /**
+   * Passes deletions to the live nodes, so that backups include the deletions at once, even on nodes that follow no
+   * log.
+   */
   async announce(deletions: readonly BatchDeletion[]): Promise<void> {
     await this.#exchangeWithLive(deletions)
   }
@@ -256,7 +279,8 @@ export class BlockImports {
     if (nodes > this.#grown.nodes) this.#grown = { nodes, atMs: clock.monotonicMs() }
     const pending = workers.losses.all.filter(({ isImport }) => isImport).map(({ id }) => id)
     const hasReplicas = membership.table.rows.some((_, shard) => workers.holds(shard))
-    if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.#isNeeded(number))) this.#idleUntilMs = -Infinity
+    if (membership.table.nodes.some(({ number, state }) => state === 'draining' && this.#isNeeded(number)))
+      this.#idleUntilMs = -Infinity
     if (!this.isOn || (hasReplicas && pending.length === 0 && clock.monotonicMs() < this.#idleUntilMs)) return
     const isDue = this.#idleUntilMs === -Infinity
     const state = await this.#update(nothing)
@@ -269,11 +293,14 @@ export class BlockImports {
     // A member that is down may return with a replica that has not imported a block, or with the block itself.
     const haveAllResponded = states.length === others.length
     if (haveAllResponded) {
-      const held = new Set([membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks.map(({ key }) => key)))
+      const held = new Set(
+        [membership.number, ...others].flatMap((number) => this.#states.get(number)!.blocks.map(({ key }) => key)),
+      )
       await this.#forget([...keys].filter((key) => !held.has(key)))
     }
     // A drain must not wait for a member that is down.
-    if (haveAllResponded || this.#isAboutToLeave) await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
+    if (haveAllResponded || this.#isAboutToLeave)
+      await this.#drop(state.blocks.filter(({ key }) => this.#isImported(key)))
   }
 
   get #isAboutToLeave(): boolean {
@@ -284,10 +311,15 @@ export class BlockImports {
   #isImported(key: string): boolean {
     const has = (node: NodeId, shard: number): boolean =>
       this.#states.get(node)?.imported.some(([id, keys]) => id === shard && keys.includes(key)) === true
-    return this.#deps.membership.table.rows.every(({ ready }, shard) => ready.length > 0 && ready.every((node) => has(node, shard)))
+    return this.#deps.membership.table.rows.every(
+      ({ ready }, shard) => ready.length > 0 && ready.every((node) => has(node, shard)),
+    )
   }
 
-  /** Forgets the imports of blocks that no member has. The same block can then be imported again, for example to undo a deletion. */
+  /**
+   * Forgets the imports of blocks that no member has. The same block can then be imported again, for example to undo a
+   * deletion.
+   */
   async #forget(gone: readonly string[]): Promise<void> {
     const nowMs = this.#deps.clock.monotonicMs()
     this.#goneSinceMs = new Map(gone.map((key) => [key, this.#goneSinceMs.get(key) ?? nowMs]))
@@ -304,7 +336,10 @@ export class BlockImports {
     logger.info({ blocks: blocks.map(({ ulid }) => ulid) }, 'Foreign blocks are divided into shards')
   }
 
-  async #update({ blocks, deletions }: Pick<ImportState, 'blocks' | 'deletions'>, gone: readonly string[] = []): Promise<ImportState> {
+  async #update(
+    { blocks, deletions }: Pick<ImportState, 'blocks' | 'deletions'>,
+    gone: readonly string[] = [],
+  ): Promise<ImportState> {
     const { workers, membership } = this.#deps
     const responses = await workers.requestAll(repairOperations.imports, { blocks, deletions, gone })
     const state = {

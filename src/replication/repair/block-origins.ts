@@ -1,9 +1,9 @@
-// Distinguishes the blocks of this hive's shards from those of another Promhive, whose shards have the same numbers but other series. A
-// hive writes its identity into its blocks. Blocks with a shard number but without this identity become foreign blocks, and are imported
-// (docs/internals/repair.md#imports).
+// Distinguishes the blocks of this hive's shards from those of another Promhive, whose shards have the same numbers but
+// other series. A hive writes its identity into its blocks. Blocks with a shard number but without this identity become
+// foreign blocks, and are imported (docs/internals/repair.md#imports).
 //
-// Absence from the manifests does not identify a foreign block: the leftover blocks of a removed replica are absent too, and may have
-// samples that were deleted since.
+// Absence from the manifests does not identify a foreign block: the leftover blocks of a removed replica are absent
+// too, and may have samples that were deleted since.
 import { messageOf } from '../../base/errors.ts'
 import { ifUsable } from '../../base/file-errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -18,29 +18,42 @@ export type BlockOriginsDependencies = Readonly<{ disk: Disk; logger: Logger; da
 
 const scanEveryMs = 10_000
 
-/** Marks the blocks in a directory as the hive's: those that an older release wrote, or the founder while it ran alone. */
+/**
+ * Marks the blocks in a directory as the hive's: those that an older release wrote, or the founder while it ran alone.
+ */
 export function claimBlocks(disk: Disk, directory: string, hive: string): void {
   for (const meta of readableMetas(disk, directory))
-    if (isOfOtherStorage(meta, hive)) writeMeta(disk, `${directory}/${meta.ulid}`, { ...meta, shard: { ...meta.shard!, hive } })
+    if (isOfOtherStorage(meta, hive))
+      writeMeta(disk, `${directory}/${meta.ulid}`, { ...meta, shard: { ...meta.shard!, hive } })
 }
 
 export class BlockOrigins {
   readonly #deps: BlockOriginsDependencies
-  /** The size and time of the meta.json of each block that needs no conversion, so that the file is read again only if it is replaced. */
+  /**
+   * The size and time of the meta.json of each block that needs no conversion, so that the file is read again only if
+   * it is replaced.
+   */
   #checked = new Map<string, string>()
-  /** For blocks to convert: the sizes and times of their files, and the number of consecutive scans that found them unchanged. */
+  /**
+   * For blocks to convert: the sizes and times of their files, and the number of consecutive scans that found them
+   * unchanged.
+   */
   #found = new Map<string, Readonly<{ files: string; scans: number }>>()
 
   constructor(deps: BlockOriginsDependencies) {
     this.#deps = deps
   }
 
-  /** To be called before any block is opened. @param previous the layout of the last run; `needs` is '' if there is none. */
+  /**
+   * To be called before any block is opened.
+   * @param previous the layout of the last run; `needs` is '' if there is none.
+   */
   prepare(previous: Readonly<{ hive: string | undefined; needs: string }>): void {
     const { disk, dataDirectory, hive } = this.#deps
     if (previous.hive !== hive) {
       if (disk.exists(`${dataDirectory}/promhive/shards`)) claimBlocks(disk, dataDirectory, hive)
-      if (previous.hive === undefined && previous.needs !== '') setAsideUnreadBlocks(this.#deps, readableMetas(disk, dataDirectory))
+      if (previous.hive === undefined && previous.needs !== '')
+        setAsideUnreadBlocks(this.#deps, readableMetas(disk, dataDirectory))
     }
     this.#scan(0)
   }
@@ -52,13 +65,15 @@ export class BlockOrigins {
 
   /**
    * Converts the blocks of other storages. Returns whether there were any.
-   * @param scansMin how often a block must have been found unchanged, because renaming it would break a copy in progress.
+   * @param scansMin how often a block must have been found unchanged, because renaming it would break a copy in
+   * progress.
    */
   #scan(scansMin: number): boolean {
     const { disk, logger, dataDirectory, hive } = this.#deps
     const checked = this.#checked
     const found = this.#found
-    const stats = (directory: string): unknown[] => disk.list(directory).map((name) => disk.stat(`${directory}/${name}`))
+    const stats = (directory: string): unknown[] =>
+      disk.list(directory).map((name) => disk.stat(`${directory}/${name}`))
     let hasConverted = false
     this.#checked = new Map()
     this.#found = new Map()
@@ -77,10 +92,14 @@ export class BlockOrigins {
       if (scans >= scansMin)
         try {
           if (isDamaged(disk, path)) throw new Error('its files are incomplete or damaged')
-          logger.info({ block: name, as: makeBlockForeign(disk, dataDirectory, name) }, 'A block of another Promhive is imported')
+          logger.info(
+            { block: name, as: makeBlockForeign(disk, dataDirectory, name) },
+            'A block of another Promhive is imported',
+          )
           hasConverted = true
         } catch (thrown) {
-          if (scans === scansMin) logger.error({ block: name, err: messageOf(thrown) }, 'Cannot import a block of another Promhive')
+          if (scans === scansMin)
+            logger.error({ block: name, err: messageOf(thrown) }, 'Cannot import a block of another Promhive')
         }
     }
     return hasConverted

@@ -1,6 +1,6 @@
-// Replaces damaged blocks by their samples in the bucket, on a single server and where no replica can (docs/internals/repair.md). A bucket
-// that covers a block's time range may still lack some of the block's samples. Proving completeness needs the block's meta.json, so the
-// proof is recorded while the block is intact.
+// Replaces damaged blocks by their samples in the bucket, on a single server and where no replica can
+// (docs/internals/repair.md). A bucket that covers a block's time range may still lack some of the block's samples.
+// Proving completeness needs the block's meta.json, so the proof is recorded while the block is intact.
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -62,7 +62,9 @@ export class BucketRepair {
   run(isUrgent: boolean): Promise<void> {
     const { clock, logger, pull } = this.#deps
     const warn = (block?: string) => (thrown: unknown) =>
-      void (this.#isStopped || logger.warn({ block, err: messageOf(thrown) }, 'Cannot repair from the bucket now: retrying'))
+      void (
+        this.#isStopped || logger.warn({ block, err: messageOf(thrown) }, 'Cannot repair from the bucket now: retrying')
+      )
     return this.#serial.run(async () => {
       if (this.#isStopped) return
       await this.#recordUploads().catch(warn())
@@ -97,11 +99,14 @@ export class BucketRepair {
     const known = new Set(state.uploaded.map(({ ulid }) => ulid))
     // The record of a compacted block stays until the new block has inherited its sources
     const unrecorded = metas.filter(({ ulid }) => !known.has(ulid)).map(rangeOf)
-    const kept = state.uploaded.filter(({ ulid, ranges }) => needed.has(ulid) || ranges.some((range) => touches(unrecorded, range)))
+    const kept = state.uploaded.filter(
+      ({ ulid, ranges }) => needed.has(ulid) || ranges.some((range) => touches(unrecorded, range)),
+    )
     const inBucket = union(status().ownBlocks.map(rangeOf))
     const added = uploaded(metas.map((meta) => ({ ...meta, shard: meta.promhive ?? null })))
       .filter(({ ulid }) => !known.has(ulid))
-      // Samples that only the bucket has may have been deleted locally: release 0.2 did not write its deletions to the bucket
+      // Samples that only the bucket has may have been deleted locally: release 0.2 did not write its deletions to the
+      // bucket
       .filter((meta) => !touches(state.coverage.uncovered, rangeOf(meta)))
       // The bucket's own retention may have removed the beginning
       .filter((meta) => touches(inBucket, rangeOf(meta)) && inBucket[0]!.startMs <= meta.minTime)
@@ -135,11 +140,15 @@ export class BucketRepair {
     let samples = 0
     for (const shard of block.shard === null ? Array.from({ length: firstShards }, (_, i) => i) : [block.shard.shard]) {
       // A single server does not know the shard of a block without meta.json, so the loss may be noted for other shards
-      if (pull === null) await workers.requestOwner(shard, repairOperations.addLoss, { shard, id, span, cause: loss.cause })
+      if (pull === null)
+        await workers.requestOwner(shard, repairOperations.addLoss, { shard, id, span, cause: loss.cause })
       samples += await this.#fill(shard, block, loss)
     }
     if (!this.#isComplete(block, samples)) {
-      logger.warn({ block: id, range: printSpan(span) }, 'The bucket may lack samples of a damaged block: the warnings stay')
+      logger.warn(
+        { block: id, range: printSpan(span) },
+        'The bucket may lack samples of a damaged block: the warnings stay',
+      )
       return 'incomplete'
     }
     // Ending the first loss sets the damaged block aside, so all shards must be filled before any loss ends
@@ -151,9 +160,9 @@ export class BucketRepair {
   }
 
   /**
-   * A block that is marked and removed is not uploaded again, and its gap looks like a time without samples. The sample count distinguishes
-   * the two cases, unless a deletion or a split has lowered the count. In that case the sources are compared, which compactions and purges
-   * preserve.
+   * A block that is marked and removed is not uploaded again, and its gap looks like a time without samples. The sample
+   * count distinguishes the two cases, unless a deletion or a split has lowered the count. In that case the sources are
+   * compared, which compactions and purges preserve.
    */
   #isComplete({ shard, ranges, hasGaps, sources = [], samples, deletions }: UploadedBlock, copied: number): boolean {
     const { state, status, workers, firstShards } = this.#deps
@@ -172,14 +181,25 @@ export class BucketRepair {
     if (modulus === null) throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting or moving`)
     makeDurableDirectory(disk, directory)
     try {
-      await client.call('extract', { shard, modulus, generation: modulus > firstShards ? modulus : 1, ranges, directory })
+      await client.call('extract', {
+        shard,
+        modulus,
+        generation: modulus > firstShards ? modulus : 1,
+        ranges,
+        directory,
+      })
       // A loss collects all deletions since it was noted, but the replica may have been replaced meanwhile
       if (state.deletions !== deletions || state.target !== target)
         throw new PromhiveError('UNAVAILABLE', 'samples were deleted, or the external labels have changed')
       let samples = 0
       for (const name of blockNames(disk, directory)) {
         samples += readMeta(disk, `${directory}/${name}`).stats.numSamples
-        await workers.requestOwner(shard, repairOperations.install, { shard, id, path: `${directory}/${name}`, rest: { startMs, endMs } })
+        await workers.requestOwner(shard, repairOperations.install, {
+          shard,
+          id,
+          path: `${directory}/${name}`,
+          rest: { startMs, endMs },
+        })
       }
       return samples
     } finally {

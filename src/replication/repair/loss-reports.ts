@@ -1,4 +1,5 @@
-// Lets every node show the losses and pending imports of all nodes in its status. Nothing else depends on these reports.
+// Lets every node show the losses and pending imports of all nodes in its status. Nothing else depends on these
+// reports.
 import type { Bus } from '../../../cluster/ports.ts'
 import { nodeOf } from '../../../protocols/bus/cluster-table.ts'
 import { subjects, type LossReport } from '../../../protocols/bus/subjects.ts'
@@ -32,7 +33,12 @@ export class LossReports {
     this.#clock = clock
     this.#own = () => ({
       node,
-      texts: describe(nodeOf(membership.table, node)?.name ?? `node ${node}`, losses, imports.waitMs, origins.failed.length),
+      texts: describe(
+        nodeOf(membership.table, node)?.name ?? `node ${node}`,
+        losses,
+        imports.waitMs,
+        origins.failed.length,
+      ),
     })
     const unsubscribe = subscribe(bus, subjects.losses, (report) => {
       if (report.node !== node) this.#reports.set(report.node, { ...report, atMs: clock.monotonicMs() })
@@ -65,8 +71,12 @@ function describe(name: string, { all, uncovered }: KnownLosses, waitMs: number,
   return [
     ...(damage.length === 0
       ? []
-      : [`${name} needs a repair (${printLoss(damage[0]!)}${damage.length > 1 ? `, and ${damage.length - 1} more` : ''})`]),
-    ...(imports === 0 ? [] : [waitMs > 0 ? `${name} has no room to import ${blocks}: ${advice}` : `${name} has yet to import ${blocks}`]),
+      : [
+          `${name} needs a repair (${printLoss(damage[0]!)}${damage.length > 1 ? `, and ${damage.length - 1} more` : ''})`,
+        ]),
+    ...(imports === 0
+      ? []
+      : [waitMs > 0 ? `${name} has no room to import ${blocks}: ${advice}` : `${name} has yet to import ${blocks}`]),
     ...(failed === 0 ? [] : [`${name} cannot import ${printBlocks(failed)} of another Promhive: see its log`]),
   ]
 }

@@ -1,4 +1,5 @@
-// Has a storage worker measure what this node's foreign blocks will take in each shard, for the announcements of block-imports.ts.
+// Has a storage worker measure what this node's foreign blocks will take in each shard, for the announcements of
+// block-imports.ts.
 import type { ForeignBlock, ImportSizes } from '../../../protocols/bus/repair-messages.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -41,22 +42,37 @@ export class MeasuredSizes {
     return { ...block, sizes, bytes: sizes.bytes.reduce((sum, [, bytes]) => sum + bytes, 0) }
   }
 
-  /** Measures all blocks if any is new, because a new block may duplicate samples of the others. Takes long, and never rejects. */
+  /**
+   * Measures all blocks if any is new, because a new block may duplicate samples of the others. Takes long, and never
+   * rejects.
+   */
   async measure(blocks: readonly ForeignBlock[]): Promise<void> {
     const { membership, workers, clock, logger, limitBytes } = this.#deps
     const ids = new Map(blocks.map((block) => [this.#idOf(block), block.key]))
-    if (limitBytes() === 0 || this.#isBusy || clock.monotonicMs() < this.#dueMs || ids.keys().every((id) => this.#sizes.has(id))) return
+    if (
+      limitBytes() === 0 ||
+      this.#isBusy ||
+      clock.monotonicMs() < this.#dueMs ||
+      ids.keys().every((id) => this.#sizes.has(id))
+    )
+      return
     this.#isBusy = true
     try {
       const shards = membership.table.rows.length
       const found = new Map(
-        await workers.request(foreignBlocksWorker, repairOperations.importSizes, { shards, directory: this.#directory }),
+        await workers.request(foreignBlocksWorker, repairOperations.importSizes, {
+          shards,
+          directory: this.#directory,
+        }),
       )
       // Nothing is imported from a block that cannot be opened
       this.#sizes = new Map(Array.from(ids, ([id, key]) => [id, found.get(key) ?? { shards, bytes: [] }]))
     } catch (thrown) {
       this.#dueMs = clock.monotonicMs() + retryMs
-      logger.warn({ err: messageOf(thrown) }, 'Cannot measure whether foreign blocks fit into the retention size: retrying in a minute')
+      logger.warn(
+        { err: messageOf(thrown) },
+        'Cannot measure whether foreign blocks fit into the retention size: retrying in a minute',
+      )
     } finally {
       this.#isBusy = false
     }

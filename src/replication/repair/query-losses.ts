@@ -1,4 +1,5 @@
-// The losses for which replicas have refused one query. The query avoids these replicas, and reads such a replica only if no other is left.
+// The losses for which replicas have refused one query. The query avoids these replicas, and reads such a replica only
+// if no other is left.
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { NodeId, ShardId } from '../../model/ids.ts'
 import type { Gaps } from '../../storage/shared/gaps.ts'
@@ -24,7 +25,10 @@ export class QueryLosses {
     return intact.length > 0 ? intact : nodes
   }
 
-  /** Notes the losses of the chosen replica as gaps, and returns them; null if the shard must be left out. Throws without `gaps`. */
+  /**
+   * Notes the losses of the chosen replica as gaps, and returns them; null if the shard must be left out. Throws
+   * without `gaps`.
+   */
   accept(shard: ShardId, node: NodeId): readonly Loss[] | null {
     const losses = this.#of(shard, node)
     if (this.#gaps === undefined) refuseLosses(losses)

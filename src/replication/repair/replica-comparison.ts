@@ -1,5 +1,6 @@
-// Compares the blocks of two replicas, to find a loss that has left no damaged file behind, such as a loss from before manifests existed.
-// Replicas usually have the same blocks, which their summaries show. Samples are counted only in the ranges where the summaries differ.
+// Compares the blocks of two replicas, to find a loss that has left no damaged file behind, such as a loss from before
+// manifests existed. Replicas usually have the same blocks, which their summaries show. Samples are counted only in the
+// ranges where the summaries differ.
 import { totalOf } from '../../../protocols/bus/cluster-table.ts'
 import type { BlockSummary, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { operationRequest } from '../peers/operation-request.ts'
@@ -26,7 +27,9 @@ type Difference = TimeSpan & Readonly<{ blocks: string }>
 
 export class ReplicaComparison {
   readonly #deps: ReplicaComparisonDependencies
-  /** By shard and other node: the differences in which this replica lacks nothing, so that they are counted only once. */
+  /**
+   * By shard and other node: the differences in which this replica lacks nothing, so that they are counted only once.
+   */
   readonly #harmless = new Map<string, ReadonlySet<string>>()
 
   constructor(deps: ReplicaComparisonDependencies) {
@@ -37,7 +40,10 @@ export class ReplicaComparison {
     return this.#request(node, repairOperations.summary, { shard })
   }
 
-  /** The ranges in which this node's replica has fewer samples than that of `node`, newest first. Throws if a deletion interferes. */
+  /**
+   * The ranges in which this node's replica has fewer samples than that of `node`, newest first. Throws if a deletion
+   * interferes.
+   */
   async *lacks(shard: ShardId, node: NodeId): AsyncGenerator<Readonly<{ span: TimeSpan; own: number; other: number }>> {
     const { number } = this.#deps.membership
     const before = await this.summary(shard, number)
@@ -48,12 +54,15 @@ export class ReplicaComparison {
     for (const { blocks, ...span } of found.toReversed()) {
       if (harmless.has(blocks)) continue
       const isComparable = ({ deletions, settled, losses }: ReplicaSummary): boolean => {
-        if (deletions !== before.deletions) throw new PromhiveError('UNAVAILABLE', `samples of shard ${shard} were deleted meanwhile`)
-        return settled.startMs <= span.startMs && settled.endMs >= span.endMs && !losses.some((loss) => overlaps(loss, span))
+        if (deletions !== before.deletions)
+          throw new PromhiveError('UNAVAILABLE', `samples of shard ${shard} were deleted meanwhile`)
+        return (
+          settled.startMs <= span.startMs && settled.endMs >= span.endMs && !losses.some((loss) => overlaps(loss, span))
+        )
       }
       if (!isComparable(before)) continue
-      // The other replica counts first. When the local replica counts, it then has all records that the other had, and no deletion that the
-      // other lacked.
+      // The other replica counts first. When the local replica counts, it then has all records that the other had, and
+      // no deletion that the other lacked.
       const other = await this.#request(node, repairOperations.countSamples, { shard, span })
       if (!isComparable(await this.summary(shard, number))) continue
       const own = await this.#request(number, repairOperations.countSamples, { shard, span })
@@ -63,7 +72,11 @@ export class ReplicaComparison {
   }
 
   /** Runs an operation on a replica that has reached the end of the log. */
-  async #request<Q extends Readonly<{ shard: ShardId }>, A>(node: NodeId, operation: Operation<Q, A | null>, request: Q): Promise<A> {
+  async #request<Q extends Readonly<{ shard: ShardId }>, A>(
+    node: NodeId,
+    operation: Operation<Q, A | null>,
+    request: Q,
+  ): Promise<A> {
     const { membership, workers, own, peers } = this.#deps
     const { shard } = request
     const offsets = [workers.appliedTo(shard)]
@@ -78,14 +91,18 @@ export class ReplicaComparison {
 }
 
 /**
- * The ranges in which the other replica has a block that the local replica lacks, within the local replica's settled times. Oldest first.
+ * The ranges in which the other replica has a block that the local replica lacks, within the local replica's settled
+ * times. Oldest first.
  */
 function differences(own: ReplicaSummary, other: ReplicaSummary): Difference[] {
   const print = ({ ulid, samples, tombstones }: BlockSummary): string => `${ulid} ${samples} ${tombstones}`
   const known = new Set(own.blocks.map(print))
   return other.blocks
     .filter((block) => !known.has(print(block)))
-    .map(({ startMs, endMs }) => ({ startMs: Math.max(startMs, own.settled.startMs), endMs: Math.min(endMs, own.settled.endMs) }))
+    .map(({ startMs, endMs }) => ({
+      startMs: Math.max(startMs, own.settled.startMs),
+      endMs: Math.min(endMs, own.settled.endMs),
+    }))
     .filter(({ startMs, endMs }) => startMs <= endMs)
     .sort((a, b) => a.startMs - b.startMs)
     .map((span) => {

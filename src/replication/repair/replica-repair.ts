@@ -1,4 +1,5 @@
-// Keeps this node's in-sync replicas complete (docs/internals/repair.md). For each replica, the steps that are due run in this order:
+// Keeps this node's in-sync replicas complete (docs/internals/repair.md). For each replica, the steps that are due run
+// in this order:
 //
 //   scrub ─▶ fetch the samples of each loss from another node ─▶ compare with the other replicas ─▶ list it as verified in the table
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
@@ -68,7 +69,11 @@ export class ReplicaRepair {
     this.imports = deps.imports
     this.#comparison = new ReplicaComparison(deps)
     deps.disk.remove(this.#root)
-    this.#stops = [every(deps.clock, pollEveryMs, this.#poll), deps.membership.onChange(this.#poll), deps.workers.losses.onNew(this.#poll)]
+    this.#stops = [
+      every(deps.clock, pollEveryMs, this.#poll),
+      deps.membership.onChange(this.#poll),
+      deps.workers.losses.onNew(this.#poll),
+    ]
     this.#poll()
   }
 
@@ -92,7 +97,9 @@ export class ReplicaRepair {
   }
 
   #lossesOf(shard: ShardId): Loss[] {
-    return this.#deps.workers.losses.all.filter((loss) => loss.shard === shard && (this.imports.isOn || loss.isCovered !== true))
+    return this.#deps.workers.losses.all.filter(
+      (loss) => loss.shard === shard && (this.imports.isOn || loss.isCovered !== true),
+    )
   }
 
   #isInSync(shard: ShardId): boolean {
@@ -136,7 +143,9 @@ export class ReplicaRepair {
   async #pollImports(): Promise<void> {
     if (this.#isPollingImports) return
     this.#isPollingImports = true
-    await this.imports.poll().catch((thrown: unknown) => this.#deps.logger.debug({ err: messageOf(thrown) }, 'Cannot check imports now'))
+    await this.imports
+      .poll()
+      .catch((thrown: unknown) => this.#deps.logger.debug({ err: messageOf(thrown) }, 'Cannot check imports now'))
     this.#isPollingImports = false
   }
 
@@ -149,10 +158,14 @@ export class ReplicaRepair {
       isDone = this.#lossesOf(shard).length === 0 && membership.table.rows[shard]!.verified === undefined
     } catch (thrown) {
       // The first attempts often fail only because a replica is starting or moving.
-      logger[progress.attempts < 4 ? 'debug' : 'warn']({ shard, err: messageOf(thrown) }, 'Cannot verify or repair a replica now: retrying')
+      logger[progress.attempts < 4 ? 'debug' : 'warn'](
+        { shard, err: messageOf(thrown) },
+        'Cannot verify or repair a replica now: retrying',
+      )
     }
     progress.attempts = isDone ? 0 : progress.attempts + 1
-    progress.dueMs = clock.monotonicMs() + (isDone ? compareEveryMs : Math.min(retryMsMax, 2 ** progress.attempts * (pollEveryMs / 4)))
+    progress.dueMs =
+      clock.monotonicMs() + (isDone ? compareEveryMs : Math.min(retryMsMax, 2 ** progress.attempts * (pollEveryMs / 4)))
     progress.isBusy = false
   }
 
@@ -193,7 +206,10 @@ export class ReplicaRepair {
     }
   }
 
-  /** Records in the table whether the replica is verified, if the planner is waiting to remove another replica of the shard. */
+  /**
+   * Records in the table whether the replica is verified, if the planner is waiting to remove another replica of the
+   * shard.
+   */
   async #list(shard: ShardId, isVerified: boolean): Promise<void> {
     const { membership } = this.#deps
     const { number } = membership
@@ -213,11 +229,14 @@ export class ReplicaRepair {
       exhausted.set(id, tried)
       const isFromBlock = isImport && !this.imports.isGone(id)
       if (isFromBlock && (await this.imports.awaitsRoom())) continue
-      for (const { node, block } of isFromBlock ? this.imports.holders(id) : this.#othersOf(shard).map((node) => ({ node, block: null }))) {
+      for (const { node, block } of isFromBlock
+        ? this.imports.holders(id)
+        : this.#othersOf(shard).map((node) => ({ node, block: null }))) {
         const loss = this.#lossesOf(shard).find((one) => one.id === id)
         if (loss === undefined || !this.#isInSync(shard)) break
         try {
-          const state = block ?? (await this.#comparison.summary(shard, node)).losses.filter((other) => overlaps(other, loss))
+          const state =
+            block ?? (await this.#comparison.summary(shard, node)).losses.filter((other) => overlaps(other, loss))
           const isIntact = Array.isArray(state) ? state.length === 0 : !state.isDamaged
           const source = JSON.stringify([node, state])
           if (isIntact || !tried.has(source)) await this.#fillFrom(loss, node, block?.key)
@@ -242,7 +261,11 @@ export class ReplicaRepair {
     const about = { shard, total: membership.table.rows.length, offset: workers.appliedTo(shard) }
     makeDurableDirectory(disk, this.#root)
     try {
-      const { lacking } = await this.#download(node, { kind: 'extract', ...about, span, ...(key !== undefined && { key }) }, directory)
+      const { lacking } = await this.#download(
+        node,
+        { kind: 'extract', ...about, span, ...(key !== undefined && { key }) },
+        directory,
+      )
       if (replicas.movesOf(shard) !== moves || !this.#isInSync(shard)) return
       const [name] = blockNames(disk, directory)
       const rest = commonPart(span, lacking)
@@ -253,7 +276,8 @@ export class ReplicaRepair {
         rest,
       })
       const fields = { shard, from: nodeOf(membership.table, node)!.name, range: printSpan(rest ?? span) }
-      if (rest !== null) logger.error(fields, 'A replica cannot be repaired completely, because the other copy is incomplete too')
+      if (rest !== null)
+        logger.error(fields, 'A replica cannot be repaired completely, because the other copy is incomplete too')
       else if (key === undefined) logger.info(fields, 'A replica is repaired')
     } finally {
       if (!this.#isStopped) disk.remove(directory)
@@ -278,8 +302,8 @@ export class ReplicaRepair {
 }
 
 /**
- * The smallest range that includes all times of `span` that are also in one of `others`, which all overlap `span`; null if `others` is
- * empty.
+ * The smallest range that includes all times of `span` that are also in one of `others`, which all overlap `span`; null
+ * if `others` is empty.
  */
 function commonPart(span: TimeSpan, others: readonly TimeSpan[]): TimeSpan | null {
   if (others.length === 0) return null

@@ -1,4 +1,5 @@
-// One node's part of `promhive cluster verify`. It runs in the background, because it may take longer than any request may.
+// One node's part of `promhive cluster verify`. It runs in the background, because it may take longer than any request
+// may.
 import type { ReplicaRepair } from './replica-repair.ts'
 import type { StorageWorkers } from '../../storage/main/workers.ts'
 import { printLoss } from '../../storage/shared/losses.ts'
@@ -11,17 +12,27 @@ export class StorageVerification {
   readonly #repair: ReplicaRepair | null
   readonly #repairFromBucket: () => Promise<readonly string[]>
   #bucketLosses: readonly string[] = []
-  #last: Omit<NodeVerification, 'losses'> = { isRunning: false, error: 'none has run since the node started', found: 0, accepted: [] }
+  #last: Omit<NodeVerification, 'losses'> = {
+    isRunning: false,
+    error: 'none has run since the node started',
+    found: 0,
+    accepted: [],
+  }
 
   /** @param repair null outside a hive. */
-  constructor(workers: StorageWorkers, repair: ReplicaRepair | null, repairFromBucket = async (): Promise<readonly string[]> => []) {
+  constructor(
+    workers: StorageWorkers,
+    repair: ReplicaRepair | null,
+    repairFromBucket = async (): Promise<readonly string[]> => [],
+  ) {
     this.#repairFromBucket = repairFromBucket
     this.#workers = workers
     this.#repair = repair
   }
 
   handle(action: VerificationAction): NodeVerification {
-    if (action === 'acceptLosses' && this.#last.isRunning) throw new PromhiveError('UNAVAILABLE', 'a verification is running: wait for it')
+    if (action === 'acceptLosses' && this.#last.isRunning)
+      throw new PromhiveError('UNAVAILABLE', 'a verification is running: wait for it')
     if (action !== 'status' && !this.#last.isRunning) void this.#run(action === 'acceptLosses')
     return { ...this.#last, losses: [...this.#workers.losses.uncovered.map(printLoss), ...this.#bucketLosses] }
   }

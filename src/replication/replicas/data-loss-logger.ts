@@ -1,6 +1,7 @@
-// Reports records that were permanently lost together with a shard's log: as an error in the log, and for the cluster API and tool. So that
-// one incident gives one error, only the planner logs the incident, and only after no further loss has been recorded for `logAfterMs`. A
-// node does not log losses from before its start; the API and the metrics keep showing them.
+// Reports records that were permanently lost together with a shard's log: as an error in the log, and for the cluster
+// API and tool. So that one incident gives one error, only the planner logs the incident, and only after no further
+// loss has been recorded for `logAfterMs`. A node does not log losses from before its start; the API and the metrics
+// keep showing them.
 import type { Logger } from '../../base/logger.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import { goneOf } from '../../../cluster/placement/later-logs.ts'
@@ -12,8 +13,8 @@ import { logAfterMs } from '../../../actors/membership/timers.ts'
 export type DataLossLoggerDependencies = Readonly<{ membership: Membership; clock: Clock; logger: Logger }>
 
 /**
- * For this many checks, the other nodes stand by in case the planner dies before it has logged a loss. The planner's own check may come one
- * interval later than theirs, and noticing its death takes less than one more interval.
+ * For this many checks, the other nodes stand by in case the planner dies before it has logged a loss. The planner's
+ * own check may come one interval later than theirs, and noticing its death takes less than one more interval.
  */
 const standbyChecks = 3
 
@@ -37,7 +38,12 @@ export function goneStatus(table: ClusterTable): GoneStatus | null {
   const gone = goneOf(table)
   if (gone === null) return null
   const { records, shards, fromMs, toMs } = gone
-  return { records, shards, from: fromMs === 0 ? null : new Date(fromMs).toISOString(), until: new Date(toMs).toISOString() }
+  return {
+    records,
+    shards,
+    from: fromMs === 0 ? null : new Date(fromMs).toISOString(),
+    until: new Date(toMs).toISOString(),
+  }
 }
 
 export function describeGone({ records, shards, from, until }: GoneStatus): string {

@@ -1,10 +1,11 @@
-// Rescues the samples of a diverged replica before it is replaced (shard-replicas.ts). The replica has applied records that the shard's
-// current log lacks, so their samples are read from the replica and appended to the current log, from which all replicas get them.
+// Rescues the samples of a diverged replica before it is replaced (shard-replicas.ts). The replica has applied records
+// that the shard's current log lacks, so their samples are read from the replica and appended to the current log, from
+// which all replicas get them.
 //
-// The storage does not know which record a sample came from, only the oldest timestamp among the samples that arrived after an offset. So
-// all samples from that timestamp on are appended, including those that the other replicas already have. Duplicates have no effect. The
-// deletions in the missing records are appended first, and samples that the hive has deleted in the meantime are left out. A repair's block
-// would be simpler, but remote write reads only the log.
+// The storage does not know which record a sample came from, only the oldest timestamp among the samples that arrived
+// after an offset. So all samples from that timestamp on are appended, including those that the other replicas already
+// have. Duplicates have no effect. The deletions in the missing records are appended first, and samples that the hive
+// has deleted in the meantime are left out. A repair's block would be simpler, but remote write reads only the log.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Appender, HistogramSample, SeriesHandle } from '../../model/appender.ts'
@@ -30,7 +31,9 @@ export type HandOverDependencies = Readonly<{
   logger: Logger
 }>
 
-/** The length of the time range that one request reads. Limits memory, because a request reads all series of the shard. */
+/**
+ * The length of the time range that one request reads. Limits memory, because a request reads all series of the shard.
+ */
 const spanMs = 60_000
 const samplesPerBatch = 5_000
 const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
@@ -39,8 +42,8 @@ const everything = [{ name: '__name__', kind: '=~' as const, value: '.*' }]
 export type HandedOver = Readonly<{ samples: number; fromMs: number; toMs: number }>
 
 /**
- * Appends the samples that this node's replica received after `offset`, the last offset up to which it agrees with the current log.
- * Resolves when all are durable. Retries failed appends, and stops early once `isWanted` returns false.
+ * Appends the samples that this node's replica received after `offset`, the last offset up to which it agrees with the
+ * current log. Resolves when all are durable. Retries failed appends, and stops early once `isWanted` returns false.
  */
 export async function handOver(
   { workers, holders, appender, clock, logger }: HandOverDependencies,
@@ -49,7 +52,9 @@ export async function handOver(
   isWanted: () => boolean,
 ): Promise<HandedOver> {
   const span = await workers.requestOwner(shard, operations.since, { shard, offset })
-  const own = (await workers.requestAbout([shard], operations.status, { withLedger: true })).flatMap(({ ledger = [] }) => ledger)
+  const own = (await workers.requestAbout([shard], operations.status, { withLedger: true })).flatMap(
+    ({ ledger = [] }) => ledger,
+  )
   const isMeant = descendsFrom(shard, workers)
   for (const entry of own)
     if (entry.offset > offset && entry.request !== undefined)
@@ -57,7 +62,11 @@ export async function handOver(
   const applied = requestsOf(own.filter((entry) => entry.offset < Infinity))
   const handles = new Map<string, SeriesHandle>()
   let samples = 0
-  const write = async (series: readonly SeriesColumns[], times: TimeSpan, ledger: readonly BatchDeletion[]): Promise<void> => {
+  const write = async (
+    series: readonly SeriesColumns[],
+    times: TimeSpan,
+    ledger: readonly BatchDeletion[],
+  ): Promise<void> => {
     const requests = requestsOf([...own, ...ledger].filter((entry) => overlaps(entry, times)))
     const missed = requests.filter((request) => !applied.some((one) => implies(one, request)))
     const deleted: DeletedTimes = (labels) => missed.filter((request) => seriesTest(request)(labels))
@@ -97,7 +106,8 @@ export async function handOver(
 
 /**
  * Appends the samples of these series as one batch.
- * @param known the handles of the series opened so far, by their labels. New ones are added, and the caller releases them.
+ * @param known the handles of the series opened so far, by their labels. New ones are added, and the caller releases
+ * them.
  * @param lateMs how late the samples may be without being rejected as too old.
  */
 async function append(

@@ -1,15 +1,17 @@
-// Recovers a shard after NATS has lost its log. The nodes compare their replicas over HTTP, and the in-sync replica with the most records
-// starts a new log and records it in the table. Replicas with exactly the same records switch to the new log. Any other replica appends the
-// samples that only it has to the new log, and is then replaced (shard-replicas.ts).
+// Recovers a shard after NATS has lost its log. The nodes compare their replicas over HTTP, and the in-sync replica
+// with the most records starts a new log and records it in the table. Replicas with exactly the same records switch to
+// the new log. Any other replica appends the samples that only it has to the new log, and is then replaced
+// (shard-replicas.ts).
 //
 // The shard's row in the table lists each new log with two offsets (cluster/placement/later-logs.ts):
 //
-//   first   The offset of its first record, which also identifies the log. A replica's position is this id and its last offset.
-//   base    The last offset of the replica that it continues from. If that replica is down or lost before another one follows the new log,
-//           the log gets a new base from a remaining replica.
+//   first   The offset of its first record, which also identifies the log. A replica's position is this id and its last
+//           offset.
+//   base    The last offset of the replica that it continues from. If that replica is down or lost before another one
+//           follows the new log, the log gets a new base from a remaining replica.
 //
-// The child of a split gets its first log in the same way: its replicas stop at an offset in the parent's log, and one of them starts the
-// child's log.
+// The child of a split gets its first log in the same way: its replicas stop at an offset in the parent's log, and one
+// of them starts the child's log.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { largest } from '../../base/extremes.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -19,11 +21,24 @@ import type { SharedLog } from '../../../cluster/ports.ts'
 import { goneBehind, withBase, withNewLog } from '../../../cluster/placement/later-logs.ts'
 import { withChild, withWantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { firstModulusOf, parentOf } from '../../../protocols/bus/shard-numbers.ts'
-import { logOf, nextLog, type ClusterTable, type GoneRecords, type TableRow } from '../../../protocols/bus/cluster-table.ts'
+import {
+  logOf,
+  nextLog,
+  type ClusterTable,
+  type GoneRecords,
+  type TableRow,
+} from '../../../protocols/bus/cluster-table.ts'
 import type { Membership } from '../../../actors/membership/membership.ts'
 import type { ReplicaPosition } from '../../storage/main/other-replicas.ts'
 import type { Peers } from '../peers/peers.ts'
-import { absentPeerMs, lostMs, pollEveryMs, replyMs, takeOverMs, viewDeadlineMs } from '../../../actors/membership/timers.ts'
+import {
+  absentPeerMs,
+  lostMs,
+  pollEveryMs,
+  replyMs,
+  takeOverMs,
+  viewDeadlineMs,
+} from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 
 export type LogChangesDependencies = Readonly<{
@@ -44,7 +59,8 @@ export type LogChangesDependencies = Readonly<{
   /** Time of the newest sample in this node's replica. */
   newestMs: (shard: ShardId) => Promise<number>
   /**
-   * Whether a replica that ends at this offset was loaded from a snapshot after a crash, and may lack later records that it had applied.
+   * Whether a replica that ends at this offset was loaded from a snapshot after a crash, and may lack later records
+   * that it had applied.
    */
   isTorn: (shard: ShardId, offset: Offset) => boolean
   /** Replaces a replica, because its records differ from those of the current log. */
@@ -52,8 +68,9 @@ export type LogChangesDependencies = Readonly<{
   /** Called before the replica continues in the log that begins at `first`. */
   begins: (shard: ShardId, first: Offset) => Promise<void>
   /**
-   * The state of this node's replica of the shard from which `child` splits. `split`: it has split, and follows its current log.
-   * `outdated`: it is gone, or has split and is being replaced. `waiting`: it has yet to split or to follow its current log.
+   * The state of this node's replica of the shard from which `child` splits. `split`: it has split, and follows its
+   * current log. `outdated`: it is gone, or has split and is being replaced. `waiting`: it has yet to split or to
+   * follow its current log.
    */
   parentOf: (child: ShardId) => 'split' | 'outdated' | 'waiting'
   /** Called after the replica has switched to the new log. */
@@ -61,18 +78,22 @@ export type LogChangesDependencies = Readonly<{
 }>
 
 /**
- * `polls` and `waitedMs`: the number of attempts and their total time. Both stay 0 while this node is partitioned or the table lacks the
- * shard. `isOver`: see `continueLog`.
+ * `polls` and `waitedMs`: the number of attempts and their total time. Both stay 0 while this node is partitioned or
+ * the table lacks the shard. `isOver`: see `continueLog`.
  */
 type Attempt = Readonly<{ polls: number; waitedMs: number; isOver: () => boolean }>
-/** The position of another node's in-sync replica. `isBefore`: the table lists that node before this one, which breaks ties. */
+/**
+ * The position of another node's in-sync replica. `isBefore`: the table lists that node before this one, which breaks
+ * ties.
+ */
 type OtherPosition = ReplicaPosition & Readonly<{ isBefore: boolean }>
 /**
  * What the other nodes have reported about a shard.
  *
  *   positions        The positions of their in-sync replicas.
  *   offsets          By node: the last offset of its replica, in-sync or not.
- *   applied          The `discardedTo` of each node: replicas have applied that record, and its writer cannot resend it.
+ *   applied          The `discardedTo` of each node: replicas have applied that record, and its writer cannot resend
+ *                    it.
  *   acked            By node, including this one: its `ackedTo`.
  *   isUnresponsive   A node with an in-sync replica did not respond, or has not opened the replica yet.
  */
@@ -97,8 +118,9 @@ export class LogChanges {
   }
 
   /**
-   * Called when a replica's log is lost or replaced, and for the new child of a split. Polls until it is decided where the replica
-   * continues, and resolves with that position. Null means that the replica must be replaced or that the recovery was cancelled.
+   * Called when a replica's log is lost or replaced, and for the new child of a split. Polls until it is decided where
+   * the replica continues, and resolves with that position. Null means that the replica must be replaced or that the
+   * recovery was cancelled.
    * @param isOver whether the replica has been dropped since the call, which cancels the recovery.
    */
   async continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null> {
@@ -112,11 +134,15 @@ export class LogChanges {
       try {
         if (shard >= membership.table.rows.length) await this.#addShard(shard, replica, isOver)
         const attempt = { polls, waitedMs: clock.monotonicMs() - sinceMs, isOver }
-        const next = shard >= membership.table.rows.length || isOver() ? undefined : await this.#poll(shard, replica, attempt)
+        const next =
+          shard >= membership.table.rows.length || isOver() ? undefined : await this.#poll(shard, replica, attempt)
         if (next !== undefined) return next
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
-        logger.debug({ shard, why: messageOf(thrown) }, 'Cannot determine yet where a replica continues after the loss of its log')
+        logger.debug(
+          { shard, why: messageOf(thrown) },
+          'Cannot determine yet where a replica continues after the loss of its log',
+        )
       }
       // Poll more often while the table lacks the child of a split, because writes to it are waiting.
       await clock.sleep(shard >= membership.table.rows.length ? unlistedPollMs : pollEveryMs)
@@ -124,7 +150,10 @@ export class LogChanges {
     return null
   }
 
-  /** Adds the child of a split to the table, if this node's replica of the parent is in-sync and has split, or is outdated. */
+  /**
+   * Adds the child of a split to the table, if this node's replica of the parent is in-sync and has split, or is
+   * outdated.
+   */
   async #addShard(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<void> {
     const { membership, clock, logger } = this.#deps
     const step = (table: ClusterTable): Partial<ClusterTable> | null => {
@@ -135,11 +164,16 @@ export class LogChanges {
       if (shard !== rows.length) return null
       const row = rows[parentOf(shard)]!
       const parent = this.#deps.parentOf(shard)
-      const log = { first: this.#nextLog(Math.max(replica.offset, logOf(row))), splitMs: Math.max(0, Math.round(clock.nowMs())) }
-      // This node's replica of the parent is outdated, so the offset at which the in-sync replicas split is unknown here. No replica ends
-      // at base 0, so no replica will switch to the child's log at first, and `#poll` chooses a base as it does for a lost log.
+      const log = {
+        first: this.#nextLog(Math.max(replica.offset, logOf(row))),
+        splitMs: Math.max(0, Math.round(clock.nowMs())),
+      }
+      // This node's replica of the parent is outdated, so the offset at which the in-sync replicas split is unknown
+      // here. No replica ends at base 0, so no replica will switch to the child's log at first, and `#poll` chooses a
+      // base as it does for a lost log.
       if (parent === 'outdated') return withChild(table, { ...log, base: 0 })
-      const isBase = parent === 'split' && row.ready.includes(membership.number) && sharedUntil(row, replica) === replica.offset
+      const isBase =
+        parent === 'split' && row.ready.includes(membership.number) && sharedUntil(row, replica) === replica.offset
       return isBase ? withChild(table, { ...log, base: replica.offset }) : null
     }
     if (membership.isPartitioned || step(membership.table) === null) return
@@ -153,9 +187,14 @@ export class LogChanges {
    *   - The replica ends at the base of a new log: it switches to that log.
    *   - Its log is still the current one, and intact: it stays in it.
    *   - The current log is intact, and another in-sync replica follows it: this replica is replaced.
-   *   - Otherwise the replica with the most records starts a new log, or becomes the new base of the current one if that is intact.
+   *   - Otherwise the replica with the most records starts a new log, or becomes the new base of the current one if
+   *     that is intact.
    */
-  async #poll(shard: ShardId, replica: ReplicaPosition, { polls, waitedMs, isOver }: Attempt): Promise<ReplicaPosition | null | undefined> {
+  async #poll(
+    shard: ShardId,
+    replica: ReplicaPosition,
+    { polls, waitedMs, isOver }: Attempt,
+  ): Promise<ReplicaPosition | null | undefined> {
     const { membership, clock, logger, save, renew } = this.#deps
     const row = membership.table.rows[shard]!
     const first = logOf(row)
@@ -163,7 +202,11 @@ export class LogChanges {
     if (endsAtBase(row, replica) && (await this.#mayBegin(shard, row))) return this.#begin(shard, first, isOver)
     if (polls === 0) return undefined
     const others = await this.#others(shard, row)
-    const isThere = await this.#isThere(shard, first, first === replica.log ? [replica, ...others.positions] : others.positions)
+    const isThere = await this.#isThere(
+      shard,
+      first,
+      first === replica.log ? [replica, ...others.positions] : others.positions,
+    )
     if (isOver()) return null
     if (isThere && first === replica.log) return replica
     if (polls < pollsMin) return undefined
@@ -172,33 +215,47 @@ export class LogChanges {
       return null
     }
     // Among the nodes with the most records, the first in the table starts the log.
-    const isBehind = others.positions.some(({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore))
+    const isBehind = others.positions.some(
+      ({ offset, isBefore }) => offset > replica.offset || (offset === replica.offset && isBefore),
+    )
     const isWaiting = (others.isUnresponsive && waitedMs < absentPeerMs) || (isBehind && waitedMs < takeOverMs)
-    // If no in-sync replica responds for `lostMs`, a replica that is not in-sync, such as a learner's, may start the log. But a partial
-    // replica must not: in-sync replicas that return later would be dropped, and the older records that only they have would be lost.
+    // If no in-sync replica responds for `lostMs`, a replica that is not in-sync, such as a learner's, may start the
+    // log. But a partial replica must not: in-sync replicas that return later would be dropped, and the older records
+    // that only they have would be lost.
     const isPartial = row.partial?.includes(membership.number) === true
-    const isLeft = row.ready.includes(membership.number) || (!isPartial && others.positions.length === 0 && waitedMs > lostMs)
+    const isLeft =
+      row.ready.includes(membership.number) || (!isPartial && others.positions.length === 0 && waitedMs > lostMs)
     if (isWaiting || !isLeft) return undefined
     // Save the replica first, because the new log will not contain its records.
     if (!(await save(shard)) && waitedMs < 2 * takeOverMs) return undefined
     const gone = await this.#gone(shard, row, replica.offset, others, isThere ? (base ?? 0) : 0)
-    // Collect the nodes that may have records that this replica lacks. The table lists them as `owed`, and queries report a gap until they
-    // have appended their samples to the new log. They are unresponsive nodes, partial replicas that kept going while all in-sync ones were
-    // down, and nodes that have yet to drop a replica.
-    const hasMore = (node: NodeId): boolean => node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
+    // Collect the nodes that may have records that this replica lacks. The table lists them as `owed`, and queries
+    // report a gap until they have appended their samples to the new log. They are unresponsive nodes, partial replicas
+    // that kept going while all in-sync ones were down, and nodes that have yet to drop a replica.
+    const hasMore = (node: NodeId): boolean =>
+      node !== membership.number && (others.offsets.get(node) ?? Infinity) > replica.offset
     const replicas = [...row.ready, ...(row.partial ?? []), ...others.offsets.keys()].filter(hasMore)
     // Writers may have more records too, if the replicas crashed before they had all acked records on their disks.
     const writers = [...others.acked].flatMap(([node, offset]) => (offset > replica.offset ? [node] : []))
     const nodes = [...new Set([...replicas, ...writers])]
     const owed = nodes.length > 0 ? { nodes, toMs: Math.round(clock.nowMs()) } : undefined
     const isRebased = isThere && base !== undefined
-    const next = { first: isRebased ? first : this.#nextLog(Math.max(replica.offset, first)), base: replica.offset, gone, owed }
+    const next = {
+      first: isRebased ? first : this.#nextLog(Math.max(replica.offset, first)),
+      base: replica.offset,
+      gone,
+      owed,
+    }
     await membership.changeLogs!(shard, (newest) => {
       if (isOver()) return null
       return isRebased ? withBase(newest, membership.number, next) : withNewLog(newest, membership.number, first, next)
     })
-    logger.warn({ shard, behind: replica.offset }, 'NATS has lost the log of a shard: a new one begins after the records of this node')
-    // Queries cannot read the shard until a replica follows the new log, so this replica switches now instead of at its next poll.
+    logger.warn(
+      { shard, behind: replica.offset },
+      'NATS has lost the log of a shard: a new one begins after the records of this node',
+    )
+    // Queries cannot read the shard until a replica follows the new log, so this replica switches now instead of at its
+    // next poll.
     const changed = membership.table.rows[shard]!
     const mayBegin = !isOver() && endsAtBase(changed, replica) && (await this.#mayBegin(shard, changed))
     return mayBegin ? this.#begin(shard, logOf(changed), isOver) : undefined
@@ -219,23 +276,35 @@ export class LogChanges {
   }
 
   /**
-   * Determines which records are permanently lost if the log continues from a replica that ends at `offset`: later records that were acked,
-   * but that their writers can no longer resend. Undefined if no loss is known.
-   * @param base 0 for a new log. If an existing log gets a new base, its previous base: the records from `offset` up to there are lost.
+   * Determines which records are permanently lost if the log continues from a replica that ends at `offset`: later
+   * records that were acked, but that their writers can no longer resend. Undefined if no loss is known.
+   * @param base 0 for a new log. If an existing log gets a new base, its previous base: the records from `offset` up to
+   * there are lost.
    */
-  async #gone(shard: ShardId, row: TableRow, offset: Offset, others: Others, base: Offset): Promise<GoneRecords | undefined> {
+  async #gone(
+    shard: ShardId,
+    row: TableRow,
+    offset: Offset,
+    others: Others,
+    base: Offset,
+  ): Promise<GoneRecords | undefined> {
     const { clock, discardedTo, newestMs, isTorn } = this.#deps
     const applied = base > 0 ? [base] : [discardedTo(shard), ...others.applied]
     return goneBehind(row, {
-      offset, applied, newestMs: await newestMs(shard), isTorn: base === 0 && isTorn(shard, offset), nowMs: clock.nowMs(),
-    }) // prettier-ignore
+      offset,
+      applied,
+      newestMs: await newestMs(shard),
+      isTorn: base === 0 && isTorn(shard, offset),
+      nowMs: clock.nowMs(),
+    })
   }
 
   /**
-   * Whether this replica may begin to follow a new log, and create the log's stream if that is missing. A missing stream may have existed
-   * before: NATS may have lost the stream after another replica had read records from it. A second stream would have different records at
-   * the same offsets, which that replica would skip. So only an in-sync replica creates the stream, and only if all other in-sync replicas
-   * confirm that they have read no record of the log.
+   * Whether this replica may begin to follow a new log, and create the log's stream if that is missing. A missing
+   * stream may have existed before: NATS may have lost the stream after another replica had read records from it. A
+   * second stream would have different records at the same offsets, which that replica would skip. So only an in-sync
+   * replica creates the stream, and only if all other in-sync replicas confirm that they have read no record of the
+   * log.
    */
   async #mayBegin(shard: ShardId, row: TableRow): Promise<boolean> {
     const { membership, clock } = this.#deps
@@ -246,23 +315,28 @@ export class LogChanges {
     const { positions, isUnresponsive } = await this.#others(shard, row, row.ready)
     const followers = positions.filter(({ log, offset }) => log === first && offset >= first)
     if (followers.length > 0) return this.#isThere(shard, first, followers)
-    // The responses count only if they are fresh: after a slow poll, a replica may have read from the log since it responded. And if this
-    // node is partitioned, the stream may exist on NATS servers other than its own.
+    // The responses count only if they are fresh: after a slow poll, a replica may have read from the log since it
+    // responded. And if this node is partitioned, the stream may exist on NATS servers other than its own.
     return !isUnresponsive && clock.monotonicMs() - startMs <= replyMs && !membership.isPartitioned
   }
 
-  /** Whether the log exists and every given replica can continue in it: the log neither ends before the replica nor is trimmed past it. */
+  /**
+   * Whether the log exists and every given replica can continue in it: the log neither ends before the replica nor is
+   * trimmed past it.
+   */
   async #isThere(shard: ShardId, log: Offset, positions: readonly ReplicaPosition[]): Promise<boolean> {
     const { first, end } = await this.#deps.log.refresh(shard)
     const offsets = positions.flatMap((one) => (one.log === log ? [one.offset] : []))
     return (
-      end >= Math.max(log - 1, largest(offsets)) && offsets.every((offset) => first <= offset + 1) && (await this.#deps.log.isThere(shard))
+      end >= Math.max(log - 1, largest(offsets)) &&
+      offsets.every((offset) => first <= offset + 1) &&
+      (await this.#deps.log.isThere(shard))
     )
   }
 
   /**
-   * Requests the views of a shard from the nodes in `only`; by default from all other nodes that are alive or have an in-sync or partial
-   * replica of it.
+   * Requests the views of a shard from the nodes in `only`; by default from all other nodes that are alive or have an
+   * in-sync or partial replica of it.
    */
   async #others(shard: ShardId, { ready, partial = [] }: TableRow, only?: readonly NodeId[]): Promise<Others> {
     const { membership, request } = this.#deps
@@ -281,7 +355,8 @@ export class LogChanges {
       if (!ready.includes(node)) return
       // A node that has just started may not have opened its replica yet. Older versions report no position.
       if (position === null) isUnresponsive = true
-      else if (position !== undefined) positions.push({ ...position, isBefore: ready.indexOf(node) < ready.indexOf(number) })
+      else if (position !== undefined)
+        positions.push({ ...position, isBefore: ready.indexOf(node) < ready.indexOf(number) })
     }
     const living = table.nodes.map((node) => node.number).filter((node) => membership.isAlive(node))
     const nodes = [...new Set(only ?? [...ready, ...partial, ...living])].filter((node) => node !== number)
@@ -291,7 +366,8 @@ export class LogChanges {
       offsets,
       applied,
       acked,
-      isUnresponsive: isUnresponsive || polls.some(({ status }, i) => status === 'rejected' && ready.includes(nodes[i]!)),
+      isUnresponsive:
+        isUnresponsive || polls.some(({ status }, i) => status === 'rejected' && ready.includes(nodes[i]!)),
     }
   }
 
@@ -300,7 +376,10 @@ export class LogChanges {
   }
 }
 
-/** Whether a replica of a former log has exactly the records after which the current log begins, so that it can switch to it. */
+/**
+ * Whether a replica of a former log has exactly the records after which the current log begins, so that it can switch
+ * to it.
+ */
 export const endsAtBase = (row: TableRow, { log, offset }: ReplicaPosition): boolean =>
   log !== logOf(row) && row.logs?.at(-1)?.base === offset
 

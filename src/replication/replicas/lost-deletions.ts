@@ -1,6 +1,6 @@
-// Repeats the deletions that were lost with a shard's log. Each deletion goes to all shards, so another shard's ledger usually lists a lost
-// deletion, even if the replica that had applied it never returns (hand-over.ts). A shard ignores a repeated deletion that it has already
-// applied.
+// Repeats the deletions that were lost with a shard's log. Each deletion goes to all shards, so another shard's ledger
+// usually lists a lost deletion, even if the replica that had applied it never returns (hand-over.ts). A shard ignores
+// a repeated deletion that it has already applied.
 import { toleranceMs } from '../../../actors/membership/clock-check.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -25,8 +25,8 @@ export type LostDeletionsDependencies = Readonly<{
 /** The other shards are recovering too, so their ledgers are read several times. */
 const waitsMs = [2_000, 10_000, 60_000, 600_000]
 /**
- * How long a deletion may have waited for the log. An older deletion may be missing from a ledger merely because it was applied under
- * release 0.3.
+ * How long a deletion may have waited for the log. An older deletion may be missing from a ledger merely because it was
+ * applied under release 0.3.
  */
 const spooledMsMax = 3_600_000
 
@@ -42,7 +42,8 @@ export async function repeatLostDeletions(
   const isMeant = descendsFrom(shard, workers)
   const repeated = new Set<string>()
   const { toMs: newestMs } = await workers.requestOwner(shard, operations.since, { shard, offset: 0 })
-  const mayBeLost = (atMs: number): boolean => atMs > Math.min(newestMs, nowMs) - spooledMsMax && atMs < nowMs + toleranceMs
+  const mayBeLost = (atMs: number): boolean =>
+    atMs > Math.min(newestMs, nowMs) - spooledMsMax && atMs < nowMs + toleranceMs
   for (const waitMs of waitsMs) {
     await clock.sleep(waitMs)
     if (!isWanted()) return
@@ -60,8 +61,9 @@ export async function repeatLostDeletions(
 }
 
 /**
- * The repeat of a lost deletion. Samples that the shard has got since the loss may have been written after the deletion. A shard knows only
- * how old they are at most (src/storage/worker/arrivals.ts), so the repeat ends there, and the operator decides about the rest.
+ * The repeat of a lost deletion. Samples that the shard has got since the loss may have been written after the
+ * deletion. A shard knows only how old they are at most (src/storage/worker/arrivals.ts), so the repeat ends there, and
+ * the operator decides about the rest.
  */
 export async function sparingLaterSamples(
   deletion: BatchDeletion,
@@ -75,7 +77,12 @@ export async function sparingLaterSamples(
   if (missing === undefined || oldestMs > repeat.endMs) return repeat
   const selector = missing.matchers.map(({ name, kind, value }) => `${name}${kind}${JSON.stringify(value)}`).join(',')
   logger.warn(
-    { shard: since.shard, match: `{${selector}}`, start: Math.max(oldestMs, missing.startMs) / 1000, end: repeat.endMs / 1000 },
+    {
+      shard: since.shard,
+      match: `{${selector}}`,
+      start: Math.max(oldestMs, missing.startMs) / 1000,
+      end: repeat.endMs / 1000,
+    },
     'A deletion was lost with a log, and samples of its time were written since: they are kept unless you send delete_series again',
   )
   return oldestMs > missing.startMs ? { ...repeat, endMs: oldestMs - 1 } : recordOnly(missing)

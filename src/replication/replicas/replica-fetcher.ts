@@ -1,6 +1,7 @@
-// Downloads files from other nodes at a limited rate, mainly those of a replica. The source node offers them as a transfer: a list of files
-// that stay readable until the transfer is released (peer-responder.ts). A replica's files go to a staging directory and are then moved
-// into place, the shard's directory last. After an interruption, files that are already complete there are not fetched again.
+// Downloads files from other nodes at a limited rate, mainly those of a replica. The source node offers them as a
+// transfer: a list of files that stay readable until the transfer is released (peer-responder.ts). A replica's files go
+// to a staging directory and are then moved into place, the shard's directory last. After an interruption, files that
+// are already complete there are not fetched again.
 //
 //   ‹data›/promhive/incoming/‹shard›/{blocks/‹ULID›/…, shard/{snapshot-…, chunks/…}}  ─▶  ‹data›/‹ULID›/…, ‹data›/promhive/shards/‹shard›/
 import { PromhiveError } from '../../base/errors.ts'
@@ -47,12 +48,13 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Downloads the replica of a shard from node `from`, and resolves when its files are in place. The caller must then open the replica,
-   * call `release` to end the transfer, and check that the files and the log together reach `until`, the last offset of the source's
-   * replica.
-   * @param clear drops this node's old replica of the shard. It is called after the download, before the new files are moved into place.
-   * @param reusesBlocks whether local blocks may be used instead of downloading those of the same names. Pass false for a partial replica,
-   * whose blocks may lack samples.
+   * Downloads the replica of a shard from node `from`, and resolves when its files are in place. The caller must then
+   * open the replica, call `release` to end the transfer, and check that the files and the log together reach `until`,
+   * the last offset of the source's replica.
+   * @param clear drops this node's old replica of the shard. It is called after the download, before the new files are
+   * moved into place.
+   * @param reusesBlocks whether local blocks may be used instead of downloading those of the same names. Pass false for
+   * a partial replica, whose blocks may lack samples.
    */
   async make(
     shard: ShardId,
@@ -66,7 +68,8 @@ export class ReplicaFetcher {
     const { copy: transferId, files: all, until } = await peers.request(from, request, deadlineMs)
     const offered = [...Map.groupBy(all, ({ name }) => blockOf(name))]
     const pathOf = (block: string): string => `${dataDirectory}/${block}`
-    const isIntact = (block: string): boolean => block !== '' && disk.exists(pathOf(block)) && !isDamaged(disk, pathOf(block))
+    const isIntact = (block: string): boolean =>
+      block !== '' && disk.exists(pathOf(block)) && !isDamaged(disk, pathOf(block))
     const intact = new Set(offered.map(([block]) => block).filter(isIntact))
     // A foreign block belongs to all shards, so it may be here already.
     const foreign = offered.filter(([block]) => intact.has(block) && !isBlockOf(disk, pathOf(block), shard))
@@ -79,12 +82,16 @@ export class ReplicaFetcher {
       makeDurableDirectory(disk, `${directory}/blocks`)
       const manifest = await this.#manifest(directory, transferId, all, from)
       const isNeeded = (block: string): boolean =>
-        block === '' || manifest === null || !this.#deps.importsBlocks() || manifest.blocks.some(({ ulid }) => ulid === block)
+        block === '' ||
+        manifest === null ||
+        !this.#deps.importsBlocks() ||
+        manifest.blocks.some(({ ulid }) => ulid === block)
       const blocks = offered.filter((one) => !foreign.includes(one) && isNeeded(one[0]))
       const files = blocks.flatMap(([, own]) => own)
       progress.all = files.reduce((sum, { bytes }) => sum + bytes, 0)
       const wanted = new Set(files.map(({ name }) => `${directory}/${name}`))
-      // Remove staged blocks that the source no longer has. Even an empty directory would be moved into place as if it were a block.
+      // Remove staged blocks that the source no longer has. Even an empty directory would be moved into place as if it
+      // were a block.
       for (const block of disk.list(`${directory}/blocks`))
         if (!blocks.some(([name]) => name === block)) disk.remove(`${directory}/blocks/${block}`)
       for (const path of filesBelow(disk, directory)) if (!wanted.has(path)) disk.remove(path)
@@ -110,7 +117,12 @@ export class ReplicaFetcher {
   }
 
   /** Null if the source runs an older release. */
-  async #manifest(directory: string, transferId: string, files: readonly CopiedFile[], from: NodeId): Promise<Manifest | null> {
+  async #manifest(
+    directory: string,
+    transferId: string,
+    files: readonly CopiedFile[],
+    from: NodeId,
+  ): Promise<Manifest | null> {
     const file = files.find(({ name }) => name === 'shard/manifest')
     if (file === undefined) return null
     await this.#file(directory, transferId, file, from, { fetched: 0 })
@@ -118,9 +130,10 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Keeps the blocks of the old replica in time ranges where the new replica has a loss, because they may be the only intact copy. The
-   * blocks join the new replica if `isUsable`, and are otherwise set aside.
-   * @returns the blocks that join it. They stay in the data directory, because a later attempt would remove them from the staging one.
+   * Keeps the blocks of the old replica in time ranges where the new replica has a loss, because they may be the only
+   * intact copy. The blocks join the new replica if `isUsable`, and are otherwise set aside.
+   * @returns the blocks that join it. They stay in the data directory, because a later attempt would remove them from
+   * the staging one.
    */
   #rescue(shard: ShardId, directory: string, { losses }: Manifest, isUsable: boolean): string[] {
     const { disk, dataDirectory } = this.#deps
@@ -141,8 +154,8 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Stages a block without downloading it, by hard links to the same block of this node's old replica. This is done before any download,
-   * because the old replica is still running and may remove the block in a compaction.
+   * Stages a block without downloading it, by hard links to the same block of this node's old replica. This is done
+   * before any download, because the old replica is still running and may remove the block in a compaction.
    */
   #reuse(directory: string, files: readonly CopiedFile[]): void {
     const { disk, dataDirectory } = this.#deps
@@ -162,7 +175,10 @@ export class ReplicaFetcher {
     }
   }
 
-  /** Downloads the files of a transfer into `directory`, and leaves them there. The caller requests and releases the transfer. */
+  /**
+   * Downloads the files of a transfer into `directory`, and leaves them there. The caller requests and releases the
+   * transfer.
+   */
   async fetchGiven(from: NodeId, { copy: transferId, files }: FileTransfer, directory: string): Promise<void> {
     for (const file of files) await this.#file(directory, transferId, file, from, { fetched: 0 })
   }
@@ -185,8 +201,13 @@ export class ReplicaFetcher {
     const file = disk.open(`${path}.part`, 'create')
     try {
       for (let position = 0; position < bytes;) {
-        const part = await peers.request(from, { kind: 'read', copy: transferId, name, position, bytesMax: partBytes }, deadlineMs)
-        if (part.length === 0) throw new PromhiveError('UNAVAILABLE', `cannot fetch ${name}: it ends after ${position} of ${bytes} bytes`)
+        const part = await peers.request(
+          from,
+          { kind: 'read', copy: transferId, name, position, bytesMax: partBytes },
+          deadlineMs,
+        )
+        if (part.length === 0)
+          throw new PromhiveError('UNAVAILABLE', `cannot fetch ${name}: it ends after ${position} of ${bytes} bytes`)
         file.write(part, position)
         position += part.length
         progress.fetched += part.length
@@ -208,7 +229,9 @@ export class ReplicaFetcher {
     if (this.#paidMs - now > 10) await clock.sleep(this.#paidMs - now)
   }
 
-  /** Removes the files that an earlier replica of a shard may have left, including its blocks, except those in `kept`. */
+  /**
+   * Removes the files that an earlier replica of a shard may have left, including its blocks, except those in `kept`.
+   */
   clear(shard: ShardId, kept: readonly string[] = []): void {
     removeReplicaFiles(this.#deps.disk, this.#deps.dataDirectory, shard, this.#deps.hive, kept)
   }
@@ -242,14 +265,20 @@ function blockOf(name: string): string {
   return name.startsWith('blocks/') ? name.split('/')[1]! : ''
 }
 
-/** Whether a file with the same name and size has the same content. A deletion rewrites some files, often without changing their size. */
+/**
+ * Whether a file with the same name and size has the same content. A deletion rewrites some files, often without
+ * changing their size.
+ */
 function isIdentifiedBySize({ name, bytes }: CopiedFile): boolean {
   return name.endsWith('/tombstones') ? bytes <= emptyTombstonesBytes : !/\/(deletions|manifest)$/.test(name)
 }
 
 /** The files below a folder of a transfer's directory, with the names by which other nodes fetch them. */
 export function transferredFiles(disk: Disk, directory: string, folder = directory): CopiedFile[] {
-  return filesBelow(disk, folder).map((path) => ({ name: path.slice(directory.length + 1), bytes: disk.stat(path).sizeBytes }))
+  return filesBelow(disk, folder).map((path) => ({
+    name: path.slice(directory.length + 1),
+    bytes: disk.stat(path).sizeBytes,
+  }))
 }
 
 export function filesBelow(disk: Disk, directory: string): string[] {

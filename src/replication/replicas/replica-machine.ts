@@ -1,30 +1,43 @@
-// Decides what a node must do with its replica of one shard, by comparing its role in the table (`Role`) with the replica that it holds
-// (`Held`). Each state except `idle` is one kind of work. shard-replicas.ts sends `reconcile` whenever the table or the replica changes,
-// does the work of the resulting state, and sends `done` when that work has ended or failed.
+// Decides what a node must do with its replica of one shard, by comparing its role in the table (`Role`) with the
+// replica that it holds (`Held`). Each state except `idle` is one kind of work. shard-replicas.ts sends `reconcile`
+// whenever the table or the replica changes, does the work of the resulting state, and sends `done` when that work has
+// ended or failed.
 import { setup } from 'xstate'
 
 /**
- * What the table lists the node for in this shard. `ready`: an in-sync replica. `learning`: a learner. `partial`: a partial replica, while
- * all in-sync ones are down. `spare`: a partial replica, although a node with an in-sync replica is alive again.
+ * What the table lists the node for in this shard. `ready`: an in-sync replica. `learning`: a learner. `partial`: a
+ * partial replica, while all in-sync ones are down. `spare`: a partial replica, although a node with an in-sync replica
+ * is alive again.
  */
 export type Role = 'ready' | 'learning' | 'partial' | 'spare' | 'none'
 /**
- * The replica that the node holds. `current`: it follows the shard's current log. `outdated`: it must be replaced, because its records
- * differ from those of the current log, or the log was trimmed past it. `former`: it still follows a log that has been replaced, or its
- * modulus differs from the table's during a split. No work starts for a former replica until it becomes current or outdated.
+ * The replica that the node holds. `current`: it follows the shard's current log. `outdated`: it must be replaced,
+ * because its records differ from those of the current log, or the log was trimmed past it. `former`: it still follows
+ * a log that has been replaced, or its modulus differs from the table's during a split. No work starts for a former
+ * replica until it becomes current or outdated.
  */
 export type Held = 'nothing' | 'outdated' | 'former' | 'current'
 
-/** `mayCopy`: the node is below its limit of simultaneous work on replicas and has room for the replica if that is new. */
+/**
+ * `mayCopy`: the node is below its limit of simultaneous work on replicas and has room for the replica if that is new.
+ */
 type Reconcile = Readonly<{ type: 'reconcile'; role: Role; held: Held; mayCopy: boolean }>
 
-const when = (guard: (event: Reconcile) => boolean) => ({ guard: ({ event }: Readonly<{ event: Reconcile }>) => guard(event) })
+const when = (guard: (event: Reconcile) => boolean) => ({
+  guard: ({ event }: Readonly<{ event: Reconcile }>) => guard(event),
+})
 
 const reconcile = [
   { ...when(({ held, mayCopy }) => held === 'outdated' && mayCopy), target: 'renewing' },
-  { ...when(({ role, held, mayCopy }) => role === 'learning' && (held === 'nothing' || held === 'current') && mayCopy), target: 'copying' },
+  {
+    ...when(({ role, held, mayCopy }) => role === 'learning' && (held === 'nothing' || held === 'current') && mayCopy),
+    target: 'copying',
+  },
   { ...when(({ role, held }) => role === 'ready' && held === 'nothing'), target: 'demoting' },
-  { ...when(({ role, held }) => (role === 'partial' || role === 'spare') && held === 'nothing'), target: 'startingPartial' },
+  {
+    ...when(({ role, held }) => (role === 'partial' || role === 'spare') && held === 'nothing'),
+    target: 'startingPartial',
+  },
   { ...when(({ role, held }) => role === 'spare' && held === 'current'), target: 'yielding' },
   { ...when(({ role, held }) => role === 'none' && held === 'current'), target: 'dropping' },
 ] as const
@@ -37,15 +50,19 @@ export const replicaMachine = setup({ types: { events: {} as Reconcile | Readonl
   initial: 'idle',
   states: {
     idle: { on: { reconcile } },
-    // Fetches the files of an in-sync replica if necessary, catches up with the log, and lists the replica as in-sync in the table.
+    // Fetches the files of an in-sync replica if necessary, catches up with the log, and lists the replica as in-sync
+    // in the table.
     copying: moving,
-    // Writes the samples that only this outdated replica has to the current log. Then replaces the replica with a new copy, or drops it.
+    // Writes the samples that only this outdated replica has to the current log. Then replaces the replica with a new
+    // copy, or drops it.
     renewing: moving,
-    // The table lists an in-sync replica that this node does not have. Makes the node a learner, so that it copies the replica again.
+    // The table lists an in-sync replica that this node does not have. Makes the node a learner, so that it copies the
+    // replica again.
     demoting: moving,
     // Builds a partial replica from the records that the log still has.
     startingPartial: moving,
-    // Removes the partial replica from the table if an in-sync replica has caught up. The partial replica serves queries during the check.
+    // Removes the partial replica from the table if an in-sync replica has caught up. The partial replica serves
+    // queries during the check.
     yielding: { on: { reconcile, done: 'idle' } },
     // Deletes a replica that the table no longer lists.
     dropping: moving,

@@ -1,6 +1,6 @@
-// Keeps a node from copying a replica for which it has no memory or disk space. When a node is lost, the remaining nodes take over its
-// replicas. Nodes that are already full would run out of memory and fail too, or delete history. So the shards stay at fewer replicas until
-// there is room or the lost node returns.
+// Keeps a node from copying a replica for which it has no memory or disk space. When a node is lost, the remaining
+// nodes take over its replicas. Nodes that are already full would run out of memory and fail too, or delete history. So
+// the shards stay at fewer replicas until there is room or the lost node returns.
 import { nodeOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { ShardId } from '../../model/ids.ts'
@@ -18,7 +18,10 @@ export type ReplicaRoomDependencies = Readonly<{
   logger: Logger
 }>
 
-/** New replicas that exceed the head's memory budget are still admitted if they fit in this fraction of the measured free memory. */
+/**
+ * New replicas that exceed the head's memory budget are still admitted if they fit in this fraction of the measured
+ * free memory.
+ */
 const freeShare = 1 / 4
 const warnEveryMs = 60_000
 
@@ -35,7 +38,8 @@ export class ReplicaRoom {
   }
 
   /**
-   * Whether this node has the room to begin copying a shard. After a refusal, the shard is refused until `retry` is called.
+   * Whether this node has the room to begin copying a shard. After a refusal, the shard is refused until `retry` is
+   * called.
    * @param copying this node's replicas that are being built or dropped. Each counts as one more replica to fit in.
    */
   admits(shard: ShardId, copying: readonly ShardId[]): boolean {
@@ -50,11 +54,19 @@ export class ReplicaRoom {
     if (hasMemory && diskRoom.admits([shard, ...copying])) return true
     if (clock.monotonicMs() - this.#warnedMs >= warnEveryMs) {
       this.#warnedMs = clock.monotonicMs()
-      if (hasMemory) logger.warn({ shard }, 'The disk or the retention size leaves no room for another replica: add a node, or space')
+      if (hasMemory)
+        logger.warn(
+          { shard },
+          'The disk or the retention size leaves no room for another replica: add a node, or space',
+        )
       else
-        logger.warn({ shard, head_bytes: workers.headBytes }, 'The memory limit leaves no room for another replica: add a node, or memory')
+        logger.warn(
+          { shard, head_bytes: workers.headBytes },
+          'The memory limit leaves no room for another replica: add a node, or memory',
+        )
     }
-    // The planner knows the disk space, and picks another node if this node withdraws. The planner does not know the free memory.
+    // The planner knows the disk space, and picks another node if this node withdraws. The planner does not know the
+    // free memory.
     void this.#wait(shard, hasMemory ? 0 : table.copies)
     return false
   }
@@ -62,9 +74,9 @@ export class ReplicaRoom {
   async #wait(shard: ShardId, inSyncMin: number): Promise<void> {
     const { membership, clock } = this.#deps
     this.#waiting.add(shard)
-    // If the shard has enough in-sync replicas, this node withdraws as its learner. A waiting learner would keep the planner from balancing
-    // replicas, and lower the series limits, because `shardHeadBytes` divides a node's memory among all replicas that it has or learns. If
-    // the table cannot be changed now, the next refusal tries again.
+    // If the shard has enough in-sync replicas, this node withdraws as its learner. A waiting learner would keep the
+    // planner from balancing replicas, and lower the series limits, because `shardHeadBytes` divides a node's memory
+    // among all replicas that it has or learns. If the table cannot be changed now, the next refusal tries again.
     if (this.#withdrawn(membership.table.rows[shard]!, inSyncMin) !== null)
       await membership.changeLogs?.(shard, (row) => this.#withdrawn(row, inSyncMin)).catch(() => {})
     await clock.sleep(slowRetryMs)
@@ -72,7 +84,10 @@ export class ReplicaRoom {
     this.#retry()
   }
 
-  /** Returns the row without this node as a learner; null if this node is no learner, or if the shard has too few live in-sync replicas. */
+  /**
+   * Returns the row without this node as a learner; null if this node is no learner, or if the shard has too few live
+   * in-sync replicas.
+   */
   #withdrawn(row: TableRow, inSyncMin: number): TableRow | null {
     const { membership } = this.#deps
     const { table, number } = membership

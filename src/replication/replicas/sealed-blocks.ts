@@ -1,11 +1,13 @@
-// Seals a data directory: turns all its samples into foreign blocks, which a hive with any number of shards can read. A node does this when
-// it joins a hive with data of its own, whether it ran alone before or was a member of a displaced hive. There are two steps, and each can
-// be repeated after a crash:
+// Seals a data directory: turns all its samples into foreign blocks, which a hive with any number of shards can read. A
+// node does this when it joins a hive with data of its own, whether it ran alone before or was a member of a displaced
+// hive. There are two steps, and each can be repeated after a crash:
 //
 //   seal        writes the blocks to promhive/sealed.tmp, and renames that to promhive/sealed
-//   startOver   removes the old blocks and the other files in promhive/, and renames promhive/sealed to promhive/brought
+//   startOver   removes the old blocks and the other files in promhive/, and renames promhive/sealed to
+//               promhive/brought
 //
-// The node then joins like a new one, and `placeSealed` moves the blocks back, from where the hive imports them like any others.
+// The node then joins like a new one, and `placeSealed` moves the blocks back, from where the hive imports them like
+// any others.
 import { makeDurableDirectory, replaceFile, type Disk } from '../../ports/disk.ts'
 import type { Random } from '../../ports/random.ts'
 import { blockNames, deleteBlock, isDamaged, linkBlock, setAsideBlock } from '../../tsdb/block/directory.ts'
@@ -16,7 +18,12 @@ import { makeForeign } from '../../tsdb/block/foreign.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { takeOrigin, writeOrigin } from '../../storage/shared/origin-file.ts'
 
-export type SealDependencies = Readonly<{ disk: Disk; random: Random; dataDirectory: string; origin: () => Promise<StorageOrigin | null> }>
+export type SealDependencies = Readonly<{
+  disk: Disk
+  random: Random
+  dataDirectory: string
+  origin: () => Promise<StorageOrigin | null>
+}>
 
 export const broughtDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/brought`
 const sealedDirectory = (dataDirectory: string): string => `${dataDirectory}/promhive/sealed`
@@ -38,25 +45,29 @@ export async function seal(deps: SealDependencies, write: (directory: string) =>
   // The deletions of a server that has never had a bucket must not reach the hive's bucket
   if (origin !== null && origin.labels.length > 0) writeOrigin(disk, unfinished, origin)
   finishSteps(makeForeign(disk, blocks, dataDirectory, () => random.bytes(8).join()))
-  // Add the foreign blocks that `write` has left out, and the blocks from an earlier join that are still waiting in promhive/brought to be
-  // distributed.
+  // Add the foreign blocks that `write` has left out, and the blocks from an earlier join that are still waiting in
+  // promhive/brought to be distributed.
   for (const from of [dataDirectory, `${broughtDirectory(dataDirectory)}/blocks`])
     for (const name of blockNames(disk, from))
-      if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`)) linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
+      if (!disk.exists(`${blocks}/${name}`) && isForeign(disk, `${from}/${name}`))
+        linkBlock(disk, `${from}/${name}`, `${blocks}/${name}`)
   disk.syncDirectory(blocks)
   disk.rename(unfinished, sealedDirectory(dataDirectory))
   disk.syncDirectory(`${dataDirectory}/promhive`)
 }
 
-/** Whether a block belongs to no single shard. A block whose meta.json cannot be read does not count, because it cannot be queried. */
+/**
+ * Whether a block belongs to no single shard. A block whose meta.json cannot be read does not count, because it cannot
+ * be queried.
+ */
 function isForeign(disk: Disk, block: string): boolean {
   return ifUsable(() => readMeta(disk, block))?.shard === null
 }
 
 /**
- * Resets a sealed data directory, so that the storage finds only the sealed blocks; does nothing if it is not sealed. Files whose samples
- * could not be sealed are kept for the operator: damaged blocks are set aside, and promhive/recovered (older-snapshots.ts) stays. The
- * storage must be closed.
+ * Resets a sealed data directory, so that the storage finds only the sealed blocks; does nothing if it is not sealed.
+ * Files whose samples could not be sealed are kept for the operator: damaged blocks are set aside, and
+ * promhive/recovered (older-snapshots.ts) stays. The storage must be closed.
  */
 export function startOver(disk: Disk, dataDirectory: string): void {
   const own = `${dataDirectory}/promhive`
@@ -67,7 +78,8 @@ export function startOver(disk: Disk, dataDirectory: string): void {
     else deleteBlock(disk, dataDirectory, name)
   }
   disk.syncDirectory(dataDirectory)
-  for (const name of disk.list(own)) if (`${own}/${name}` !== sealed && name !== 'recovered') disk.remove(`${own}/${name}`)
+  for (const name of disk.list(own))
+    if (`${own}/${name}` !== sealed && name !== 'recovered') disk.remove(`${own}/${name}`)
   disk.syncDirectory(own)
   disk.rename(sealed, broughtDirectory(dataDirectory))
   disk.syncDirectory(own)

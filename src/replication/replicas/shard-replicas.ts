@@ -1,10 +1,12 @@
-// Reconciles this node's replicas with the hive's table. On every change, it compares the node's role in each shard with the replica that
-// it holds, and does the work that replica-machine.ts selects: create a replica from another node's files, build a partial one from the
-// log, replace an outdated one, or drop one that is no longer assigned. Failed work is retried.
+// Reconciles this node's replicas with the hive's table. On every change, it compares the node's role in each shard
+// with the replica that it holds, and does the work that replica-machine.ts selects: create a replica from another
+// node's files, build a partial one from the log, replace an outdated one, or drop one that is no longer assigned.
+// Failed work is retried.
 //
-// When NATS loses a shard's log, a new log continues from one replica (log-changes.ts). The newest log in the table is the current log. A
-// replica is outdated if it cannot follow that log, because their records differ or the log was trimmed past the replica. Before an
-// outdated replica is replaced, the samples that only it has are written to the current log.
+// When NATS loses a shard's log, a new log continues from one replica (log-changes.ts). The newest log in the table is
+// the current log. A replica is outdated if it cannot follow that log, because their records differ or the log was
+// trimmed past the replica. Before an outdated replica is replaced, the samples that only it has are written to the
+// current log.
 import { logOf, totalOf, type TableRow } from '../../../protocols/bus/cluster-table.ts'
 import type { ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
@@ -26,7 +28,13 @@ import { endsAtBase, sharedUntil } from './log-changes.ts'
 import type { Peers } from '../peers/peers.ts'
 import { replicaMachine, type Held, type Role } from './replica-machine.ts'
 import { ReplicaRoom } from './replica-room.ts'
-import { busyPollMs, requestDeadlineMs, retryMs, slowRetryMs, transferDeadlineMs } from '../../../actors/membership/timers.ts'
+import {
+  busyPollMs,
+  requestDeadlineMs,
+  retryMs,
+  slowRetryMs,
+  transferDeadlineMs,
+} from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 import { assert } from '../../base/assert.ts'
 
@@ -39,7 +47,10 @@ export type ShardReplicasDependencies = Readonly<{
   diskRoom: Pick<DiskRoom, 'admits' | 'keeps'>
   /** Appends the samples that a replica received after an offset to the current log. */
   handOver: (shard: ShardId, offset: Offset, isWanted: () => boolean) => Promise<HandedOver>
-  /** Whether a replica that ends at this offset was restored from a snapshot and may lack later records that it had once applied. */
+  /**
+   * Whether a replica that ends at this offset was restored from a snapshot and may lack later records that it had once
+   * applied.
+   */
   isTorn: (shard: ShardId, offset: Offset) => boolean
   peers: Pick<Peers, 'request'>
   clock: Clock
@@ -48,7 +59,10 @@ export type ShardReplicasDependencies = Readonly<{
 
 type Replica = {
   readonly life: LifeCycle<typeof replicaMachine>
-  /** Counts attempts to create, replace or drop the replica, so that a query can detect an attempt that began during its read. */
+  /**
+   * Counts attempts to create, replace or drop the replica, so that a query can detect an attempt that began during its
+   * read.
+   */
   moves: number
   isOutdated: boolean
   /** A call of `#report` is in progress. */
@@ -100,14 +114,20 @@ export class ShardReplicas {
     return row !== undefined && workers.holds(shard) && workers.positionOf(shard)?.log === logOf(row)
   }
 
-  /** Whether this node has a replica that follows the shard's current log and has the modulus that the table gives to the shard. */
+  /**
+   * Whether this node has a replica that follows the shard's current log and has the modulus that the table gives to
+   * the shard.
+   */
   isInUse(shard: ShardId): boolean {
     const { table } = this.#deps.membership
     if (!this.followsLog(shard)) return false
     return this.#deps.workers.modulusOf(shard) === modulusOf(shard, table.rows.length)
   }
 
-  /** Whether a split is about to create or change this node's replica of a shard, so that a query should wait for it instead of failing. */
+  /**
+   * Whether a split is about to create or change this node's replica of a shard, so that a query should wait for it
+   * instead of failing.
+   */
   isSplitting(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
     const { rows, split } = membership.table
@@ -117,7 +137,10 @@ export class ShardReplicas {
     return isNew || this.followsLog(shard)
   }
 
-  /** Whether the replica ends exactly where the shard's new log continues. It will soon switch to that log, so a query may wait for it. */
+  /**
+   * Whether the replica ends exactly where the shard's new log continues. It will soon switch to that log, so a query
+   * may wait for it.
+   */
   isSwitching(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
     const row = membership.table.rows[shard]
@@ -126,8 +149,9 @@ export class ShardReplicas {
   }
 
   /**
-   * The state of this node's replica of the shard from which `child` splits off. `split`: it has split, and follows the current log.
-   * `outdated`: it is gone, or has split and is being replaced. `waiting`: it has yet to split or to follow the current log.
+   * The state of this node's replica of the shard from which `child` splits off. `split`: it has split, and follows the
+   * current log. `outdated`: it is gone, or has split and is being replaced. `waiting`: it has yet to split or to
+   * follow the current log.
    */
   parentOf(child: ShardId): 'split' | 'outdated' | 'waiting' {
     const { workers } = this.#deps
@@ -143,7 +167,10 @@ export class ShardReplicas {
     return this.#of(shard).life.hasTag('moving')
   }
 
-  /** How often this node has started to create, replace or drop its replica of a shard. A query compares it before and after reading. */
+  /**
+   * How often this node has started to create, replace or drop its replica of a shard. A query compares it before and
+   * after reading.
+   */
   movesOf(shard: ShardId): number {
     return this.#of(shard).moves
   }
@@ -152,10 +179,11 @@ export class ShardReplicas {
     const { membership } = this.#deps
     const { number } = membership
     if (ready.includes(number)) return 'ready'
-    // A node that is listed both as a learner and for a partial replica builds the partial replica first, because a learner needs a live
-    // node to copy from. The node stays a learner if its replica is outdated or follows a replaced log, because that replica may be the
-    // most complete one left.
-    if (learning.includes(number) && (!partial.includes(number) || held === 'outdated' || held === 'former')) return 'learning'
+    // A node that is listed both as a learner and for a partial replica builds the partial replica first, because a
+    // learner needs a live node to copy from. The node stays a learner if its replica is outdated or follows a replaced
+    // log, because that replica may be the most complete one left.
+    if (learning.includes(number) && (!partial.includes(number) || held === 'outdated' || held === 'former'))
+      return 'learning'
     if (!partial.includes(number)) return 'none'
     return ready.some((node) => membership.isAlive(node)) ? 'spare' : 'partial'
   }
@@ -172,13 +200,16 @@ export class ShardReplicas {
     if (this.#stopped) return
     membership.table.rows.forEach((row, shard) => {
       if (this.#waitsForSplit(shard)) return
-      // A diverged replica may follow the current log, but has older samples that the other replicas lack. It is replaced only if there is
-      // an in-sync replica to copy from. If two have diverged, the node with the higher number replaces its own first, so that one remains.
+      // A diverged replica may follow the current log, but has older samples that the other replicas lack. It is
+      // replaced only if there is an in-sync replica to copy from. If two have diverged, the node with the higher
+      // number replaces its own first, so that one remains.
       const isDiverged = divergenceOf(row, membership.number) !== null && this.isInUse(shard)
-      const isSource = (node: NodeId): boolean => node < membership.number || (node > membership.number && divergenceOf(row, node) === null)
+      const isSource = (node: NodeId): boolean =>
+        node < membership.number || (node > membership.number && divergenceOf(row, node) === null)
       if (isDiverged && row.ready.some(isSource)) this.#of(shard).isOutdated = true
       const held = this.#held(shard)
-      if (owes(row, membership.number) && !isDiverged && (held === 'nothing' || this.isInUse(shard))) this.#report(shard)
+      if (owes(row, membership.number) && !isDiverged && (held === 'nothing' || this.isInUse(shard)))
+        this.#report(shard)
       if (this.isMoving(shard)) return
       const { life } = this.#of(shard)
       const role = this.#roleIn(row, held)
@@ -192,8 +223,8 @@ export class ShardReplicas {
   }
 
   /**
-   * Whether a split holds up all work on a shard: its replica is splitting, or has split but the table does not list the child yet, or is
-   * missing but need not be copied, because the split of a local replica will create it.
+   * Whether a split holds up all work on a shard: its replica is splitting, or has split but the table does not list
+   * the child yet, or is missing but need not be copied, because the split of a local replica will create it.
    */
   #waitsForSplit(shard: ShardId): boolean {
     const { membership, workers } = this.#deps
@@ -211,7 +242,8 @@ export class ShardReplicas {
     this.#work(shard, state)
       .catch(async (thrown: unknown) => {
         if (this.#stopped) return
-        if (state !== 'yielding') logger.warn({ shard, err: messageOf(thrown) }, 'Cannot create or drop a replica of a shard now: retrying')
+        if (state !== 'yielding')
+          logger.warn({ shard, err: messageOf(thrown) }, 'Cannot create or drop a replica of a shard now: retrying')
         await clock.sleep(slowRetryMs)
       })
       .finally(() => {
@@ -240,7 +272,10 @@ export class ShardReplicas {
     }
   }
 
-  /** Creates a partial replica from the records that the log still contains, because no node with an in-sync replica is alive. */
+  /**
+   * Creates a partial replica from the records that the log still contains, because no node with an in-sync replica is
+   * alive.
+   */
   async #startPartial(shard: ShardId): Promise<void> {
     const { membership, workers, fetcher, hiveLog, logger } = this.#deps
     await hiveLog.status.refresh(shard)
@@ -255,8 +290,8 @@ export class ShardReplicas {
   }
 
   /**
-   * Removes the partial replica from the table if an in-sync replica has caught up and responds. The state `dropping` then deletes the
-   * files.
+   * Removes the partial replica from the table if an in-sync replica has caught up and responds. The state `dropping`
+   * then deletes the files.
    */
   async #dropPartial(shard: ShardId): Promise<void> {
     const { membership, clock, logger } = this.#deps
@@ -266,8 +301,9 @@ export class ShardReplicas {
   }
 
   /**
-   * After the loss of a log, the table lists the nodes that may have samples which the new log lacks, and queries report a gap while any is
-   * listed. This method takes this node off the list, once the records that it had to resend have been applied.
+   * After the loss of a log, the table lists the nodes that may have samples which the new log lacks, and queries
+   * report a gap while any is listed. This method takes this node off the list, once the records that it had to resend
+   * have been applied.
    */
   #report(shard: ShardId): void {
     const replica = this.#of(shard)
@@ -292,7 +328,13 @@ export class ShardReplicas {
     const { end } = await hiveLog.status.refresh(shard)
     // NATS reports a lost log as empty, so the local replica may be further ahead.
     const offset = Math.max(end, workers.positionOf(shard)?.offset ?? 0)
-    const about = { shards: [shard], total: totalOf(membership.table), offsets: [offset], isLookedUp: false, isLastAttempt: false }
+    const about = {
+      shards: [shard],
+      total: totalOf(membership.table),
+      offsets: [offset],
+      isLookedUp: false,
+      isLastAttempt: false,
+    }
     for (const node of membership.table.rows[shard]!.ready.filter((one) => membership.isAlive(one))) {
       const request = operationRequest(operations.status, null, about)
       const response = await peers.request(node, request, requestDeadlineMs).catch(() => null)
@@ -309,14 +351,18 @@ export class ShardReplicas {
     const startMs = clock.monotonicMs()
     const replica = this.#of(shard)
     const { isOutdated } = replica
-    const isPartial = workers.holds(shard) && (await workers.requestAbout([shard], operations.lacking, null)).flat().length > 0
+    const isPartial =
+      workers.holds(shard) && (await workers.requestAbout([shard], operations.lacking, null)).flat().length > 0
     const isNew = !workers.holds(shard) || isPartial
     let until = 0
     if (isNew || isOutdated) {
-      const sources = membership.table.rows[shard]!.ready.filter((node) => node !== membership.number && membership.isAlive(node))
+      const sources = membership.table.rows[shard]!.ready.filter(
+        (node) => node !== membership.number && membership.isAlive(node),
+      )
       // A source needs some disk space to prepare the transfer.
       const from = sources.find((node) => !diskSpaceOf(membership).isFull(node)) ?? sources[0]
-      if (from === undefined) throw new PromhiveError('UNAVAILABLE', `no node that has shard ${shard} is alive`, { shard })
+      if (from === undefined)
+        throw new PromhiveError('UNAVAILABLE', `no node that has shard ${shard} is alive`, { shard })
       const clear = async (): Promise<void> => {
         if (isOutdated) await this.#drop(shard, !isPartial)
         else if (isPartial) await this.#dropSpare(shard)
@@ -326,7 +372,8 @@ export class ShardReplicas {
       if (isOutdated) await this.#deps.peers.request(from, { kind: 'scrub', shard }, transferDeadlineMs)
       const made = await fetcher.make(shard, from, clear, !isPartial)
       try {
-        // `hold` opens the replica and waits until it has caught up with the known end of the log, so update that end first.
+        // `hold` opens the replica and waits until it has caught up with the known end of the log, so update that end
+        // first.
         await log.refresh(shard)
         await workers.hold(shard)
       } finally {
@@ -336,23 +383,26 @@ export class ShardReplicas {
     } else await this.#catchUp(shard)
     // If the log was replaced or the shard has split since the copy began, this replica must not become an in-sync one.
     if (!this.isInUse(shard) || replica.isOutdated) return
-    // The source node had received the log up to `until`. Its files may end earlier, and NATS may have lost the records in between. A
-    // replica without these records must not become in-sync, because the source could then drop the only replica that has them.
+    // The source node had received the log up to `until`. Its files may end earlier, and NATS may have lost the records
+    // in between. A replica without these records must not become in-sync, because the source could then drop the only
+    // replica that has them.
     if (workers.receivedTo(shard) < until) {
       await this.#drop(shard, true)
       throw new PromhiveError('UNAVAILABLE', `the log lacks records of shard ${shard} that another node has`, { shard })
     }
     if (isNew && !(await this.#deps.diskRoom.keeps(shard)) && (await this.#isInSyncElsewhere(shard))) {
       await this.#dropSpare(shard)
-      throw new PromhiveError('STORAGE_FULL', `the replica of shard ${shard} does not fit within the retention size`, { shard })
+      throw new PromhiveError('STORAGE_FULL', `the replica of shard ${shard} does not fit within the retention size`, {
+        shard,
+      })
     }
     await membership.promote(shard)
     logger.info({ shard, seconds: (clock.monotonicMs() - startMs) / 1000 }, 'This node has a replica of a shard')
   }
 
   /**
-   * Waits until an existing replica has reached the end of the log, or is no longer `current` (replica-machine.ts). It must not become
-   * in-sync before it has caught up, because other nodes may then drop their replicas.
+   * Waits until an existing replica has reached the end of the log, or is no longer `current` (replica-machine.ts). It
+   * must not become in-sync before it has caught up, because other nodes may then drop their replicas.
    */
   async #catchUp(shard: ShardId): Promise<void> {
     const { workers, hiveLog, clock } = this.#deps
@@ -365,7 +415,10 @@ export class ShardReplicas {
     }
   }
 
-  /** Marks a replica as outdated, which schedules its replacement: the log was trimmed past it, or a new log has other records. */
+  /**
+   * Marks a replica as outdated, which schedules its replacement: the log was trimmed past it, or a new log has other
+   * records.
+   */
   renew(shard: ShardId): void {
     this.#of(shard).isOutdated = true
     this.#poll()
@@ -376,17 +429,26 @@ export class ShardReplicas {
     while (membership.isPartitioned && !this.#stopped) await this.#deps.clock.sleep(slowRetryMs)
     await membership.demote(shard)
     const position = workers.positionOf(shard)
-    if (position === null) throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is not open yet`, { shard })
+    if (position === null)
+      throw new PromhiveError('UNAVAILABLE', `the replica of shard ${shard} is not open yet`, { shard })
     const diverged = divergenceOf(membership.table.rows[shard]!, membership.number)
     const offset = Math.min(sharedUntil(membership.table.rows[shard]!, position), diverged?.from ?? Infinity)
     if (offset < position.offset) {
-      const { samples, fromMs, toMs: newestMs } = await handOver(shard, offset, () => !this.#stopped && workers.holds(shard))
+      const {
+        samples,
+        fromMs,
+        toMs: newestMs,
+      } = await handOver(shard, offset, () => !this.#stopped && workers.holds(shard))
       if (this.#stopped) return
       const had = { offset: position.offset, newestMs, isTorn: this.#deps.isTorn(shard, position.offset) }
       await membership.changeLogs!(shard, (row) => withReturned(row, position.log, had))
-      if (diverged !== null) await membership.changeLogs!(shard, (row) => withReturned(row, diverged.log, { ...had, offset: diverged.to }))
+      if (diverged !== null)
+        await membership.changeLogs!(shard, (row) => withReturned(row, diverged.log, { ...had, offset: diverged.to }))
       const from = new Date(Math.max(0, Math.min(fromMs, 8.64e15))).toISOString()
-      logger.info({ shard, samples, from }, 'Samples that only this replica of a shard had are in the log of the hive now')
+      logger.info(
+        { shard, samples, from },
+        'Samples that only this replica of a shard had are in the log of the hive now',
+      )
     }
     await membership.changeLogs!(shard, (row) => withBrought(row, membership.number))
     const { ready, learning } = membership.table.rows[shard]!
@@ -395,8 +457,8 @@ export class ShardReplicas {
   }
 
   /**
-   * Drops a partial or unassigned replica, but only if the log has all its records: otherwise the replica may hold the only copy of some
-   * records.
+   * Drops a partial or unassigned replica, but only if the log has all its records: otherwise the replica may hold the
+   * only copy of some records.
    */
   async #dropSpare(shard: ShardId): Promise<void> {
     const { workers, hiveLog } = this.#deps
@@ -409,10 +471,18 @@ export class ShardReplicas {
   async #drop(shard: ShardId, keepsBlocks: boolean): Promise<void> {
     const { membership, workers, hiveLog, logger } = this.#deps
     const { ready } = membership.table.rows[shard]!
-    assert(keepsBlocks || ready.length !== 1 || ready[0] !== membership.number, `the last in-sync replica of shard ${shard} is dropped`)
+    assert(
+      keepsBlocks || ready.length !== 1 || ready[0] !== membership.number,
+      `the last in-sync replica of shard ${shard} is dropped`,
+    )
     await workers.drop(shard, keepsBlocks)
     hiveLog.forget(shard)
-    logger.info({ shard }, keepsBlocks ? 'The replica of a shard is replaced by a new one' : 'The replica of a shard is dropped: other nodes have it') // prettier-ignore
+    logger.info(
+      { shard },
+      keepsBlocks
+        ? 'The replica of a shard is replaced by a new one'
+        : 'The replica of a shard is dropped: other nodes have it',
+    )
   }
 
   /** The number of this node's replicas that must be replaced. */
@@ -420,7 +490,10 @@ export class ShardReplicas {
     return this.#replicas.filter(({ isOutdated }) => isOutdated).length
   }
 
-  /** Called when a replica has switched to the current log, or has split. Starts the work that was waiting for the switch or split. */
+  /**
+   * Called when a replica has switched to the current log, or has split. Starts the work that was waiting for the
+   * switch or split.
+   */
   joined(): void {
     this.#poll()
   }

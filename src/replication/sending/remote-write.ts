@@ -1,8 +1,9 @@
-// Remote write on a node of a hive. It runs one ShardSender per shard, which sends while this node leads the shard and otherwise stands by.
-// The senders are polled every second and on membership changes, so that they notice when to take over or hand over.
+// Remote write on a node of a hive. It runs one ShardSender per shard, which sends while this node leads the shard and
+// otherwise stands by. The senders are polled every second and on membership changes, so that they notice when to take
+// over or hand over.
 //
-// Remote write 1.0 sends metric metadata in requests of its own, which belong to no shard. For such requests, each node runs one more
-// RemoteWrite, which has no log and sends only the metadata of the node's own targets.
+// Remote write 1.0 sends metric metadata in requests of its own, which belong to no shard. For such requests, each node
+// runs one more RemoteWrite, which has no log and sends only the metadata of the node's own targets.
 import { messageOf } from '../../base/errors.ts'
 import type { RemoteWriteOptions } from '../../config/remote-config.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -21,7 +22,10 @@ import { sharedRequest } from '../reading/shared-request.ts'
 import { pollEveryMs, requestDeadlineMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 
-export type HiveRemoteWriteDependencies = Omit<ShardSenderDependencies, 'shard' | 'shards' | 'value' | 'marks' | 'file' | 'remoteWrite'> &
+export type HiveRemoteWriteDependencies = Omit<
+  ShardSenderDependencies,
+  'shard' | 'shards' | 'value' | 'marks' | 'file' | 'remoteWrite'
+> &
   Readonly<{
     remoteWrite: Omit<RemoteWriteDependencies, 'log' | 'announced' | 'decisions' | 'positions' | 'bounds'>
     /** Metadata of the targets of all nodes. */
@@ -42,7 +46,10 @@ export class HiveRemoteWrite {
   #config: SenderConfig | null = null
   /** Fetches the metadata of all nodes. The shards' senders share one request, instead of each querying every node. */
   readonly #allMetadata: () => Promise<readonly SentMetadata[]>
-  /** Whether the configuration is known to have no endpoints. False before the first `apply`, so that `begins` already stores bases. */
+  /**
+   * Whether the configuration is known to have no endpoints. False before the first `apply`, so that `begins` already
+   * stores bases.
+   */
   #hasNoEndpoints = false
   #stopPolling: readonly (() => void)[] = []
 
@@ -64,19 +71,23 @@ export class HiveRemoteWrite {
     })
   }
 
-  /** Applies the `remote_write` configuration. Without endpoints, it stops the senders and stops retaining the logs for them. */
+  /**
+   * Applies the `remote_write` configuration. Without endpoints, it stops the senders and stops retaining the logs for
+   * them.
+   */
   async apply(options: readonly RemoteWriteOptions[], externalLabels: Labels): Promise<void> {
     const { hiveLog, membership } = this.#deps
     const { table } = membership
-    // The metadata sender goes first, so that unusable credentials reject the configuration before any shard's sender has changed.
+    // The metadata sender goes first, so that unusable credentials reject the configuration before any shard's sender
+    // has changed.
     await this.#own.apply(options, externalLabels)
     const config = { options: options.map((one) => shareOf(one, table.rows.length)), externalLabels }
     if (this.#config !== null) this.#config = config
     await Promise.all(this.#senders.map((sender) => sender.apply(config)))
     this.#hasNoEndpoints = options.length === 0
     if (options.length === 0) {
-      // Running senders have reported their backlogs. After a restart no sender is running, and only bases show that this node used to
-      // send.
+      // Running senders have reported their backlogs. After a restart no sender is running, and only bases show that
+      // this node used to send.
       if (this.#senders.length === 0)
         for (const shard of table.rows.keys()) if (this.#file.bases(shard).length > 0) void this.#reportRemoved(shard)
       await this.#end()
@@ -90,18 +101,26 @@ export class HiveRemoteWrite {
     const { membership, sent, log, remoteWrite } = this.#deps
     try {
       const stored = await readSent(sent(shard))
-      if (stored === null || (stored.owner !== 0 && stored.owner !== membership.number && membership.isAlive(stored.owner))) return
+      if (
+        stored === null ||
+        (stored.owner !== 0 && stored.owner !== membership.number && membership.isAlive(stored.owner))
+      )
+        return
       await log.refresh(shard)
       for (const [key, progress] of stored.endpoints)
         reportRemoved(key, progress, [log.end(shard)], this.#metrics, remoteWrite.logger, shard)
     } catch (thrown) {
-      remoteWrite.logger.warn({ shard, err: messageOf(thrown) }, 'remote_write is gone, and it is unknown whether all samples were sent')
+      remoteWrite.logger.warn(
+        { shard, err: messageOf(thrown) },
+        'remote_write is gone, and it is unknown whether all samples were sent',
+      )
     }
   }
 
   /**
-   * Starts the senders and waits up to `requestDeadlineMs` for their first poll. A new endpoint begins at the end that each log has at that
-   * poll, so without the wait the endpoint could miss samples that are appended right after `apply`.
+   * Starts the senders and waits up to `requestDeadlineMs` for their first poll. A new endpoint begins at the end that
+   * each log has at that poll, so without the wait the endpoint could miss samples that are appended right after
+   * `apply`.
    */
   async #begin(config: SenderConfig): Promise<void> {
     const { hiveLog, membership, remoteWrite } = this.#deps
@@ -118,26 +137,40 @@ export class HiveRemoteWrite {
     const shards = membership.table.rows.length
     for (let shard = this.#senders.length; shard < shards && this.#config !== null; shard++) {
       const common = { ...remoteWrite, metrics: this.#metrics, metadata: this.#allMetadata }
-      const deps = { ...this.#deps, shard, shards, value: sent(shard), marks: this.#marks, file: this.#file, remoteWrite: common }
+      const deps = {
+        ...this.#deps,
+        shard,
+        shards,
+        value: sent(shard),
+        marks: this.#marks,
+        file: this.#file,
+        remoteWrite: common,
+      }
       this.#senders.push(new ShardSender(deps, this.#config))
     }
     await Promise.all(this.#senders.map((sender) => sender.poll()))
   }
 
-  /** Serves another node the newest base (mapping from series refs to labels) below an offset; null if there is none. */
+  /**
+   * Serves another node the newest base (mapping from series refs to labels) below an offset; null if there is none.
+   */
   baseOf(shard: ShardId, before: Offset): Base | null {
     const offset = this.#file.bases(shard).findLast((one) => one < before)
     return offset === undefined ? null : this.#file.readBase(shard, offset)
   }
 
-  /** Serves another node a shard's progress (the positions of all its endpoints), in case NATS has lost it; null if it is unknown here. */
+  /**
+   * Serves another node a shard's progress (the positions of all its endpoints), in case NATS has lost it; null if it
+   * is unknown here.
+   */
   sentOf(shard: ShardId): Uint8Array | null {
     const known = this.#senders[shard]?.known ?? null
     return known === null ? null : encodeSent(known)
   }
 
   /**
-   * Called when a local replica switches to a new log that starts at `first`. Stores a base there, so that sending can start at `first`.
+   * Called when a local replica switches to a new log that starts at `first`. Stores a base there, so that sending can
+   * start at `first`.
    */
   async begins(shard: ShardId, first: Offset): Promise<void> {
     if (this.#hasNoEndpoints) return
@@ -159,8 +192,8 @@ export class HiveRemoteWrite {
 }
 
 /**
- * Divides an endpoint's concurrency among the shards, so that the hive makes about as many parallel requests as a single node would. Shards
- * send metadata only in remote write 2.0, where it accompanies the samples.
+ * Divides an endpoint's concurrency among the shards, so that the hive makes about as many parallel requests as a
+ * single node would. Shards send metadata only in remote write 2.0, where it accompanies the samples.
  */
 function shareOf(options: RemoteWriteOptions, shards: number): RemoteWriteOptions {
   const { queue, metadata, protobufMessage } = options
@@ -174,10 +207,25 @@ function shareOf(options: RemoteWriteOptions, shards: number): RemoteWriteOption
 
 const nothing = async function* (): AsyncGenerator<never> {}
 const noLog: RetainedLog = {
-  endsAtOpen: [], bytes: 0, segment: 0, pollMs: Infinity,
-  read: nothing, end: () => 0, first: () => 1, keepFrom: () => Promise.resolve(),
-} // prettier-ignore
+  endsAtOpen: [],
+  bytes: 0,
+  segment: 0,
+  pollMs: Infinity,
+  read: nothing,
+  end: () => 0,
+  first: () => 1,
+  keepFrom: () => Promise.resolve(),
+}
 const noPositions: PositionStore = {
-  read: () => new Map(), write: (endpoints) => Promise.resolve(endpoints), note: () => {}, forget: () => {}, bases: () => [],
-  readBase: () => null, writeBase: () => Promise.resolve(), baseTakenMs: () => 0, removeBase: () => {}, clear: () => {}, close: () => {},
-} // prettier-ignore
+  read: () => new Map(),
+  write: (endpoints) => Promise.resolve(endpoints),
+  note: () => {},
+  forget: () => {},
+  bases: () => [],
+  readBase: () => null,
+  writeBase: () => Promise.resolve(),
+  baseTakenMs: () => 0,
+  removeBase: () => {},
+  clear: () => {},
+  close: () => {},
+}

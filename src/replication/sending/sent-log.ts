@@ -1,9 +1,10 @@
-// The log of one shard as remote write reads it. The newest records that the local replica receives are cached in memory, so only a sender
-// with a backlog reads from NATS.
+// The log of one shard as remote write reads it. The newest records that the local replica receives are cached in
+// memory, so only a sender with a backlog reads from NATS.
 //
-// If NATS loses the log, a new one replaces it at much higher offsets. Unsent records of the lost log then come from the cache if it has
-// them all, and are otherwise rebuilt from the samples that the replica has stored (stored-records.ts). The new log may continue from
-// another node's replica, which has more records than the local replica. Reading then pauses until the local replica is replaced.
+// If NATS loses the log, a new one replaces it at much higher offsets. Unsent records of the lost log then come from
+// the cache if it has them all, and are otherwise rebuilt from the samples that the replica has stored
+// (stored-records.ts). The new log may continue from another node's replica, which has more records than the local
+// replica. Reading then pauses until the local replica is replaced.
 import type { LogRecord, SharedLog } from '../../../cluster/ports.ts'
 import { readFailureOf } from '../../../cluster/read-failure.ts'
 import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
@@ -16,9 +17,14 @@ import { storedRecords, type StoredRecordsDependencies } from './stored-records.
 import type { Offset, ShardId } from '../../model/ids.ts'
 
 const recentBytesMax = 1 << 20
-/** The least that a record adds to `SentLog.bytes`, because many small records take as long to read as a few large ones. */
+/**
+ * The least that a record adds to `SentLog.bytes`, because many small records take as long to read as a few large ones.
+ */
 const recordBytesMin = 1 << 10
-/** The number of records at the start of a new log that are assumed to have samples that were already sent (see `repeatedUntil`). */
+/**
+ * The number of records at the start of a new log that are assumed to have samples that were already sent (see
+ * `repeatedUntil`).
+ */
 const repeatedRecords = 200
 
 export type SentLogDependencies = Readonly<{
@@ -54,7 +60,10 @@ export class SentLog implements RetainedLog {
   readonly #deps: SentLogDependencies
   /** The cache: the newest records that the local replica has received, with consecutive offsets. */
   #recent: LogRecord[] = []
-  /** The records that were cached when a new log replaced the lost log. They are dropped once remote write has passed them. */
+  /**
+   * The records that were cached when a new log replaced the lost log. They are dropped once remote write has passed
+   * them.
+   */
   #before: readonly LogRecord[] = []
   #recentBytes = 0
   /** Counts the calls of `storedRecords`, each of which needs a publisher id of its own. */
@@ -93,9 +102,9 @@ export class SentLog implements RetainedLog {
   }
 
   /**
-   * Up to this offset, a receiver may get samples twice; 0 if the shard still has the log that began at offset 1. Rebuilt records hold all
-   * stored samples of their time range, including those already sent from the lost log, and those that the first records of the new log
-   * will repeat.
+   * Up to this offset, a receiver may get samples twice; 0 if the shard still has the log that began at offset 1.
+   * Rebuilt records hold all stored samples of their time range, including those already sent from the lost log, and
+   * those that the first records of the new log will repeat.
    */
   get repeatedUntil(): number {
     const begin = this.#logStart
@@ -117,7 +126,8 @@ export class SentLog implements RetainedLog {
   /** The estimated size of the log in NATS, based on the average size of the records received here. */
   get bytes(): number {
     const { records, bytes } = this.#seen
-    // A stream that NATS has lost starts at 1 again, far below the offsets of the current log. The offsets in between are not records.
+    // A stream that NATS has lost starts at 1 again, far below the offsets of the current log. The offsets in between
+    // are not records.
     const first = Math.max(this.first(), this.#logStart)
     return Math.max(0, this.end() + 1 - first) * (records === 0 ? recordBytesMin : bytes / records)
   }
@@ -155,7 +165,8 @@ export class SentLog implements RetainedLog {
           if (next >= (this.#recent[0]?.offset ?? Infinity)) break
         }
       } catch (thrown) {
-        // Stop here instead of skipping the lost records. A later `read` rebuilds them, once this node knows the replacement log.
+        // Stop here instead of skipping the lost records. A later `read` rebuilds them, once this node knows the
+        // replacement log.
         if (isLogLost(thrown, next)) return
         throw thrown
       }

@@ -1,9 +1,11 @@
-// Stores the remote-write progress of one shard as a value in NATS, so that another node can take over the sending. The value names the
-// sending node, and has two positions in the log for each write shard of each endpoint: all samples before `done` are handled, and those
-// from there to `sending` are in the HTTP request that is in flight. `unsent` lets the other shards keep pace (unsent-marks.ts).
+// Stores the remote-write progress of one shard as a value in NATS, so that another node can take over the sending. The
+// value names the sending node, and has two positions in the log for each write shard of each endpoint: all samples
+// before `done` are handled, and those from there to `sending` are in the HTTP request that is in flight. `unsent` lets
+// the other shards keep pace (unsent-marks.ts).
 //
-// The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has overwritten them.
-// So only one node makes new requests. If the sender fails, its successor builds the same request again from the two positions.
+// The sender stores the positions by compare-and-set before each request, and stops when it finds that another node has
+// overwritten them. So only one node makes new requests. If the sender fails, its successor builds the same request
+// again from the two positions.
 import { crc32c } from '../../base/crc32c.ts'
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { smallest } from '../../base/extremes.ts'
@@ -19,8 +21,8 @@ import { retryMs } from '../../../actors/membership/timers.ts'
 import type { NodeId, Offset, ShardId } from '../../model/ids.ts'
 
 /**
- * How often positions are stored while no request is made. Positions advance even without requests, for example past samples that
- * relabelling drops.
+ * How often positions are stored while no request is made. Positions advance even without requests, for example past
+ * samples that relabelling drops.
  */
 const idleWriteMs = 30_000
 const triesMax = 3
@@ -49,7 +51,14 @@ const shape = object({
 })
 
 export function encodeSent({ owner, epoch, endpoints }: Sent): Uint8Array {
-  const all = Array.from(endpoints, ([key, { done, sending, section, unsent, sentMs }]) => ({ key, done: done.map((row) => [...row]), sending: sending.map((row) => [...row]), section, unsent, sentMs })) // prettier-ignore
+  const all = Array.from(endpoints, ([key, { done, sending, section, unsent, sentMs }]) => ({
+    key,
+    done: done.map((row) => [...row]),
+    sending: sending.map((row) => [...row]),
+    section,
+    unsent,
+    sentMs,
+  }))
   return utf8Bytes(JSON.stringify({ owner, epoch, endpoints: all }))
 }
 
@@ -69,20 +78,30 @@ export function decodeSent(bytes: Uint8Array): Sent {
 
 /** The first record that some endpoint still needs; Infinity without endpoints. */
 export function neededOf({ endpoints }: Sent): number {
-  return Math.min(Infinity, smallest(Array.from(endpoints.values(), ({ done }) => smallest(done.map((row) => row[0]!)))))
+  return Math.min(
+    Infinity,
+    smallest(Array.from(endpoints.values(), ({ done }) => smallest(done.map((row) => row[0]!)))),
+  )
 }
 
-/** Another shard's progress for an endpoint. While a new name is rolled out, its sender may know the endpoint by another key. */
+/**
+ * Another shard's progress for an endpoint. While a new name is rolled out, its sender may know the endpoint by another
+ * key.
+ */
 export function progressTo({ endpoints }: Sent, key: string, section: Section | undefined): Progress[] {
   const hasKey = endpoints.has(key)
-  return [...endpoints].filter(([other, one]) => (hasKey ? other === key : urlOf(other, one) === section?.url)).map(([, one]) => one)
+  return [...endpoints]
+    .filter(([other, one]) => (hasKey ? other === key : urlOf(other, one) === section?.url))
+    .map(([, one]) => one)
 }
 
 function isSending({ done, sending }: EndpointPositions): boolean {
   return done.some((row, i) => isBefore(row, sending[i] ?? row))
 }
 
-/** Forgets in-flight requests whose records were in a lost log. `begin` is the first offset of the log that replaced it. */
+/**
+ * Forgets in-flight requests whose records were in a lost log. `begin` is the first offset of the log that replaced it.
+ */
 export function sentInLog(sent: Taken, begin: Offset): Taken {
   const all = Array.from(sent.endpoints, ([key, progress]) => {
     const isLost = progress.done.some((row) => row[0]! < begin)
@@ -101,8 +120,8 @@ export type SentPositionsDependencies = Readonly<{
   file: PositionsFile
   clock: Clock
   /**
-   * Whether a request may be sent to the endpoint with this key. The child of a split must wait until its parent has sent the older samples
-   * (split-sending.ts).
+   * Whether a request may be sent to the endpoint with this key. The child of a split must wait until its parent has
+   * sent the older samples (split-sending.ts).
    */
   allows: (key: string, section: Section | undefined) => Promise<boolean>
   /** Called when the stored value no longer names this process as the sender. */
@@ -136,7 +155,10 @@ export class SentPositions implements PositionStore {
   /** Makes this node the sender. Returns null if another node won the race. */
   static async take(deps: SentPositionsDependencies, before: Taken | null): Promise<SentPositions | null> {
     const endpoints = before?.endpoints ?? new Map<string, Progress>()
-    const version = await deps.value.write(encodeSent({ owner: deps.node, epoch: deps.epoch, endpoints }), before?.version ?? 0)
+    const version = await deps.value.write(
+      encodeSent({ owner: deps.node, epoch: deps.epoch, endpoints }),
+      before?.version ?? 0,
+    )
     return version === null ? null : new SentPositions(deps, endpoints, version)
   }
 
@@ -149,20 +171,29 @@ export class SentPositions implements PositionStore {
     return new Map(this.#endpoints)
   }
 
-  /** Updates the progress between requests, and returns the progress that NATS has. `isEnding`: sending stops, so store it now. */
+  /**
+   * Updates the progress between requests, and returns the progress that NATS has. `isEnding`: sending stops, so store
+   * it now.
+   */
   async write(endpoints: Endpoints, isEnding: boolean): Promise<Endpoints> {
     this.#endpoints = new Map(endpoints)
     const isNew = endpoints.size !== this.#stored.size || [...endpoints.keys()].some((key) => !this.#stored.has(key))
-    // The end of a request is stored at once, because the child of a split sends nothing until the stored positions show that its parent
-    // has sent the older samples.
-    const hasEnded = [...this.#stored].some(([key, stored]) => isSending(stored) && !isSending(endpoints.get(key) ?? stored))
+    // The end of a request is stored at once, because the child of a split sends nothing until the stored positions
+    // show that its parent has sent the older samples.
+    const hasEnded = [...this.#stored].some(
+      ([key, stored]) => isSending(stored) && !isSending(endpoints.get(key) ?? stored),
+    )
     // Other shards' senders may be waiting for this shard's progress.
     const hasMoved = [...this.#stored].some(([key, { unsent }]) => !isSameMark(unsent, endpoints.get(key)?.unsent))
-    if (isNew || hasEnded || hasMoved || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs) await this.#store()
+    if (isNew || hasEnded || hasMoved || isEnding || this.#deps.clock.monotonicMs() - this.#storedMs > idleWriteMs)
+      await this.#store()
     return this.#stored
   }
 
-  /** Stores an endpoint's positions before a request. Resolves with true if the request may be sent; otherwise the caller tries again. */
+  /**
+   * Stores an endpoint's positions before a request. Resolves with true if the request may be sent; otherwise the
+   * caller tries again.
+   */
   async note(key: string, positions: Progress): Promise<boolean> {
     const { allows, clock } = this.#deps
     if (!(await allows(key, positions.section).catch(() => false))) return clock.sleep(retryMs).then(() => false)
@@ -215,8 +246,8 @@ export class SentPositions implements PositionStore {
           this.#storedMs = clock.monotonicMs()
           return true
         }
-        // A version conflict is a takeover if the value names another node or a newer incarnation of this one. Otherwise the response to an
-        // earlier write was lost, or NATS has lost the value, and the write is repeated.
+        // A version conflict is a takeover if the value names another node or a newer incarnation of this one.
+        // Otherwise the response to an earlier write was lost, or NATS has lost the value, and the write is repeated.
         const found = await readSent(value)
         if (found !== null && (found.owner !== node || (found.epoch ?? 0) > epoch)) {
           this.isLost = true

@@ -1,7 +1,7 @@
-// Runs remote write for one shard, with failover. The shard leader sends the samples and stores its progress, the positions of all
-// endpoints, in NATS (sent-positions.ts). The other nodes with a replica stand by: they retain the log and keep bases, so that they can
-// resume wherever the sender stops. A base is a snapshot of the mapping from series refs to labels at one offset; later records cannot be
-// decoded without a base.
+// Runs remote write for one shard, with failover. The shard leader sends the samples and stores its progress, the
+// positions of all endpoints, in NATS (sent-positions.ts). The other nodes with a replica stand by: they retain the log
+// and keep bases, so that they can resume wherever the sender stops. A base is a snapshot of the mapping from series
+// refs to labels at one offset; later records cannot be decoded without a base.
 //
 //   standing by ──is leader, and no other node sends──▶ sending ──no longer leader, or taken over──▶ hands over ──▶ standing by
 import { Serial } from '../../base/serial.ts'
@@ -24,8 +24,23 @@ import { SplitSending } from './split-sending.ts'
 import { SentLog } from './sent-log.ts'
 import type { StoredRecordsDependencies } from './stored-records.ts'
 import type { UnsentMarks } from './unsent-marks.ts'
-import { decodeSent, encodeSent, neededOf, readSent, sentInLog, SentPositions, type Sent, type Taken } from './sent-positions.ts'
-import { abandonedMs, absentPeerMs, housekeepingEveryMs, requestDeadlineMs, takeOverMs } from '../../../actors/membership/timers.ts'
+import {
+  decodeSent,
+  encodeSent,
+  neededOf,
+  readSent,
+  sentInLog,
+  SentPositions,
+  type Sent,
+  type Taken,
+} from './sent-positions.ts'
+import {
+  abandonedMs,
+  absentPeerMs,
+  housekeepingEveryMs,
+  requestDeadlineMs,
+  takeOverMs,
+} from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 
 export type ShardSenderDependencies = Readonly<{
@@ -49,7 +64,10 @@ export type ShardSenderDependencies = Readonly<{
 export type SenderConfig = Readonly<{ options: readonly RemoteWriteOptions[]; externalLabels: Labels }>
 
 const newBaseBytes = 16 << 20
-/** A new base is written when the newest base is this old. The age limits how much of the log a node must read again when it takes over. */
+/**
+ * A new base is written when the newest base is this old. The age limits how much of the log a node must read again
+ * when it takes over.
+ */
 const newBaseAgeMs = 600_000
 /** Bases accumulate while a receiver is down. Above this number, a node that stands by removes every second base. */
 const basesMax = 12
@@ -59,8 +77,8 @@ type State =
   /** Ready to take over. `keptMs`: when the bases were last updated; `log`: the log that the replica followed then. */
   | Readonly<{ kind: 'standingBy'; keptMs: number; log?: Offset | undefined }>
   /**
-   * This node leads the shard, but another live node is still recorded as the sender, or has not responded to `#recall`. After a timeout,
-   * this node takes over anyway.
+   * This node leads the shard, but another live node is still recorded as the sender, or has not responded to
+   * `#recall`. After a timeout, this node takes over anyway.
    */
   | Readonly<{ kind: 'waiting'; sinceMs: number }>
   | Readonly<{ kind: 'sending'; remoteWrite: RemoteWrite; positions: SentPositions; log: SentLog }>
@@ -80,7 +98,10 @@ export type SenderView = Readonly<{
   isPartitioned: boolean
 }>
 
-/** Decides a node's next step for one shard. A partitioned sender pauses, and resumes later unless another node has taken over. */
+/**
+ * Decides a node's next step for one shard. A partitioned sender pauses, and resumes later unless another node has
+ * taken over.
+ */
 export function nextStep({
   isSending,
   isLost,
@@ -103,7 +124,9 @@ export class ShardSender {
   #heard: Sent | null = null
   /** Progress that this node made but could not store in NATS. */
   #unsaved: Taken | null = null
-  /** The end of the log at the first of the attempts to take over that have failed in a row. `begin` identifies the log. */
+  /**
+   * The end of the log at the first of the attempts to take over that have failed in a row. `begin` identifies the log.
+   */
   #firstAttempt: Readonly<{ begin: Offset; end: Offset }> | null = null
   /** Serializes state changes. */
   readonly #changes = new Serial()
@@ -137,7 +160,10 @@ export class ShardSender {
       .catch((thrown: unknown) => {
         const { shard, remoteWrite } = this.#deps
         const level = thrown instanceof PromhiveError && thrown.code === 'UNAVAILABLE' ? 'debug' : 'error'
-        remoteWrite.logger[level]({ shard, err: messageOf(thrown) }, 'Cannot take over or hand over remote write of a shard yet')
+        remoteWrite.logger[level](
+          { shard, err: messageOf(thrown) },
+          'Cannot take over or hand over remote write of a shard yet',
+        )
       })
       .finally(() => (this.#isPolling = false))
   }
@@ -176,7 +202,8 @@ export class ShardSender {
     if (step !== 'takeOver') this.#firstAttempt = null
     switch (step) {
       case 'stay':
-        // This node is partitioned and cannot see whether the previous sender is still active, so that time must not count as waiting.
+        // This node is partitioned and cannot see whether the previous sender is still active, so that time must not
+        // count as waiting.
         if (state.kind === 'waiting') this.#state = { kind: 'standingBy', keptMs: -Infinity }
         return
       case 'handOver':
@@ -186,7 +213,8 @@ export class ShardSender {
       case 'forget':
         return this.#forgetLater(nowMs)
       case 'standBy': {
-        // Update the bases at once if the log has changed: the bases of a lost log are useless, and the sender may fail at any moment.
+        // Update the bases at once if the log has changed: the bases of a lost log are useless, and the sender may fail
+        // at any moment.
         const followed = workers.positionOf(shard)?.log
         if (state.kind === 'standingBy' && state.log === followed && nowMs - state.keptMs < housekeepingEveryMs) return
         this.#state = { kind: 'standingBy', keptMs: nowMs, log: followed }
@@ -195,7 +223,10 @@ export class ShardSender {
     }
   }
 
-  /** Whether the shard is the child of a split, and the local replica has not yet switched from the parent's log to the child's own. */
+  /**
+   * Whether the shard is the child of a split, and the local replica has not yet switched from the parent's log to the
+   * child's own.
+   */
   #isJoining(): boolean {
     const { shard, membership, workers } = this.#deps
     const split = membership.table.rows[shard]!.logs?.at(-1)
@@ -203,8 +234,8 @@ export class ShardSender {
   }
 
   /**
-   * Removes the bases of a shard of which this node no longer has a replica, but only after a while, because other nodes may still request
-   * them.
+   * Removes the bases of a shard of which this node no longer has a replica, but only after a while, because other
+   * nodes may still request them.
    */
   #forgetLater(nowMs: number): void {
     const { shard, file } = this.#deps
@@ -213,7 +244,10 @@ export class ShardSender {
     this.#state = { kind: 'away', sinceMs: nowMs }
   }
 
-  /** Tries to become the sender, from the latest known progress. If it must wait or another node wins, the next poll tries again. */
+  /**
+   * Tries to become the sender, from the latest known progress. If it must wait or another node wins, the next poll
+   * tries again.
+   */
   async #takeOver(): Promise<void> {
     const { shard, shards, membership, workers, log, hiveLog, value, file, remoteWrite } = this.#deps
     const { clock, logger } = remoteWrite
@@ -227,7 +261,8 @@ export class ShardSender {
         : (storedProgress ?? recalled?.sent ?? (await this.#initial()))
     const sent = known === null ? null : sentInLog(known, begin)
     const owner = storedProgress === null ? 0 : sent!.owner
-    const isElsewhere = recalled === null ? owner !== 0 && owner !== membership.number && membership.isAlive(owner) : !recalled.isSure
+    const isElsewhere =
+      recalled === null ? owner !== 0 && owner !== membership.number && membership.isAlive(owner) : !recalled.isSure
     if (isElsewhere) {
       const sinceMs = this.#state.kind === 'waiting' ? this.#state.sinceMs : clock.monotonicMs()
       this.#state = { kind: 'waiting', sinceMs }
@@ -288,35 +323,39 @@ export class ShardSender {
   }
 
   /**
-   * Reads the samples in a time range that were in this shard's log, to rebuild lost records: from the local replica, and from the shards
-   * that have split off since. Throws UNAVAILABLE.
+   * Reads the samples in a time range that were in this shard's log, to rebuild lost records: from the local replica,
+   * and from the shards that have split off since. Throws UNAVAILABLE.
    */
   async #storedSamples(startMs: number, endMs: number): Promise<SeriesColumns[]> {
     const { shard, membership, workers } = this.#deps
     const range = { matchers: everything, startMs, endMs, samplesMax: Infinity }
     const own = await workers.requestAbout([shard], operations.samples, range)
-    // In a split, the replica drops the child's series before the table lists the child. In between, neither shard's read would return
-    // those series.
+    // In a split, the replica drops the child's series before the table lists the child. In between, neither shard's
+    // read would return those series.
     if ((workers.modulusOf(shard) ?? Infinity) > modulusOf(shard, membership.table.rows.length))
       throw new PromhiveError('UNAVAILABLE', `shard ${shard} is splitting`)
     return [...own.flat(), ...(await this.#splits.movedSamples(range))]
   }
 
   /**
-   * Where sending starts if no node knows the progress and the current log, which starts at `begin`, has replaced a lost log. If a recent
-   * split created the shard and its first log is lost, returns the start of the lost log. Otherwise returns the record after the oldest
-   * base, provided that this node has a base for the start of the current log. Without such a base, returns undefined: only new records are
-   * sent.
+   * Where sending starts if no node knows the progress and the current log, which starts at `begin`, has replaced a
+   * lost log. If a recent split created the shard and its first log is lost, returns the start of the lost log.
+   * Otherwise returns the record after the oldest base, provided that this node has a base for the start of the current
+   * log. Without such a base, returns undefined: only new records are sent.
    */
   #beginInLostLog(begin: Offset): Offset | undefined {
     const { shard, membership, file, remoteWrite } = this.#deps
     const split = splitLogOf(membership.table.rows[shard]!)
-    if (split !== undefined && split.first < begin && remoteWrite.clock.nowMs() - split.splitMs! < newBaseAgeMs) return split.first
+    if (split !== undefined && split.first < begin && remoteWrite.clock.nowMs() - split.splitMs! < newBaseAgeMs)
+      return split.first
     const bases = file.bases(shard)
     return bases.includes(begin - 1) ? bases[0]! + 1 : undefined
   }
 
-  /** Where a new endpoint would have begun if the first attempt had succeeded. Undefined if that record can no longer be sent. */
+  /**
+   * Where a new endpoint would have begun if the first attempt had succeeded. Undefined if that record can no longer be
+   * sent.
+   */
   #beginAfterFailure(begin: Offset): Offset | undefined {
     const { shard, log, file } = this.#deps
     if (this.#firstAttempt?.begin !== begin) return undefined
@@ -324,7 +363,10 @@ export class ShardSender {
     return log.first(shard) <= end + 1 && file.bases(shard).some((base) => base <= end) ? end + 1 : undefined
   }
 
-  /** The initial progress of a shard that a split has created. Null for other shards, and once its first log is trimmed or replaced. */
+  /**
+   * The initial progress of a shard that a split has created. Null for other shards, and once its first log is trimmed
+   * or replaced.
+   */
   async #initial(): Promise<Taken | null> {
     const { shard, membership, log } = this.#deps
     const row = membership.table.rows[shard]!
@@ -332,11 +374,18 @@ export class ShardSender {
     return first === logOf(row) && (await log.refresh(shard)).first <= first ? this.#splits.initial(first) : null
   }
 
-  /** Collects the progress that this node and all other live nodes remember, and returns the most advanced. `isSure`: all responded. */
+  /**
+   * Collects the progress that this node and all other live nodes remember, and returns the most advanced. `isSure`:
+   * all responded.
+   */
   async #recall(): Promise<Readonly<{ sent: Taken | null; isSure: boolean }>> {
     const { shard, membership, request } = this.#deps
-    const others = membership.table.nodes.filter(({ number }) => number !== membership.number && membership.isAlive(number))
-    const responses = await Promise.allSettled(others.map(({ number }) => request(number, { kind: 'sent', shard }, requestDeadlineMs)))
+    const others = membership.table.nodes.filter(
+      ({ number }) => number !== membership.number && membership.isAlive(number),
+    )
+    const responses = await Promise.allSettled(
+      others.map(({ number }) => request(number, { kind: 'sent', shard }, requestDeadlineMs)),
+    )
     const known = responses.flatMap((response) =>
       response.status === 'fulfilled' && response.value instanceof Uint8Array ? [decodeSent(response.value)] : [],
     )
@@ -348,7 +397,10 @@ export class ShardSender {
     }
   }
 
-  /** Stops sending. If this node is still the sender and reaches NATS, it flushes first, and then frees the shard for the next sender. */
+  /**
+   * Stops sending. If this node is still the sender and reaches NATS, it flushes first, and then frees the shard for
+   * the next sender.
+   */
   async #handOver(): Promise<void> {
     if (this.#state.kind !== 'sending') return
     const { positions, remoteWrite: sender, log } = this.#state
@@ -374,7 +426,8 @@ export class ShardSender {
     const stored = await readSent(this.#deps.value)
     if (stored !== null) this.#heard = stored
     const begin = logOf(this.#deps.membership.table.rows[shard]!)
-    // In a new log, the sender may not have stored its progress yet, so assume that the sender needs the log from the start.
+    // In a new log, the sender may not have stored its progress yet, so assume that the sender needs the log from the
+    // start.
     await this.#ensureBase(stored === null && begin > 1 ? begin : neededBy(stored, begin), stored?.owner)
     const bases = file.bases(shard)
     const newest = bases.at(-1)
@@ -393,11 +446,17 @@ export class ShardSender {
     try {
       await file.writeBase(shard, base, remoteWrite.clock.nowMs())
     } catch (thrown) {
-      remoteWrite.logger.error({ shard, err: messageOf(thrown) }, 'cannot store the series that remote write needs to continue')
+      remoteWrite.logger.error(
+        { shard, err: messageOf(thrown) },
+        'cannot store the series that remote write needs to continue',
+      )
     }
   }
 
-  /** Ensures that this node has a base from before the record `needed`. If all its own bases are newer, fetches one from another node. */
+  /**
+   * Ensures that this node has a base from before the record `needed`. If all its own bases are newer, fetches one from
+   * another node.
+   */
   async #ensureBase(needed: Offset, owner = 0): Promise<void> {
     const { shard, file, hiveLog, log, membership, request, remoteWrite } = this.#deps
     for (const offset of file.bases(shard)) if (offset + 1 < log.first(shard)) file.removeBase(shard, offset)
@@ -416,15 +475,18 @@ export class ShardSender {
         await file.writeBase(shard, base, remoteWrite.clock.nowMs())
         return hiveLog.keepFrom(shard, base.offset + 1)
       } catch (thrown) {
-        remoteWrite.logger.debug({ shard, node, err: messageOf(thrown) }, 'A node does not respond with the series that remote write needs')
+        remoteWrite.logger.debug(
+          { shard, node, err: messageOf(thrown) },
+          'A node does not respond with the series that remote write needs',
+        )
       }
     }
   }
 }
 
 /**
- * The first offset that remote write needs of the current log, which starts at `begin`; Infinity if there is no progress. Earlier offsets
- * belong to lost logs, whose samples are read from storage instead.
+ * The first offset that remote write needs of the current log, which starts at `begin`; Infinity if there is no
+ * progress. Earlier offsets belong to lost logs, whose samples are read from storage instead.
  */
 function neededBy(sent: Sent | null, begin: Offset): number {
   return sent === null ? Infinity : Math.max(begin, neededOf(sent))

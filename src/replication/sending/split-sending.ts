@@ -1,9 +1,11 @@
-// Keeps remote write in order across a split. A series that moves to the child has its older samples in the parent's log and its newer ones
-// in the child's, and each log has its own sender. Receivers reject samples that are out of order, so the child sends nothing to an
-// endpoint until its parent, and any earlier ancestor, has sent that endpoint everything from before its split.
+// Keeps remote write in order across a split. A series that moves to the child has its older samples in the parent's
+// log and its newer ones in the child's, and each log has its own sender. Receivers reject samples that are out of
+// order, so the child sends nothing to an endpoint until its parent, and any earlier ancestor, has sent that endpoint
+// everything from before its split.
 //
-// If NATS loses the parent's log before it is sent, the parent's sender rebuilds it from stored samples (stored-records.ts). The parent's
-// replicas no longer have the series that moved, so their samples are read from the child (`movedSamples`).
+// If NATS loses the parent's log before it is sent, the parent's sender rebuilds it from stored samples
+// (stored-records.ts). The parent's replicas no longer have the series that moved, so their samples are read from the
+// child (`movedSamples`).
 import { splitLogOf } from '../../../cluster/placement/plan-splits.ts'
 import type { VersionedValue } from '../../../cluster/ports.ts'
 import { logOf } from '../../../protocols/bus/cluster-table.ts'
@@ -27,7 +29,10 @@ export type SplitSendingDependencies = Readonly<{
   sent: (shard: ShardId) => VersionedValue
 }>
 
-/** `movedSamples` reads up to this long after the time of the split, because clocks differ. Both shards may then send some samples. */
+/**
+ * `movedSamples` reads up to this long after the time of the split, because clocks differ. Both shards may then send
+ * some samples.
+ */
 const overlapMs = 5_000
 
 /** The offset of the first record that an endpoint still needs. */
@@ -42,7 +47,10 @@ export class SplitSending {
     this.#deps = deps
   }
 
-  /** The initial progress of a new shard: each of its parent's endpoints starts at `first`. Null if the parent has no stored progress. */
+  /**
+   * The initial progress of a new shard: each of its parent's endpoints starts at `first`. Null if the parent has no
+   * stored progress.
+   */
   async initial(first: number): Promise<Taken | null> {
     const { shard, sent } = this.#deps
     const parent = await readSent(sent(parentOf(shard)))
@@ -51,7 +59,9 @@ export class SplitSending {
     return {
       owner: 0,
       version: 0,
-      endpoints: new Map(Array.from(parent.endpoints, ([key, { section }]) => [key, { done: start, sending: start, section }])),
+      endpoints: new Map(
+        Array.from(parent.endpoints, ([key, { section }]) => [key, { done: start, sending: start, section }]),
+      ),
     }
   }
 
@@ -62,19 +72,20 @@ export class SplitSending {
       const split = splitLogOf(membership.table.rows[shard]!)
       if (split === undefined) break
       const parent = await readSent(sent(parentOf(shard)))
-      // `split.base` is the parent's offset at the split. Passing that offset is not enough if the parent's log was lost: rebuilt records
-      // have higher offsets (stored-records.ts), even for samples from before the split. So the parent must also have reached its current
-      // log.
+      // `split.base` is the parent's offset at the split. Passing that offset is not enough if the parent's log was
+      // lost: rebuilt records have higher offsets (stored-records.ts), even for samples from before the split. So the
+      // parent must also have reached its current log.
       const passed = Math.max(split.base + 1, logOf(membership.table.rows[parentOf(shard)]!))
-      if (parent === null || progressTo(parent, key, section).some((positions) => neededBy(positions) < passed)) return false
+      if (parent === null || progressTo(parent, key, section).some((positions) => neededBy(positions) < passed))
+        return false
     }
     this.#passed.add(key)
     return true
   }
 
   /**
-   * Fetches the samples in a time range that were in this shard's log, but now belong to shards that have split off from it. Throws
-   * UNAVAILABLE.
+   * Fetches the samples in a time range that were in this shard's log, but now belong to shards that have split off
+   * from it. Throws UNAVAILABLE.
    */
   async movedSamples(range: SamplesRequest): Promise<SeriesColumns[]> {
     const { shard, membership, request } = this.#deps

@@ -1,9 +1,10 @@
-// When NATS loses a shard's log, remote write may not have sent all of it. The replicas still have the samples, so this file rebuilds
-// records from them, one for each second that has samples.
+// When NATS loses a shard's log, remote write may not have sent all of it. The replicas still have the samples, so this
+// file rebuilds records from them, one for each second that has samples.
 //
-// Remote write stores its position as an offset, so a rebuilt record needs an offset that means the same on every node. Each successive log
-// of a shard begins in its own range of `offsetsPerLog` offsets, far beyond the end of the lost log. A rebuilt record gets an offset just
-// below the range of the replacement log, and this offset encodes the record's second.
+// Remote write stores its position as an offset, so a rebuilt record needs an offset that means the same on every node.
+// Each successive log of a shard begins in its own range of `offsetsPerLog` offsets, far beyond the end of the lost
+// log. A rebuilt record gets an offset just below the range of the replacement log, and this offset encodes the
+// record's second.
 import { offsetsPerLog } from '../../../protocols/bus/cluster-table.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import type { Base } from '../../../protocols/bus/peer-responses.ts'
@@ -16,7 +17,10 @@ import type { Offset } from '../../model/ids.ts'
 
 /** The number of offsets before the range of a replacement log that are reserved to encode seconds. */
 const seconds = 2 ** 30
-/** The second that the first reserved offset encodes: the start of 2020, in Unix time. Older samples count as this second. */
+/**
+ * The second that the first reserved offset encodes: the start of 2020, in Unix time. Older samples count as this
+ * second.
+ */
 const firstSecond = 1_577_836_800
 /** Samples are read from the storage in time ranges of this length. */
 const spanMs = 60_000
@@ -27,9 +31,15 @@ export type StoredRecordsDependencies = Readonly<{
   /** The time range of the samples that the replica received after the record at this offset. */
   since: (offset: Offset) => Promise<Readonly<{ fromMs: number; toMs: number }>>
   samples: (startMs: number, endMs: number) => Promise<readonly SeriesColumns[]>
-  /** The announcements from before the log that starts at `begin`. Records in that log, such as spooled ones, may still use their refs. */
+  /**
+   * The announcements from before the log that starts at `begin`. Records in that log, such as spooled ones, may still
+   * use their refs.
+   */
   base: (begin: Offset) => Base | null
-  /** Samples that are more than this much older than the newest one are not sent. The backlog in a log has the same limit. */
+  /**
+   * Samples that are more than this much older than the newest one are not sent. The backlog in a log has the same
+   * limit.
+   */
   ageMsMax: number
 }>
 
@@ -38,8 +48,8 @@ const secondsBefore = (begin: Offset): number => Math.floor(begin / offsetsPerLo
 const secondOf = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000) - firstSecond)
 
 /**
- * The time that an offset encodes, or Infinity. In a very long log, a real record's offset may be mistaken for a time. More samples are
- * then sent, and none are lost.
+ * The time that an offset encodes, or Infinity. In a very long log, a real record's offset may be mistaken for a time.
+ * More samples are then sent, and none are lost.
  */
 function timeOf(offset: Offset): number {
   const second = (offset % offsetsPerLog) - (offsetsPerLog - seconds)
@@ -49,7 +59,8 @@ function timeOf(offset: Offset): number {
 /**
  * Yields rebuilt records with the samples that a lost log had at offset `from` and later.
  * @param begin the first offset of the replacement log.
- * @param life the epoch in the records' publisher id. It must increase with each call, so that the reader drops the refs of earlier calls.
+ * @param life the epoch in the records' publisher id. It must increase with each call, so that the reader drops the
+ * refs of earlier calls.
  */
 export async function* storedRecords(
   { since, samples, base, ageMsMax }: StoredRecordsDependencies,
@@ -59,9 +70,9 @@ export async function* storedRecords(
 ): AsyncGenerator<SendableRecord, void, undefined> {
   const offsets = secondsBefore(begin)
   const { fromMs, toMs } = await since(from - 1)
-  // If `from` is one of the offsets that this call yields, resume at its second. `from` may also encode a second of an earlier rebuild. In
-  // that case the log that followed is lost too, and may have had samples from before that second, so start at the earlier of the two
-  // times.
+  // If `from` is one of the offsets that this call yields, resume at its second. `from` may also encode a second of an
+  // earlier rebuild. In that case the log that followed is lost too, and may have had samples from before that second,
+  // so start at the earlier of the two times.
   const oldestMs = Math.min(timeOf(from), from > offsets ? Infinity : fromMs)
   const firstMs = Math.floor(Math.max(oldestMs, toMs - ageMsMax) / 1000) * 1000
   const publisher = writer + life
@@ -85,14 +96,18 @@ export async function* storedRecords(
   }
   for (const ref of refs.values()) builder.release(ref)
   yield record(toMs, begin - 1)
-  // Repeat the announcements of the real writers, because records in the new log use their refs. These records have the same offset as the
-  // record yielded above, which the reader has already passed, so the reader takes their refs but sends no samples from them.
+  // Repeat the announcements of the real writers, because records in the new log use their refs. These records have the
+  // same offset as the record yielded above, which the reader has already passed, so the reader takes their refs but
+  // sends no samples from them.
   for (const { publisher: other, sequence: until, records } of base(begin)?.publishers ?? [])
     for (const [i, bytes] of records.entries())
       yield { offset: begin - 1, publisher: other, sequence: until - 1 + (i + 1) / records.length, bytes }
 }
 
-/** Adds a series' samples from index `from` up to the time `endMs`, exclusive. @returns the index of the next sample. */
+/**
+ * Adds a series' samples from index `from` up to the time `endMs`, exclusive.
+ * @returns the index of the next sample.
+ */
 function add(
   builder: WriteBatchBuilder,
   refs: Map<string, number>,

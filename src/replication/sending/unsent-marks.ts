@@ -1,6 +1,6 @@
-// Gives this node's senders the progress of the other shards' senders, so that all keep pace (src/remote-write/pace.ts). The marks are read
-// from the progress in NATS. Unlike a message, the stored progress outlasts its sender, so the other shards also wait while a shard changes
-// its leader.
+// Gives this node's senders the progress of the other shards' senders, so that all keep pace
+// (src/remote-write/pace.ts). The marks are read from the progress in NATS. Unlike a message, the stored progress
+// outlasts its sender, so the other shards also wait while a shard changes its leader.
 import type { Clock } from '../../ports/clock.ts'
 import type { HiveProgress } from '../../remote-write/pace.ts'
 import type { Mark } from '../../remote-write/positions.ts'
@@ -35,7 +35,8 @@ export class UnsentMarks {
     for (const [shard, sent] of this.#known)
       for (const { unsent, sentMs: itsMs = 0 } of sent === null ? [] : progressTo(sent, key, section)) {
         sentMs = Math.max(sentMs, itsMs)
-        if (shard !== own && unsent !== undefined && unsent.sampleMs < (marks.get(shard)?.sampleMs ?? Infinity)) marks.set(shard, unsent)
+        if (shard !== own && unsent !== undefined && unsent.sampleMs < (marks.get(shard)?.sampleMs ?? Infinity))
+          marks.set(shard, unsent)
       }
     return { marks, sentMs }
   }

@@ -1,6 +1,7 @@
-// Raises the wanted number of shards in the table when the hive has more nodes than shards, or a shard that this node leads has too many
-// series. shard-splitter.ts then does the splits. A split cannot be undone, so the condition must hold for a long time while all members
-// are up. A rolling replacement of nodes or a burst of series therefore causes no split.
+// Raises the wanted number of shards in the table when the hive has more nodes than shards, or a shard that this node
+// leads has too many series. shard-splitter.ts then does the splits. A split cannot be undone, so the condition must
+// hold for a long time while all members are up. A rolling replacement of nodes or a burst of series therefore causes
+// no split.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
@@ -24,15 +25,18 @@ export const shardSeriesMax = 2_000_000
 /** How long the hive must have more nodes than shards before it splits. */
 export const outnumberedForMs = 30 * 60_000
 /**
- * How long a shard must have too many series before the hive splits. It is well above an hour, because even the series of a short
- * burst count as active for an hour after their last sample.
+ * How long a shard must have too many series before the hive splits. It is well above an hour, because even the series
+ * of a short burst count as active for an hour after their last sample.
  */
 export const oversizedForMs = 3 * 3_600_000
 const pollEveryMs = 60_000
 
 export class AutoSplit {
   readonly #deps: AutoSplitDependencies
-  /** For too many nodes and for too many series: since when the condition has held at every poll; Infinity while it does not hold. */
+  /**
+   * For too many nodes and for too many series: since when the condition has held at every poll; Infinity while it does
+   * not hold.
+   */
   readonly #sinceMs = { nodes: Infinity, series: Infinity }
   #timer: Timer | null = null
   #stopped = false
@@ -59,12 +63,18 @@ export class AutoSplit {
     const { table, isPartitioned } = membership
     const shards = table.rows.length
     const nodes = currentNodes(table)
-    const isCalm = !isPartitioned && nodes.every(({ number, state }) => state === 'member' && membership.isAlive(number))
+    const isCalm =
+      !isPartitioned && nodes.every(({ number, state }) => state === 'member' && membership.isAlive(number))
     // No other split may be pending, and all nodes must run a release that supports splits.
-    const mayGrow = isCalm && shards === wantedShards(table) && shards < hiveShardsMax && allRead(table, recordFormats.splits)
+    const mayGrow =
+      isCalm && shards === wantedShards(table) && shards < hiveShardsMax && allRead(table, recordFormats.splits)
     const series = mayGrow ? await this.#mostSeries() : 0
     // While every node has all series, more shards would only add logs.
-    const isOutnumbered = this.#hasLasted('nodes', mayGrow && nodes.length > Math.max(shards, table.copies), outnumberedForMs)
+    const isOutnumbered = this.#hasLasted(
+      'nodes',
+      mayGrow && nodes.length > Math.max(shards, table.copies),
+      outnumberedForMs,
+    )
     const isOversized = this.#hasLasted('series', series > shardSeriesMax, oversizedForMs)
     if (!isOutnumbered && !isOversized) return
     // Every node gets at least one shard. Series are spread by hash, so if one shard is too large, all are split.

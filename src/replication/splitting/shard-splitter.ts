@@ -1,7 +1,8 @@
-// Begins splits, one at a time, while the table asks for more shards than the hive has. The leader of the shard that splits next appends a
-// marker to the shard's log: an empty record with twice the shard's modulus. Each replica splits when it reaches that record
-// (replica-split.ts), and one of their nodes then adds the child to the table (log-changes.ts). A marker has no effect on a replica that
-// already has its modulus, so any node may safely repeat a marker.
+// Begins splits, one at a time, while the table asks for more shards than the hive has. The leader of the shard that
+// splits next appends a marker to the shard's log: an empty record with twice the shard's modulus. Each replica splits
+// when it reaches that record (replica-split.ts), and one of their nodes then adds the child to the table
+// (log-changes.ts). A marker has no effect on a replica that already has its modulus, so any node may safely repeat a
+// marker.
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import { nextToSplit, wantedShards } from '../../../cluster/placement/plan-splits.ts'
 import { owedUntilMs } from '../../../cluster/placement/later-logs.ts'
@@ -28,12 +29,18 @@ export type ShardSplitterDependencies = Readonly<{
   logger: Logger
 }>
 
-/** The publisher id of markers. Its node number is above those of real nodes and of the ids that fenced-exit.ts resends records with. */
+/**
+ * The publisher id of markers. Its node number is above those of real nodes and of the ids that fenced-exit.ts resends
+ * records with.
+ */
 const markerPublisher = (2 ** 20 + 1) * publisherEpochs
 
 export class ShardSplitter {
   readonly #deps: ShardSplitterDependencies
-  /** The current and the wanted number of shards, and the table revision in which this node first saw that pair (see `#isAnnounced`). */
+  /**
+   * The current and the wanted number of shards, and the table revision in which this node first saw that pair (see
+   * `#isAnnounced`).
+   */
   #seen = { shards: 0, wanted: 0, revision: 0 }
   /** Why NATS refused this node's last attempt to create a stream or append a marker; '' if it did not. */
   #failure = ''
@@ -47,7 +54,10 @@ export class ShardSplitter {
 
   #later(): void {
     if (!this.#stopped)
-      this.#timer = this.#deps.clock.after(untilSecond(this.#deps.clock, pollEveryMs), () => void this.#poll().finally(() => this.#later()))
+      this.#timer = this.#deps.clock.after(
+        untilSecond(this.#deps.clock, pollEveryMs),
+        () => void this.#poll().finally(() => this.#later()),
+      )
   }
 
   /** A status message for users on the progress of the splits; [] if the hive has all its shards. */
@@ -56,7 +66,9 @@ export class ShardSplitter {
     const shard = nextToSplit(table)
     if (shard === null) return []
     const why = this.#obstacle(shard) ?? this.#failure
-    return [`shards are splitting: ${table.rows.length} of ${wantedShards(table)} exist${why === '' ? '' : ` (${why})`}`]
+    return [
+      `shards are splitting: ${table.rows.length} of ${wantedShards(table)} exist${why === '' ? '' : ` (${why})`}`,
+    ]
   }
 
   /** What a shard's split waits for; null if it can begin. */
@@ -74,16 +86,17 @@ export class ShardSplitter {
   }
 
   /**
-   * Whether all members have seen the table that asks for the next split. The marker must not be appended earlier: only a writer that knows
-   * of the split spools the shard's records before it stops waiting for their acks, so that the records reach the child even if the writer
-   * crashes (`spoolUnacked` in shard-writer.ts).
+   * Whether all members have seen the table that asks for the next split. The marker must not be appended earlier: only
+   * a writer that knows of the split spools the shard's records before it stops waiting for their acks, so that the
+   * records reach the child even if the writer crashes (`spoolUnacked` in shard-writer.ts).
    */
   #isAnnounced(): boolean {
     const { membership } = this.#deps
     const { table } = membership
     const shards = table.rows.length
     const wanted = wantedShards(table)
-    if (shards !== this.#seen.shards || wanted !== this.#seen.wanted) this.#seen = { shards, wanted, revision: table.revision }
+    if (shards !== this.#seen.shards || wanted !== this.#seen.wanted)
+      this.#seen = { shards, wanted, revision: table.revision }
     return currentNodes(table).every(({ number }) => membership.revisionOf(number) >= this.#seen.revision)
   }
 
@@ -93,30 +106,34 @@ export class ShardSplitter {
     if (table.split === undefined || isPartitioned) return
     const total = table.rows.length
     try {
-      // If NATS loses a log with a marker, the shard may continue from a replica that never received the marker, although the table already
-      // lists the child. Repeat the marker, so that this replica splits too.
+      // If NATS loses a log with a marker, the shard may continue from a replica that never received the marker,
+      // although the table already lists the child. Repeat the marker, so that this replica splits too.
       for (const shard of table.rows.keys()) {
-        const isAtEnd = replicas.followsLog(shard) && workers.isFollowing(shard) && workers.receivedTo(shard) >= log.end(shard)
-        if (isAtEnd && (workers.modulusOf(shard) ?? Infinity) < modulusOf(shard, total)) await this.#mark(shard, modulusOf(shard, total))
+        const isAtEnd =
+          replicas.followsLog(shard) && workers.isFollowing(shard) && workers.receivedTo(shard) >= log.end(shard)
+        if (isAtEnd && (workers.modulusOf(shard) ?? Infinity) < modulusOf(shard, total))
+          await this.#mark(shard, modulusOf(shard, total))
       }
       const shard = nextToSplit(table)
       const isDue = shard !== null && this.#isAnnounced() && this.#obstacle(shard) === null
       if (isDue && leaderOf(membership, shard) === number && replicas.isInUse(shard) && workers.isFollowing(shard)) {
-        // Create the child's stream first: a split cannot be undone, so it must not begin if NATS has no room for that stream.
+        // Create the child's stream first: a split cannot be undone, so it must not begin if NATS has no room for that
+        // stream.
         await log.restart(total, 1)
         await this.#mark(shard, 2 * modulusOf(shard, total))
       }
       this.#failure = ''
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
-      if (this.#failure !== messageOf(thrown)) logger.warn({ err: messageOf(thrown) }, 'Cannot split a shard now: retrying')
+      if (this.#failure !== messageOf(thrown))
+        logger.warn({ err: messageOf(thrown) }, 'Cannot split a shard now: retrying')
       this.#failure = messageOf(thrown)
     }
   }
 
   /**
-   * Called while this node's replica cannot split, usually because its disk filled after the split began. The replica applies no records
-   * meanwhile, so this node becomes a learner, and another replica acks the records. Never rejects.
+   * Called while this node's replica cannot split, usually because its disk filled after the split began. The replica
+   * applies no records meanwhile, so this node becomes a learner, and another replica acks the records. Never rejects.
    */
   async stepDown(shard: ShardId): Promise<void> {
     const { membership } = this.#deps
@@ -124,7 +141,8 @@ export class ShardSplitter {
     const demoted = (row: TableRow): TableRow | null => {
       const space = diskSpaceOf(membership)
       const others = row.ready.filter((node) => node !== number)
-      if (!row.ready.includes(number) || !others.some((node) => membership.isAlive(node) && !space.isFull(node))) return null
+      if (!row.ready.includes(number) || !others.some((node) => membership.isAlive(node) && !space.isFull(node)))
+        return null
       return { ...row, ready: others, learning: [...row.learning, number] }
     }
     const row = membership.table.rows[shard]

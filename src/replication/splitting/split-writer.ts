@@ -1,9 +1,11 @@
-// Makes this node's writer follow the splits of shards. A split takes effect at a marker in the parent's log (shard-splitter.ts), but the
-// writer learns of the split only later, from the table. Until then the writer still appends the child's series to the parent's log, where
-// the parent's replicas ignore them. So when the table lists a child, the writer sends all unacked records of the parent to the child too.
+// Makes this node's writer follow the splits of shards. A split takes effect at a marker in the parent's log
+// (shard-splitter.ts), but the writer learns of the split only later, from the table. Until then the writer still
+// appends the child's series to the parent's log, where the parent's replicas ignore them. So when the table lists a
+// child, the writer sends all unacked records of the parent to the child too.
 //
 // An ack lets the writer discard a record, so the ack is held back while the child may still need that record:
-//   - if the ack shows a split that the writer has not followed yet. Each ack carries the modulus of the replica that sent it.
+//   - if the ack shows a split that the writer has not followed yet. Each ack carries the modulus of the replica that
+//     sent it.
 //   - while the parent's spooled records are being copied to a child (spool-split.ts).
 import { firstShardsOf, logOf } from '../../../protocols/bus/cluster-table.ts'
 import type { ShardId } from '../../model/ids.ts'
@@ -28,7 +30,8 @@ export class SplitWriter {
 
   constructor(deps: SplitWriterDependencies) {
     this.#deps = deps
-    // The spool may have records that an earlier run of this node made before any of the splits, so repeat the copy for every child.
+    // The spool may have records that an earlier run of this node made before any of the splits, so repeat the copy for
+    // every child.
     for (let child = firstShardsOf(deps.membership.table); child < deps.appender.shards; child++) this.#passOn(child, 0)
     this.followTable()
   }
@@ -44,7 +47,9 @@ export class SplitWriter {
     this.#release()
   }
 
-  /** Copies the parent's records to a child. The appender itself sends the child the records from `beforeSequence` on. */
+  /**
+   * Copies the parent's records to a child. The appender itself sends the child the records from `beforeSequence` on.
+   */
   #passOn(child: ShardId, beforeSequence: number): void {
     const parent = parentOf(child)
     const { hiveLog } = this.#deps

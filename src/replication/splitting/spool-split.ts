@@ -1,8 +1,9 @@
-// When a shard splits, copies its records in this node's spool to the child's spool. A record from before the split has series of both
-// shards, but the parent's replicas now ignore those of the child, so the record must go to both logs.
+// When a shard splits, copies its records in this node's spool to the child's spool. A record from before the split has
+// series of both shards, but the parent's replicas now ignore those of the child, so the record must go to both logs.
 //
-// New records for the child must wait until the copy is complete: replicas drop a record as a duplicate if they have applied a later record
-// from the same publisher. For the same reason, it is harmless that a restart copies the records again.
+// New records for the child must wait until the copy is complete: replicas drop a record as a duplicate if they have
+// applied a later record from the same publisher. For the same reason, it is harmless that a restart copies the records
+// again.
 import { modulusOfRecord } from '../../../protocols/bus/write-batch.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -24,7 +25,9 @@ export type SpoolSplitDependencies = Readonly<{
 
 export class SpoolSplit {
   readonly #deps: SpoolSplitDependencies
-  /** Runs one copy at a time, because a child must have its parent's records before they are copied to its own children. */
+  /**
+   * Runs one copy at a time, because a child must have its parent's records before they are copied to its own children.
+   */
   readonly #copies = new Serial()
   readonly #pending = new Map<ShardId, Promise<void>>()
   #isDiskFull = false
@@ -43,19 +46,29 @@ export class SpoolSplit {
     return this.#pending.size > 0 && this.#pending.keys().some((child) => parentOf(child) === parent)
   }
 
-  /** Waits until the copy to this child has ended, and resolves with true. Gives up with false while copying waits for disk space. */
+  /**
+   * Waits until the copy to this child has ended, and resolves with true. Gives up with false while copying waits for
+   * disk space.
+   */
   async whenCopied(child: ShardId): Promise<boolean> {
-    while (this.#pending.has(child) && !this.#isDiskFull) await Promise.race([this.#pending.get(child), this.#deps.clock.sleep(retryMs)])
+    while (this.#pending.has(child) && !this.#isDiskFull)
+      await Promise.race([this.#pending.get(child), this.#deps.clock.sleep(retryMs)])
     return !this.#pending.has(child)
   }
 
-  /** Copies the parent's unapplied spooled records, and then `later`: its unacked records that are not in its spool. Never rejects. */
+  /**
+   * Copies the parent's unapplied spooled records, and then `later`: its unacked records that are not in its spool.
+   * Never rejects.
+   */
   copy(parent: ShardId, child: ShardId, later: readonly HintedRecord[]): Promise<void> {
     const copied = this.#copies
       .run(() => this.#copy(parent, child, later))
       .catch((thrown: unknown) =>
-        this.#deps.logger.error({ parent, child, err: messageOf(thrown) }, 'Cannot read spooled records for a new shard'),
-      ) // prettier-ignore
+        this.#deps.logger.error(
+          { parent, child, err: messageOf(thrown) },
+          'Cannot read spooled records for a new shard',
+        ),
+      )
       .then(() => void this.#pending.delete(child))
     this.#pending.set(child, copied)
     return copied

@@ -1,9 +1,11 @@
-// Keeps queries and rules working while NATS accepts no records. This node sends its spooled records over HTTP to the in-sync and partial
-// replicas of their shard, as hinted records (hints) that queries can see. Each node gets the hints in order, with one request in flight at
-// a time. Requests are repeated, if need be without records, until the replicas have applied the spooled records from the log.
+// Keeps queries and rules working while NATS accepts no records. This node sends its spooled records over HTTP to the
+// in-sync and partial replicas of their shard, as hinted records (hints) that queries can see. Each node gets the hints
+// in order, with one request in flight at a time. Requests are repeated, if need be without records, until the replicas
+// have applied the spooled records from the log.
 //
-// A node loses its latest hints when it restarts. So each request names, in `after`, the last record of each shard that was delivered to
-// that node. If the node no longer has that record, sending starts over, after the records that the node has kept in blocks.
+// A node loses its latest hints when it restarts. So each request names, in `after`, the last record of each shard that
+// was delivered to that node. If the node no longer has that record, sending starts over, after the records that the
+// node has kept in blocks.
 import type { Clock, Timer } from '../../ports/clock.ts'
 import type { HintRequest, SpooledId } from '../../../protocols/bus/peer-message.ts'
 import type { SendToPeer } from '../../../protocols/bus/peer-responses.ts'
@@ -33,9 +35,10 @@ const requestBytesMax = 4 << 20
 /** The last record of a shard that a node has received, with its offset in the spool. */
 type Delivered = SpooledId & Readonly<{ offset: Offset }>
 /**
- * The state of sending to one node. A delivery is a series of requests that sends the node all spooled records that it lacks. Only one
- * delivery runs at a time. `delivered` is by shard. Callers that arrive during a delivery share the following delivery, and wait for
- * `next`. `send` waits only for a `current` node: not after a failed attempt, nor while the node gets a backlog.
+ * The state of sending to one node. A delivery is a series of requests that sends the node all spooled records that it
+ * lacks. Only one delivery runs at a time. `delivered` is by shard. Callers that arrive during a delivery share the
+ * following delivery, and wait for `next`. `send` waits only for a `current` node: not after a failed attempt, nor
+ * while the node gets a backlog.
  */
 type Recipient = {
   readonly delivered: Map<number, Delivered>
@@ -56,8 +59,8 @@ export class HintSender {
   }
 
   /**
-   * Sends a shard's spooled records to its replicas, and resolves when they have them, or after `replyMs`. It does not wait for nodes that
-   * are down or whose last attempt failed.
+   * Sends a shard's spooled records to its replicas, and resolves when they have them, or after `replyMs`. It does not
+   * wait for nodes that are down or whose last attempt failed.
    */
   async send(shard: ShardId): Promise<void> {
     const { membership, clock } = this.#deps
@@ -120,11 +123,13 @@ export class HintSender {
       recipient.next = null
       for (let tries = 1; tries <= triesMax && !this.#stopped; tries++) {
         try {
-          // Reading megabytes of the spool for each attempt would keep this node busy for as long as the other one is dead
+          // Reading megabytes of the spool for each attempt would keep this node busy for as long as the other one is
+          // dead
           if (recipient.state === 'unresponsive') await this.#request(node, { kind: 'early', records: [], after: [] })
           const skipped = new Set<ShardId>()
           const behind = new Set<ShardId>()
-          while (!this.#stopped && (await this.#sendSome(node, recipient.delivered, skipped, behind))) recipient.state = 'catchingUp'
+          while (!this.#stopped && (await this.#sendSome(node, recipient.delivered, skipped, behind)))
+            recipient.state = 'catchingUp'
           recipient.state = 'current'
           break
         } catch {
@@ -139,12 +144,20 @@ export class HintSender {
   }
 
   /**
-   * Sends a node one request with records that it does not have yet. Returns whether another request should follow at once.
-   * @param skipped collects the shards of which the node has no replica, so that their records do not fill the following requests.
-   * @param behind collects the shards whose replica may lack records that went through the log. Other replicas are assumed to have them,
-   * and refuse the request otherwise. Asking first would delay hints by a round trip for each shard.
+   * Sends a node one request with records that it does not have yet. Returns whether another request should follow at
+   * once.
+   * @param skipped collects the shards of which the node has no replica, so that their records do not fill the
+   * following requests.
+   * @param behind collects the shards whose replica may lack records that went through the log. Other replicas are
+   * assumed to have them, and refuse the request otherwise. Asking first would delay hints by a round trip for each
+   * shard.
    */
-  async #sendSome(node: NodeId, delivered: Map<number, Delivered>, skipped: Set<ShardId>, behind: Set<ShardId>): Promise<boolean> {
+  async #sendSome(
+    node: NodeId,
+    delivered: Map<number, Delivered>,
+    skipped: Set<ShardId>,
+    behind: Set<ShardId>,
+  ): Promise<boolean> {
     const { spool, membership, clock } = this.#deps
     const shards = this.#spooledShards().filter((shard) => this.#holders(shard).includes(node) && !skipped.has(shard))
     if (shards.length === 0) return false
@@ -162,7 +175,8 @@ export class HintSender {
       for await (const { offset, ...record } of spool.unapplied(shard, last?.offset ?? 0)) {
         const unsent = skippedBefore(record, lasts.get(shard))
         let announcements: HintedRecord[] = []
-        if (unsent !== null && behind.has(shard)) announcements = await this.#missingAnnouncements(node, { shard, ...unsent }, record)
+        if (unsent !== null && behind.has(shard))
+          announcements = await this.#missingAnnouncements(node, { shard, ...unsent }, record)
         else if (unsent !== null) {
           after.push({ shard, ...unsent })
           assumed.add(shard)
@@ -180,10 +194,12 @@ export class HintSender {
     const lacking = await this.#request(node, { kind: 'early', records, after })
     // Another node that gets a backlog may also be applying the log, and has rules to evaluate
     const durationMs = clock.monotonicMs() - startMs
-    if (bytes > requestBytesMax && node !== membership.number && durationMs > slowRequestMs) await clock.sleep(durationMs)
+    if (bytes > requestBytesMax && node !== membership.number && durationMs > slowRequestMs)
+      await clock.sleep(durationMs)
     for (const [shard, last] of lasts) if (!lacking.includes(shard)) delivered.set(shard, last)
-    // `lacking` lists the shards whose hints the node refused. If the node had accepted earlier hints of a shard, it has lost them, so
-    // start over. If it had accepted none, it has yet to open its replica, so skip the shard until the next delivery.
+    // `lacking` lists the shards whose hints the node refused. If the node had accepted earlier hints of a shard, it
+    // has lost them, so start over. If it had accepted none, it has yet to open its replica, so skip the shard until
+    // the next delivery.
     const rewound = lacking.filter((shard) => assumed.has(shard) || delivered.delete(shard))
     for (const shard of rewound) if (assumed.has(shard)) behind.add(shard)
     for (const shard of lacking) if (!rewound.includes(shard)) skipped.add(shard)
@@ -191,7 +207,8 @@ export class HintSender {
   }
 
   /**
-   * A replica that was behind when NATS failed may not know the series of a record, and would drop their samples for the whole outage.
+   * A replica that was behind when NATS failed may not know the series of a record, and would drop their samples for
+   * the whole outage.
    * @param previous the preceding record, which went through the log.
    */
   async #missingAnnouncements(node: NodeId, previous: SpooledId, record: RecordId): Promise<HintedRecord[]> {
@@ -199,7 +216,10 @@ export class HintSender {
     return lacking.length === 0 ? [] : this.#deps.hiveLog.writer(previous.shard).announcementsFor(record)
   }
 
-  /** Finds by bisection a record near the end of those that a node has. Sending days of records again would hold up its rules. */
+  /**
+   * Finds by bisection a record near the end of those that a node has. Sending days of records again would hold up its
+   * rules.
+   */
   async #lastKept(node: NodeId, shard: ShardId): Promise<Delivered | undefined> {
     let { first, last } = this.#deps.spool.unappliedRange(shard)
     let kept: Delivered | undefined
@@ -232,9 +252,13 @@ export class HintSender {
 
 /**
  * The receiving side: passes the hints of a request to this node's storage workers.
- * @returns the shards whose hints were refused, because this node has no replica or lacks an earlier record that `after` names.
+ * @returns the shards whose hints were refused, because this node has no replica or lacks an earlier record that
+ * `after` names.
  */
-export async function addHints(workers: HintSenderDependencies['workers'], { records, after = [] }: HintRequest): Promise<number[]> {
+export async function addHints(
+  workers: HintSenderDependencies['workers'],
+  { records, after = [] }: HintRequest,
+): Promise<number[]> {
   const shards = [...new Set([...records, ...after].map(({ shard }) => shard))]
   const isTaken = await Promise.all(
     shards.map((shard) =>

@@ -1,9 +1,10 @@
-// Buffers this node's records on disk while NATS is unavailable, and sends them in order afterwards. After a lost response or a restart, a
-// record may be sent twice; shards drop duplicates. NATS may lose records that it has accepted, so a record stays until replicas have
-// applied it and had time to write it to their disks. Only `close` removes applied records without that wait.
+// Buffers this node's records on disk while NATS is unavailable, and sends them in order afterwards. After a lost
+// response or a restart, a record may be sent twice; shards drop duplicates. NATS may lose records that it has
+// accepted, so a record stays until replicas have applied it and had time to write it to their disks. Only `close`
+// removes applied records without that wait.
 //
-// For each shard, the spool numbers its records by offsets of its own, which differ from those of the shared log (the shard's log in NATS).
-// Three spool offsets in ShardPosition divide the records, from oldest to newest:
+// For each shard, the spool numbers its records by offsets of its own, which differ from those of the shared log (the
+// shard's log in NATS). Three spool offsets in ShardPosition divide the records, from oldest to newest:
 //
 //   removed (up to `trimmed`) │ acked (up to `applied`) │ accepted by NATS (up to `sent`) │ still to be sent
 import { messageOf } from '../../base/errors.ts'
@@ -24,7 +25,10 @@ export type SpoolDependencies = Readonly<{
   shards: number
   /** Makes one attempt to append a record to the shared log. */
   send: Log['append']
-  /** Makes a shard's spooled records visible to queries before NATS delivers them (hint-sender.ts). `keep` waits for this. */
+  /**
+   * Makes a shard's spooled records visible to queries before NATS delivers them (hint-sender.ts). `keep` waits for
+   * this.
+   */
   show: (shard: ShardId) => Promise<void>
   /** Whether this node's replica has received records that it has yet to apply. Acks come only from the leader. */
   isApplying?: (shard: ShardId) => boolean
@@ -52,7 +56,10 @@ type ShardPosition = {
   applied: Offset
   /** Spool offset of the last record that was removed. */
   trimmed: Offset
-  /** Number of records that `keep` is still writing to disk and that NATS has not accepted. They already count for `holds`. */
+  /**
+   * Number of records that `keep` is still writing to disk and that NATS has not accepted. They already count for
+   * `holds`.
+   */
   coming: number
   /** The records between `applied` and `sent`, with their offsets in the shared log. */
   taken: { spoolOffset: number; offset: Offset }[]
@@ -60,14 +67,18 @@ type ShardPosition = {
   acked: Offset
   /** Incremented by `again`, so that sends and timers that began earlier can tell that sending has started over. */
   generation: number
-  /** The id of the last record for which `keep` or `keepCopy` has succeeded. After a start, the id of the last record on disk. */
+  /**
+   * The id of the last record for which `keep` or `keepCopy` has succeeded. After a start, the id of the last record on
+   * disk.
+   */
   newest: Promise<RecordId | null>
 }
 
 /** The id of a shard's last spooled record. Never rejects: an unreadable record is reported when it is sent. */
 async function lastOf(log: Log, shard: ShardId): Promise<RecordId | null> {
   try {
-    for await (const { publisher, sequence } of log.read(shard, Math.max(log.first(shard), log.end(shard)))) return { publisher, sequence }
+    for await (const { publisher, sequence } of log.read(shard, Math.max(log.first(shard), log.end(shard))))
+      return { publisher, sequence }
   } catch {
     return null
   }
@@ -75,8 +86,8 @@ async function lastOf(log: Log, shard: ShardId): Promise<RecordId | null> {
 }
 
 /**
- * Explains why a record cannot be sent after NATS' size limit was lowered. Its samples were already reported as stored, so the record waits
- * for a higher limit instead of being dropped.
+ * Explains why a record cannot be sent after NATS' size limit was lowered. Its samples were already reported as stored,
+ * so the record waits for a higher limit instead of being dropped.
  */
 export const whyTooBig = ({ length }: Uint8Array, bytesMax: number): string =>
   `a record has ${length} bytes, but NATS now takes only ${bytesMax}: raise its max_payload`
@@ -97,21 +108,33 @@ export class Spool {
   }
 
   /**
-   * A shard's position, created on first use because splits add shards. Creating a position starts sending what an earlier run left on
-   * disk.
+   * A shard's position, created on first use because splits add shards. Creating a position starts sending what an
+   * earlier run left on disk.
    */
   #of(shard: ShardId): ShardPosition {
     const { log } = this.#deps
     for (let next = this.#positions.length; next <= shard; next++) {
       const before = log.first(next) - 1
       const newest = lastOf(log, next)
-      this.#positions.push({ sent: before, applied: before, trimmed: before, coming: 0, taken: [], acked: 0, generation: 0, newest })
+      this.#positions.push({
+        sent: before,
+        applied: before,
+        trimmed: before,
+        coming: 0,
+        taken: [],
+        acked: 0,
+        generation: 0,
+        newest,
+      })
       if (this.#waits(next)) this.#begin(next)
     }
     return this.#positions[shard]!
   }
 
-  /** Whether spooled records of a shard are still to be sent. Newer records must then be spooled too, so that they stay in order. */
+  /**
+   * Whether spooled records of a shard are still to be sent. Newer records must then be spooled too, so that they stay
+   * in order.
+   */
   holds(shard: ShardId): boolean {
     return this.#of(shard).coming > 0 || this.#waits(shard)
   }
@@ -146,8 +169,10 @@ export class Spool {
   }
 
   /**
-   * Writes a record to the spool, from where it is sent in the background. Returns `full` if the spool exceeds its size limit.
-   * @param taken the record's offset in the shared log, if NATS has already accepted it and the spooled copy is only a backup.
+   * Writes a record to the spool, from where it is sent in the background. Returns `full` if the spool exceeds its size
+   * limit.
+   * @param taken the record's offset in the shared log, if NATS has already accepted it and the spooled copy is only a
+   * backup.
    */
   async keep(
     shard: ShardId,
@@ -157,7 +182,8 @@ export class Spool {
   ): Promise<AppendOutcome> {
     const { log, bytes, bytesMax } = this.#deps
     if (bytes() > bytesMax) return { kind: 'full', why: `NATS is down, and ${bytes()} bytes are spooled` }
-    // Other nodes may write newer samples to the shard while this record waits, so allow its samples to arrive out of order.
+    // Other nodes may write newer samples to the shard while this record waits, so allow its samples to arrive out of
+    // order.
     markSpooled(record, lateWindowMs)
     const position = this.#of(shard)
     const { generation } = position
@@ -177,8 +203,8 @@ export class Spool {
   }
 
   /**
-   * Spools a copy of a parent shard's record for its child (spool-split.ts). The size limit does not apply: the parent's records are not
-   * removed until the copy is complete, so waiting for room could take forever.
+   * Spools a copy of a parent shard's record for its child (spool-split.ts). The size limit does not apply: the
+   * parent's records are not removed until the copy is complete, so waiting for room could take forever.
    */
   async keepCopy(shard: ShardId, { bytes, publisher, sequence }: HintedRecord): Promise<AppendOutcome> {
     const position = this.#of(shard)
@@ -196,7 +222,10 @@ export class Spool {
     return this.#deps.show(shard)
   }
 
-  /** The id of the newest spooled record, by which a query checks that it sees all hinted records; null if replicas have applied all. */
+  /**
+   * The id of the newest spooled record, by which a query checks that it sees all hinted records; null if replicas have
+   * applied all.
+   */
   async newest(shard: ShardId): Promise<RecordId | null> {
     return this.isSettled(shard) ? null : this.#of(shard).newest
   }
@@ -228,7 +257,10 @@ export class Spool {
     const after = taken.findIndex((one) => one.offset > offset)
     position.applied = taken.splice(0, after < 0 ? taken.length : after).at(-1)!.spoolOffset
     const { applied, generation } = position
-    this.#deps.clock.after(recentMs, () => void (position.generation === generation && !this.#stopped && this.#trim(shard, applied)))
+    this.#deps.clock.after(
+      recentMs,
+      () => void (position.generation === generation && !this.#stopped && this.#trim(shard, applied)),
+    )
   }
 
   async #trim(shard: ShardId, offset: Offset): Promise<void> {
@@ -242,15 +274,18 @@ export class Spool {
   }
 
   /**
-   * Treats the acked records that are still in the spool as unapplied, so that a following `again` resends them too. Called when a log is
-   * lost, because the replicas may have crashed before they wrote these records to disk.
+   * Treats the acked records that are still in the spool as unapplied, so that a following `again` resends them too.
+   * Called when a log is lost, because the replicas may have crashed before they wrote these records to disk.
    */
   unapply(shard: ShardId): void {
     const position = this.#of(shard)
     position.applied = position.trimmed
   }
 
-  /** Resends all records that no replica has applied. Called when a shard's log has been replaced, or this process has been superseded. */
+  /**
+   * Resends all records that no replica has applied. Called when a shard's log has been replaced, or this process has
+   * been superseded.
+   */
   again(shard: ShardId): void {
     const position = this.#of(shard)
     position.sent = position.applied
@@ -314,8 +349,9 @@ export class Spool {
   }
 
   /**
-   * NATS takes a backlog faster than replicas apply it. A storage worker runs no query while it has records to apply, so rules would stop
-   * for minutes. Sending therefore waits until the replicas have caught up, and then leaves them some time.
+   * NATS takes a backlog faster than replicas apply it. A storage worker runs no query while it has records to apply,
+   * so rules would stop for minutes. Sending therefore waits until the replicas have caught up, and then leaves them
+   * some time.
    */
   async #waitForReplicas(shard: ShardId): Promise<void> {
     const { clock, isApplying } = this.#deps

@@ -1,10 +1,11 @@
-// Stores on disk the announcements that spooled records depend on. A record names its series by refs, whose labels earlier records have
-// announced. If NATS loses those earlier records, a replica may not know the refs. A running writer announces them again from memory
-// (OpenSeries), but the spool outlives a restart, and then only this file has the labels.
+// Stores on disk the announcements that spooled records depend on. A record names its series by refs, whose labels
+// earlier records have announced. If NATS loses those earlier records, a replica may not know the refs. A running
+// writer announces them again from memory (OpenSeries), but the spool outlives a restart, and then only this file has
+// the labels.
 //
-// When a process first spools a record for a shard, it stores all its announcements for that shard, and with later records only the new
-// announcements. Announcements are stored as entries of OpenSeries, each with the series that one record announced and released, in a log
-// of their own: ‹data›/promhive/announced/
+// When a process first spools a record for a shard, it stores all its announcements for that shard, and with later
+// records only the new announcements. Announcements are stored as entries of OpenSeries, each with the series that one
+// record announced and released, in a log of their own: ‹data›/promhive/announced/
 import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import type { Log } from '../../../cluster/ports.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -16,7 +17,9 @@ export class SpooledSeries {
   readonly #log: Log
   /** By shard and publisher: the series that earlier runs of this node have announced. */
   readonly #earlier: Map<number, OpenSeries>[] = []
-  /** By shard: the entries that are stored or being stored. An outage of days collects too many to await each one again. */
+  /**
+   * By shard: the entries that are stored or being stored. An outage of days collects too many to await each one again.
+   */
   readonly #saved: WeakMap<OpenSeriesEntry, Promise<void> | 'stored'>[] = []
 
   constructor(log: Log) {
@@ -31,7 +34,10 @@ export class SpooledSeries {
         for await (const { publisher, bytes } of this.#log.read(shard, this.#log.first(shard)))
           entries.push({ ...(decodePeerMessage(bytes.slice()) as OpenSeriesEntry), publisher })
       } catch (thrown) {
-        logger.warn({ shard, err: messageOf(thrown) }, 'Cannot read the series of spooled records: replicas must know them from the log')
+        logger.warn(
+          { shard, err: messageOf(thrown) },
+          'Cannot read the series of spooled records: replicas must know them from the log',
+        )
         continue
       }
       const byPublisher = (this.#earlier[shard] = new Map<number, OpenSeries>())
@@ -43,12 +49,17 @@ export class SpooledSeries {
     }
   }
 
-  /** The series that an earlier run of this node, `publisher`, has announced to a shard; undefined if none were loaded. */
+  /**
+   * The series that an earlier run of this node, `publisher`, has announced to a shard; undefined if none were loaded.
+   */
   earlier(shard: ShardId, publisher: number): OpenSeries | undefined {
     return this.#earlier[shard]?.get(publisher)
   }
 
-  /** Copies the series of earlier runs from a parent shard to its child. Resolves when they are on disk, or the writes have failed. */
+  /**
+   * Copies the series of earlier runs from a parent shard to its child. Resolves when they are on disk, or the writes
+   * have failed.
+   */
   async inherit(parent: ShardId, child: ShardId): Promise<void> {
     for (const [publisher, series] of this.#earlier[parent] ?? []) {
       ;(this.#earlier[child] ??= new Map()).set(publisher, series)
@@ -57,14 +68,14 @@ export class SpooledSeries {
   }
 
   /**
-   * Stores the entries that are not stored yet, and resolves when all writes have succeeded or failed. The next call retries a failed
-   * write, unless the entry was too big for the log.
+   * Stores the entries that are not stored yet, and resolves when all writes have succeeded or failed. The next call
+   * retries a failed write, unless the entry was too big for the log.
    * @param isSpoolEmpty whether the shard's spool is empty, so that no record needs the entries that are stored so far.
    */
   async save(shard: ShardId, publisher: number, { entries }: OpenSeries, isSpoolEmpty: boolean): Promise<void> {
     const log = this.#log
-    // If even the first entry is not stored, the process has restarted or `OpenSeries.tidy` has merged the entries. The stored entries are
-    // then obsolete, and are removed if no spooled record needs them.
+    // If even the first entry is not stored, the process has restarted or `OpenSeries.tidy` has merged the entries. The
+    // stored entries are then obsolete, and are removed if no spooled record needs them.
     if (isSpoolEmpty && entries.length > 0 && this.#saved[shard]?.has(entries[0]!) !== true) {
       this.#saved[shard] = new WeakMap()
       this.#earlier[shard]?.clear()
@@ -73,7 +84,10 @@ export class SpooledSeries {
     }
     const saved = (this.#saved[shard] ??= new WeakMap())
     const write = async (entry: OpenSeriesEntry): Promise<void> => {
-      const { kind } = await log.append(shard, new Uint8Array(encodePeerMessage(entry)), { publisher, sequence: entry.sequence })
+      const { kind } = await log.append(shard, new Uint8Array(encodePeerMessage(entry)), {
+        publisher,
+        sequence: entry.sequence,
+      })
       if (kind === 'ok' || kind === 'tooBig') saved.set(entry, 'stored')
       else saved.delete(entry)
     }

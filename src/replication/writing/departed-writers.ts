@@ -1,7 +1,7 @@
-// Frees the series of nodes that have left the hive. Replicas keep a writer's open series in memory until they apply a record of the same
-// node with a newer epoch, which normally follows a restart. A node that is gone sends no such record. So once a removed node has been down
-// for six hours, the planner appends an empty record in its name, with a newer epoch, to each shard. Going through the log makes all
-// replicas release the series at the same offset.
+// Frees the series of nodes that have left the hive. Replicas keep a writer's open series in memory until they apply a
+// record of the same node with a newer epoch, which normally follows a restart. A node that is gone sends no such
+// record. So once a removed node has been down for six hours, the planner appends an empty record in its name, with a
+// newer epoch, to each shard. Going through the log makes all replicas release the series at the same offset.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
@@ -24,9 +24,9 @@ export function releaseDepartedWriters(deps: DepartedWritersDependencies): () =>
       const { number } = node
       if (!hasLeft(node) || membership.sinceHeartbeatMs(number) < downMsMin) done.delete(number)
       else if (isPlanner(membership) && !done.has(number)) {
-        // An epoch is the start time of a process in seconds. The middle of the last six hours is after the node's last start, so an epoch
-        // from that time supersedes the last run. That time is also before any future start, so replicas would still accept the node's
-        // records if it returned.
+        // An epoch is the start time of a process in seconds. The middle of the last six hours is after the node's last
+        // start, so an epoch from that time supersedes the last run. That time is also before any future start, so
+        // replicas would still accept the node's records if it returned.
         const epoch = Math.floor((clock.nowMs() - downMsMin / 2) / 1000)
         if (await supersede(number * publisherEpochs + epoch, deps)) done.add(number)
       }
@@ -36,11 +36,16 @@ export function releaseDepartedWriters(deps: DepartedWritersDependencies): () =>
 }
 
 /**
- * Appends an empty record as `publisher` to each shard. Replicas then release the series of the same node's earlier epochs, and refuse
- * further records from those epochs. Returns whether NATS accepted all the records.
+ * Appends an empty record as `publisher` to each shard. Replicas then release the series of the same node's earlier
+ * epochs, and refuse further records from those epochs. Returns whether NATS accepted all the records.
  */
-export async function supersede(publisher: number, { membership, log, clock }: DepartedWritersDependencies): Promise<boolean> {
+export async function supersede(
+  publisher: number,
+  { membership, log, clock }: DepartedWritersDependencies,
+): Promise<boolean> {
   const empty = new WriteBatchBuilder().encode(clock.nowMs())
-  const outcomes = await Promise.all(membership.table.rows.map((_, shard) => log.append(shard, empty, { publisher, sequence: 1 })))
+  const outcomes = await Promise.all(
+    membership.table.rows.map((_, shard) => log.append(shard, empty, { publisher, sequence: 1 })),
+  )
   return outcomes.every(({ kind }) => kind === 'ok')
 }

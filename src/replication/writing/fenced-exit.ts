@@ -1,13 +1,14 @@
-// What a fenced process does before it exits. It takes no more writes, but it may hold acknowledged samples that exist nowhere else. How it
-// saves them depends on why it is fenced:
+// What a fenced process does before it exits. It takes no more writes, but it may hold acknowledged samples that exist
+// nowhere else. How it saves them depends on why it is fenced:
 //
-//   superseded   A newer incarnation of its node has started, so replicas refuse its records. It resends the unacked ones under an alias:
-//                a publisher id that belongs to no node.
-//   displaced    Its hive must join an older one of the same name. It seals its replicas and its unacked records as blocks
-//                (sealed-blocks.ts), which the older hive imports once the node has joined it.
+//   superseded   A newer incarnation of its node has started, so replicas refuse its records. It resends the unacked
+//                ones under an alias: a publisher id that belongs to no node.
+//   displaced    Its hive must join an older one of the same name. It seals its replicas and its unacked records as
+//                blocks (sealed-blocks.ts), which the older hive imports once the node has joined it.
 //
-// The nodes of a displaced hive need not coordinate their sealing. Each record is either still with its writer, or was acked by a replica
-// that had not been fenced yet. Writers and replicas both seal what they have, so no record is left out.
+// The nodes of a displaced hive need not coordinate their sealing. Each record is either still with its writer, or was
+// acked by a replica that had not been fenced yet. Writers and replicas both seal what they have, so no record is left
+// out.
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -40,13 +41,16 @@ export type FencedExitDependencies = Readonly<{
   origin: SealDependencies['origin']
 }>
 
-/** The node number of an alias is random, between this value and twice this value. No real node has such a high number. */
+/**
+ * The node number of an alias is random, between this value and twice this value. No real node has such a high number.
+ */
 const aliasNodes = 2 ** 19
 
 /** Waits until this process is fenced, saves its samples, and resolves when it may exit. */
 export async function fencedExit(deps: FencedExitDependencies): Promise<Fence> {
   const { membership, appender } = deps
-  // Fence the appender in the change handler, not after the `await`, so that no append succeeds once this process knows that it is fenced.
+  // Fence the appender in the change handler, not after the `await`, so that no append succeeds once this process knows
+  // that it is fenced.
   const kind = await new Promise<Fence>((resolve) => {
     const check = (): void => {
       if (membership.fence === null) return
@@ -61,35 +65,61 @@ export async function fencedExit(deps: FencedExitDependencies): Promise<Fence> {
   return kind
 }
 
-/** For a superseded process: resends its unacked records under an alias, and waits until NATS has accepted all of them. */
-async function resendRecords({ membership, appender, hiveLog, log, clock, random }: FencedExitDependencies): Promise<void> {
-  const alias = (aliasNodes + Math.floor(random.next() * aliasNodes)) * publisherEpochs + (appender.publisher % publisherEpochs)
+/**
+ * For a superseded process: resends its unacked records under an alias, and waits until NATS has accepted all of them.
+ */
+async function resendRecords({
+  membership,
+  appender,
+  hiveLog,
+  log,
+  clock,
+  random,
+}: FencedExitDependencies): Promise<void> {
+  const alias =
+    (aliasNodes + Math.floor(random.next() * aliasNodes)) * publisherEpochs + (appender.publisher % publisherEpochs)
   await hiveLog.resendAs(alias)
-  // If a shard has split, its child needs the resent records too. This process gets no acks, which would reveal a split. So it must read
-  // the table again, and may finish only if the table shows no new shard and no pending split.
+  // If a shard has split, its child needs the resent records too. This process gets no acks, which would reveal a
+  // split. So it must read the table again, and may finish only if the table shows no new shard and no pending split.
   const knowsAllShards = async (): Promise<boolean> => {
     const { shards } = appender
-    return (await membership.refresh().then(() => true, () => false)) && shards === appender.shards && nextToSplit(membership.table) === null // prettier-ignore
+    return (
+      (await membership.refresh().then(
+        () => true,
+        () => false,
+      )) &&
+      shards === appender.shards &&
+      nextToSplit(membership.table) === null
+    )
   }
   await appender.drain()
   while (!(await hiveLog.isFlushed()) || !(await knowsAllShards())) {
     await clock.sleep(retryMs)
     await appender.drain()
   }
-  // Nobody will write under the alias again. An empty record with its next epoch makes the replicas release its open series.
+  // Nobody will write under the alias again. An empty record with its next epoch makes the replicas release its open
+  // series.
   await supersede(alias + 1, { membership, log, clock })
 }
 
-/** For a process of a displaced hive: writes its replicas and unacked records as blocks, and retries until that succeeds. */
+/**
+ * For a process of a displaced hive: writes its replicas and unacked records as blocks, and retries until that
+ * succeeds.
+ */
 async function sealSamples(deps: FencedExitDependencies): Promise<void> {
   const { membership, appender, workers, hiveLog, clock, logger } = deps
   const write = async (directory: string): Promise<void> => {
     const shards = [...membership.table.rows.keys()]
-    // Wait until the replicas have replayed the records on their disk, so that the blocks include these records. `positionOf` is null until
-    // then.
-    while (shards.some((shard) => workers.holds(shard) && workers.positionOf(shard) === null)) await clock.sleep(retryMs)
+    // Wait until the replicas have replayed the records on their disk, so that the blocks include these records.
+    // `positionOf` is null until then.
+    while (shards.some((shard) => workers.holds(shard) && workers.positionOf(shard) === null))
+      await clock.sleep(retryMs)
     for (const shard of shards)
-      await workers.requestOwner(shard, operations.sealRecords, { shard, records: await hiveLog.writer(shard).unapplied(), directory })
+      await workers.requestOwner(shard, operations.sealRecords, {
+        shard,
+        records: await hiveLog.writer(shard).unapplied(),
+        directory,
+      })
     await workers.snapshotTo(directory, false)
   }
   await appender.drain()

@@ -1,5 +1,6 @@
-// A node's access to the logs of all shards in NATS JetStream. Each shard has a writer for this node's records (shard-writer.ts), and up to
-// two local readers: the replica and remote write. trimming.ts keeps the records that these readers still need.
+// A node's access to the logs of all shards in NATS JetStream. Each shard has a writer for this node's records
+// (shard-writer.ts), and up to two local readers: the replica and remote write. trimming.ts keeps the records that
+// these readers still need.
 import type { Log, LogReadFailure, LogRecord, SharedLog } from '../../../cluster/ports.ts'
 import type { SpooledId } from '../../../protocols/bus/peer-message.ts'
 import { parentOf } from '../../../protocols/bus/shard-numbers.ts'
@@ -49,7 +50,8 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
 
   constructor(deps: HiveLogDependencies) {
     const { log, status, logStarts, series, clock, logger } = (this.#deps = deps)
-    const send: Log['append'] = (shard, bytes, { publisher, sequence }) => this.writer(shard).send({ publisher, sequence, bytes })
+    const send: Log['append'] = (shard, bytes, { publisher, sequence }) =>
+      this.writer(shard).send({ publisher, sequence, bytes })
     const saveSeries = async (parent: ShardId, child: ShardId): Promise<void> => {
       await series.inherit(parent, child)
       await series.save(child, this.#announcer!.publisher, this.#announcer!.openSeries(child), false)
@@ -57,7 +59,16 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     const spool = (this.spool = new Spool({ ...deps.spool, shards: logStarts.length, send, clock, logger }))
     const spoolSplit = new SpoolSplit({ spool, saveSeries, clock, logger })
     this.status = status
-    this.#shared = { log, status, spool, spoolSplit, series, clock, announcer: () => this.#announcer, alias: () => this.#alias }
+    this.#shared = {
+      log,
+      status,
+      spool,
+      spoolSplit,
+      series,
+      clock,
+      announcer: () => this.#announcer,
+      alias: () => this.#alias,
+    }
     logStarts.forEach((first, shard) => this.writer(shard).setLogStart(first))
   }
 
@@ -103,12 +114,17 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
   async newestSpooled(shards: readonly ShardId[]): Promise<SpooledId[]> {
     // Until this node has followed a split, the records of the child are in the spool of its parent.
     const sourceOf = (shard: ShardId): ShardId =>
-      this.writer(shard).logStart === null || this.#shared.spoolSplit.isPending(shard) ? sourceOf(parentOf(shard)) : shard
+      this.writer(shard).logStart === null || this.#shared.spoolSplit.isPending(shard)
+        ? sourceOf(parentOf(shard))
+        : shard
     const ids = await Promise.all(shards.map((shard) => this.spool.newest(sourceOf(shard))))
     return ids.flatMap((id, i) => (id === null ? [] : [{ shard: shards[i]!, ...id }]))
   }
 
-  /** Passes each record from an offset on to the local replica, to remote write, and to the copy on disk (received-records.ts). */
+  /**
+   * Passes each record from an offset on to the local replica, to remote write, and to the copy on disk
+   * (received-records.ts).
+   */
   follow(
     shard: ShardId,
     from: Offset,
@@ -129,7 +145,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return log.follow(shard, from, take, failed, room)
   }
 
-  /** Gives the records that the local replica receives to a second reader, too. Returns a function that unsubscribes. */
+  /**
+   * Gives the records that the local replica receives to a second reader, too. Returns a function that unsubscribes.
+   */
   listen(shard: ShardId, listener: (record: LogRecord) => void): () => void {
     const state = this.#of(shard)
     state.listener = listener
@@ -154,7 +172,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     return Promise.resolve()
   }
 
-  /** Retains a shard's log from `offset` on for remote write. Until this is called, remote write needs the whole log. */
+  /**
+   * Retains a shard's log from `offset` on for remote write. Until this is called, remote write needs the whole log.
+   */
   keepFrom(shard: ShardId, offset: Offset): void {
     this.#of(shard).remoteWriteNeeds = offset
   }
@@ -177,7 +197,9 @@ export class HiveLog implements Omit<Log, 'append'>, RecordLog {
     this.#deps.received.forget(shard)
   }
 
-  /** Spools the unacked records for the next start, as far as they fit. The shared log is left for its owner to close. */
+  /**
+   * Spools the unacked records for the next start, as far as they fit. The shared log is left for its owner to close.
+   */
   async close(): Promise<void> {
     await Promise.all(this.#writers.map((writer) => writer.spoolUnacked()))
     await Promise.all([this.spool.close(), this.#deps.received.close(), this.#deps.series.close()])

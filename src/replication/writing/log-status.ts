@@ -33,8 +33,9 @@ export class LogStatus {
   }
 
   /**
-   * How long this node has been out of touch with the logs, so that its replicas may lack records of other nodes. Failed appends count
-   * too: for a few seconds, a NATS server without quorum still reports a possibly stale end of the log, but accepts no records.
+   * How long this node has been out of touch with the logs, so that its replicas may lack records of other nodes.
+   * Failed appends count too: for a few seconds, a NATS server without quorum still reports a possibly stale end of the
+   * log, but accepts no records.
    */
   get unsureMs(): number {
     return this.#clock.monotonicMs() - Math.min(this.#respondedMs, this.#failingSinceMs)
@@ -50,12 +51,17 @@ export class LogStatus {
     return this.#clock.monotonicMs() - this.#failedMs
   }
 
-  /** Whether JetStream has not responded for several seconds. Heartbeats cannot show this: a server without quorum still relays them. */
+  /**
+   * Whether JetStream has not responded for several seconds. Heartbeats cannot show this: a server without quorum still
+   * relays them.
+   */
   get isUnresponsive(): boolean {
     return this.#failedMs > this.#respondedMs && this.#clock.monotonicMs() - this.#respondedMs > unresponsiveMs
   }
 
-  /** Whether all appends have failed for several seconds. The spool keeps trying, so nobody else needs to wait for NATS. */
+  /**
+   * Whether all appends have failed for several seconds. The spool keeps trying, so nobody else needs to wait for NATS.
+   */
   get isDown(): boolean {
     return this.#clock.monotonicMs() - this.#failingSinceMs > partitionedMs
   }
@@ -71,7 +77,8 @@ export class LogStatus {
     try {
       const ends = await this.#log.refresh(shard)
       this.#noteResponse(true)
-      // A server without quorum may report a stale end, so trust the end only up to the time when appends began to fail.
+      // A server without quorum may report a stale end, so trust the end only up to the time when appends began to
+      // fail.
       this.confirmed.confirm(shard, ends.end, Math.min(startMs, this.#failingSinceMs))
       return ends
     } catch (thrown) {
@@ -86,7 +93,11 @@ export class LogStatus {
       const { end } = await this.refresh(shard)
       if (this.#failingSinceMs === Infinity) return end
     }
-    throw new PromhiveError('UNAVAILABLE', `cannot determine the end of shard ${shard}'s log: NATS accepts no records`, { shard })
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `cannot determine the end of shard ${shard}'s log: NATS accepts no records`,
+      { shard },
+    )
   }
 
   /** Notes the outcome of an append that began at `startMs`. */

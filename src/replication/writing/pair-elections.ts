@@ -1,6 +1,6 @@
-// Lets one node of a hive run the elections of HA pairs (src/pairs/election/), because the writes of a pair may arrive at any node. The
-// elector is the live node with the lowest number. A node that cannot reach the elector runs the election itself, so that writes never
-// depend on NATS.
+// Lets one node of a hive run the elections of HA pairs (src/pairs/election/), because the writes of a pair may arrive
+// at any node. The elector is the live node with the lowest number. A node that cannot reach the elector runs the
+// election itself, so that writes never depend on NATS.
 import { hasLeft } from '../../../protocols/http/node-states.ts'
 import type { Bus } from '../../../cluster/ports.ts'
 import type { Claim, Timeline } from '../../../protocols/bus/pair-claims.ts'
@@ -19,7 +19,11 @@ const skipMs = 3_000
 /** Keeps a request within the size of a NATS message, although a claim with many terms has kilobytes. */
 const claimsPerRequestMax = 200
 
-/** Serves the other nodes until the bus is closed. @param hive null for a lone node. @param headBytes the memory for series. */
+/**
+ * Serves the other nodes until the bus is closed.
+ * @param hive null for a lone node.
+ * @param headBytes the memory for series.
+ */
 export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infinity): Elect {
   const elections = new Elections(electedTargetsMax(headBytes))
   const electHere = (claims: readonly Claim[]): Timeline[] => elections.elect(claims, clock.monotonicMs())
@@ -32,7 +36,8 @@ export function pairElections(clock: Clock, hive: Hive | null, headBytes = Infin
     for (const node of membership.table.nodes) {
       const { number } = node
       if (number === membership.number || membership.isPartitioned) break
-      if (hasLeft(node) || !membership.isAlive(number) || clock.monotonicMs() < (skippedUntilMs.get(number) ?? 0)) continue
+      if (hasLeft(node) || !membership.isAlive(number) || clock.monotonicMs() < (skippedUntilMs.get(number) ?? 0))
+        continue
       try {
         return await sendRequest(bus, subjects.pairElections(number), claims, deadlineMs)
       } catch {

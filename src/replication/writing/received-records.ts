@@ -1,6 +1,6 @@
-// A local write-ahead log of the records that this node's replicas have received since their last snapshots. NATS has the records too, but
-// may lose them while all replicas of a shard are down. Writes are batched, normally ten a second. A file is removed once snapshots cover
-// all its records.
+// A local write-ahead log of the records that this node's replicas have received since their last snapshots. NATS has
+// the records too, but may lose them while all replicas of a shard are down. Writes are batched, normally ten a second.
+// A file is removed once snapshots cover all its records.
 //
 //   ‹directory›/NNNNNNNN.records     magic 'PHRR', version 1, parts …
 //   part    length u32 │ CRC-32 of the entries u32 │ entries
@@ -17,9 +17,17 @@ import { pollEveryMs } from '../../../actors/membership/timers.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
 import { SyncTimer } from '../disk/sync-timer.ts'
 
-export type ReceivedRecordsDependencies = Readonly<{ disk: Disk; directory: string; clock: Clock; logger: Logger; fileBytes?: number }>
+export type ReceivedRecordsDependencies = Readonly<{
+  disk: Disk
+  directory: string
+  clock: Clock
+  logger: Logger
+  fileBytes?: number
+}>
 
-/** How long a record normally waits in memory. Meanwhile the node that appended it can resend it (recent-records.ts). */
+/**
+ * How long a record normally waits in memory. Meanwhile the node that appended it can resend it (recent-records.ts).
+ */
 export const writeEveryMs = 100
 /** Callers of `writeSoon` within this time share one write. */
 const writeSoonMs = 20
@@ -30,8 +38,8 @@ const entryHeadBytes = 32
 /** A new file begins at this size. Only whole files are removed, so smaller files free their space sooner. */
 const fileBytesDefault = 16 << 20
 /**
- * Above `waitingBytes`, waiting records are written immediately; above `waitingBytesMax`, the disk is too slow and new records are not
- * stored.
+ * Above `waitingBytes`, waiting records are written immediately; above `waitingBytesMax`, the disk is too slow and new
+ * records are not stored.
  */
 const waitingBytes = 1 << 20
 const waitingBytesMax = 64 << 20
@@ -57,7 +65,10 @@ export class ReceivedRecords {
   #hasFailed = false
   #writing: Promise<void> = Promise.resolve()
   #soon: Promise<void> | null = null
-  /** Whether the disk had no record files at this start, so that what the replicas received before a crash cannot be restored. */
+  /**
+   * Whether the disk had no record files at this start, so that what the replicas received before a crash cannot be
+   * restored.
+   */
   readonly isNew: boolean
   readonly writeTimer: SyncTimer
 
@@ -80,7 +91,10 @@ export class ReceivedRecords {
     try {
       this.#forEachEntry(path, ({ shard, offset }) => lasts.set(shard, offset))
     } catch (thrown) {
-      this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot read the records that this node’s replicas received before this start')
+      this.#deps.logger.warn(
+        { err: messageOf(thrown) },
+        'Cannot read the records that this node’s replicas received before this start',
+      )
     }
     return lasts
   }
@@ -143,7 +157,11 @@ export class ReceivedRecords {
     } catch (thrown) {
       // Readers stop at a torn write, so the next write must go to a new file.
       this.#end()
-      if (!this.#hasFailed) this.#deps.logger.warn({ err: messageOf(thrown) }, 'Cannot write the records that this node’s replicas of shards receive: only the NATS servers have them now') // prettier-ignore
+      if (!this.#hasFailed)
+        this.#deps.logger.warn(
+          { err: messageOf(thrown) },
+          'Cannot write the records that this node’s replicas of shards receive: only the NATS servers have them now',
+        )
       this.#hasFailed = true
       // Retry this part, followed by the records that have arrived since.
       part.raw(this.#next.written().subarray(partHeadBytes))
@@ -212,17 +230,22 @@ export class ReceivedRecords {
     let next = from
     for (const { path, lasts } of this.#files.slice()) {
       if ((lasts.get(shard) ?? 0) < next) continue
-      // At a start, all shards read at once. Each copies only its own records, so that it does not hold the whole file while it yields.
+      // At a start, all shards read at once. Each copies only its own records, so that it does not hold the whole file
+      // while it yields.
       const records: LogRecord[] = []
       this.#forEachEntry(path, ({ shard: its, ...record }) => {
-        if (its === shard && record.offset === next + records.length) records.push({ ...record, bytes: record.bytes.slice() })
+        if (its === shard && record.offset === next + records.length)
+          records.push({ ...record, bytes: record.bytes.slice() })
       })
       next += records.length
       yield* records
     }
   }
 
-  /** Calls `visit` for each entry of a file. `visit` must copy the bytes that it keeps, because the file's memory is freed afterwards. */
+  /**
+   * Calls `visit` for each entry of a file. `visit` must copy the bytes that it keeps, because the file's memory is
+   * freed afterwards.
+   */
   #forEachEntry(path: string, visit: (entry: Entry) => void): void {
     const file = this.#deps.disk.read(path)
     for (const entry of entriesOf(file)) visit(entry)

@@ -1,8 +1,10 @@
-// Keeps in memory the records that this node has written to one shard, for some seconds after their ack. Replicas write records to disk
-// with a delay, so if they crash and NATS loses the log, only the writer still has these records, and resends them to the new log.
+// Keeps in memory the records that this node has written to one shard, for some seconds after their ack. Replicas write
+// records to disk with a delay, so if they crash and NATS loses the log, only the writer still has these records, and
+// resends them to the new log.
 //
-// A replica drops a record as a duplicate unless its sequence is above the last sequence from the same publisher. So the lost records must
-// reach the new log before any later record, even one that is ahead of them in the spool. They are *due* until NATS has accepted them.
+// A replica drops a record as a duplicate unless its sequence is above the last sequence from the same publisher. So
+// the lost records must reach the new log before any later record, even one that is ahead of them in the spool. They
+// are *due* until NATS has accepted them.
 import type { Offset } from '../../model/ids.ts'
 import { recentMs } from '../../../actors/membership/timers.ts'
 import type { HintedRecord, RecordId } from '../../storage/shared/operations.ts'
@@ -26,7 +28,8 @@ export class RecentRecords {
   /** Adds a record, and discards the records that were sent more than `recentMs` ago. */
   add(record: SentRecord, nowMs: number): void {
     this.#kept.push(record)
-    while (this.#kept.length > 0 && this.#kept[0]!.sentMs < nowMs - recentMs) this.discardedTo = this.#kept.shift()!.offset
+    while (this.#kept.length > 0 && this.#kept[0]!.sentMs < nowMs - recentMs)
+      this.discardedTo = this.#kept.shift()!.offset
   }
 
   /** Removes and returns the kept records, when a new log has replaced a lost log. */
@@ -38,7 +41,10 @@ export class RecentRecords {
     this.#due = [...new Set([...records, ...this.#due])].sort((a, b) => a.sequence - b.sequence)
   }
 
-  /** The record to resend before the given record: the oldest due record, if it has the same publisher and a lower sequence. */
+  /**
+   * The record to resend before the given record: the oldest due record, if it has the same publisher and a lower
+   * sequence.
+   */
   dueBefore({ publisher, sequence }: RecordId): HintedRecord | undefined {
     const first = this.#due[0]
     return first?.publisher === publisher && first.sequence < sequence ? first : undefined

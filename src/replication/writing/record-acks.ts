@@ -1,14 +1,16 @@
-// Sends and receives acks. After applying a record, the shard leader sends its writer an ack that lists the rejected samples. Only then is
-// the append complete, so a later query to the leader sees the samples.
+// Sends and receives acks. After applying a record, the shard leader sends its writer an ack that lists the rejected
+// samples. Only then is the append complete, so a later query to the leader sees the samples.
 //
 // Two rules cover a change of leader:
-// - The old leader keeps sending acks for a while. The new leader may still have many records to apply, which would delay writers.
-// - The new leader holds its acks while the old one may still believe that it leads. An old leader that was just partitioned still serves
-//   queries but gets no new records, so its responses would lack acknowledged samples without a warning.
+// - The old leader keeps sending acks for a while. The new leader may still have many records to apply, which would
+//   delay writers.
+// - The new leader holds its acks while the old one may still believe that it leads. An old leader that was just
+//   partitioned still serves queries but gets no new records, so its responses would lack acknowledged samples without
+//   a warning.
 //
-// Two processes can run as the same node, for example on a cloned disk, and both receive that node's acks. So an ack has the epoch of the
-// node's newest incarnation that the replica has seen. An older incarnation learns from the epoch that it is superseded, and ignores the
-// ack.
+// Two processes can run as the same node, for example on a cloned disk, and both receive that node's acks. So an ack
+// has the epoch of the node's newest incarnation that the replica has seen. An older incarnation learns from the epoch
+// that it is superseded, and ignores the ack.
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects, type AckBatch } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'
@@ -22,17 +24,32 @@ import type { Offset, ShardId } from '../../model/ids.ts'
 
 /**
  * `isPartial`: the ack is from a partial replica, which may have accepted samples that in-sync replicas reject.
- * `modulus`: tells which series the replica has; 1 if the hive has never split. If the shard was split after the record was written, the
- * ack covers only the series that stayed in the shard (split-writer.ts).
+ * `modulus`: tells which series the replica has; 1 if the hive has never split. If the shard was split after the record
+ * was written, the ack covers only the series that stayed in the shard (split-writer.ts).
  */
-export type OnApplied = (shard: ShardId, offset: Offset, refusals: Uint32Array | null, isPartial: boolean, modulus: number) => void
-type Applied = [shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, isPartial: boolean, modulus: number]
+export type OnApplied = (
+  shard: ShardId,
+  offset: Offset,
+  refusals: Uint32Array | null,
+  isPartial: boolean,
+  modulus: number,
+) => void
+type Applied = [
+  shard: ShardId,
+  offset: Offset,
+  refusals: Uint32Array | null,
+  publisher: number,
+  isPartial: boolean,
+  modulus: number,
+]
 
-/** Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS. */
+/**
+ * Acks are sent together only up to this size of their rejections, so that the message stays below the limit of NATS.
+ */
 const batchBytesMax = 256 << 10
 /**
- * The longest that an ack is held. By then a partitioned old leader has stepped down. An old leader whose heartbeats still claim the shard
- * is connected, so it receives the records too.
+ * The longest that an ack is held. By then a partitioned old leader has stepped down. An old leader whose heartbeats
+ * still claim the shard is connected, so it receives the records too.
  */
 const claimedMsMax = unresponsiveMs + 1_000
 
@@ -45,11 +62,19 @@ export class RecordAcks {
   readonly #leaderMs: number[] = []
   readonly #unsubscribe: () => void
   readonly #waiting = new Map<number, AckBatch>()
-  /** Acks of records that were applied while this node was partitioned. They wait until heartbeats can show who leads. */
+  /**
+   * Acks of records that were applied while this node was partitioned. They wait until heartbeats can show who leads.
+   */
   readonly #unsure: Applied[] = []
-  /** By shard: acks that wait for an old leader to step down. They stay in order, because an ack also completes all earlier records. */
+  /**
+   * By shard: acks that wait for an old leader to step down. They stay in order, because an ack also completes all
+   * earlier records.
+   */
   readonly #held = new Map<number, Readonly<{ record: Applied; sinceMs: number }>[]>()
-  /** By shard: the last ack that waits for a disk write. Acks are cumulative, so sending a later one first would hide its rejections. */
+  /**
+   * By shard: the last ack that waits for a disk write. Acks are cumulative, so sending a later one first would hide
+   * its rejections.
+   */
   readonly #afterWrite = new Map<number, Promise<void>>()
   #onApplied: OnApplied = () => {}
 
@@ -58,16 +83,23 @@ export class RecordAcks {
     this.#clock = clock
     this.#bus = bus
     this.#membership = membership
-    this.#unsubscribe = subscribe(bus, subjects.acks(membership.number), ({ epoch = 0, offsets, refusals, partial = [], moduli }) => {
-      if (!this.#isCurrent(epoch)) return
-      const refused = new Map(refusals)
-      const unsure = new Set(partial)
-      for (let i = 0; i < offsets.length; i += 2)
-        this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null, unsure.has(i), moduli?.[i / 2] ?? 1)
-    })
+    this.#unsubscribe = subscribe(
+      bus,
+      subjects.acks(membership.number),
+      ({ epoch = 0, offsets, refusals, partial = [], moduli }) => {
+        if (!this.#isCurrent(epoch)) return
+        const refused = new Map(refusals)
+        const unsure = new Set(partial)
+        for (let i = 0; i < offsets.length; i += 2)
+          this.#onApplied(offsets[i]!, offsets[i + 1]!, refused.get(i) ?? null, unsure.has(i), moduli?.[i / 2] ?? 1)
+      },
+    )
   }
 
-  /** Notes an epoch of this node that a replica has seen, which may fence this process. Returns false if the process is fenced. */
+  /**
+   * Notes an epoch of this node that a replica has seen, which may fence this process. Returns false if the process is
+   * fenced.
+   */
   #isCurrent(epoch: number): boolean {
     this.#membership.noteEpoch(epoch)
     return this.#membership.fence === null
@@ -81,14 +113,26 @@ export class RecordAcks {
   /** Whether this node currently sends acks for a shard. */
   acknowledges(shard: ShardId): boolean {
     return (
-      acknowledgerOf(this.#membership, shard) === this.#membership.number || this.#clock.monotonicMs() - this.#leaderMs[shard]! < ackGraceMs
+      acknowledgerOf(this.#membership, shard) === this.#membership.number ||
+      this.#clock.monotonicMs() - this.#leaderMs[shard]! < ackGraceMs
     )
   }
 
-  /** Called when a local replica has applied a record. Sends the ack, after `written`, if this node is responsible for it. */
-  applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus = 1, written?: Promise<void>): void {
+  /**
+   * Called when a local replica has applied a record. Sends the ack, after `written`, if this node is responsible for
+   * it.
+   */
+  applied(
+    shard: ShardId,
+    offset: Offset,
+    refusals: Uint32Array | null,
+    publisher: number,
+    modulus = 1,
+    written?: Promise<void>,
+  ): void {
     const previous = this.#afterWrite.get(shard)
-    if (written === undefined && previous === undefined) return this.#whenSure(shard, offset, refusals, publisher, modulus)
+    if (written === undefined && previous === undefined)
+      return this.#whenSure(shard, offset, refusals, publisher, modulus)
     const passed: Promise<void> = Promise.all([previous, written]).then(() => {
       if (this.#afterWrite.get(shard) === passed) this.#afterWrite.delete(shard)
       this.#whenSure(shard, offset, refusals, publisher, modulus)
@@ -100,7 +144,8 @@ export class RecordAcks {
     const { table, number } = this.#membership
     const record: Applied = [shard, offset, refusals, publisher, !table.rows[shard]!.ready.includes(number), modulus]
     if (!this.#membership.isPartitioned && this.#unsure.length === 0) return this.#whenUnclaimed(record)
-    // Without heartbeats, this node cannot know whether it is the leader. After a reconnect, they arrive within a second.
+    // Without heartbeats, this node cannot know whether it is the leader. After a reconnect, they arrive within a
+    // second.
     if (this.#unsure.push(record) === 1)
       this.#clock.after(heartbeatDueMs, () => this.#unsure.splice(0).forEach((one) => this.#whenUnclaimed(one)))
   }
@@ -131,9 +176,9 @@ export class RecordAcks {
   }
 
   /**
-   * Whether another node may still act as leader. Normally that node's heartbeats claim the shard. But just after a NATS failure, missing
-   * claims prove nothing: this node and its NATS server may have been the ones that were cut off, while a peer that looked dead led the
-   * shard.
+   * Whether another node may still act as leader. Normally that node's heartbeats claim the shard. But just after a
+   * NATS failure, missing claims prove nothing: this node and its NATS server may have been the ones that were cut off,
+   * while a peer that looked dead led the shard.
    */
   #mayBeClaimed(shard: ShardId): boolean {
     const { table, number } = this.#membership
@@ -141,22 +186,26 @@ export class RecordAcks {
     if (this.#log.sinceFailureMs >= unresponsiveMs) return false
     const { ready } = table.rows[shard]!
     if (ready[0] !== number) return true
-    // This node is the preferred leader. A peer took over only if the outage was long, and then that peer still looks dead from here.
+    // This node is the preferred leader. A peer took over only if the outage was long, and then that peer still looks
+    // dead from here.
     return this.#log.sureMs < unresponsiveMs && ready.some((node) => node !== number && !this.#membership.isAlive(node))
   }
 
   #appliedNow(...[shard, offset, refusals, publisher, isPartial, modulus]: Applied): void {
     const { number, fence } = this.#membership
-    // A fenced process leaves the hive with its replicas. Without an ack, writers keep their records for the next leader.
+    // A fenced process leaves the hive with its replicas. Without an ack, writers keep their records for the next
+    // leader.
     if (fence !== null) return
     const nowMs = this.#clock.monotonicMs()
     if (acknowledgerOf(this.#membership, shard) === number) this.#leaderMs[shard] = nowMs
     else if (!(nowMs - this.#leaderMs[shard]! < ackGraceMs)) return
     const writer = Math.floor(publisher / publisherEpochs)
     const epoch = supersededBy(refusals) || publisher % publisherEpochs
-    if (writer === number) return this.#isCurrent(epoch) ? this.#onApplied(shard, offset, refusals, isPartial, modulus) : undefined
+    if (writer === number)
+      return this.#isCurrent(epoch) ? this.#onApplied(shard, offset, refusals, isPartial, modulus) : undefined
     if (writer === 0) return
-    const waitingBytes = this.#waiting.get(writer)?.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0) ?? 0
+    const waitingBytes =
+      this.#waiting.get(writer)?.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0) ?? 0
     if (waitingBytes > 0 && waitingBytes + (refusals?.byteLength ?? 0) > batchBytesMax) this.#send()
     if (this.#waiting.size === 0) queueMicrotask(() => this.#send())
     let acks = this.#waiting.get(writer)

@@ -1,5 +1,5 @@
-// Writes this node's records to the log of one shard. NATS may be down, and may even lose records that it has accepted, so the writer keeps
-// each record until the replicas have it on their disks:
+// Writes this node's records to the log of one shard. NATS may be down, and may even lose records that it has accepted,
+// so the writer keeps each record until the replicas have it on their disks:
 //
 //   append ──accepted by NATS──▶ unacked ──ack──▶ recent ──some seconds──▶ discarded
 //      │                            │               │
@@ -7,8 +7,9 @@
 //      ▼                            ▼               │ the log is lost
 //   spooled ◀───────────────────────┴───────────────┘
 //
-// The spool (spool.ts) resends its records through `send`. Records that do not fit into the spool stay unacked, and are resent from memory.
-// Announcements of the node's open series go first, because the replica that a new log continues from may not know their refs.
+// The spool (spool.ts) resends its records through `send`. Records that do not fit into the spool stay unacked, and are
+// resent from memory. Announcements of the node's open series go first, because the replica that a new log continues
+// from may not know their refs.
 import type { AppendOutcome, SharedLog } from '../../../cluster/ports.ts'
 import { isRepeatable, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
 import { assert } from '../../base/assert.ts'
@@ -37,7 +38,10 @@ export interface Announcer {
   readonly publisher: number
   openSeries(shard: ShardId): OpenSeries
   limitsOf(shard: ShardId): LimitsOf
-  /** Called when a log that starts at `first` has replaced a lost log. Records in the lost log get no ack; they are resent. */
+  /**
+   * Called when a log that starts at `first` has replaced a lost log. Records in the lost log get no ack; they are
+   * resent.
+   */
   replaced(shard: ShardId, first: Offset): void
 }
 
@@ -73,7 +77,10 @@ export class ShardWriter {
   #written: Offset = 0
   /** Grows when resending begins. If it changes during an append, the record may have gone to the lost log. */
   #generation = 0
-  /** The publisher that last announced its open series in the log. The spool may also have records of this node's earlier runs. */
+  /**
+   * The publisher that last announced its open series in the log. The spool may also have records of this node's
+   * earlier runs.
+   */
   #announcedPublisher: number | null = null
   /** The appender's sequence of the last record that was sent for an earlier run of this node. */
   #earlierSequence = Infinity
@@ -89,7 +96,10 @@ export class ShardWriter {
     return this.#logStart
   }
 
-  /** The offset up to which a replica must have applied the log for a query to see this node's writes; 0 if there are none. */
+  /**
+   * The offset up to which a replica must have applied the log for a query to see this node's writes; 0 if there are
+   * none.
+   */
   get written(): Offset {
     return this.#written
   }
@@ -99,7 +109,10 @@ export class ShardWriter {
     return this.#unacked.ackedTo
   }
 
-  /** The offset of this node's last record that was acked so long ago that it is no longer kept for resending; 0 if none. */
+  /**
+   * The offset of this node's last record that was acked so long ago that it is no longer kept for resending; 0 if
+   * none.
+   */
   get discardedTo(): Offset {
     return this.#recent.discardedTo
   }
@@ -114,8 +127,8 @@ export class ShardWriter {
   }
 
   /**
-   * The appender's sequence of the oldest record that may be resent, whose series the appender must remember; Infinity if there is none.
-   * 0 while the spool has records, because spooled records may be of any age.
+   * The appender's sequence of the oldest record that may be resent, whose series the appender must remember; Infinity
+   * if there is none. 0 while the spool has records, because spooled records may be of any age.
    */
   get resendsFrom(): number {
     if (!this.#deps.spool.isTrimmed(this.#shard) || this.#isSpooling) return 0
@@ -124,7 +137,9 @@ export class ShardWriter {
 
   /** Whether replicas have applied all that this node had to resend to the log that begins at `first`. */
   hasResent(first: Offset): boolean {
-    return this.#logStart === first && !this.hasHints && this.#unacked.all.every(({ state }) => state.kind === 'accepted')
+    return (
+      this.#logStart === first && !this.hasHints && this.#unacked.all.every(({ state }) => state.kind === 'accepted')
+    )
   }
 
   async append(bytes: Uint8Array, { publisher, sequence }: RecordId): ReturnType<RecordLog['append']> {
@@ -141,7 +156,8 @@ export class ShardWriter {
       // The log was replaced meanwhile, and the record may have gone to the lost log.
       if (generation !== this.#generation) continue
       if (outcome.kind === 'ok') {
-        // The log ended at this offset no earlier than the first attempt began. A retry may only have learned that attempt's offset.
+        // The log ended at this offset no earlier than the first attempt began. A retry may only have learned that
+        // attempt's offset.
         status.confirmed.confirm(shard, outcome.offset, startMs)
         this.#unacked.add({ record, offset: outcome.offset, sentMs: clock.monotonicMs() })
         this.#watchUnacked()
@@ -153,16 +169,23 @@ export class ShardWriter {
     // A record that NATS can never take would block all later records in the spool.
     if (bytes.length > log.recordBytesMax) return { kind: 'tooBig', bytesMax: log.recordBytesMax }
     void this.spoolUnacked()
-    // An attempt above may still reach the log, but so late that shards reject its samples as out of order. Shards accept late samples from
-    // a spool, so the spooled copy gets its own sequence number and is not dropped as a duplicate. Applying a sample twice is harmless.
-    // Applying a deletion twice is not, so records with deletions keep their number.
-    const spooled = await this.#spool(isRepeatable(bytes) ? { publisher, sequence: record.sequence + 1, bytes } : record, null)
+    // An attempt above may still reach the log, but so late that shards reject its samples as out of order. Shards
+    // accept late samples from a spool, so the spooled copy gets its own sequence number and is not dropped as a
+    // duplicate. Applying a sample twice is harmless. Applying a deletion twice is not, so records with deletions keep
+    // their number.
+    const spooled = await this.#spool(
+      isRepeatable(bytes) ? { publisher, sequence: record.sequence + 1, bytes } : record,
+      null,
+    )
     return spooled.kind === 'ok' ? { kind: 'spooled' } : spooled
   }
 
   /** Handles an ack: a replica has applied this node's records up to `offset`. */
   ack(offset: Offset): void {
-    assert(!this.#deps.spoolSplit.isCopyingFrom(this.#shard), 'an ack would discard records that a new shard still needs')
+    assert(
+      !this.#deps.spoolSplit.isCopyingFrom(this.#shard),
+      'an ack would discard records that a new shard still needs',
+    )
     this.#unacked.ack(offset)
     this.#deps.spool.applied(this.#shard, offset)
   }
@@ -202,19 +225,26 @@ export class ShardWriter {
     return true
   }
 
-  /** Spools the records that NATS has accepted but may lose. They must precede later spooled records, which may use their series. */
+  /**
+   * Spools the records that NATS has accepted but may lose. They must precede later spooled records, which may use
+   * their series.
+   */
   async spoolUnacked(): Promise<void> {
     const records = this.#unacked.beginSpooling()
     const offsets = records.map(({ state }) => (state.kind === 'lost' ? null : state.offset))
     if (records.length === 0) return
     const outcomes = await Promise.all(records.map(({ record }, i) => this.#spool(record, offsets[i]!)))
     this.#unacked.endSpooling(records, new Set(records.filter((_, i) => outcomes[i]!.kind === 'ok')))
-    // A query waits until its replica has applied this node's writes. Spooled records reach the query as hinted records instead.
+    // A query waits until its replica has applied this node's writes. Spooled records reach the query as hinted records
+    // instead.
     if (this.#written === offsets.at(-1)) this.#written = this.ackedTo
     this.#watchUnacked()
   }
 
-  /** Spools the unacked records, and returns all records that await an ack, in order, after the announcements that they depend on. */
+  /**
+   * Spools the unacked records, and returns all records that await an ack, in order, after the announcements that they
+   * depend on.
+   */
   async unapplied(): Promise<HintedRecord[]> {
     await this.spoolUnacked()
     const records: HintedRecord[] = []
@@ -226,14 +256,18 @@ export class ShardWriter {
   }
 
   /**
-   * Gives a new shard this shard's spooled, unacked and recent records, except for those that the appender resends itself.
+   * Gives a new shard this shard's spooled, unacked and recent records, except for those that the appender resends
+   * itself.
    * @param beforeSequence the first sequence that the appender resends.
-   * @returns null if there is nothing to copy. Otherwise this shard's acks must wait for the promise, because they trim its spool.
+   * @returns null if there is nothing to copy. Otherwise this shard's acks must wait for the promise, because they trim
+   * its spool.
    */
   passOn(child: ShardWriter, beforeSequence: number): Promise<void> | null {
     const { spool, spoolSplit } = this.#deps
     child.#recent = this.#recent.clone()
-    const unacked = this.#unacked.all.map(({ record }) => record).filter(({ sequence }) => sequence < beforeSequence * 2)
+    const unacked = this.#unacked.all
+      .map(({ record }) => record)
+      .filter(({ sequence }) => sequence < beforeSequence * 2)
     if (unacked.length === 0 && spool.isSettled(this.#shard) && !spoolSplit.isPending(this.#shard)) return null
     return spoolSplit.copy(this.#shard, child.#shard, unacked)
   }
@@ -265,7 +299,8 @@ export class ShardWriter {
     const isOwn = record.publisher === announcer()?.publisher
     const publisher = isOwn ? (alias() ?? record.publisher) : record.publisher
     if (!isOwn) {
-      // The spool lacks the records that went straight to NATS. They may have announced series, and have been lost with the log.
+      // The spool lacks the records that went straight to NATS. They may have announced series, and have been lost with
+      // the log.
       const sequence = Math.floor(record.sequence / 2)
       if (sequence > this.#earlierSequence + 1) this.announceAgain()
       this.#earlierSequence = sequence
@@ -273,7 +308,8 @@ export class ShardWriter {
     const failed = this.#announcedPublisher === record.publisher ? null : await this.#announce(record, publisher)
     const outcome = failed ?? (await log.append(this.#shard, record.bytes, { publisher, sequence: record.sequence }))
     status.noteAppend(outcome, startMs)
-    if (outcome.kind === 'ok' || outcome.kind === 'ambiguous') status.onAppend(this.#shard, clock.monotonicMs() - startMs)
+    if (outcome.kind === 'ok' || outcome.kind === 'ambiguous')
+      status.onAppend(this.#shard, clock.monotonicMs() - startMs)
     if (outcome.kind === 'ok') this.#written = outcome.offset
     return outcome
   }
@@ -296,14 +332,25 @@ export class ShardWriter {
     const { log, series, clock, announcer } = this.#deps
     const own = publisher === announcer()?.publisher ? announcer() : null
     const open = own?.openSeries(this.#shard) ?? series.earlier(this.#shard, publisher)
-    // Announcements carry the series limits. Those of an earlier run have none, because the series that the run exempted are not known.
-    const records = open?.recordsBefore(Math.floor(sequence / 2), log.recordBytesMax / 2, clock.nowMs(), own?.limitsOf(this.#shard)) ?? []
-    // A shard drops a record unless its sequence is above the publisher's last sequence. So the announcements get fractions just below the
-    // record's sequence: they are applied if the record is new to the replica, and dropped with the record otherwise.
+    // Announcements carry the series limits. Those of an earlier run have none, because the series that the run
+    // exempted are not known.
+    const records =
+      open?.recordsBefore(
+        Math.floor(sequence / 2),
+        log.recordBytesMax / 2,
+        clock.nowMs(),
+        own?.limitsOf(this.#shard),
+      ) ?? []
+    // A shard drops a record unless its sequence is above the publisher's last sequence. So the announcements get
+    // fractions just below the record's sequence: they are applied if the record is new to the replica, and dropped
+    // with the record otherwise.
     return records.map((bytes, i) => ({ publisher, sequence: sequence - 1 + (i + 1) / (records.length + 1), bytes }))
   }
 
-  /** Spools a record, together with the announcements that it depends on. @param offset null if the current log lacks the record. */
+  /**
+   * Spools a record, together with the announcements that it depends on.
+   * @param offset null if the current log lacks the record.
+   */
   async #spool(record: HintedRecord, offset: Offset | null): Promise<AppendOutcome> {
     const { spool, series } = this.#deps
     const shard = this.#shard

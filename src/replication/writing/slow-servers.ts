@@ -1,12 +1,14 @@
-// Finds a server of a NATS cluster that is alive but slow, and moves the leadership of its streams to the others. A stream needs only a
-// majority of its servers, but always its leader, and NATS does not replace a leader that still sends heartbeats.
+// Finds a server of a NATS cluster that is alive but slow, and moves the leadership of its streams to the others. A
+// stream needs only a majority of its servers, but always its leader, and NATS does not replace a leader that still
+// sends heartbeats.
 //
-// A server is slow if all appends to the streams that it leads are slow, and those to all other streams are not. Leaders are looked up
-// before and after the appends that decide, so that the pause of an election is not blamed on its winner. A server with a slow disk does
-// not respond to these lookups, so they are also made in advance.
+// A server is slow if all appends to the streams that it leads are slow, and those to all other streams are not.
+// Leaders are looked up before and after the appends that decide, so that the pause of an election is not blamed on its
+// winner. A server with a slow disk does not respond to these lookups, so they are also made in advance.
 //
-// If one server leads all streams, as with one shard, there is nothing to compare it with. Very slow streams are then moved as a trial,
-// and the server counts as slow if that helps. If it does not, the streams stay with their new leader, so leadership does not circle.
+// If one server leads all streams, as with one shard, there is nothing to compare it with. Very slow streams are then
+// moved as a trial, and the server counts as slow if that helps. If it does not, the streams stay with their new
+// leader, so leadership does not circle.
 import { publish, subscribe } from '../../../cluster/messaging.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
@@ -16,11 +18,19 @@ import type { Logger } from '../../base/logger.ts'
 import type { ShardId } from '../../model/ids.ts'
 import type { Clock, Timer } from '../../ports/clock.ts'
 
-export type SlowServersDependencies = Readonly<{ log: Pick<SharedLog, 'leaderOf' | 'stepDown'>; bus: Bus; clock: Clock; logger: Logger }>
+export type SlowServersDependencies = Readonly<{
+  log: Pick<SharedLog, 'leaderOf' | 'stepDown'>
+  bus: Bus
+  clock: Clock
+  logger: Logger
+}>
 
 const windowMs = 4_000
 const lookupEveryMs = 60_000
-/** A stream is slow if its quickest append of a window takes `slowMs`, and `slowFactor` times as long as the quickest of all streams. */
+/**
+ * A stream is slow if its quickest append of a window takes `slowMs`, and `slowFactor` times as long as the quickest of
+ * all streams.
+ */
 const slowMs = 250
 const slowFactor = 4
 /** The limit for a server that leads all streams. */
@@ -35,7 +45,9 @@ const pauseMs = windowMs
 const rememberedMs = 600_000
 
 type Suspect = Readonly<{ server: string; shards: readonly ShardId[]; isSoleLeader: boolean }>
-/** `isWitnessed`: this node's appends were slow too, so the cause was not the network of the node that began the trial. */
+/**
+ * `isWitnessed`: this node's appends were slow too, so the cause was not the network of the node that began the trial.
+ */
 type Trial = Readonly<{ server: string; atMs: number; isWitnessed: boolean }>
 
 export class SlowServers {

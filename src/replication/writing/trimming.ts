@@ -1,9 +1,10 @@
-// Trims the shard logs in NATS, by removing the records that no node needs any more. Every node periodically publishes the first offset
-// that it still needs of each shard. The first node in the table's list of a shard's in-sync replicas then trims the log up to the lowest
-// offset of all in-sync replicas and learners, once each of them has published an offset.
+// Trims the shard logs in NATS, by removing the records that no node needs any more. Every node periodically publishes
+// the first offset that it still needs of each shard. The first node in the table's list of a shard's in-sync replicas
+// then trims the log up to the lowest offset of all in-sync replicas and learners, once each of them has published an
+// offset.
 //
-// While the trimming node is down, no other node takes over: the down node's replica will need the log to catch up, unless the planner
-// replaces that replica.
+// While the trimming node is down, no other node takes over: the down node's replica will need the log to catch up,
+// unless the planner replaces that replica.
 import { smallest } from '../../base/extremes.ts'
 import { every, type Clock } from '../../ports/clock.ts'
 import type { Bus, SharedLog } from '../../../cluster/ports.ts'
@@ -18,7 +19,10 @@ export type TrimmingDependencies = Readonly<{
   clock: Clock
   membership: Membership
   log: Pick<SharedLog, 'trim' | 'first' | 'refresh'>
-  /** The first offset that this node needs for its replica or for remote write; undefined if it has no replica, or does not know yet. */
+  /**
+   * The first offset that this node needs for its replica or for remote write; undefined if it has no replica, or does
+   * not know yet.
+   */
   needed: (shard: ShardId) => Offset | undefined
 }>
 
@@ -29,15 +33,20 @@ export function trimLogs({ bus, clock, membership, log, needed }: TrimmingDepend
   const unsubscribe = subscribe(bus, subjects.neededOffsets, hear)
   const stop = every(clock, housekeepingEveryMs, () => {
     const { number, table, fence } = membership
-    // A fenced process must not report offsets for its node, because a newer process of that node may need other records.
+    // A fenced process must not report offsets for its node, because a newer process of that node may need other
+    // records.
     if (fence !== null) return
-    const needs = table.rows.flatMap((_, shard) => (needed(shard) === undefined ? [] : [[shard, needed(shard)!] as const]))
+    const needs = table.rows.flatMap((_, shard) =>
+      needed(shard) === undefined ? [] : [[shard, needed(shard)!] as const],
+    )
     hear({ node: number, needs })
     publish(bus, subjects.neededOffsets, { node: number, needs })
     for (const [shard, { ready: listed, learning, verified }] of table.rows.entries()) {
-      // A node that is down stays listed while the other replicas cannot be verified. Ignore such a node after a while, or its untrimmed
-      // log would fill the NATS servers.
-      const ready = listed.filter((node) => verified === undefined || node === number || membership.sinceHeartbeatMs(node) < abandonedMs)
+      // A node that is down stays listed while the other replicas cannot be verified. Ignore such a node after a while,
+      // or its untrimmed log would fill the NATS servers.
+      const ready = listed.filter(
+        (node) => verified === undefined || node === number || membership.sinceHeartbeatMs(node) < abandonedMs,
+      )
       const before = smallest([...ready, ...learning].map((node) => byNode.get(node)?.get(shard) ?? 0))
       if (before <= log.first(shard)) continue
       if (ready[0] === number) void log.trim(shard, before)

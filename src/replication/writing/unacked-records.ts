@@ -1,9 +1,10 @@
-// The records of one shard that NATS has accepted from this node, and that exist only in memory until a replica acks them.
+// The records of one shard that NATS has accepted from this node, and that exist only in memory until a replica acks
+// them.
 //
 //   accepted ──the log is lost──▶ lost ──NATS accepts the record again──▶ resent ──the log is lost──▶ lost
 //
-// A record leaves the list by an ack, unless it is lost, or when it has been written to the spool. During that write it keeps its place,
-// because the write may fail.
+// A record leaves the list by an ack, unless it is lost, or when it has been written to the spool. During that write it
+// keeps its place, because the write may fail.
 //
 // Invariant: the records are in the order of their sequences. A replica drops a record that arrives after a later one.
 // Invariant: a record that an ack covers stays only while it is being spooled.
@@ -46,7 +47,12 @@ export class UnackedRecords {
 
   /** Adds a record that NATS has accepted. Its ack may have come before the response of NATS. */
   add({ record, offset, sentMs }: SentRecord): void {
-    this.#records.splice(this.#countUpTo(record.sequence), 0, { record, state: { kind: 'accepted', offset }, sentMs, isSpooling: false })
+    this.#records.splice(this.#countUpTo(record.sequence), 0, {
+      record,
+      state: { kind: 'accepted', offset },
+      sentMs,
+      isSpooling: false,
+    })
     this.#removeAcked()
   }
 
@@ -70,7 +76,12 @@ export class UnackedRecords {
   /** Marks all records as lost. @param acked records that were acked, and that the replicas may have lost too. */
   lose(acked: readonly SentRecord[]): void {
     for (const unacked of this.#records) unacked.state = { kind: 'lost' }
-    const returned = acked.map(({ record, sentMs }): UnackedRecord => ({ record, state: { kind: 'lost' }, sentMs, isSpooling: false }))
+    const returned = acked.map(({ record, sentMs }): UnackedRecord => ({
+      record,
+      state: { kind: 'lost' },
+      sentMs,
+      isSpooling: false,
+    }))
     // A resent record is in both lists
     const bySequence = new Map([...returned, ...this.#records].map((unacked) => [unacked.record.sequence, unacked]))
     this.#records = [...bySequence.values()].sort((a, b) => a.record.sequence - b.record.sequence)
@@ -104,13 +115,19 @@ export class UnackedRecords {
     this.#removeAcked()
   }
 
-  /** Stops at the first record that no ack covers: NATS accepts records in order, and with a full disk the list may be very long. */
+  /**
+   * Stops at the first record that no ack covers: NATS accepts records in order, and with a full disk the list may be
+   * very long.
+   */
   #removeAcked(): void {
     let kept = 0
     let end = 0
     for (const unacked of this.#records) {
       const { record, state, sentMs, isSpooling } = unacked
-      assert(record.sequence <= (this.#records[end + 1]?.record.sequence ?? Infinity), 'unacked records are out of order')
+      assert(
+        record.sequence <= (this.#records[end + 1]?.record.sequence ?? Infinity),
+        'unacked records are out of order',
+      )
       if (state.kind === 'lost' || state.offset > this.#ackedTo) break
       end++
       if (isSpooling) this.#records[kept++] = unacked

@@ -40,7 +40,11 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
     else empty = wider
   }
   const lastOfEmptyMs = await stored.lastSampleMs(empty)
-  const premises = { empty, sinceMs: lastOfEmptyMs === null ? stored.nowMs - stored.lookbackMs : lastOfEmptyMs + precisionMs, current }
+  const premises = {
+    empty,
+    sinceMs: lastOfEmptyMs === null ? stored.nowMs - stored.lookbackMs : lastOfEmptyMs + precisionMs,
+    current,
+  }
   // Other jobs may have had the same metric for longer
   const ended = empty === metric ? ofTargets : empty
   const lastMs = ended === empty || lastOfEmptyMs === null ? lastOfEmptyMs : await stored.lastSampleMs(ended)
@@ -50,7 +54,11 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
     return { ...found, reason: 'labels', message: await mismatchOf(stored, selector, current) }
   if (found.lastSampleMs !== null) {
     const suggestion = suggestionOf(sources[0]?.newNames ?? [])
-    return { ...found, reason: 'ended', message: `${selectorText(lastMs === null ? empty : ended)} has ended.${suggestion}` }
+    return {
+      ...found,
+      reason: 'ended',
+      message: `${selectorText(lastMs === null ? empty : ended)} has ended.${suggestion}`,
+    }
   }
   const name = exactName(selector)
   const suggestion = name === '' ? '' : suggestionOf(renamedNames(name, await stored.metricNames()))
@@ -61,14 +69,19 @@ export async function diagnose(stored: StoredSeries, selector: Selector): Promis
   }
 }
 
-export async function stillHolds(stored: StoredSeries, { premises: { empty, sinceMs, current } }: Diagnosis): Promise<boolean> {
+export async function stillHolds(
+  stored: StoredSeries,
+  { premises: { empty, sinceMs, current } }: Diagnosis,
+): Promise<boolean> {
   return !(await stored.hasSamples(empty, sinceMs)) && (current === null || (await stored.isCurrent(current)))
 }
 
 /** Returns the selector itself if no matcher is left out, or if the rest would select everything. */
 function narrowedTo(selector: Selector, isKept: (matcher: Matcher) => boolean): Selector {
   const kept = selector.filter(isKept)
-  return kept.length < selector.length && compileMatchers(kept).some(({ isEmptyMatch }) => !isEmptyMatch) ? kept : selector
+  return kept.length < selector.length && compileMatchers(kept).some(({ isEmptyMatch }) => !isEmptyMatch)
+    ? kept
+    : selector
 }
 
 /** Names the matcher that excludes everything. @param current a part of the selector that has series. */
@@ -81,19 +94,23 @@ async function mismatchOf(stored: StoredSeries, selector: Selector, current: Sel
   // Several matchers are wrong, as when a wrong job has left a dashboard's variable empty. The job is then the cause
   for (const suspect of suspects.toSorted((a, b) => Number(a.value === '') - Number(b.value === ''))) {
     const values = await stored.values(suspect.name, current)
-    if (values.length > 0 && !(await stored.isCurrent([...current, suspect]))) return exclusionText(suspect, current, values)
+    if (values.length > 0 && !(await stored.isCurrent([...current, suspect])))
+      return exclusionText(suspect, current, values)
   }
   return `No series of ${selectorText(current)} has ${suspects.map((matcher) => printMatcher(matcher)).join(' and ')}.`
 }
 
 function exclusionText(suspect: Matcher, others: Selector, values: readonly string[]): string {
   const shown = values.slice(0, valuesShown).map((value) => quote(value.slice(0, valueLengthMax)))
-  const had = values.length === 0 ? `They have no label ${suspect.name}` : `Their label ${suspect.name} is ${shown.join(' or ')}`
+  const had =
+    values.length === 0 ? `They have no label ${suspect.name}` : `Their label ${suspect.name} is ${shown.join(' or ')}`
   return `${printMatcher(suspect)} excludes every series of ${selectorText(others)}. ${had}${values.length > valuesShown ? ', among others' : ''}.`
 }
 
 export function selectorText(selector: Selector): string {
   const name = isLegacyMetricName(exactName(selector)) ? exactName(selector) : ''
-  const texts = selector.filter((one) => one.name !== metricNameLabel || one.kind !== '=' || name === '').map((one) => printMatcher(one))
+  const texts = selector
+    .filter((one) => one.name !== metricNameLabel || one.kind !== '=' || name === '')
+    .map((one) => printMatcher(one))
   return texts.length === 0 ? name : `${name}{${texts.join(',')}}`
 }

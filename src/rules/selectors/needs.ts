@@ -55,7 +55,10 @@ export function selectorNeeds(need: SeriesNeed): SelectorNeed[] {
   return need.kind === 'selector' ? [need] : need.parts.flatMap(selectorNeeds)
 }
 
-/** The empty selectors that leave the expression without a result. @param emptyOf gives null for a selector that has series. */
+/**
+ * The empty selectors that leave the expression without a result.
+ * @param emptyOf gives null for a selector that has series.
+ */
 export function unmet<T>(need: SeriesNeed, emptyOf: (selector: SelectorNeed) => T | null): T[] {
   if (need.kind === 'selector') {
     const empty = emptyOf(need)

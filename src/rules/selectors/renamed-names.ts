@@ -4,7 +4,10 @@ const namesMax = 10
 /** Comparing two names takes time in proportion to the product of their lengths, so longer ones are left out. */
 const nameLengthMax = 256
 
-/** The names that a metric may have been given: those with nearly its spelling, and then those that only add or omit a few words. */
+/**
+ * The names that a metric may have been given: those with nearly its spelling, and then those that only add or omit a
+ * few words.
+ */
 export function renamedNames(name: string, all: readonly string[]): string[] {
   if (name.length > nameLengthMax) return []
   const names = all.filter(({ length }) => length <= nameLengthMax)

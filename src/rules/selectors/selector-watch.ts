@@ -25,8 +25,9 @@ export class SelectorWatch {
   }
 
   /**
-   * A selector that has just become empty or unreadable is checked again soon, and then ever more rarely, because its series often come
-   * with the next scrape. Rejects as the storage does, and then keeps what it knew. @returns whether it has made a diagnosis.
+   * A selector that has just become empty or unreadable is checked again soon, and then ever more rarely, because its
+   * series often come with the next scrape. Rejects as the storage does, and then keeps what it knew. @returns whether
+   * it has made a diagnosis.
    */
   async check(stored: StoredSeries, monotonicMs: number, periodMs: number): Promise<boolean> {
     const dueAfter = (sinceMs: number): number => monotonicMs + Math.min(backoff * (monotonicMs - sinceMs), periodMs)
@@ -59,7 +60,8 @@ export class SelectorWatch {
 
   /**
    * Null if the selector has series, or had some since `readFromMs` that a rule still reads.
-   * @param isRecorded whether a rule records the metric. That rule is reported if its own inputs vanish, and may have no result by design.
+   * @param isRecorded whether a rule records the metric. That rule is reported if its own inputs vanish, and may have
+   * no result by design.
    */
   finding(readFromMs: number, isRecorded: boolean): EmptySelector | null {
     if (this.#empty === null) return null

@@ -60,7 +60,9 @@ export class StoredSeries {
 
   /** The values of a label in the series that had a sample within the lookback, sorted. */
   async values(name: string, selector: Selector): Promise<string[]> {
-    return [...new Set(await this.#reads.labelTexts(name, this.#selection(selector, this.nowMs - this.lookbackMs)))].sort()
+    return [
+      ...new Set(await this.#reads.labelTexts(name, this.#selection(selector, this.nowMs - this.lookbackMs))),
+    ].sort()
   }
 
   /** Whether a series had a sample within the lookback. */
@@ -93,7 +95,8 @@ export class StoredSeries {
     // Going back in growing steps finds a recent end without reading old blocks again
     let startMs = this.nowMs - this.lookbackMs
     let endMs = this.nowMs
-    while (startMs > 0 && !(await this.hasSamples(selector, startMs))) [startMs, endMs] = [startMs - 4 * (endMs - startMs), startMs]
+    while (startMs > 0 && !(await this.hasSamples(selector, startMs)))
+      [startMs, endMs] = [startMs - 4 * (endMs - startMs), startMs]
     return lastWhere(Math.max(startMs, 0), endMs, (timeMs) => this.hasSamples(selector, timeMs))
   }
 

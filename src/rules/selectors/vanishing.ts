@@ -1,7 +1,8 @@
-// Decides whether a metric that has ended needs a person. Many end for good reasons: a target is removed, the last failed job is deleted,
-// or an exporter restarts and forgets a counter that it creates with the first error. So a metric has vanished only from a target that
-//   - exposed it in all sampled scrapes of the week before, or has a new metric with a similar name. The latter also counts for a target
-//     that has replaced the former ones, as the pods of a new version do;
+// Decides whether a metric that has ended needs a person. Many end for good reasons: a target is removed, the last
+// failed job is deleted, or an exporter restarts and forgets a counter that it creates with the first error. So a
+// metric has vanished only from a target that
+//   - exposed it in all sampled scrapes of the week before, or has a new metric with a similar name. The latter also
+//     counts for a target that has replaced the former ones, as the pods of a new version do;
 //   - and is up now, without any series of that name.
 // All of this is read from samples, so every process comes to the same result, whenever it starts.
 import { labelValue, metricName, metricNameLabel } from '../../model/labels.ts'
@@ -11,8 +12,17 @@ import { exactName } from './needs.ts'
 import { renamedNames } from './renamed-names.ts'
 import { precisionMs, type InstantSample, type Selector, type StoredSeries } from './stored-series.ts'
 
-/** A target that should expose a metric, and whose scrapes from `sinceMs` on show whether it does. It has `newNames` instead. */
-export type ExpectedSource = Readonly<{ job: string; instance: string; metric: string; sinceMs: number; newNames: readonly string[] }>
+/**
+ * A target that should expose a metric, and whose scrapes from `sinceMs` on show whether it does. It has `newNames`
+ * instead.
+ */
+export type ExpectedSource = Readonly<{
+  job: string
+  instance: string
+  metric: string
+  sinceMs: number
+  newNames: readonly string[]
+}>
 
 const hourMs = 3_600_000
 const weekMs = 7 * 24 * hourMs
@@ -20,22 +30,38 @@ const sampledScrapes = 16
 /** How many of a selector's former series, jobs and targets of a job are examined. */
 const examinedMax = { series: 200, jobs: 3, instances: 3 } as const
 
-const countsFailures = /(^|_)(errs?|errors?|exceptions?|fail[a-z]*|panics?|timeouts?|drop(s|ped)|refus[a-z]+|reject[a-z]+|evict[a-z]+|discard[a-z]+)(_|$)/i // prettier-ignore
+const countsFailures =
+  /(^|_)(errs?|errors?|exceptions?|fail[a-z]*|panics?|timeouts?|drop(s|ped)|refus[a-z]+|reject[a-z]+|evict[a-z]+|discard[a-z]+)(_|$)/i
 /** Exporters such as those for MySQL and probes stay up while their subject is down, but omit its metrics. */
 const healthNames = 'up|probe_success|[a-z0-9]+_up'
 
 const named = (name: string): Selector => [equals(metricNameLabel, name)]
-const ofTargets = (job: string, instances: readonly string[]): Selector => [equals('job', job), matcherOfValues('instance', instances)]
+const ofTargets = (job: string, instances: readonly string[]): Selector => [
+  equals('job', job),
+  matcherOfValues('instance', instances),
+]
 const instanceOf = ({ labels }: InstantSample): string => labelValue(labels, 'instance')
 
 /** @param lastMs when the selector's last series ended. */
-export async function expectedSources(stored: StoredSeries, selector: Selector, lastMs: number): Promise<ExpectedSource[]> {
+export async function expectedSources(
+  stored: StoredSeries,
+  selector: Selector,
+  lastMs: number,
+): Promise<ExpectedSource[]> {
   const metric = exactName(selector)
   if (metric === '') return []
-  const former = (await stored.seriesAt(selector, lastMs, examinedMax.series)).filter((labels) => labelValue(labels, 'instance') !== '')
+  const former = (await stored.seriesAt(selector, lastMs, examinedMax.series)).filter(
+    (labels) => labelValue(labels, 'instance') !== '',
+  )
   const sources: ExpectedSource[] = []
-  for (const [job, series] of [...Map.groupBy(former, (labels) => labelValue(labels, 'job'))].slice(0, examinedMax.jobs)) {
-    const instances = [...new Set(series.map((labels) => labelValue(labels, 'instance')))].slice(0, examinedMax.instances)
+  for (const [job, series] of [...Map.groupBy(former, (labels) => labelValue(labels, 'job'))].slice(
+    0,
+    examinedMax.jobs,
+  )) {
+    const instances = [...new Set(series.map((labels) => labelValue(labels, 'instance')))].slice(
+      0,
+      examinedMax.instances,
+    )
     for (const source of await sourcesInJob(stored, { metric, job, instances, lastMs })) sources.push(source)
   }
   return sources
@@ -66,7 +92,11 @@ async function sourcesInJob(stored: StoredSeries, ending: Ending): Promise<Expec
 }
 
 /** The former targets that had the metric whenever they were up. */
-async function steadyInstances(stored: StoredSeries, { metric, job, instances, lastMs }: Ending, firstMs: number): Promise<string[]> {
+async function steadyInstances(
+  stored: StoredSeries,
+  { metric, job, instances, lastMs }: Ending,
+  firstMs: number,
+): Promise<string[]> {
   // Once retention has removed most of the week, a metric that came and went would look steady
   if (stored.nowMs - lastMs > weekMs && lastMs - firstMs < weekMs / 7) return []
   const steady = new Set(instances)
@@ -85,33 +115,53 @@ async function steadyInstances(stored: StoredSeries, { metric, job, instances, l
 async function newNamesOf(stored: StoredSeries, { metric, job, instances, lastMs }: Ending): Promise<string[]> {
   const similar = renamedNames(metric, await stored.values(metricNameLabel, [equals('job', job)]))
   const names: string[] = []
-  for (const name of similar) if (!(await stored.existsAt([...named(name), ...ofTargets(job, instances)], lastMs - 1))) names.push(name)
+  for (const name of similar)
+    if (!(await stored.existsAt([...named(name), ...ofTargets(job, instances)], lastMs - 1))) names.push(name)
   return names
 }
 
 /** The former and the new targets of the job that have one of the new names. */
-async function renamingInstances(stored: StoredSeries, ending: Ending, newNames: readonly string[], firstMs: number): Promise<string[]> {
+async function renamingInstances(
+  stored: StoredSeries,
+  ending: Ending,
+  newNames: readonly string[],
+  firstMs: number,
+): Promise<string[]> {
   const { job, instances, lastMs } = ending
   const ofJob = equals('job', job)
   // During a rollout, new targets run beside the former ones
   const beforeRolloutMs = Math.floor(Math.max(lastMs - hourMs, (firstMs + lastMs) / 2))
   const older = new Set((await stored.samplesAt([...named('up'), ofJob], beforeRolloutMs)).map(instanceOf))
   const exposing = await stored.values('instance', [matcherOfValues(metricNameLabel, newNames), ofJob])
-  return exposing.filter((instance) => instances.includes(instance) || !older.has(instance)).slice(0, examinedMax.instances)
+  return exposing
+    .filter((instance) => instances.includes(instance) || !older.has(instance))
+    .slice(0, examinedMax.instances)
 }
 
 /** The targets that are up at a time, by a scrape from `sinceMs` on. */
-async function healthyInstances(stored: StoredSeries, targets: Selector, timeMs: number, sinceMs = 0): Promise<Set<string>> {
-  const samples = await stored.samplesAt([{ name: metricNameLabel, kind: '=~', value: healthNames }, ...targets], timeMs)
+async function healthyInstances(
+  stored: StoredSeries,
+  targets: Selector,
+  timeMs: number,
+  sinceMs = 0,
+): Promise<Set<string>> {
+  const samples = await stored.samplesAt(
+    [{ name: metricNameLabel, kind: '=~', value: healthNames }, ...targets],
+    timeMs,
+  )
   const up = samples.filter((sample) => metricName(sample.labels) === 'up' && sample.timeMs >= sinceMs)
   return new Set(up.map(instanceOf)).difference(new Set(samples.filter(({ value }) => value === 0).map(instanceOf)))
 }
 
 /** The first of the sources that is up and lacks its metric; null if none is. */
-export async function lackingSource(stored: StoredSeries, sources: readonly ExpectedSource[]): Promise<ExpectedSource | null> {
+export async function lackingSource(
+  stored: StoredSeries,
+  sources: readonly ExpectedSource[],
+): Promise<ExpectedSource | null> {
   for (const source of sources) {
     const target = ofTargets(source.job, [source.instance])
-    const isUpAt = async (timeMs: number): Promise<boolean> => (await healthyInstances(stored, target, timeMs, source.sinceMs)).size > 0
+    const isUpAt = async (timeMs: number): Promise<boolean> =>
+      (await healthyInstances(stored, target, timeMs, source.sinceMs)).size > 0
     // A target that has only just come back does not count, because its samples may reach their shards after its `up`
     const isUp = (await isUpAt(stored.nowMs)) && (await isUpAt(stored.nowMs - Math.ceil(stored.lookbackMs / 5)))
     if (isUp && !(await stored.isCurrent([...named(source.metric), ...target]))) return source

@@ -84,10 +84,12 @@ export async function openAlertmanager(
     retentionMs: flags['data.retention'],
     maintenanceMs: flags['data.maintenance-interval'],
   })
-  // Other nodes may have sent notifications. If only they waited for the rules, the turn of this one could coincide with theirs
+  // Other nodes may have sent notifications. If only they waited for the rules, the turn of this one could coincide
+  // with theirs
   const hasRunInHive = Boolean(embedded?.hive) && disk.exists(`${dataDirectory}/nflog`)
   const log = new NotificationStore(stateOptions('nflog'), embedded !== undefined)
-  const lacksAlerts = embedded !== undefined && (hasRunInHive || !log.isEmpty) && !disk.exists(`${dataDirectory}/alerts`)
+  const lacksAlerts =
+    embedded !== undefined && (hasRunInHive || !log.isEmpty) && !disk.exists(`${dataDirectory}/alerts`)
   const silenceStore = new SilenceStore({
     ...stateOptions('silences'),
     random,
@@ -101,7 +103,9 @@ export async function openAlertmanager(
     ? loggedSilences(silenceStore, logger.child({ component: 'silences' }), () => clock.nowMs())
     : silenceStore
   const hasPeers = isClustered(settings) || Boolean(embedded?.hive)
-  metrics.gauge('alertmanager_cluster_enabled', 'Indicates whether the clustering is enabled or not.').set(hasPeers ? 1 : 0)
+  metrics
+    .gauge('alertmanager_cluster_enabled', 'Indicates whether the clustering is enabled or not.')
+    .set(hasPeers ? 1 : 0)
   const sends = new RunningSends(clock, (): string => peer.name)
   const gossip: Peer = isClustered(settings)
     ? await openPeer(gossipOptions(flags, ports.clusterTls), {
@@ -116,7 +120,8 @@ export async function openAlertmanager(
   const embeddedPeer = embedded && new EmbeddedPeer({ ...ports, ...embedded, gossip, lacksAlerts })
   const peer = embeddedPeer ?? gossip
   const notificationMetrics = new NotificationMetrics(metrics, features.has('receiver-name-in-metrics'))
-  if (!features.has('receiver-name-in-metrics')) for (const name of integrationNames) notificationMetrics.prepare(name, '')
+  if (!features.has('receiver-name-in-metrics'))
+    for (const name of integrationNames) notificationMetrics.prepare(name, '')
   const events = features.has('event-recorder')
     ? new EventRecorder({
         ...ports.events,
@@ -170,7 +175,12 @@ export async function openAlertmanager(
   alertmanager.apply(config)
   incidents?.watch({ alerts: () => alertmanager.store.all(), silences: silenceStore })
   const alerts =
-    embedded && new DurableAlerts(alertmanager, { ...stateOptions('alerts'), sweepUntilMs, onSave: incidents?.received.bind(incidents) })
+    embedded &&
+    new DurableAlerts(alertmanager, {
+      ...stateOptions('alerts'),
+      sweepUntilMs,
+      onSave: incidents?.received.bind(incidents),
+    })
   embeddedPeer?.start(
     alerts!,
     embedded?.hive ? [silenceStore, log, sends, sharedDecisions(alertmanager.decisions, alertmanager.store)] : [],

@@ -20,7 +20,10 @@ export function alertmanagerBackend(
       return alertmanager.config.receivers
     },
     saved: () =>
-      Array.from(alertmanager.saved, ([owner, config]) => ({ owner: owner === '' ? [] : [alertmanager.tenancy.label, owner], config })),
+      Array.from(alertmanager.saved, ([owner, config]) => ({
+        owner: owner === '' ? [] : [alertmanager.tenancy.label, owner],
+        config,
+      })),
     routesOf: (labels) => alertmanager.routesOf(labels),
     silences: alertmanager.silences,
     peer: alertmanager.peer,

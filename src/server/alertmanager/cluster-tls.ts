@@ -1,4 +1,5 @@
-// Reads the file of --cluster.tls-config, for connections between peers. Certificates are read again for each connection.
+// Reads the file of --cluster.tls-config, for connections between peers. Certificates are read again for each
+// connection.
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
 import { clientAuthOf, clientProblem, secureContext } from '../../api/edge/web-security.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -10,8 +11,11 @@ import { webFiles } from '../../config/node/web-files.ts'
 
 /** @throws PromhiveError CONFIG_INVALID with the problems of the file */
 export function readClusterTls(path: string): NonNullable<GossipOptions['tls']> {
-  const { tls, problems } = parseClusterTls(decodeText(webFiles.read(path)), path, { readFile: (file) => webFiles.read(file) })
-  if (tls === null) throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}:\n${problems.map(printProblem).join('\n')}`)
+  const { tls, problems } = parseClusterTls(decodeText(webFiles.read(path)), path, {
+    readFile: (file) => webFiles.read(file),
+  })
+  if (tls === null)
+    throw new PromhiveError('CONFIG_INVALID', `cannot use ${path}:\n${problems.map(printProblem).join('\n')}`)
   return {
     server: () =>
       ({

@@ -1,4 +1,5 @@
-// Loads the configuration file of an Alertmanager and its template files. Every function throws CONFIG_INVALID if these are invalid.
+// Loads the configuration file of an Alertmanager and its template files. Every function throws CONFIG_INVALID if these
+// are invalid.
 import { openTemplates, type Templates } from '../../alerting/templates/templates.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { decodeText } from '../../base/text-file.ts'
@@ -18,21 +19,35 @@ import type { ServeFlags } from '../../config/serve-flags.ts'
 export function checked(path: string, { config, problems }: AlertmanagerLoadResult): AlertmanagerConfig {
   if (config !== null) return config
   const { length } = problems
-  throw new PromhiveError('CONFIG_INVALID', `cannot load ${path}: ${length} problem${length === 1 ? '' : 's'}\n${problems.map(printProblem).join('\n')}`) // prettier-ignore
+  throw new PromhiveError(
+    'CONFIG_INVALID',
+    `cannot load ${path}: ${length} problem${length === 1 ? '' : 's'}\n${problems.map(printProblem).join('\n')}`,
+  )
 }
 
-export function loadTemplates(config: AlertmanagerConfig, templateFiles: ConfigFiles, clock: Clock, localZone?: TimeZone): Templates {
+export function loadTemplates(
+  config: AlertmanagerConfig,
+  templateFiles: ConfigFiles,
+  clock: Clock,
+  localZone?: TimeZone,
+): Templates {
   const files = config.templates
     .flatMap((pattern) => templateFiles.glob(pattern))
     .map((path) => {
       try {
         return { path, text: decodeText(templateFiles.readFile(path)) }
       } catch (thrown) {
-        throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${path}: ${messageOf(thrown)}`, { path }, thrown)
+        throw new PromhiveError(
+          'CONFIG_INVALID',
+          `cannot load the template file ${path}: ${messageOf(thrown)}`,
+          { path },
+          thrown,
+        )
       }
     })
   const opened = openTemplates(config.saved?.templateFiles ?? files, clock, localZone)
-  if (opened.kind === 'failed') throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${opened.path}: ${opened.message}`)
+  if (opened.kind === 'failed')
+    throw new PromhiveError('CONFIG_INVALID', `cannot load the template file ${opened.path}: ${opened.message}`)
   return opened.templates
 }
 

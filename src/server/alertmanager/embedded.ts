@@ -1,4 +1,5 @@
-// The Alertmanager inside `promhive serve`. It has its own address, files and metrics, and gets alerts by function calls.
+// The Alertmanager inside `promhive serve`. It has its own address, files and metrics, and gets alerts by function
+// calls.
 import { Destinations } from '../../alerting/receivers/destinations.ts'
 import type { Handler } from '../../api/edge/routes.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -42,7 +43,8 @@ export function embeddedAlertmanager(
   const own = embeddedAlertmanagerFlagTable.flatMap((flag) => {
     const { name } = flag
     if (name === 'alertmanager.allowed-destination' || name === 'web.enable-silences') return []
-    const value = name === 'alertmanager.storage.path' && flags[name] === '' ? `${dataDirectory}/alertmanager` : flags[name]
+    const value =
+      name === 'alertmanager.storage.path' && flags[name] === '' ? `${dataDirectory}/alertmanager` : flags[name]
     const ownName = name.slice('alertmanager.'.length)
     if (typeof value === 'boolean') return value ? [`--${ownName}`] : []
     const texts = typeof value === 'object' ? value : [printFlag(flag, value)]
@@ -50,7 +52,8 @@ export function embeddedAlertmanager(
   })
   if (flags['config.expand-env']) own.push('--config.expand-env')
   const parsed = parseAlertmanagerFlags(own, { name: 'alertmanager', version: '' })
-  if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
+  if (parsed.kind !== 'flags')
+    throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const files = fallbackFiles(flags['config.fallback-path'], 'alertmanager', logger)
   if (files !== withoutFallback) files.loadFirst(() => checkAlertmanagerFiles(flags, files))
   const usesCopy = files.usesCopy()

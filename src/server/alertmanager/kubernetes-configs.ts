@@ -17,7 +17,10 @@ import type { AlertmanagerSettings } from './settings.ts'
 
 export type ConfigPorts = Readonly<{ clock: Clock; http: Http; metrics: MetricsRegistry; logger: Logger }>
 
-/** @param text returns the current configuration file. @throws PromhiveError CONFIG_INVALID if there is no way to reach the API server. */
+/**
+ * @param text returns the current configuration file.
+ * @throws PromhiveError CONFIG_INVALID if there is no way to reach the API server.
+ */
 export function followConfigs(
   { flags, options }: AlertmanagerSettings,
   text: () => string,
@@ -41,7 +44,9 @@ export function followConfigs(
       const global = valueAt(parseYaml(text(), '').root, 'global')
       const alone = `{global: ${global === undefined ? 'null' : printFlow(global)}, route: {receiver: default}, receivers: [{name: default}]}`
       const { problems } = parseAlertmanagerConfig(withSections(alone, sections), '', options.matcherMode)
-      return problems.length === 0 ? null : problems.map(({ path, message }) => (path === '' ? message : `${path}: ${message}`)).join('; ')
+      return problems.length === 0
+        ? null
+        : problems.map(({ path, message }) => (path === '' ? message : `${path}: ${message}`)).join('; ')
     },
     changed,
   )
@@ -58,14 +63,20 @@ const configOptions = (flags: AlertmanagerFlags) => ({
   },
 })
 
-/** Adds the sections of the resources to a configuration file. Their routes come first, and pass alerts on to those of the file. */
+/**
+ * Adds the sections of the resources to a configuration file. Their routes come first, and pass alerts on to those of
+ * the file.
+ */
 export function withSections(text: string, sections: readonly AlertmanagerSections[]): string {
   if (sections.length === 0) return text
   const { root } = parseYaml(text, '')
   const route = valueAt(root, 'route')
   const extended = (map: YamlNode | undefined, key: string, added: keyof AlertmanagerSections): string => {
     const own = valueAt(map, key)
-    const items = [...sections.flatMap((one) => one[added].map(printJson)), ...(own?.kind === 'list' ? own.items.map(printFlow) : [])]
+    const items = [
+      ...sections.flatMap((one) => one[added].map(printJson)),
+      ...(own?.kind === 'list' ? own.items.map(printFlow) : []),
+    ]
     return `[${items.join(', ')}]`
   }
   return printWith(root, {

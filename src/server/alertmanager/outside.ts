@@ -17,8 +17,22 @@ export type AlertmanagerTrial = Readonly<{
   standIn: (receiver: Receiver) => Receiver
 }>
 
-export function alertmanagerOutside(metrics: MetricsRegistry, trial: AlertmanagerTrial | undefined): AlertmanagerOutside {
-  const http = nodeHttp({ environment: process.env, userAgent: `Alertmanager/${alertmanagerVersion}`, countsOf: dialMetrics(metrics) })
-  const ports = { http, disk: nodeDisk(), sockets: nodeSockets(), mail: nodeMail(), openKafka: nodeKafkaProducer, openLineFile }
+export function alertmanagerOutside(
+  metrics: MetricsRegistry,
+  trial: AlertmanagerTrial | undefined,
+): AlertmanagerOutside {
+  const http = nodeHttp({
+    environment: process.env,
+    userAgent: `Alertmanager/${alertmanagerVersion}`,
+    countsOf: dialMetrics(metrics),
+  })
+  const ports = {
+    http,
+    disk: nodeDisk(),
+    sockets: nodeSockets(),
+    mail: nodeMail(),
+    openKafka: nodeKafkaProducer,
+    openLineFile,
+  }
   return trial?.confine(ports) ?? ports
 }

@@ -25,9 +25,14 @@ export type ReceiverOpening = Omit<ReceiverDependencies, 'templates'> &
   }>
 
 /** @throws PromhiveError CONFIG_INVALID if a template file cannot be read, or is invalid. */
-export function openConfiguredReceivers(config: AlertmanagerConfig, used: ReadonlySet<string>, deps: ReceiverOpening): OpenedReceivers {
+export function openConfiguredReceivers(
+  config: AlertmanagerConfig,
+  used: ReadonlySet<string>,
+  deps: ReceiverOpening,
+): OpenedReceivers {
   const { templateFiles, localZone, externalUrl, clock, logger, standIn = (receiver) => receiver } = deps
-  const glob = (pattern: string): readonly string[] => templateFiles.glob(pattern, (warning) => logger.warn({}, warning))
+  const glob = (pattern: string): readonly string[] =>
+    templateFiles.glob(pattern, (warning) => logger.warn({}, warning))
   const templates = loadTemplates(config, { ...templateFiles, glob }, clock, localZone)
   const confined = config.saved && confinedPorts(deps, deps.destinations ?? new Destinations([]))
   return {
@@ -39,7 +44,12 @@ export function openConfiguredReceivers(config: AlertmanagerConfig, used: Readon
     routeLabels({ route, labels }, alerts) {
       const written = labelsFromObject(route.labels)
       if (written.length === 0) return written
-      const rendered = templates.routeLabels(written, { receiver: route.receiver, groupLabels: labels, alerts, externalUrl })
+      const rendered = templates.routeLabels(written, {
+        receiver: route.receiver,
+        groupLabels: labels,
+        alerts,
+        externalUrl,
+      })
       for (const problem of rendered.problems)
         logger.error({ route: route.id, err: problem }, 'Cannot execute the template of a route label')
       return rendered.labels

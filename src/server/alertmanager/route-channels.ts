@@ -8,7 +8,12 @@ import type { Clock } from '../../ports/clock.ts'
 import type { Alertmanager } from '../../../actors/alertmanager/alertmanager.ts'
 
 /** @param alertmanager null if the node has none. @param node its name in the hive. */
-export function handleRouteChannels(control: ControlPlane, alertmanager: Alertmanager | null, node: string, clock: Clock): void {
+export function handleRouteChannels(
+  control: ControlPlane,
+  alertmanager: Alertmanager | null,
+  node: string,
+  clock: Clock,
+): void {
   const groups = (): AlertGroup[] => alertmanager?.groups() ?? []
   const statusOf = (route: Route, own: readonly AlertGroup[] = []): RouteStatus => ({
     node,

@@ -72,7 +72,8 @@ export class SavedRoutes implements SavedRoutesBackend {
   #parse(text: string, destinations: Destinations | null): AlertmanagerConfig {
     const { alertmanager, clock } = this.#deps
     const { config, problems } = parseSavedConfig(text, alertmanager.options.matcherMode, destinations)
-    if (config === null) throw new PromhiveError('BAD_REQUEST', problems.slice(0, problemsShown).map(printProblem).join('\n'))
+    if (config === null)
+      throw new PromhiveError('BAD_REQUEST', problems.slice(0, problemsShown).map(printProblem).join('\n'))
     const templates = openTemplates(config.saved!.templateFiles, clock)
     if (templates.kind === 'failed') throw new PromhiveError('BAD_REQUEST', `template_files: ${templates.message}`)
     return config
@@ -86,14 +87,18 @@ export class SavedRoutes implements SavedRoutesBackend {
       alertmanager.remove(owner)
     }
     for (const { owner, version, text } of store.list().filter((one) => one.name === name)) {
-      if (this.#tried.get(owner)?.version !== version) this.#tried.set(owner, { version, problem: this.#apply(owner, text) })
+      if (this.#tried.get(owner)?.version !== version)
+        this.#tried.set(owner, { version, problem: this.#apply(owner, text) })
     }
     const problems = [...this.#tried.values()].flatMap(({ problem }) => problem ?? [])
     if (problems.length === 0) notices.remove(invalidNotice)
     else notices.add(invalidNotice, problems)
   }
 
-  /** A document from a node of another release may be invalid here. Then the previous version keeps running. Returns the problem. */
+  /**
+   * A document from a node of another release may be invalid here. Then the previous version keeps running. Returns the
+   * problem.
+   */
   #apply(owner: string, text: string): string | null {
     try {
       this.#deps.alertmanager.apply(this.#parse(text, null), owner)

@@ -16,7 +16,11 @@ import type { Logger } from '../../base/logger.ts'
 import { md5 } from '../../base/digests.ts'
 import { MetricsRegistry } from '../../base/metrics.ts'
 import { localZone } from '../../base/time-zone.ts'
-import { loadAlertmanagerConfig, parseAlertmanagerConfig, type AlertmanagerConfig } from '../../config/alertmanager/alertmanager-config.ts'
+import {
+  loadAlertmanagerConfig,
+  parseAlertmanagerConfig,
+  type AlertmanagerConfig,
+} from '../../config/alertmanager/alertmanager-config.ts'
 import type { DocumentStore } from '../../documents/store.ts'
 import type { AlertmanagerConfigs } from '../../monitors/alertmanager-configs.ts'
 import { leadsToListener } from '../../notifier/own-url.ts'
@@ -58,7 +62,9 @@ const configsWaitMs = 10_000
 
 const reloadFailed = 'Configuration reload of the Alertmanager has failed.'
 
-/** The version of Alertmanager whose API this is. amtool, karma and others use it to decide which requests are possible. */
+/**
+ * The version of Alertmanager whose API this is. amtool, karma and others use it to decide which requests are possible.
+ */
 const apiVersionInfo = { ...buildInfo, version: alertmanagerVersion, buildUser: `promhive ${buildInfo.version}` }
 
 /** What an embedded Alertmanager gets from the server that contains it. */
@@ -108,7 +114,10 @@ export class AlertmanagerServer {
   /** Whether AlertmanagerConfigs changed during the start, after they were read. Joining a cluster can take seconds. */
   #hasUnappliedConfigs = false
 
-  /** Reads the configuration. Throws CONFIG_INVALID. @param hostAccess the access file of the server that contains this Alertmanager */
+  /**
+   * Reads the configuration. Throws CONFIG_INVALID.
+   * @param hostAccess the access file of the server that contains this Alertmanager
+   */
   constructor(
     settings: AlertmanagerSettings,
     logger: Logger,
@@ -134,10 +143,14 @@ export class AlertmanagerServer {
     return this.#open?.alertmanager ?? null
   }
 
-  /** Rejects with CONFIG_INVALID for invalid receivers and templates, and with UNAVAILABLE if it cannot listen at an address. */
+  /**
+   * Rejects with CONFIG_INVALID for invalid receivers and templates, and with UNAVAILABLE if it cannot listen at an
+   * address.
+   */
   async start(host?: Host): Promise<void> {
     this.#hostNotices = host?.notices
-    if (this.#trial !== undefined) this.#shown.set('This is a trial. It notifies nobody, and keeps nothing when it ends.', [])
+    if (this.#trial !== undefined)
+      this.#shown.set('This is a trial. It notifies nobody, and keeps nothing when it ends.', [])
     const { options, flags, routePrefix } = this.#settings
     const clock = this.#clock
     const logger = this.#logger
@@ -194,7 +207,8 @@ export class AlertmanagerServer {
       // An embedded Alertmanager has the command line of its server
       commandLine: commandLineForApi(process.argv),
     })
-    const getRequestsMax = flags['web.get-concurrency'] > 0 ? flags['web.get-concurrency'] : Math.max(8, availableParallelism())
+    const getRequestsMax =
+      flags['web.get-concurrency'] > 0 ? flags['web.get-concurrency'] : Math.max(8, availableParallelism())
     this.#api = await startEdge(
       {
         listenAddresses: listenAddresses(flags),
@@ -216,8 +230,10 @@ export class AlertmanagerServer {
             getRequestsMax,
             requestTimeoutMs: flags['web.timeout'],
             rpc: {
-              unaryMax: flags['api.connect.unary-concurrency'] > 0 ? flags['api.connect.unary-concurrency'] : getRequestsMax,
-              streamsMax: flags['api.connect.stream-concurrency'] > 0 ? flags['api.connect.stream-concurrency'] : getRequestsMax,
+              unaryMax:
+                flags['api.connect.unary-concurrency'] > 0 ? flags['api.connect.unary-concurrency'] : getRequestsMax,
+              streamsMax:
+                flags['api.connect.stream-concurrency'] > 0 ? flags['api.connect.stream-concurrency'] : getRequestsMax,
               timeoutMs: flags['api.connect.unary-timeout'] || flags['web.timeout'],
               streamIdleMs: flags['api.connect.stream-idle-timeout'],
               streamLifetimeMs: flags['api.connect.stream-lifetime'],
@@ -257,7 +273,10 @@ export class AlertmanagerServer {
     return this.#load()
   }
 
-  /** Applies the configuration file again. If the file is invalid, rejects with the problems and keeps the present configuration. */
+  /**
+   * Applies the configuration file again. If the file is invalid, rejects with the problems and keeps the present
+   * configuration.
+   */
   async reload(): Promise<void> {
     const file = this.#settings.flags['config.file']
     try {
@@ -279,7 +298,12 @@ export class AlertmanagerServer {
   /** For the rules of the server that contains this Alertmanager. Null before the start. */
   get own(): OpenAlertmanager['own'] {
     const own = this.#open?.own ?? null
-    return own && { ...own, listensAt: (url) => leadsToListener(url, this.#api?.addresses ?? [], () => this.#machineHosts()) }
+    return (
+      own && {
+        ...own,
+        listensAt: (url) => leadsToListener(url, this.#api?.addresses ?? [], () => this.#machineHosts()),
+      }
+    )
   }
 
   #machineHosts(): readonly string[] {
@@ -303,13 +327,18 @@ export class AlertmanagerServer {
 
     if (this.#configs === null || this.#ofConfigs === null) return file
     const text = this.#ofConfigs.withSections(file.text, this.#configs.sections())
-    return text === file.text ? file : checked(path, parseAlertmanagerConfig(text, path, this.#settings.options.matcherMode))
+    return text === file.text
+      ? file
+      : checked(path, parseAlertmanagerConfig(text, path, this.#settings.options.matcherMode))
   }
 
   #file(): AlertmanagerConfig {
     const path = this.#settings.flags['config.file']
     const env = environmentIf(this.#settings.flags['config.expand-env'])
-    return checked(path, loadAlertmanagerConfig(path, { readFile: this.#files.readFile, mode: this.#settings.options.matcherMode, env }))
+    return checked(
+      path,
+      loadAlertmanagerConfig(path, { readFile: this.#files.readFile, mode: this.#settings.options.matcherMode, env }),
+    )
   }
 
   async #applied(config: AlertmanagerConfig): Promise<void> {

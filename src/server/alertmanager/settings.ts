@@ -41,7 +41,11 @@ export function alertmanagerSettings(
     dataDirectory: flags['storage.path'].replace(/(?<=.)\/+$/, ''),
     routePrefix: `/${prefix.replace(/^\/+|\/+$/g, '')}`,
     options: {
-      matcherMode: features.has('classic-mode') ? 'classic' : features.has('utf8-strict-mode') ? 'utf8-strict' : 'fallback',
+      matcherMode: features.has('classic-mode')
+        ? 'classic'
+        : features.has('utf8-strict-mode')
+          ? 'utf8-strict'
+          : 'fallback',
       externalUrl,
       peerTimeoutMs: flags['cluster.peer-timeout'],
       startDelayMs: flags['dispatch.start-delay'],
@@ -60,9 +64,13 @@ function externalUrlOf(flags: AlertmanagerFlags): string {
   const given = flags['web.external-url']
   const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9093'
   const url = parseHttpUrl(given === '' ? `http://${hostname()}:${port}` : given)
-  if (url === null) throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${redactUrl(given)}: it is not a URL`)
+  if (url === null)
+    throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${redactUrl(given)}: it is not a URL`)
   if (url.protocol !== 'http:' && url.protocol !== 'https:') {
-    throw new PromhiveError('CONFIG_INVALID', `cannot use --web.external-url=${redactUrl(given)}: its scheme is neither http nor https`)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot use --web.external-url=${redactUrl(given)}: its scheme is neither http nor https`,
+    )
   }
   return url.href.replace(/\/+$/, '')
 }

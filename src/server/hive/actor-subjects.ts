@@ -1,4 +1,5 @@
-// The status of targets, rule groups and alert routes, and orders to them, for other programs on NATS (docs/nats-subjects.md).
+// The status of targets, rule groups and alert routes, and orders to them, for other programs on NATS
+// (docs/nats-subjects.md).
 //
 //   program ── JSON on api.‹name› ──▶ any node ── Bus ──▶ the actors on all nodes
 //
@@ -36,7 +37,8 @@ export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
       Object.entries(subjectsOf({ ...deps, request: (channel, payload) => deps.request(channel, payload, onMissing) })),
     )
     const subject = subjects.get(name)
-    if (subject === undefined) throw new PromhiveError('NOT_FOUND', `unknown subject, expected one of: ${[...subjects.keys()].join(', ')}`)
+    if (subject === undefined)
+      throw new PromhiveError('NOT_FOUND', `unknown subject, expected one of: ${[...subjects.keys()].join(', ')}`)
     const [parameters, respond] = subject
     const form = formOf(body, parameters)
     if (name.endsWith('.status')) return respond(form)
@@ -54,7 +56,8 @@ export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
   let pending = 0
   return async (name, body, bytesMax) => {
     try {
-      if (++pending > pendingMax) throw new PromhiveError('UNAVAILABLE', `cannot respond: ${pendingMax} requests are pending`)
+      if (++pending > pendingMax)
+        throw new PromhiveError('UNAVAILABLE', `cannot respond: ${pendingMax} requests are pending`)
       const warnings = new Set<string>()
       const reply = success(await run(name, body, warnings), [...warnings]).body as string
       if (Buffer.byteLength(reply) <= bytesMax) return reply
@@ -70,18 +73,26 @@ export function actorSubjects(deps: SubjectDependencies): ServiceHandler {
   }
 }
 
-function subjectsOf(deps: ControlDependencies & Pick<SubjectDependencies, 'options'>): Readonly<Record<string, Subject>> {
+function subjectsOf(
+  deps: ControlDependencies & Pick<SubjectDependencies, 'options'>,
+): Readonly<Record<string, Subject>> {
   const { options, request } = deps
   const backend = { targets: targetsBackend(deps), rules: rulesBackend(deps) }
   const orders = actorOrders(backend, options)
   const selects = (form: Form, name: string, value: string): boolean => ['', value].includes(form.first(name))
   const targets = async (form: Form) => {
     const all = await backend.targets.active({ pool: form.first('scrapePool') })
-    return { activeTargets: all.filter((one) => selects(form, 'scrapeUrl', one.scrapeUrl)).map((one) => targetData(one, options)) }
+    return {
+      activeTargets: all
+        .filter((one) => selects(form, 'scrapeUrl', one.scrapeUrl))
+        .map((one) => targetData(one, options)),
+    }
   }
   const rules = async (form: Form) => {
     const all = options.agent ? [] : await backend.rules.groups()
-    return { groups: all.filter((one) => selects(form, 'group', one.name)).map((one) => groupData(one, one.rules, false)) }
+    return {
+      groups: all.filter((one) => selects(form, 'group', one.name)).map((one) => groupData(one, one.rules, false)),
+    }
   }
   const routes = async (form: Form) =>
     routesData((await request(channels.routes, null)).filter((one) => selects(form, 'receiver', one.receiver)))
@@ -123,7 +134,8 @@ function formOf(body: Uint8Array, known: readonly string[]): Form {
   } catch (thrown) {
     throw badRequest(`the request is not JSON: ${messageOf(thrown)}`)
   }
-  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) throw badRequest('the request is not a JSON object')
+  if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed))
+    throw badRequest('the request is not a JSON object')
   const form = new Form()
   for (const [name, value] of Object.entries(parsed)) {
     if (!known.includes(name)) throw badRequest(`unknown parameter ${quote(name)}, expected: ${known.join(', ')}`)

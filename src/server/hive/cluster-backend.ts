@@ -73,12 +73,17 @@ export function clusterBackend(
 }
 
 /** Like `findNode`, but throws NOT_FOUND. */
-export function nodeNamed<Node extends Pick<ClusterNode, 'name' | 'number' | 'state'>>(nodes: readonly Node[], asked: string): Node {
+export function nodeNamed<Node extends Pick<ClusterNode, 'name' | 'number' | 'state'>>(
+  nodes: readonly Node[],
+  asked: string,
+): Node {
   const found = findNode(nodes, asked)
   if (found !== undefined) return found
 
   const names = [...new Set(nodes.map(({ name }) => name))].join(', ')
-  throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, { node: asked })
+  throw new PromhiveError('NOT_FOUND', `the hive has no node ${JSON.stringify(asked)}; it has ${names}`, {
+    node: asked,
+  })
 }
 
 function clusterStatus(
@@ -121,7 +126,8 @@ function clusterStatus(
 }
 
 const scrapeTexts = {
-  failing: (name: string) => `The scrapes of ${name} fail, while those of other nodes succeed. Its targets may be down, so it keeps them`,
+  failing: (name: string) =>
+    `The scrapes of ${name} fail, while those of other nodes succeed. Its targets may be down, so it keeps them`,
   'handed-over': (name: string) =>
     `The node ${name} cannot reach targets that other nodes reach: they scrape its failing jobs until it can`,
 }
@@ -147,7 +153,9 @@ function diskStatus(membership: NodeMembership, node: number, space: DiskSpace):
   const report = membership.diskOf(node)
   if (report === undefined) return {}
   const used = usedBytes(report)
-  const otherSizes = membership.table.rows.flatMap(({ ready }, shard) => (ready.includes(node) ? [] : [space.sizeOf(node, shard)]))
+  const otherSizes = membership.table.rows.flatMap(({ ready }, shard) =>
+    ready.includes(node) ? [] : [space.sizeOf(node, shard)],
+  )
   const hasRoom = (otherSizes.length === 0 ? [0] : otherSizes).some((bytes) => space.fits(node, used + bytes))
   return { disk: { usedBytes: used, capacityBytes: capacityBytes(report), hasRoom } }
 }
@@ -155,28 +163,39 @@ function diskStatus(membership: NodeMembership, node: number, space: DiskSpace):
 /** Descriptions of what remains to be done until the hive is settled. */
 function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
   const { table } = membership
-  const many = (count: number, one: string, more: string): string[] => (count === 0 ? [] : [`${count} ${count === 1 ? one : more}`])
+  const many = (count: number, one: string, more: string): string[] =>
+    count === 0 ? [] : [`${count} ${count === 1 ? one : more}`]
   const copying = table.rows.reduce((sum, { learning }) => sum + learning.length, 0)
   const short = underReplicatedShards(membership)
   const leaving = table.nodes.filter(({ state }) => state === 'draining')
   const { here } = membership
   const members = currentNodes(table).length
   const isThere = (node: number): boolean => membership.sinceHeartbeatMs(node) <= lostMs
-  const wrongClocks = currentNodes(table).filter(({ number }) => membership.isAlive(number) && membership.clocks.isWrong(number))
+  const wrongClocks = currentNodes(table).filter(
+    ({ number }) => membership.isAlive(number) && membership.clocks.isWrong(number),
+  )
   const steps = [
     ...wrongClocks.map(({ name }) => `the clock of ${name} is wrong`),
     ...(membership.fence === null ? [] : [`this process takes no more writes: ${membership.fence.why}`]),
-    ...(here === undefined ? [] : [`the NATS servers of this node do not have the table: ${here.length} of ${members} nodes are there`]),
+    ...(here === undefined
+      ? []
+      : [`the NATS servers of this node do not have the table: ${here.length} of ${members} nodes are there`]),
     ...many(copying, 'copy is being made', 'copies are being made'),
     ...many(
       table.rows.filter(({ verified }) => verified !== undefined).length,
       'shard is verified before a copy is dropped',
       'shards are verified before copies are dropped',
     ),
-    ...many(unavailableShards(membership), 'shard has no whole copy on a living node', 'shards have no whole copy on a living node'),
+    ...many(
+      unavailableShards(membership),
+      'shard has no whole copy on a living node',
+      'shards have no whole copy on a living node',
+    ),
     ...many(short, 'shard has fewer copies than it should', 'shards have fewer copies than they should'),
     ...many(shardsWithoutRoom(table, isThere, space).length, 'copy waits for disk space', 'copies wait for disk space'),
-    ...leaving.map(({ name, number }) => `${name} still has ${table.rows.filter(({ ready }) => ready.includes(number)).length}`),
+    ...leaving.map(
+      ({ name, number }) => `${name} still has ${table.rows.filter(({ ready }) => ready.includes(number)).length}`,
+    ),
   ]
   const isPlanned = plannedRows(membership) === table.rows
   return steps.length > 0 || isPlanned ? steps : ['shards are about to move']
@@ -185,7 +204,9 @@ function stepsLeft(membership: NodeMembership, space: DiskSpace): string[] {
 /** Replicas on unresponsive nodes are not counted, because they may be lost. */
 function underReplicatedShards(membership: NodeMembership): number {
   const { table } = membership
-  return table.rows.filter(({ ready }) => ready.filter((node) => membership.isAlive(node)).length < wantedReplicas(table)).length
+  return table.rows.filter(
+    ({ ready }) => ready.filter((node) => membership.isAlive(node)).length < wantedReplicas(table),
+  ).length
 }
 
 /** The number of shards without an in-sync replica on a live node: answers lack their older samples, or all. */
@@ -200,7 +221,11 @@ function wantedReplicas({ copies: replicas, nodes }: ClusterTable): number {
 
 export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
   const { table, number, isApart } = membership
-  const gauge = (name: string, help: string, samples: readonly (readonly [labels: string[], value: number])[]): MetricFamily => ({
+  const gauge = (
+    name: string,
+    help: string,
+    samples: readonly (readonly [labels: string[], value: number])[],
+  ): MetricFamily => ({
     name: `promhive_cluster_${name}`,
     help,
     kind: 'gauge',
@@ -217,16 +242,21 @@ export function clusterMetrics(membership: NodeMembership): MetricFamily[] {
       [['state', 'ready'], table.rows.filter(({ ready }) => ready.includes(number)).length],
       [['state', 'copying'], table.rows.filter(({ learning }) => learning.includes(number)).length],
     ]),
-    gauge('shards_short_of_copies', 'Shards that have fewer in-sync replicas than they should on nodes that are alive.', [
-      [[], underReplicatedShards(membership)],
-    ]),
+    gauge(
+      'shards_short_of_copies',
+      'Shards that have fewer in-sync replicas than they should on nodes that are alive.',
+      [[[], underReplicatedShards(membership)]],
+    ),
     gauge('shards_away', 'Shards that no living node has an in-sync replica of: answers lack samples.', [
       [[], unavailableShards(membership)],
     ]),
     gauge('logs_replaced', 'Logs of shards that the NATS servers had lost and that others took the place of.', [
       [
         [],
-        table.rows.reduce((sum, { logs = [] }) => sum + logs.length - 1 - logs.findLastIndex(({ splitMs }) => splitMs !== undefined), 0),
+        table.rows.reduce(
+          (sum, { logs = [] }) => sum + logs.length - 1 - logs.findLastIndex(({ splitMs }) => splitMs !== undefined),
+          0,
+        ),
       ],
     ]),
     gauge(

@@ -36,7 +36,10 @@ export type JoinOptions = Readonly<{
   certificate: (() => string) | null
   /** The node's memory for series. */
   headBytes: number
-  /** The number of shards in an existing data directory, which becomes the hive's if this node founds it; null for a new directory. */
+  /**
+   * The number of shards in an existing data directory, which becomes the hive's if this node founds it; null for a new
+   * directory.
+   */
   shards: number | null
   /** See MembershipOptions. */
   setDataAside: (() => Promise<void>) | null
@@ -65,7 +68,9 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
   const { flags, dataDirectory, managed } = options
   const { clock, random, disk, logger } = deps
   const directory = `${dataDirectory}/promhive`
-  const { servers, tls, credentials } = parseNatsAddresses(managed?.servers.current().addresses.join() ?? flags['cluster.nats'])
+  const { servers, tls, credentials } = parseNatsAddresses(
+    managed?.servers.current().addresses.join() ?? flags['cluster.nats'],
+  )
   const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9090'
   // not refused, because a hive of one node works that way
   if (Number(port) === 0 && flags['cluster.address'] === '' && managed === null)
@@ -80,8 +85,12 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       servers,
       managed: managed?.servers,
       hive: flags['cluster.hive'],
-      credentials: flags['cluster.nats-credentials'] === '' ? credentials : credentialsOfFile(flags['cluster.nats-credentials']),
-      tls: tls || ca !== '' || cert !== '' ? { ...(ca !== '' && { ca }), ...(cert !== '' && { cert }), ...(key !== '' && { key }) } : null,
+      credentials:
+        flags['cluster.nats-credentials'] === '' ? credentials : credentialsOfFile(flags['cluster.nats-credentials']),
+      tls:
+        tls || ca !== '' || cert !== ''
+          ? { ...(ca !== '' && { ca }), ...(cert !== '' && { cert }), ...(key !== '' && { key }) }
+          : null,
       replicas: flags['cluster.nats-replicas'] || null,
       streamBytesMax: flags['cluster.nats-log-size'] || null,
       name,
@@ -122,7 +131,10 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         .catch((thrown: unknown) => logger.error({}, `${messageOf(thrown)}. End this process`))
         .then(() => announcePresence(nats.bus, identity, () => addressOf(options, port, nats)))
     })
-    logger.info({ hive: flags['cluster.hive'], node: number, nodes: table.nodes.length, shards: table.rows.length }, 'Member of a hive')
+    logger.info(
+      { hive: flags['cluster.hive'], node: number, nodes: table.nodes.length, shards: table.rows.length },
+      'Member of a hive',
+    )
     const natsHealth = streams.watchServers(() => membership.table.rows.length)
     return {
       name,
@@ -133,7 +145,12 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
       membership,
       natsFull: () => nats.link.fullStorage.reason,
       natsHealth,
-      metrics: () => [...clusterMetrics(membership), ...nats.metrics(), natsHealth.metric(), ...(managed?.metrics() ?? [])],
+      metrics: () => [
+        ...clusterMetrics(membership),
+        ...nats.metrics(),
+        natsHealth.metric(),
+        ...(managed?.metrics() ?? []),
+      ],
       async close() {
         natsHealth.stop()
         membership.stop()
@@ -141,7 +158,9 @@ export async function joinHive(options: JoinOptions, deps: JoinDependencies): Pr
         if (isSealed(disk, dataDirectory))
           await streams
             .remove()
-            .catch((thrown: unknown) => logger.warn({ err: messageOf(thrown) }, 'Cannot remove the streams of the former hive'))
+            .catch((thrown: unknown) =>
+              logger.warn({ err: messageOf(thrown) }, 'Cannot remove the streams of the former hive'),
+            )
         await nats.close()
         await managed?.close()
       },
@@ -157,15 +176,24 @@ export function checkHiveFlags(flags: ServeFlags): void {
     throw new PromhiveError('CONFIG_INVALID', `cannot use --${name}=${redactUrl(String(flags[name]))}: ${why}`)
   }
   const shards = flags['cluster.shards']
-  if (shards < 1 || shards > 256 || (shards & (shards - 1)) !== 0) refuse('cluster.shards', 'it must be a power of two up to 256')
+  if (shards < 1 || shards > 256 || (shards & (shards - 1)) !== 0)
+    refuse('cluster.shards', 'it must be a power of two up to 256')
   if (flags['cluster.replicas'] < 1 || flags['cluster.replicas'] > 3) refuse('cluster.replicas', 'it must be 1, 2 or 3')
-  if (flags['cluster.nats'] !== '' && flags['cluster.address'] !== '' && parseHttpUrl(flags['cluster.address']) === null)
+  if (
+    flags['cluster.nats'] !== '' &&
+    flags['cluster.address'] !== '' &&
+    parseHttpUrl(flags['cluster.address']) === null
+  )
     refuse('cluster.address', 'it is not a URL')
   if ((flags['cluster.nats-cert'] === '') !== (flags['cluster.nats-key'] === ''))
     refuse('cluster.nats-cert', '--cluster.nats-cert and --cluster.nats-key belong together')
 }
 
-function addressOf({ flags, routePrefix, certificate, managed }: JoinOptions, port: string, { link }: NatsHive): string {
+function addressOf(
+  { flags, routePrefix, certificate, managed }: JoinOptions,
+  port: string,
+  { link }: NatsHive,
+): string {
   if (managed !== null) return managed.address
   if (flags['cluster.address'] !== '') return flags['cluster.address'].replace(/\/+$/, '')
   const listens = splitHostPort(flags['web.listen-address'][0] ?? '').host

@@ -28,7 +28,10 @@ export async function readObject(
   { disk, http, environment }: PodDependencies,
 ): Promise<KubernetesObject> {
   const namespaces = { ownNamespace: typeof path !== 'string', names: [] }
-  const access = kubernetesAccess({ apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces }, { disk, environment })
+  const access = kubernetesAccess(
+    { apiServer: '', kubeconfigFile, http: defaultHttpClientOptions, namespaces },
+    { disk, environment },
+  )
   const client = http.client(access.http)
   try {
     const url = access.server + (typeof path === 'string' ? path : path(access.ownNamespace))

@@ -1,4 +1,5 @@
-// Says whether a hive, as it is now, would survive the loss of any one machine. Machines are told apart by the hosts in their addresses.
+// Says whether a hive, as it is now, would survive the loss of any one machine. Machines are told apart by the hosts in
+// their addresses.
 import type { NatsRedundancy } from '../../../cluster/nats/server-health.ts'
 import type { ClusterNodeStatus, ClusterStatus, MachineLoss } from '../../../protocols/http/cluster-responses.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
@@ -19,10 +20,12 @@ export function machineLoss(hive: HiveState, nats: NatsRedundancy, isInPods: boo
 
   const weakness = weaknessOf(hive, ({ address }) => machineOf(address))
   if (weakness !== null) return verdict('no', weakness)
-  if (isInPods && weaknessOf(hive, ({ zone }) => zone) !== null) return verdict('unknown', 'Pods of one zone may share a machine')
+  if (isInPods && weaknessOf(hive, ({ zone }) => zone) !== null)
+    return verdict('unknown', 'Pods of one zone may share a machine')
 
   if (nats === 'unknown') return verdict('unknown', 'NATS has not reported on all streams')
-  if (nats !== 'redundant') return verdict('degraded', `Scrapes and alerts would continue, but NATS could stop: ${natsWeaknesses[nats]}`)
+  if (nats !== 'redundant')
+    return verdict('degraded', `Scrapes and alerts would continue, but NATS could stop: ${natsWeaknesses[nats]}`)
   return isInPods ? verdict('unknown', 'The nodes would, but the pods of NATS may share a machine') : verdict('yes')
 }
 
@@ -40,9 +43,12 @@ function weaknessOf(hive: HiveState, placeOf: (node: ClusterNodeStatus) => strin
   for (const lost of Map.groupBy(live, placeOf).values()) {
     const rest = live.filter((node) => !lost.includes(node))
     const names = lost.map(({ name }) => name).join(' and ')
-    if (rest.length === 0) return lost.length === 1 ? `Only ${names} is running` : 'All running nodes are on one machine'
-    if (missingShards(rest) > 0) return `Without ${names}, ${missingShards(rest)} of ${hive.shards.length} shards would be unavailable`
-    if (rest.every(({ scrapes }) => scrapes === 'handed-over')) return `Without ${names}, no node would reach the targets`
+    if (rest.length === 0)
+      return lost.length === 1 ? `Only ${names} is running` : 'All running nodes are on one machine'
+    if (missingShards(rest) > 0)
+      return `Without ${names}, ${missingShards(rest)} of ${hive.shards.length} shards would be unavailable`
+    if (rest.every(({ scrapes }) => scrapes === 'handed-over'))
+      return `Without ${names}, no node would reach the targets`
   }
   return null
 }

@@ -35,7 +35,13 @@ export async function openMemberLog(
     membership.table.rows.map(async (_, shard) => {
       await status.refresh(shard)
       const row = membership.table.rows[shard]!
-      if (membership.isPartitioned || !isAlone(row, membership.number) || row.logs !== undefined || (await log.isThere(shard))) return
+      if (
+        membership.isPartitioned ||
+        !isAlone(row, membership.number) ||
+        row.logs !== undefined ||
+        (await log.isThere(shard))
+      )
+        return
       // if this node founds a hive with existing data, the logs continue after its snapshots
       await log.restart(shard, newestSnapshotOffset(disk, dataDirectory, shard) + 1)
     }),
@@ -48,9 +54,21 @@ export async function openMemberLog(
   )
   const received = new ReceivedRecords({ disk, directory: `${dataDirectory}/promhive/received`, clock, logger })
   const spool = { log: spoolLog, bytes: () => spoolLog.size().bytes, bytesMax: spoolBytesMax, ...replicas }
-  const hiveLog = new HiveLog({ log, status, logStarts: membership.table.rows.map(logOf), spool, series, received, clock, logger })
+  const hiveLog = new HiveLog({
+    log,
+    status,
+    logStarts: membership.table.rows.map(logOf),
+    spool,
+    series,
+    received,
+    clock,
+    logger,
+  })
   const failed = results.find((result) => result.status === 'rejected')
   if (failed !== undefined)
-    logger.warn({ err: String(failed.reason) }, 'The logs of the hive are unavailable: queries see the samples on this node')
+    logger.warn(
+      { err: String(failed.reason) },
+      'The logs of the hive are unavailable: queries see the samples on this node',
+    )
   return { log: hiveLog, received, spoolRoomBytes: () => Math.max(0, spool.bytesMax - spool.bytes()) }
 }

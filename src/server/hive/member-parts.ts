@@ -102,7 +102,12 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   const fetcher = new ReplicaFetcher({ ...deps, hive: membership.table.hive, bytesPerSecond: copyBytesPerSecond })
   const imports = new BlockImports(deps, `${repairDirectory(deps.dataDirectory)}/sizes`)
   const diskRoom = new DiskRoom({ ...deps, imports })
-  const replicas = new ShardReplicas({ ...deps, diskRoom, fetcher, handOver: (...given) => handOver({ ...deps, holders }, ...given) })
+  const replicas = new ShardReplicas({
+    ...deps,
+    diskRoom,
+    fetcher,
+    handOver: (...given) => handOver({ ...deps, holders }, ...given),
+  })
   const own = new ReplicaResponder({ ...deps, replicas })
   const holders: HiveHolders = new HiveHolders({ membership, own, peers, clock })
   // If NATS was down together with this node, the others have spooled records, and have yet to report that
@@ -123,7 +128,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   })
   const repair = new ReplicaRepair({ ...deps, imports, replicas, own, fetcher, responder })
   const lossReports = new LossReports(deps, workers.losses, imports, origins)
-  // Records are written with O_DSYNC. Snapshots need fsync, which may be slow on its own, but are too rare to be measured.
+  // Records are written with O_DSYNC. Snapshots need fsync, which may be slow on its own, but are too rare to be
+  // measured.
   const syncTimer = new SyncTimer(clock)
   membership.reportSyncsBy(() => Math.max(deps.writeTimer.durationMs, syncTimer.durationMs))
   const stops = [
@@ -135,7 +141,8 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
     releaseDepartedWriters(deps),
   ]
   const splitter = new ShardSplitter({ ...deps, replicas })
-  const activeSeries = (shard: ShardId): Promise<number> => workers.requestOwner(shard, operations.activeSeries, { shard })
+  const activeSeries = (shard: ShardId): Promise<number> =>
+    workers.requestOwner(shard, operations.activeSeries, { shard })
   const autoSplit = deps.autoSplit === true ? new AutoSplit({ ...deps, activeSeries }) : null
   let isStopped = false
   return {
@@ -161,9 +168,14 @@ export function startMemberParts(deps: MemberStorageDependencies & OpenMember): 
   }
 }
 
-function unsettledLogs({ membership, workers, hiveLog }: MemberStorageDependencies & OpenMember, replicas: ShardReplicas): string[] {
+function unsettledLogs(
+  { membership, workers, hiveLog }: MemberStorageDependencies & OpenMember,
+  replicas: ShardReplicas,
+): string[] {
   const { rows } = membership.table
-  const owed = rows.filter(({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity).length
+  const owed = rows.filter(
+    ({ ready }, shard) => ready[0] === membership.number && owedUntilMs(membership, shard) > -Infinity,
+  ).length
   const lost = rows.filter((_, shard) => workers.isFollowing(shard) === false && !replicas.isSplitting(shard)).length
   const { outdated } = replicas
   const recordsSpooled = hiveLog.spool.records
@@ -175,7 +187,9 @@ function unsettledLogs({ membership, workers, hiveLog }: MemberStorageDependenci
   ]
 }
 
-/** Called if NATS has no table: asks the other members whether they have contact with the hive on other NATS servers. */
+/**
+ * Called if NATS has no table: asks the other members whether they have contact with the hive on other NATS servers.
+ */
 async function findOthers(membership: Membership, peers: Peers): ReturnType<FindOthers> {
   const { revision } = membership.table
   const others = otherNodes(membership.table, membership.number)

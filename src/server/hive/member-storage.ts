@@ -1,5 +1,6 @@
 // The storage of a node in a hive: all nodes share the log, this node has replicas of some shards,
-// and answers the other nodes' queries for these. This is what the rest of the server sees of it; member-parts.ts does the work.
+// and answers the other nodes' queries for these. This is what the rest of the server sees of it; member-parts.ts does
+// the work.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { orderOthers } from '../../replication/peers/admin-orders.ts'
 import { Cancel, type Cancellation } from '../../base/cancel.ts'
@@ -61,7 +62,10 @@ export class MemberStorage implements HivePart {
   #parts: MemberParts | null = null
   readonly #changes: LogChanges
   #workers: StorageWorkers | null = null
-  /** For each replica at the start, the offset of its snapshot; and whether the last run ended cleanly, with snapshots of all replicas. */
+  /**
+   * For each replica at the start, the offset of its snapshot; and whether the last run ended cleanly, with snapshots
+   * of all replicas.
+   */
   readonly #found: ReadonlyMap<number, number>
   #hasEnded = true
   #records: LocalRecords | null = null
@@ -72,7 +76,8 @@ export class MemberStorage implements HivePart {
   readonly #split = Promise.withResolvers<void>()
   readonly whenSplit = this.#split.promise
   /** Executes this node's part of an order. */
-  obey: PeerResponderDependencies['obey'] = () => Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting'))
+  obey: PeerResponderDependencies['obey'] = () =>
+    Promise.reject(new PromhiveError('UNAVAILABLE', 'this node is starting'))
   /** Responds to the Pushgateway of another node. The default is for a node that runs none. */
   pushgateway: PeerResponderDependencies['pushgateway'] = async () => ({ groups: null })
   readonly requestPeer: Peers['request'] = (...request) => this.#peers.request(...request)
@@ -98,7 +103,8 @@ export class MemberStorage implements HivePart {
       joined: () => this.#parts?.replicas.joined(),
       discardedTo: (shard) => this.#records?.log.writer(shard).discardedTo ?? 0,
       ackedTo: (shard) => this.#records?.log.writer(shard).ackedTo ?? 0,
-      newestMs: async (shard) => (await this.#workers?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
+      newestMs: async (shard) =>
+        (await this.#workers?.requestOwner(shard, operations.since, { shard, offset: 0 }))?.toMs ?? -Infinity,
       isTorn: (...replica) => this.#isTorn(...replica),
     })
     const { rows, split } = membership.table
@@ -106,7 +112,8 @@ export class MemberStorage implements HivePart {
     if (split !== undefined) this.#split.resolve()
     // a replica that is no longer in the table may have samples that others lack
     // the replica of a child has files from its start, and is created before its row
-    const isFirstOwner = (shard: ShardId): boolean => shard < this.firstShards && isAlone(rows[shard]!, membership.number)
+    const isFirstOwner = (shard: ShardId): boolean =>
+      shard < this.firstShards && isAlone(rows[shard]!, membership.number)
     this.held = Array.from({ length: Math.max(rows.length, hiveShardsMax) }, (_, shard) => shard).filter(
       (shard) => isFirstOwner(shard) || disk.exists(shardDirectory(dataDirectory, shard)),
     )
@@ -126,10 +133,13 @@ export class MemberStorage implements HivePart {
     return firstShardsOf(this.#deps.membership.table)
   }
 
-  /** Remote write needs a base at the start of a new shard's log, so such a replica waits until this node has started. */
+  /**
+   * Remote write needs a base at the start of a new shard's log, so such a replica waits until this node has started.
+   */
   async #begins(shard: ShardId, first: Offset): Promise<void> {
     const { membership, clock } = this.#deps
-    if (membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined) while (this.#remoteWrite === null) await clock.sleep(busyPollMs)
+    if (membership.table.rows[shard]!.logs?.at(-1)?.splitMs !== undefined)
+      while (this.#remoteWrite === null) await clock.sleep(busyPollMs)
     else void this.#opened.promise.then((parts) => parts.onLogReplaced(shard, first))
     await this.#remoteWrite?.begins(shard, first)
   }
@@ -184,19 +194,23 @@ export class MemberStorage implements HivePart {
     const modulus = Math.max(ofReplica, modulusOf(shard, this.shards))
     const isOwn = Math.floor(publisher / publisherEpochs) === this.#deps.membership.number
     // If this node failed now, only NATS might have the record, so it is written to disk before it is acknowledged.
-    const written = this.#acks.acknowledges(shard) && this.#mayBeOnlyReplica(shard, isOwn) ? this.#records!.received.writeSoon() : undefined
+    const written =
+      this.#acks.acknowledges(shard) && this.#mayBeOnlyReplica(shard, isOwn)
+        ? this.#records!.received.writeSoon()
+        : undefined
     this.#acks.applied(shard, offset, refusals, publisher, modulus > this.firstShards ? modulus : 1, written)
   }
 
   /**
-   * Whether the other nodes with a shard may lack a record. If this node wrote the record (`isOwn`), nothing shows that NATS delivers
-   * it to other nodes, so a single missing heartbeat is enough to assume that these may lack it.
+   * Whether the other nodes with a shard may lack a record. If this node wrote the record (`isOwn`), nothing shows that
+   * NATS delivers it to other nodes, so a single missing heartbeat is enough to assume that these may lack it.
    */
   #mayBeOnlyReplica(shard: ShardId, isOwn: boolean): boolean {
     const { membership } = this.#deps
     const { ready } = membership.table.rows[shard]!
     const hasIt = (node: NodeId): boolean =>
-      node !== membership.number && (isOwn ? membership.sinceHeartbeatMs(node) < heartbeatDueMs : membership.isAlive(node))
+      node !== membership.number &&
+      (isOwn ? membership.sinceHeartbeatMs(node) < heartbeatDueMs : membership.isAlive(node))
     return (isOwn || ready.length > 1) && !ready.some(hasIt)
   }
 
@@ -218,7 +232,10 @@ export class MemberStorage implements HivePart {
   isCopiedAnew(shard: ShardId): boolean {
     const { membership, logger } = this.#deps
     if (membership.table.rows[shard]!.ready.every((node) => node === membership.number)) return false
-    logger.warn({ shard }, 'The log no longer contains the records that the replica of a shard lacks: the replica is replaced')
+    logger.warn(
+      { shard },
+      'The log no longer contains the records that the replica of a shard lacks: the replica is replaced',
+    )
     this.#renew(shard)
     return true
   }
@@ -228,7 +245,10 @@ export class MemberStorage implements HivePart {
       yield* this.#records!.received.read(shard, from)
     } catch (thrown) {
       if (!(thrown instanceof PromhiveError)) throw thrown
-      this.#deps.logger.error({ shard, from, err: thrown.message }, 'Stored records for a replica of a shard cannot be read completely')
+      this.#deps.logger.error(
+        { shard, from, err: thrown.message },
+        'Stored records for a replica of a shard cannot be read completely',
+      )
     }
   }
 
@@ -268,7 +288,8 @@ export class MemberStorage implements HivePart {
   }
 
   async beforeUnacked(shard: ShardId): Promise<void> {
-    // Records that land after the split marker reach only the parent. This node must send them to the child too, even after a crash.
+    // Records that land after the split marker reach only the parent. This node must send them to the child too, even
+    // after a crash.
     if (nextToSplit(this.#deps.membership.table) === shard) await this.#log.writer(shard).spoolUnacked()
   }
 
@@ -308,7 +329,9 @@ export class MemberStorage implements HivePart {
       sentOf: (shard) => this.#remoteWrite?.sentOf(shard) ?? null,
     })
     // a node that becomes the leader of a shard acknowledges records for which writers are still waiting
-    membership.onChange(() => workers.sendDeferred(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))))
+    membership.onChange(() =>
+      workers.sendDeferred(membership.table.rows.flatMap((_, shard) => (this.mayWait(shard) ? [] : [shard]))),
+    )
     this.#opened.resolve(this.#parts)
     return this.#parts.holders
   }
@@ -336,7 +359,9 @@ export class MemberStorage implements HivePart {
 
   warnings(): string[] {
     const { server } = this.#slowServers
-    return server === null ? [] : [`The NATS server ${server} was slow in the last ten minutes, and was asked to hand over its streams`]
+    return server === null
+      ? []
+      : [`The NATS server ${server} was slow in the last ten minutes, and was asked to hand over its streams`]
   }
 
   metrics(): MetricFamily[] {
@@ -363,8 +388,16 @@ export class MemberStorage implements HivePart {
     const disk = membership.diskOf(membership.number)
     if (this.#records === null || disk === undefined) return []
 
-    const help = 'How much more this node can spool while NATS accepts no records, by the limit of the spool and the free disk space.'
-    return [singleMetric('gauge', 'promhive_cluster_spool_room_bytes', help, Math.min(this.#records.spoolRoomBytes(), disk.freeBytes))]
+    const help =
+      'How much more this node can spool while NATS accepts no records, by the limit of the spool and the free disk space.'
+    return [
+      singleMetric(
+        'gauge',
+        'promhive_cluster_spool_room_bytes',
+        help,
+        Math.min(this.#records.spoolRoomBytes(), disk.freeBytes),
+      ),
+    ]
   }
 
   replicas(): readonly ReplicaStatus[] {
@@ -372,7 +405,11 @@ export class MemberStorage implements HivePart {
   }
 
   /** See orderOthers. */
-  order<Order extends AdminOrder>(order: Order, only?: string, own?: Promise<unknown>): Promise<Map<string, PeerResponse<Order> | Error>> {
+  order<Order extends AdminOrder>(
+    order: Order,
+    only?: string,
+    own?: Promise<unknown>,
+  ): Promise<Map<string, PeerResponse<Order> | Error>> {
     return orderOthers(order, only, this.#deps.membership, this.#peers, own)
   }
 
@@ -393,7 +430,9 @@ export class MemberStorage implements HivePart {
     return this.#parts !== null
   }
 
-  /** Applies the logs to their ends, even if they accept no more records, and writes these records to this node's disk. */
+  /**
+   * Applies the logs to their ends, even if they accept no more records, and writes these records to this node's disk.
+   */
   async saveRecords(): Promise<void> {
     await this.#applyTo(async (shard) => (await this.#deps.log.refresh(shard)).end)
     await this.#records!.received.write()
@@ -435,7 +474,9 @@ export class MemberStorage implements HivePart {
   }
 
   /** The path and handler for requests of other nodes. */
-  endpoint(routePrefix: string): Readonly<{ path: string; serve: (request: IncomingMessage, response: ServerResponse) => void }> {
+  endpoint(
+    routePrefix: string,
+  ): Readonly<{ path: string; serve: (request: IncomingMessage, response: ServerResponse) => void }> {
     return {
       path: routePrefix.replace(/\/$/, '') + peerPath,
       serve: (request, response) => void servePeer(this, this.#deps.membership.table.secret, request, response),

@@ -1,5 +1,5 @@
-// A hive divides the blocks of a new node into shards, and copies them to other nodes. Restored samples cannot be told from others after
-// that, so the node applies the deletions since its backup before it founds or joins the hive.
+// A hive divides the blocks of a new node into shards, and copies them to other nodes. Restored samples cannot be told
+// from others after that, so the node applies the deletions since its backup before it founds or joins the hive.
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -27,8 +27,15 @@ type Dependencies = Readonly<{ disk: Disk; clock: Clock; logger: Logger }>
 
 const cacheBytes = 8 << 20
 
-/** Does nothing unless `restore-backup` has made the data directory, and no storage has opened it yet. Throws like `missedDeletions`. */
-export async function deleteInRestoredBlocks(externalLabels: Labels, settings: Settings, deps: Dependencies): Promise<void> {
+/**
+ * Does nothing unless `restore-backup` has made the data directory, and no storage has opened it yet. Throws like
+ * `missedDeletions`.
+ */
+export async function deleteInRestoredBlocks(
+  externalLabels: Labels,
+  settings: Settings,
+  deps: Dependencies,
+): Promise<void> {
   const { disk, logger } = deps
   const { dataDirectory } = settings
   const origin = readOriginIn(disk, dataDirectory, logger)

@@ -59,7 +59,10 @@ export async function openHiveNode(
   const web = webConfig === '' ? null : new WebConfigFile(webConfig, webFiles)
   checkHiveFlags(flags)
   startOver(deps.disk, dataDirectory)
-  const managed = flags['cluster.nats'] === '' ? await (await import('./managed/managed-node.ts')).ManagedNode.open(settings, deps) : null
+  const managed =
+    flags['cluster.nats'] === ''
+      ? await (await import('./managed/managed-node.ts')).ManagedNode.open(settings, deps)
+      : null
   const shards = shardsOf(deps.disk, dataDirectory)
   const isNew = !deps.disk.exists(`${dataDirectory}/promhive/member.json`)
   // What a failed --cluster.init or --cluster.join has left would mark this member as one with managed NATS
@@ -70,7 +73,8 @@ export async function openHiveNode(
     await sendRest(settings, loaded, alone, logger)
     await alone.close()
   }
-  const isRestored = blockNames(deps.disk, dataDirectory).length > 0 || deps.disk.exists(`${dataDirectory}/${originFile}`)
+  const isRestored =
+    blockNames(deps.disk, dataDirectory).length > 0 || deps.disk.exists(`${dataDirectory}/${originFile}`)
   const hasData = isNew && (shards !== null || isRestored)
 
   const { externalLabels } = loaded.config.global
@@ -87,7 +91,10 @@ export async function openHiveNode(
       const found = await origin()
       // A data directory of release 0.3 has no record of the deletions that it has applied
       if (bucket !== null && found !== null && (found.id || readOrigin(deps.disk, dataDirectory, logger) !== null)) {
-        missedDeletions = await matchingSamples(alone.workers, await bucket.missedDeletions(found, externalLabels, settings, deps))
+        missedDeletions = await matchingSamples(
+          alone.workers,
+          await bucket.missedDeletions(found, externalLabels, settings, deps),
+        )
       }
       await seal({ ...deps, dataDirectory, origin }, write)
     } finally {
@@ -124,7 +131,10 @@ export async function openHiveNode(
   managed?.attach(hive.membership, storage)
   const leave = async (): Promise<void> => {
     if (statefulSet === '' || !(await isScaledAway(statefulSet, flags['cluster.name'], kubeconfig, ports))) return
-    logger.info({ statefulSet }, 'The StatefulSet was scaled down: this node gives its samples to others, and ends then')
+    logger.info(
+      { statefulSet },
+      'The StatefulSet was scaled down: this node gives its samples to others, and ends then',
+    )
     await hive.membership.leave()
   }
   const backend: HiveNode['backend'] = (request, setupWarnings) => {

@@ -1,4 +1,5 @@
-// The HTTP route between the nodes of a hive. The web configuration's users do not apply to it, so it checks the hive's secret first.
+// The HTTP route between the nodes of a hive. The web configuration's users do not apply to it, so it checks the hive's
+// secret first.
 import { timingSafeEqual } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import {
@@ -28,14 +29,22 @@ function secretRefusal(secret: string, hiveSecret: string): Reply | null {
   return isCorrect ? null : { status: 403, body: utf8Bytes('this is for nodes of the hive') }
 }
 
-export async function servePeer(node: Responder, hiveSecret: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
+export async function servePeer(
+  node: Responder,
+  hiveSecret: string,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   const gone = new Cancel()
   response.once('close', () => gone.cancel())
   const secret = String(request.headers[peerSecretHeader] ?? '')
   let reply = secretRefusal(secret, hiveSecret)
   if (reply === null) {
     const body = await readBody({ raw: request, memory: new RequestMemory() }, requestBytesMax).catch(() => null)
-    reply = body === null ? { status: 413, body: utf8Bytes('the request is too large') } : await node.respond(secret, body.bytes, gone)
+    reply =
+      body === null
+        ? { status: 413, body: utf8Bytes('the request is too large') }
+        : await node.respond(secret, body.bytes, gone)
     body?.release()
   }
   if (gone.aborted) return
@@ -60,7 +69,10 @@ export async function respondToPeer(
     return { status: 200, body: encodePeerMessage(await response) }
   } catch (thrown) {
     if (!(thrown instanceof PromhiveError))
-      logger.error({ err: thrown instanceof Error ? thrown.stack : String(thrown) }, 'BUG: a question of another node failed')
+      logger.error(
+        { err: thrown instanceof Error ? thrown.stack : String(thrown) },
+        'BUG: a question of another node failed',
+      )
     return { status: 500, body: encodeFailure(thrown) }
   }
 }

@@ -1,4 +1,5 @@
-// When a single node founds a hive, its remote write may have a backlog. The hive's log begins after these samples, so they are sent first.
+// When a single node founds a hive, its remote write may have a backlog. The hive's log begins after these samples, so
+// they are sent first.
 import { MetricsRegistry } from '../../base/metrics.ts'
 import type { Logger } from '../../base/logger.ts'
 import { nodeClock } from '../../ports/node/clock.ts'
@@ -13,10 +14,20 @@ import type { Settings } from '../prometheus/settings.ts'
 import type { Storage } from '../storage/storage.ts'
 
 /** Sends the backlog, with the same deadline as at the end of a program. */
-export async function sendRest({ flags, dataDirectory }: Settings, { config }: Loaded, storage: Storage, logger: Logger): Promise<void> {
+export async function sendRest(
+  { flags, dataDirectory }: Settings,
+  { config }: Loaded,
+  storage: Storage,
+  logger: Logger,
+): Promise<void> {
   const { log, workers } = storage
   const disk = nodeDisk()
-  if (log === null || config.remoteWrite.length === 0 || !disk.exists(`${dataDirectory}/promhive/remote-write/places.json`)) return
+  if (
+    log === null ||
+    config.remoteWrite.length === 0 ||
+    !disk.exists(`${dataDirectory}/promhive/remote-write/places.json`)
+  )
+    return
   const userAgent = `Prometheus/${buildInfo.version}`
   const clock = nodeClock()
   const flushDeadlineMs = flags['storage.remote.flush-deadline']
@@ -37,7 +48,12 @@ export async function sendRest({ flags, dataDirectory }: Settings, { config }: L
     flushDeadlineMs,
   })
   await remoteWrite.apply(config.remoteWrite, config.global.externalLabels)
-  for (const endMs = clock.monotonicMs() + flushDeadlineMs; !remoteWrite.isCaughtUp && clock.monotonicMs() < endMs;) await clock.sleep(50)
-  if (!remoteWrite.isCaughtUp) logger.error({}, 'samples that were not sent by remote write before this node founds a hive are dropped: the receiver does not accept them') // prettier-ignore
+  for (const endMs = clock.monotonicMs() + flushDeadlineMs; !remoteWrite.isCaughtUp && clock.monotonicMs() < endMs;)
+    await clock.sleep(50)
+  if (!remoteWrite.isCaughtUp)
+    logger.error(
+      {},
+      'samples that were not sent by remote write before this node founds a hive are dropped: the receiver does not accept them',
+    )
   await remoteWrite.stop()
 }

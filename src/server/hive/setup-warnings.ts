@@ -36,10 +36,17 @@ export type SetupDependencies = Readonly<{
 
 const firstDiscoveryMs = 1_000
 const checkEveryMs = 10_000
-/** Nodes discover a change at different times, so a difference counts only after it has stayed the same for this long. */
+/**
+ * Nodes discover a change at different times, so a difference counts only after it has stayed the same for this long.
+ */
 const graceMs = 60_000
 /** Flags that change what is stored or returned. */
-const equalFlags = ['enable-feature', 'query.lookback-delta', 'query.replica-label', 'web.remote-write-receiver.replica-label'] as const
+const equalFlags = [
+  'enable-feature',
+  'query.lookback-delta',
+  'query.replica-label',
+  'web.remote-write-receiver.replica-label',
+] as const
 
 export class SetupWarnings {
   readonly #deps: SetupDependencies
@@ -98,7 +105,11 @@ export class SetupWarnings {
         const theirs = new Map(other[kind])
         for (const [name, checksum] of own[kind])
           if ((theirs.get(name) ?? checksum) !== checksum)
-            yield { key: [number, kind, name, checksum, theirs.get(name)].join(), node, warning: differenceTexts[kind](name) }
+            yield {
+              key: [number, kind, name, checksum, theirs.get(name)].join(),
+              node,
+              warning: differenceTexts[kind](name),
+            }
       }
     }
   }
@@ -108,7 +119,9 @@ export async function hasFilesystemBucket({ flags, hasHistory }: Settings, disk:
   if (!hasHistory) return false
   const { parseObjstoreConfig } = await import('../../config/objstore/config.ts')
   const file = flags['objstore.config-file']
-  return parseObjstoreConfig(flags['objstore.config'] || decodeText(disk.read(file)), file).config?.kind === 'FILESYSTEM'
+  return (
+    parseObjstoreConfig(flags['objstore.config'] || decodeText(disk.read(file)), file).config?.kind === 'FILESYSTEM'
+  )
 }
 
 const differenceTexts = {
@@ -134,7 +147,10 @@ function summaryOf({ settings, config, membership }: SetupDependencies, { target
   return { node: membership.number, flags: [...flags, ...given], jobs: [...jobs] }
 }
 
-function* ownWarnings({ settings, config, isBucketDirectory, membership }: SetupDependencies, discovered: Discovered): Iterable<string> {
+function* ownWarnings(
+  { settings, config, isBucketDirectory, membership }: SetupDependencies,
+  discovered: Discovered,
+): Iterable<string> {
   const { flags, features } = settings
   if (flags['web.enable-otlp-receiver'] && features.has('otlp-deltatocumulative'))
     yield 'Each node adds up only the OTLP deltas that it receives. Send all deltas of a series to one node, or send cumulative metrics'
@@ -144,16 +160,26 @@ function* ownWarnings({ settings, config, isBucketDirectory, membership }: Setup
   if (currentNodes(membership.table).every(({ address }) => isLoopbackUrl(address))) return
   // The embedded Pushgateways have the same groups
   const gatewayPorts = flags['pushgateway.web.listen-address'].map((address) => /:(\d+)$/.exec(address)?.[1])
-  const isSameEverywhere = (url: string): boolean => isProbeUrl(url) || gatewayPorts.includes(/:(\d+)\//.exec(url)?.[1] ?? '')
+  const isSameEverywhere = (url: string): boolean =>
+    isProbeUrl(url) || gatewayPorts.includes(/:(\d+)\//.exec(url)?.[1] ?? '')
   const isNamed = (job: string): boolean =>
     membership.table.nats !== undefined &&
-    discovered.targets.every((target) => target.job !== job || target.machine === undefined || isOfOneNode(target, membership.table))
+    discovered.targets.every(
+      (target) => target.job !== job || target.machine === undefined || isOfOneNode(target, membership.table),
+    )
   // With the example configuration, each node scrapes only itself
-  const targets = settings.example === undefined ? discovered.loopbackTargets.filter(({ url }) => !isSameEverywhere(url)) : []
-  const receivers = { remote_write: config().remoteWrite, remote_read: config().remoteRead, alerting: discovered.alertmanagers }
+  const targets =
+    settings.example === undefined ? discovered.loopbackTargets.filter(({ url }) => !isSameEverywhere(url)) : []
+  const receivers = {
+    remote_write: config().remoteWrite,
+    remote_read: config().remoteRead,
+    alerting: discovered.alertmanagers,
+  }
   const users = [
     ...[...new Set(targets.map(({ job }) => job))].filter((job) => !isNamed(job)).map((job) => `job ${quote(job)}`),
-    ...Object.entries(receivers).flatMap(([section, all]) => (all.some(({ url }) => isLoopbackUrl(url)) ? [section] : [])),
+    ...Object.entries(receivers).flatMap(([section, all]) =>
+      all.some(({ url }) => isLoopbackUrl(url)) ? [section] : [],
+    ),
   ]
   if (users.length > 0)
     yield `A loopback address means whichever node does the work at the moment. Unless all nodes run on one machine, use host names in ${users.join(', ')}`

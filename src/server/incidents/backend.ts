@@ -31,7 +31,9 @@ export type IncidentDependencies = Readonly<{
 }>
 type Series = Pick<SeriesBackend, 'reserving' | 'samples' | 'labelValues'>
 
-/** Limits the samples that one request reads: those of 100 alerts that are active for 35 days, at an interval of 15 s. */
+/**
+ * Limits the samples that one request reads: those of 100 alerts that are active for 35 days, at an interval of 15 s.
+ */
 const samplesMax = 20_000_000
 
 /** Also gives the record its access to samples. */
@@ -48,12 +50,20 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
   ): Promise<WithWarnings<T>> => {
     const login = request.authorization ?? ''
     if (request.port === 'alertmanager' && (await serverExcludes(login)))
-      throw new PromhiveError('FORBIDDEN', 'the server has its own users (--web.config.file): request incidents at its address')
+      throw new PromhiveError(
+        'FORBIDDEN',
+        'the server has its own users (--web.config.file): request incidents at its address',
+      )
     const hidesAlertmanager = request.port === 'server' && (await alertmanagerExcludes(login))
-    const samples = { select: sampleReader(series, request), gapMs: gapMsOf(deps), isLive: deps.hasOnlySamples === true }
+    const samples = {
+      select: sampleReader(series, request),
+      gapMs: gapMsOf(deps),
+      isLive: deps.hasOnlySamples === true,
+    }
     const reader = await deps.incidents.reader({ scope: request.scope, samples, hidesAlertmanager })
     const data = await work(reader)
-    const ofBucket = filter === undefined ? [] : await bucketWarnings(deps, series, request, filter, reader.recordedSinceMs)
+    const ofBucket =
+      filter === undefined ? [] : await bucketWarnings(deps, series, request, filter, reader.recordedSinceMs)
     return { data, warnings: [...reader.warnings, ...ofBucket] }
   }
   return {
@@ -74,10 +84,16 @@ export function incidentsBackend(deps: IncidentDependencies, series: Series): In
 /** Reads the local samples of all tenants. */
 function deploymentSource(storage: Storage, series: Series): DeploymentSource {
   const cancellation = new Cancel()
-  return { ...selectorReads(shardsQueryable(storage), cancellation), select: sampleReader(series, { scope: null, cancellation }) }
+  return {
+    ...selectorReads(shardsQueryable(storage), cancellation),
+    select: sampleReader(series, { scope: null, cancellation }),
+  }
 }
 
-/** Only local samples are read, because queries of the bucket hide staleness markers. Warns if the bucket has earlier alerts. */
+/**
+ * Only local samples are read, because queries of the bucket hide staleness markers. Warns if the bucket has earlier
+ * alerts.
+ */
 async function bucketWarnings(
   { settings: { flags }, queries }: IncidentDependencies,
   series: Series,
@@ -94,7 +110,13 @@ async function bucketWarnings(
       equals(metricNameLabel, 'ALERTS'),
       ...ofUser,
     ])
-    const query = { matchers, startMs: filter.startMs, endMs, limit: 1, ...(scope !== null && { scope: scope.matchers }) }
+    const query = {
+      matchers,
+      startMs: filter.startMs,
+      endMs,
+      limit: 1,
+      ...(scope !== null && { scope: scope.matchers }),
+    }
     const { values, warnings } = await series.labelValues(metricNameLabel, query, cancellation)
     return values.length === 0
       ? warnings
@@ -105,7 +127,10 @@ async function bucketWarnings(
   }
 }
 
-function sampleReader(series: Series, { scope, cancellation }: Pick<IncidentRequest, 'scope' | 'cancellation'>): SampleSource['select'] {
+function sampleReader(
+  series: Series,
+  { scope, cancellation }: Pick<IncidentRequest, 'scope' | 'cancellation'>,
+): SampleSource['select'] {
   const advice = 'shorten the range, or add matchers'
   let left = samplesMax
   return async (matchers, startMs, endMs) => {
@@ -117,9 +142,14 @@ function sampleReader(series: Series, { scope, cancellation }: Pick<IncidentRequ
   }
 }
 
-/** As in queries, a series ends after the lookback. But that must not split the alerts of a group with a long interval. */
+/**
+ * As in queries, a series ends after the lookback. But that must not split the alerts of a group with a long interval.
+ */
 function gapMsOf({ settings, loaded }: IncidentDependencies): number {
   const { config, groups } = loaded()
-  const intervalMs = groups.reduce((most, group) => Math.max(most, group.intervalMs ?? 0), config.global.evaluationIntervalMs)
+  const intervalMs = groups.reduce(
+    (most, group) => Math.max(most, group.intervalMs ?? 0),
+    config.global.evaluationIntervalMs,
+  )
   return Math.max(settings.flags['query.lookback-delta'], 1.5 * intervalMs)
 }

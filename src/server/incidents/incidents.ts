@@ -1,5 +1,5 @@
-// The record of incidents of a server: its store, the recorder that rules and the embedded Alertmanager call, and the exchange with other
-// nodes. It outlives both of these, so that it gets their first and last facts.
+// The record of incidents of a server: its store, the recorder that rules and the embedded Alertmanager call, and the
+// exchange with other nodes. It outlives both of these, so that it gets their first and last facts.
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import { incidentsFile } from '../../../protocols/http/backup-responses.ts'
 import { ClockSteps } from '../../alerting/alerts/clock-steps.ts'
@@ -29,7 +29,10 @@ export type IncidentPorts = Readonly<{
 
 const pollEveryMs = 1_000
 const reviewEveryMs = 60_000
-/** Expired incidents are hidden at once. They are deleted when the clock has been steady for this long, so a wrong one can be corrected. */
+/**
+ * Expired incidents are hidden at once. They are deleted when the clock has been steady for this long, so a wrong one
+ * can be corrected.
+ */
 const steadyMs = 6 * 3_600_000
 const clockSetMs = 3_600_000
 /** How long a request waits for the file to be read, or for deployments. */
@@ -53,7 +56,10 @@ export class Incidents {
   #expireAfterMs: number
   #isClosed = false
 
-  constructor({ flags, dataDirectory, memory }: Pick<Settings, 'flags' | 'dataDirectory' | 'memory'>, ports: IncidentPorts) {
+  constructor(
+    { flags, dataDirectory, memory }: Pick<Settings, 'flags' | 'dataDirectory' | 'memory'>,
+    ports: IncidentPorts,
+  ) {
     const { clock, disk, hive, scopeLabel = () => '' } = (this.#ports = ports)
     this.#tenantLabel = scopeLabel
     this.#steps = new ClockSteps(clock)
@@ -71,7 +77,10 @@ export class Incidents {
     this.recorder = new IncidentRecorder({ store: this.store, tenantLabel: scopeLabel, isCurrent })
   }
 
-  /** To be called when this process has locked the data directory. The file is read in the background, and facts wait for it. */
+  /**
+   * To be called when this process has locked the data directory. The file is read in the background, and facts wait
+   * for it.
+   */
   open(): void {
     void this.store.load().then(() => this.#start())
   }
@@ -106,8 +115,13 @@ export class Incidents {
   /** Throws UNAVAILABLE if the file has not been read. */
   async reader(request: Pick<ReaderDependencies, 'scope' | 'samples' | 'hidesAlertmanager'>): Promise<IncidentReader> {
     const { store } = this
-    if (!store.isLoaded && store.problem === null) await Promise.race([this.#loaded.promise, this.#ports.clock.sleep(loadMsMax)])
-    if (!store.isLoaded) throw new PromhiveError('UNAVAILABLE', 'the record of incidents has not been read yet; the log says if that fails')
+    if (!store.isLoaded && store.problem === null)
+      await Promise.race([this.#loaded.promise, this.#ports.clock.sleep(loadMsMax)])
+    if (!store.isLoaded)
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        'the record of incidents has not been read yet; the log says if that fails',
+      )
     return new IncidentReader({ ...request, store, tenantLabel: this.#tenantLabel(), warnings: this.#hiveWarnings() })
   }
 
@@ -127,10 +141,30 @@ export class Incidents {
     return [
       singleMetric('gauge', 'promhive_incidents', 'Number of incidents in the record.', index.count),
       singleMetric('gauge', 'promhive_incidents_size_bytes', 'Size of the record of incidents.', index.size),
-      singleMetric('gauge', 'promhive_incidents_size_limit_bytes', 'Size above which incidents are evicted.', options.sizeMax),
-      singleMetric('counter', 'promhive_incidents_evicted_total', 'Incidents removed early to keep the size.', counts.evicted),
-      singleMetric('counter', 'promhive_incidents_dropped_updates_total', 'Updates of incidents that were not recorded.', counts.dropped),
-      singleMetric('gauge', 'promhive_incidents_file_failing', 'Whether the file cannot be read or written.', Number(problem !== null)),
+      singleMetric(
+        'gauge',
+        'promhive_incidents_size_limit_bytes',
+        'Size above which incidents are evicted.',
+        options.sizeMax,
+      ),
+      singleMetric(
+        'counter',
+        'promhive_incidents_evicted_total',
+        'Incidents removed early to keep the size.',
+        counts.evicted,
+      ),
+      singleMetric(
+        'counter',
+        'promhive_incidents_dropped_updates_total',
+        'Updates of incidents that were not recorded.',
+        counts.dropped,
+      ),
+      singleMetric(
+        'gauge',
+        'promhive_incidents_file_failing',
+        'Whether the file cannot be read or written.',
+        Number(problem !== null),
+      ),
     ]
   }
 

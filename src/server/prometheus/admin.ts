@@ -26,8 +26,15 @@ import { ulidFrom } from '../../tsdb/block/ulid.ts'
 import { originOf } from '../../data-directory/origin.ts'
 import { writeOrigin } from '../../storage/shared/origin-file.ts'
 
-/** Sends an order to the other nodes of a hive, or only to the one with this name. See src/replication/peers/admin-orders.ts. */
-export type OrderOthers = <Order extends AdminOrder>(order: Order, only?: string, own?: Promise<unknown>) => Promise<Outcomes<Order>>
+/**
+ * Sends an order to the other nodes of a hive, or only to the one with this name. See
+ * src/replication/peers/admin-orders.ts.
+ */
+export type OrderOthers = <Order extends AdminOrder>(
+  order: Order,
+  only?: string,
+  own?: Promise<unknown>,
+) => Promise<Outcomes<Order>>
 /** By node name. A node whose failure is tolerated has its error instead of a response. */
 type Outcomes<Order extends AdminOrder> = ReadonlyMap<string, PeerResponse<Order> | Error>
 
@@ -77,7 +84,10 @@ export class Admin implements AdminBackend {
     const blocks = await repair?.imports.presentBlocks()
     const nowMs = Math.ceil(clock.nowMs())
     const { newestMs = nowMs, ofAllServers = false, owner } = history?.deleting.scope() ?? {}
-    const times = { startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER), endMs: Math.min(endMs, Math.max(nowMs, newestMs)) }
+    const times = {
+      startMs: Math.max(startMs, Number.MIN_SAFE_INTEGER),
+      endMs: Math.min(endMs, Math.max(nowMs, newestMs)),
+    }
     const deletions = selectors.map((matchers) => {
       const request = { id: ulidFrom(nowMs, random.bytes(16).join()), ...times, ofAllServers, ...(owner && { owner }) }
       return { matchers, startMs, endMs, ...blocks, request }
@@ -113,14 +123,21 @@ export class Admin implements AdminBackend {
     const name = this.#newName()
     const origin = await originOf(this.#deps, this.#deps.holders)
     try {
-      const responses = [...(await this.#everywhere({ kind: 'startBackup', name, withState: true, stateFolders, origin }))]
+      const responses = [
+        ...(await this.#everywhere({ kind: 'startBackup', name, withState: true, stateFolders, origin })),
+      ]
       const parts = responses.flatMap(([node, all]) => {
         if (all instanceof Error) return []
-        if (!Array.isArray(all)) throw new PromhiveError('UNAVAILABLE', `cannot start a backup: ${node} runs a version before 0.2.0`)
+        if (!Array.isArray(all))
+          throw new PromhiveError('UNAVAILABLE', `cannot start a backup: ${node} runs a version before 0.2.0`)
         const kindOf = ({ path }: BackupFile) => (stateFolders.includes(path.split('/')[0]!) ? 'state' : 'files')
         return [{ node, files: [], ...Object.groupBy(all, kindOf) }]
       })
-      return { name, parts, skipped: responses.flatMap(([node, error]) => (error instanceof Error ? [{ node, why: error.message }] : [])) }
+      return {
+        name,
+        parts,
+        skipped: responses.flatMap(([node, error]) => (error instanceof Error ? [{ node, why: error.message }] : [])),
+      }
     } catch (thrown) {
       await this.endBackup(name).catch(() => {})
       throw thrown
@@ -183,7 +200,10 @@ export class Admin implements AdminBackend {
     return `${time}-${Buffer.from(random.bytes(8)).toString('hex')}`
   }
 
-  /** A backup must be complete. A snapshot only reports its losses, because it is the way to save what is left on a failing disk. */
+  /**
+   * A backup must be complete. A snapshot only reports its losses, because it is the way to save what is left on a
+   * failing disk.
+   */
   async #writeSnapshot(order: SnapshotOrder): Promise<Readonly<{ directory: string; losses: readonly string[] }>> {
     const { name } = order
     const isBackup = order.kind === 'startBackup'
@@ -192,20 +212,26 @@ export class Admin implements AdminBackend {
     if (disk.exists(`${all}/${name}`)) throw new PromhiveError('INTERNAL', `cannot create snapshot ${name}: it exists`)
     makeDurableDirectory(disk, all)
     // Removes unfinished snapshots of servers that were killed
-    for (const left of disk.list(all)) if (left.endsWith('.tmp') && !this.#unfinished.has(left)) disk.remove(`${all}/${left}`)
+    for (const left of disk.list(all))
+      if (left.endsWith('.tmp') && !this.#unfinished.has(left)) disk.remove(`${all}/${left}`)
     const temporary = `${name}.tmp`
     this.#unfinished.add(temporary)
     try {
       makeDurableDirectory(disk, `${all}/${temporary}`)
       await appender.drain()
-      const [, seen] = await workers.losses.during(() => workers.snapshotTo(`${all}/${temporary}`, !isBackup && order.skipHead))
+      const [, seen] = await workers.losses.during(() =>
+        workers.snapshotTo(`${all}/${temporary}`, !isBackup && order.skipHead),
+      )
       // An import that has ended meanwhile may be in neither the foreign blocks nor those of the shard
       const lacking = seen.filter(
-        ({ shard, id, isCovered }) => !isCovered || !workers.losses.all.some((one) => one.shard === shard && one.id === id),
+        ({ shard, id, isCovered }) =>
+          !isCovered || !workers.losses.all.some((one) => one.shard === shard && one.id === id),
       )
       const losses = [...new Set(lacking.map(printLoss))]
-      if (isBackup && losses.length > 0) throw new PromhiveError('UNAVAILABLE', `${losses[0]}. Run promhive cluster verify, and try again`)
-      // The server that starts on a hive's snapshot has another number of shards, and so has a hive that imports a backup
+      if (isBackup && losses.length > 0)
+        throw new PromhiveError('UNAVAILABLE', `${losses[0]}. Run promhive cluster verify, and try again`)
+      // The server that starts on a hive's snapshot has another number of shards, and so has a hive that imports a
+      // backup
       if (isBackup || this.#deps.orderOthers !== null)
         await takeSlices(makeForeign(disk, `${all}/${temporary}`, dataDirectory), this.#deps.clock)
       if (isBackup && order.withState === true && this.#deps.isDrained?.() !== true) {

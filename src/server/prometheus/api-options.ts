@@ -4,11 +4,16 @@ import { webFiles } from '../../config/node/web-files.ts'
 import type { Settings } from './settings.ts'
 import { requestLimits } from '../request-limits.ts'
 
-export function apiOptions({ flags, features, externalUrl, routePrefix, memory }: Settings, random: Random): ApiOptions {
+export function apiOptions(
+  { flags, features, externalUrl, routePrefix, memory }: Settings,
+  random: Random,
+): ApiOptions {
   return {
     listenAddresses: flags['web.listen-address'],
     webConfig: flags['web.config.file'] === '' ? null : { path: flags['web.config.file'], files: webFiles },
-    openPaths: flags['web.open-probes'] ? ['/-/healthy', '/-/ready'].map((path) => (routePrefix === '/' ? path : routePrefix + path)) : [],
+    openPaths: flags['web.open-probes']
+      ? ['/-/healthy', '/-/ready'].map((path) => (routePrefix === '/' ? path : routePrefix + path))
+      : [],
     externalUrl,
     routePrefix,
     readTimeoutMs: flags['web.read-timeout'],
@@ -22,7 +27,9 @@ export function apiOptions({ flags, features, externalUrl, routePrefix, memory }
     enableAdminApi: flags['web.enable-admin-api'],
     enableSilences: flags['web.enable-silences'],
     enableRemoteWriteReceiver: flags['web.enable-remote-write-receiver'],
-    remoteWriteMessages: flags['web.remote-write-receiver.accepted-protobuf-messages'] as ApiOptions['remoteWriteMessages'],
+    remoteWriteMessages: flags[
+      'web.remote-write-receiver.accepted-protobuf-messages'
+    ] as ApiOptions['remoteWriteMessages'],
     replicaLabels: flags['web.remote-write-receiver.replica-label'],
     typeAndUnitLabels: features.has('type-and-unit-labels'),
     startTimestampZeros: features.has('created-timestamp-zero-ingestion'),

@@ -1,5 +1,5 @@
-// Answers the requests of the HTTP API (src/api/prometheus/backend.ts). Each request goes to the actor that owns the data.
-// Methods that need the storage are called only when it is ready; src/api sees to that.
+// Answers the requests of the HTTP API (src/api/prometheus/backend.ts). Each request goes to the actor that owns the
+// data. Methods that need the storage are called only when it is ready; src/api sees to that.
 import { PromhiveError } from '../../base/errors.ts'
 import { onFirstUse } from '../../base/first-use.ts'
 import { labelLookups } from '../../api/prometheus/dashboards/label-lookups.ts'
@@ -43,7 +43,10 @@ export type BackendDependencies = ReadDependencies &
     admin: () => ApiBackend['admin']
   }>
 
-/** A new server has scraped all targets after one interval, and the time that discovery takes. Jobs with long intervals are small. */
+/**
+ * A new server has scraped all targets after one interval, and the time that discovery takes. Jobs with long intervals
+ * are small.
+ */
 const settlingMsMax = 120_000
 const discoveryMs = 5_000
 
@@ -122,17 +125,25 @@ export function apiBackend(deps: BackendDependencies): ApiBackend {
   }
 }
 
-function cardinalityBackend(deps: BackendDependencies, dashboards: MetricUseDependencies['dashboards']): CardinalityBackend {
+function cardinalityBackend(
+  deps: BackendDependencies,
+  dashboards: MetricUseDependencies['dashboards'],
+): CardinalityBackend {
   const language = queryLanguage(deps.settings.promql)
   const ruleGroups: MetricUseDependencies['ruleGroups'] = () => deps.request(channels.ruleGroups, null)
   return {
     growth(query, windowMs, signal) {
       const { global, scrapeJobs } = deps.loaded().config
-      const intervalMs = scrapeJobs.length === 0 ? global.scrapeIntervalMs : largest(scrapeJobs.map(({ options }) => options.intervalMs))
-      const times = { fromMs: deps.clock.nowMs() - windowMs, settlingMs: Math.min(intervalMs, settlingMsMax) + discoveryMs }
+      const intervalMs =
+        scrapeJobs.length === 0 ? global.scrapeIntervalMs : largest(scrapeJobs.map(({ options }) => options.intervalMs))
+      const times = {
+        fromMs: deps.clock.nowMs() - windowMs,
+        settlingMs: Math.min(intervalMs, settlingMsMax) + discoveryMs,
+      }
       return counting(deps, signal, (reservation) => seriesGrowth(deps.queries().queryable, query, times, reservation))
     },
-    use: (metrics, signal) => metricUse({ holders: deps.storage().holders, language, ruleGroups, dashboards }, metrics, signal),
+    use: (metrics, signal) =>
+      metricUse({ holders: deps.storage().holders, language, ruleGroups, dashboards }, metrics, signal),
   }
 }
 

@@ -1,4 +1,5 @@
-// Backtests for the HTTP API. Their queries are those of a client, so they share its limits, its memory and its place in the query log.
+// Backtests for the HTTP API. Their queries are those of a client, so they share its limits, its memory and its place
+// in the query log.
 import type { AlertmanagerConnection } from '../../../actors/notifier/notifier.ts'
 import type { Backtest } from '../../../protocols/http/backtest.ts'
 import type { BacktestBackend, BacktestRequest } from '../../api/prometheus/backtest-routes.ts'
@@ -43,29 +44,52 @@ export class ServerBacktests implements BacktestBackend {
     this.#deps = deps
   }
 
-  run(request: BacktestRequest, range: Readonly<{ startMs: number; endMs: number }>, signal: Cancellation): Promise<Backtest> {
+  run(
+    request: BacktestRequest,
+    range: Readonly<{ startMs: number; endMs: number }>,
+    signal: Cancellation,
+  ): Promise<Backtest> {
     return this.#admit(request, signal, async (groups, server, allowance) => {
       const routing = await this.#routing(signal)
       return backtest(
-        { groups: this.#asSaved(groups, request), ...range, routing, scope: request.scope, evaluationsMax: backtestLimits.evaluationsMax },
+        {
+          groups: this.#asSaved(groups, request),
+          ...range,
+          routing,
+          scope: request.scope,
+          evaluationsMax: backtestLimits.evaluationsMax,
+        },
         server,
         allowance,
       )
     })
   }
 
-  unitTest(request: BacktestRequest, { atMs, alert }: Readonly<{ atMs: number; alert: string }>, signal: Cancellation): Promise<string> {
+  unitTest(
+    request: BacktestRequest,
+    { atMs, alert }: Readonly<{ atMs: number; alert: string }>,
+    signal: Cancellation,
+  ): Promise<string> {
     return this.#admit(request, signal, (groups, server, allowance) => {
       const [rule] = groups.flatMap((group) => schedule(group, { startMs: atMs, endMs: atMs }, server))
-      if (rule === undefined) throw new PromhiveError('BAD_REQUEST', 'cannot write a unit test: there is no alerting rule')
+      if (rule === undefined)
+        throw new PromhiveError('BAD_REQUEST', 'cannot write a unit test: there is no alerting rule')
       const matchers = alert === '' ? [] : parseMetricSelector(alert).matchers
       if (matchers?.every(({ kind }) => kind === '=') !== true)
         throw new PromhiveError('BAD_REQUEST', 'invalid parameter "alert": expected labels such as {instance="a"}')
-      return unitTest(rule, { atMs, labels: labelsFrom(matchers.map(({ name, value }) => [name, value])) }, server, allowance)
+      return unitTest(
+        rule,
+        { atMs, labels: labelsFrom(matchers.map(({ name, value }) => [name, value])) },
+        server,
+        allowance,
+      )
     })
   }
 
-  /** The alerts of a tenant's saved rules get its label, even if their expressions drop it. It decides where they are routed. */
+  /**
+   * The alerts of a tenant's saved rules get its label, even if their expressions drop it. It decides where they are
+   * routed.
+   */
   #asSaved(groups: readonly RuleGroup[], { scope }: BacktestRequest): readonly RuleGroup[] {
     const label = this.#deps.scopeLabel()
     const [tenant, ...others] = tenantsOf(scope?.matchers ?? [], label)
@@ -83,7 +107,10 @@ export class ServerBacktests implements BacktestBackend {
     const { flags, promql: features, externalUrl } = settings
     const { config, groups: running } = loaded()
     if (this.#running >= backtestLimits.concurrencyMax)
-      throw new PromhiveError('UNAVAILABLE', `cannot backtest while ${this.#running} other backtests are running: try again in a moment`)
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        `cannot backtest while ${this.#running} other backtests are running: try again in a moment`,
+      )
     const checks = { ...ruleChecks(features), nameValidation: config.global.metricNameValidationScheme }
     const { groups, problems } = parseRuleFile(request.rules, 'rules', checks)
     if (problems.length > 0) throw new PromhiveError('BAD_REQUEST', problems.slice(0, 10).map(printProblem).join('\n'))
@@ -106,7 +133,10 @@ export class ServerBacktests implements BacktestBackend {
     }
   }
 
-  /** Reads what is stored, as rules do. If samples are unavailable, a query fails, because their absence would look like a quiet time. */
+  /**
+   * Reads what is stored, as rules do. If samples are unavailable, a query fails, because their absence would look like
+   * a quiet time.
+   */
   #source({ scope, origin }: BacktestRequest, signal: Cancellation): Source {
     const shared = {
       timeoutMs: null,
@@ -146,7 +176,11 @@ export class ServerBacktests implements BacktestBackend {
     for (const { url, client, timeoutMs, relabel } of alertmanagerConnections().slice(0, alertmanagersTried)) {
       const origin = `the Alertmanager at ${new URL(url).host}`
       try {
-        return { ...(await runningRoutes(url.replace(/alerts$/, 'status'), client, { timeoutMs, signal })), origin, relabel }
+        return {
+          ...(await runningRoutes(url.replace(/alerts$/, 'status'), client, { timeoutMs, signal })),
+          origin,
+          relabel,
+        }
       } catch (thrown) {
         problem = `cannot read the routes of ${origin}: ${messageOf(thrown)}`
       }

@@ -5,7 +5,10 @@ const manifest = JSON.parse(readFileSync(new URL('../../../package.json', import
   promhive?: { revision?: string; branch?: string; buildDate?: string }
 }
 
-/** Version and origin of this program. A release writes revision, branch and date into package.json; a checkout has none. */
+/**
+ * Version and origin of this program. A release writes revision, branch and date into package.json; a checkout has
+ * none.
+ */
 export const buildInfo = {
   version: manifest.version,
   revision: manifest.promhive?.revision ?? '',

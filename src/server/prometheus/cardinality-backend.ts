@@ -29,13 +29,25 @@ export async function tsdbStatus(
   signal: Cancellation,
 ): Promise<TsdbStatus> {
   const source = withScope(all, scope)
-  const [{ totals }, selected] = await Promise.all([source.statistics(), cardinalityOfAll(counter(source, selection, signal), limit)])
+  const [{ totals }, selected] = await Promise.all([
+    source.statistics(),
+    cardinalityOfAll(counter(source, selection, signal), limit),
+  ])
   const { labelPairs, series, ...lists } = selected
   const isWhole = selection.matchers.length === 0
   // The statistics are those of all series, whatever the selectors are
-  const whole = async () => (isWhole ? selected : cardinalityOfAll(counter(source, { matchers: [], focusLabel: '' }, signal), 1))
+  const whole = async () =>
+    isWhole ? selected : cardinalityOfAll(counter(source, { matchers: [], focusLabel: '' }, signal), 1)
   if (totals === null)
-    return { numSeries: (await whole()).series, numLabelPairs: 0, chunkCount: 0, minTimeMs: 0, maxTimeMs: 0, totalSeries: series, ...lists }
+    return {
+      numSeries: (await whole()).series,
+      numLabelPairs: 0,
+      chunkCount: 0,
+      minTimeMs: 0,
+      maxTimeMs: 0,
+      totalSeries: series,
+      ...lists,
+    }
   return {
     numSeries: totals.series,
     // Several heads share pairs, which must count once
@@ -50,7 +62,8 @@ export async function tsdbStatus(
 
 /**
  * @param fromMs series created since then are new.
- * @param settlingMs how long a new server needs to scrape every target once. What it finds in this time was there before, and is not new.
+ * @param settlingMs how long a new server needs to scrape every target once. What it finds in this time was there
+ * before, and is not new.
  */
 export async function seriesGrowth(
   all: Queryable,
@@ -75,18 +88,31 @@ export async function seriesGrowth(
   const totals = await counter(source, selection, signal)({ limit, of })
   const grown = (list: keyof Cardinality): Grown[] => {
     const present = new Map<string, number>()
-    for (const { name, value } of totals.flatMap((one) => one[list])) present.set(name, (present.get(name) ?? 0) + value)
+    for (const { name, value } of totals.flatMap((one) => one[list]))
+      present.set(name, (present.get(name) ?? 0) + value)
     // Series may have been removed between the two requests
-    return added[list].map(({ name, value }) => ({ name, added: value, value: Math.max(value, present.get(name) ?? 0) }))
+    return added[list].map(({ name, value }) => ({
+      name,
+      added: value,
+      value: Math.max(value, present.get(name) ?? 0),
+    }))
   }
   const metric = added.seriesCountByMetricName[0]?.name
   let cause: GrowthData['cause'] = null
   if (metric !== undefined) {
     const named: Matcher = { name: metricNameLabel, kind: '=', value: metric }
-    const matchers = (selection.matchers.length === 0 ? [[]] : selection.matchers).map((selector) => [...selector, named])
+    const matchers = (selection.matchers.length === 0 ? [[]] : selection.matchers).map((selector) => [
+      ...selector,
+      named,
+    ])
     const ofMetric = await addedIn({ matchers, focusLabel: 'job' }, 2)
     const label = ofMetric.labelValueCountByLabelName.find(({ name }) => name !== metricNameLabel)
-    cause = { metric, job: ofMetric.seriesCountByFocusLabelValue[0]?.name ?? '', label: label?.name ?? '', labelValues: label?.value ?? 0 }
+    cause = {
+      metric,
+      job: ofMetric.seriesCountByFocusLabelValue[0]?.name ?? '',
+      label: label?.name ?? '',
+      labelValues: label?.value ?? 0,
+    }
   }
   return {
     // The oldest sample may be another tenant's
@@ -100,8 +126,13 @@ export async function seriesGrowth(
 }
 
 /** Returns the function that sends a request to all heads. */
-function counter(source: Queryable, scope: CardinalityScope, signal: Cancellation): Parameters<typeof cardinalityOfAll>[0] {
-  const count = (request: CardinalityRequest): Promise<HeadCardinality[]> => source.cardinality({ ...request, scope }, new Read(signal))
+function counter(
+  source: Queryable,
+  scope: CardinalityScope,
+  signal: Cancellation,
+): Parameters<typeof cardinalityOfAll>[0] {
+  const count = (request: CardinalityRequest): Promise<HeadCardinality[]> =>
+    source.cardinality({ ...request, scope }, new Read(signal))
   // Each round needs the memory only until the next one begins
   return (request) => reservationOf(signal)?.handOver(() => count(request)) ?? count(request)
 }
@@ -118,7 +149,11 @@ export type MetricUseDependencies = Readonly<{
 const generated =
   /^(up|ALERTS|ALERTS_FOR_STATE|scrape_(duration_seconds|samples_\w+|series_added|timeout_seconds|sample_limit|body_size_bytes))$/
 
-export async function metricUse(deps: MetricUseDependencies, metrics: readonly string[], signal?: Cancellation): Promise<MetricUseData> {
+export async function metricUse(
+  deps: MetricUseDependencies,
+  metrics: readonly string[],
+  signal?: Cancellation,
+): Promise<MetricUseData> {
   const [reads, groups, dashboards] = await Promise.all([
     deps.holders.requestAll(operations.queriedMetrics, metrics, signal),
     deps.ruleGroups(),
@@ -130,7 +165,8 @@ export async function metricUse(deps: MetricUseDependencies, metrics: readonly s
   for (const { name, query } of rules) {
     for (const selector of deps.language.selectorsOf(query).filter(namesMetrics)) {
       const matchers = selector.filter((matcher) => matcher.name === metricNameLabel).map(compileMatcher)
-      for (const [i, metric] of metrics.entries()) if (matchers.every((matcher) => matcher.matches(metric))) readers[i]!.add(name)
+      for (const [i, metric] of metrics.entries())
+        if (matchers.every((matcher) => matcher.matches(metric))) readers[i]!.add(name)
     }
   }
   return {

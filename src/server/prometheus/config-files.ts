@@ -24,8 +24,10 @@ export const nodeConfigFiles: ConfigFiles = {
       if (!isDenied(thrown) && errnoOf(thrown) !== 'ELOOP') throw thrown
       warnings.set(resolve(path), `files that match ${pattern} may be missing: ${messageOf(thrown)}`)
     }
-    // Patterns that only shells know, such as `{a,b}`, have always worked here. A plain name also finds a broken link, to report it
-    const [first, second] = sep !== '/' || /\*\*|\[!|\[\[:|[{(]|^[^*?[\\]*$/.test(pattern) ? [asInShells, asInGo] : [asInGo, asInShells]
+    // Patterns that only shells know, such as `{a,b}`, have always worked here. A plain name also finds a broken link,
+    // to report it
+    const [first, second] =
+      sep !== '/' || /\*\*|\[!|\[\[:|[{(]|^[^*?[\\]*$/.test(pattern) ? [asInShells, asInGo] : [asInGo, asInShells]
     let found = first(pattern, onError)
     if (found.length === 0) found = second(pattern, onError)
     for (const warning of warnings.values()) warn?.(warning)

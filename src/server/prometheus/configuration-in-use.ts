@@ -1,5 +1,5 @@
-// The configuration that a server works with: the one of its files, with what resources on Kubernetes and saved rule groups add.
-// It is given to the parts of the server at the start and after each change, one change after the other.
+// The configuration that a server works with: the one of its files, with what resources on Kubernetes and saved rule
+// groups add. It is given to the parts of the server at the start and after each change, one change after the other.
 //
 //   waiting ──begin──▶ inUse ──end──▶ ended        Reloads wait until `begin`, and are refused after `end`.
 //
@@ -25,7 +25,10 @@ export type ConfigurationDependencies = Readonly<{
   loaded: Loaded
   /** Reads the files again. @throws PromhiveError CONFIG_INVALID */
   read: (before: Loaded) => Steps<Loaded>
-  /** Gives a configuration to every part of the server. @param before the one in use until now; at the start it is the same. */
+  /**
+   * Gives a configuration to every part of the server.
+   * @param before the one in use until now; at the start it is the same.
+   */
   apply: (now: Configuration, before: Loaded) => Promise<void>
   /** Applies only jobs and rule groups, after Kubernetes resources or saved groups have changed. */
   follow: (effective: Loaded) => Promise<void>
@@ -131,14 +134,17 @@ export class ConfigurationInUse {
     }))
   }
 
-  /** Applies the configuration file again. Rejects if something is wrong with it; then the configuration in use stays. */
+  /**
+   * Applies the configuration file again. Rejects if something is wrong with it; then the configuration in use stays.
+   */
   reload(): Promise<void> {
     return this.#enqueue(() => this.#reload())
   }
 
   /**
    * Returns a function that reloads if the files differ from the configuration in use.
-   * A failure is logged and retried at each call, as in Prometheus: its cause may be in a file that this configuration does not list.
+   * A failure is logged and retried at each call, as in Prometheus: its cause may be in a file that this configuration
+   * does not list.
    */
   reloaderOfChanges(): () => Promise<void> {
     return async () => {

@@ -47,7 +47,10 @@ export function loadConfiguration(settings: LoadSettings, source: ConfigFiles = 
   return finishSteps(loadConfigurationSteps(settings, null, source))
 }
 
-/** Like `loadConfiguration`, but also refuses log files that cannot be written. A start opens these too late to fall back. */
+/**
+ * Like `loadConfiguration`, but also refuses log files that cannot be written. A start opens these too late to fall
+ * back.
+ */
 export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: string }>, source: ConfigFiles): Loaded {
   const loaded = loadConfiguration(settings, source)
   const { global, scrapeJobs } = loaded.config
@@ -64,9 +67,16 @@ export function loadUsable(settings: LoadSettings & Readonly<{ dataDirectory: st
 }
 
 /** @param before the configuration in use. Its unchanged jobs and rule files are not parsed again. */
-export function* loadConfigurationSteps(settings: LoadSettings, before: Loaded | null, source = nodeConfigFiles): Steps<Loaded> {
+export function* loadConfigurationSteps(
+  settings: LoadSettings,
+  before: Loaded | null,
+  source = nodeConfigFiles,
+): Steps<Loaded> {
   const skipped: string[] = []
-  const files = readingOnce({ ...source, glob: (pattern, warn = (warning) => void skipped.push(warning)) => source.glob(pattern, warn) })
+  const files = readingOnce({
+    ...source,
+    glob: (pattern, warn = (warning) => void skipped.push(warning)) => source.glob(pattern, warn),
+  })
   const config = yield* readConfig(settings, files, before?.config)
   const loaded = yield* withRules(settings, config, files, before?.ruleFiles ?? new Map())
   return { ...loaded, warnings: [...loaded.warnings, ...skipped] }
@@ -111,7 +121,12 @@ function* readConfig(settings: LoadSettings, given: ConfigFiles, before?: Promet
   return config
 }
 
-function* withRules(settings: LoadSettings, config: PrometheusConfig, files: ConfigFiles, before: KnownRuleFiles): Steps<Loaded> {
+function* withRules(
+  settings: LoadSettings,
+  config: PrometheusConfig,
+  files: ConfigFiles,
+  before: KnownRuleFiles,
+): Steps<Loaded> {
   const checks = { ...files, ...ruleChecks(settings.promql), nameValidation: config.global.metricNameValidationScheme }
   const rules = yield* loadRuleFilesSteps(config.ruleFiles, checks, before)
   if (rules.problems.length > 0) throw invalid(settings.configFile, rules.problems.map(printProblem))
@@ -164,7 +179,10 @@ function ownExample({ configFile, example }: LoadSettings, files: ConfigFiles): 
   const { address, metricsPath } = example
   const text = decodeText(bytes).replace('localhost:9090', JSON.stringify(address))
   return utf8Bytes(
-    text.replace(/^( *)static_configs:/m, (line, indent: string) => `${indent}metrics_path: ${JSON.stringify(metricsPath)}\n${line}`),
+    text.replace(
+      /^( *)static_configs:/m,
+      (line, indent: string) => `${indent}metrics_path: ${JSON.stringify(metricsPath)}\n${line}`,
+    ),
   )
 }
 
@@ -193,19 +211,26 @@ export function* haveFilesChanged({ config, checksums }: Loaded): Steps<boolean>
   }
 }
 
-/** Covers contents and relative paths. Nodes of different releases compare the result, so the calculation must not change. */
+/**
+ * Covers contents and relative paths. Nodes of different releases compare the result, so the calculation must not
+ * change.
+ */
 function* combinedChecksum(paths: readonly string[], configFile: string, files: ConfigFiles): Steps<number> {
   const folder = dirname(resolve(configFile))
   let crc = 0
   for (const path of new Set(paths)) {
     const name = path === configFile ? '' : relative(folder, resolve(path))
-    for (const part of [utf8Bytes(`${name}\0`), files.readFile(path), utf8Bytes('\0')]) crc = crc32c(part, 0, part.length, crc)
+    for (const part of [utf8Bytes(`${name}\0`), files.readFile(path), utf8Bytes('\0')])
+      crc = crc32c(part, 0, part.length, crc)
     yield
   }
   return crc
 }
 
-/** Nodes with the same file but other values of its variables may have other targets, and so cannot do each other's work. */
+/**
+ * Nodes with the same file but other values of its variables may have other targets, and so cannot do each other's
+ * work.
+ */
 function withVariables(checksum: number, { configFile, expandsEnv = false }: LoadSettings, files: ConfigFiles): number {
   if (!expandsEnv) return checksum
 
@@ -215,9 +240,14 @@ function withVariables(checksum: number, { configFile, expandsEnv = false }: Loa
 }
 
 /** A checksum that is the same on all nodes of a hive with this configuration, whatever directory it is in. */
-export function sharedChecksumOf({ sharedChecksum, groups }: Loaded, { example }: Pick<LoadSettings, 'example'>): string {
+export function sharedChecksumOf(
+  { sharedChecksum, groups }: Loaded,
+  { example }: Pick<LoadSettings, 'example'>,
+): string {
   // A saved group must not be assigned to a node that lacks it, such as one of release 0.2
-  const saved = utf8Bytes(groups.map((group) => (group.saved === undefined ? '' : `${group.file};${group.name}\0`)).join(''))
+  const saved = utf8Bytes(
+    groups.map((group) => (group.saved === undefined ? '' : `${group.file};${group.name}\0`)).join(''),
+  )
   // With the example, each node scrapes itself, and no other node can do this for it
   return `${crc32c(saved, 0, saved.length, sharedChecksum).toString(16)}${example?.address ?? ''}`
 }

@@ -25,7 +25,8 @@ export type ControlDependencies = Readonly<{
 
 export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
   // Grafana expects the namespace of a saved group as its file. Tenants see their own groups so too (scoped-backend.ts)
-  const shownFile = ({ saved, file }: Pick<RuleGroup, 'saved' | 'file'>): string => (saved?.tenant === '' ? saved.namespace : file)
+  const shownFile = ({ saved, file }: Pick<RuleGroup, 'saved' | 'file'>): string =>
+    saved?.tenant === '' ? saved.namespace : file
   const fileOf = ({ name, file }: RuleGroupAddress): string =>
     deps.loaded().groups.find((group) => group.name === name && shownFile(group) === file)?.file ?? file
   return {
@@ -33,12 +34,17 @@ export function rulesBackend(deps: ControlDependencies): ApiBackend['rules'] {
       const running = await deps.request(channels.ruleGroups, null, warnings)
       // A group that moves to another node runs nowhere for some seconds, although its alerts still fire
       if (warnings?.size === 0 && lacksGroups(running, deps.loaded().groups))
-        warnings.add('partial response: some rule groups are starting or moving to another node, so their alerts are missing')
+        warnings.add(
+          'partial response: some rule groups are starting or moving to another node, so their alerts are missing',
+        )
       return running.map((group) => ({ ...group, file: shownFile(group) }))
     },
     evaluateNow: (address) => deps.request(channels.evaluateNow, { ...address, file: fileOf(address) }),
     pause: (address, forMs) =>
-      deps.request(channels.pauseGroup, orderAt(deps.clock, { kind: 'group', of: address.name, one: fileOf(address) }, forMs)),
+      deps.request(
+        channels.pauseGroup,
+        orderAt(deps.clock, { kind: 'group', of: address.name, one: fileOf(address) }, forMs),
+      ),
   }
 }
 
@@ -65,7 +71,8 @@ export function targetsBackend({
 }: ControlDependencies): TargetsBackend {
   return {
     // Limits must hold for the targets of all nodes together, and older nodes send all of theirs
-    active: async (selection = {}, warnings) => selectTargets(await request(channels.activeTargets, selection, warnings), selection),
+    active: async (selection = {}, warnings) =>
+      selectTargets(await request(channels.activeTargets, selection, warnings), selection),
     counts: async (filter, warnings) =>
       allCountTargets()
         ? countTargetsOnce((counting) => request(channels.targetCounts, counting, warnings), filter)
@@ -78,17 +85,22 @@ export function targetsBackend({
       const included = loaded().config.includedJobYaml.get(pool)
       if (included !== undefined) return included
       const job = printedJob(loaded().config.yaml, pool)
-      if (job === undefined) throw new PromhiveError('NOT_FOUND', `unable to find a scrape config with the name ${JSON.stringify(pool)}`)
+      if (job === undefined)
+        throw new PromhiveError('NOT_FOUND', `unable to find a scrape config with the name ${JSON.stringify(pool)}`)
       return stringify(job)
     },
     relabelSteps: (pool, labels) => request(channels.relabelSteps, { pool, labels }),
     metadata: (metric) => request(channels.metadata, metric),
-    writtenMetadata: async (metric) => (isMetadataShared() ? request(channels.writtenMetadata, metric) : metadata.list(metric)),
+    writtenMetadata: async (metric) =>
+      isMetadataShared() ? request(channels.writtenMetadata, metric) : metadata.list(metric),
     jobMetadata: (metric) => request(allCountTargets() ? channels.jobMetadata : channels.metadata, metric),
     alertmanagers: () => request(channels.alertmanagers, null),
     scrapeNow: (address) => request(channels.scrapeNow, address),
     pause: (address, forMs) =>
-      request(channels.pauseTargets, orderAt(clock, { kind: 'target', of: address.scrapePool, one: address.scrapeUrl }, forMs)),
+      request(
+        channels.pauseTargets,
+        orderAt(clock, { kind: 'target', of: address.scrapePool, one: address.scrapeUrl }, forMs),
+      ),
   }
 }
 

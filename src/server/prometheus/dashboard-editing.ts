@@ -37,7 +37,10 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
     given:
       given === null || sharing !== null
         ? null
-        : { files: given.files, folder: new DocumentFolder(folder.kind, given.directory, deps, `${saved.directory}/.file-versions`) },
+        : {
+            files: given.files,
+            folder: new DocumentFolder(folder.kind, given.directory, deps, `${saved.directory}/.file-versions`),
+          },
   })
   const owned = documents.store('dashboards')
   const changeOwned = (change: DashboardChange, tenant: string): Promise<string> => {
@@ -56,15 +59,30 @@ export function dashboardEditing(deps: EditingDependencies): DashboardEditing {
     draft(request) {
       const { text, panel } = edited(request)
       const json = dashboardIn(text)
-      const dashboard = dashboardOf(json, { uid: textOf(json['uid']), folder: textOf(json['folderTitle']), isOwn: false, readOnly: '' })
-      return { text, version: versionOf(text), dashboard: { ...dashboard, scrapeInterval: deps.scrapeInterval() }, panel }
+      const dashboard = dashboardOf(json, {
+        uid: textOf(json['uid']),
+        folder: textOf(json['folderTitle']),
+        isOwn: false,
+        readOnly: '',
+      })
+      return {
+        text,
+        version: versionOf(text),
+        dashboard: { ...dashboard, scrapeInterval: deps.scrapeInterval() },
+        panel,
+      }
     },
     async change(change, tenant) {
       const version = await (tenant === '' ? store.change(change) : changeOwned(change, tenant))
-      logger.info({ uid: tenantUid(change.uid, tenant), version }, change.text === null ? 'Dashboard deleted' : 'Dashboard saved')
+      logger.info(
+        { uid: tenantUid(change.uid, tenant), version },
+        change.text === null ? 'Dashboard deleted' : 'Dashboard saved',
+      )
       return version
     },
-    versions: (address) => (address.tenant === '' ? store.versions(address.uid) : owned.versions(documentKeyOf(address))),
-    text: (address, version) => (address.tenant === '' ? store.text(address.uid, version) : owned.text(documentKeyOf(address), version)),
+    versions: (address) =>
+      address.tenant === '' ? store.versions(address.uid) : owned.versions(documentKeyOf(address)),
+    text: (address, version) =>
+      address.tenant === '' ? store.text(address.uid, version) : owned.text(documentKeyOf(address), version),
   }
 }

@@ -73,15 +73,24 @@ export function dashboards(deps: DashboardDependencies): DashboardsBackend & Pic
   }
   if (files !== null) clock.after(readAfterMs, readAhead)
   const over = (source: DashboardSource, scope?: Scope): DashboardsBackend => {
-    const viewer = { ...jobsOf(source, scope), hasTenant: scope && ((tenant: string) => scope.includes([deps.scopeLabel(), tenant])) }
+    const viewer = {
+      ...jobsOf(source, scope),
+      hasTenant: scope && ((tenant: string) => scope.includes([deps.scopeLabel(), tenant])),
+    }
     const exists = async (names: readonly string[]): Promise<ReadonlySet<string>> =>
-      new Set(names.length === 0 ? [] : await source.labelValues('__name__', [{ name: '__name__', kind: '=~', value: names.join('|') }]))
+      new Set(
+        names.length === 0
+          ? []
+          : await source.labelValues('__name__', [{ name: '__name__', kind: '=~', value: names.join('|') }]),
+      )
     return {
       async list(metrics) {
         const known = await library()
         if (metrics.length === 0) return known.list(new Set(), exists, viewer)
         const { relatedMetrics } = await import('../../dashboards/expression-metrics.ts')
-        const rules = (await source.ruleGroups()).flatMap((group) => group.rules.filter(({ kind }) => kind === 'recording'))
+        const rules = (await source.ruleGroups()).flatMap((group) =>
+          group.rules.filter(({ kind }) => kind === 'recording'),
+        )
         return known.list(relatedMetrics(metrics, rules), exists, viewer)
       },
       async open(uid) {

@@ -1,5 +1,6 @@
-// Frees the room of deleted series. A series counts for the limits while a receiver of any node has it open, and receivers cannot match
-// their caches against a selector. So shortly after a deletion, they release all series that have not been sent since.
+// Frees the room of deleted series. A series counts for the limits while a receiver of any node has it open, and
+// receivers cannot match their caches against a selector. So shortly after a deletion, they release all series that
+// have not been sent since.
 import type { Bus } from '../../../cluster/ports.ts'
 import { subjects } from '../../../protocols/bus/subjects.ts'
 import { publish, subscribe } from '../../../cluster/messaging.ts'

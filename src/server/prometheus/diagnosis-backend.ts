@@ -1,4 +1,5 @@
-// Connects the diagnosis of empty results to the storage. Its queries are those of a client, with the same limits and scope.
+// Connects the diagnosis of empty results to the storage. Its queries are those of a client, with the same limits and
+// scope.
 import type { QueryDiagnosis } from '../../../protocols/http/diagnosis.ts'
 import type { DiagnosisRequest } from '../../api/prometheus/rules/diagnosis-route.ts'
 import { decodeSeries } from '../../backtest/source.ts'
@@ -15,18 +16,28 @@ import { readBackends, type ReadDependencies } from './read-backend.ts'
 
 const defaults = { timeoutMs: null, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null } as const
 
-export function diagnoseQuery(deps: ReadDependencies, request: DiagnosisRequest, signal: Cancellation): Promise<QueryDiagnosis | null> {
+export function diagnoseQuery(
+  deps: ReadDependencies,
+  request: DiagnosisRequest,
+  signal: Cancellation,
+): Promise<QueryDiagnosis | null> {
   const { flags, promql } = deps.settings
   const { timeMs, origin } = request
   const scope = request.scope?.matchers
   const { queries } = readBackends(deps)
   const reads = selectorReads(withScope(deps.diagnosed?.() ?? shardsQueryable(deps.storage()), scope), signal)
-  const options = { nowMs: deps.clock.nowMs(), lookbackMs: queries.lookbackMs, owner: [], nativeAsClassic: promql.nativeAsClassic }
+  const options = {
+    nowMs: deps.clock.nowMs(),
+    lookbackMs: queries.lookbackMs,
+    owner: [],
+    nativeAsClassic: promql.nativeAsClassic,
+  }
   const { externalLabels } = deps.loaded().config.global
   return new EmptyResult({
     timeMs,
     stored: new StoredSeries(reads, options),
-    asStored: (selector) => (flags['query.external-labels'] ? withoutExternalLabels(selector, externalLabels) : selector),
+    asStored: (selector) =>
+      flags['query.external-labels'] ? withoutExternalLabels(selector, externalLabels) : selector,
     async valueOf(query) {
       const input = { ...defaults, query, timeMs, origin, limit: 1, partialResponse: false, ...(scope && { scope }) }
       const { data } = await queries.query(input, signal)

@@ -11,7 +11,12 @@ export function failureLogs(open: OpenLineFile, logger: Logger): (path: string) 
     return {
       write: ({ timeMs, level, ...rest }) =>
         file.write(
-          JSON.stringify({ time: alertTimeText(Number(timeMs)).replace(/\.?0+Z$/, 'Z'), level, source: 'target-scrape.ts', ...rest }),
+          JSON.stringify({
+            time: alertTimeText(Number(timeMs)).replace(/\.?0+Z$/, 'Z'),
+            level,
+            source: 'target-scrape.ts',
+            ...rest,
+          }),
         ),
       close: () => void file.close(),
     }

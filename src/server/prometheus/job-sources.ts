@@ -31,10 +31,14 @@ export function jobSources(clock: Pick<Clock, 'monotonicMs'>): (source: Dashboar
     async metrics(job) {
       const seriesOf = (name: string): Matcher[] => [equal('job', job), equal(metricNameLabel, name)]
       const names = await labelValues(metricNameLabel, [equal('job', job)])
-      const entries = (await metadata()).filter(({ target }) => labelValue(target, 'job') === job).flatMap((one) => one.entries)
+      const entries = (await metadata())
+        .filter(({ target }) => labelValue(target, 'job') === job)
+        .flatMap((one) => one.entries)
       const ofTargets = new Set(['job', 'instance', ...(await labelNames(seriesOf('up')))])
       const findLabels = async (name: string): Promise<LabelValues> => {
-        const own = (await labelNames(seriesOf(name))).filter((label) => !label.startsWith('__') && !ofTargets.has(label))
+        const own = (await labelNames(seriesOf(name))).filter(
+          (label) => !label.startsWith('__') && !ofTargets.has(label),
+        )
         const valuesOf = async (label: string) =>
           (await labelValues(label, seriesOf(name), statusValuesMax + 1)).slice(0, statusValuesMax + 1)
         return new Map(await Promise.all(own.map(async (label) => [label, await valuesOf(label)] as const)))

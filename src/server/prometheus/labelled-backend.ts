@@ -1,6 +1,6 @@
-// Shows clients the external labels of this server on its samples (--query.external-labels): dashboards that ask Thanos' querier for
-// `cluster="eu"` go on as they are.
-// Rules, federation and remote read see what is stored, as in Prometheus.
+// Shows clients the external labels of this server on its samples (--query.external-labels): dashboards that ask
+// Thanos' querier for `cluster="eu"` go on as they are. Rules, federation and remote read see what is stored, as in
+// Prometheus.
 import type { BucketParameters } from '../../api/prometheus/parameters.ts'
 import type { QueryBackend, QueryOptions } from '../../api/prometheus/query-routes.ts'
 import { labelPairs, labelValue, withoutLabels, type Labels } from '../../model/labels.ts'
@@ -59,7 +59,8 @@ export function labelledLists(inner: Queryable, external: ExternalLabels): Query
     async labelTexts(name, selection, read) {
       const shown = shownTo(selection, external)
       const texts = await inner.labelTexts(name, stored(selection), read)
-      if (name === null) return texts.length === 0 ? [] : [...texts, ...Array.from(labelPairs(shown), ([added]) => added)]
+      if (name === null)
+        return texts.length === 0 ? [] : [...texts, ...Array.from(labelPairs(shown), ([added]) => added)]
       const own = labelValue(shown, name)
       if (own === '') return texts
       if (selection.matchers.length === 0) return [...texts, own]

@@ -13,7 +13,8 @@ export function queryLanguage(features: PromqlFeatures): QueryLanguage {
   return {
     selector(text) {
       const { matchers, problems } = parseMetricSelector(text)
-      if (matchers === null || problems.length > 0) throw new PromhiveError('PROMQL_PARSE', printProblem(text, problems[0]!))
+      if (matchers === null || problems.length > 0)
+        throw new PromhiveError('PROMQL_PARSE', printProblem(text, problems[0]!))
       return matchers
     },
     selectorsOf: (query) => selectorsOf(parse(query)),

@@ -8,19 +8,33 @@ import type { TargetsBackend } from '../../api/prometheus/target-routes.ts'
 
 type Source = Pick<TargetsBackend, 'counts' | 'dropped' | 'droppedCounts' | 'discoveryTroubles' | 'relabelSteps'>
 
-/** Limits of dropped targets whose relabelling is analysed: for one scrape pool, and in total. The page asks every few seconds. */
+/**
+ * Limits of dropped targets whose relabelling is analysed: for one scrape pool, and in total. The page asks every few
+ * seconds.
+ */
 const analysedMax = { pool: 50, all: 2_000 }
 
-export async function withTargets(status: MonitorsStatus, jobs: readonly ScrapeJob[], source: Source): Promise<MonitorsStatus> {
+export async function withTargets(
+  status: MonitorsStatus,
+  jobs: readonly ScrapeJob[],
+  source: Source,
+): Promise<MonitorsStatus> {
   const counts = new Map<string, number>()
-  for (const { scrapePool, count } of await source.counts({})) counts.set(scrapePool, (counts.get(scrapePool) ?? 0) + count)
-  const targetsOf = ({ scrapePools }: MonitorStatus): number => scrapePools.reduce((sum, pool) => sum + (counts.get(pool) ?? 0), 0)
+  for (const { scrapePool, count } of await source.counts({}))
+    counts.set(scrapePool, (counts.get(scrapePool) ?? 0) + count)
+  const targetsOf = ({ scrapePools }: MonitorStatus): number =>
+    scrapePools.reduce((sum, pool) => sum + (counts.get(pool) ?? 0), 0)
   const isEmpty = (resource: MonitorStatus): boolean =>
     resource.state === 'used' && resource.scrapePools.length > 0 && targetsOf(resource) === 0
   const empty = status.resources.filter(isEmpty).length
-  if (empty === 0) return { ...status, resources: status.resources.map((resource) => ({ ...resource, targets: targetsOf(resource) })) }
+  if (empty === 0)
+    return { ...status, resources: status.resources.map((resource) => ({ ...resource, targets: targetsOf(resource) })) }
 
-  const [dropped, droppedCounts, troubles] = await Promise.all([source.dropped(), source.droppedCounts(), source.discoveryTroubles()])
+  const [dropped, droppedCounts, troubles] = await Promise.all([
+    source.dropped(),
+    source.droppedCounts(),
+    source.discoveryTroubles(),
+  ])
   const analysed = Math.min(analysedMax.pool, Math.ceil(analysedMax.all / empty))
   const byPool = Map.groupBy(dropped, ({ scrapePool }) => scrapePool)
   const known = new Map(jobs.map((job) => [job.options.jobName, job]))

@@ -40,7 +40,13 @@ export function followMonitors(
     return onChange()
   }
   const workload = ownWorkload(ports)
-  const monitors = new Monitors(monitorOptions(settings), globalSectionOf(loaded), options, { ...ports, workload }, changed)
+  const monitors = new Monitors(
+    monitorOptions(settings),
+    globalSectionOf(loaded),
+    options,
+    { ...ports, workload },
+    changed,
+  )
   monitors.start()
   return {
     status: () => monitors.status(),
@@ -58,13 +64,17 @@ function ownWorkload({ disk, hostname }: Pick<MonitorPorts, 'disk' | 'hostname'>
   return { namespace: namespace || 'default', name: hostname.replace(/-\d+$/, '') || 'promhive' }
 }
 
-/** Checks certificates and keys that come from Secrets. Those in files are read when they are used, because the files may appear later. */
+/**
+ * Checks certificates and keys that come from Secrets. Those in files are read when they are used, because the files
+ * may appear later.
+ */
 export function tlsProblem({ ca, cert, key }: TlsOptions): string | null {
   if (ca !== '' && !certificates(ca).some(isCertificate)) return 'ca has no certificate that can be read'
   return cert === '' || key === '' ? null : checkKeyPair(cert, key)
 }
 
-const certificates = (pem: string): readonly string[] => pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
+const certificates = (pem: string): readonly string[] =>
+  pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []
 function isCertificate(pem: string): boolean {
   try {
     void new X509Certificate(pem)
@@ -91,7 +101,10 @@ function monitorOptions({ flags }: Settings): MonitorOptions {
     }
   }
   if (prometheus !== '' && !/^[^/]+\/[^/]+$/.test(prometheus)) {
-    throw new PromhiveError('CONFIG_INVALID', `cannot use --kubernetes.monitors.prometheus=${prometheus}: write namespace/name`)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot use --kubernetes.monitors.prometheus=${prometheus}: write namespace/name`,
+    )
   }
   return {
     kubeconfigFile: flags['kubernetes.monitors.kubeconfig-file'],
@@ -113,7 +126,10 @@ function globalSectionOf({ config }: Loaded): Section {
   return global
 }
 
-/** Adds the jobs and rules of resources to a configuration. If a job has the same name as one in the file, the file wins. */
+/**
+ * Adds the jobs and rules of resources to a configuration. If a job has the same name as one in the file, the file
+ * wins.
+ */
 function withMonitors(loaded: Loaded, work: MonitorWork): Loaded {
   if (work.jobs.length + work.groups.length === 0) return loaded
   const { config, groups } = loaded

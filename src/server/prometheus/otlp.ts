@@ -23,7 +23,11 @@ export type OtlpDependencies = Readonly<{
 
 export function otlpReceiver({ settings, loaded, random, ...deps }: OtlpDependencies): OtlpReceiver {
   const { features, flags } = settings
-  const deltas = features.has('otlp-deltatocumulative') ? 'add up' : features.has('otlp-native-delta-ingestion') ? 'keep' : 'refuse'
+  const deltas = features.has('otlp-deltatocumulative')
+    ? 'add up'
+    : features.has('otlp-native-delta-ingestion')
+      ? 'keep'
+      : 'refuse'
   let section: Loaded['config']['otlp'] | null = null
   let options: OtlpOptions | null = null
   return new OtlpReceiver({

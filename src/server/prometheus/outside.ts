@@ -25,7 +25,11 @@ export type ServerTrial = Readonly<{
 }>
 
 export function serverOutside(metrics: MetricsRegistry, trial: ServerTrial | undefined): ServerOutside {
-  const http = nodeHttp({ environment: process.env, userAgent: `Prometheus/${buildInfo.version}`, countsOf: dialMetrics(metrics) })
+  const http = nodeHttp({
+    environment: process.env,
+    userAgent: `Prometheus/${buildInfo.version}`,
+    countsOf: dialMetrics(metrics),
+  })
   const ports = { http, disk: nodeDisk(), sockets: nodeSockets(), programs: nodePrograms(), openLineFile }
   return trial?.confine(ports) ?? ports
 }

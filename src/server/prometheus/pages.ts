@@ -33,7 +33,9 @@ export function consoles(deps: ConsoleDependencies): ConsolesBackend {
       const bytes = readBelow(deps.templates, path)
       if (bytes === null) return null
       const text = new TextDecoder().decode(bytes)
-      const libraries = nodeConfigFiles.glob(`${deps.libraries}/*.lib`).map((file) => ({ name: file, text: readFileSync(file, 'utf8') }))
+      const libraries = nodeConfigFiles
+        .glob(`${deps.libraries}/*.lib`)
+        .map((file) => ({ name: file, text: readFileSync(file, 'utf8') }))
       const parsed = parseConsole(`__console_${path}`, text, libraries)
       if (parsed.kind === 'failed') throw new PromhiveError('INTERNAL', parsed.message)
       const nowMs = deps.nowMs()

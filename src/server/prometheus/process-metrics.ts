@@ -2,11 +2,21 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import v8 from 'node:v8'
 import { singleMetric, type MetricFamily, type MetricKind } from '../../base/metrics.ts'
-import { memoryUsage, networkBytes, openFiles, openFilesMax, virtualBytes, virtualBytesMax } from '../../ports/node/process-facts.ts'
+import {
+  memoryUsage,
+  networkBytes,
+  openFiles,
+  openFilesMax,
+  virtualBytes,
+  virtualBytesMax,
+} from '../../ports/node/process-facts.ts'
 
 export type BuildNames = Readonly<{ version: string; revision: string; branch: string }>
 
-/** Interval of the timer that measures how late the event loop is. It is long, because waking up is most of what an idle process does. */
+/**
+ * Interval of the timer that measures how late the event loop is. It is long, because waking up is most of what an idle
+ * process does.
+ */
 const pollEveryMs = 1000
 
 /** @param program the program's name for its build information: the first word of `prometheus_build_info`. */
@@ -27,13 +37,38 @@ export function processMetrics(
     delay.reset()
     const [received, sent] = networkBytes()
     const rows: [MetricKind, string, string, number][] = [
-      ['counter', 'process_cpu_seconds_total', 'Total user and system CPU time spent in seconds.', (usage.user + usage.system) / 1e6],
+      [
+        'counter',
+        'process_cpu_seconds_total',
+        'Total user and system CPU time spent in seconds.',
+        (usage.user + usage.system) / 1e6,
+      ],
       ['gauge', 'process_resident_memory_bytes', 'Resident memory size in bytes.', memory.rss],
       ['gauge', 'process_virtual_memory_bytes', 'Virtual memory size in bytes.', virtualBytes()],
-      ['gauge', 'process_virtual_memory_max_bytes', 'Maximum amount of virtual memory available in bytes.', virtualBytesMax()],
-      ['counter', 'process_network_receive_bytes_total', 'Number of bytes received by the process over the network.', received],
-      ['counter', 'process_network_transmit_bytes_total', 'Number of bytes sent by the process over the network.', sent],
-      ['gauge', 'process_start_time_seconds', 'Start time of the process since unix epoch in seconds.', startTimeMs / 1000],
+      [
+        'gauge',
+        'process_virtual_memory_max_bytes',
+        'Maximum amount of virtual memory available in bytes.',
+        virtualBytesMax(),
+      ],
+      [
+        'counter',
+        'process_network_receive_bytes_total',
+        'Number of bytes received by the process over the network.',
+        received,
+      ],
+      [
+        'counter',
+        'process_network_transmit_bytes_total',
+        'Number of bytes sent by the process over the network.',
+        sent,
+      ],
+      [
+        'gauge',
+        'process_start_time_seconds',
+        'Start time of the process since unix epoch in seconds.',
+        startTimeMs / 1000,
+      ],
       ['gauge', 'process_open_fds', 'Number of open file descriptors.', openFiles()],
       ['gauge', 'process_max_fds', 'Maximum number of open file descriptors.', openFilesMax()],
       [
@@ -54,12 +89,42 @@ export function processMetrics(
         'Stands for the bytes allocated and in use: JavaScript heap and array buffers.',
         heap.used_heap_size + memory.arrayBuffers,
       ],
-      ['gauge', 'nodejs_heap_size_total_bytes', 'Size of the JavaScript heap of the main thread.', heap.total_heap_size],
-      ['gauge', 'nodejs_heap_size_used_bytes', 'Used part of the JavaScript heap of the main thread.', heap.used_heap_size],
-      ['gauge', 'nodejs_external_memory_bytes', 'Memory outside the JavaScript heap that JavaScript objects use.', heap.external_memory],
-      ['gauge', 'nodejs_eventloop_lag_p50_seconds', 'Median delay of the main event loop since the last scrape.', loop.p50],
-      ['gauge', 'nodejs_eventloop_lag_p99_seconds', '99th percentile of the delay of the main event loop since the last scrape.', loop.p99],
-      ['gauge', 'nodejs_eventloop_lag_max_seconds', 'Longest delay of the main event loop since the last scrape.', loop.max],
+      [
+        'gauge',
+        'nodejs_heap_size_total_bytes',
+        'Size of the JavaScript heap of the main thread.',
+        heap.total_heap_size,
+      ],
+      [
+        'gauge',
+        'nodejs_heap_size_used_bytes',
+        'Used part of the JavaScript heap of the main thread.',
+        heap.used_heap_size,
+      ],
+      [
+        'gauge',
+        'nodejs_external_memory_bytes',
+        'Memory outside the JavaScript heap that JavaScript objects use.',
+        heap.external_memory,
+      ],
+      [
+        'gauge',
+        'nodejs_eventloop_lag_p50_seconds',
+        'Median delay of the main event loop since the last scrape.',
+        loop.p50,
+      ],
+      [
+        'gauge',
+        'nodejs_eventloop_lag_p99_seconds',
+        '99th percentile of the delay of the main event loop since the last scrape.',
+        loop.p99,
+      ],
+      [
+        'gauge',
+        'nodejs_eventloop_lag_max_seconds',
+        'Longest delay of the main event loop since the last scrape.',
+        loop.max,
+      ],
     ]
     return [
       ...rows.map(([kind, name, help, value]): MetricFamily => singleMetric(kind, name, help, value)),

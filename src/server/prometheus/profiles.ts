@@ -1,5 +1,6 @@
 // The profiles of /debug/pprof, in the format of Go's. CPU and heap profiles come from V8, for each thread.
-// A goroutine stands for an actor, a query, or anything else that waits. Profiles of blocking are empty, because there are no locks.
+// A goroutine stands for an actor, a query, or anything else that waits. Profiles of blocking are empty, because there
+// are no locks.
 import { posix } from 'node:path'
 import type { ProfilesBackend } from '../../api/edge/profiles.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -23,7 +24,14 @@ const space = (type: string): ValueType => ({ type, unit: 'bytes' })
 /** V8's name for the time in which a thread does nothing. */
 const idle = '(idle)'
 
-export function profilesBackend({ profiler, clock, version, actors, resources, commandLine }: ProfileDependencies): ProfilesBackend {
+export function profilesBackend({
+  profiler,
+  clock,
+  version,
+  actors,
+  resources,
+  commandLine,
+}: ProfileDependencies): ProfilesBackend {
   const profile = (given: Pick<PprofProfile, 'sampleTypes' | 'samples'> & Partial<PprofProfile>): PprofProfile => ({
     defaultType: given.sampleTypes.at(-1)!.type,
     periodType: given.sampleTypes.at(-1)!,
@@ -36,7 +44,9 @@ export function profilesBackend({ profiler, clock, version, actors, resources, c
   const heap = (threads: readonly ThreadProfile[], defaultType: string): PprofProfile =>
     profile({
       sampleTypes: [count('alloc_objects'), space('alloc_space'), count('inuse_objects'), space('inuse_space')],
-      samples: samplesOf(threads, ({ count: objects, amount }) => (amount > 0 ? [objects, amount, objects, amount] : null)),
+      samples: samplesOf(threads, ({ count: objects, amount }) =>
+        amount > 0 ? [objects, amount, objects, amount] : null,
+      ),
       defaultType,
       periodType: space('space'),
       period: heapSampleBytes,
@@ -64,7 +74,8 @@ export function profilesBackend({ profiler, clock, version, actors, resources, c
         stack: [frame(state === '' ? status : state), frame(`actor ${kind}`)],
         labels: { id, status, restarts: String(restarts), waiting_messages: String(waitingMessages) },
       }))
-      for (const name of resources()) samples.push({ values: [1], stack: [frame(name), frame('event loop')], labels: {} })
+      for (const name of resources())
+        samples.push({ values: [1], stack: [frame(name), frame('event loop')], labels: {} })
       return profile({ sampleTypes: [count('goroutine')], samples })
     },
     threads: () =>
@@ -73,7 +84,8 @@ export function profilesBackend({ profiler, clock, version, actors, resources, c
         samples: profiler.threads().map((thread) => ({ values: [1], stack: [frame(thread)], labels: { thread } })),
       }),
     commandLine: () => commandLine,
-    contentions: () => profile({ sampleTypes: [count('contentions'), { type: 'delay', unit: 'nanoseconds' }], samples: [] }),
+    contentions: () =>
+      profile({ sampleTypes: [count('contentions'), { type: 'delay', unit: 'nanoseconds' }], samples: [] }),
   }
 }
 

@@ -32,7 +32,8 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
     replicaLabels: settings.flags['query.replica-label'],
   }
   const areShown = settings.flags['query.external-labels']
-  const queryable = (): Queryable => (areShown ? labelledLists(deps.queries().queryable, external) : deps.queries().queryable)
+  const queryable = (): Queryable =>
+    areShown ? labelledLists(deps.queries().queryable, external) : deps.queries().queryable
   const series = (): ReturnType<typeof seriesBackend> => seriesBackend(queryable(), deps.clock)
   const queries: QueryBackend = {
     query: (query, signal) => deps.queries().instant(query, signal),
@@ -48,7 +49,10 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
     reserving: (signal, advice, work) =>
       deps
         .storage()
-        .workers.queryMemory.run({ priority: priorities.client, signal, advice, timeoutMs: settings.flags['query.timeout'] }, work),
+        .workers.queryMemory.run(
+          { priority: priorities.client, signal, advice, timeoutMs: settings.flags['query.timeout'] },
+          work,
+        ),
     labelNames: (query, signal) => series().labelNames(query, signal),
     labelValues: (name, query, signal) => series().labelValues(name, query, signal),
     listed: (query, signal) => series().listed(query, signal),
@@ -60,13 +64,19 @@ export function readBackends(deps: ReadDependencies): Pick<ApiBackend, 'queries'
 }
 
 /**
- * Counts series within the memory for queries. It gets memory before clients do, because it is needed most while the server is overloaded.
+ * Counts series within the memory for queries. It gets memory before clients do, because it is needed most while the
+ * server is overloaded.
  */
 export function counting<T>(
   deps: Pick<ReadDependencies, 'settings' | 'storage'>,
   signal: Cancellation,
   count: (reservation: Reservation) => Promise<T>,
 ): Promise<T> {
-  const demand = { priority: priorities.rule, signal, advice: 'drop series', timeoutMs: deps.settings.flags['query.timeout'] }
+  const demand = {
+    priority: priorities.rule,
+    signal,
+    advice: 'drop series',
+    timeoutMs: deps.settings.flags['query.timeout'],
+  }
   return deps.storage().workers.queryMemory.run(demand, count)
 }

@@ -1,5 +1,5 @@
-// What the receivers of remote write and OTLP need from the server. They start before the storage is open, and in a hive they must write
-// only what all nodes understand.
+// What the receivers of remote write and OTLP need from the server. They start before the storage is open, and in a
+// hive they must write only what all nodes understand.
 import { pairElections } from '../../replication/writing/pair-elections.ts'
 import { allRead, recordFormats } from '../../../protocols/bus/older-members.ts'
 import { WrittenMetadata } from '../../../protocols/remote/written-metadata.ts'

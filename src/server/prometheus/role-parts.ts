@@ -137,7 +137,11 @@ export function createQueries(
   const { clock, metrics, logger } = ports
   const shards = shardsQueryable(storage)
   const own = ports.history === undefined ? shards : withBucket(shards, ports.history, storage.holders)
-  const isolation = isolationSource(storage.appender.hidden, clock, ports.hive && { ...ports.hive, holders: storage.holders, metrics })
+  const isolation = isolationSource(
+    storage.appender.hidden,
+    clock,
+    ports.hive && { ...ports.hive, holders: storage.holders, metrics },
+  )
   storage.startScaling(isolation)
   return new QueryService({
     clock,
@@ -231,7 +235,8 @@ export function createRules(
       externalUrl,
       resendDelayMs: flags['rules.alert.resend-delay'],
       outageToleranceMs: flags['rules.alert.for-outage-tolerance'],
-      // Prometheus' default would delay a page by up to ten minutes after each restart, and lose it if the outage ends meanwhile
+      // Prometheus' default would delay a page by up to ten minutes after each restart, and lose it if the outage ends
+      // meanwhile
       forGracePeriodMs: given.has('rules.alert.for-grace-period') ? flags['rules.alert.for-grace-period'] : 0,
       maxConcurrentEvals: flags['rules.max-concurrent-evals'],
       concurrentEvals: features.has('concurrent-rule-eval'),
@@ -245,7 +250,10 @@ export function createRules(
 }
 
 function scrapeIntervalsOf({ config }: Loaded): ScrapeIntervals {
-  return { globalMs: config.global.scrapeIntervalMs, ofJobsMs: config.scrapeJobs.map(({ options }) => options.intervalMs) }
+  return {
+    globalMs: config.global.scrapeIntervalMs,
+    ofJobsMs: config.scrapeJobs.map(({ options }) => options.intervalMs),
+  }
 }
 
 export function createScrapes(
@@ -291,7 +299,10 @@ export function createScrapes(
       exemplarStorage: features.has('exemplar-storage') || settings.isAgent,
       timestampToleranceMs: timestampToleranceOf(settings),
     },
-    offsetSeed: offsetSeed(hive?.membership.table.hive ?? ports.hostname, printLabels(loaded().config.global.externalLabels)),
+    offsetSeed: offsetSeed(
+      hive?.membership.table.hive ?? ports.hostname,
+      printLabels(loaded().config.global.externalLabels),
+    ),
     hashSeed: random.below(0x7fffffff),
     userAgent,
     openFailureLog: failureLogs(ports.openLineFile, scrapeLogger),
@@ -299,7 +310,10 @@ export function createScrapes(
   })
 }
 
-/** How far the time of samples may be moved to that of the slot. Targets share slots, so there is no limit unless a flag sets one. */
+/**
+ * How far the time of samples may be moved to that of the slot. Targets share slots, so there is no limit unless a flag
+ * sets one.
+ */
 function timestampToleranceOf({ flags, given }: Settings): number {
   if (!flags['scrape.adjust-timestamps']) return 0
   return given.has('scrape.timestamp-tolerance') ? flags['scrape.timestamp-tolerance'] : Infinity
@@ -343,19 +357,24 @@ export function createRemoteWrite(
 }
 
 /** The metadata that remote write sends: that of targets and of recording rules. */
-async function metadataOf({ settings: { features }, loaded }: RoleContext, request: RequestOwn): Promise<readonly SentMetadata[]> {
+async function metadataOf(
+  { settings: { features }, loaded }: RoleContext,
+  request: RequestOwn,
+): Promise<readonly SentMetadata[]> {
   const targets = await request(channels.metadata, '')
   const byMetric = new Map<string, SentMetadata>()
   for (const { entries } of targets)
     for (const { metric, type, help, unit } of entries) byMetric.set(metric, { family: metric, type, help, unit })
   for (const { rules } of loaded().groups)
     for (const rule of rules)
-      if (rule.kind === 'record' && rule.metadata !== undefined) byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
+      if (rule.kind === 'record' && rule.metadata !== undefined)
+        byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
   if (!features.has('auto-recording-metadata')) return [...byMetric.values()]
   // The node that evaluates a recording rule knows the metadata of its series
   for (const { rules } of await request(channels.ruleGroups, null))
     for (const rule of rules)
-      if (rule.kind === 'recording' && rule.metadata !== undefined) byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
+      if (rule.kind === 'recording' && rule.metadata !== undefined)
+        byMetric.set(rule.name, { family: rule.name, ...rule.metadata })
   return [...byMetric.values()]
 }
 
@@ -369,6 +388,9 @@ export function createDiscoveryPorts(ports: RolePorts): Omit<DiscoveryPorts, 'tr
   const log = logger.child({ component: 'discovery manager' })
   const machine = { clock, disk, http, resolver, sockets, keys, watcher, hostname, environment }
   const ofDiscovery = discoveryMetrics(metrics)
-  const kubernetes = new SharedWatches({ http: namedHttp(kubernetesHttp, 'kubernetes_sd'), clock, programs }, ofDiscovery.kubernetes)
+  const kubernetes = new SharedWatches(
+    { http: namedHttp(kubernetesHttp, 'kubernetes_sd'), clock, programs },
+    ofDiscovery.kubernetes,
+  )
   return { ...machine, kubernetes, log, metrics: ofDiscovery, userAgent }
 }

@@ -1,5 +1,6 @@
-// The work of a node that has a storage: queries, rules, notifier, discovery, scraping. Its parts are actors of one runtime, and get their
-// work over the Bus. This file uses only the ports it is given, so that a simulation runs the same code.
+// The work of a node that has a storage: queries, rules, notifier, discovery, scraping. Its parts are actors of one
+// runtime, and get their work over the Bus. This file uses only the ports it is given, so that a simulation runs the
+// same code.
 //
 //   apply:  alerting ─▶ rule groups ─▶ jobs, each through the node's control plane, which also brings discovered targets
 //   stop:   discovery, scraping ─▶ rules ─▶ notifier (sends its queues)
@@ -97,7 +98,11 @@ export class Roles {
       logger: logger.child({ component: 'activeQueryTracker' }),
     })
     this.#remoteRead = createRemoteRead(context)
-    this.queries = createQueries(context, { remote: this.#remoteRead, log: this.#queryLog, active: this.#activeQueries })
+    this.queries = createQueries(context, {
+      remote: this.#remoteRead,
+      log: this.#queryLog,
+      active: this.#activeQueries,
+    })
     this.#notifier = createNotifier(context)
     this.#pauses = new Pauses({ disk, clock, dataDirectory: settings.dataDirectory, logger })
     this.#membership = hive?.membership ?? null
@@ -115,13 +120,16 @@ export class Roles {
     this.#rules = createRules(context, { queries: this.queries, notifier: this.#notifier, pauses: this.#pauses, store })
     this.#scrapes = createScrapes(context, this.#pauses, (isStored) => store.noteScrape(isStored))
     const requestOwn: RequestOwn = (channel, request) => this.control.request(channel, request)
-    this.#remoteWrite = createRemoteWrite(context, requestOwn, (channel, request) => (this.requestEveryone ?? requestOwn)(channel, request))
+    this.#remoteWrite = createRemoteWrite(context, requestOwn, (channel, request) =>
+      (this.requestEveryone ?? requestOwn)(channel, request),
+    )
     const discovery = createDiscoveryPorts(ports)
     this.discoveryPorts = discovery
     this.#scrapeDiscovery = new DiscoveryManager('scrape', discovery, 5_000, (job, groups) =>
       control.notify(discoveredTargets, { job, groups }),
     )
-    this.#reach = hive && new ReachCheck({ scrapes: this.#scrapes, membership: hive.membership, bus: hive.bus, clock, logger })
+    this.#reach =
+      hive && new ReachCheck({ scrapes: this.#scrapes, membership: hive.membership, bus: hive.bus, clock, logger })
     hive?.membership.offerWork?.({
       targets: () => this.#scrapes.workItems(),
       groups: () => this.#rules.workItems(),
@@ -173,7 +181,11 @@ export class Roles {
 
   discovered(): Discovered {
     const scrapes = this.#scrapes
-    return { targets: scrapes.workItems(), loopbackTargets: scrapes.loopbackTargets(), alertmanagers: this.#notifier.connections() }
+    return {
+      targets: scrapes.workItems(),
+      loopbackTargets: scrapes.loopbackTargets(),
+      alertmanagers: this.#notifier.connections(),
+    }
   }
 
   /** Applies a configuration to all parts. */
@@ -189,7 +201,9 @@ export class Roles {
     await this.follow(loaded, true)
   }
 
-  /** Applies only rules and targets. Unchanged ones are not interrupted; with `all`, jobs get all their targets again. */
+  /**
+   * Applies only rules and targets. Unchanged ones are not interrupted; with `all`, jobs get all their targets again.
+   */
   async follow(loaded: Loaded, all = false): Promise<void> {
     const { config, groups } = loaded
     const { evaluationIntervalMs: intervalMs, ruleQueryOffsetMs: queryOffsetMs, externalLabels } = config.global
@@ -198,7 +212,10 @@ export class Roles {
       assignJobs,
       config.scrapeJobs.map((job) => job.options),
     )
-    this.#scrapeDiscovery.apply(new Map(config.scrapeJobs.map(({ options, discovery }) => [options.jobName, discovery])), all)
+    this.#scrapeDiscovery.apply(
+      new Map(config.scrapeJobs.map(({ options, discovery }) => [options.jobName, discovery])),
+      all,
+    )
     this.#loaded = loaded
   }
 

@@ -1,4 +1,5 @@
-// The documents that users have saved on this node. In a hive, every node shares all kinds, also one that does not allow editing.
+// The documents that users have saved on this node. In a hive, every node shares all kinds, also one that does not
+// allow editing.
 import type { DocumentReplication, ReplicationDependencies } from '../../replication/documents.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
 import type { DocumentData, DocumentsBackend } from '../../api/prometheus/rules/saved-document-routes.ts'
@@ -47,10 +48,16 @@ export class SavedDocuments implements DocumentsBackend {
     this.#deps = deps
   }
 
-  /** Can be read before `start`. Shared dashboards have a store of their own, because their files are the source of truth. */
+  /**
+   * Can be read before `start`. Shared dashboards have a store of their own, because their files are the source of
+   * truth.
+   */
   store(kind: Exclude<KindName, 'sharedDashboards'>): DocumentStore {
     const bytesMax = clientBytes(this.#deps.limitBytes ?? Infinity, 'documents')
-    return (this.#stores[kind] ??= new DocumentStore(this.folder(kind), this.sharing(kind), { bytesMax, bytesOf: memoryInUse[kind] }))
+    return (this.#stores[kind] ??= new DocumentStore(this.folder(kind), this.sharing(kind), {
+      bytesMax,
+      bytesOf: memoryInUse[kind],
+    }))
   }
 
   folder(kind: KindName): DocumentFolder {
@@ -67,7 +74,8 @@ export class SavedDocuments implements DocumentsBackend {
 
   async removeAll(owner: string, author: string): Promise<void> {
     for (const store of ownedKinds.map((kind) => this.store(kind)))
-      for (const { name } of store.list(owner)) await store.change({ owner, name, author, expected: undefined, edit: () => null })
+      for (const { name } of store.list(owner))
+        await store.change({ owner, name, author, expected: undefined, edit: () => null })
   }
 
   /** Null outside a hive. */
@@ -84,7 +92,10 @@ export class SavedDocuments implements DocumentsBackend {
   async start(): Promise<void> {
     const { hive, disk, logger } = this.#deps
     if (!protectSecrets(disk, this.#dataDirectory))
-      logger.warn({}, 'Cannot make saved/alertmanager in the data directory private: other users may read the secrets of receivers')
+      logger.warn(
+        {},
+        'Cannot make saved/alertmanager in the data directory private: other users may read the secrets of receivers',
+      )
     if (hive === null) {
       for (const kind of ownedKinds) this.folder(kind).repair()
       return

@@ -17,7 +17,9 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
   const inSlices = async <T>(steps: Steps<T>): Promise<T> => (await takeSlices(steps, clock))!.value
   const sourceOf = ({ scope }: Scoped): Queryable => withScope(queryable, scope)
   const texts = (name: string | null, query: SeriesQuery, signal: Cancellation): Promise<Found<string>> =>
-    found(query, signal, async (read) => inSlices(distinct(await sourceOf(query).labelTexts(name, query, read), compareText)))
+    found(query, signal, async (read) =>
+      inSlices(distinct(await sourceOf(query).labelTexts(name, query, read), compareText)),
+    )
   /** For responses that cannot carry warnings: throws if data is missing. */
   const whole = async <T>(signal: Cancellation, work: (read: Read) => Promise<T[]>): Promise<readonly T[]> =>
     (await found({ partialResponse: false }, signal, work)).values
@@ -65,7 +67,10 @@ export function seriesBackend(queryable: Queryable, clock: SliceClock): Omit<Ser
 
 const pageBytes = 16 << 10
 
-/** Returns the available data with warnings about missing data, or throws if the caller does not accept a partial response. */
+/**
+ * Returns the available data with warnings about missing data, or throws if the caller does not accept a partial
+ * response.
+ */
 async function found<T>(
   query: Pick<SeriesQuery, 'partialResponse'>,
   signal: Cancellation,
@@ -103,7 +108,9 @@ function* distinct<T>(list: readonly T[], compare: (a: T, b: T) => number): Step
 
 function mergeLatest(responses: readonly LatestResponse[]): Omit<LatestSamples, 'warnings'> {
   if (responses.length === 1) return responses[0]!
-  const histograms = responses.flatMap((response) => response.histograms ?? new Array<Histogram | null>(response.labels.length).fill(null))
+  const histograms = responses.flatMap(
+    (response) => response.histograms ?? new Array<Histogram | null>(response.labels.length).fill(null),
+  )
   return {
     labels: responses.flatMap((response) => response.labels),
     times: Float64Array.from(responses.flatMap((response) => [...response.times])),

@@ -164,7 +164,11 @@ export class Server {
     this.#incidents = new Incidents(settings, { ...ports, logger, hive, scopeLabel: this.#scopeLabel })
     if (!settings.isAgent) metrics.collect(() => this.#incidents.metrics())
     this.#tracing = openTracing('prometheus', buildInfo.version, { clock, random: this.#random, http, metrics, logger })
-    this.#notifications = new Notifications(() => clock.nowMs(), settings.flags['web.max-notifications-subscribers'], metrics)
+    this.#notifications = new Notifications(
+      () => clock.nowMs(),
+      settings.flags['web.max-notifications-subscribers'],
+      metrics,
+    )
     this.#teamRules = new TeamRules({
       saved: new SavedGroups(this.#documents.store('rules'), ruleChecks(settings.promql), clock, logger),
       scopeLabel: this.#scopeLabel,
@@ -180,7 +184,8 @@ export class Server {
         await opened(this.#opened).roles.follow(effective)
         deps.member?.hive.membership.configure(sharedChecksumOf(effective, settings))
       },
-      complete: (loaded) => this.#teamRules.addTo(deps.trial?.withoutSkippedJobs(loaded) ?? deps.member?.managed?.adapt(loaded) ?? loaded),
+      complete: (loaded) =>
+        this.#teamRules.addTo(deps.trial?.withoutSkippedJobs(loaded) ?? deps.member?.managed?.adapt(loaded) ?? loaded),
       file: settings.configFile,
       clock,
       metrics,
@@ -216,7 +221,9 @@ export class Server {
       connections: listenerMetrics(this.#metrics),
       notifications: this.#notifications,
       access: this.#deps.access,
-      ...(this.#deps.member?.managed === null && { peers: this.#deps.member.storage.endpoint(this.#settings.routePrefix) }),
+      ...(this.#deps.member?.managed === null && {
+        peers: this.#deps.member.storage.endpoint(this.#settings.routePrefix),
+      }),
     })
   }
 
@@ -227,7 +234,12 @@ export class Server {
     const hive = this.#deps.member?.storage.gossip ?? null
     if (alertmanager === null) hive?.serve(() => ({ name: '', parts: [] }))
     const ofIncidents = { incidents: this.#incidents.recorder, incidentRoutes: this.#incidentRoutes }
-    await alertmanager?.start({ ...ofIncidents, notices: this.#notifications, store: this.#documents.store('alertmanager'), hive })
+    await alertmanager?.start({
+      ...ofIncidents,
+      notices: this.#notifications,
+      store: this.#documents.store('alertmanager'),
+      hive,
+    })
     const storage = await opening.storage
     this.#incidents.open()
     await this.#deps.member?.clockChecked
@@ -236,7 +248,9 @@ export class Server {
     this.#followSavedGroups()
     await this.#configuration.apply()
     if (flags['web.remote-write-receiver.replica-label'].length > 0)
-      await this.#api!.resumePairs(await openPairLog(dataDirectory, { disk: this.#outside.disk, clock: this.#clock, logger: this.#logger }))
+      await this.#api!.resumePairs(
+        await openPairLog(dataDirectory, { disk: this.#outside.disk, clock: this.#clock, logger: this.#logger }),
+      )
     roles.start()
     if (flags['kubernetes.dashboards'] !== '') await this.#followDashboards(roles.discoveryPorts)
     if (flags['kubernetes.monitors']) await this.#followMonitors(roles.discoveryPorts)
@@ -309,8 +323,22 @@ export class Server {
     let history: ServerHistory | null = null
     if (hasHistory) {
       const { openHistory } = await import('../history.ts')
-      const ports = { compute, disk, clock, random, metrics, notices: this.#notifications, logger: logger.child({ component: 'history' }) }
-      history = this.#history = await openHistory(this.#settings, loaded.config.global.externalLabels, storage, ports, member)
+      const ports = {
+        compute,
+        disk,
+        clock,
+        random,
+        metrics,
+        notices: this.#notifications,
+        logger: logger.child({ component: 'history' }),
+      }
+      history = this.#history = await openHistory(
+        this.#settings,
+        loaded.config.global.externalLabels,
+        storage,
+        ports,
+        member,
+      )
     } else if (!isAgent)
       noteRunWithoutBucket(
         { disk, dataDirectory: this.#settings.dataDirectory },
@@ -371,7 +399,11 @@ export class Server {
     control.handle(channels.shardReplicas, () => member.storage.replicas())
     control.handle(channels.historyWork, async () => (await history?.work()) ?? [])
     handleRouteChannels(control, alertmanager?.running() ?? null, member.hive.name, this.#clock)
-    const everyone = requestEveryone({ ...member.hive, request: (channel, request) => control.request(channel, request), logger })
+    const everyone = requestEveryone({
+      ...member.hive,
+      request: (channel, request) => control.request(channel, request),
+      logger,
+    })
     roles.requestEveryone = everyone.request
     return { storage, roles, history, admin, everyone }
   }
@@ -465,15 +497,21 @@ export class Server {
     const { member } = this.#deps
     const { everyone } = opened(this.#opened)
     if (member === null || everyone === null) return
-    const deps = { ...this.#backendDependencies(), request: everyone.request, options: apiOptions(this.#settings, this.#random) }
+    const deps = {
+      ...this.#backendDependencies(),
+      request: everyone.request,
+      options: apiOptions(this.#settings, this.#random),
+    }
     this.#endSubjects = member.hive.serve(actorSubjects(deps))
     member.managed?.ready(() => everyone.request(channels.activeTargets, { health: ['up'] }))
   }
 
   #followSavedGroups(): void {
-    const failed = (thrown: unknown): void => this.#logger.error({ err: messageOf(thrown) }, 'Cannot apply the saved rule groups')
+    const failed = (thrown: unknown): void =>
+      this.#logger.error({ err: messageOf(thrown) }, 'Cannot apply the saved rule groups')
     this.#documents.store('rules').onChange(() => void this.#configuration.refresh().catch(failed))
-    if (!this.#settings.isAgent) this.#metrics.collect(() => [...this.#teamRules.metrics(), ...this.#documents.metrics()])
+    if (!this.#settings.isAgent)
+      this.#metrics.collect(() => [...this.#teamRules.metrics(), ...this.#documents.metrics()])
   }
 
   async #followDashboards(discovery: Omit<DiscoveryPorts, 'trouble'>): Promise<void> {
@@ -507,7 +545,9 @@ export class Server {
   #shownAlertmanager(): BackendDependencies['alertmanager'] {
     const { flags } = this.#settings
     const own = this.#deps.alertmanager
-    return own !== null && ['', flags['web.config.file']].includes(flags['alertmanager.web.config.file']) ? own.handler : null
+    return own !== null && ['', flags['web.config.file']].includes(flags['alertmanager.web.config.file'])
+      ? own.handler
+      : null
   }
 
   async #historyOverview(): Promise<HistoryOverview | null> {

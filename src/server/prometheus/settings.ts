@@ -88,7 +88,9 @@ export function settingsOf({ flags, given, features }: Given): Settings {
     configFile: isConfigured ? flags['config.file'] : exampleConfig,
     expandsEnv: flags['config.expand-env'],
     limitsFile: flags['storage.limits.file'],
-    example: isConfigured ? undefined : { address: ownAddress(flags), metricsPath: `${routePrefix === '/' ? '' : routePrefix}/metrics` },
+    example: isConfigured
+      ? undefined
+      : { address: ownAddress(flags), metricsPath: `${routePrefix === '/' ? '' : routePrefix}/metrics` },
     hasHistory: flags['objstore.config-file'] !== '' || flags['objstore.config'] !== '',
     isAgent: flags.agent,
     dataDirectory,
@@ -119,7 +121,10 @@ const parts: readonly Readonly<{ start: string; flag: keyof ServeFlags }>[] = [
 export function checkPartsRun({ given }: Settings): void {
   for (const name of given) {
     // Two other features use the same API server: detecting that a pod was scaled away, and dashboards
-    if (name === 'kubernetes.monitors.kubeconfig-file' && (given.has('cluster.stateful-set') || given.has('kubernetes.dashboards')))
+    if (
+      name === 'kubernetes.monitors.kubeconfig-file' &&
+      (given.has('cluster.stateful-set') || given.has('kubernetes.dashboards'))
+    )
       continue
     if (name === 'kubernetes.monitors.namespaces' && given.has('kubernetes.dashboards')) continue
     const part = parts.find(({ start, flag }) => name.startsWith(start) && !given.has(flag))
@@ -127,7 +132,8 @@ export function checkPartsRun({ given }: Settings): void {
   }
 }
 
-export const isInHive = (flags: ServeFlags): boolean => flags['cluster.nats'] !== '' || flags['cluster.secret-file'] !== ''
+export const isInHive = (flags: ServeFlags): boolean =>
+  flags['cluster.nats'] !== '' || flags['cluster.secret-file'] !== ''
 
 const managedNatsFlags = ['cluster.init', 'cluster.join', 'cluster.secret-file', 'cluster.listen-address'] as const
 const externalNatsFlags = [
@@ -139,8 +145,8 @@ const externalNatsFlags = [
 ] as const
 
 /**
- * A server is alone, in a hive with external NATS servers, or in one that manages NATS. A node of a hive has only a part of the samples,
- * and samples that it wrote while alone would not fit the log of the hive.
+ * A server is alone, in a hive with external NATS servers, or in one that manages NATS. A node of a hive has only a
+ * part of the samples, and samples that it wrote while alone would not fit the log of the hive.
  * @throws PromhiveError CONFIG_INVALID if the flags mix these modes, or the data directory belongs to another one.
  */
 export function checkHiveMode({ flags, given, dataDirectory }: Settings): void {
@@ -150,7 +156,8 @@ export function checkHiveMode({ flags, given, dataDirectory }: Settings): void {
   const isManaged = isMember && pathExists(`${dataDirectory}/cluster/roster.json`)
 
   if (flags['cluster.nats'] !== '') {
-    if (managedFlag !== undefined) throw refusal(`cannot use --${managedFlag} with --cluster.nats: it is for a hive that runs NATS itself`)
+    if (managedFlag !== undefined)
+      throw refusal(`cannot use --${managedFlag} with --cluster.nats: it is for a hive that runs NATS itself`)
     if (isManaged)
       throw refusal(
         `cannot use --cluster.nats: ${dataDirectory} belongs to a hive that runs NATS itself. Start it with --cluster.secret-file, or start a new hive on a backup`,
@@ -159,15 +166,20 @@ export function checkHiveMode({ flags, given, dataDirectory }: Settings): void {
   }
 
   if (managedFlag !== undefined && !isInHive(flags))
-    throw refusal(`cannot use --${managedFlag} without --cluster.secret-file, which names the file with the secret of the hive`)
+    throw refusal(
+      `cannot use --${managedFlag} without --cluster.secret-file, which names the file with the secret of the hive`,
+    )
   const hiveFlags = isInHive(flags)
     ? externalNatsFlags
     : [...given].filter((name) => name.startsWith('cluster.') && name !== 'cluster.nats')
   const needless = hiveFlags.find((name) => given.has(name))
-  if (needless !== undefined) throw refusal(`cannot use --${needless} without --cluster.nats, which names the NATS servers of the hive`)
+  if (needless !== undefined)
+    throw refusal(`cannot use --${needless} without --cluster.nats, which names the NATS servers of the hive`)
 
   if (isInHive(flags) && !isMember && !flags['cluster.init'] && /^,*$/.test(flags['cluster.join']))
-    throw refusal(`cannot start on ${dataDirectory}: it belongs to no hive yet. Give --cluster.join=HOST, or --cluster.init for a new hive`)
+    throw refusal(
+      `cannot start on ${dataDirectory}: it belongs to no hive yet. Give --cluster.join=HOST, or --cluster.init for a new hive`,
+    )
   if (!isInHive(flags) && isMember)
     throw refusal(
       `cannot start alone on ${dataDirectory}: it belongs to a node of a hive and contains only a part of the samples. Start it with --cluster.${isManaged ? 'secret-file' : 'nats'}; to continue without the hive, create a snapshot of the hive and start with that`,
@@ -183,7 +195,10 @@ function ownAddress(flags: ServeFlags): string {
   return `${host === undefined || ['', '0.0.0.0', '[::]'].includes(host) ? 'localhost' : host}:${port ?? '9090'}`
 }
 
-/** Whether the web configuration has a certificate. An unreadable configuration is reported when the server begins to listen. */
+/**
+ * Whether the web configuration has a certificate. An unreadable configuration is reported when the server begins to
+ * listen.
+ */
 function servesTls(path: string): boolean {
   if (path === '' || !pathExists(path)) return false
   return (parseWebConfig(decodeText(readFileSync(path)), path).config?.tls ?? null) !== null
@@ -191,5 +206,8 @@ function servesTls(path: string): boolean {
 
 function externalUrlOf(flags: ServeFlags): string {
   const port = /:(\d+)$/.exec(flags['web.listen-address'][0] ?? '')?.[1] ?? '9090'
-  return absoluteExternalUrl(flags['web.external-url'], { scheme: servesTls(flags['web.config.file']) ? 'https' : 'http', port })
+  return absoluteExternalUrl(flags['web.external-url'], {
+    scheme: servesTls(flags['web.config.file']) ? 'https' : 'http',
+    port,
+  })
 }

@@ -68,7 +68,9 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
     flagDefaults: () => {
       const defaults = serveFlagDefaults()
       // A calculated value is shown only if the flag was not given
-      const unset = Object.entries(derivedFlags()).filter(([name]) => !settings.given.has(name as keyof typeof defaults))
+      const unset = Object.entries(derivedFlags()).filter(
+        ([name]) => !settings.given.has(name as keyof typeof defaults),
+      )
       return flagsForApi(defaults, Object.fromEntries(unset))
     },
     limits: () => limitStatus(deps.storage(), settings.memory),
@@ -98,7 +100,8 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
       godebug: '',
       storageRetention: retentionText(deps.loaded().config.storage),
     }),
-    tsdb: (query, signal) => counting(deps, signal, (reservation) => tsdbStatus(deps.queries().queryable, query, reservation)),
+    tsdb: (query, signal) =>
+      counting(deps, signal, (reservation) => tsdbStatus(deps.queries().queryable, query, reservation)),
     async blocks() {
       return (await deps.storage().holders.requestAll(operations.blocks, null))
         .flat()
@@ -114,7 +117,11 @@ export function statusBackend(deps: StatusDependencies): StatusBackend {
   }
 }
 
-function retentionText({ retentionTimeMs, retentionSizeBytes, retentionPercentage }: Loaded['config']['storage']): string {
+function retentionText({
+  retentionTimeMs,
+  retentionSizeBytes,
+  retentionPercentage,
+}: Loaded['config']['storage']): string {
   const words: string[] = []
   if (retentionTimeMs > 0) words.push(printDuration(retentionTimeMs))
   if (retentionSizeBytes > 0) words.push(printSize(retentionSizeBytes))

@@ -1,5 +1,5 @@
-// Compares the protection of the server with that of the embedded Alertmanager and Pushgateway, which have their own addresses and flags.
-// Warns if --web.config.file restricts access only to the server.
+// Compares the protection of the server with that of the embedded Alertmanager and Pushgateway, which have their own
+// addresses and flags. Warns if --web.config.file restricts access only to the server.
 import { isDeepStrictEqual } from 'node:util'
 import type { EdgeClock } from '../../api/edge/routes.ts'
 import type { WebOptions } from '../../api/edge/web-options.ts'
@@ -24,8 +24,15 @@ const parts = [
   },
 ] as const
 
-/** Returns a function that updates the warnings, because the files may change while the server runs. Null if there can be no warning. */
-export function unprotectedPartsCheck(flags: ServeFlags, notifications: Notifications, logger: Logger): (() => void) | null {
+/**
+ * Returns a function that updates the warnings, because the files may change while the server runs. Null if there can
+ * be no warning.
+ */
+export function unprotectedPartsCheck(
+  flags: ServeFlags,
+  notifications: Notifications,
+  logger: Logger,
+): (() => void) | null {
   const path = flags['web.config.file']
   const candidates = parts.filter(({ runs, flag }) => runs(flags) && flags[flag] !== path)
   // An access file applies to the embedded parts too.
@@ -49,8 +56,8 @@ export function unprotectedPartsCheck(flags: ServeFlags, notifications: Notifica
 }
 
 /**
- * Returns a function that tells whether a port would keep out a client that another port has admitted, by its Authorization header.
- * The paths are those of the ports' web configurations.
+ * Returns a function that tells whether a port would keep out a client that another port has admitted, by its
+ * Authorization header. The paths are those of the ports' web configurations.
  */
 export function exclusionCheck(
   path: string,
@@ -81,7 +88,9 @@ export function exclusionCheck(
 const hasUsers = ({ users }: WebOptions): boolean => Object.keys(users).length > 0
 
 function certificateDemands({ tls }: WebOptions): unknown[] | null {
-  return tls === null || tls.clientAuth === 'NoClientCert' ? null : [tls.clientAuth, tls.clientCa, tls.clientCaFile, tls.clientAllowedSans]
+  return tls === null || tls.clientAuth === 'NoClientCert'
+    ? null
+    : [tls.clientAuth, tls.clientCa, tls.clientCaFile, tls.clientAllowedSans]
 }
 
 /** Whether clients need a password or a trusted certificate. */

@@ -1,4 +1,5 @@
-// The Pushgateway inside `promhive serve`. It has its own address, file and metrics. In a hive, its groups are replicated.
+// The Pushgateway inside `promhive serve`. It has its own address, file and metrics. In a hive, its groups are
+// replicated.
 import { viewDeadlineMs } from '../../../actors/membership/timers.ts'
 import { decodeTable } from '../../../protocols/bus/cluster-table.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -29,7 +30,8 @@ export function embeddedPushgateway(
     ...(flags['pushgateway.push.enable-utf8-names'] ? ['--push.enable-utf8-names'] : []),
   ]
   const parsed = parsePushgatewayFlags(own, '')
-  if (parsed.kind !== 'flags') throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
+  if (parsed.kind !== 'flags')
+    throw new PromhiveError('CONFIG_INVALID', parsed.kind === 'problem' ? parsed.message : parsed.text)
   const { limitBytes } = budgetOf(flags)
   const memory = { limitBytes, pushesBytes: clientBytes(limitBytes, 'embeddedPushes') }
   if (member === null) return new PushgatewayServer(parsed.flags, logger, () => {}, access, null, memory)
@@ -41,7 +43,12 @@ export function embeddedPushgateway(
     if (table !== null) membership.learn(decodeTable(table))
   }
   // Revisions belong to one hive, and this directory is emptied when the node joins another
-  const record = new DrainRecord({ membership, disk: nodeDisk(), path: `${dataDirectory}/promhive/pushgateway.json`, logger })
+  const record = new DrainRecord({
+    membership,
+    disk: nodeDisk(),
+    path: `${dataDirectory}/promhive/pushgateway.json`,
+    logger,
+  })
   const server = new PushgatewayServer(
     parsed.flags,
     logger,

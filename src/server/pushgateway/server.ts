@@ -71,14 +71,28 @@ export class PushgatewayServer {
       memory.pushesBytes,
     )
     const path = flags['persistence.file']
-    const persistence = path === '' ? null : new Persistence(this.#store, { disk: nodeDisk(), path, logger, isReplicated: hive !== null })
+    const persistence =
+      path === '' ? null : new Persistence(this.#store, { disk: nodeDisk(), path, logger, isReplicated: hive !== null })
     this.#persistence = persistence
-    this.replication = hive && persistence && new PushReplication({ ...hive, store: this.#store, persistence, clock: this.#clock, logger })
+    this.replication =
+      hive &&
+      persistence &&
+      new PushReplication({ ...hive, store: this.#store, persistence, clock: this.#clock, logger })
     this.#metrics.collect(processMetrics(this.#startMs, buildInfo, 'pushgateway'))
     if (memory.pushesBytes < Infinity)
       this.#metrics.collect(() => [
-        singleMetric('gauge', 'promhive_pushed_memory_bytes', 'Estimated memory of all pushed metrics.', this.#store.bytes),
-        singleMetric('gauge', 'promhive_pushed_memory_limit_bytes', 'Memory beyond which pushes are refused.', memory.pushesBytes),
+        singleMetric(
+          'gauge',
+          'promhive_pushed_memory_bytes',
+          'Estimated memory of all pushed metrics.',
+          this.#store.bytes,
+        ),
+        singleMetric(
+          'gauge',
+          'promhive_pushed_memory_limit_bytes',
+          'Memory beyond which pushes are refused.',
+          memory.pushesBytes,
+        ),
       ])
   }
 
@@ -86,7 +100,10 @@ export class PushgatewayServer {
     return this.#api?.addresses ?? []
   }
 
-  /** Throws if the persistence file cannot be read, CONFIG_INVALID for flags, UNAVAILABLE if it cannot listen at an address. */
+  /**
+   * Throws if the persistence file cannot be read, CONFIG_INVALID for flags, UNAVAILABLE if it cannot listen at an
+   * address.
+   */
   async start(): Promise<void> {
     const flags = this.#flags
     const externalUrl = externalUrlOf(flags)
@@ -98,7 +115,8 @@ export class PushgatewayServer {
     }))
     this.#metrics.collect(() => access?.metrics() ?? [])
     await this.#persistence?.open()
-    for (const err of this.#store.problems) this.#logger.warn({ err }, 'A stored metric is malformed and is not exposed')
+    for (const err of this.#store.problems)
+      this.#logger.warn({ err }, 'A stored metric is malformed and is not exposed')
     const caughtUp = this.replication?.start()
     this.#loaded.resolve()
     const edgeTools = { clock: this.#clock, logger: this.#logger.child({ component: 'web' }) }
@@ -136,13 +154,14 @@ export class PushgatewayServer {
         ),
       { ...edgeTools, access },
     )
-    for (const { name, kind } of await this.#metrics.gather()) this.#ownTypes.set(name, kind.toUpperCase() as Uppercase<MetricKind>)
+    for (const { name, kind } of await this.#metrics.gather())
+      this.#ownTypes.set(name, kind.toUpperCase() as Uppercase<MetricKind>)
     this.#saveLater()
   }
 
   /**
-   * The groups and their versions at one moment; undefined if they are outdated by a drain. They come from memory, because the persistence
-   * file and its journal do not match while they are being merged.
+   * The groups and their versions at one moment; undefined if they are outdated by a drain. They come from memory,
+   * because the persistence file and its journal do not match while they are being merged.
    */
   async groupsForBackup(): Promise<Uint8Array | undefined> {
     await this.#loaded.promise
@@ -154,7 +173,10 @@ export class PushgatewayServer {
     if (this.#persistence === null) return
     this.#timer = this.#clock.after(this.#flags['persistence.interval'], () => {
       void this.#persistence!.save().catch((thrown: unknown) => {
-        this.#logger.error({ err: messageOf(thrown) }, 'The persistence file cannot be written: changes stay in its journal')
+        this.#logger.error(
+          { err: messageOf(thrown) },
+          'The persistence file cannot be written: changes stay in its journal',
+        )
       })
       this.#saveLater()
     })
@@ -163,7 +185,10 @@ export class PushgatewayServer {
   /** Resolves when a change of the store is on the disk, and on all reachable nodes of a hive. */
   async #commit(groups: readonly GroupLabels[], change: GroupChange): Promise<void> {
     const replicated = this.replication?.changed(groups, change)
-    await Promise.all([replicated, ...groups.map(async (labels) => this.#persistence?.changed(labels, this.#store.find(labels)))])
+    await Promise.all([
+      replicated,
+      ...groups.map(async (labels) => this.#persistence?.changed(labels, this.#store.find(labels))),
+    ])
   }
 
   #backend(): PushgatewayBackend {
@@ -183,7 +208,8 @@ export class PushgatewayServer {
         try {
           store.push(labels, families, isReplacing, this.#clock.nowMs())
         } catch (thrown) {
-          // Alerts depend on the time of the failure. A disk error must not hide the refusal; the next save retries and reports it
+          // Alerts depend on the time of the failure. A disk error must not hide the refusal; the next save retries and
+          // reports it
           if (store.find(labels) !== null) await this.#commit([labels], { kind: 'refused' }).catch(() => {})
           throw thrown
         }
@@ -203,7 +229,8 @@ export class PushgatewayServer {
         store.wipe()
         await this.#commit(gone, { kind: 'deleted' })
       },
-      gather: (scope) => store.gather(store.groups.filter(({ labels }) => scope?.includes(labelsFrom([...labels])) ?? true)),
+      gather: (scope) =>
+        store.gather(store.groups.filter(({ labels }) => scope?.includes(labelsFrom([...labels])) ?? true)),
       groups: () =>
         store.groups.map((group) => ({
           labels: Object.fromEntries(group.labels),
@@ -241,10 +268,14 @@ export class PushgatewayServer {
 }
 
 /**
- * Keeps a node of a hive from serving outdated or deleted groups: holds requests back until it has caught up after its start, and refuses
- * them while it is drained. Then it is not ready either, so load balancers avoid it.
+ * Keeps a node of a hive from serving outdated or deleted groups: holds requests back until it has caught up after its
+ * start, and refuses them while it is drained. Then it is not ready either, so load balancers avoid it.
  */
-function whileCurrent(replication: PushReplication | null, caughtUp: Promise<void> | undefined, surface: Surface): Surface {
+function whileCurrent(
+  replication: PushReplication | null,
+  caughtUp: Promise<void> | undefined,
+  surface: Surface,
+): Surface {
   if (replication === null) return surface
   const routes = surface.routes.map((route): Route => ({
     ...route,

@@ -1,4 +1,5 @@
-// Metrics of an agent's storage. In Prometheus, they have other names than those of a server, and mostly the same values.
+// Metrics of an agent's storage. In Prometheus, they have other names than those of a server, and mostly the same
+// values.
 // Source: prometheus tsdb/agent/db.go.
 import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 
@@ -32,7 +33,12 @@ export function agentMetrics(storage: readonly MetricFamily[], exemplarsAppended
     singleMetric(kind, `prometheus_agent_${name}`, help, value)
   return [
     ...renamed,
-    plain('counter', 'exemplars_appended_total', 'Total number of exemplars appended to the storage', exemplarsAppended),
+    plain(
+      'counter',
+      'exemplars_appended_total',
+      'Total number of exemplars appended to the storage',
+      exemplarsAppended,
+    ),
     ...zeros.map(([kind, name, help]) => plain(kind, name, help, 0)),
   ]
 }

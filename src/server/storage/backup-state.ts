@@ -1,5 +1,5 @@
-// Adds what a node stores besides samples to its part of a backup: the state of its rules and Alertmanager, incidents, pushed groups and
-// saved documents. The files get the paths that they have in a data directory by default.
+// Adds what a node stores besides samples to its part of a backup: the state of its rules and Alertmanager, incidents,
+// pushed groups and saved documents. The files get the paths that they have in a data directory by default.
 import { filesBelow } from '../../replication/replicas/replica-fetcher.ts'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { entryFiles, incidentsFile, pushedGroupsFile, stateFolders } from '../../../protocols/http/backup-responses.ts'
@@ -32,7 +32,10 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
   }
   for (const file of entryFiles) {
     const [folder, name] = file.split('/')
-    const path = folder === 'alertmanager' && alertmanagerDirectory !== '' ? `${alertmanagerDirectory}/${name}` : `${dataDirectory}/${file}`
+    const path =
+      folder === 'alertmanager' && alertmanagerDirectory !== ''
+        ? `${alertmanagerDirectory}/${name}`
+        : `${dataDirectory}/${file}`
     if (!disk.exists(path)) continue
     const bytes = disk.read(path)
     // The last message may be incomplete, because it is being written
@@ -40,11 +43,16 @@ export function copyState(sources: StateSources, to: string, folders = stateFold
     write(file, bytes.subarray(0, end))
   }
   if (pushedGroups !== undefined) write(pushedGroupsFile, pushedGroups)
-  for (const path of Object.values(documentKinds).flatMap(({ directory }) => filesBelow(disk, `${dataDirectory}/${directory}`)))
+  for (const path of Object.values(documentKinds).flatMap(({ directory }) =>
+    filesBelow(disk, `${dataDirectory}/${directory}`),
+  ))
     if (!path.endsWith('.tmp')) write(path.slice(dataDirectory.length + 1), disk.read(path))
 }
 
-/** This file is large, so it is copied in steps. It may grow or be replaced meanwhile, and its reader skips an incomplete end. */
+/**
+ * This file is large, so it is copied in steps. It may grow or be replaced meanwhile, and its reader skips an
+ * incomplete end.
+ */
 export function* copyIncidents(
   { disk, dataDirectory }: Pick<StateSources, 'disk' | 'dataDirectory'>,
   backup: string,

@@ -27,12 +27,16 @@ export interface HivePart extends OtherReplicas, RetentionInHive {
   readonly held: readonly ShardId[]
   /** Resolves when the start and end of the logs are known, or when they are found to be unavailable. */
   openLog(): Promise<ReadableLog & RecordLog>
-  /** Returns this node's number as a publisher, which is higher than all earlier ones. @param newest the highest epoch in its shards. */
+  /**
+   * Returns this node's number as a publisher, which is higher than all earlier ones.
+   * @param newest the highest epoch in its shards.
+   */
   publisher(newest: number, hasEnded: boolean): number
   /** The sequence of the oldest record that this node may have to send to a shard again. */
   resendsFrom(shard: ShardId): number
   /**
-   * Called if a replica does not know which series this node's refs stand for: the node then announces them again before the next record.
+   * Called if a replica does not know which series this node's refs stand for: the node then announces them again
+   * before the next record.
    */
   announceAgain(shard: ShardId): void
   /** Makes the records of an unresponsive shard safe, before their appends succeed without an ack. */
@@ -48,7 +52,8 @@ export interface HivePart extends OtherReplicas, RetentionInHive {
   /** Called when a replica on this node has applied a record. */
   applied(shard: ShardId, offset: Offset, refusals: Uint32Array | null, publisher: number, modulus: number): void
   /**
-   * Called when all existing data is open: from then on, this node takes part in the hive. Returns access to all series.
+   * Called when all existing data is open: from then on, this node takes part in the hive. Returns access to all
+   * series.
    * @param hasEnded whether the last run ended cleanly.
    * @param limitBytes the size above which retention deletes history; 0 if there is none.
    */

@@ -21,7 +21,11 @@ export async function limitStatusOf(
     .filter(({ by }) => by === label)
     .map((limit) => {
       const exceptions = new Map(limit.except)
-      return { ...limit, seriesMax: 0, except: values.map((value) => [value, exceptions.get(value) ?? limit.seriesMax] as const) }
+      return {
+        ...limit,
+        seriesMax: 0,
+        except: values.map((value) => [value, exceptions.get(value) ?? limit.seriesMax] as const),
+      }
     })
   const { limits, refusals } = await limitStatus(storage, budget, { seriesMax: 0, labels })
   const isOwn = ({ by, value }: LimitUse | LimitRefusal): boolean => by === label && values.includes(value)
@@ -34,7 +38,8 @@ export async function limitStatus(
   seriesLimits = settings.seriesLimits ?? noSeriesLimits,
 ): Promise<LimitsResponse> {
   const usages = await workers.requestAll(operations.limitUsage, seriesLimits)
-  const total = (field: 'shards' | 'series' | 'ended' | 'bytes' | 'active'): number => usages.reduce((sum, usage) => sum + usage[field], 0)
+  const total = (field: 'shards' | 'series' | 'ended' | 'bytes' | 'active'): number =>
+    usages.reduce((sum, usage) => sum + usage[field], 0)
   // A node of a hive has only some shards, which stand for all
   const whole = (own: number): number => Math.round((own * shards) / Math.max(1, total('shards')))
   const groups = Map.groupBy(
@@ -58,7 +63,15 @@ export async function limitStatus(
   limits.sort((a, b) => b.used / b.limit - a.used / a.limit)
   const refusals = appender.limits.refusals().map(({ cause, samples, lastMs }): LimitRefusal => {
     const { by, value, source } = cause
-    return { by, value, samples, lastMs, message: causeText(cause), metric: source?.metric ?? '', label: source?.label ?? '' }
+    return {
+      by,
+      value,
+      samples,
+      lastMs,
+      message: causeText(cause),
+      metric: source?.metric ?? '',
+      label: source?.label ?? '',
+    }
   })
   return {
     memory: budget.limitBytes === Infinity ? null : { ...budget, headUsedBytes: total('bytes') },
@@ -69,7 +82,10 @@ export async function limitStatus(
 }
 
 export function limitMetrics({ limits, refusals }: LimitsResponse): MetricFamily[] {
-  const samples = <T extends LimitUse | LimitRefusal>(groups: readonly T[], number: (group: T) => number): MetricFamily['samples'] =>
+  const samples = <T extends LimitUse | LimitRefusal>(
+    groups: readonly T[],
+    number: (group: T) => number,
+  ): MetricFamily['samples'] =>
     groups.map((group) => ({ suffix: '', labels: ['by', group.by, 'value', group.value], value: number(group) }))
   return [
     {

@@ -1,5 +1,13 @@
-// Metrics of the log, with the names of Prometheus' write-ahead log. Metrics of things that this storage does not have are always 0.
-import { familyOf, HistogramMetric, singleMetric, SummaryMetric, type MetricFamily, type MetricKind } from '../../base/metrics.ts'
+// Metrics of the log, with the names of Prometheus' write-ahead log. Metrics of things that this storage does not have
+// are always 0.
+import {
+  familyOf,
+  HistogramMetric,
+  singleMetric,
+  SummaryMetric,
+  type MetricFamily,
+  type MetricKind,
+} from '../../base/metrics.ts'
 import type { LogFiles } from '../../../cluster/embedded/log.ts'
 import type { LogCompression } from '../../../cluster/embedded/log-packing.ts'
 import type { LogAppender } from '../../storage/main/appender.ts'
@@ -9,8 +17,18 @@ export class LogMetrics {
   #commits = 0
   #truncations = 0
   #truncationFailures = 0
-  readonly #sync = new SummaryMetric('prometheus_tsdb_wal_fsync_duration_seconds', 'Duration of write log fsync.', [0.5, 0.9, 0.99], [])
-  readonly #truncation = new SummaryMetric('prometheus_tsdb_wal_truncate_duration_seconds', 'Duration of WAL truncation.', [], [])
+  readonly #sync = new SummaryMetric(
+    'prometheus_tsdb_wal_fsync_duration_seconds',
+    'Duration of write log fsync.',
+    [0.5, 0.9, 0.99],
+    [],
+  )
+  readonly #truncation = new SummaryMetric(
+    'prometheus_tsdb_wal_truncate_duration_seconds',
+    'Duration of WAL truncation.',
+    [],
+    [],
+  )
 
   constructor(compression: LogCompression) {
     this.#compression = compression
@@ -30,8 +48,13 @@ export class LogMetrics {
   }
 
   families(appender: LogAppender, { savedBytes }: Pick<LogFiles, 'savedBytes'>): MetricFamily[] {
-    const row = (kind: MetricKind, name: string, help: string, value: number, labels: readonly string[] = []): MetricFamily =>
-      singleMetric(kind, `prometheus_tsdb_${name}`, help, value, labels)
+    const row = (
+      kind: MetricKind,
+      name: string,
+      help: string,
+      value: number,
+      labels: readonly string[] = [],
+    ): MetricFamily => singleMetric(kind, `prometheus_tsdb_${name}`, help, value, labels)
     const counter = (name: string, help: string, value: number): MetricFamily => row('counter', name, help, value)
     const { recordsAppended, bytesAppended, recordsWaiting } = appender
     const noCompactions = new HistogramMetric(
@@ -43,7 +66,11 @@ export class LogMetrics {
     return [
       ...[this.#sync, this.#truncation].map(familyOf),
       counter('wal_truncations_total', 'Total number of write log truncations attempted.', this.#truncations),
-      counter('wal_truncations_failed_total', 'Total number of write log truncations that failed.', this.#truncationFailures),
+      counter(
+        'wal_truncations_failed_total',
+        'Total number of write log truncations that failed.',
+        this.#truncationFailures,
+      ),
       counter('wal_page_flushes_total', 'Total number of page flushes.', this.#commits),
       counter('wal_record_part_writes_total', 'Total number of record parts written before flushing.', recordsAppended),
       counter(
@@ -54,7 +81,12 @@ export class LogMetrics {
       counter('head_appenders_created_total', 'Total number of appender transactions created.', appender.appends),
       row('gauge', 'head_active_appenders', 'Number of currently active appender transactions', appender.activeAppends),
       row('gauge', 'isolation_high_watermark', 'The highest TSDB append ID that has been given out.', recordsAppended),
-      row('gauge', 'isolation_low_watermark', 'The lowest TSDB append ID that is still referenced.', recordsAppended - recordsWaiting),
+      row(
+        'gauge',
+        'isolation_low_watermark',
+        'The lowest TSDB append ID that is still referenced.',
+        recordsAppended - recordsWaiting,
+      ),
       // There are no pages, compaction cannot be switched off, and series for compaction cannot be chosen
       counter('wal_completed_pages_total', 'Total number of completed pages.', 0),
       row(
@@ -78,7 +110,11 @@ export class LogMetrics {
       familyOf(noCompactions),
       {
         ...counter('chunk_write_queue_operations_total', 'Number of operations on the chunk_write_queue.', 0),
-        samples: ['add', 'complete', 'get'].map((operation) => ({ suffix: '', labels: ['operation', operation], value: 0 })),
+        samples: ['add', 'complete', 'get'].map((operation) => ({
+          suffix: '',
+          labels: ['operation', operation],
+          value: 0,
+        })),
       },
       counter(
         'head_series_pending_commit_underflow_total',
@@ -86,7 +122,14 @@ export class LogMetrics {
         0,
       ),
       // There is no separate log for late samples
-      ...['truncations', 'truncations_failed', 'page_flushes', 'completed_pages', 'writes_failed', 'record_part_writes'].map((what) =>
+      ...[
+        'truncations',
+        'truncations_failed',
+        'page_flushes',
+        'completed_pages',
+        'writes_failed',
+        'record_part_writes',
+      ].map((what) =>
         counter(`out_of_order_wbl_${what}_total`, 'Of a log for late samples, which is not kept apart here.', 0),
       ),
       ...['segment_current', 'storage_size_bytes'].map((what) =>

@@ -45,7 +45,10 @@ export function openNodeStorage(
   const replay: ReplayProgress = { total: 0, done: 0 }
   const recovering = Promise.withResolvers<void>()
   if (hive !== undefined && logCompression(settings) !== 'none')
-    logger.info({ flag: 'storage.tsdb.wal-compression', why: 'the log of a hive lies on its NATS servers' }, 'This flag has no effect here')
+    logger.info(
+      { flag: 'storage.tsdb.wal-compression', why: 'the log of a hive lies on its NATS servers' },
+      'This flag has no effect here',
+    )
   if (!isAgent) warnOfDataBelow(dataDirectory, logger)
   const sidecarSign = signOfSidecar(settings, nodeDisk())
   const hasOneShard = isAgent || (sidecarSign !== undefined && !settings.given.has('storage.shards'))
@@ -108,7 +111,8 @@ export function storageSettings({ flags, features }: Settings, { config, seriesL
       mergeOverlapping: flags['storage.tsdb.allow-overlapping-compaction'],
       // In this case, copies of whole windows are uploaded, so compaction of the blocks does not have to wait
       uploadsFile: flags['storage.whole-blocks.path'] === '' ? flags['storage.tsdb.delay-compact-file.path'] : '',
-      floatEncoding: floatChunkEncoding || (features.has('xor2-encoding') || features.has('st-storage') ? 'xor2' : 'xor'),
+      floatEncoding:
+        floatChunkEncoding || (features.has('xor2-encoding') || features.has('st-storage') ? 'xor2' : 'xor'),
       histogramStarts: features.has('histograms-st-encoding') || features.has('st-storage'),
     },
     outOfOrderTimeWindowMs,
@@ -132,10 +136,16 @@ export function maxBlockMs(flags: Settings['flags'], retentionTimeMs: number): n
   return Math.max(flags['storage.tsdb.min-block-duration'], flags['storage.tsdb.max-block-duration'] || longest)
 }
 
-/** Debian's Prometheus has its data in /var/lib/prometheus/metrics2, where most others have it in /var/lib/prometheus. */
+/**
+ * Debian's Prometheus has its data in /var/lib/prometheus/metrics2, where most others have it in /var/lib/prometheus.
+ */
 function warnOfDataBelow(directory: string, logger: Logger): void {
-  const dataIn = (pattern: string): string[] => globSync([`${pattern}wal`, `${pattern}${'[0-9A-Z]'.repeat(26)}`], { cwd: directory })
+  const dataIn = (pattern: string): string[] =>
+    globSync([`${pattern}wal`, `${pattern}${'[0-9A-Z]'.repeat(26)}`], { cwd: directory })
   if (dataIn('').length > 0) return
   for (const below of new Set(dataIn('!(promhive)/').map((path) => join(directory, dirname(path)))))
-    logger.warn({}, `${directory} has no blocks, but ${below} has the data of a Prometheus. To use it, set --storage.tsdb.path=${below}`)
+    logger.warn(
+      {},
+      `${directory} has no blocks, but ${below} has the data of a Prometheus. To use it, set --storage.tsdb.path=${below}`,
+    )
 }

@@ -8,10 +8,15 @@ import type { Disk } from '../../ports/disk.ts'
 
 type Ports = Readonly<{ disk: Disk; clock: Clock; logger: Logger }>
 
-export async function openPairLog(dataDirectory: string, { disk, clock, logger }: Ports, segmentBytes = 4 << 20): Promise<JournalLog> {
+export async function openPairLog(
+  dataDirectory: string,
+  { disk, clock, logger }: Ports,
+  segmentBytes = 4 << 20,
+): Promise<JournalLog> {
   const directory = `${dataDirectory}/promhive/pairs`
   const log = await openEmbeddedLog({ disk, directory, segmentBytes, pause: () => clock.sleep(0) })
-  const report = (err: string): void => logger.error({ directory, err }, 'The journal of HA pairs is damaged: a failover may leave a gap')
+  const report = (err: string): void =>
+    logger.error({ directory, err }, 'The journal of HA pairs is damaged: a failover may leave a gap')
   for (const damage of log.damage) report(damage)
   return {
     segmentBytes,
@@ -20,7 +25,10 @@ export async function openPairLog(dataDirectory: string, { disk, clock, logger }
       const outcome = await log.append(0, record, { publisher: 0, sequence: 0 })
       if (outcome.kind === 'ok') return
       const why = outcome.kind === 'tooBig' ? `a record has ${record.length} bytes` : outcome.why
-      throw new PromhiveError(outcome.kind === 'full' ? 'STORAGE_FULL' : 'UNAVAILABLE', `cannot write to ${directory}: ${why}`)
+      throw new PromhiveError(
+        outcome.kind === 'full' ? 'STORAGE_FULL' : 'UNAVAILABLE',
+        `cannot write to ${directory}: ${why}`,
+      )
     },
     async *read(from) {
       try {
@@ -32,7 +40,9 @@ export async function openPairLog(dataDirectory: string, { disk, clock, logger }
     trim: (before) =>
       log
         .trim(0, before)
-        .catch((thrown: unknown) => logger.warn({ directory, err: messageOf(thrown) }, 'Cannot trim the journal of HA pairs')),
+        .catch((thrown: unknown) =>
+          logger.warn({ directory, err: messageOf(thrown) }, 'Cannot trim the journal of HA pairs'),
+        ),
     close: () => log.close(),
   }
 }

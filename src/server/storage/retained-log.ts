@@ -11,7 +11,10 @@ export class RetainedLog implements ReadableLog {
   readonly #wanted: number[]
   readonly #retained: number[]
 
-  /** @param isHeld nothing is trimmed before the first call of `keepFrom`, because other readers open later than the shards. */
+  /**
+   * @param isHeld nothing is trimmed before the first call of `keepFrom`, because other readers open later than the
+   * shards.
+   */
   constructor(log: EmbeddedLog, shards: number, isHeld: boolean) {
     this.#log = log
     this.#shards = shards

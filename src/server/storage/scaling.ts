@@ -1,4 +1,5 @@
-// Chooses the number of storage workers at the start, and connects the parts that change it later (src/storage/main/worker-scaling.ts).
+// Chooses the number of storage workers at the start, and connects the parts that change it later
+// (src/storage/main/worker-scaling.ts).
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Compute } from '../../ports/compute.ts'

@@ -1,4 +1,5 @@
-// Connects the storage of a server or of a hive to the uploads: they read its windows, and its retention waits for them.
+// Connects the storage of a server or of a hive to the uploads: they read its windows, and its retention waits for
+// them.
 import { restPart } from '../../replication/bucket/hive-shipping.ts'
 import type { BlockChecks } from '../../history/service/block-checks.ts'
 import type { ShippedStorage } from '../../history/service/shipping.ts'
@@ -31,7 +32,10 @@ export type ShippedStorageDependencies = Readonly<{
   freeBytes: () => number
 }>
 
-/** How long an idle head must be unchanged before its upload, as a share of a window. A backlog then makes one block, and not many. */
+/**
+ * How long an idle head must be unchanged before its upload, as a share of a window. A backlog then makes one block,
+ * and not many.
+ */
 const settlingPart = 1 / 12
 
 export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage {
@@ -62,22 +66,31 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
       )
     },
   }
-  const dueUntilMs = (): number => (hive === null ? cutUntilMs : hive.isClockDoubted ? -Infinity : clock.nowMs() - chunkRangeMs * restPart)
+  const dueUntilMs = (): number =>
+    hive === null ? cutUntilMs : hive.isClockDoubted ? -Infinity : clock.nowMs() - chunkRangeMs * restPart
   /** When the samples of idle heads were first seen, by their keys. */
   let uncutSinceMs = new Map<string, number>()
   return {
     dueUntilMs,
     async survey() {
       // First the heads: samples that are cut meanwhile are then in both instead of neither
-      const heads = await holders.requestAll(operations.status, { idleBeforeMs: Math.max(dueUntilMs(), status().uploadedUntilMs) })
+      const heads = await holders.requestAll(operations.status, {
+        idleBeforeMs: Math.max(dueUntilMs(), status().uploadedUntilMs),
+      })
       const uncut = heads.flatMap((head) => head.uncut ?? [])
       const nowMs = clock.monotonicMs()
       uncutSinceMs = new Map(uncut.map(({ key }) => [key, uncutSinceMs.get(key) ?? nowMs]))
       const blocks = await (hive?.collectedBlocks() ?? workers.requestAll(operations.blocks, null))
       return {
         local: blocks.flat() as LocalBlock[],
-        heads: { startMs: smallest(heads.map(({ minTime }) => minTime)), endMs: largest(heads.map(({ maxTime }) => maxTime)) },
-        uncut: uncut.map((one) => ({ ...one, isSettled: nowMs - uncutSinceMs.get(one.key)! >= chunkRangeMs * settlingPart })),
+        heads: {
+          startMs: smallest(heads.map(({ minTime }) => minTime)),
+          endMs: largest(heads.map(({ maxTime }) => maxTime)),
+        },
+        uncut: uncut.map((one) => ({
+          ...one,
+          isSettled: nowMs - uncutSinceMs.get(one.key)! >= chunkRangeMs * settlingPart,
+        })),
         // A hive repairs its heads
         headLosses: hive === null ? workers.losses.uncovered.filter(({ block }) => block === undefined) : [],
         leavingUntilMs: storage.leavingUntilMs(),
@@ -85,12 +98,15 @@ export function connectStorage(deps: ShippedStorageDependencies): ShippedStorage
     },
     async collect(window, directory) {
       if (hive !== null) return hive.collectWindow(window, directory)
-      // An operator may still restore a block. Samples that the head has lost will not come back, so the rest need not wait
+      // An operator may still restore a block. Samples that the head has lost will not come back, so the rest need not
+      // wait
       const ofBlocks = workers.losses.all.filter(({ block }) => block !== undefined)
       refuseLosses(affecting(ofBlocks, [{ startMs: window.startMs, endMs: window.endMs - 1 }]))
       disk.remove(directory)
       makeDurableDirectory(disk, directory)
-      return (await workers.requestAll(operations.writeWindow, { ...window, directory })).filter((name) => name !== null)
+      return (await workers.requestAll(operations.writeWindow, { ...window, directory })).filter(
+        (name) => name !== null,
+      )
     },
   }
 }

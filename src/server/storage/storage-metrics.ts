@@ -106,7 +106,11 @@ function headMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
     gauge(
       'promhive_head_memory_bytes',
       'Bytes that the heads use outside the JavaScript heap, by purpose.',
-      headParts.map((part) => ({ suffix: '', labels: ['part', part], value: sum(workers, (worker) => worker.headMemory[part]) })),
+      headParts.map((part) => ({
+        suffix: '',
+        labels: ['part', part],
+        value: sum(workers, (worker) => worker.headMemory[part]),
+      })),
     ),
   ]
 }
@@ -128,7 +132,11 @@ function timeRangeMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
     ),
     gauge('prometheus_tsdb_head_min_time_seconds', 'Minimum time bound of the head block.', finite(minTime) / 1000),
     gauge('prometheus_tsdb_head_max_time_seconds', 'Maximum timestamp of the head block.', finite(maxTime) / 1000),
-    gauge('prometheus_tsdb_lowest_timestamp_seconds', 'Lowest timestamp value stored in the database.', finite(lowestTime) / 1000),
+    gauge(
+      'prometheus_tsdb_lowest_timestamp_seconds',
+      'Lowest timestamp value stored in the database.',
+      finite(lowestTime) / 1000,
+    ),
     gauge(
       'prometheus_tsdb_lowest_timestamp',
       'Lowest timestamp value stored in the database. The unit is decided by the library consumer.',
@@ -232,9 +240,17 @@ function exemplarMetrics(workers: readonly WorkerStatus[]): MetricFamily[] {
 function logMetrics(storage: Storage): MetricFamily[] {
   const log = storage.logFiles.size()
   return [
-    gauge('prometheus_tsdb_wal_segment_current', 'Write log segment index that TSDB is currently writing to.', log.lastSegment),
+    gauge(
+      'prometheus_tsdb_wal_segment_current',
+      'Write log segment index that TSDB is currently writing to.',
+      log.lastSegment,
+    ),
     gauge('prometheus_tsdb_wal_storage_size_bytes', 'Size of the write log directory.', log.bytes),
-    counter('prometheus_tsdb_wal_writes_failed_total', 'Total number of write log writes that failed.', storage.logFiles.failedWrites),
+    counter(
+      'prometheus_tsdb_wal_writes_failed_total',
+      'Total number of write log writes that failed.',
+      storage.logFiles.failedWrites,
+    ),
     counter(
       'prometheus_tsdb_wal_corruptions_total',
       'Total number of WAL corruptions.',
@@ -245,8 +261,16 @@ function logMetrics(storage: Storage): MetricFamily[] {
       'Records of the log that shards had to do without, because it was damaged.',
       storage.workers.recordsLost,
     ),
-    counter('promhive_log_records_total', 'Records this node has appended to the logs of shards.', storage.appender.recordsAppended),
-    counter('promhive_log_bytes_total', 'Bytes this node has appended to the logs of shards.', storage.appender.bytesAppended),
+    counter(
+      'promhive_log_records_total',
+      'Records this node has appended to the logs of shards.',
+      storage.appender.recordsAppended,
+    ),
+    counter(
+      'promhive_log_bytes_total',
+      'Bytes this node has appended to the logs of shards.',
+      storage.appender.bytesAppended,
+    ),
     counter(
       'promhive_appends_refused_total',
       'Appends rejected because too many samples were waiting for the log.',
@@ -264,7 +288,11 @@ function maintenanceMetrics(storage: Storage, workers: readonly WorkerStatus[]):
       'Total number of triggered stale series compactions.',
       storage.staleSeriesCompactions,
     ),
-    gauge('prometheus_tsdb_data_replay_duration_seconds', 'Time taken to replay the data on disk.', storage.openedMs / 1000),
+    gauge(
+      'prometheus_tsdb_data_replay_duration_seconds',
+      'Time taken to replay the data on disk.',
+      storage.openedMs / 1000,
+    ),
     gauge(
       'prometheus_tsdb_clean_start',
       '-1: lockfile is disabled. 0: a lockfile from a previous execution was replaced. 1: lockfile creation was clean',
@@ -275,7 +303,11 @@ function maintenanceMetrics(storage: Storage, workers: readonly WorkerStatus[]):
       'Max number of bytes to be retained in the tsdb blocks, configured 0 means disabled',
       retention.retentionBytes,
     ),
-    gauge('prometheus_tsdb_retention_limit_seconds', 'How long to retain samples in storage.', retention.retentionMs / 1000),
+    gauge(
+      'prometheus_tsdb_retention_limit_seconds',
+      'How long to retain samples in storage.',
+      retention.retentionMs / 1000,
+    ),
     gauge(
       'prometheus_tsdb_retention_limit_percentage',
       'Max percentage of total storage space to be retained in the tsdb blocks, configured 0 means disabled',
@@ -297,7 +329,11 @@ function maintenanceMetrics(storage: Storage, workers: readonly WorkerStatus[]):
       storage.workers.losses.found,
     ),
     gauge('promhive_storage_workers', 'Number of threads that hold shards and run queries.', storage.workers.count),
-    counter('promhive_storage_worker_restarts_total', 'Starts of storage workers that had ended.', storage.workers.restarts),
+    counter(
+      'promhive_storage_worker_restarts_total',
+      'Starts of storage workers that had ended.',
+      storage.workers.restarts,
+    ),
   ]
 }
 
@@ -314,7 +350,10 @@ function added(all: readonly (readonly MetricFamily[])[]): MetricFamily[] {
   const byName = new Map<string, MetricFamily>()
   for (const family of all.flat()) {
     const known = byName.get(family.name)
-    const samples = family.samples.map((sample, i) => ({ ...sample, value: sample.value + (known?.samples[i]?.value ?? 0) }))
+    const samples = family.samples.map((sample, i) => ({
+      ...sample,
+      value: sample.value + (known?.samples[i]?.value ?? 0),
+    }))
     byName.set(family.name, { ...family, samples })
   }
   return [...byName.values()]

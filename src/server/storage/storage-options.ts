@@ -12,7 +12,9 @@ export type StorageOptions = Readonly<{
   sidecarSign?: string | undefined
   /** The number of storage workers; with `scaling`, the most. */
   workers: number
-  /** Set if the number of workers follows the load. For fault tests, `cycleMs` makes it change at this interval instead. */
+  /**
+   * Set if the number of workers follows the load. For fault tests, `cycleMs` makes it change at this interval instead.
+   */
   scaling?: Readonly<{ cycleMs?: number }> | undefined
   samplesPerChunk: number
   chunkRangeMs: number
@@ -29,14 +31,16 @@ export type StorageOptions = Readonly<{
   walCompression?: LogCompression
   /** Whether samples are stored with their start times (`st-storage`). Default: false. */
   startTimes?: boolean
-  /** Whether series of HA pairs may be appended with replica tags, which earlier releases cannot read. Default: false. */
+  /**
+   * Whether series of HA pairs may be appended with replica tags, which earlier releases cannot read. Default: false.
+   */
   replicaTags?: boolean
   blocks: BlockOptions
   /** How far a late sample may be behind the newest one of its shard; 0 to reject late samples. */
   outOfOrderTimeWindowMs: number
   /**
-   * The external labels as text, from which the names of uploaded blocks are derived, so that several servers can share a bucket.
-   * Default: none.
+   * The external labels as text, from which the names of uploaded blocks are derived, so that several servers can share
+   * a bucket. Default: none.
    */
   owner?: string
   /** Default: none. */
@@ -54,7 +58,10 @@ export type StorageOptions = Readonly<{
   snapshotTailUs?: number
   /** The longest time between two snapshots of a shard. */
   snapshotEveryMs?: number
-  /** The appender numbers its records from here on. Simulations use it to stand for a process that is months old. Default: 0. */
+  /**
+   * The appender numbers its records from here on. Simulations use it to stand for a process that is months old.
+   * Default: 0.
+   */
   sequenceFrom?: number
   /** Default: no limit. */
   memory?: MemoryBudget

@@ -1,4 +1,5 @@
-// The storage of a node: lock, layout, log, storage workers and appender. They are opened in this order and closed in reverse order.
+// The storage of a node: lock, layout, log, storage workers and appender. They are opened in this order and closed in
+// reverse order.
 //
 //   ‹data›/promhive/layout.json   number of shards and their generation                 ‹data›/promhive/log/      the write-ahead log
 //   ‹data›/promhive/shards/       snapshots and chunks of the heads                      ‹data›/‹ULID›/            blocks
@@ -49,7 +50,10 @@ export type StorageDependencies = Readonly<{
   logger: Logger
   /** The progress of replaying the log, updated from the beginning. */
   replay?: ReplayProgress
-  /** Called when the log is open and the storage workers have begun to recover: from then on, this thread has little to do. */
+  /**
+   * Called when the log is open and the storage workers have begun to recover: from then on, this thread has little to
+   * do.
+   */
   onRecovering?: () => void
   /** Runs a full garbage collection in the main thread. */
   collectGarbage?: CollectGarbage
@@ -107,8 +111,8 @@ export interface Storage {
 const snapshotEveryMs = 5 * 60_000
 const snapshotTailUs = 10_000
 /**
- * In a hive, snapshots are less urgent, because other nodes answer queries during a replay; and after each snapshot, the log must be
- * trimmed on all its servers.
+ * In a hive, snapshots are less urgent, because other nodes answer queries during a replay; and after each snapshot,
+ * the log must be trimmed on all its servers.
  */
 const hiveSnapshotTailUs = 30_000
 /** Longer than records usually wait to be written together. In a hive, records for second copies wait ten seconds. */
@@ -149,7 +153,9 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
     // before workers start, because a worker that restarts later must not delete files that another one is writing
     sweepUnfinished(disk, dataDirectory)
     sweepBlockFiles(disk, dataDirectory)
-    const setAside = Array.from({ length: layout.shards }, (_, id) => id).filter((id) => setAsideNames(disk, dataDirectory, id).length > 0)
+    const setAside = Array.from({ length: layout.shards }, (_, id) => id).filter(
+      (id) => setAsideNames(disk, dataDirectory, id).length > 0,
+    )
     if (setAside.length > 0)
       await recoverSnapshots(options, setAside, { disk, clock, logger: deps.logger, log: await ownLog, hive: hive?.id })
     let appender: LogAppender | null = null
@@ -162,8 +168,11 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       started = newWorkers(options, deps, layout, {
         onTrimmed: (durationMs, failed) => logMetrics.truncated(durationMs, failed),
         onApplied: (shard, offset, refusals, publisher, modulus) =>
-          hive === undefined ? appender?.applied(shard, offset, refusals) : hive.applied(shard, offset, refusals, publisher, modulus),
-        onHeadBytes: (bytes) => bytes > oversized.bytesMax && hive === undefined && !hasShrunk && tooLarge.resolve('too large'),
+          hive === undefined
+            ? appender?.applied(shard, offset, refusals)
+            : hive.applied(shard, offset, refusals, publisher, modulus),
+        onHeadBytes: (bytes) =>
+          bytes > oversized.bytesMax && hive === undefined && !hasShrunk && tooLarge.resolve('too large'),
       })
       // the workers load their snapshots while the log is being opened
       const recovered = started.start(opening.promise)
@@ -184,16 +193,28 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
       ;[workers, recovered] = startWorkers()
     }
     await recovered
-    // Outside a hive, the node's number is 0. Every start has a new epoch, so that refs of earlier starts are not valid any more
+    // Outside a hive, the node's number is 0. Every start has a new epoch, so that refs of earlier starts are not valid
+    // any more
     const publisher = hive?.publisher(workers.publisher, cleanStart) ?? (workers.publisher + 1) % publisherEpochs
-    const opened: LogAppender = (appender = newAppender(options, deps, log, publisher, layout.shards, () => maintenance.refusal()))
+    const opened: LogAppender = (appender = newAppender(options, deps, log, publisher, layout.shards, () =>
+      maintenance.refusal(),
+    ))
     const logFiles: LogFiles = embedded ?? noFiles
     let settings: StorageSettings = options
     opened.limits.current = (shard) => shardLimits(options, settings, shard, opened.shards, hive)
     // the other replicas must stop counting the ended series too
     if (hasShrunk && hive !== undefined) opened.cutStaleSeries().catch(() => {})
     const openedMs = clock.monotonicMs() - startedMs
-    const maintenance = new Maintenance({ options, disk, clock, logger: deps.logger, workers, appender: opened, logFiles, hive })
+    const maintenance = new Maintenance({
+      options,
+      disk,
+      clock,
+      logger: deps.logger,
+      workers,
+      appender: opened,
+      logFiles,
+      hive,
+    })
     const holders = hive?.opened(workers, opened, cleanStart, () => maintenance.historyBytesMax(settings)) ?? workers
     const inherited = inheritDeletions({ disk, dataDirectory }, opened, deps.logger)
     // The shards of a hive may be unavailable
@@ -233,7 +254,8 @@ export async function openStorage(options: StorageOptions, deps: StorageDependen
         opened.outOfOrderWindowMs = next.outOfOrderTimeWindowMs
         await workers.setBlockOptions(next.blocks)
       },
-      startScaling: (isolation) => void (stopScaling = startScaling(options, deps, { workers, isolation, appender: opened })),
+      startScaling: (isolation) =>
+        void (stopScaling = startScaling(options, deps, { workers, isolation, appender: opened })),
       leavingUntilMs: () => maintenance.leavingUntilMs(settings),
       maintain() {
         workers.queryMemory.trim()
@@ -269,28 +291,42 @@ function beginLayout(
   const found = openLayout(disk, own, shards, logger, hive !== undefined)
   // A replay finds its blocks by their names, so only a new directory can get a salt
   const needsSalt = sidecarSign !== undefined && isNew && !found.damaged && shards === 1
-  const known = { ...found.layout, hive: hive?.id, salt: hive !== undefined ? undefined : needsSalt ? randomId(random) : found.layout.salt }
+  const known = {
+    ...found.layout,
+    hive: hive?.id,
+    salt: hive !== undefined ? undefined : needsSalt ? randomId(random) : found.layout.salt,
+  }
   if (sidecarSign !== undefined) reportSidecar(sidecarSign, known, logger)
   const layout = replicaTags === true ? { ...known, version: layoutVersion } : known
   if (hive !== undefined && layout.shards !== shards)
-    throw new PromhiveError('CONFIG_INVALID', `cannot open ${dataDirectory}: it has ${layout.shards} shards, and the hive has ${shards}`)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot open ${dataDirectory}: it has ${layout.shards} shards, and the hive has ${shards}`,
+    )
   warnOfEarlierDeletions(disk, dataDirectory, layout, logger)
   hive?.prepareBlocks(found.layout)
   disk.remove(`${own}/layout.json.tmp`)
   // after an unclean end, the file already says so, unless an older version has written it
-  const isCurrent = layout.needs === neededVersion && layout.version === found.layout.version && disk.exists(`${own}/layout.json`)
+  const isCurrent =
+    layout.needs === neededVersion && layout.version === found.layout.version && disk.exists(`${own}/layout.json`)
   try {
-    if (layout.clean || !isCurrent || layout.hive !== found.layout.hive) writeLayout(disk, own, { ...layout, clean: false })
+    if (layout.clean || !isCurrent || layout.hive !== found.layout.hive)
+      writeLayout(disk, own, { ...layout, clean: false })
   } catch (thrown) {
     // Outside a hive, only a metric depends on `clean`, which is no reason to stop alerting on a full disk
-    if (!isCurrent || hive !== undefined || !(thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL')) throw thrown
+    if (!isCurrent || hive !== undefined || !(thrown instanceof PromhiveError && thrown.code === 'STORAGE_FULL'))
+      throw thrown
     logger.error({ err: thrown.message }, 'The disk is full: starting, but samples may not be stored')
   }
   return { ...found, layout }
 }
 
 /** Returns a function that gives the current version of the layout. */
-function raiseVersionAtSplit(layout: Layout, own: string, { disk, logger, hive }: StorageDependencies): () => Layout['version'] {
+function raiseVersionAtSplit(
+  layout: Layout,
+  own: string,
+  { disk, logger, hive }: StorageDependencies,
+): () => Layout['version'] {
   let { version } = layout
   void hive?.whenSplit.then(() => {
     if (version === layoutVersion) return
@@ -313,7 +349,11 @@ function oversizedHeads(options: StorageOptions, deps: StorageDependencies, layo
     memory: (options.forgetsChunks === true ? undefined : options.memory) ?? memoryBudget(Infinity),
     shards: hive?.held ?? Array.from({ length: layout.shards }, (_, shard) => shard),
     workerOf: (shard) =>
-      newWorkers({ ...options, workers: 1, scaling: undefined }, alone, layout, { onTrimmed() {}, onApplied() {}, held: [shard] }),
+      newWorkers({ ...options, workers: 1, scaling: undefined }, alone, layout, {
+        onTrimmed() {},
+        onApplied() {},
+        held: [shard],
+      }),
   })
 }
 
@@ -411,7 +451,8 @@ function shardLimits(
   const shards = modulusOf(shard, total)
   // An agent forwards the log, whatever its head refuses
   if (options.forgetsChunks === true) return null
-  const headBytesMax = hive === undefined ? (options.memory?.headBytes ?? Infinity) / shards : hive.shardHeadBytes(shard)
+  const headBytesMax =
+    hive === undefined ? (options.memory?.headBytes ?? Infinity) / shards : hive.shardHeadBytes(shard)
   const { seriesMax, labels } = settings.seriesLimits ?? noSeriesLimits
   const enforced = labels.filter(({ isEnforced }) => isEnforced)
   if (headBytesMax === null || (headBytesMax === Infinity && seriesMax === 0 && enforced.length === 0)) return null

@@ -1,5 +1,6 @@
-// Tracks the appender's durable records until their shards ack them, and then settles their appends. An ack lists rejected samples by
-// index, so callers that share a record each get their own result. Acks may be lost, be overdue, or overtake the log's confirmation.
+// Tracks the appender's durable records until their shards ack them, and then settles their appends. An ack lists
+// rejected samples by index, so callers that share a record each get their own result. Acks may be lost, be overdue, or
+// overtake the log's confirmation.
 import { PromhiveError } from '../../base/errors.ts'
 import { counted } from '../shared/counts.ts'
 import { overLimit, readRefusals, unannounced } from '../shared/refusals.ts'
@@ -30,7 +31,10 @@ interface ShardAcks {
   readonly earlyAcks: Map<number, Uint32Array | null>
   /** Whether an ack is overdue and none has arrived since. While this is set, appends do not wait for acks. */
   isUnresponsive: boolean
-  /** The newest durable offset when all series were last announced again. Unknown refs up to there need no further announcement. */
+  /**
+   * The newest durable offset when all series were last announced again. Unknown refs up to there need no further
+   * announcement.
+   */
   announcedAt: number
   /** Offset of the last record that a partial replica has acknowledged. */
   partialUntil: number
@@ -116,8 +120,8 @@ export class AckTracker {
   }
 
   /**
-   * For a record that no in-sync replica has acked: fails those appends whose samples the shard may have rejected as too old, so that their
-   * clients retry. Scrapes are exempt, because they cannot be repeated.
+   * For a record that no in-sync replica has acked: fails those appends whose samples the shard may have rejected as
+   * too old, so that their clients retry. Scrapes are exempt, because they cannot be repeated.
    */
   #failIfTooOld({ parts, sinceMs }: RecordWaiter): void {
     const { clock } = this.#options
@@ -133,9 +137,10 @@ export class AckTracker {
   }
 
   /**
-   * Handles a shard's ack, and must be called for every applied record. `refusals` is decoded by `readRefusals`; null if there are none.
-   * @param isPartial the ack is from a partial replica. It may not know the shard's newest sample, and so may accept samples that in-sync
-   *   replicas reject as too old.
+   * Handles a shard's ack, and must be called for every applied record. `refusals` is decoded by `readRefusals`; null
+   * if there are none.
+   * @param isPartial the ack is from a partial replica. It may not know the shard's newest sample, and so may accept
+   *   samples that in-sync replicas reject as too old.
    */
   applied(shard: number, offset: number, refusals: Uint32Array | null, isPartial: boolean): void {
     const acks = this.#shards[shard]!
@@ -143,7 +148,8 @@ export class AckTracker {
     if (isPartial) acks.partialUntil = Math.max(acks.partialUntil, offset)
     if (refusals !== null && offset > acks.announcedAt) this.#announceAgain(acks, refusals)
     if (refusals !== null) this.#suspectClock(acks, refusals)
-    // acks are cumulative: records are applied in order, so the earlier ones are applied too, and only their acks were lost
+    // acks are cumulative: records are applied in order, so the earlier ones are applied too, and only their acks were
+    // lost
     for (const [earlier, one] of acks.waiting) {
       if (earlier >= offset) break
       acks.waiting.delete(earlier)
@@ -161,8 +167,8 @@ export class AckTracker {
   }
 
   /**
-   * Called when a new log, starting at offset `first`, has replaced a shard's lost log. Records of the lost log will never be acked, so
-   * their callers stop waiting. The spool sends these records again.
+   * Called when a new log, starting at offset `first`, has replaced a shard's lost log. Records of the lost log will
+   * never be acked, so their callers stop waiting. The spool sends these records again.
    */
   replaced(shard: number, first: number): void {
     const acks = this.#shards[shard]!
@@ -175,7 +181,9 @@ export class AckTracker {
     }
   }
 
-  /** A replica that started in the middle of the log may not know some refs. All open series are then announced again. */
+  /**
+   * A replica that started in the middle of the log may not know some refs. All open series are then announced again.
+   */
   #announceAgain(acks: ShardAcks, refusals: Uint32Array): void {
     let isUnknown = false
     readRefusals(refusals, (_, reason) => (isUnknown ||= reason === unannounced))
@@ -184,7 +192,10 @@ export class AckTracker {
     this.#options.announceAgain?.(acks.shard)
   }
 
-  /** Samples may be rejected as too old because another node's clock is ahead. The next record then requests a clock check. */
+  /**
+   * Samples may be rejected as too old because another node's clock is ahead. The next record then requests a clock
+   * check.
+   */
   #suspectClock(acks: ShardAcks, refusals: Uint32Array): void {
     const nowMs = this.#options.clock.monotonicMs()
     if (nowMs - acks.forcedCheckMs < forcedCheckEveryMs) return
@@ -250,8 +261,15 @@ function passRefusals(shard: number, waiter: RecordWaiter, refusals: Uint32Array
   })
 }
 
-/** The part with an entry. Start zeros can divide a record into as many parts as it has samples, so this is a binary search. */
-function partOf({ parts }: RecordWaiter, end: 'to' | 'histogramTo', index: number): RecordWaiter['parts'][number] | undefined {
+/**
+ * The part with an entry. Start zeros can divide a record into as many parts as it has samples, so this is a binary
+ * search.
+ */
+function partOf(
+  { parts }: RecordWaiter,
+  end: 'to' | 'histogramTo',
+  index: number,
+): RecordWaiter['parts'][number] | undefined {
   let low = 0
   let high = parts.length
   while (low < high) {

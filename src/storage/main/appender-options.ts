@@ -2,7 +2,10 @@
 import type { Clock } from '../../ports/clock.ts'
 import type { AppendOutcome, Log } from '../../../cluster/ports.ts'
 
-/** A log, or a wrapper that spools records while the log is down. `spooled`: the record is durable, and is appended to the log later. */
+/**
+ * A log, or a wrapper that spools records while the log is down. `spooled`: the record is durable, and is appended to
+ * the log later.
+ */
 export interface RecordLog {
   append(...record: Parameters<Log['append']>): Promise<AppendOutcome | Readonly<{ kind: 'spooled' }>>
 }
@@ -40,8 +43,8 @@ export type AppenderOptions = Readonly<{
   /** Why scrapes, or other writes, are currently rejected; null if they are accepted. */
   refusal?: (isScrape: boolean) => string | null
   /**
-   * A shard never rejects samples up to this age as too old. An append of older samples fails unless an in-sync replica acks it. Default:
-   * no limit.
+   * A shard never rejects samples up to this age as too old. An append of older samples fails unless an in-sync replica
+   * acks it. Default: no limit.
    */
   safeAgeMs?: number
   /** How long a durable record counts as outstanding if no replica acks it. Default: forever. */

@@ -1,5 +1,6 @@
-// Writes all samples of this node to the logs of their shards. The appender is the node's publisher: it numbers its records, and announces
-// the labels of each series once. After that, records identify the series by a small number, its ref.
+// Writes all samples of this node to the logs of their shards. The appender is the node's publisher: it numbers its
+// records, and announces the labels of each series once. After that, records identify the series by a small number, its
+// ref.
 //
 //   append ─▶ split by shard into builders ─▶ record ─▶ Log ─▶ durable ─▶ applied by the shard ─▶ the caller's promise
 //   └──────────── this file ─────────────┘    record-sender.ts            ack-tracker.ts
@@ -48,7 +49,9 @@ export class LogAppender implements Appender {
   readonly #labels = new ByteWriter(1024)
   /** Creation time of the newest series. */
   #createdUs = 0
-  /** Part of every record: how far a late sample may be behind the newest one of its shard; 0 to reject late samples. */
+  /**
+   * Part of every record: how far a late sample may be behind the newest one of its shard; 0 to reject late samples.
+   */
   outOfOrderWindowMs = 0
   /** For metrics. */
   exemplarsAppended = 0
@@ -72,7 +75,8 @@ export class LogAppender implements Appender {
     this.limits = new WriterLimits(options.clock, this.#shardBits)
     this.#acks = new AckTracker(options, this.limits, () => this.outOfOrderWindowMs)
     this.#sender = new RecordSender(options, this.limits, this.#acks, () => this.outOfOrderWindowMs)
-    this.#group = options.sharesRecords === true ? new GroupCommit(options.clock, () => this.#sender.sendReceived()) : null
+    this.#group =
+      options.sharesRecords === true ? new GroupCommit(options.clock, () => this.#sender.sendReceived()) : null
     this.#route()
     while (this.shards < options.shards) this.split()
   }
@@ -100,7 +104,9 @@ export class LogAppender implements Appender {
     return sequence
   }
 
-  /** By default the series is exempt from limits. The appenders from `lingering` and `receiving` have other defaults. */
+  /**
+   * By default the series is exempt from limits. The appenders from `lingering` and `receiving` have other defaults.
+   */
   open(labels: Labels, isExempt = true): SeriesHandle {
     this.#labels.length = 0
     encodeLabels(labels, this.#labels)
@@ -144,7 +150,10 @@ export class LogAppender implements Appender {
     return this.#append(batch, false)
   }
 
-  /** Returns the appender for scrapes. Their batches wait briefly for each other, so that they share one sync of the log. */
+  /**
+   * Returns the appender for scrapes. Their batches wait briefly for each other, so that they share one sync of the
+   * log.
+   */
   lingering(): Appender {
     return {
       ...this.receiving(),
@@ -177,7 +186,10 @@ export class LogAppender implements Appender {
     }
   }
 
-  /** Deletes samples of matching series on every shard; resolves when all shards have done so, unless the result is `pending`. */
+  /**
+   * Deletes samples of matching series on every shard; resolves when all shards have done so, unless the result is
+   * `pending`.
+   */
   deleteSeries(matchers: readonly Matcher[], startMs: number, endMs: number): Promise<AppendResult> {
     return this.appendDeletion({ matchers, startMs, endMs })
   }
@@ -185,10 +197,15 @@ export class LogAppender implements Appender {
   /** Like `deleteSeries`, for the shards selected by `isMeant`. */
   appendDeletion(deletion: BatchDeletion, isMeant?: (shard: number) => boolean): Promise<AppendResult> {
     this.activeDeletions++
-    return this.#broadcast(({ builder }) => builder.addDeletion(deletion), isMeant).finally(() => this.activeDeletions--)
+    return this.#broadcast(({ builder }) => builder.addDeletion(deletion), isMeant).finally(
+      () => this.activeDeletions--,
+    )
   }
 
-  /** Sends every shard a record, which may be empty. Unless the result is `pending`, all earlier records have been applied. */
+  /**
+   * Sends every shard a record, which may be empty. Unless the result is `pending`, all earlier records have been
+   * applied.
+   */
   barrier(): Promise<AppendResult> {
     return this.#broadcast((outbox) => this.#sender.seal(outbox))
   }
@@ -198,7 +215,10 @@ export class LogAppender implements Appender {
     return this.#broadcast(({ builder }) => builder.cutStaleSeries(), isMeant)
   }
 
-  #broadcast(write: (outbox: ShardOutbox) => void, isMeant: (shard: number) => boolean = () => true): Promise<AppendResult> {
+  #broadcast(
+    write: (outbox: ShardOutbox) => void,
+    isMeant: (shard: number) => boolean = () => true,
+  ): Promise<AppendResult> {
     return new Promise((resolve, reject) => {
       const pending = this.#pending(resolve, reject)
       for (const outbox of this.#sender.outboxes.filter(({ shard }) => isMeant(shard))) {
@@ -267,7 +287,8 @@ export class LogAppender implements Appender {
 
   #split(batch: SampleBatch, pending: PendingAppend): void {
     const startTimes = this.#options.storesStartTimes === true ? (batch.startTimes ?? null) : null
-    if (batch.times === null && startTimes === null && (batch.histograms?.length ?? 0) === 0) this.#splitPlain(batch, pending)
+    if (batch.times === null && startTimes === null && (batch.histograms?.length ?? 0) === 0)
+      this.#splitPlain(batch, pending)
     else this.#splitRuns(batch, startTimes, pending)
     if (batch.times === null && batch.length > 0) pending.oldestMs = Math.min(pending.oldestMs, batch.timeMs)
     pending.appended += batch.length
@@ -285,7 +306,8 @@ export class LogAppender implements Appender {
     const bits = this.#shardBits
     const { handles, values, times, timeMs, length, histograms = [], zeros } = batch
     const ofZeros = zeros === undefined ? pending : syntheticAppend(pending)
-    const ownerOf = (handle: SeriesHandle, atMs: number): PendingAppend => (zeros?.get(handle)?.has(atMs) ? ofZeros : pending)
+    const ownerOf = (handle: SeriesHandle, atMs: number): PendingAppend =>
+      zeros?.get(handle)?.has(atMs) ? ofZeros : pending
     const addHistogram = (index: number): void => {
       const sample = histograms[index]!
       this.#addHistogram(sample, ownerOf(sample.handle, sample.timeMs))
@@ -308,13 +330,17 @@ export class LogAppender implements Appender {
       if (end === i + 1) builder.add(handle >>> bits, times === null ? timeMs : times[i]!, values[i]!)
       else builder.addRun(handle >>> bits, batch, i, end)
       if (startTimes !== null) builder.startedAt(startTimes[i]!)
-      if (before >> 14 !== builder.length >> 14 && builder.byteLength > this.#sender.sealBytes) this.#sender.seal(outbox)
+      if (before >> 14 !== builder.length >> 14 && builder.byteLength > this.#sender.sealBytes)
+        this.#sender.seal(outbox)
       i = end
     }
     order?.rest(addHistogram)
   }
 
-  /** The fast path for a typical scrape: floats with one timestamp, each of a different series. It saves a seventh of the time. */
+  /**
+   * The fast path for a typical scrape: floats with one timestamp, each of a different series. It saves a seventh of
+   * the time.
+   */
   #splitPlain({ handles, values, timeMs, length }: SampleBatch, pending: PendingAppend): void {
     const routes = this.#routes
     const hashes = this.#hashes
@@ -372,8 +398,14 @@ export class LogAppender implements Appender {
   }
 }
 
-/** Owns the start zeros among the samples of an append. Nobody waits for its result, because a sample follows each zero. */
+/**
+ * Owns the start zeros among the samples of an append. Nobody waits for its result, because a sample follows each zero.
+ */
 function syntheticAppend({ lingers, isUrgent }: PendingAppend): PendingAppend {
   const ignore = (): void => {}
-  return Object.assign(new PendingAppend(ignore, ignore, lingers, ignore), { origin: origin.synthetic, sealed: true, isUrgent })
+  return Object.assign(new PendingAppend(ignore, ignore, lingers, ignore), {
+    origin: origin.synthetic,
+    sealed: true,
+    isUrgent,
+  })
 }

@@ -1,7 +1,9 @@
-// Continues the counters of storage workers after the workers have been replaced, so that a change of their number does not show in rates.
+// Continues the counters of storage workers after the workers have been replaced, so that a change of their number does
+// not show in rates.
 import type { MetricFamily, MetricSample } from '../../base/metrics.ts'
 
-const keyOf = ({ name }: MetricFamily, { suffix, labels }: MetricSample): string => `${name}${suffix} ${labels.join(' ')}`
+const keyOf = ({ name }: MetricFamily, { suffix, labels }: MetricSample): string =>
+  `${name}${suffix} ${labels.join(' ')}`
 const isCumulative = ({ kind }: MetricFamily): boolean => kind === 'counter' || kind === 'histogram'
 
 export class CarriedCounters {
@@ -26,7 +28,8 @@ export class CarriedCounters {
     return families.map((family) => {
       if (!isCumulative(family)) return family
       // A worker that has crashed since may have counted less than the offset takes away
-      const valueOf = (sample: MetricSample): number => Math.max(0, sample.value + (this.#offsets.get(keyOf(family, sample)) ?? 0))
+      const valueOf = (sample: MetricSample): number =>
+        Math.max(0, sample.value + (this.#offsets.get(keyOf(family, sample)) ?? 0))
       return { ...family, samples: family.samples.map((sample) => ({ ...sample, value: valueOf(sample) })) }
     })
   }

@@ -1,5 +1,6 @@
 // Notices when the wall clock jumps ahead.
-// Work that cannot be undone, such as retention, waits until the clock is set back or has kept its new time for a while.
+// Work that cannot be undone, such as retention, waits until the clock is set back or has kept its new time for a
+// while.
 import type { Clock } from '../../ports/clock.ts'
 
 const hourMs = 3_600_000

@@ -1,11 +1,13 @@
 // Lets concurrent write requests share their records, because in a hive each record costs every NATS server a sync.
 //
-// A fixed wait would limit the throughput of senders that wait for each response. So requests wait only until half of the recently
-// concurrent ones are together, while the other half is being written. One or two senders never wait.
+// A fixed wait would limit the throughput of senders that wait for each response. So requests wait only until half of
+// the recently concurrent ones are together, while the other half is being written. One or two senders never wait.
 import type { Clock, Timer } from '../../ports/clock.ts'
 
 const waitMsMax = 50
-/** Each flush lowers the peak. Otherwise, after one burst, a busy sender would have to keep the pace of occasional ones. */
+/**
+ * Each flush lowers the peak. Otherwise, after one burst, a busy sender would have to keep the pace of occasional ones.
+ */
 const peakDecay = 0.8
 
 export class GroupCommit {

@@ -6,8 +6,9 @@ type Replay = { end: number; readonly done: () => void }
 
 export type HeldShard = {
   /**
-   * `opening`: the worker is loading the shard, or restarting. `joining`: this node is finding out where the shard's log continues. Every
-   * transition creates a new object, so that asynchronous work can detect by identity that its state has ended.
+   * `opening`: the worker is loading the shard, or restarting. `joining`: this node is finding out where the shard's
+   * log continues. Every transition creates a new object, so that asynchronous work can detect by identity that its
+   * state has ended.
    */
   state: Readonly<{ kind: 'opening' | 'open' | 'joining' }>
   /** Offset of the last applied record. */
@@ -45,7 +46,10 @@ export function newShard(shard: number, shardsTotal: number): HeldShard {
   }
 }
 
-/** Stops following a shard's log and wakes everything that waits for the shard. Called when it is removed or must be reopened. */
+/**
+ * Stops following a shard's log and wakes everything that waits for the shard. Called when it is removed or must be
+ * reopened.
+ */
 export function close(held: HeldShard): void {
   held.state = { kind: 'opening' }
   held.log = null

@@ -1,4 +1,5 @@
-// The losses of this node's replicas, in the main thread. A worker reports a loss before it responds to the request that found it.
+// The losses of this node's replicas, in the main thread. A worker reports a loss before it responds to the request
+// that found it.
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import type { Gaps } from '../shared/gaps.ts'
 import { affecting, spansOf } from '../shared/losses.ts'
@@ -23,7 +24,9 @@ export class KnownLosses {
     if (!this.#isReplacing) this.#update(losses)
   }
 
-  /** Keeps the known losses until all new workers have reported theirs, so that none seems to end and to be found again. */
+  /**
+   * Keeps the known losses until all new workers have reported theirs, so that none seems to end and to be found again.
+   */
   async replacing(replaceWorkers: () => Promise<void>): Promise<void> {
     this.#isReplacing = true
     this.#ofWorkers = []
@@ -51,7 +54,10 @@ export class KnownLosses {
     return () => void (this.#onNew = null)
   }
 
-  /** Returns the result of a read, and all losses that existed at any time during it. A repair may end one that the read has met. */
+  /**
+   * Returns the result of a read, and all losses that existed at any time during it. A repair may end one that the read
+   * has met.
+   */
   async during<T>(read: () => Promise<T>): Promise<readonly [result: T, losses: readonly Loss[]]> {
     const before = this.all
     const seen = new Map<string, Loss>()
@@ -67,7 +73,12 @@ export class KnownLosses {
    * Reads from a storage without other replicas, and notes in `gaps` what the response lacks.
    * @param read gets the shards to leave out.
    */
-  async noting<T>(gaps: Gaps, operation: string, request: unknown, read: (omitted: ReadonlySet<number>) => Promise<T>): Promise<T> {
+  async noting<T>(
+    gaps: Gaps,
+    operation: string,
+    request: unknown,
+    read: (omitted: ReadonlySet<number>) => Promise<T>,
+  ): Promise<T> {
     const omitted = new Set<number>()
     const note = (losses: readonly Loss[]): void => {
       for (const loss of affecting(losses, spansOf(operation, request))) {

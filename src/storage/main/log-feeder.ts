@@ -1,5 +1,6 @@
-// Feeds the log of each shard to the storage worker that owns the shard: replays it after the shard's snapshot, and then follows it. The
-// feeder decides where a shard continues if its log is damaged, lost or replaced, and pauses at a record that splits the shard.
+// Feeds the log of each shard to the storage worker that owns the shard: replays it after the shard's snapshot, and
+// then follows it. The feeder decides where a shard continues if its log is damaged, lost or replaced, and pauses at a
+// record that splits the shard.
 import { every } from '../../ports/clock.ts'
 import type { RunningWorker } from '../../ports/compute.ts'
 import type { Log, LogRecord } from '../../../cluster/ports.ts'
@@ -18,7 +19,11 @@ import type { WorkersOptions } from './workers-options.ts'
 export type ReadableLog = Omit<Log, 'append'>
 
 /** The worker that owns a shard. `worker` is replaced at a restart, and is null meanwhile. */
-type FedWorker = Readonly<{ worker: RunningWorker | null; shards: ReadonlyMap<number, HeldShard>; outbox: WorkerOutbox }>
+type FedWorker = Readonly<{
+  worker: RunningWorker | null
+  shards: ReadonlyMap<number, HeldShard>
+  outbox: WorkerOutbox
+}>
 
 /** What a split needs of the storage workers (workers.ts). */
 interface ShardOwners {
@@ -65,9 +70,15 @@ export class LogFeeder {
 
   /**
    * Resolves when a shard has applied all records that its log contained when it was opened.
-   * @param endsWithoutLog also resolves if NATS fails meanwhile, because a node must not wait for NATS to start scraping and paging.
+   * @param endsWithoutLog also resolves if NATS fails meanwhile, because a node must not wait for NATS to start
+   * scraping and paging.
    */
-  async catchUp(owner: FedWorker, shard: number, opened: Promise<void>, { endsWithoutLog = false } = {}): Promise<void> {
+  async catchUp(
+    owner: FedWorker,
+    shard: number,
+    opened: Promise<void>,
+    { endsWithoutLog = false } = {},
+  ): Promise<void> {
     const { worker } = owner
     const held = owner.shards.get(shard)
     const isHere = (): boolean => owner.worker === worker && owner.shards.get(shard) === held
@@ -82,8 +93,8 @@ export class LogFeeder {
     let { applied } = held
     this.#options.others?.saved(shard, applied)
     if (end === 0 && this.#options.others !== undefined) {
-      // NATS may be down for long, so the replica catches up from the records on the local disk. The log is trimmed only up to the
-      // snapshot, because the next start needs these records again.
+      // NATS may be down for long, so the replica catches up from the records on the local disk. The log is trimmed
+      // only up to the snapshot, because the next start needs these records again.
       await log.trim(shard, applied + 1)
       applied = await this.#recall(owner, held, shard, applied, () => !isHere())
       if (!isHere()) return
@@ -100,7 +111,9 @@ export class LogFeeder {
     if (isHere()) send(owner, { kind: 'caughtUp', shard })
   }
 
-  /** In a hive: if NATS fails during a replay, finishes it from the local disk. Returns a function that stops watching. */
+  /**
+   * In a hive: if NATS fails during a replay, finishes it from the local disk. Returns a function that stops watching.
+   */
   #watchReplay(owner: FedWorker, log: ReadableLog, held: HeldShard, shard: number): (() => void) | null {
     const { others, clock, logger } = this.#options
     const { replay, state } = held
@@ -116,7 +129,10 @@ export class LogFeeder {
       checkedTo = held.followedTo
       if (!isWaitingAt(offset) || !(await others.isLogDown(shard)) || !isWaitingAt(offset)) return
 
-      logger.warn({ shard, offset, end: replay.end }, 'NATS has failed during the replay of a shard: this node starts with what it has')
+      logger.warn(
+        { shard, offset, end: replay.end },
+        'NATS has failed during the replay of a shard: this node starts with what it has',
+      )
       unfollow(held)
       const last = await this.#recall(owner, held, shard, offset, isOver)
       if (!isOver()) this.#follow(owner, log, shard, last + 1)
@@ -135,7 +151,8 @@ export class LogFeeder {
   }
 
   /**
-   * In a hive, when a replica's log is lost or replaced: finds out where the replica continues, and follows the log from there.
+   * In a hive, when a replica's log is lost or replaced: finds out where the replica continues, and follows the log
+   * from there.
    * @param offset the offset of the replica's last record.
    */
   async #join(owner: FedWorker, log: ReadableLog, shard: number, offset: number): Promise<void> {
@@ -158,10 +175,16 @@ export class LogFeeder {
   }
 
   /**
-   * Replays the received records that this node keeps on its disk, for when NATS has lost them or is down. Resolves with the offset of the
-   * replica's last record.
+   * Replays the received records that this node keeps on its disk, for when NATS has lost them or is down. Resolves
+   * with the offset of the replica's last record.
    */
-  async #recall(owner: FedWorker, held: HeldShard, shard: number, offset: number, isOver: () => boolean): Promise<number> {
+  async #recall(
+    owner: FedWorker,
+    held: HeldShard,
+    shard: number,
+    offset: number,
+    isOver: () => boolean,
+  ): Promise<number> {
     const { promise: replayed, resolve: done } = Promise.withResolvers<void>()
     held.replay = { end: Infinity, done }
     for await (const record of this.#options.others!.received(shard, offset + 1)) {
@@ -179,8 +202,8 @@ export class LogFeeder {
   }
 
   /**
-   * Follows a shard's log and forwards its records to the worker. At a gap, a replica in a hive recovers from other nodes if it can.
-   * Otherwise the lost records are skipped, and the shard continues after them.
+   * Follows a shard's log and forwards its records to the worker. At a gap, a replica in a hive recovers from other
+   * nodes if it can. Otherwise the lost records are skipped, and the shard continues after them.
    */
   #follow(owner: FedWorker, log: ReadableLog, shard: number, from: number): void {
     const { worker, outbox } = owner
@@ -195,7 +218,9 @@ export class LogFeeder {
         held.followedTo = last
         if (!this.#splitsAt(held, record)) return this.#forward(owner, shard, record)
         unfollow(held)
-        void this.#split(owner, held, shard, record).then((isOpen) => isOpen && this.#follow(owner, log, shard, last + 1))
+        void this.#split(owner, held, shard, record).then(
+          (isOpen) => isOpen && this.#follow(owner, log, shard, last + 1),
+        )
       },
       (why) => {
         if (owner.worker !== worker || this.#isStopping()) return
@@ -204,7 +229,10 @@ export class LogFeeder {
         outbox.flush()
         const { logger, logDirectory, others } = this.#options
         if (others !== undefined && isLogLost(others, shard, { log: held.log!, offset: last }, why)) {
-          logger.warn({ shard, applied: last, ...why }, 'NATS lacks records that this node has: it finds where the log continues')
+          logger.warn(
+            { shard, applied: last, ...why },
+            'NATS lacks records that this node has: it finds where the log continues',
+          )
           return void this.#join(owner, log, shard, last)
         }
         if (why.kind === 'truncated' && others?.isPartial(shard) === true) {
@@ -232,7 +260,10 @@ export class LogFeeder {
           this.recordsLost++
           this.recordsCorrupt++
         }
-        logger.error({ shard, log: logDirectory, until, ...why }, 'records of the log are damaged: the shard continues after them')
+        logger.error(
+          { shard, log: logDirectory, until, ...why },
+          'records of the log are damaged: the shard continues after them',
+        )
         send(owner, { kind: 'skip', shard, until, cause: 'damage' })
         this.#follow(owner, log, shard, until + 1)
       },
@@ -245,7 +276,10 @@ export class LogFeeder {
     return this.#options.others !== undefined && modulusOfRecord(bytes) > held.modulus
   }
 
-  /** Splits a shard, and then forwards the record that caused this. Resolves with false if the shard was closed meanwhile. */
+  /**
+   * Splits a shard, and then forwards the record that caused this. Resolves with false if the shard was closed
+   * meanwhile.
+   */
   async #split(owner: FedWorker, held: HeldShard, shard: number, record: LogRecord): Promise<boolean> {
     const { clock, logger, others } = this.#options
     const { worker } = owner
@@ -261,7 +295,12 @@ export class LogFeeder {
     this.splits.begun++
     this.splits.running++
     held.splitsFrom = held.modulus
-    await splitReplica(shard, held, modulusOfRecord(record.bytes), steps, { workers: this.#workers, others: others!, clock, logger })
+    await splitReplica(shard, held, modulusOfRecord(record.bytes), steps, {
+      workers: this.#workers,
+      others: others!,
+      clock,
+      logger,
+    })
     if (!steps.isOver()) held.splitsFrom = null
     this.splits.running--
     others!.hasSplit()

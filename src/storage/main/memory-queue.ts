@@ -3,11 +3,13 @@
 //   attempt ──a reservation fails──▶ release everything ──▶ wait until the wanted memory is free ──▶ next attempt
 //                                          └──▶ QUERY_LIMIT, if it could never be free
 //
-// Most queries need one attempt. Large ones fail early, because leaves reserve for all their series before they read them. Waiting queries
-// get memory by priority, then by arrival. A waiting rule also makes large queries of clients start again.
+// Most queries need one attempt. Large ones fail early, because leaves reserve for all their series before they read
+// them. Waiting queries get memory by priority, then by arrival. A waiting rule also makes large queries of clients
+// start again.
 //
-// In a hive, a query holds memory on its own node while its parts wait on others, so queries of two nodes could wait for each other. While
-// such a part waits, the first in the queue therefore restarts queries that arrived after it (wound-wait): the oldest always proceeds.
+// In a hive, a query holds memory on its own node while its parts wait on others, so queries of two nodes could wait
+// for each other. While such a part waits, the first in the queue therefore restarts queries that arrived after it
+// (wound-wait): the oldest always proceeds.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
@@ -27,14 +29,26 @@ export type MemoryDemand = Readonly<{
   advice: string
 }>
 
-export type QueryMemoryStatus = Readonly<{ limitBytes: number; reservedBytes: number; waiting: number; waits: number; refusals: number }>
+export type QueryMemoryStatus = Readonly<{
+  limitBytes: number
+  reservedBytes: number
+  waiting: number
+  waits: number
+  refusals: number
+}>
 
 type Waiter = Readonly<{ rank: Rank; isPart: boolean; bytes: number; admit: (reservation: Reservation) => void }>
 
-/** While queries wait, the queue is checked this often, because the limit changes with the heads and clients may become slow. */
+/**
+ * While queries wait, the queue is checked this often, because the limit changes with the heads and clients may become
+ * slow.
+ */
 const checkMs = 500
 const measureMs = 100
-/** A repeated attempt gets this multiple of what the last one wanted, because it is known only up to the point of failure. */
+/**
+ * A repeated attempt gets this multiple of what the last one wanted, because it is known only up to the point of
+ * failure.
+ */
 const growth = 1.5
 
 export class MemoryQueue {
@@ -62,8 +76,9 @@ export class MemoryQueue {
   }
 
   /**
-   * Runs work with a reservation, which the work must pass on as the signal of its requests. The work may be run several times.
-   * Throws QUERY_LIMIT if it needs more than a query can get, and QUERY_TIMEOUT or QUERY_CANCELED while it waits.
+   * Runs work with a reservation, which the work must pass on as the signal of its requests. The work may be run
+   * several times. Throws QUERY_LIMIT if it needs more than a query can get, and QUERY_TIMEOUT or QUERY_CANCELED while
+   * it waits.
    */
   async run<T>(demand: MemoryDemand, work: (reservation: Reservation) => Promise<T>): Promise<T> {
     const { priority, signal } = demand
@@ -95,10 +110,14 @@ export class MemoryQueue {
     }
   }
 
-  /** Makes all queries wait until the returned function is called. Running ones then start again, unless they are sending a response. */
+  /**
+   * Makes all queries wait until the returned function is called. Running ones then start again, unless they are
+   * sending a response.
+   */
   pause(): () => void {
     this.#isPaused = true
-    for (const reservation of Array.from(this.#running)) if (reservation.hold === null && !reservation.aborted) reservation.restart()
+    for (const reservation of Array.from(this.#running))
+      if (reservation.hold === null && !reservation.aborted) reservation.restart()
     return () => {
       this.#isPaused = false
       this.#admit()
@@ -124,7 +143,8 @@ export class MemoryQueue {
   /** The wall time, with a fraction that orders the arrivals within one millisecond. */
   #arrival(): number {
     const nowMs = this.#clock.nowMs()
-    return (this.#lastArrivedMs = Math.floor(this.#lastArrivedMs) === Math.floor(nowMs) ? this.#lastArrivedMs + 0.001 : nowMs)
+    return (this.#lastArrivedMs =
+      Math.floor(this.#lastArrivedMs) === Math.floor(nowMs) ? this.#lastArrivedMs + 0.001 : nowMs)
   }
 
   #open(rank: Rank, bytes: number): Reservation | null {
@@ -147,8 +167,8 @@ export class MemoryQueue {
   }
 
   /**
-   * Reservations are estimates, and allocators keep memory that has been freed. So while queries run, the pool also follows the memory that
-   * the process really has left. Above the limit, the largest query of a client starts again.
+   * Reservations are estimates, and allocators keep memory that has been freed. So while queries run, the pool also
+   * follows the memory that the process really has left. Above the limit, the largest query of a client starts again.
    */
   #measure(): void {
     if (this.#freeBytes === undefined) return
@@ -156,7 +176,9 @@ export class MemoryQueue {
     const freeBytes = this.#freeBytes()
     pool.setRoom(pool.reservedBytes + freeBytes)
     if (freeBytes < 0 && pool.reservedBytes > pool.clientBytes) {
-      const clients = Array.from(this.#running).filter(({ rank, hold }) => rank.priority !== priorities.rule && hold === null)
+      const clients = Array.from(this.#running).filter(
+        ({ rank, hold }) => rank.priority !== priorities.rule && hold === null,
+      )
       const [largest] = clients.sort((a, b) => pool.grantedBytes(b.slot) - pool.grantedBytes(a.slot))
       if (largest !== undefined && !pool.isSmall(pool.grantedBytes(largest.slot))) largest.restart()
     }
@@ -167,7 +189,12 @@ export class MemoryQueue {
     })
   }
 
-  #wait({ arrivedElsewhereMs, signal, advice }: MemoryDemand, rank: Rank, bytes: number, deadlineMs: number): Promise<Reservation> {
+  #wait(
+    { arrivedElsewhereMs, signal, advice }: MemoryDemand,
+    rank: Rank,
+    bytes: number,
+    deadlineMs: number,
+  ): Promise<Reservation> {
     if (!this.#isPaused) this.#waits++
     return new Promise((resolve, reject) => {
       const leave = (): void => {
@@ -212,13 +239,15 @@ export class MemoryQueue {
     const first = this.#waiting[0]
     this.pool.setWaiting(first !== undefined)
     if (first === undefined) return
-    if (first.rank.priority === priorities.rule || this.#waiting.some(({ isPart }) => isPart)) this.#preempt(first, isCheck)
+    if (first.rank.priority === priorities.rule || this.#waiting.some(({ isPart }) => isPart))
+      this.#preempt(first, isCheck)
     if (this.#isCheckDue) return
     this.#isCheckDue = true
     this.#clock.after(checkMs, () => {
       this.#isCheckDue = false
       const isUrgent = this.#waiting[0]?.rank.priority === priorities.rule
-      if (this.#waiting.length > 0 && !this.#isPaused) for (const { hold } of Array.from(this.#running)) hold?.onPressure?.(isUrgent)
+      if (this.#waiting.length > 0 && !this.#isPaused)
+        for (const { hold } of Array.from(this.#running)) hold?.onPressure?.(isUrgent)
       this.#admit(true)
     })
   }
@@ -233,7 +262,9 @@ export class MemoryQueue {
     const limitBytes = this.pool.limitOf(rank.priority)
     let missing = Math.min(bytes, limitBytes) - (limitBytes - this.pool.reservedBytes)
     for (const reservation of running) if (reservation.aborted) missing -= sizeOf(reservation)
-    const later = running.filter((one) => compareRanks(one.rank, rank) > 0 && one.hold === null && !one.aborted && sizeOf(one) > 0)
+    const later = running.filter(
+      (one) => compareRanks(one.rank, rank) > 0 && one.hold === null && !one.aborted && sizeOf(one) > 0,
+    )
     for (const reservation of later.sort((a, b) => sizeOf(b) - sizeOf(a))) {
       if (missing <= 0 || (!hasWaited && this.pool.isSmall(sizeOf(reservation)))) return
       missing -= sizeOf(reservation)
@@ -245,10 +276,14 @@ export class MemoryQueue {
     this.#refusals++
     const limitBytes = this.pool.limitOf(priority)
     const sizes = `it needs at least ${sizeText(wantedBytes)} of memory, and one query may use ${sizeText(limitBytes)}`
-    return new PromhiveError('QUERY_LIMIT', `cannot run the query: ${sizes}. Either ${advice}, or raise the server's memory limit`, {
-      wantedBytes,
-      limitBytes,
-    })
+    return new PromhiveError(
+      'QUERY_LIMIT',
+      `cannot run the query: ${sizes}. Either ${advice}, or raise the server's memory limit`,
+      {
+        wantedBytes,
+        limitBytes,
+      },
+    )
   }
 }
 
@@ -256,15 +291,31 @@ function compareRanks(a: Rank, b: Rank): number {
   return a.priority - b.priority || a.arrivedMs - b.arrivedMs
 }
 
-export function queryMemoryMetrics({ limitBytes, reservedBytes, waiting, waits, refusals }: QueryMemoryStatus): MetricFamily[] {
+export function queryMemoryMetrics({
+  limitBytes,
+  reservedBytes,
+  waiting,
+  waits,
+  refusals,
+}: QueryMemoryStatus): MetricFamily[] {
   const family = (kind: 'gauge' | 'counter', name: string, help: string, value: number): MetricFamily =>
     singleMetric(kind, `promhive_query_memory_${name}`, help, value)
   return [
-    family('gauge', 'limit_bytes', 'Memory that all queries may reserve, including what they may borrow from the head.', limitBytes),
+    family(
+      'gauge',
+      'limit_bytes',
+      'Memory that all queries may reserve, including what they may borrow from the head.',
+      limitBytes,
+    ),
     family('gauge', 'reserved_bytes', 'Memory that running queries and their responses have reserved.', reservedBytes),
     family('gauge', 'waiting_queries', 'Queries that wait for memory.', waiting),
     family('counter', 'waits_total', 'Number of times a query had to wait for memory.', waits),
-    family('counter', 'refusals_total', 'Queries that failed because they need more memory than one query may use.', refusals),
+    family(
+      'counter',
+      'refusals_total',
+      'Queries that failed because they need more memory than one query may use.',
+      refusals,
+    ),
   ]
 }
 

@@ -1,5 +1,5 @@
-// Tracks the series that this node has announced to one shard, so that they can be announced again if a new log replaces a lost one.
-// Announcements stay packed as they were sent, at about 40 bytes per series.
+// Tracks the series that this node has announced to one shard, so that they can be announced again if a new log
+// replaces a lost one. Announcements stay packed as they were sent, at about 40 bytes per series.
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
 import { hashOfLabelBytes } from '../../../protocols/bus/shard-numbers.ts'
 import { WriteBatchBuilder, type LimitsOf } from '../../../protocols/bus/write-batch.ts'
@@ -47,7 +47,9 @@ export class OpenSeries {
     return this.#hasReleased && this.#bytes > Math.max(tidyBytesMin, this.#tidyBytes * 2)
   }
 
-  /** Drops the series that were released before the record `before`. Earlier records cannot be sent again afterwards. */
+  /**
+   * Drops the series that were released before the record `before`. Earlier records cannot be sent again afterwards.
+   */
   tidy(before = Infinity): void {
     const later = this.#entries.filter(({ sequence }) => sequence >= before)
     const sequence = this.#entries.at(-1 - later.length)?.sequence
@@ -59,7 +61,9 @@ export class OpenSeries {
     this.#hasReleased = later.some(({ released }) => released.length > 0)
   }
 
-  /** Builds records of about `bytesMax` at most that announce all series that were open before the record `sequence`. */
+  /**
+   * Builds records of about `bytesMax` at most that announce all series that were open before the record `sequence`.
+   */
   recordsBefore(sequence: number, bytesMax: number, nowMs: number, limitsOf?: LimitsOf): Uint8Array[] {
     const records: Uint8Array[] = []
     const builder = new WriteBatchBuilder()
@@ -76,12 +80,15 @@ export class OpenSeries {
     for (const entry of this.#entries) {
       if (entry.sequence >= sequence) break
       const { announced, released } = entry
-      readAnnouncements(announced, (ref, labels, from, to, createdUs) => open.set(ref, { labels: labels.slice(from, to), createdUs }))
+      readAnnouncements(announced, (ref, labels, from, to, createdUs) =>
+        open.set(ref, { labels: labels.slice(from, to), createdUs }),
+      )
       for (const ref of released) open.delete(ref)
     }
     const own = this.#own
     if (own === null) return open
-    for (const [ref, { labels }] of open) if (hashOfLabelBytes(labels, 0, labels.length) % own.modulus !== own.shard) open.delete(ref)
+    for (const [ref, { labels }] of open)
+      if (hashOfLabelBytes(labels, 0, labels.length) % own.modulus !== own.shard) open.delete(ref)
     return open
   }
 }

@@ -1,4 +1,5 @@
-// What the log feeder (log-feeder.ts) needs from the rest of a hive, mainly to recover a replica whose log is truncated, lost or replaced.
+// What the log feeder (log-feeder.ts) needs from the rest of a hive, mainly to recover a replica whose log is
+// truncated, lost or replaced.
 import type { LogReadFailure, LogRecord } from '../../../cluster/ports.ts'
 import { isLaterLog } from '../../../protocols/bus/cluster-table.ts'
 import type { Offset, ShardId } from '../../model/ids.ts'
@@ -7,7 +8,12 @@ import type { Offset, ShardId } from '../../model/ids.ts'
 export type ReplicaPosition = Readonly<{ log: Offset; offset: Offset }>
 
 /** Whether a replica cannot read on because its log was lost or replaced, and not merely trimmed or damaged. */
-export function isLogLost(others: OtherReplicas, shard: ShardId, { log, offset }: ReplicaPosition, why: LogReadFailure): boolean {
+export function isLogLost(
+  others: OtherReplicas,
+  shard: ShardId,
+  { log, offset }: ReplicaPosition,
+  why: LogReadFailure,
+): boolean {
   if (why.kind !== 'truncated') return why.kind === 'regressed'
   // A new partial replica starts at the beginning of the log, however many records have followed
   if (offset < log && others.isPartial(shard) && others.isInUse(shard, log)) return false
@@ -16,8 +22,8 @@ export function isLogLost(others: OtherReplicas, shard: ShardId, { log, offset }
 
 export interface OtherReplicas {
   /**
-   * Called when the log no longer has a shard's next record. Returns true if the shard will be copied from another node, and false if no
-   * node has it, in which case the gap is skipped.
+   * Called when the log no longer has a shard's next record. Returns true if the shard will be copied from another
+   * node, and false if no node has it, in which case the gap is skipped.
    */
   isCopiedAnew(shard: ShardId): boolean
   /** Whether NATS fails to respond for a shard's log. Never rejects. */
@@ -25,12 +31,17 @@ export interface OtherReplicas {
   /** Whether the log that begins at this offset is the one that the hive writes to now. */
   isInUse(shard: ShardId, log: Offset): boolean
   /**
-   * Called when NATS has lost a replica's log or its tail, or when that log is no longer in use. Resolves with the position from which the
-   * replica continues, in the same log or a new one. Null means that it has diverged from the other replicas and will be replaced.
-   * @param isOver whether the replica has been dropped meanwhile. Its position is then meaningless, and the recovery must end.
+   * Called when NATS has lost a replica's log or its tail, or when that log is no longer in use. Resolves with the
+   * position from which the replica continues, in the same log or a new one. Null means that it has diverged from the
+   * other replicas and will be replaced.
+   * @param isOver whether the replica has been dropped meanwhile. Its position is then meaningless, and the recovery
+   * must end.
    */
   continueLog(shard: ShardId, replica: ReplicaPosition, isOver: () => boolean): Promise<ReplicaPosition | null>
-  /** Whether this is a partial replica: built only from what the log still contains, while the in-sync replicas are down. */
+  /**
+   * Whether this is a partial replica: built only from what the log still contains, while the in-sync replicas are
+   * down.
+   */
   isPartial(shard: ShardId): boolean
   /** Whether the table of the hive has this shard. A split creates a shard on its replicas first. */
   isListed(shard: ShardId): boolean
@@ -42,7 +53,10 @@ export interface OtherReplicas {
   hasSplit(): void
   /** Whether applying a shard's records may be deferred, because another node acks them and serves its queries. */
   mayWait(shard: ShardId): boolean
-  /** Reads this node's on-disk copy of the records it received, from an offset on, in case NATS has lost them. Never throws. */
+  /**
+   * Reads this node's on-disk copy of the records it received, from an offset on, in case NATS has lost them. Never
+   * throws.
+   */
   received(shard: ShardId, from: Offset): AsyncIterable<LogRecord>
   /** Called when a replica's snapshot covers all records up to this offset. */
   saved(shard: ShardId, offset: Offset): void

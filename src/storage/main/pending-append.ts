@@ -1,5 +1,5 @@
-// Collects the result of one call of `append`. Its samples may be spread over records of several shards, one part in each. The promise
-// settles when all parts are handed out (`sealed`) and none is outstanding.
+// Collects the result of one call of `append`. Its samples may be spread over records of several shards, one part in
+// each. The promise settles when all parts are handed out (`sealed`) and none is outstanding.
 import type { AppendResult, SeriesHandle, Transaction } from '../../model/appender.ts'
 import { origin, type Origin } from '../../model/senders/sample-origin.ts'
 import type { LimitCause } from '../../model/series-limits.ts'

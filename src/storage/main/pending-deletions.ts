@@ -1,5 +1,6 @@
-// A deletion is pending if it is durable, but was spooled or not acked in time. Queries may still return its samples, without a warning,
-// so it must not be reported as done. Sending it again is no way to find out, because that would also delete samples written since.
+// A deletion is pending if it is durable, but was spooled or not acked in time. Queries may still return its samples,
+// without a warning, so it must not be reported as done. Sending it again is no way to find out, because that would
+// also delete samples written since.
 import type { LogAppender } from './appender.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -12,7 +13,10 @@ export async function awaitDeletions(appender: Pick<LogAppender, 'barrier'>, clo
   const untilMs = clock.monotonicMs() + waitMsMax
   while ((await appender.barrier()).pending) {
     if (clock.monotonicMs() >= untilMs)
-      throw new PromhiveError('UNAVAILABLE', 'the deletion is stored, but queries may return its samples until all shards have applied it')
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        'the deletion is stored, but queries may return its samples until all shards have applied it',
+      )
     await clock.sleep(pollMs)
   }
 }

@@ -1,5 +1,5 @@
-// Tracks the requests to storage workers that await a response. Each has a cancellation flag in shared memory, which a busy worker can see
-// without reading its messages.
+// Tracks the requests to storage workers that await a response. Each has a cancellation flag in shared memory, which a
+// busy worker can see without reading its messages.
 import type { Cancellation } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { reservationOf } from '../../base/query-memory/reservation.ts'
@@ -22,7 +22,10 @@ export class PendingRequests {
   readonly #requests = new Map<number, Request>()
   #next = 1
 
-  /** Registers a request, and resolves with its response. `send` gets the request's id and the slot of its cancellation flag. */
+  /**
+   * Registers a request, and resolves with its response. `send` gets the request's id and the slot of its cancellation
+   * flag.
+   */
   add<A>(worker: number, signal: Cancellation | undefined, send: (id: number, slot: number) => void): Promise<A> {
     const slot = this.#freeSlots.pop()
     if (slot === undefined)

@@ -1,5 +1,6 @@
-// Seals the records in the appender's outboxes, numbers them and sends them to the log. Durable records go on to the ack tracker.
-// Each shard has at most one record in flight to the log. This keeps the order, and under load records grow instead of latency.
+// Seals the records in the appender's outboxes, numbers them and sends them to the log. Durable records go on to the
+// ack tracker. Each shard has at most one record in flight to the log. This keeps the order, and under load records
+// grow instead of latency.
 import { limits } from '../../base/limits.ts'
 import { untilMark } from '../../ports/clock.ts'
 import { readAnnouncements } from '../../../protocols/bus/announcements.ts'
@@ -12,10 +13,16 @@ import { noteSealed } from './unfinished-appends.ts'
 import type { WriterLimits } from './writer-limits.ts'
 import { assert } from '../../base/assert.ts'
 
-/** The pause after a spooled record. Spooled records are later sent one by one, so a few large ones are better than many small ones. */
+/**
+ * The pause after a spooled record. Spooled records are later sent one by one, so a few large ones are better than many
+ * small ones.
+ */
 const spooledPauseMs = 250
 const sealBytesMax = limits.batchBytes * 4
-/** Only records without samples release refs. Under steady load there are none, so one is inserted after this many records. */
+/**
+ * Only records without samples release refs. Under steady load there are none, so one is inserted after this many
+ * records.
+ */
 const releaseEveryRecords = 16
 
 export class RecordSender {
@@ -35,7 +42,12 @@ export class RecordSender {
   #isFlushing = false
 
   /** Begins with the largest power of two within `options.shards`. The other shards must be added with `split`. */
-  constructor(options: AppenderOptions, writerLimits: WriterLimits, acks: AckTracker, outOfOrderWindowMs: () => number) {
+  constructor(
+    options: AppenderOptions,
+    writerLimits: WriterLimits,
+    acks: AckTracker,
+    outOfOrderWindowMs: () => number,
+  ) {
     this.#options = options
     this.#limits = writerLimits
     this.#acks = acks
@@ -60,7 +72,13 @@ export class RecordSender {
     const child = this.#outboxes.length
     const parent = this.#outboxes[parentOf(child)]!
     while (!parent.builder.empty) this.seal(parent)
-    const outbox = childOutbox(parent, this.#acks.unacked(parent.shard), child, modulusOf(child, child + 1), this.#options.recordBytesMax)
+    const outbox = childOutbox(
+      parent,
+      this.#acks.unacked(parent.shard),
+      child,
+      modulusOf(child, child + 1),
+      this.#options.recordBytesMax,
+    )
     for (const { bytes } of outbox.queue) this.bytes += bytes.length
     this.#outboxes.push(outbox)
     this.#acks.addShard(outbox)
@@ -76,18 +94,29 @@ export class RecordSender {
 
   /** Encodes the record being built, and queues it for sending. */
   seal(outbox: ShardOutbox): void {
-    // the appender seals just above the limit, so a much larger size means that announcements were carried over from failed records
+    // the appender seals just above the limit, so a much larger size means that announcements were carried over from
+    // failed records
     if (outbox.builder.announcementBytes > this.sealBytes * 1.25) this.#sealAnnouncements(outbox)
     endPart(outbox)
     const floats = outbox.builder.length
     const released = outbox.released.splice(0, outbox.builder.releaseCount)
     outbox.open?.note({ sequence: outbox.sequence + 1, announced: outbox.builder.announced(), released })
     const nowMs = this.#options.clock.nowMs()
-    const bytes = outbox.builder.encode(nowMs, Math.max(this.#outOfOrderWindowMs(), outbox.lateMs), this.limitsOf(outbox.shard))
+    const bytes = outbox.builder.encode(
+      nowMs,
+      Math.max(this.#outOfOrderWindowMs(), outbox.lateMs),
+      this.limitsOf(outbox.shard),
+    )
     // after a restart, or after the clock was set back, the shard may hold samples from the future
     if (nowMs < outbox.checkClockBeforeMs) markClockCheck(bytes)
     outbox.checkClockBeforeMs = nowMs
-    outbox.queue.push({ bytes: this.#marked(bytes, outbox.shard), sequence: ++outbox.sequence, parts: outbox.parts, floats, released })
+    outbox.queue.push({
+      bytes: this.#marked(bytes, outbox.shard),
+      sequence: ++outbox.sequence,
+      parts: outbox.parts,
+      floats,
+      released,
+    })
     this.bytes += bytes.length
     noteSealed(outbox, floats, this.#options.clock.monotonicMs())
     outbox.parts = []
@@ -99,7 +128,10 @@ export class RecordSender {
     else if (outbox.sequence - outbox.releasedAt >= releaseEveryRecords) this.seal(outbox)
   }
 
-  /** Moves the announcements to records of their own. Those carried over from several failed records may be too large for one record. */
+  /**
+   * Moves the announcements to records of their own. Those carried over from several failed records may be too large
+   * for one record.
+   */
   #sealAnnouncements(outbox: ShardOutbox): void {
     const part = new WriteBatchBuilder()
     const sealPart = (): void => {
@@ -134,7 +166,8 @@ export class RecordSender {
     queueMicrotask(() => {
       this.#isFlushing = false
       // A due record takes along its shard's part of the waiting appends, so their other parts must not stay behind
-      if (this.#outboxes.some(({ isDue, parts }) => isDue && parts.some(({ owner }) => !owner.isUrgent))) this.#flushAll()
+      if (this.#outboxes.some(({ isDue, parts }) => isDue && parts.some(({ owner }) => !owner.isUrgent)))
+        this.#flushAll()
       else this.#flush()
     })
   }
@@ -151,11 +184,13 @@ export class RecordSender {
   }
 
   #flush(): void {
-    for (const outbox of this.#outboxes) if (!outbox.sending && (outbox.isDue || outbox.queue.length > 0)) void this.#send(outbox)
+    for (const outbox of this.#outboxes)
+      if (!outbox.sending && (outbox.isDue || outbox.queue.length > 0)) void this.#send(outbox)
   }
 
   /**
-   * Sends due records one at a time. Lingering samples that arrive meanwhile stay for the next flush, which keeps records few and large.
+   * Sends due records one at a time. Lingering samples that arrive meanwhile stay for the next flush, which keeps
+   * records few and large.
    */
   async #send(outbox: ShardOutbox): Promise<void> {
     outbox.sending = true
@@ -163,9 +198,11 @@ export class RecordSender {
     for (;;) {
       if (outbox.queue.length === 0) {
         const { isDue, builder, open, shard } = outbox
-        // `resendsFrom` only knows the records that were passed to the log, so the open series are tidied when the queue is empty
+        // `resendsFrom` only knows the records that were passed to the log, so the open series are tidied when the
+        // queue is empty
         if (open?.needsTidying === true) open.tidy(this.#options.resendsFrom!(shard))
-        // a record with samples does not release refs, so pending releases get a record of their own if no samples are waiting
+        // a record with samples does not release refs, so pending releases get a record of their own if no samples are
+        // waiting
         if (builder.empty || !(isDue || builder.releasesNow)) break
         this.seal(outbox)
       }
@@ -180,7 +217,8 @@ export class RecordSender {
           await this.#options.clock.sleep(100 << tries)
           result = await log.append(outbox.shard, record.bytes, { publisher, sequence: record.sequence })
         }
-        if (result.kind === 'ok' && this.#acks.isUnresponsive(outbox.shard)) await this.#options.beforeUnacked?.(outbox.shard)
+        if (result.kind === 'ok' && this.#acks.isUnresponsive(outbox.shard))
+          await this.#options.beforeUnacked?.(outbox.shard)
       } catch (thrown) {
         result = { kind: 'unavailable', why: String(thrown) }
       }

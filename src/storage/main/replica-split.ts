@@ -1,5 +1,6 @@
-// Splits this node's replica of a shard, when its log has a record with a larger modulus. All replicas meet that record at the same offset,
-// so they create equal children. The replica takes no further records meanwhile, and waits if its disk is full.
+// Splits this node's replica of a shard, when its log has a record with a larger modulus. All replicas meet that record
+// at the same offset, so they create equal children. The replica takes no further records meanwhile, and waits if its
+// disk is full.
 //
 //   link the child's files, narrow the parent ─▶ apply the record ─▶ snapshot of the parent ─▶ open the child
 //
@@ -45,7 +46,10 @@ export async function splitReplica(
         return await step()
       } catch (thrown) {
         if (!isOver() && messageOf(thrown) !== logged)
-          logger.error({ shard, err: (logged = messageOf(thrown)) }, 'Cannot split the replica of a shard now: it waits and retries')
+          logger.error(
+            { shard, err: (logged = messageOf(thrown)) },
+            'Cannot split the replica of a shard now: it waits and retries',
+          )
         if (!isOver()) others.cannotSplit(shard)
         await clock.sleep(retryMs)
       }
@@ -55,11 +59,13 @@ export async function splitReplica(
   while (parent.modulus < modulus && !isOver())
     await insist(async () => {
       const child = shard + parent.modulus
-      // An unlisted child was left by a split that a crash interrupted. It is made again, because the parent may have newer records.
+      // An unlisted child was left by a split that a crash interrupted. It is made again, because the parent may have
+      // newer records.
       if (workers.holds(child) && !others.isListed(child)) await workers.drop(child)
       if (isOver()) return
       const isWanted = !workers.holds(child) && !others.isMoving(child)
-      if (await request(operations.split, { shard, modulus: 2 * parent.modulus, child: isWanted ? child : null })) children.push(child)
+      if (await request(operations.split, { shard, modulus: 2 * parent.modulus, child: isWanted ? child : null }))
+        children.push(child)
       parent.modulus *= 2
     })
   if (!isOver()) forward()

@@ -27,7 +27,12 @@ export interface Running {
 }
 
 /** Divides shards among so many workers, whose threads have yet to be started. */
-export function newWorkers(shards: ReadonlyMap<number, HeldShard>, count: number, clock: Clock, load: WorkerLoad): Running[] {
+export function newWorkers(
+  shards: ReadonlyMap<number, HeldShard>,
+  count: number,
+  clock: Clock,
+  load: WorkerLoad,
+): Running[] {
   return Array.from({ length: count }, (_, index) => {
     const running: Running = {
       index,

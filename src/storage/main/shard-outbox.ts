@@ -1,5 +1,5 @@
-// The appender's state for one shard: the record being built, and the sealed records that wait to be sent. It also allocates refs, the
-// numbers by which records identify series.
+// The appender's state for one shard: the record being built, and the sealed records that wait to be sent. It also
+// allocates refs, the numbers by which records identify series.
 import type { AppendOutcome } from '../../../cluster/ports.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { appendAll } from '../../base/append-all.ts'
@@ -10,8 +10,20 @@ import type { PendingAppend } from './pending-append.ts'
 import { assert } from '../../base/assert.ts'
 
 /** The samples of one append in a record: floats in [from, to), and histograms in [histogramFrom, histogramTo). */
-export type Part = { readonly owner: PendingAppend; readonly from: number; to: number; readonly histogramFrom: number; histogramTo: number }
-export type Sealed = Readonly<{ bytes: Uint8Array; sequence: number; parts: readonly Part[]; floats: number; released: readonly number[] }>
+export type Part = {
+  readonly owner: PendingAppend
+  readonly from: number
+  to: number
+  readonly histogramFrom: number
+  histogramTo: number
+}
+export type Sealed = Readonly<{
+  bytes: Uint8Array
+  sequence: number
+  parts: readonly Part[]
+  floats: number
+  released: readonly number[]
+}>
 
 export interface ShardOutbox {
   readonly shard: number
@@ -33,18 +45,23 @@ export interface ShardOutbox {
   sending: boolean
   /** The record that has left the queue and is not durable yet. */
   inFlight: Sealed | null
-  /** Whether the record being built should be sent now: it has lingered long enough, or has samples that may not linger. */
+  /**
+   * Whether the record being built should be sent now: it has lingered long enough, or has samples that may not linger.
+   */
   isDue: boolean
   sequence: number
-  /** The lowest ref that was never used. Like `freeRefs` and `quarantinedRefs`, it is shared with the shards that split off. */
+  /**
+   * The lowest ref that was never used. Like `freeRefs` and `quarantinedRefs`, it is shared with the shards that split
+   * off.
+   */
   readonly unusedRefs: { first: number }
   /** Released refs that can be reused now. */
   readonly freeRefs: number[]
   /** In a hive: released refs that cannot be reused yet (see `restMs`), oldest first. */
   readonly quarantinedRefs: { readonly sinceMs: number; refs: readonly number[]; isSifted: boolean }[]
   /**
-   * The next record requests a clock check if the wall clock is before this time: that of the previous record, or Infinity to force a
-   * check.
+   * The next record requests a clock check if the wall clock is before this time: that of the previous record, or
+   * Infinity to force a check.
    */
   checkClockBeforeMs: number
   /** The open series; null if they never have to be announced again. */
@@ -79,9 +96,9 @@ export function newOutbox(shard: number, keepsSeries: boolean, recordBytesMax = 
 }
 
 /**
- * The outbox of a shard that splits off. It begins with all records of the parent that are not acked, because the split may precede them in
- * the parent's log. The child's replicas drop those that they have inherited, by their sequence numbers.
- * The parent's builder must be empty.
+ * The outbox of a shard that splits off. It begins with all records of the parent that are not acked, because the split
+ * may precede them in the parent's log. The child's replicas drop those that they have inherited, by their sequence
+ * numbers. The parent's builder must be empty.
  * @param durable the parent's records that await an ack.
  */
 export function childOutbox(
@@ -94,26 +111,49 @@ export function childOutbox(
   assert(parent.builder.empty, `shard ${child} would miss the unsealed samples of its parent`)
   const { sequence, unusedRefs, freeRefs, quarantinedRefs, inFlight } = parent
   const unacked = [...durable, ...(inFlight === null ? [] : [inFlight]), ...parent.queue]
-  const queue = unacked.map((one): Sealed => ({ bytes: one.bytes.slice(), sequence: one.sequence, parts: one.parts, floats: one.floats, released: [] })) // prettier-ignore
+  const queue = unacked.map((one): Sealed => ({
+    bytes: one.bytes.slice(),
+    sequence: one.sequence,
+    parts: one.parts,
+    floats: one.floats,
+    released: [],
+  }))
   for (const { parts } of queue) for (const { owner } of parts) owner.parts++
   const open = parent.open!.split(parent.shard, child, modulus)
   const unfinished = [...parent.unfinished]
-  return { ...newOutbox(child, true, recordBytesMax), sequence, unusedRefs, freeRefs, quarantinedRefs, queue, unfinished, open }
+  return {
+    ...newOutbox(child, true, recordBytesMax),
+    sequence,
+    unusedRefs,
+    freeRefs,
+    quarantinedRefs,
+    queue,
+    unfinished,
+    open,
+  }
 }
 
 /**
- * How long a released ref stays unused in a hive. If NATS lost the record that reassigns a ref, replicas would add the new series' samples
- * to the old series. So a ref is not reused while records of a writer that has since exited can still arrive.
+ * How long a released ref stays unused in a hive. If NATS lost the record that reassigns a ref, replicas would add the
+ * new series' samples to the old series. So a ref is not reused while records of a writer that has since exited can
+ * still arrive.
  */
 const restMs = 900_000
-/** After this time, the acks have said whether a limit refused a released ref. A refused ref names no series, so it is reused at once. */
+/**
+ * After this time, the acks have said whether a limit refused a released ref. A refused ref names no series, so it is
+ * reused at once.
+ */
 const siftAfterMs = 5_000
 
 /** A ref for a new series. */
 export function takeRef(outbox: ShardOutbox, clock: Pick<Clock, 'monotonicMs'>): number {
   const { freeRefs, quarantinedRefs } = outbox
   // the clock is read last, because that costs more than the rest of opening a series
-  while (freeRefs.length === 0 && quarantinedRefs.length > 0 && clock.monotonicMs() - quarantinedRefs[0]!.sinceMs > restMs)
+  while (
+    freeRefs.length === 0 &&
+    quarantinedRefs.length > 0 &&
+    clock.monotonicMs() - quarantinedRefs[0]!.sinceMs > restMs
+  )
     appendAll(freeRefs, quarantinedRefs.shift()!.refs)
   return freeRefs.pop() ?? outbox.unusedRefs.first++
 }
@@ -144,7 +184,9 @@ export function leave(parts: readonly Part[]): void {
   }
 }
 
-/** Records that the next samples of the open record belong to this append, so that rejections can be traced back to it. */
+/**
+ * Records that the next samples of the open record belong to this append, so that rejections can be traced back to it.
+ */
 export function beginPart(outbox: ShardOutbox, owner: PendingAppend): void {
   if (outbox.owner === owner) return
   outbox.owner = owner
@@ -164,11 +206,12 @@ export function endPart({ parts, builder, histograms }: ShardOutbox): void {
 }
 
 /**
- * Fails a record that the log has refused. The queued records may use refs that it announced, so they fail with it, and the series are
- * announced again. Returns the size of the queued records.
+ * Fails a record that the log has refused. The queued records may use refs that it announced, so they fail with it, and
+ * the series are announced again. Returns the size of the queued records.
  */
 export function failQueue(outbox: ShardOutbox, record: Sealed, result: Exclude<AppendOutcome, { kind: 'ok' }>): number {
-  const why = result.kind === 'tooBig' ? `a record of ${record.bytes.length} bytes is over ${result.bytesMax}` : result.why
+  const why =
+    result.kind === 'tooBig' ? `a record of ${record.bytes.length} bytes is over ${result.bytesMax}` : result.why
   const failure = new PromhiveError(
     result.kind === 'full' ? 'STORAGE_FULL' : 'UNAVAILABLE',
     `cannot append to shard ${outbox.shard}: ${why}`,

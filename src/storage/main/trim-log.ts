@@ -4,7 +4,11 @@ import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../ports/clock.ts'
 import type { Log } from '../../../cluster/ports.ts'
 
-type TrimDependencies = Readonly<{ clock: Clock; logger: Logger; onTrimmed: (durationMs: number, failed: boolean) => void }>
+type TrimDependencies = Readonly<{
+  clock: Clock
+  logger: Logger
+  onTrimmed: (durationMs: number, failed: boolean) => void
+}>
 
 /** Never rejects. */
 export async function trimLog(

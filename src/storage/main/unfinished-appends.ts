@@ -1,4 +1,5 @@
-// Finds the samples of this node's unfinished appends in its records, so that queries can leave them out (shared/isolation.ts).
+// Finds the samples of this node's unfinished appends in its records, so that queries can leave them out
+// (shared/isolation.ts).
 import { hiddenMsMax } from '../shared/isolation.ts'
 import type { Part, ShardOutbox } from './shard-outbox.ts'
 import type { EntryRange, HiddenAppends } from '../../../protocols/bus/append-report.ts'
@@ -6,12 +7,16 @@ import type { EntryRange, HiddenAppends } from '../../../protocols/bus/append-re
 /** Bounds the list of records if a transaction is abandoned. */
 const listedMsMax = 6 * hiddenMsMax
 
-const isUnfinished = ({ owner }: Part): boolean => owner.parts > 0 || !owner.sealed || owner.transaction?.isOpen === true
+const isUnfinished = ({ owner }: Part): boolean =>
+  owner.parts > 0 || !owner.sealed || owner.transaction?.isOpen === true
 
 /** Must be called when a record has been sealed, while the outbox still has its parts. */
 export function noteSealed(outbox: ShardOutbox, floats: number, nowMs: number): void {
   const { unfinished, sequence, parts } = outbox
-  while (unfinished.length > 0 && (nowMs - unfinished[0]!.sealedMs > listedMsMax || !unfinished[0]!.parts.some(isUnfinished)))
+  while (
+    unfinished.length > 0 &&
+    (nowMs - unfinished[0]!.sealedMs > listedMsMax || !unfinished[0]!.parts.some(isUnfinished))
+  )
     unfinished.shift()
   unfinished.push({ sequence, parts, floats, sealedMs: nowMs })
 }
@@ -29,9 +34,17 @@ export function hiddenAppends(publisher: number, outboxes: readonly ShardOutbox[
     for (const { sequence, parts, floats } of outbox.unfinished) {
       const hidden = parts.filter(isUnfinished)
       for (const { from, to } of hidden) add(outbox.shard, sequence, from, to)
-      for (const { histogramFrom, histogramTo } of hidden) add(outbox.shard, sequence, floats + histogramFrom, floats + histogramTo)
+      for (const { histogramFrom, histogramTo } of hidden)
+        add(outbox.shard, sequence, floats + histogramFrom, floats + histogramTo)
     }
   }
-  const unacked = outboxes.flatMap(({ shard, unackedSequence }) => (unackedSequence === null ? [] : [[shard, unackedSequence] as const]))
-  return { publisher, sequences: outboxes.map(({ sequence }) => sequence), unfinished: ranges, ...(unacked.length > 0 && { unacked }) }
+  const unacked = outboxes.flatMap(({ shard, unackedSequence }) =>
+    unackedSequence === null ? [] : [[shard, unackedSequence] as const],
+  )
+  return {
+    publisher,
+    sequences: outboxes.map(({ sequence }) => sequence),
+    unfinished: ranges,
+    ...(unacked.length > 0 && { unacked }),
+  }
 }

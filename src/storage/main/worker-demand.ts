@@ -1,8 +1,9 @@
-// Decides how many storage workers a node needs. Each costs memory, compiles the same code and takes part in every query, so a node has
-// one until series, waiting queries or a backlog of records call for more.
+// Decides how many storage workers a node needs. Each costs memory, compiles the same code and takes part in every
+// query, so a node has one until series, waiting queries or a backlog of records call for more.
 //
-// The number rises at once, and falls after a time without need. That time doubles whenever a reduction turns out too early. It is short
-// for bursts, such as queries or a backfill, and long for series and for backlogs of records that come again.
+// The number rises at once, and falls after a time without need. That time doubles whenever a reduction turns out too
+// early. It is short for bursts, such as queries or a backfill, and long for series and for backlogs of records that
+// come again.
 import type { LoadWindow } from './worker-load.ts'
 
 /** Up to this number of series, one worker keeps up, and starts within about a second. */
@@ -12,13 +13,16 @@ const seriesPerWorker = 125_000
 /** Workers are saturated if they have work for this share of a window. */
 const saturatedShare = 0.8
 /**
- * Shorter waits are not worth more threads. A query of a few milliseconds costs several times as much when it is divided among workers,
- * and with twenty of them at a time, one takes a second only if they are much larger.
+ * Shorter waits are not worth more threads. A query of a few milliseconds costs several times as much when it is
+ * divided among workers, and with twenty of them at a time, one takes a second only if they are much larger.
  */
 const slowMs = { query: 1_000, records: 200 }
 /** Workers stay while they have at least this share of the work or the series that would add them. */
 const keptShare = 0.5
-/** The first scrapes create all series with code that is not optimized yet. So the first few windows with a backlog are ignored. */
+/**
+ * The first scrapes create all series with code that is not optimized yet. So the first few windows with a backlog are
+ * ignored.
+ */
 export const coldBacklogsMax = 3
 /** Backlogs within this time after the first one are the same burst. */
 const burstMs = 60_000
@@ -29,7 +33,10 @@ export const idleMs = {
 
 export type WorkerLimits = Readonly<{ workersMax: number; shards: number; cores: number }>
 
-/** The fewest workers that do as well as `wanted`, within the limits. A query takes as long as the worker with the most shards. */
+/**
+ * The fewest workers that do as well as `wanted`, within the limits. A query takes as long as the worker with the most
+ * shards.
+ */
 export function usefulWorkers(wanted: number, { workersMax, shards }: WorkerLimits): number {
   return Math.ceil(shards / Math.ceil(shards / Math.max(1, Math.min(wanted, workersMax, shards))))
 }
@@ -73,14 +80,16 @@ export class WorkerDemand {
     // Workers that wait for a disk, or for other programs to leave them a core, gain nothing from more threads
     const running = Math.min(busy, cores / saturatedShare)
     const hasIdleCore = cores < limits.cores - 0.5
-    const isShort = running >= workers * saturatedShare && (slowestMs.query >= slowMs.query || slowestMs.records >= slowMs.records)
+    const isShort =
+      running >= workers * saturatedShare && (slowestMs.query >= slowMs.query || slowestMs.records >= slowMs.records)
     // Records that only wait behind a query take less time than that query
     const isBacklog = isShort && slowestMs.records > slowestMs.query
     if (isBacklog && ++this.#backlogs <= coldBacklogsMax) return
     if (isBacklog) this.#firstBacklogMs = Math.min(this.#firstBacklogMs, nowMs)
     const cause = isBacklog && nowMs - this.#firstBacklogMs > burstMs ? this.#ingestion : this.#bursts
     if (isShort && hasIdleCore && cause.raise(usefulWorkers(Infinity, limits), nowMs)) this.reason = 'load'
-    for (const need of [this.#ingestion, this.#bursts]) need.keep(isShort ? workers : workersForLoad(running, limits), nowMs)
+    for (const need of [this.#ingestion, this.#bursts])
+      need.keep(isShort ? workers : workersForLoad(running, limits), nowMs)
   }
 
   /** Must be called regularly, because it also reduces `wanted`. */

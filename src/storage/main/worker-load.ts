@@ -1,5 +1,6 @@
-// Measures how busy the storage workers are with records and queries, in windows of a fixed length. Background jobs do not count, because
-// nobody waits for them. No timer runs while the workers are idle, so that a small server is not woken up for this.
+// Measures how busy the storage workers are with records and queries, in windows of a fixed length. Background jobs do
+// not count, because nobody waits for them. No timer runs while the workers are idle, so that a small server is not
+// woken up for this.
 import type { Clock, Timer } from '../../ports/clock.ts'
 
 export const loadWindowMs = 1_500
@@ -16,7 +17,10 @@ export type LoadWindow = Readonly<{
 }>
 
 type Task = Readonly<{ kind: TaskKind; sinceMs: number }>
-type OpenWindow = Readonly<{ startMs: number; cpuMs: number; slowestMs: Record<TaskKind, number> }> & { countedMs: number; busyMs: number }
+type OpenWindow = Readonly<{ startMs: number; cpuMs: number; slowestMs: Record<TaskKind, number> }> & {
+  countedMs: number
+  busyMs: number
+}
 
 export class WorkerLoad {
   readonly #clock: Clock

@@ -1,15 +1,21 @@
-// Batches the records for a storage worker, because a message between threads costs more than applying a record. Records that nobody waits
-// for are deferred for some seconds, or until a request needs them. Readers of the log wait while the worker is behind.
+// Batches the records for a storage worker, because a message between threads costs more than applying a record.
+// Records that nobody waits for are deferred for some seconds, or until a request needs them. Readers of the log wait
+// while the worker is behind.
 import type { Clock } from '../../ports/clock.ts'
 import type { WorkerRecord } from '../shared/worker-protocol.ts'
 import { hasDeletions } from '../../../protocols/bus/write-batch.ts'
 
 /** The size of a message with replayed records. */
 const replayBytes = 256 << 10
-/** Limits on the age and total size of deferred records. Applied together, many samples need only one lookup of their series. */
+/**
+ * Limits on the age and total size of deferred records. Applied together, many samples need only one lookup of their
+ * series.
+ */
 const waitMs = 10_000
 const waitBytesMax = 4 << 20
-/** Reading a log is much faster than applying it. Without this limit, a whole backlog would wait in the worker's port. */
+/**
+ * Reading a log is much faster than applying it. Without this limit, a whole backlog would wait in the worker's port.
+ */
 export const unappliedBytesMax = 8 << 20
 
 /** Passing a buffer to a thread costs more than copying this many bytes. */
@@ -34,7 +40,10 @@ export class WorkerOutbox {
     this.#send = send
   }
 
-  /** @param isMoreComing whether the next records follow immediately, as in a replay, so that they can share the message. */
+  /**
+   * @param isMoreComing whether the next records follow immediately, as in a replay, so that they can share the
+   * message.
+   */
   add(record: WorkerRecord, isMoreComing: boolean): void {
     this.#queueWaiting(record.shard)
     this.#queue(record)
@@ -86,13 +95,17 @@ export class WorkerOutbox {
     this.#records = []
     this.#bytes = 0
     // a record with its own buffer is transferred, one in a larger buffer is copied
-    const transfer = records.flatMap(({ bytes }) => (bytes.byteLength === bytes.buffer.byteLength ? [bytes.buffer as ArrayBuffer] : []))
+    const transfer = records.flatMap(({ bytes }) =>
+      bytes.byteLength === bytes.buffer.byteLength ? [bytes.buffer as ArrayBuffer] : [],
+    )
     this.#send(records, transfer)
   }
 
   /** Resolves when the worker can take more records. */
   room(): Promise<void> {
-    return this.#unappliedBytes > unappliedBytesMax ? (this.#room ??= Promise.withResolvers()).promise : Promise.resolve()
+    return this.#unappliedBytes > unappliedBytesMax
+      ? (this.#room ??= Promise.withResolvers()).promise
+      : Promise.resolve()
   }
 
   /** Must be called when the worker has applied records of this size. */

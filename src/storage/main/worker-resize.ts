@@ -1,10 +1,11 @@
-// Changes the number of storage workers while the node runs. All workers are replaced: the old ones write snapshots, and the new ones load
-// them, as after a restart. Records wait in the log meanwhile, and requests in the main thread.
+// Changes the number of storage workers while the node runs. All workers are replaced: the old ones write snapshots,
+// and the new ones load them, as after a restart. Records wait in the log meanwhile, and requests in the main thread.
 //
 //   nothing long is running ─▶ threads load their code ─▶ queries pause ─▶ workers are replaced ─▶ earlier appends finish ─▶ queries resume
 //
-// Running queries start again, so that a heavy one gets the new workers. Other requests and streamed responses cannot be repeated, so the
-// change waits for them, and is given up if they take long. It is also given up, and nothing changes, if a snapshot cannot be written.
+// Running queries start again, so that a heavy one gets the new workers. Other requests and streamed responses cannot
+// be repeated, so the change waits for them, and is given up if they take long. It is also given up, and nothing
+// changes, if a snapshot cannot be written.
 import type { Clock } from '../../ports/clock.ts'
 import { hiddenMsMax, type Visibility } from '../shared/isolation.ts'
 import type { StorageWorkers } from './workers.ts'
@@ -34,10 +35,12 @@ export async function resizeWorkers(count: number, deps: ResizeDependencies): Pr
   const resume = workers.queryMemory.pause()
   deps.onPause?.()
   try {
-    // Until the first shard has applied a deletion, the other workers hide its samples in foreign blocks only in their memory
+    // Until the first shard has applied a deletion, the other workers hide its samples in foreign blocks only in their
+    // memory
     const isPending = (): boolean => workers.unrepeatable().length > 0 || appender.activeDeletions > 0
     // `replace` must begin in the turn in which nothing is pending
-    for (const endMs = clock.monotonicMs() + drainMs; isPending(); await clock.sleep(pollMs)) if (clock.monotonicMs() >= endMs) return busy
+    for (const endMs = clock.monotonicMs() + drainMs; isPending(); await clock.sleep(pollMs))
+      if (clock.monotonicMs() >= endMs) return busy
     const refusal = await workers.replace(count)
     if (refusal === null) await finishAppends(deps)
     return refusal
@@ -47,7 +50,10 @@ export async function resizeWorkers(count: number, deps: ResizeDependencies): Pr
   }
 }
 
-/** The new workers cannot hide samples from their snapshots, so queries must not begin while an append is only partly in there. */
+/**
+ * The new workers cannot hide samples from their snapshots, so queries must not begin while an append is only partly in
+ * there.
+ */
 async function finishAppends({ clock, isolation }: ResizeDependencies): Promise<void> {
   const before = new Map((await isolation()).isolation.map(({ publisher, sequences }) => [publisher, sequences]))
   await until(clock, hiddenMsMax, async () =>

@@ -1,4 +1,5 @@
-// Keeps the number of storage workers at what the node needs (worker-demand.ts), and tries again later if it cannot be changed now.
+// Keeps the number of storage workers at what the node needs (worker-demand.ts), and tries again later if it cannot be
+// changed now.
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { every } from '../../ports/clock.ts'
@@ -72,7 +73,11 @@ async function resize(to: number, reason: string, deps: ScalingDependencies): Pr
   const startMs = clock.monotonicMs()
   try {
     const why = await resizeWorkers(to, deps)
-    if (why === null) logger.info({ ...fields, ms: Math.round(clock.monotonicMs() - startMs) }, 'The number of storage workers has changed')
+    if (why === null)
+      logger.info(
+        { ...fields, ms: Math.round(clock.monotonicMs() - startMs) },
+        'The number of storage workers has changed',
+      )
     else logger.debug({ ...fields, why }, 'The number of storage workers cannot change now')
     return why === null
   } catch (thrown) {

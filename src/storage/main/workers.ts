@@ -1,17 +1,31 @@
-// Manages the storage worker threads from the main thread: starts them, assigns shards to them, and sends them requests. Their records come
-// from log-feeder.ts. A worker that dies is restarted, and recovers from its snapshots and the log. worker-resize.ts changes their number.
+// Manages the storage worker threads from the main thread: starts them, assigns shards to them, and sends them
+// requests. Their records come from log-feeder.ts. A worker that dies is restarted, and recovers from its snapshots and
+// the log. worker-resize.ts changes their number.
 import type { Cancellation } from '../../base/cancel.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { noteWork } from '../../base/work.ts'
 import { backOffMs, restartDefault } from '../../base/back-off.ts'
 import { close, newShard, noteApplied, unfollow } from './held-shard.ts'
 import { PendingRequests } from './pending-requests.ts'
-import { closeWorker, handOver, operations, type HandedOver, type Operation, type SeriesHolders } from '../shared/operations.ts'
+import {
+  closeWorker,
+  handOver,
+  operations,
+  type HandedOver,
+  type Operation,
+  type SeriesHolders,
+} from '../shared/operations.ts'
 import type { DecisionRange } from '../shared/decisions.ts'
 import type { ReplicaPosition } from './other-replicas.ts'
 import { isSteady, newWorkers, type Running } from './running-worker.ts'
 import { combinedState, type InheritedState } from '../shared/inherited-state.ts'
-import { foreignBlocksWorker, type FromWorker, type WorkerSetup, type WorkerStatus, type ToWorker } from '../shared/worker-protocol.ts'
+import {
+  foreignBlocksWorker,
+  type FromWorker,
+  type WorkerSetup,
+  type WorkerStatus,
+  type ToWorker,
+} from '../shared/worker-protocol.ts'
 import { memoryBudget } from '../../base/memory/memory-budget.ts'
 import { ThreadMemory } from '../../base/query-memory/account.ts'
 import { MemoryPool, newPoolSetup } from '../../base/query-memory/pool.ts'
@@ -45,7 +59,10 @@ export class StorageWorkers {
   /** The number of times a crashed worker was restarted. */
   restarts = 0
   readonly load: WorkerLoad
-  /** For each change of the number of workers: the last status of the old ones, and the first of the new ones. The reader empties it. */
+  /**
+   * For each change of the number of workers: the last status of the old ones, and the first of the new ones. The
+   * reader empties it.
+   */
   readonly replacements: Readonly<Record<'before' | 'after', readonly WorkerStatus[]>>[] = []
 
   constructor(options: WorkersOptions) {
@@ -53,11 +70,17 @@ export class StorageWorkers {
     this.replay = options.replay
     this.#feeder = new LogFeeder(options, this, () => this.#stopping)
     this.load = new WorkerLoad(options.clock)
-    const { workers, workersMax = workers, setup, held = Array.from({ length: setup.shardsTotal }, (_, shard) => shard) } = options
+    const {
+      workers,
+      workersMax = workers,
+      setup,
+      held = Array.from({ length: setup.shardsTotal }, (_, shard) => shard),
+    } = options
     const { memory = memoryBudget(Infinity) } = setup
     const pool = new MemoryPool(newPoolSetup(memory, workersMax))
     // The allocator keeps most of what queries free, so they must leave room for a burst of scrapes and writes
-    const freeBytes = options.freeBytes && (() => this.freeBytes() - (memory.limitBytes === Infinity ? 0 : memory.scrapeBytes))
+    const freeBytes =
+      options.freeBytes && (() => this.freeBytes() - (memory.limitBytes === Infinity ? 0 : memory.scrapeBytes))
     this.queryMemory = new MemoryQueue(new ThreadMemory(pool, options.collectGarbage), options.clock, freeBytes)
     this.#stamps = new SharedArrayBuffer(workersMax * 4)
     this.#labelStamps = new Int32Array(this.#stamps)
@@ -101,7 +124,10 @@ export class StorageWorkers {
     return Atomics.load(this.#labelStamps, worker)
   }
 
-  /** Resolves when every shard has replayed its log. The log is a promise, so that it can open while the workers load snapshots. */
+  /**
+   * Resolves when every shard has replayed its log. The log is a promise, so that it can open while the workers load
+   * snapshots.
+   */
   async start(log: Promise<ReadableLog>): Promise<void> {
     this.#feeder.start(log)
     await Promise.all(this.#running.map((running) => this.#start(running)))
@@ -112,12 +138,17 @@ export class StorageWorkers {
     if (opened !== null) await this.#catchUp(running, opened)
   }
 
-  /** Resolves with a promise for each shard, which resolves when the shard is open; null if the worker has been ended again. */
+  /**
+   * Resolves with a promise for each shard, which resolves when the shard is open; null if the worker has been ended
+   * again.
+   */
   async #startThread(running: Running, inherited?: InheritedState): Promise<Map<number, Promise<void>> | null> {
     const { compute, entry, setup } = this.#options
     running.startedMs = this.#options.clock.monotonicMs()
     const shards = [...running.shards.keys()]
-    const opened = new Map(Array.from(running.shards, ([shard, held]) => [shard, new Promise<void>((done) => (held.onOpened = done))]))
+    const opened = new Map(
+      Array.from(running.shards, ([shard, held]) => [shard, new Promise<void>((done) => (held.onOpened = done))]),
+    )
     const worker = await compute.start(
       entry,
       {
@@ -147,7 +178,9 @@ export class StorageWorkers {
 
   async #catchUp(running: Running, opened: ReadonlyMap<number, Promise<void>>): Promise<void> {
     const { worker } = running
-    await Promise.all(Array.from(opened, ([shard, isOpen]) => this.#feeder.catchUp(running, shard, isOpen, { endsWithoutLog: true })))
+    await Promise.all(
+      Array.from(opened, ([shard, isOpen]) => this.#feeder.catchUp(running, shard, isOpen, { endsWithoutLog: true })),
+    )
     if (running.worker === worker) running.restart = null
   }
 
@@ -163,7 +196,9 @@ export class StorageWorkers {
   }
 
   #isSteady(): boolean {
-    return !this.#stopping && this.#replacing === null && this.#feeder.splits.running === 0 && this.#running.every(isSteady)
+    return (
+      !this.#stopping && this.#replacing === null && this.#feeder.splits.running === 0 && this.#running.every(isSteady)
+    )
   }
 
   /** Loads the code for so many workers. Resolves with a function that ends the threads that were not used. */
@@ -172,7 +207,10 @@ export class StorageWorkers {
     return (await compute.prepare?.(entry, count)) ?? (() => {})
   }
 
-  /** Replaces all workers by `count` new ones; see worker-resize.ts. Resolves with null, or with the reason why nothing has changed. */
+  /**
+   * Replaces all workers by `count` new ones; see worker-resize.ts. Resolves with null, or with the reason why nothing
+   * has changed.
+   */
   async replace(count: number): Promise<string | null> {
     if (!this.#isSteady()) return unsteady
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -188,7 +226,9 @@ export class StorageWorkers {
     }
   }
 
-  /** Stops sending records, and has every shard saved. If one is not, the workers continue, and the reason is returned. */
+  /**
+   * Stops sending records, and has every shard saved. If one is not, the workers continue, and the reason is returned.
+   */
   async #handOver(): Promise<HandedOver[] | string> {
     const threads = this.#running.map(({ worker }) => worker)
     this.#stopFollowing()
@@ -196,7 +236,8 @@ export class StorageWorkers {
       this.#running.map(({ index }) => this.#request(index, handOver, { isTrial: false }).catch(messageOf)),
     )
     const intact = this.#running.filter(({ worker, index }) => worker === threads[index])
-    const refusal = intact.length < threads.length ? unsteady : responses.find((response) => typeof response === 'string')
+    const refusal =
+      intact.length < threads.length ? unsteady : responses.find((response) => typeof response === 'string')
     if (refusal === undefined) return responses as HandedOver[]
     for (const running of intact) for (const shard of running.shards.keys()) await this.#feeder.resume(running, shard)
     return refusal
@@ -212,13 +253,17 @@ export class StorageWorkers {
     const { headBytes, series } = this
     this.#running = newWorkers(shards, count, this.#options.clock, this.load)
     // Estimates until the new workers report their own, so that limits do not see empty heads
-    for (const running of this.#running) Object.assign(running, { headBytes: headBytes / count, series: series / count })
+    for (const running of this.#running)
+      Object.assign(running, { headBytes: headBytes / count, series: series / count })
     const inherited = combinedState(handed)
     const after = await Promise.all(this.#running.map((running) => this.#continue(running, inherited).catch(() => [])))
     this.replacements.push({ before: handed.map(({ status }) => status), after: after.flat() })
   }
 
-  /** Starts a worker whose shards have just been saved. Resolves with its first status. If it fails, `#exited` restarts the worker. */
+  /**
+   * Starts a worker whose shards have just been saved. Resolves with its first status. If it fails, `#exited` restarts
+   * the worker.
+   */
   async #continue(running: Running, inherited: InheritedState): Promise<WorkerStatus[]> {
     const applied = new Map(Array.from(running.shards, ([shard, held]) => [shard, held.applied]))
     const opened = await this.#startThread(running, inherited)
@@ -261,7 +306,10 @@ export class StorageWorkers {
     return this.#workerOf(shard).shards.get(shard)?.applied ?? 0
   }
 
-  /** Offset of a shard's newest deferred record, or else of its last applied one. Records that the worker has yet to ack do not count. */
+  /**
+   * Offset of a shard's newest deferred record, or else of its last applied one. Records that the worker has yet to ack
+   * do not count.
+   */
   receivedTo(shard: number): number {
     return this.#workerOf(shard).outbox.newestWaiting(shard) ?? this.appliedTo(shard)
   }
@@ -273,7 +321,10 @@ export class StorageWorkers {
     return { log: held.log, offset: this.receivedTo(shard) }
   }
 
-  /** Returns false while this node determines where the log of a replica continues: other replicas may have more records. */
+  /**
+   * Returns false while this node determines where the log of a replica continues: other replicas may have more
+   * records.
+   */
   isFollowing(shard: number): boolean {
     return this.#workerOf(shard).shards.get(shard)?.state.kind !== 'joining'
   }
@@ -293,17 +344,23 @@ export class StorageWorkers {
     return false
   }
 
-  /** Makes a TSDB snapshot of all shards. Throws UNAVAILABLE if one splits meanwhile, because the snapshot might lack its child. */
+  /**
+   * Makes a TSDB snapshot of all shards. Throws UNAVAILABLE if one splits meanwhile, because the snapshot might lack
+   * its child.
+   */
   async snapshotTo(directory: string, skipHead: boolean): Promise<void> {
     const { begun, running } = this.#feeder.splits
     if (running === 0) await this.requestAll(operations.snapshotTo, { directory, skipHead })
     if (running > 0 || this.#feeder.splits.begun !== begun)
-      throw new PromhiveError('UNAVAILABLE', 'cannot create a snapshot while shards are splitting: try again afterwards')
+      throw new PromhiveError(
+        'UNAVAILABLE',
+        'cannot create a snapshot while shards are splitting: try again afterwards',
+      )
   }
 
   /**
-   * Opens another shard from its directory or, if `inLog` is given, as an empty shard at the start of the log with that first offset.
-   * Resolves when the shard has caught up.
+   * Opens another shard from its directory or, if `inLog` is given, as an empty shard at the start of the log with that
+   * first offset. Resolves when the shard has caught up.
    * @param modulus the least modulus that the shard gets; an empty shard has no snapshot to take it from.
    */
   async hold(shard: number, inLog = 1, modulus = 1): Promise<void> {
@@ -328,7 +385,10 @@ export class StorageWorkers {
     await this.#feeder.catchUp(running, shard, opened)
   }
 
-  /** Removes a shard from this node because other nodes have it. Deletes its files, except for the blocks if `keepsBlocks` is set. */
+  /**
+   * Removes a shard from this node because other nodes have it. Deletes its files, except for the blocks if
+   * `keepsBlocks` is set.
+   */
   async drop(shard: number, keepsBlocks = false): Promise<void> {
     while (this.#replacing !== null) await this.#replacing
     const running = this.#workerOf(shard)
@@ -388,7 +448,8 @@ export class StorageWorkers {
           const shard = offsets[i]!
           const offset = offsets[i + 1]!
           const held = running.shards.get(shard)
-          if (held !== undefined) held.storedFrom = areStored?.[i / 3] === true ? Math.min(held.storedFrom, offset) : Infinity
+          if (held !== undefined)
+            held.storedFrom = areStored?.[i / 3] === true ? Math.min(held.storedFrom, offset) : Infinity
           noteApplied(held, offset)
           if (this.replay.done < this.replay.total) this.replay.done++
           this.#options.onApplied(shard, offset, refusals?.get(i) ?? null, offsets[i + 2]!, held?.modulus ?? 1)
@@ -419,7 +480,10 @@ export class StorageWorkers {
     Atomics.add(this.#labelStamps, running.index, 1)
     running.outbox.clear()
     for (const end of running.applying.splice(0)) end()
-    this.#requests.rejectOf(running.index, new PromhiveError('UNAVAILABLE', `storage worker ${running.index} ended: ${why}`))
+    this.#requests.rejectOf(
+      running.index,
+      new PromhiveError('UNAVAILABLE', `storage worker ${running.index} ended: ${why}`),
+    )
     if (running.isRetired) return
     for (const held of running.shards.values()) close(held)
     for (const gone of running.leaving.values()) gone()
@@ -435,7 +499,9 @@ export class StorageWorkers {
       if (this.#stopping) return
       running.restart = 'recovering'
       // A worker that ends before it is ready also reports its exit, which has then scheduled the next start.
-      this.#start(running).catch((thrown: unknown) => running.restart === 'waiting' || this.#exited(running, String(thrown)))
+      this.#start(running).catch(
+        (thrown: unknown) => running.restart === 'waiting' || this.#exited(running, String(thrown)),
+      )
     })
   }
 
@@ -454,8 +520,15 @@ export class StorageWorkers {
   }
 
   /** Sends a request to the only worker. Resolves with null if there are several. */
-  requestOnly<Q, A>(operation: Operation<Q, A>, body: Q, signal: Cancellation, shards?: readonly number[]): Promise<A | null> {
-    return this.#whenReplaced(() => (this.count === 1 ? this.#request(0, operation, body, signal, shards) : Promise.resolve(null)))
+  requestOnly<Q, A>(
+    operation: Operation<Q, A>,
+    body: Q,
+    signal: Cancellation,
+    shards?: readonly number[],
+  ): Promise<A | null> {
+    return this.#whenReplaced(() =>
+      this.count === 1 ? this.#request(0, operation, body, signal, shards) : Promise.resolve(null),
+    )
   }
 
   /** @param shards limits the request to the series of these shards; null means all. */
@@ -468,14 +541,19 @@ export class StorageWorkers {
     transfer: readonly ArrayBuffer[] = [],
   ): Promise<A> {
     const running = this.#running[worker]
-    // A recovering worker lacks samples. In a hive, queries name their shards; other requests pass, because a replayed split needs them.
+    // A recovering worker lacks samples. In a hive, queries name their shards; other requests pass, because a replayed
+    // split needs them.
     if (!running?.worker || (running.restart !== null && (this.#options.others === undefined || shards !== null)))
       return Promise.reject(new PromhiveError('UNAVAILABLE', `storage worker ${worker} is not running`))
     // the request may need samples or series from records that are still deferred
     if (shards !== null) this.sendDeferred(shards)
     const reservation = reservationOf(signal)
     const response = this.#requests.add<A>(worker, signal, (id, slot) =>
-      this.#send(running, { kind: 'request', id, slot, reservation: reservation?.slot ?? 0, op, body, shards }, transfer),
+      this.#send(
+        running,
+        { kind: 'request', id, slot, reservation: reservation?.slot ?? 0, op, body, shards },
+        transfer,
+      ),
     )
     if (reservation !== null) {
       // the worker charges the reservation until it responds, even if the query has failed elsewhere
@@ -498,7 +576,8 @@ export class StorageWorkers {
   /** The result of `operations.decisions`. Usually the acks have shown it, which saves waking the worker. */
   readonly decisions = async (shard: number, from: number): Promise<DecisionRange | null> => {
     const held = this.#workerOf(shard).shards.get(shard)
-    if (held !== undefined && held.storedFrom <= from && from <= held.applied) return { until: held.applied, records: [] }
+    if (held !== undefined && held.storedFrom <= from && from <= held.applied)
+      return { until: held.applied, records: [] }
     return this.requestOwner(shard, operations.decisions, { shard, from })
   }
 
@@ -506,14 +585,24 @@ export class StorageWorkers {
   readonly requestAll: SeriesHolders['requestAll'] = (operation, request, signal, gaps) => {
     if (gaps === undefined) return this.requestAbout(null, operation, request, signal)
     return this.losses.noting(gaps, operation.name, request, (omitted) => {
-      const rest = omitted.size === 0 ? null : this.#running.flatMap(({ shards }) => [...shards.keys()]).filter((id) => !omitted.has(id))
+      const rest =
+        omitted.size === 0
+          ? null
+          : this.#running.flatMap(({ shards }) => [...shards.keys()]).filter((id) => !omitted.has(id))
       return this.requestAbout(rest, operation, request, signal)
     })
   }
 
   /** Like `requestAll`, but only for the series of some shards; null means all. */
-  requestAbout<Q, A>(shards: readonly number[] | null, operation: Operation<Q, A>, request: Q, signal?: Cancellation): Promise<A[]> {
-    return this.#whenReplaced(() => Promise.all(this.#running.map(({ index }) => this.#request(index, operation, request, signal, shards))))
+  requestAbout<Q, A>(
+    shards: readonly number[] | null,
+    operation: Operation<Q, A>,
+    request: Q,
+    signal?: Cancellation,
+  ): Promise<A[]> {
+    return this.#whenReplaced(() =>
+      Promise.all(this.#running.map(({ index }) => this.#request(index, operation, request, signal, shards))),
+    )
   }
 
   async setBlockOptions(blocks: WorkerSetup['blocks']): Promise<void> {
@@ -524,7 +613,9 @@ export class StorageWorkers {
   /** @param capacity that of all workers together. */
   async resizeExemplars(capacity: number): Promise<void> {
     this.#options = { ...this.#options, setup: { ...this.#options.setup, exemplarsMax: capacity } }
-    await this.#whenReplaced(() => this.requestAll(operations.resizeExemplars, { capacity: Math.floor(capacity / this.count) }))
+    await this.#whenReplaced(() =>
+      this.requestAll(operations.resizeExemplars, { capacity: Math.floor(capacity / this.count) }),
+    )
   }
 
   /** Ends the workers without snapshots, because opening the storage has failed. */
@@ -538,7 +629,9 @@ export class StorageWorkers {
     while (this.#replacing !== null) await this.#replacing
     this.#stopping = true
     this.#stopFollowing()
-    await Promise.allSettled(this.#running.map((running) => this.#request(running.index, closeWorker, { isSaved: false })))
+    await Promise.allSettled(
+      this.#running.map((running) => this.#request(running.index, closeWorker, { isSaved: false })),
+    )
     await Promise.all(this.#running.map(async (running) => running.worker?.end()))
   }
 }

@@ -1,6 +1,6 @@
-// The appender's part of the series limits. Only a shard can tell whether a series is new, so the appender puts the limits into each record
-// that announces series, and learns from the acks which were refused. It drops their further samples itself, until their writer releases
-// them and opens them again.
+// The appender's part of the series limits. Only a shard can tell whether a series is new, so the appender puts the
+// limits into each record that announces series, and learns from the acks which were refused. It drops their further
+// samples itself, until their writer releases them and opens them again.
 import { growTo } from '../../base/grow-column.ts'
 import type { SampleBatch, SeriesHandle } from '../../model/appender.ts'
 import { labelBytes, labelEnd } from '../../model/label-bytes.ts'
@@ -19,7 +19,10 @@ export type LimitRefusals = { cause: LimitCause; samples: number; lastMs: number
 
 const exempt = 0
 const ownPrefix = 'promhive_'
-/** The canonical bytes of a metric name with this prefix. The byte at `ownLengthAt` is the name's length, so comparisons skip it. */
+/**
+ * The canonical bytes of a metric name with this prefix. The byte at `ownLengthAt` is the name's length, so comparisons
+ * skip it.
+ */
 const ownBytes = labelBytes(['__name__', ownPrefix])
 const ownLengthAt = '__name__'.length + 1
 
@@ -45,8 +48,9 @@ export class WriterLimits {
   readonly #clock: Pick<Clock, 'nowMs'>
   readonly #shardBits: number
   /**
-   * By handle: `exempt`; or the sequence number of the first record that can concern the series, since an earlier series may have had the
-   * same handle; or, for a refused series, the negative number of the cause. A busy writer passes 2^32 records within a year.
+   * By handle: `exempt`; or the sequence number of the first record that can concern the series, since an earlier
+   * series may have had the same handle; or, for a refused series, the negative number of the cause. A busy writer
+   * passes 2^32 records within a year.
    */
   #states = new Float64Array(0)
   readonly #causes = new CauseTable<LimitRefusals>()
@@ -58,7 +62,10 @@ export class WriterLimits {
     this.#shardBits = shardBits
   }
 
-  /** A shard and those that split off from it during this run share their refs, so a handle stays valid when its series moves. */
+  /**
+   * A shard and those that split off from it during this run share their refs, so a handle stays valid when its series
+   * moves.
+   */
   handleOf(shard: number, ref: number): SeriesHandle {
     return ((ref << this.#shardBits) | (shard & ((1 << this.#shardBits) - 1))) >>> 0
   }
@@ -90,7 +97,10 @@ export class WriterLimits {
     return { ...limits, exempt: Uint8Array.from(bits) }
   }
 
-  /** Notes a sample that a shard has refused in the record `sequence`. @param append undefined if it no longer waits for the ack. */
+  /**
+   * Notes a sample that a shard has refused in the record `sequence`.
+   * @param append undefined if it no longer waits for the ack.
+   */
   refused(
     shard: number,
     { ref, cause }: NonNullable<Refusal['limited']>,
@@ -139,7 +149,8 @@ export class WriterLimits {
       if (!(states[handles[i]!]! < 0)) indexes[n++] = i
       else if (!pending.lingers || !isStaleAt(bits, i)) count(handles[i]!, batch.times?.[i] ?? batch.timeMs, false)
     }
-    for (const one of histograms) if (!isKept(one) && !(pending.lingers && isStale(one.histogram.sum))) count(one.handle, one.timeMs, true)
+    for (const one of histograms)
+      if (!isKept(one) && !(pending.lingers && isStale(one.histogram.sum))) count(one.handle, one.timeMs, true)
     const kept = indexes.subarray(0, n)
     return {
       ...batch,

@@ -1,6 +1,7 @@
-// Resolves the series refs in the log of one shard. A record announces the labels of a series once, and later records use only its ref, a
-// number. So a reader starts from a base, which is a checkpoint of all valid refs taken by a storage worker, and updates it with every
-// record. Each publisher (one run of a node that writes to the log) has its own refs.
+// Resolves the series refs in the log of one shard. A record announces the labels of a series once, and later records
+// use only its ref, a number. So a reader starts from a base, which is a checkpoint of all valid refs taken by a
+// storage worker, and updates it with every record. Each publisher (one run of a node that writes to the log) has its
+// own refs.
 import { growTo } from '../../base/grow-column.ts'
 import { taggedReplica, untagged } from '../../model/senders/replica-tag.ts'
 import { hashOfLabelBytes } from '../../../protocols/bus/shard-numbers.ts'
@@ -27,7 +28,9 @@ export class AnnouncedSeries {
   #current: Publisher = { refs: new Uint32Array(0), hashes: new Uint8Array(0), sequence: 0 }
   readonly #isShared: boolean
   readonly #shard: number
-  /** The largest modulus in the log so far. As in the storage, series of other shards are ignored from that record on. */
+  /**
+   * The largest modulus in the log so far. As in the storage, series of other shards are ignored from that record on.
+   */
   #modulus: number
   /** Whether the last record was made before the last split, so that its unknown refs are those of other shards. */
   isWide = false
@@ -58,7 +61,10 @@ export class AnnouncedSeries {
       for (let ref = 0; ref < hashes.length; ref++) if (hashes[ref]! % modulus !== this.#shard) this.#forget(refs, ref)
   }
 
-  /** Selects the refs of a record's publisher. Returns false for a duplicate record, and for one from an earlier run of its node. */
+  /**
+   * Selects the refs of a record's publisher. Returns false for a duplicate record, and for one from an earlier run of
+   * its node.
+   */
   accepts(publisher: number, sequence: number): boolean {
     const known = this.#publishers.get(publisher) ?? this.#begin(publisher)
     if (known === null || sequence <= known.sequence) return false
@@ -68,8 +74,8 @@ export class AnnouncedSeries {
   }
 
   /**
-   * Registers a publisher and drops those that it supersedes, as the storage does (src/storage/worker/shard.ts). Returns null if a
-   * later run of the same node is already known.
+   * Registers a publisher and drops those that it supersedes, as the storage does (src/storage/worker/shard.ts).
+   * Returns null if a later run of the same node is already known.
    */
   #begin(id: number): Publisher | null {
     const node = Math.floor(id / publisherEpochs)

@@ -1,7 +1,10 @@
 // The counts that a storage worker reports for the records that it has applied.
 import { outcome } from '../../tsdb/head/head.ts'
 
-/** Indexes in the array of counts of applied records. The first ones are the outcomes of samples (src/tsdb/head/head.ts). */
+/**
+ * Indexes in the array of counts of applied records. The first ones are the outcomes of samples
+ * (src/tsdb/head/head.ts).
+ */
 export const counted = {
   appended: outcome.appended,
   duplicate: outcome.duplicate,

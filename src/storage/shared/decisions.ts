@@ -1,5 +1,5 @@
-// What a shard did with each entry of a record: its floats, then its histograms, then its exemplars. A record is logged before the shard
-// decides on it, so remote write needs these decisions to send only what was stored.
+// What a shard did with each entry of a record: its floats, then its histograms, then its exemplars. A record is logged
+// before the shard decides on it, so remote write needs these decisions to send only what was stored.
 
 export const decision = {
   stored: 0,
@@ -17,8 +17,8 @@ export const receiverBoundMs = 3_600_000
 export type RecordDecisions = readonly [offset: number, runs: readonly number[]]
 
 /**
- * The decisions on consecutive records up to the offset `until`. `records` omits those whose entries were all `stored`. It is null if the
- * replica does not know the decisions.
+ * The decisions on consecutive records up to the offset `until`. `records` omits those whose entries were all `stored`.
+ * It is null if the replica does not know the decisions.
  */
 export type DecisionRange = Readonly<{ until: number; records: readonly RecordDecisions[] | null }>
 

@@ -1,5 +1,5 @@
-// Collects what is missing from a response, and turns it into warnings. A caller that passes a `Gaps` to a request gets the
-// samples that can be read, rather than an error, when some replicas are down, behind or damaged.
+// Collects what is missing from a response, and turns it into warnings. A caller that passes a `Gaps` to a request gets
+// the samples that can be read, rather than an error, when some replicas are down, behind or damaged.
 import { largest, smallest } from '../../base/extremes.ts'
 import type { Loss } from '../../../protocols/bus/repair-messages.ts'
 import { printSpan } from './losses.ts'
@@ -7,9 +7,15 @@ import { printSpan } from './losses.ts'
 export type GapsOptions = Readonly<{
   /** The start of the range that is read: missing samples before it are not gaps. */
   startMs: number
-  /** Whether to omit a shard whose replica lacks part of the range, because values computed over the whole range would be wrong. */
+  /**
+   * Whether to omit a shard whose replica lacks part of the range, because values computed over the whole range would
+   * be wrong.
+   */
   needsWholeRange?: boolean
-  /** A rule accepts an in-sync replica that may lack the samples of nodes that are gone (src/replication/reading/hive-view.ts). */
+  /**
+   * A rule accepts an in-sync replica that may lack the samples of nodes that are gone
+   * (src/replication/reading/hive-view.ts).
+   */
   isOfRule?: boolean
 }>
 
@@ -55,7 +61,8 @@ export class Gaps {
   }
 
   /**
-   * The newest records may be missing: their writer and the node that acked them may both have crashed, and NATS has not responded since.
+   * The newest records may be missing: their writer and the node that acked them may both have crashed, and NATS has
+   * not responded since.
    */
   lacksNewest(shard: number): void {
     this.#forgotten.add(shard)
@@ -73,7 +80,15 @@ export class Gaps {
 
   get isEmpty(): boolean {
     if (this.#losses.length > 0) return false
-    return this.#unread.size + this.#until.size + this.#from.size + this.#logLost.size + this.#forgotten.size + this.#spooled.size === 0
+    return (
+      this.#unread.size +
+        this.#until.size +
+        this.#from.size +
+        this.#logLost.size +
+        this.#forgotten.size +
+        this.#spooled.size ===
+      0
+    )
   }
 
   /** Describes what is missing, with one warning for each reason. */
@@ -81,7 +96,9 @@ export class Gaps {
     const share = (size: number): string => `${size} of ${this.shards} shards`
     const texts: string[] = []
     if (this.#unread.size > 0)
-      texts.push(`partial response: the series of ${share(this.#unread.size)} are missing, because no node that has them answers`)
+      texts.push(
+        `partial response: the series of ${share(this.#unread.size)} are missing, because no node that has them answers`,
+      )
     if (this.#until.size > 0)
       texts.push(
         `partial response: in ${share(this.#until.size)}, samples from before ${time(largest(this.#until.values()))} may be missing, because no node that has them answers`,
@@ -89,7 +106,9 @@ export class Gaps {
     if (this.#from.size > 0) {
       const fromMs = smallest(this.#from.values())
       const samples = fromMs > 0 ? `samples written since ${time(fromMs)}` : 'samples'
-      texts.push(`partial response: in ${share(this.#from.size)}, ${samples} may be missing, because this part of the hive is cut off`)
+      texts.push(
+        `partial response: in ${share(this.#from.size)}, ${samples} may be missing, because this part of the hive is cut off`,
+      )
     }
     if (this.#logLost.size > 0)
       texts.push(
@@ -104,7 +123,10 @@ export class Gaps {
         `partial response: in ${share(this.#spooled.size)}, samples are missing that wait on the disk of a node for the NATS servers`,
       )
     for (const [isImport, losses] of Map.groupBy(this.#losses, (loss) => loss.isImport === true)) {
-      const span = { startMs: smallest(losses.map(({ startMs }) => startMs)), endMs: largest(losses.map(({ endMs }) => endMs)) }
+      const span = {
+        startMs: smallest(losses.map(({ startMs }) => startMs)),
+        endMs: largest(losses.map(({ endMs }) => endMs)),
+      }
       const why = isImport ? 'blocks have yet to be imported' : 'files are damaged, and no intact copy is available'
       texts.push(`partial response: samples ${printSpan(span)} may be missing, because ${why}`)
     }

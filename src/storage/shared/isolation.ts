@@ -1,28 +1,40 @@
-// Lets a query see each scrape, write request and rule result either whole or not at all. Such an append is divided among shards, which
-// apply their parts at different moments, and a query reads them at different moments too. It could then find a new series without the
-// staleness marker of its predecessor, or the buckets of a histogram from two scrapes.
+// Lets a query see each scrape, write request and rule result either whole or not at all. Such an append is divided
+// among shards, which apply their parts at different moments, and a query reads them at different moments too. It could
+// then find a new series without the staleness marker of its predecessor, or the buckets of a histogram from two
+// scrapes.
 //
 //   query begins ─▶ each publisher lists its unfinished appends ─▶ all stages carry the lists ─▶ workers hide these and all later appends
 //                   (main/unfinished-appends.ts)                                                 (worker/recent-samples.ts)
 //
-// An append is finished when all shards have applied it, so an acknowledged sample is never hidden. Waiting for unfinished appends instead
-// would make each query as slow as the slowest disk, and would not keep out those that begin between two stages.
+// An append is finished when all shards have applied it, so an acknowledged sample is never hidden. Waiting for
+// unfinished appends instead would make each query as slow as the slowest disk, and would not keep out those that begin
+// between two stages.
 import type { HiddenAppends } from '../../../protocols/bus/append-report.ts'
 
 /** Nothing is hidden of a publisher that is not listed. */
 export type Isolation = readonly HiddenAppends[]
 
-/** How long a sample can be hidden after it was applied. So a shard that hangs delays the samples of the others only briefly. */
+/**
+ * How long a sample can be hidden after it was applied. So a shard that hangs delays the samples of the others only
+ * briefly.
+ */
 export const hiddenMsMax = 5_000
-/** In a hive, an append may wait five seconds for an ack, and a query as long again for a replica, before either takes another route. */
+/**
+ * In a hive, an append may wait five seconds for an ack, and a query as long again for a replica, before either takes
+ * another route.
+ */
 export const hiveHiddenMsMax = 15_000
 
 /**
- * Lets a follower answer without asking NATS for the end of the log, like the read index of Raft. By shard, `offsets` has the newest record
- * that the leader had applied or any node had written when the query began, and `leaders` the node that vouches for it. It holds only for
- * this revision of the hive's table.
+ * Lets a follower answer without asking NATS for the end of the log, like the read index of Raft. By shard, `offsets`
+ * has the newest record that the leader had applied or any node had written when the query began, and `leaders` the
+ * node that vouches for it. It holds only for this revision of the hive's table.
  */
-export type ReadIndex = Readonly<{ revision: number; offsets: readonly number[]; leaders: readonly (number | undefined)[] }>
+export type ReadIndex = Readonly<{
+  revision: number
+  offsets: readonly number[]
+  leaders: readonly (number | undefined)[]
+}>
 
 /** What a query must not see, and in a healthy hive what it must see. */
 export type Visibility = Readonly<{ isolation: Isolation; index?: ReadIndex | undefined }>

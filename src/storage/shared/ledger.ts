@@ -1,5 +1,5 @@
-// The ledger lists the deletions that a replica has applied, in the order of its log. It is part of the manifest, and the only record of
-// them in a data directory besides tombstones (docs/internals/repair.md#deletions).
+// The ledger lists the deletions that a replica has applied, in the order of its log. It is part of the manifest, and
+// the only record of them in a data directory besides tombstones (docs/internals/repair.md#deletions).
 import type { BatchDeletion, DeletionRequest } from '../../../protocols/bus/batch-parts.ts'
 import type { ForeignBlock } from '../../../protocols/bus/repair-messages.ts'
 import { Gaps } from './gaps.ts'
@@ -15,7 +15,9 @@ const never = { startMs: Number.MIN_SAFE_INTEGER, endMs: Number.MIN_SAFE_INTEGER
 
 export function requestsOf(deletions: readonly BatchDeletion[]): RequestedDeletion[] {
   return deletions.flatMap(({ matchers, request }) =>
-    request === undefined ? [] : [{ ...request, matchers: matchers.map(({ name, kind, value }) => ({ name, kind, value })) }],
+    request === undefined
+      ? []
+      : [{ ...request, matchers: matchers.map(({ name, kind, value }) => ({ name, kind, value })) }],
   )
 }
 
@@ -46,14 +48,24 @@ export function implies(a: RequestedDeletion, b: RequestedDeletion): boolean {
   return a.id === b.id || (isSameServer && (a.ofAllServers || !b.ofAllServers) && covers(a, b))
 }
 
-/** The deletions that a storage has not applied. Its ledger drops one when a later one covers it, even after a change of labels. */
-export function missingFrom<T extends RequestedDeletion>(ledger: readonly RequestedDeletion[], deletions: readonly T[]): T[] {
+/**
+ * The deletions that a storage has not applied. Its ledger drops one when a later one covers it, even after a change of
+ * labels.
+ */
+export function missingFrom<T extends RequestedDeletion>(
+  ledger: readonly RequestedDeletion[],
+  deletions: readonly T[],
+): T[] {
   const ids = new Set(ledger.map(({ id }) => id))
   return deletions.filter((deletion) => !ids.has(deletion.id) && !ledger.some((one) => covers(one, deletion)))
 }
 
 /** What a shard deletes for the record at `offset`. In a replay, the ledger also has later entries. */
-export function resolved(deletions: readonly BatchDeletion[], offset: number, ledger: readonly LedgerEntry[]): BatchDeletion[] {
+export function resolved(
+  deletions: readonly BatchDeletion[],
+  offset: number,
+  ledger: readonly LedgerEntry[],
+): BatchDeletion[] {
   const earlier = ledger.filter((entry) => entry.offset < offset)
   const applied = requestsOf(earlier)
   return deletions.flatMap((deletion) => {
@@ -73,7 +85,9 @@ export function resolved(deletions: readonly BatchDeletion[], offset: number, le
 export function withoutImplied(ledger: readonly LedgerEntry[], added: BatchDeletion): readonly LedgerEntry[] {
   const [request] = requestsOf([added])
   if (request === undefined || added.isRepeat === true) return ledger
-  return ledger.filter((entry) => (entry.imports?.length ?? 0) > 0 || !requestsOf([entry]).some((one) => implies(request, one)))
+  return ledger.filter(
+    (entry) => (entry.imports?.length ?? 0) > 0 || !requestsOf([entry]).some((one) => implies(request, one)),
+  )
 }
 
 /** Whether a foreign block was in the hive before a deletion. */
@@ -96,11 +110,20 @@ export function deletionsFor(
 
 /** Each deletion is in the ledgers of all shards. */
 export function distinct(deletions: readonly LedgerEntry[]): LedgerEntry[] {
-  return [...new Map(deletions.map((deletion) => [deletion.request?.id ?? JSON.stringify({ ...deletion, offset: 0 }), deletion])).values()]
+  return [
+    ...new Map(
+      deletions.map((deletion) => [deletion.request?.id ?? JSON.stringify({ ...deletion, offset: 0 }), deletion]),
+    ).values(),
+  ]
 }
 
 /** The deletions in the ledger of any shard that can be read. */
 export async function readLedgers(holders: Pick<SeriesHolders, 'requestAll'>): Promise<LedgerEntry[]> {
-  const statuses = await holders.requestAll(operations.status, { withLedger: true }, undefined, new Gaps({ startMs: -Infinity }))
+  const statuses = await holders.requestAll(
+    operations.status,
+    { withLedger: true },
+    undefined,
+    new Gaps({ startMs: -Infinity }),
+  )
   return distinct(statuses.flatMap(({ ledger = [] }) => ledger))
 }

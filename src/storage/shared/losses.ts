@@ -1,5 +1,5 @@
-// A loss is a time range in which a replica knows that it may lack samples (docs/internals/repair.md). Reads of that range go to another
-// replica, or get a warning.
+// A loss is a time range in which a replica knows that it may lack samples (docs/internals/repair.md). Reads of that
+// range go to another replica, or get a warning.
 import type { Loss, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
 import { PromhiveError } from '../../base/errors.ts'
 
@@ -11,21 +11,36 @@ export function spanOf({ minTime, maxTime }: Readonly<{ minTime: number; maxTime
   return { startMs: minTime, endMs: maxTime - 1 }
 }
 
-/** The times whose samples a request to a storage worker reads; [] for other requests, and for a query that has yet to be planned. */
+/**
+ * The times whose samples a request to a storage worker reads; [] for other requests, and for a query that has yet to
+ * be planned.
+ */
 export function spansOf(operation: string, request: unknown): readonly TimeSpan[] {
   if (operation === 'runLeaves') return (request as Readonly<{ leaves: readonly TimeSpan[] }>).leaves
   // Unlike the other ranges, a window does not include its end.
   if (operation === 'writeWindow') return [{ ...(request as TimeSpan), endMs: (request as TimeSpan).endMs - 1 }]
   return rangeOperations.has(operation) ? [request as TimeSpan] : []
 }
-const rangeOperations = new Set(['labelNames', 'labelValues', 'series', 'listed', 'latest', 'lastFloats', 'samples', 'chunks'])
+const rangeOperations = new Set([
+  'labelNames',
+  'labelValues',
+  'series',
+  'listed',
+  'latest',
+  'lastFloats',
+  'samples',
+  'chunks',
+])
 
 /** The losses that make a read of these times incomplete. */
 export function affecting(losses: readonly Loss[], spans: readonly TimeSpan[]): Loss[] {
   return losses.filter((loss) => loss.isCovered !== true && spans.some((span) => overlaps(loss, span)))
 }
 
-/** Throws UNAVAILABLE if there are losses. The caller can get them from `lossesOf`, and read elsewhere or with a warning. */
+/**
+ * Throws UNAVAILABLE if there are losses. The caller can get them from `lossesOf`, and read elsewhere or with a
+ * warning.
+ */
 export function refuseLosses(losses: readonly Loss[]): void {
   if (losses.length > 0) throw new PromhiveError('UNAVAILABLE', printLoss(losses[0]!), { losses })
 }

@@ -20,14 +20,19 @@ export type StoredLoss = Omit<Loss, 'shard' | 'isCovered'> &
     /** See older-manifests.ts. */
     deletions: readonly BatchDeletion[]
   }>
-/** `offset` is that of its record; Infinity if a crash and the loss of the log have taken that record from the replica. */
+/**
+ * `offset` is that of its record; Infinity if a crash and the loss of the log have taken that record from the replica.
+ */
 export type LedgerEntry = BatchDeletion & Readonly<{ offset: number }>
 
 export type Manifest = Readonly<{
   /** Empty outside a hive, where operators may remove blocks by hand. */
   blocks: readonly ListedBlock[]
   losses: readonly StoredLoss[]
-  /** Keys of the foreign blocks whose series the replica has in its own blocks. Listed while any node still has such a block. */
+  /**
+   * Keys of the foreign blocks whose series the replica has in its own blocks. Listed while any node still has such a
+   * block.
+   */
   imported: readonly string[]
   /** See ledger.ts. */
   ledger: readonly LedgerEntry[]
@@ -37,7 +42,14 @@ export type Manifest = Readonly<{
   expiredMs: number
 }>
 
-export const emptyManifest: Manifest = { blocks: [], losses: [], imported: [], ledger: [], deletedUntil: 0, expiredMs: -Infinity }
+export const emptyManifest: Manifest = {
+  blocks: [],
+  losses: [],
+  imported: [],
+  ledger: [],
+  deletedUntil: 0,
+  expiredMs: -Infinity,
+}
 
 const codec = msgpackCodec()
 
@@ -52,7 +64,11 @@ export function readManifest(disk: Disk, directory: string): Manifest | null {
 }
 
 /** Like `readManifest`, but a missing or damaged file counts as an empty one. */
-export function loadManifest(disk: Disk, directory: string, onDamaged: (path: string, problem: string) => void = () => {}): Manifest {
+export function loadManifest(
+  disk: Disk,
+  directory: string,
+  onDamaged: (path: string, problem: string) => void = () => {},
+): Manifest {
   let manifest = emptyManifest
   try {
     manifest = readManifest(disk, directory) ?? manifest

@@ -1,6 +1,7 @@
-// Release 0.3 has no ledger, but a list of deletions for each loss, and one for imports. It requires these lists in the manifests that it
-// copies during an upgrade, so they stay in the file, and are empty unless it has filled them.
-// Up to that release, `deletedUntil` was a file of its own beside the manifest, which copies of a replica still include.
+// Release 0.3 has no ledger, but a list of deletions for each loss, and one for imports. It requires these lists in the
+// manifests that it copies during an upgrade, so they stay in the file, and are empty unless it has filled them.
+// Up to that release, `deletedUntil` was a file of its own beside the manifest, which copies of a replica still
+// include.
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import type { CopiedFile } from '../../../protocols/bus/peer-message.ts'
 import { count, object } from '../../base/shape.ts'
@@ -14,7 +15,12 @@ export const olderFields = { importDeletions: [] }
 
 export function withLedger({ importDeletions, ...manifest }: AnyManifest): object {
   const ledger = [...(manifest.ledger ?? []), ...importDeletions.map((deletion) => ({ ...deletion, offset: 0 }))]
-  return { deletedUntil: 0, ...manifest, ledger, losses: manifest.losses.map((loss) => ({ ledgerLength: ledger.length, ...loss })) }
+  return {
+    deletedUntil: 0,
+    ...manifest,
+    ledger,
+    losses: manifest.losses.map((loss) => ({ ledgerLength: ledger.length, ...loss })),
+  }
 }
 
 const progressFormat: StateFormat<Readonly<{ offset: number }>> = {
@@ -22,7 +28,11 @@ const progressFormat: StateFormat<Readonly<{ offset: number }>> = {
   checked: ({ offset }) => `deletions until ${offset}`,
 }
 
-export function olderProgress(disk: Disk, directory: string, onDamaged: (path: string, problem: string) => void): number | null {
+export function olderProgress(
+  disk: Disk,
+  directory: string,
+  onDamaged: (path: string, problem: string) => void,
+): number | null {
   const progress = readState(disk, `${directory}/deletions`, progressFormat)
   if (typeof progress !== 'string') return progress?.offset ?? null
   onDamaged(`${directory}/deletions`, progress)

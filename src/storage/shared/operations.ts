@@ -1,5 +1,5 @@
-// The operations that storage workers serve, with their request and response types. These are plain data, because they cross threads and
-// nodes. The handlers are in actors/storage-shard/requests.ts and src/query/worker-query.ts.
+// The operations that storage workers serve, with their request and response types. These are plain data, because they
+// cross threads and nodes. The handlers are in actors/storage-shard/requests.ts and src/query/worker-query.ts.
 import type { Cancellation } from '../../base/cancel.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -35,7 +35,10 @@ export type SelectRequest = Readonly<{
   startMs: number
   endMs: number
   limit: number
-  /** The server checks its own rules: any series will do within the limit, and no metric counts as used. Releases before 0.5 ignore it. */
+  /**
+   * The server checks its own rules: any series will do within the limit, and no metric counts as used. Releases before
+   * 0.5 ignore it.
+   */
   isCheck?: boolean
 }>
 /** Label names, values of the label `name`, or label sets as a JSON array, at most `limit` of them. */
@@ -49,10 +52,16 @@ export type ListResponse = Readonly<{
   holds: Holds | null
 }>
 /**
- * A response is valid for every range with startAfter < start ≤ startUntil and endFrom ≤ end < endBefore, while the worker's label stamp
- * equals `stamp`.
+ * A response is valid for every range with startAfter < start ≤ startUntil and endFrom ≤ end < endBefore, while the
+ * worker's label stamp equals `stamp`.
  */
-export type Holds = Readonly<{ stamp: number; startAfter: number; startUntil: number; endFrom: number; endBefore: number }>
+export type Holds = Readonly<{
+  stamp: number
+  startAfter: number
+  startUntil: number
+  endFrom: number
+  endBefore: number
+}>
 export type LatestResponse = Readonly<{
   labels: readonly Labels[]
   times: Float64Array
@@ -78,7 +87,10 @@ export type SeriesWithExemplars = Readonly<{ seriesLabels: Labels; exemplars: re
 /** `lastMs` has a wall time for each metric, or 0. Reads before `sinceMs` may be unknown. */
 export type QueriedResponse = Readonly<{ sinceMs: number; lastMs: readonly number[] }>
 
-/** `series` and `bytes` are those of the head. `active` counts for the total limit, if there is one, and `groups` for those of labels. */
+/**
+ * `series` and `bytes` are those of the head. `active` counts for the total limit, if there is one, and `groups` for
+ * those of labels.
+ */
 export type LimitUsage = Readonly<{
   shards: number
   series: number
@@ -104,10 +116,16 @@ export type LocalRead = Readonly<{ shards: readonly number[]; verify(): Promise<
 /** Everything that stores series: the storage workers of this node, or those of all nodes of a hive. */
 export interface SeriesHolders {
   /**
-   * Sends a request to all workers or nodes. Each series is in only one of the responses. Shards that cannot be read are noted in `gaps`.
-   * If `gaps` is not given, or if nobody responds, such a failure throws UNAVAILABLE.
+   * Sends a request to all workers or nodes. Each series is in only one of the responses. Shards that cannot be read
+   * are noted in `gaps`. If `gaps` is not given, or if nobody responds, such a failure throws UNAVAILABLE.
    */
-  requestAll<Q, A>(operation: Operation<Q, A>, request: Q, signal?: Cancellation, gaps?: Gaps, index?: ReadIndex): Promise<A[]>
+  requestAll<Q, A>(
+    operation: Operation<Q, A>,
+    request: Q,
+    signal?: Cancellation,
+    gaps?: Gaps,
+    index?: ReadIndex,
+  ): Promise<A[]>
   /** In a hive: whether this node has an in-sync replica of every shard. */
   holdsAll?(): boolean
   /** In a hive: waits until this node alone can answer a query. Resolves with null if that is in doubt. */
@@ -148,11 +166,18 @@ export const operations = {
   exemplars: operation<SelectRequest, readonly SeriesWithExemplars[]>('exemplars'),
   /** A shard is idle if its newest sample is before `idleBeforeMs`. */
   status: operation<
-    Readonly<{ idleBeforeMs?: number; withLedger?: boolean; since?: Readonly<{ shard: number; offset: number }> }> | null,
+    Readonly<{
+      idleBeforeMs?: number
+      withLedger?: boolean
+      since?: Readonly<{ shard: number; offset: number }>
+    }> | null,
     WorkerStatus
   >('status'),
   cardinality: operation<CardinalityRequest, HeadCardinality>('cardinality'),
-  /** Like `cardinality`, with a scope. It has its own name so that older versions fail the request instead of ignoring the scope. */
+  /**
+   * Like `cardinality`, with a scope. It has its own name so that older versions fail the request instead of ignoring
+   * the scope.
+   */
   scopedCardinality: operation<CardinalityRequest, HeadCardinality>('scopedCardinality'),
   /** When the metrics with these names were last read. */
   queriedMetrics: operation<readonly string[], QueriedResponse>('queriedMetrics'),
@@ -165,17 +190,30 @@ export const operations = {
   blocks: operation<null, readonly Readonly<Record<string, unknown>>[]>('blocks'),
   resizeExemplars: operation<Readonly<{ capacity: number }>, null>('resizeExemplars'),
   setBlockOptions: operation<BlockOptions, null>('setBlockOptions'),
-  /** Makes a TSDB snapshot in a directory: hard-links the blocks, and writes the head as a block unless `skipHead` is set. */
+  /**
+   * Makes a TSDB snapshot in a directory: hard-links the blocks, and writes the head as a block unless `skipHead` is
+   * set.
+   */
   snapshotTo: operation<Readonly<{ directory: string; skipHead: boolean }>, null>('snapshotTo'),
   /** Hard-links a shard's files and blocks into a directory, in the state that a restart after a crash would find. */
-  linkShard: operation<Readonly<{ shard: number; directory: string; withManifest: boolean }>, readonly CopiedFile[]>('linkShard'),
+  linkShard: operation<Readonly<{ shard: number; directory: string; withManifest: boolean }>, readonly CopiedFile[]>(
+    'linkShard',
+  ),
   /**
-   * Makes hinted records visible to queries before the log delivers them. Returns false, and does nothing, if the worker does not have the
-   * shard or lacks a record listed in `after`.
+   * Makes hinted records visible to queries before the log delivers them. Returns false, and does nothing, if the
+   * worker does not have the shard or lacks a record listed in `after`.
    */
-  addHints: operation<Readonly<{ shard: number; after: readonly RecordId[]; records: readonly HintedRecord[] }>, boolean>('addHints'),
-  /** Writes the samples of those records that the local replica lacks as a block to a directory. The shard need not be on this node. */
-  sealRecords: operation<Readonly<{ shard: number; records: readonly HintedRecord[]; directory: string }>, null>('sealRecords'),
+  addHints: operation<
+    Readonly<{ shard: number; after: readonly RecordId[]; records: readonly HintedRecord[] }>,
+    boolean
+  >('addHints'),
+  /**
+   * Writes the samples of those records that the local replica lacks as a block to a directory. The shard need not be
+   * on this node.
+   */
+  sealRecords: operation<Readonly<{ shard: number; records: readonly HintedRecord[]; directory: string }>, null>(
+    'sealRecords',
+  ),
   /** Which series the refs of a shard's publishers stand for. */
   announced: operation<Readonly<{ shard: number }>, Base>('announced'),
   /** What a shard did with the entries of its records from an offset on; null if it has not applied that record yet. */
@@ -185,30 +223,38 @@ export const operations = {
   /** Writes a snapshot of the shard's current state, unless there is one; false if this fails. */
   save: operation<Readonly<{ shard: number }>, boolean>('save'),
   /**
-   * Splits a shard: gives it the modulus, after creating the files of `child` unless that is null. Returns whether they were created.
-   * If it fails, the shard has not split.
+   * Splits a shard: gives it the modulus, after creating the files of `child` unless that is null. Returns whether they
+   * were created. If it fails, the shard has not split.
    */
   split: operation<Readonly<{ shard: number; modulus: number; child: number | null }>, boolean>('split'),
   /** Like `save`, but first finishes the cuts that would prevent a snapshot. */
   saveSplit: operation<Readonly<{ shard: number }>, boolean>('saveSplit'),
   /**
-   * If the worker's only shard takes more than `bytesMax`, writes its ended series to blocks; if that is not enough and `isAlone` is set,
-   * all of them. Returns their number, and the memory of the rest. With `isAlone`, all publishers must have ended.
+   * If the worker's only shard takes more than `bytesMax`, writes its ended series to blocks; if that is not enough and
+   * `isAlone` is set, all of them. Returns their number, and the memory of the rest. With `isAlone`, all publishers
+   * must have ended.
    */
-  shrinkHead: operation<Readonly<{ shard: number; bytesMax: number; isAlone: boolean }>, Readonly<{ series: number; bytes: number }>>(
-    'shrinkHead',
-  ),
-  /** Periodic upkeep: reloads blocks, retries tombstones and starts compaction. Returns what retention and uploads need to know. */
+  shrinkHead: operation<
+    Readonly<{ shard: number; bytesMax: number; isAlone: boolean }>,
+    Readonly<{ series: number; bytes: number }>
+  >('shrinkHead'),
+  /**
+   * Periodic upkeep: reloads blocks, retries tombstones and starts compaction. Returns what retention and uploads need
+   * to know.
+   */
   maintain: operation<null, MaintainResponse>('maintain'),
   /** The disk space of each of the worker's shards. */
   replicaSizes: operation<null, readonly ReplicaSize[]>('replicaSizes'),
   /** Writes extra copies of the blocks, merged into one per window, for tools that reject overlapping blocks. */
   writeWholeBlocks: operation<Readonly<{ directory: string; plan: WholeBlockPlan }>, null>('writeWholeBlocks'),
-  /** Writes the head of each given shard as a block to a directory, unless that block exists. Returns the names of the blocks. */
+  /**
+   * Writes the head of each given shard as a block to a directory, unless that block exists. Returns the names of the
+   * blocks.
+   */
   writeHeads: operation<Readonly<{ directory: string; shards: readonly number[] }>, readonly string[]>('writeHeads'),
   /**
-   * For a hive's upload: writes the samples of the given shards in [startMs, endMs), from both head and blocks, as one block to a
-   * directory. Returns the name of the block; null if there are no samples.
+   * For a hive's upload: writes the samples of the given shards in [startMs, endMs), from both head and blocks, as one
+   * block to a directory. Returns the name of the block; null if there are no samples.
    */
   writeWindow: operation<Readonly<{ directory: string; startMs: number; endMs: number }>, string | null>('writeWindow'),
   dropBlocks: operation<Readonly<{ beyondTime: readonly string[]; beyondSize: readonly string[] }>, null>('dropBlocks'),
@@ -221,7 +267,9 @@ export const operations = {
 export const closeWorker = operation<Readonly<{ isSaved: boolean }>, null>('close')
 
 export type HandedOver = InheritedState & Readonly<{ status: WorkerStatus }>
-/** Saves all shards for other workers, or returns why that cannot be done now. A trial only checks for such a reason. */
+/**
+ * Saves all shards for other workers, or returns why that cannot be done now. A trial only checks for such a reason.
+ */
 export const handOver = operation<Readonly<{ isTrial: boolean }>, HandedOver | string>('handOver')
 
 export type Operations = typeof operations

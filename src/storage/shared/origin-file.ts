@@ -1,6 +1,7 @@
-// What a storage's blocks do not say about it: its external labels, id and ledger. Its bucket may still have deleted samples, and has its
-// blocks under those labels. Snapshots, backups and sealed blocks therefore come with origin/server.json. A new storage moves that folder
-// into promhive/. An existing one ignores it, because blocks that are copied there must not bring deletions for its own bucket.
+// What a storage's blocks do not say about it: its external labels, id and ledger. Its bucket may still have deleted
+// samples, and has its blocks under those labels. Snapshots, backups and sealed blocks therefore come with
+// origin/server.json. A new storage moves that folder into promhive/. An existing one ignores it, because blocks that
+// are copied there must not bring deletions for its own bucket.
 import { originFile } from '../../../protocols/http/backup-responses.ts'
 import type { StorageOrigin } from '../../../protocols/bus/peer-message.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -41,6 +42,9 @@ export function readOriginIn(disk: Disk, directory: string, logger: Logger): Sto
   const path = `${directory}/${originFile}`
   const found = readState(disk, path, format)
   if (typeof found !== 'string') return found
-  logger.error({ path, err: found }, 'the file is damaged: repeat the deletions that were made without the bucket before the backup')
+  logger.error(
+    { path, err: found },
+    'the file is damaged: repeat the deletions that were made without the bucket before the backup',
+  )
   return null
 }

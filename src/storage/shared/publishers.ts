@@ -1,6 +1,6 @@
 /**
- * A publisher is one run of a node's appender. Its id is node × 2^32 + epoch, and a node's newer epoch supersedes its older ones. A node
- * outside a hive has number 0.
+ * A publisher is one run of a node's appender. Its id is node × 2^32 + epoch, and a node's newer epoch supersedes its
+ * older ones. A node outside a hive has number 0.
  */
 export const publisherEpochs = 2 ** 32
 
@@ -11,7 +11,10 @@ export function successorOf(id: number, known: ReadonlyMap<number, unknown>): nu
   return known.keys().find((other) => other > id && other < nextNode) ?? 0
 }
 
-/** Whether a new publisher ends an earlier one. Node 0 is a node outside a hive, so no other publisher writes at the same time. */
+/**
+ * Whether a new publisher ends an earlier one. Node 0 is a node outside a hive, so no other publisher writes at the
+ * same time.
+ */
 export function replaces(id: number, earlier: number): boolean {
   const node = Math.floor(id / publisherEpochs)
   const its = Math.floor(earlier / publisherEpochs)

@@ -1,5 +1,6 @@
-// The messages that the query service (query-service.ts) and the storage workers (worker-query.ts) exchange. A query is planned into
-// leaves, which read samples and run in stages on all workers, and the rest, which one worker evaluates as the coordinator.
+// The messages that the query service (query-service.ts) and the storage workers (worker-query.ts) exchange. A query is
+// planned into leaves, which read samples and run in stages on all workers, and the rest, which one worker evaluates as
+// the coordinator.
 import type { Histogram } from '../../model/histogram.ts'
 import type { Labels } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
@@ -10,15 +11,19 @@ import type { Isolation } from './isolation.ts'
 /** A query for a storage worker. */
 export type QueryRequest = Readonly<{
   query: string
-  /** With the form `vector`: queries that are evaluated in place of `query`, each with its own limits, and share their stages. */
+  /**
+   * With the form `vector`: queries that are evaluated in place of `query`, each with its own limits, and share their
+   * stages.
+   */
   batch?: readonly string[]
   startMs: number
   endMs: number
   /** 0 for an instant query. */
   stepMs: number
   /**
-   * The form of the result. `json` is the API's `data` as bytes, and `columns` is the same with a column for each series of a range query.
-   * `vector` is for rules, `cost` is only an estimate, and `plan` evaluates the query to report where its operations have run.
+   * The form of the result. `json` is the API's `data` as bytes, and `columns` is the same with a column for each
+   * series of a range query. `vector` is for rules, `cost` is only an estimate, and `plan` evaluates the query to
+   * report where its operations have run.
    */
   form: 'json' | 'columns' | 'vector' | 'cost' | 'plan'
   /** Limit of series in the response; 0 = none. */
@@ -40,7 +45,10 @@ export type QueryRequest = Readonly<{
   promql: PromqlFeatures
   /** Matchers that restrict the query to a tenant's series. */
   scope?: readonly Matcher[] | undefined
-  /** External labels that the server's own series appear to have. Those named in `hidden` select series, but are not shown. */
+  /**
+   * External labels that the server's own series appear to have. Those named in `hidden` select series, but are not
+   * shown.
+   */
   external?: Readonly<{ labels: Labels; hidden: readonly string[] }> | undefined
   /** Time that the query has waited in the queue, for the statistics. */
   queuedMs: number
@@ -98,7 +106,9 @@ export type VectorResponse = Timings &
 export type BatchResponse = Readonly<{ vectors: readonly VectorResponse[] }>
 export type FinalResponse = QueryResponse | VectorResponse | BatchResponse | CostResponse | PlanResponse
 
-/** Leaves that every worker runs, with the budget of the request. `remote`: for each leaf, the series of other servers. */
+/**
+ * Leaves that every worker runs, with the budget of the request. `remote`: for each leaf, the series of other servers.
+ */
 export type LeavesRequest = Readonly<{
   leaves: readonly ExtendedLeaf[]
   request: Pick<QueryRequest, 'samplesMax' | 'seriesMax' | 'samplesReadMax' | 'timeoutMs'>
@@ -110,15 +120,21 @@ export type LeavesRequest = Readonly<{
   remote?: readonly (readonly RemoteColumns[])[]
   /** Like `remote`. Only trials set it, because nodes before 0.6 would ignore it. */
   flat?: readonly (readonly FlatSeries[])[]
-  /** Set by trials and earlier releases: for each leaf, the time from which the storage is used, because `remote` has earlier samples. */
+  /**
+   * Set by trials and earlier releases: for each leaf, the time from which the storage is used, because `remote` has
+   * earlier samples.
+   */
   localFromMs?: readonly number[]
 }>
 /**
- * A result for each leaf, or the same list as MessagePack. Main threads only pass results on, and bytes cost them far less than many small
- * columns. Results with `coverage` are never encoded.
+ * A result for each leaf, or the same list as MessagePack. Main threads only pass results on, and bytes cost them far
+ * less than many small columns. Results with `coverage` are never encoded.
  */
 export type LeavesResponse = readonly PackedLeafResult[] | Uint8Array
-/** The labels and chunks of series i are from entry i to entry i + 1 of `labelStarts` and `chunkStarts`. Ids are indexes of `texts`. */
+/**
+ * The labels and chunks of series i are from entry i to entry i + 1 of `labelStarts` and `chunkStarts`. Ids are indexes
+ * of `texts`.
+ */
 export type FlatSeries = Readonly<{
   texts: readonly string[]
   labelIds: Uint32Array
@@ -127,7 +143,13 @@ export type FlatSeries = Readonly<{
   labelStarts: Uint32Array
   chunkStarts: Uint32Array
   /** Chunk k is from entry k to entry k + 1 of `byteStarts`. */
-  chunks: Readonly<{ encodings: Uint8Array; minTimes: Float64Array; maxTimes: Float64Array; byteStarts: Uint32Array; bytes: Uint8Array }>
+  chunks: Readonly<{
+    encodings: Uint8Array
+    minTimes: Float64Array
+    maxTimes: Float64Array
+    byteStarts: Uint32Array
+    bytes: Uint8Array
+  }>
   /** Samples outside of this closed range do not count, although the chunks may have some. */
   startMs: number
   endMs: number
@@ -140,9 +162,14 @@ export type RemoteColumns = Readonly<{
   /** For each sample, the number of samples that it stands for; undefined or null: 1. */
   weights?: Float64Array | null
 }>
-/** A leaf's results from the bucket. They replace the storage's results at the steps that are marked with 1, and may add series. */
+/**
+ * A leaf's results from the bucket. They replace the storage's results at the steps that are marked with 1, and may add
+ * series.
+ */
 export type LeafOverlay = Readonly<{ steps: Uint8Array; results: readonly PackedLeafResult[] }>
-/** Results of a stage's leaves, for each worker that ran them. `hidden`: steps for which some samples cannot be read. */
+/**
+ * Results of a stage's leaves, for each worker that ran them. `hidden`: steps for which some samples cannot be read.
+ */
 export type ProvideRequest = Readonly<{
   id: number
   results: LeavesResponse[]

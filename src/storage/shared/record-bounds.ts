@@ -1,27 +1,39 @@
-// Which timestamps a shard accepts from a record. The bounds are fixed per record, so that when a sender catches up, its newest samples of
-// one series do not make those of the next series too old.
+// Which timestamps a shard accepts from a record. The bounds are fixed per record, so that when a sender catches up,
+// its newest samples of one series do not make those of the next series too old.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { limits } from '../../base/limits.ts'
 import { origin } from '../../model/senders/sample-origin.ts'
 
 /**
- * The timestamps that a record's samples may have, based on the newest sample before the record. Source: prometheus tsdb/head_append.go
- * (headAppender).
+ * The timestamps that a record's samples may have, based on the newest sample before the record. Source: prometheus
+ * tsdb/head_append.go (headAppender).
  */
 export type Bounds = Readonly<{
   /** Samples older than this are late. */
   minValidMs: number
   /** Late samples older than this are rejected. Infinity rejects all of them. */
   oldestMs: number
-  /** The time at which the record was written, if the shard has later samples because the clock was set back; else Infinity. */
+  /**
+   * The time at which the record was written, if the shard has later samples because the clock was set back; else
+   * Infinity.
+   */
   setBackToMs: number
 }>
-/** The shard may be this far ahead of a record's time through clock skew alone. Any more means that a clock was set back. */
+/**
+ * The shard may be this far ahead of a record's time through clock skew alone. Any more means that a clock was set
+ * back.
+ */
 const clocksApartMsMax = 10_000
-/** If a clock was set back by less than this, new samples are stored as late ones. Beyond that, the shard rewinds (shard.ts). */
+/**
+ * If a clock was set back by less than this, new samples are stored as late ones. Beyond that, the shard rewinds
+ * (shard.ts).
+ */
 export const setBackMsMax = 86_400_000
 
-export function boundsOf(batch: WriteBatch, { maxTime, minValidMs }: Readonly<{ maxTime: number; minValidMs: number }>): Bounds {
+export function boundsOf(
+  batch: WriteBatch,
+  { maxTime, minValidMs }: Readonly<{ maxTime: number; minValidMs: number }>,
+): Bounds {
   return {
     minValidMs,
     oldestMs: batch.outOfOrderWindowMs > 0 ? maxTime - batch.outOfOrderWindowMs : Infinity,
@@ -34,8 +46,16 @@ export function mayHaveLate(batch: WriteBatch, { setBackToMs }: Bounds): boolean
   return batch.outOfOrderWindowMs > 0 || setBackToMs < Infinity || batch.origins !== null
 }
 
-/** Whether an entry may be part of the backlog of a tenant or an HA pair. The bound follows the clock, which other senders cannot move. */
-export function mayBeBacklog({ origins, appendedMs }: WriteBatch, entry: number, timeMs: number, { minValidMs }: Bounds): boolean {
+/**
+ * Whether an entry may be part of the backlog of a tenant or an HA pair. The bound follows the clock, which other
+ * senders cannot move.
+ */
+export function mayBeBacklog(
+  { origins, appendedMs }: WriteBatch,
+  entry: number,
+  timeMs: number,
+  { minValidMs }: Bounds,
+): boolean {
   if (origins === null || origins[entry] === origin.plain || origins[entry] === origin.synthetic) return false
   return timeMs >= Math.min(minValidMs, appendedMs - limits.backlogMsMax)
 }

@@ -1,19 +1,32 @@
-// Encodes the rejected samples of a record as 32-bit words. A shard writes this list into its ack, and the appender reads it.
+// Encodes the rejected samples of a record as 32-bit words. A shard writes this list into its ack, and the appender
+// reads it.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { forgottenCause, type LimitCause } from '../../model/series-limits.ts'
 import { outcome } from '../../tsdb/head/head.ts'
 
-/** Codes for a float whose timestamp already has a different float, or a histogram. They lie above the head's outcomes, 0 to 5. */
+/**
+ * Codes for a float whose timestamp already has a different float, or a histogram. They lie above the head's outcomes,
+ * 0 to 5.
+ */
 export const refusedBesideFloat = 16
 export const refusedBesideHistogram = 17
 /** Outcome of samples whose ref was not announced to this replica. */
 export const unannounced = 18
-/** The whole record is refused, because a newer incarnation has superseded its publisher. The entry has the newer epoch as its index. */
+/**
+ * The whole record is refused, because a newer incarnation has superseded its publisher. The entry has the newer epoch
+ * as its index.
+ */
 export const superseded = 19
-/** Precedes the first sample that a limit refuses. The length of the cause's JSON takes the index's place, and the JSON follows. */
+/**
+ * Precedes the first sample that a limit refuses. The length of the cause's JSON takes the index's place, and the JSON
+ * follows.
+ */
 const describesCause = 20
-/** Outcome of samples whose series a limit has refused. Their code is this plus the number of their cause in the ack; the ref follows. */
+/**
+ * Outcome of samples whose series a limit has refused. Their code is this plus the number of their cause in the ack;
+ * the ref follows.
+ */
 export const overLimit = 32
 const detailWords = 6
 const detail = new Float64Array(1)
@@ -66,7 +79,10 @@ export class OverLimitList {
   }
 }
 
-/** Why a sample was rejected. `existing` is the value already stored at its timestamp; null if that is a histogram or unknown. */
+/**
+ * Why a sample was rejected. `existing` is the value already stored at its timestamp; null if that is a histogram or
+ * unknown.
+ */
 export type Refusal = Readonly<{
   outcome: number
   duplicate: Readonly<{ timeMs: number; existing: number | null; given: number }> | null
@@ -77,7 +93,10 @@ export type Refusal = Readonly<{
  * Calls `each` for every rejected sample. An entry is the sample's index and an outcome. After `refusedBesideFloat` and
  * `refusedBesideHistogram`, three doubles follow: the timestamp, the existing value and the new value.
  */
-export function readRefusals(refusals: Uint32Array, each: (index: number, outcome: number, why: () => Refusal) => void): void {
+export function readRefusals(
+  refusals: Uint32Array,
+  each: (index: number, outcome: number, why: () => Refusal) => void,
+): void {
   const double = (at: number): number => {
     detailBits[0] = refusals[at]!
     detailBits[1] = refusals[at + 1]!
@@ -88,7 +107,11 @@ export function readRefusals(refusals: Uint32Array, each: (index: number, outcom
     const from = at + 2
     const code = refusals[at + 1]!
     if (code === describesCause) {
-      causes.push(JSON.parse(utf8Text(new Uint8Array(refusals.buffer, refusals.byteOffset + from * 4, refusals[at]))) as LimitCause)
+      causes.push(
+        JSON.parse(
+          utf8Text(new Uint8Array(refusals.buffer, refusals.byteOffset + from * 4, refusals[at])),
+        ) as LimitCause,
+      )
       at = from + Math.ceil(refusals[at]! / 4)
       continue
     }
@@ -103,7 +126,11 @@ export function readRefusals(refusals: Uint32Array, each: (index: number, outcom
     each(refusals[at]!, result, () => ({
       outcome: result,
       duplicate: isDetailed
-        ? { timeMs: double(from), existing: code === refusedBesideFloat ? double(from + 2) : null, given: double(from + 4) }
+        ? {
+            timeMs: double(from),
+            existing: code === refusedBesideFloat ? double(from + 2) : null,
+            given: double(from + 4),
+          }
         : null,
     }))
     at = from + (isDetailed ? detailWords : 0)

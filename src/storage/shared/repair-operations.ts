@@ -1,9 +1,19 @@
-// The operations of storage workers for verification, repair and imports (docs/internals/repair.md). See operations.ts for all others.
-import type { ForeignBlock, ImportSizes, ImportState, Loss, ReplicaSummary, TimeSpan } from '../../../protocols/bus/repair-messages.ts'
+// The operations of storage workers for verification, repair and imports (docs/internals/repair.md). See operations.ts
+// for all others.
+import type {
+  ForeignBlock,
+  ImportSizes,
+  ImportState,
+  Loss,
+  ReplicaSummary,
+  TimeSpan,
+} from '../../../protocols/bus/repair-messages.ts'
 import { operation, type RangeRequest } from './operations.ts'
 
 export type Extraction = Readonly<{ shard: number; modulus: number; span: TimeSpan; directory: string }>
-/** `id` names the loss. `path` is null if the source has no samples. `rest` is the range that the source may lack too. */
+/**
+ * `id` names the loss. `path` is null if the source has no samples. `rest` is the range that the source may lack too.
+ */
 export type Installation = Readonly<{ shard: number; id: string; path: string | null; rest: TimeSpan | null }>
 /** `shards` is the number in the hive. `directory` is for temporary files. */
 export type Measurement = Readonly<{ shards: number; directory: string }>
@@ -25,10 +35,20 @@ export const repairOperations = {
   endLosses: operation<readonly Loss[], null>('endLosses'),
   /** Gives up the samples of a loss, and rewrites its block without what is unreadable. */
   acceptLoss: operation<Loss, null>('acceptLoss'),
-  /** Makes all replicas expect another node's foreign blocks, and forget that they have imported the blocks with the keys in `gone`. */
-  imports: operation<Pick<ImportState, 'blocks' | 'deletions'> & Readonly<{ gone: readonly string[] }>, ImportState>('imports'),
+  /**
+   * Makes all replicas expect another node's foreign blocks, and forget that they have imported the blocks with the
+   * keys in `gone`.
+   */
+  imports: operation<Pick<ImportState, 'blocks' | 'deletions'> & Readonly<{ gone: readonly string[] }>, ImportState>(
+    'imports',
+  ),
   /** Removes foreign blocks that all replicas of the hive have imported. */
   dropImported: operation<readonly ForeignBlock[], null>('dropImported'),
-  /** Deletes samples only in the blocks with these import keys. It bypasses the log, so it is not for the replicas of a hive. */
-  deleteInBlocks: operation<Readonly<{ keys: readonly string[]; deletions: readonly RangeRequest[] }>, null>('deleteInBlocks'),
+  /**
+   * Deletes samples only in the blocks with these import keys. It bypasses the log, so it is not for the replicas of a
+   * hive.
+   */
+  deleteInBlocks: operation<Readonly<{ keys: readonly string[]; deletions: readonly RangeRequest[] }>, null>(
+    'deleteInBlocks',
+  ),
 } as const

@@ -1,5 +1,6 @@
-// Reads, writes and links the files in `‹data›/promhive/shards/‹shard›/`: head snapshots (`snapshot-‹applied offset›`), `chunks/`,
-// `manifest` and `decisions-…`. Two snapshots are kept, so that a start can use the older one if the newer one is damaged.
+// Reads, writes and links the files in `‹data›/promhive/shards/‹shard›/`: head snapshots (`snapshot-‹applied offset›`),
+// `chunks/`, `manifest` and `decisions-…`. Two snapshots are kept, so that a start can use the older one if the newer
+// one is damaged.
 import { crc32 } from '../../base/crc32.ts'
 import { messageOf } from '../../base/errors.ts'
 import { ifUsable, isInaccessible } from '../../base/file-errors.ts'
@@ -33,7 +34,10 @@ function snapshotNames(disk: Disk, directory: string): string[] {
 }
 
 /** The files of ../worker/ingest/decision-journal.ts with the offsets of their first and last records, oldest first. */
-export function decisionFiles(disk: Disk, directory: string): Readonly<{ name: string; from: number; until: number }>[] {
+export function decisionFiles(
+  disk: Disk,
+  directory: string,
+): Readonly<{ name: string; from: number; until: number }>[] {
   const files = disk.list(directory).flatMap((name) => {
     const match = /^decisions-(\d+)-(\d+)$/.exec(name)
     return match === null ? [] : [{ name, from: Number(match[1]), until: Number(match[2]) }]
@@ -80,10 +84,14 @@ export class FileBuffer {
 }
 
 /**
- * The number of series and full chunks in the newest snapshots of some shards, for reserving memory up front. Checksums are not verified
- * here, so the numbers are capped by what the files could hold.
+ * The number of series and full chunks in the newest snapshots of some shards, for reserving memory up front. Checksums
+ * are not verified here, so the numbers are capped by what the files could hold.
  */
-export function snapshotSizes(disk: Disk, dataDirectory: string, shards: readonly number[]): { series: number; chunks: number } {
+export function snapshotSizes(
+  disk: Disk,
+  dataDirectory: string,
+  shards: readonly number[],
+): { series: number; chunks: number } {
   const sum = { series: 0, chunks: 0 }
   const head = new Uint8Array(snapshotHeadBytes)
   for (const shard of shards) {
@@ -115,8 +123,8 @@ const chunkBytesMin = 1
 export type LoadedSnapshot = Readonly<{ state: ShardState; series: number }>
 
 /**
- * Like `readSnapshot`, but for the owner of the directory: creates it if it is missing, renames damaged snapshots to `damaged-…`, and
- * removes incomplete ones.
+ * Like `readSnapshot`, but for the owner of the directory: creates it if it is missing, renames damaged snapshots to
+ * `damaged-…`, and removes incomplete ones.
  */
 export function loadSnapshot(
   disk: Disk,
@@ -132,15 +140,19 @@ export function loadSnapshot(
     onDamaged(name, problem) {
       const path = `${directory}/${name}`
       onDamaged()
-      log.error({ shard, path, problem }, 'a head snapshot is damaged and set aside; the one before and the log are used')
+      log.error(
+        { shard, path, problem },
+        'a head snapshot is damaged and set aside; the one before and the log are used',
+      )
       disk.rename(path, `${directory}/${damagedPrefix}${name}`)
     },
   })
 }
 
 /**
- * Adds the series of the newest undamaged snapshot to the head and returns its state. Returns null if there is none, in which case the log
- * is replayed from its start. Changes no file, and calls `onDamaged` for each skipped snapshot. `names` overrides which are tried.
+ * Adds the series of the newest undamaged snapshot to the head and returns its state. Returns null if there is none, in
+ * which case the log is replayed from its start. Changes no file, and calls `onDamaged` for each skipped snapshot.
+ * `names` overrides which are tried.
  */
 export function readSnapshot(
   disk: Disk,
@@ -182,8 +194,8 @@ export function removeSnapshotsAfter(disk: Disk, dataDirectory: string, shard: n
 }
 
 /**
- * Hard-links the newest snapshot, the decisions and the chunks into `directory`/shard, and returns them with their sizes.
- * Links are safe because these files are replaced, never modified.
+ * Hard-links the newest snapshot, the decisions and the chunks into `directory`/shard, and returns them with their
+ * sizes. Links are safe because these files are replaced, never modified.
  */
 export function linkShardFiles(disk: Disk, dataDirectory: string, shard: number, directory: string): CopiedFile[] {
   const from = shardDirectory(dataDirectory, shard)
@@ -199,7 +211,11 @@ export function linkShardFiles(disk: Disk, dataDirectory: string, shard: number,
 }
 
 /** Hard-links blocks into `directory`/blocks. Returns their files with their sizes. */
-export function linkBlocks(disk: Disk, blocks: Iterable<Readonly<{ path: string; meta: BlockMeta }>>, directory: string): CopiedFile[] {
+export function linkBlocks(
+  disk: Disk,
+  blocks: Iterable<Readonly<{ path: string; meta: BlockMeta }>>,
+  directory: string,
+): CopiedFile[] {
   const out: CopiedFile[] = []
   const note = (name: string): void => {
     for (const entry of disk.list(`${directory}/${name}`)) {
@@ -231,7 +247,8 @@ export function removeReplicaFiles(
 ): void {
   disk.remove(shardDirectory(dataDirectory, shard))
   for (const name of blockNames(disk, dataDirectory))
-    if (!kept.includes(name) && isBlockOf(disk, `${dataDirectory}/${name}`, shard, hive)) deleteBlock(disk, dataDirectory, name)
+    if (!kept.includes(name) && isBlockOf(disk, `${dataDirectory}/${name}`, shard, hive))
+      deleteBlock(disk, dataDirectory, name)
 }
 
 /** Whether a block belongs to a shard; false if its metadata can't be read. */
@@ -243,8 +260,8 @@ export function isBlockOf(disk: Disk, path: string, shard: number, hive?: string
 export type WrittenSnapshot = Readonly<{ applied: number; series: number; bytes: number }>
 
 /**
- * Writes a durable snapshot of the shard as it is at the first step, then removes all but the two newest snapshots. The caller must cancel
- * it if anything is removed from the shard between two steps.
+ * Writes a durable snapshot of the shard as it is at the first step, then removes all but the two newest snapshots. The
+ * caller must cancel it if anything is removed from the shard between two steps.
  * @param saveFirst writes what must be durable before the snapshot gets its name.
  */
 export function* writeSnapshot(

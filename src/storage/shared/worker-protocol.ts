@@ -1,5 +1,5 @@
-// The setup of a storage worker, and its messages to and from the main thread. The worker gets records in log order and requests, and sends
-// back acks and responses.
+// The setup of a storage worker, and its messages to and from the main thread. The worker gets records in log order and
+// requests, and sends back acks and responses.
 import type { ErrorCode } from '../../base/errors.ts'
 import type { FloatEncoding } from '../../tsdb/chunks/join.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
@@ -15,7 +15,10 @@ import type { LedgerEntry } from './manifest-file.ts'
 /** The worker that writes to foreign blocks, compacts and removes them. Other workers only read them. */
 export const foreignBlocksWorker = 0
 
-/** Deletions that a worker has only hidden in foreign blocks. In a hive, the main thread passes them on to `foreignBlocksWorker`. */
+/**
+ * Deletions that a worker has only hidden in foreign blocks. In a hive, the main thread passes them on to
+ * `foreignBlocksWorker`.
+ */
 type ForeignDeletions = Readonly<{ kind: 'foreignDeletions'; deletions: readonly BatchDeletion[] }>
 
 export type WorkerSetup = Readonly<{
@@ -47,15 +50,18 @@ export type WorkerSetup = Readonly<{
   snapshotEveryMs: number
   /** A shard may get an early snapshot once replaying its log would take longer than this, in µs. */
   snapshotTailUs: number
-  /** After this time without records or new series, a shard may get an early snapshot (see ../worker/snapshot-schedule.ts). */
+  /**
+   * After this time without records or new series, a shard may get an early snapshot (see
+   * ../worker/snapshot-schedule.ts).
+   */
   snapshotQuietMs: number
   /** Long work pauses after this time for records and requests; 0: after every step. */
   sliceMs: number
   /** One Int32 per request slot, which is nonzero if that request is cancelled. */
   cancelFlags: SharedArrayBuffer
   /**
-   * One Int32 per worker, which invalidates cached label responses. It changes when the worker's labels may have changed, or when its head
-   * or blocks cover other times.
+   * One Int32 per worker, which invalidates cached label responses. It changes when the worker's labels may have
+   * changed, or when its head or blocks cover other times.
    */
   labelStamps: SharedArrayBuffer
   /** The memory that queries share; default: no limit. */
@@ -84,7 +90,10 @@ export type BlockOptions = Readonly<{
 
 /** What retention needs to know about a block. */
 export type BlockSize = Readonly<{ meta: BlockMeta; sizeBytes: number }>
-/** `fromMs` is the start of the shard's oldest uncut window; Infinity if its head is empty. `newestMs` is the time of its newest sample. */
+/**
+ * `fromMs` is the start of the shard's oldest uncut window; Infinity if its head is empty. `newestMs` is the time of
+ * its newest sample.
+ */
 export type HeadState = Readonly<{ shard: number; fromMs: number; newestMs: number }>
 export type MaintainResponse = Readonly<{
   heads: readonly HeadState[]
@@ -97,13 +106,22 @@ export type MaintainResponse = Readonly<{
   cutIsNear: boolean
 }>
 
-export type WorkerRecord = Readonly<{ shard: number; offset: number; publisher: number; sequence: number; bytes: Uint8Array }>
+export type WorkerRecord = Readonly<{
+  shard: number
+  offset: number
+  publisher: number
+  sequence: number
+  bytes: Uint8Array
+}>
 
 export type SkipCause = 'damage' | 'partialReplica'
 
 export type ToWorker =
   | Readonly<{ kind: 'records'; records: readonly WorkerRecord[] }>
-  /** The shard skips the records up to and including `until`: the log is damaged, or a partial replica begins after them. */
+  /**
+   * The shard skips the records up to and including `until`: the log is damaged, or a partial replica begins after
+   * them.
+   */
   | Readonly<{ kind: 'skip'; shard: number; until: number; cause: SkipCause }>
   /** The log has lost records that the shard has applied: new records get the offsets after `last`. */
   | Readonly<{ kind: 'regressed'; shard: number; last: number }>
@@ -113,7 +131,10 @@ export type ToWorker =
   | Readonly<{ kind: 'trimmed'; shard: number; first: number }>
   /** The replay is over: all records that the log had at startup have been sent. */
   | Readonly<{ kind: 'caughtUp'; shard: number }>
-  /** `shards` limits the request to the series of these shards; null means all. `reservation` is a slot of the query pool, or 0. */
+  /**
+   * `shards` limits the request to the series of these shards; null means all. `reservation` is a slot of the query
+   * pool, or 0.
+   */
   | Readonly<{
       kind: 'request'
       id: number
@@ -125,14 +146,18 @@ export type ToWorker =
     }>
   /** Opens one more shard from its directory. It gets at least the given modulus. */
   | Readonly<{ kind: 'adopt'; shard: number; modulus: number }>
-  /** Drops a shard and deletes its files. `keepsBlocks` spares the blocks, for a new replica that replaces this one and can reuse them. */
+  /**
+   * Drops a shard and deletes its files. `keepsBlocks` spares the blocks, for a new replica that replaces this one and
+   * can reuse them.
+   */
   | Readonly<{ kind: 'abandon'; shard: number; keepsBlocks: boolean }>
   | ForeignDeletions
 
 export type FromWorker =
   /**
-   * The shard's snapshot is loaded, and its log is to be replayed after offset `applied`. `log` is the first offset of that log, and
-   * `publisher` the newest epoch in the snapshot. `series` counts all series of the worker, and `headBytes` estimates their memory.
+   * The shard's snapshot is loaded, and its log is to be replayed after offset `applied`. `log` is the first offset of
+   * that log, and `publisher` the newest epoch in the snapshot. `series` counts all series of the worker, and
+   * `headBytes` estimates their memory.
    */
   | Readonly<{
       kind: 'opened'
@@ -149,7 +174,8 @@ export type FromWorker =
   | Readonly<{ kind: 'losses'; losses: readonly Loss[] }>
   | ForeignDeletions
   /**
-   * Acks. `offsets` has a triple of shard, offset and publisher for each record. `refusals` is keyed by the index at which a triple starts.
+   * Acks. `offsets` has a triple of shard, offset and publisher for each record. `refusals` is keyed by the index at
+   * which a triple starts.
    */
   | Readonly<{
       kind: 'applied'
@@ -161,11 +187,24 @@ export type FromWorker =
       series?: number
       recordBytes?: number
     }>
-  /** A snapshot with all records up to offset `applied` is durable: the log before `trimBefore` is not needed any more. */
+  /**
+   * A snapshot with all records up to offset `applied` is durable: the log before `trimBefore` is not needed any more.
+   */
   | Readonly<{ kind: 'snapshot'; shard: number; applied: number; trimBefore: number }>
   | Readonly<{ kind: 'answer'; id: number; body: unknown }>
-  | Readonly<{ kind: 'failure'; id: number; code: ErrorCode; message: string; detail: Readonly<Record<string, unknown>> }>
-  | Readonly<{ kind: 'log'; level: 'debug' | 'info' | 'warn' | 'error'; fields: Readonly<Record<string, unknown>>; message: string }>
+  | Readonly<{
+      kind: 'failure'
+      id: number
+      code: ErrorCode
+      message: string
+      detail: Readonly<Record<string, unknown>>
+    }>
+  | Readonly<{
+      kind: 'log'
+      level: 'debug' | 'info' | 'warn' | 'error'
+      fields: Readonly<Record<string, unknown>>
+      message: string
+    }>
 
 /** A worker's statistics for /metrics and /status. The main thread adds them up over all workers. */
 export type WorkerStatus = Readonly<{
@@ -202,7 +241,9 @@ export type WorkerStatus = Readonly<{
   uncut?: readonly UncutSamples[]
   /** On request. Releases before 0.4 do not send it. */
   ledger?: readonly LedgerEntry[]
-  /** On request, for one shard: no sample since an offset is older than `oldestMs`. Releases before 0.6 do not send it. */
+  /**
+   * On request, for one shard: no sample since an offset is older than `oldestMs`. Releases before 0.6 do not send it.
+   */
   since?: Readonly<{ oldestMs: number; ledger: readonly LedgerEntry[] }>
   applied: readonly Readonly<{ shard: number; applied: number }>[]
   /** The number of damaged files without a metric of their own. */

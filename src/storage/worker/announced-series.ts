@@ -1,5 +1,6 @@
-// Exports the series behind all refs of a shard's publishers, each with the time of its newest sample, encoded as records. A reader that
-// starts in the middle of the log, such as remote write, needs them because it has missed the announcements.
+// Exports the series behind all refs of a shard's publishers, each with the time of its newest sample, encoded as
+// records. A reader that starts in the middle of the log, such as remote write, needs them because it has missed the
+// announcements.
 import { ByteWriter } from '../../base/bytes.ts'
 import { writeReplicaTag } from '../../model/senders/replica-tag.ts'
 import { markModulus, WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'

@@ -1,5 +1,6 @@
-// Tracks, for any offset of a shard's log, the oldest sample that has arrived since. When a log is replaced, a replica resends the samples
-// that only it may have. Some of them may have arrived days late, so it needs this to know how far back to read.
+// Tracks, for any offset of a shard's log, the oldest sample that has arrived since. When a log is replaced, a replica
+// resends the samples that only it may have. Some of them may have arrived days late, so it needs this to know how far
+// back to read.
 
 const roundMs = 10_000
 const entriesMax = 2_000
@@ -10,8 +11,8 @@ export class Arrivals {
   /** Offset up to which nothing is known. */
   #from: number
   /**
-   * Offsets of records, and the time of each one's oldest sample. Both increase, because a record is dropped from the list when a later one
-   * has a sample that is at least as old.
+   * Offsets of records, and the time of each one's oldest sample. Both increase, because a record is dropped from the
+   * list when a later one has a sample that is at least as old.
    */
   readonly #offsets: number[]
   readonly #oldestMs: number[]

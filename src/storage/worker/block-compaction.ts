@@ -1,6 +1,6 @@
-// Merges the blocks of a storage worker, and rewrites blocks without their deleted samples or the series of other shards,
-// in steps between records and requests.
-// Retention, which removes old blocks, is decided for all workers together (src/retention/maintenance.ts).
+// Merges the blocks of a storage worker, and rewrites blocks without their deleted samples or the series of other
+// shards, in steps between records and requests. Retention, which removes old blocks, is decided for all workers
+// together (src/retention/maintenance.ts).
 import type { Logger } from '../../base/logger.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { stepsWhile, type Steps } from '../../base/steps.ts'
@@ -42,7 +42,10 @@ export type BlockCompactionDependencies = Readonly<{
 export class BlockCompaction {
   readonly #deps: BlockCompactionDependencies
   options: BlockOptions
-  /** Shards whose split a crash would undo. Their blocks must keep the child's series, so that the split can be repeated. */
+  /**
+   * Shards whose split a crash would undo. Their blocks must keep the child's series, so that the split can be
+   * repeated.
+   */
   readonly unsavedSplits = new WeakSet<Shard>()
 
   constructor(deps: BlockCompactionDependencies) {
@@ -68,13 +71,18 @@ export class BlockCompaction {
   }
 
   #plan(): BlockReader[] {
-    const ranges = blockRanges(this.#deps.setup.chunkRangeMs, Math.max(this.#deps.setup.chunkRangeMs, this.options.maxBlockMs))
+    const ranges = blockRanges(
+      this.#deps.setup.chunkRangeMs,
+      Math.max(this.#deps.setup.chunkRangeMs, this.options.maxBlockMs),
+    )
     const isWaiting = waitingForUpload(this.#deps.disk, this.options.uploadsFile ?? '', this.#deps.log)
     const metas = this.#deps.blocks
       .inOrder()
       .flatMap((block) => (isWaiting(block.meta) || block.isDamaged || this.#awaitsImport(block) ? [] : [block.meta]))
     const { blocks } = this.#deps
-    const wide = metas.find(({ ulid, compaction }) => !compaction.failed && this.#filterFor(blocks.get(ulid)!) !== undefined)
+    const wide = metas.find(
+      ({ ulid, compaction }) => !compaction.failed && this.#filterFor(blocks.get(ulid)!) !== undefined,
+    )
     if (wide !== undefined) return [blocks.get(wide.ulid)!]
     for (const group of blockGroups(metas)) {
       const plan = planCompaction(group, ranges, this.options.mergeOverlapping)
@@ -83,15 +91,24 @@ export class BlockCompaction {
     return []
   }
 
-  /** Such a block is not rewritten, because that would change its key. The import leaves out deleted samples and removes the block. */
+  /**
+   * Such a block is not rewritten, because that would change its key. The import leaves out deleted samples and removes
+   * the block.
+   */
   #awaitsImport({ meta }: BlockReader): boolean {
     return isForeign(meta) && this.#deps.setup.hive !== undefined
   }
 
-  /** Merges blocks into one. If one of them is closed or gets tombstones in the meantime, the merge is cancelled and planned again. */
+  /**
+   * Merges blocks into one. If one of them is closed or gets tombstones in the meantime, the merge is cancelled and
+   * planned again.
+   */
   *#compact(plan: readonly BlockReader[]): Steps<'done' | 'failed' | 'changed'> {
     const started = this.#deps.clock.monotonicMs()
-    assert(blockGroups(plan.map(({ meta }) => meta)).length === 1, 'blocks of different shards or generations are merged')
+    assert(
+      blockGroups(plan.map(({ meta }) => meta)).length === 1,
+      'blocks of different shards or generations are merged',
+    )
     assert(plan.length === 1 || !plan.some(({ isDamaged }) => isDamaged), 'a damaged block is merged with others')
     const tombstones = plan.map((block) => block.tombstones)
     const steps = compactBlocks(
@@ -105,7 +122,9 @@ export class BlockCompaction {
     )
     const wasDamaged = plan.map((block) => block.isDamaged)
     const isUnchanged = (block: BlockReader, i: number): boolean =>
-      this.#deps.blocks.get(block.meta.ulid) === block && block.tombstones === tombstones[i] && block.isDamaged === wasDamaged[i]
+      this.#deps.blocks.get(block.meta.ulid) === block &&
+      block.tombstones === tombstones[i] &&
+      block.isDamaged === wasDamaged[i]
     this.#deps.metrics.writing++
     try {
       const made = yield* stepsWhile(steps, () => plan.every(isUnchanged))
@@ -115,7 +134,10 @@ export class BlockCompaction {
       for (const block of plan) this.#deps.blocks.remove(block)
       this.#deps.metrics.compactions++
       this.#deps.metrics.duration.observe((this.#deps.clock.monotonicMs() - started) / 1000)
-      this.#deps.log.info({ parents: plan.map(({ meta: { ulid } }) => ulid), block: meta?.ulid ?? null }, 'compact blocks')
+      this.#deps.log.info(
+        { parents: plan.map(({ meta: { ulid } }) => ulid), block: meta?.ulid ?? null },
+        'compact blocks',
+      )
       return 'done'
     } catch (thrown) {
       this.#deps.metrics.compactionFailures++
@@ -127,7 +149,9 @@ export class BlockCompaction {
     }
   }
 
-  /** Undefined unless the block is wide and may be narrowed. All blocks of a plan have the same shard and generation. */
+  /**
+   * Undefined unless the block is wide and may be narrowed. All blocks of a plan have the same shard and generation.
+   */
   #filterFor(block: BlockReader): SeriesFilter | undefined {
     const owner = this.#deps.blocks.ownerOfWide(block)
     if (owner === null || this.unsavedSplits.has(owner)) return undefined
@@ -135,11 +159,15 @@ export class BlockCompaction {
     return { shard: { ...block.meta.shard!, generation: owner.modulus }, keeps: (labels) => passes(filter, labels) }
   }
 
-  /** Replaces a damaged block by what can be read of it. Does nothing if this worker does not manage it, or cannot open it. */
+  /**
+   * Replaces a damaged block by what can be read of it. Does nothing if this worker does not manage it, or cannot open
+   * it.
+   */
   async rewrite(ulid: string): Promise<void> {
     const { jobs } = this.#deps
     const failure = new PromhiveError('UNAVAILABLE', `cannot rewrite block ${ulid} now`)
-    if (jobs.has(ulid) || (await jobs.promised(ulid, failure, this.#rewriteSteps(ulid), false)) !== 'done') throw failure
+    if (jobs.has(ulid) || (await jobs.promised(ulid, failure, this.#rewriteSteps(ulid), false)) !== 'done')
+      throw failure
   }
 
   *#rewriteSteps(ulid: string): Steps<string> {
@@ -152,7 +180,12 @@ export class BlockCompaction {
     const done = Promise.withResolvers<void>()
     if (this.#deps.jobs.has(cleaningJob))
       return Promise.reject(new PromhiveError('UNAVAILABLE', 'cannot clean tombstones: this is already in progress'))
-    const outcome = { failure: new PromhiveError('UNAVAILABLE', 'cannot clean tombstones: the storage is closing') as PromhiveError | null }
+    const outcome = {
+      failure: new PromhiveError(
+        'UNAVAILABLE',
+        'cannot clean tombstones: the storage is closing',
+      ) as PromhiveError | null,
+    }
     this.#deps.jobs.start(cleaningJob, this.#cleanSteps(outcome), {
       urgent: false,
       done: () => (outcome.failure === null ? done.resolve() : done.reject(outcome.failure)),
@@ -180,7 +213,10 @@ export class BlockCompaction {
     this.#deps.metrics.cleanup.observe((this.#deps.clock.monotonicMs() - started) / 1000)
   }
 
-  /** Begins to write additional copies, one block per window, to a separate directory, unless this is already in progress. */
+  /**
+   * Begins to write additional copies, one block per window, to a separate directory, unless this is already in
+   * progress.
+   */
   startWholeBlocks(directory: string, plan: WholeBlockPlan): void {
     this.#deps.jobs.start('whole blocks', this.#wholeSteps(directory, plan), { urgent: false })
   }
@@ -189,12 +225,20 @@ export class BlockCompaction {
     const { dataDirectory, blockSegmentBytesMax } = this.#deps.setup
     try {
       yield* writeWholeBlocks(this.#deps.disk, dataDirectory, directory, plan, blockSegmentBytesMax)
-      this.#deps.log.info({ directory, written: plan.missing.length, removed: plan.obsolete.length }, 'Windows are written as whole blocks')
+      this.#deps.log.info(
+        { directory, written: plan.missing.length, removed: plan.obsolete.length },
+        'Windows are written as whole blocks',
+      )
     } catch (thrown) {
       // A compaction may have replaced a block since the plan was made. The next plan has the new block
-      const isOutdated = plan.missing.some(({ parts }) => parts.some((part) => !this.#deps.disk.exists(`${dataDirectory}/${part}`)))
+      const isOutdated = plan.missing.some(({ parts }) =>
+        parts.some((part) => !this.#deps.disk.exists(`${dataDirectory}/${part}`)),
+      )
       if (!isOutdated) this.#deps.damage.note(thrown)
-      this.#deps.log[isOutdated ? 'debug' : 'error']({ directory, err: messageOf(thrown) }, 'cannot write whole blocks: it is tried again')
+      this.#deps.log[isOutdated ? 'debug' : 'error'](
+        { directory, err: messageOf(thrown) },
+        'cannot write whole blocks: it is tried again',
+      )
     }
   }
 }

@@ -1,10 +1,12 @@
-// Cuts blocks: writes samples of the head to disk as blocks, in short steps. A window is the time range of one block, and has passed when
-// it is too old to get in-order samples. Late (out-of-order) samples are written first, in one block per window, and then its own.
+// Cuts blocks: writes samples of the head to disk as blocks, in short steps. A window is the time range of one block,
+// and has passed when it is too old to get in-order samples. Late (out-of-order) samples are written first, in one
+// block per window, and then its own.
 //
 //   window passed ─▶ steps: series by series into ‹ULID›.tmp-for-creation ─▶ visible ─▶ dropped from the head ─▶ snapshot
 //
-// Only deletions can change a passed window, so the block is started over after a deletion. A block's name is derived from its window. A
-// cut that is repeated after a crash thus finds that its block exists, or has been compacted into another one.
+// Only deletions can change a passed window, so the block is started over after a deletion. A block's name is derived
+// from its window. A cut that is repeated after a crash thus finds that its block exists, or has been compacted into
+// another one.
 import { largest, smallest } from '../../base/extremes.ts'
 import { stepsWhile, type Steps } from '../../base/steps.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -96,8 +98,8 @@ export class BlockCut {
   /** Writes the shard's oldest window and its late samples to blocks, and drops them from the head. */
   *oldestWindow(shard: Shard, destination: Destination): Steps {
     const start = shard.windowStart
-    // A late sample may be in order in a replay, if its series has left the head sooner there. The replay drops it with the window as soon
-    // as the window's block exists, so it must be in a block by then.
+    // A late sample may be in order in a replay, if its series has left the head sooner there. The replay drops it with
+    // the window as soon as the window's block exists, so it must be in a block by then.
     yield* this.lateSamples(shard, destination)
     yield* restartedOnChange([shard], () => this.#writeWindow(shard, start, destination))
     yield* this.#collect(shard.dropUntil(start + destination.chunkRangeMs))
@@ -121,17 +123,29 @@ export class BlockCut {
   }
 
   /**
-   * Writes the `stale` series to blocks, one per window. Then drops those from the head that are still in the shard's `retiring`.
-   * `offset` is that of the record that requested this. With `kind` it determines the names of the blocks. A replay of that record finds
-   * the blocks by name and drops all `stale` series, so the blocks must also have the series that were announced again meanwhile.
+   * Writes the `stale` series to blocks, one per window. Then drops those from the head that are still in the shard's
+   * `retiring`. `offset` is that of the record that requested this. With `kind` it determines the names of the blocks.
+   * A replay of that record finds the blocks by name and drops all `stale` series, so the blocks must also have the
+   * series that were announced again meanwhile.
    */
-  *staleSeries(shard: Shard, stale: ReadonlySet<number>, offset: number, destination: Destination, kind: string): Steps {
+  *staleSeries(
+    shard: Shard,
+    stale: ReadonlySet<number>,
+    offset: number,
+    destination: Destination,
+    kind: string,
+  ): Steps {
     const nameOf = (start: number, end: number): string => this.#salted(blockUlid(shard.id, start, end, kind, offset))
     yield* restartedOnChange([shard], () => this.#writeStale(shard, stale, nameOf, destination))
     yield* this.#collect(shard.dropRetiring())
   }
 
-  *#writeStale(shard: Shard, stale: ReadonlySet<number>, nameOf: (start: number, end: number) => string, destination: Destination): Steps {
+  *#writeStale(
+    shard: Shard,
+    stale: ReadonlySet<number>,
+    nameOf: (start: number, end: number) => string,
+    destination: Destination,
+  ): Steps {
     const { directory, chunkRangeMs, present, written, hints } = destination
     const mine = yield* seriesByLabels([shard], stale)
     let oldest = Infinity
@@ -160,8 +174,8 @@ export class BlockCut {
   }
 
   /**
-   * Writes all head samples of some shards as one block to another directory, unless the block exists. Samples that arrive meanwhile may or
-   * may not be included. Returns the block's name; null if there are no samples.
+   * Writes all head samples of some shards as one block to another directory, unless the block exists. Samples that
+   * arrive meanwhile may or may not be included. Returns the block's name; null if there are no samples.
    */
   whole(shards: readonly Shard[], directory: string): Steps<string | null> {
     return restartedOnChange(shards, () => this.#writeWhole(shards, directory))
@@ -185,7 +199,8 @@ export class BlockCut {
     }
     const { minTime, maxTime } = bounds()
     if (!(maxTime > minTime)) return null
-    // The snapshots of a hive's nodes are restored into one directory, so blocks of different shards need different names.
+    // The snapshots of a hive's nodes are restored into one directory, so blocks of different shards need different
+    // names.
     const kind = ['snapshot', ...shards.slice(1).map(({ id }) => id)].join(' ')
     const ulid = blockUlid(first.id, minTime, maxTime, kind, largest(shards.map(({ applied }) => applied)))
     const isWritten = (): boolean => this.#disk.exists(`${directory}/${ulid}`)
@@ -196,8 +211,8 @@ export class BlockCut {
   }
 
   /**
-   * Writes all samples of a shard that was loaded from an old snapshot at `offset`, one block per window, unless it exists. Like blocks of
-   * late samples, they may overlap other blocks and the head. Returns their names.
+   * Writes all samples of a shard that was loaded from an old snapshot at `offset`, one block per window, unless it
+   * exists. Like blocks of late samples, they may overlap other blocks and the head. Returns their names.
    */
   *recovered(shard: Shard, offset: number, directory: string, chunkRangeMs: number): Steps<string[]> {
     const { head } = shard
@@ -219,8 +234,15 @@ export class BlockCut {
       const ulid = blockUlid(shard.id, start, end, 'recovered', offset)
       names.push(ulid)
       if (this.#disk.exists(`${directory}/${ulid}`)) continue
-      const target: Target = { directory, ulid, bounds: () => ({ minTime: start, maxTime: end }), hints: [blockHints.outOfOrder] }
-      yield* this.#write([shard], target, members, (series) => this.#encoded(head, series, read(series, start, end - 1)))
+      const target: Target = {
+        directory,
+        ulid,
+        bounds: () => ({ minTime: start, maxTime: end }),
+        hints: [blockHints.outOfOrder],
+      }
+      yield* this.#write([shard], target, members, (series) =>
+        this.#encoded(head, series, read(series, start, end - 1)),
+      )
     }
     return names
   }
@@ -245,13 +267,15 @@ export class BlockCut {
     const mine = yield* seriesByLabels([shard], frozen)
     for (const start of late.windowsOf(frozen, chunkRangeMs)) {
       const end = start + chunkRangeMs
-      // A block from before a crash may have other samples, or a replay may have repeated a deletion in it. Compaction removes duplicates.
+      // A block from before a crash may have other samples, or a replay may have repeated a deletion in it. Compaction
+      // removes duplicates.
       let ulid = this.#salted(lateBlockUlid(shard.id, start, end, applied))
       while (present(ulid)) ulid = derivedUlid(ulid, '')
       const bounds = (): Bounds => ({ minTime: start, maxTime: end })
       const target: Target = { directory, ulid, bounds, hints: [blockHints.outOfOrder, ...hints()] }
       const range = { startMs: start, endMs: end - 1 }
-      const chunksOf = (series: number): ChunkData[] => this.#encoded(shard.head, series, late.frozen(frozen.get(series)!, range))
+      const chunksOf = (series: number): ChunkData[] =>
+        this.#encoded(shard.head, series, late.frozen(frozen.get(series)!, range))
       if (yield* this.#write([shard], target, mine, chunksOf)) written(ulid)
       yield
     }
@@ -280,7 +304,10 @@ export class BlockCut {
         if (++steps % seriesPerStep === 0) yield
       }
       yield
-      const shard = shards.length === 1 && first !== undefined ? { shard: first.id, generation: first.modulus, hive: this.#hive } : null
+      const shard =
+        shards.length === 1 && first !== undefined
+          ? { shard: first.id, generation: first.modulus, hive: this.#hive }
+          : null
       const description = { compaction: newCompaction(ulid, hints), shard }
       const meta = yield* writer.finishing(() => ({ ...bounds(), ...description }))
       finished = true
@@ -293,8 +320,9 @@ export class BlockCut {
 }
 
 /**
- * Runs steps that read the head, and starts them over after a deletion or when series or chunks have left it. The numbers of series and
- * chunks that they hold may then belong to others. Blocks that they have finished stay, and get tombstones like all blocks.
+ * Runs steps that read the head, and starts them over after a deletion or when series or chunks have left it. The
+ * numbers of series and chunks that they hold may then belong to others. Blocks that they have finished stay, and get
+ * tombstones like all blocks.
  */
 function* restartedOnChange<T>(shards: readonly Shard[], steps: () => Steps<T>): Steps<T> {
   const changes = (): number => shards.reduce((sum, { deletions, collections }) => sum + deletions + collections, 0)
@@ -305,7 +333,10 @@ function* restartedOnChange<T>(shards: readonly Shard[], steps: () => Steps<T>):
   }
 }
 
-/** Removes an unfinished block. Files that cannot be removed now are removed at the next start, or when the block is written again. */
+/**
+ * Removes an unfinished block. Files that cannot be removed now are removed at the next start, or when the block is
+ * written again.
+ */
 function abort(writer: BlockWriter): void {
   try {
     writer.abort()

@@ -1,15 +1,15 @@
-// Applies the deletions in a shard's log to its blocks, as tombstones. If a crash comes first, the replay of the log writes them. A block
-// must not get the same deletion twice, because that would also hide samples appended after it. So the manifest stores
-// `deletedUntil`, the first offset whose deletions the blocks may lack.
+// Applies the deletions in a shard's log to its blocks, as tombstones. If a crash comes first, the replay of the log
+// writes them. A block must not get the same deletion twice, because that would also hide samples appended after it. So
+// the manifest stores `deletedUntil`, the first offset whose deletions the blocks may lack.
 //
 //   record n applied ─▶ tombstones of every block of the shard, durable ─▶ no pending cut of earlier records ─▶ deletedUntil: n + 1
 //
-// It must wait for pending cuts. Otherwise a replay could cut a block with samples that n deletes, and then skip the deletion. Blocks
-// cut since startup do not depend on it, because the offset of their last record is known. It must not wait for windows that were
-// still open at n, because their blocks may have samples that were appended after it.
+// It must wait for pending cuts. Otherwise a replay could cut a block with samples that n deletes, and then skip the
+// deletion. Blocks cut since startup do not depend on it, because the offset of their last record is known. It must not
+// wait for windows that were still open at n, because their blocks may have samples that were appended after it.
 //
-// A replay may cut a block that the first run did not, before it reaches deletions that count as done. Such a block names its offset in a
-// hint, so that it gets them after another crash too.
+// A replay may cut a block that the first run did not, before it reaches deletions that count as done. Such a block
+// names its offset in a hint, so that it gets them after another crash too.
 //
 // The foreign blocks of a hive get their deletions from the ledger instead (../shared/ledger.ts).
 import { messageOf } from '../../base/errors.ts'
@@ -38,8 +38,13 @@ export type BlockDeletionsDependencies = Readonly<{
   hasCutsAhead: (shard: number, closedMs: number) => boolean
 }>
 
-/** The deletions of one record. `isNew`: blocks from before startup may lack them. `isWritten`: their tombstones are durable. */
-type Waiting = Readonly<{ offset: number; deletions: readonly BatchDeletion[]; closedMs: number; isNew: boolean }> & { isWritten: boolean }
+/**
+ * The deletions of one record. `isNew`: blocks from before startup may lack them. `isWritten`: their tombstones are
+ * durable.
+ */
+type Waiting = Readonly<{ offset: number; deletions: readonly BatchDeletion[]; closedMs: number; isNew: boolean }> & {
+  isWritten: boolean
+}
 
 const replayHint = 'replayed-until-'
 
@@ -60,12 +65,16 @@ export class BlockDeletions {
   }
 
   /**
-   * Adds the deletions of a record to the blocks that lack them. Tombstones that cannot be written are tried again by `retry`.
+   * Adds the deletions of a record to the blocks that lack them. Tombstones that cannot be written are tried again by
+   * `retry`.
    * @param closedMs later records have no in-order samples before this time.
    */
   apply(shard: number, offset: number, deletions: readonly BatchDeletion[], closedMs: number): void {
     const waiting = this.#waiting.get(shard) ?? []
-    assert(offset > (waiting.at(-1)?.offset ?? -1), `shard ${shard}: the deletions of record ${offset} are out of order`)
+    assert(
+      offset > (waiting.at(-1)?.offset ?? -1),
+      `shard ${shard}: the deletions of record ${offset} are out of order`,
+    )
     const isNew = offset >= this.#offset(shard)
     waiting.push({ offset, deletions, closedMs, isNew, isWritten: false })
     this.#waiting.set(shard, waiting)
@@ -78,7 +87,10 @@ export class BlockDeletions {
     const { clock, isInHive, manifests, blocks, damage, passOn } = this.#deps
     // A writer's clock may be ahead, and earlier releases give no time
     const latestMs = Math.floor(clock.nowMs()) + 1
-    const deletions = given.map((one) => ({ ...one, arrivedBeforeMs: Math.min(one.arrivedBeforeMs ?? Infinity, latestMs) }))
+    const deletions = given.map((one) => ({
+      ...one,
+      arrivedBeforeMs: Math.min(one.arrivedBeforeMs ?? Infinity, latestMs),
+    }))
     for (const deletion of deletions) manifests.addDeletion(shard, { ...deletion, offset })
     if (!isInHive) return blocks.hide(deletions)
     damage.deleteInForeign(deletions)
@@ -126,20 +138,28 @@ export class BlockDeletions {
     return true
   }
 
-  /** Called when the log has lost its tail. New records reuse the offsets after `last`, but must count as newer than all blocks. */
+  /**
+   * Called when the log has lost its tail. New records reuse the offsets after `last`, but must count as newer than all
+   * blocks.
+   */
   regress(shard: number, last: number): void {
-    for (const block of this.#deps.blocks.of(shard)) if ((this.#cutAt.get(block) ?? last) > last) this.#cutAt.set(block, last)
+    for (const block of this.#deps.blocks.of(shard))
+      if ((this.#cutAt.get(block) ?? last) > last) this.#cutAt.set(block, last)
     this.#waiting.delete(shard)
     if (this.#offset(shard) > last + 1) this.#deps.manifests.change(shard, { deletedUntil: last + 1 })
     this.lose(shard, last, Infinity)
   }
 
-  /** Notes that the records between two offsets are lost. The head lacks their deletions, so it must not skip a repeat of these. */
+  /**
+   * Notes that the records between two offsets are lost. The head lacks their deletions, so it must not skip a repeat
+   * of these.
+   */
   lose(shard: number, after: number, before: number): void {
     const { manifests } = this.#deps
     const { ledger } = manifests.of(shard)
     const isLost = ({ offset }: LedgerEntry): boolean => offset > after && offset < before
-    if (ledger.some(isLost)) manifests.change(shard, { ledger: ledger.map((one) => (isLost(one) ? { ...one, offset: Infinity } : one)) })
+    if (ledger.some(isLost))
+      manifests.change(shard, { ledger: ledger.map((one) => (isLost(one) ? { ...one, offset: Infinity } : one)) })
     manifests.save(shard)
   }
 

@@ -1,5 +1,12 @@
 // A storage worker's metrics about blocks, cuts and compactions, under Prometheus' names.
-import { familyOf, HistogramMetric, singleMetric, SummaryMetric, type MetricFamily, type MetricKind } from '../../base/metrics.ts'
+import {
+  familyOf,
+  HistogramMetric,
+  singleMetric,
+  SummaryMetric,
+  type MetricFamily,
+  type MetricKind,
+} from '../../base/metrics.ts'
 import { sampleCount } from '../../tsdb/chunks/decode.ts'
 import type { ChunkData } from '../../tsdb/chunks/encode.ts'
 
@@ -79,21 +86,50 @@ export class BlockMetrics {
     const all = this.compactions + this.cuts
     return [
       row('gauge', 'blocks_loaded', 'Number of currently loaded data blocks', blocks),
-      row('gauge', 'storage_blocks_bytes', 'The number of bytes that are currently used for local storage by all blocks.', blockBytes),
+      row(
+        'gauge',
+        'storage_blocks_bytes',
+        'The number of bytes that are currently used for local storage by all blocks.',
+        blockBytes,
+      ),
       counter('compactions_total', 'Total number of compactions that were executed for the partition.', all),
-      counter('compactions_failed_total', 'Total number of compactions that failed for the partition.', this.compactionFailures),
-      counter('compactions_triggered_total', 'Total number of triggered compactions for the partition.', this.compactionsTriggered),
-      counter('vertical_compactions_total', 'Total number of compactions done on overlapping blocks.', this.verticalCompactions),
+      counter(
+        'compactions_failed_total',
+        'Total number of compactions that failed for the partition.',
+        this.compactionFailures,
+      ),
+      counter(
+        'compactions_triggered_total',
+        'Total number of triggered compactions for the partition.',
+        this.compactionsTriggered,
+      ),
+      counter(
+        'vertical_compactions_total',
+        'Total number of compactions done on overlapping blocks.',
+        this.verticalCompactions,
+      ),
       row(
         'gauge',
         'compaction_populating_block',
         'Set to 1 when a block is currently being written to the disk.',
         this.writing > 0 ? 1 : 0,
       ),
-      counter('head_truncations_total', 'Total number of head truncations attempted.', this.cuts + this.truncationFailures),
-      counter('head_truncations_failed_total', 'Total number of head truncations that failed.', this.truncationFailures),
+      counter(
+        'head_truncations_total',
+        'Total number of head truncations attempted.',
+        this.cuts + this.truncationFailures,
+      ),
+      counter(
+        'head_truncations_failed_total',
+        'Total number of head truncations that failed.',
+        this.truncationFailures,
+      ),
       counter('reloads_total', 'Number of times the database reloaded block data from disk.', this.reloads),
-      counter('reloads_failures_total', 'Number of times the database failed to reloadBlocks block data from disk.', this.reloadFailures),
+      counter(
+        'reloads_failures_total',
+        'Number of times the database failed to reloadBlocks block data from disk.',
+        this.reloadFailures,
+      ),
       counter(
         'time_retentions_total',
         'The number of times that blocks were deleted because the maximum time limit was exceeded.',
@@ -104,10 +140,20 @@ export class BlockMetrics {
         'The number of times that blocks were deleted because the maximum number of bytes was exceeded.',
         this.sizeRetentions,
       ),
-      counter('stale_series_compactions_failed_total', 'Total number of stale series compactions that failed.', this.staleFailures),
-      ...[this.duration, this.staleDuration, this.cleanup, this.#chunkRange, this.#chunkSamples, this.#chunkBytes, this.collection].map(
-        familyOf,
+      counter(
+        'stale_series_compactions_failed_total',
+        'Total number of stale series compactions that failed.',
+        this.staleFailures,
       ),
+      ...[
+        this.duration,
+        this.staleDuration,
+        this.cleanup,
+        this.#chunkRange,
+        this.#chunkSamples,
+        this.#chunkBytes,
+        this.collection,
+      ].map(familyOf),
     ]
   }
 }

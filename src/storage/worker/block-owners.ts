@@ -1,5 +1,6 @@
-// Helpers for the ownership and order of blocks. A block belongs to the shard that cut it. A foreign block, such as one that Prometheus
-// wrote, has series of all shards. It is listed with shard 0, and the first worker of every node manages its files.
+// Helpers for the ownership and order of blocks. A block belongs to the shard that cut it. A foreign block, such as one
+// that Prometheus wrote, has series of all shards. It is listed with shard 0, and the first worker of every node
+// manages its files.
 import { byPrecedence, isPartOfWindow, type BlockMeta } from '../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../tsdb/block/reader.ts'
 import type { Shard } from './shard.ts'
@@ -8,7 +9,8 @@ import { ulidFrom } from '../../tsdb/block/ulid.ts'
 /** The end of the newest window that a shard has completely written to a block. */
 export function cutUntil(blocks: Iterable<BlockReader>, shard: number): number {
   let until = -Infinity
-  for (const { meta } of blocks) if (meta.shard?.shard === shard && !isPartOfWindow(meta)) until = Math.max(until, meta.maxTime)
+  for (const { meta } of blocks)
+    if (meta.shard?.shard === shard && !isPartOfWindow(meta)) until = Math.max(until, meta.maxTime)
   return until
 }
 
@@ -23,13 +25,14 @@ export function isForeign({ shard }: BlockMeta): boolean {
 }
 
 /**
- * See `ForeignBlock.key`. The sources do not identify a block, because all parts of a split one have the same. Nor does the name alone,
- * because all servers name their blocks after their windows.
+ * See `ForeignBlock.key`. The sources do not identify a block, because all parts of a split one have the same. Nor does
+ * the name alone, because all servers name their blocks after their windows.
  */
 export function importKey(meta: BlockMeta): string {
   const { ulid, minTime, maxTime, stats } = meta
   let key = importKeys.get(meta)
-  if (key === undefined) importKeys.set(meta, (key = ulidFrom(maxTime, `${minTime} ${ulid} ${stats.numSeries} ${stats.numSamples}`)))
+  if (key === undefined)
+    importKeys.set(meta, (key = ulidFrom(maxTime, `${minTime} ${ulid} ${stats.numSeries} ${stats.numSamples}`)))
   return key
 }
 /** Each query needs the keys. */

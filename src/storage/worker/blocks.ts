@@ -1,5 +1,6 @@
-// The open blocks of one storage worker: those that its shards have cut, and foreign ones that other programs left in the data directory.
-// `reload` detects blocks that were added or removed. head-cuts.ts creates blocks, and block-compaction.ts merges them.
+// The open blocks of one storage worker: those that its shards have cut, and foreign ones that other programs left in
+// the data directory. `reload` detects blocks that were added or removed. head-cuts.ts creates blocks, and
+// block-compaction.ts merges them.
 import type { Logger } from '../../base/logger.ts'
 import { cacheBytes, memoryBudget } from '../../base/memory/memory-budget.ts'
 import type { MetricFamily } from '../../base/metrics.ts'
@@ -8,7 +9,14 @@ import { utf8Text } from '../../base/bytes.ts'
 import type { CompiledMatcher } from '../../model/matching.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { canLink, deleteBlock, setAsideBlock, visitBlocks } from '../../tsdb/block/directory.ts'
-import { encodeMeta, isOfOtherStorage, isOfStaleSeries, readMeta, repairHint, type BlockMeta } from '../../tsdb/block/meta.ts'
+import {
+  encodeMeta,
+  isOfOtherStorage,
+  isOfStaleSeries,
+  readMeta,
+  repairHint,
+  type BlockMeta,
+} from '../../tsdb/block/meta.ts'
 import { PageCache } from '../../tsdb/block/pages.ts'
 import { BlockReader } from '../../tsdb/block/reader.ts'
 import { needsIndexRepair, repairIndexVersion } from '../../tsdb/block/repair.ts'
@@ -63,7 +71,18 @@ export class WorkerBlocks {
   /** Blocks that could not be opened, with the error and, if that is readable, their meta.json. */
   readonly broken = new Map<string, Readonly<{ why: string; meta: BlockMeta | null }>>()
 
-  constructor({ disk, views, setup, log, metrics, shards, onChange, onReload, manifests, hinted }: WorkerBlocksDependencies) {
+  constructor({
+    disk,
+    views,
+    setup,
+    log,
+    metrics,
+    shards,
+    onChange,
+    onReload,
+    manifests,
+    hinted,
+  }: WorkerBlocksDependencies) {
     this.#disk = disk
     this.#views = views
     this.#setup = setup
@@ -125,7 +144,10 @@ export class WorkerBlocks {
     return [...this.#blocks.values()].filter(({ meta }) => isForeign(meta))
   }
 
-  /** The blocks of all this worker's shards, as in `of`, oldest first. So in a hive, only replicas of shard 0 list foreign blocks. */
+  /**
+   * The blocks of all this worker's shards, as in `of`, oldest first. So in a hive, only replicas of shard 0 list
+   * foreign blocks.
+   */
   ofShards(): BlockReader[] {
     return this.inOrder().filter(({ meta }) => this.#shards.has(shardOf(meta)))
   }
@@ -140,7 +162,10 @@ export class WorkerBlocks {
     return [...this.#blocks.values(), ...this.#foreign.blocks()]
   }
 
-  /** Like `all`, for callers that use the blocks' paths: a foreign block stays open here after another worker has replaced it. */
+  /**
+   * Like `all`, for callers that use the blocks' paths: a foreign block stays open here after another worker has
+   * replaced it.
+   */
   onDisk(): BlockReader[] {
     if (this.#foreign.blocks().some(({ path }) => !this.#disk.exists(path))) this.reload()
     return this.all()
@@ -159,7 +184,10 @@ export class WorkerBlocks {
         select: (matchers, startMs, endMs, hints) => block.selectCompiled(matchers, startMs, endMs, hints),
       }))
     const { shardsTotal } = this.#setup
-    const hasAll = shards === null && this.#shards.size === shardsTotal && this.#shards.values().every(({ modulus }) => modulus === 1)
+    const hasAll =
+      shards === null &&
+      this.#shards.size === shardsTotal &&
+      this.#shards.values().every(({ modulus }) => modulus === 1)
     if (hasAll && this.#setup.hive === undefined) return this.#parts
     return this.#parts.flatMap((part) => {
       if (part.shard === null) {
@@ -189,16 +217,23 @@ export class WorkerBlocks {
     return owner !== undefined && isWide(meta, owner) ? owner : null
   }
 
-  /** The size of a block for retention. A wide block counts in part, because its files are shared and it is about to shrink. */
+  /**
+   * The size of a block for retention. A wide block counts in part, because its files are shared and it is about to
+   * shrink.
+   */
   sizeOf(block: BlockReader): number {
     if (block.meta.compaction.hints.includes(repairHint)) {
       // Duplicates that compaction is about to remove must not make retention delete history.
-      const others = [...this.of(shardOf(block.meta))].filter((one) => one !== block && overlaps(spanOf(one.meta), spanOf(block.meta)))
+      const others = [...this.of(shardOf(block.meta))].filter(
+        (one) => one !== block && overlaps(spanOf(one.meta), spanOf(block.meta)),
+      )
       return Math.max(0, block.sizeBytes - others.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0))
     }
     const owner = this.ownerOfWide(block)
     if (owner === null) return block.sizeBytes
-    return Math.ceil((block.sizeBytes * Math.max(this.#setup.shardsTotal, block.meta.shard!.generation)) / owner.modulus)
+    return Math.ceil(
+      (block.sizeBytes * Math.max(this.#setup.shardsTotal, block.meta.shard!.generation)) / owner.modulus,
+    )
   }
 
   /** Hides deleted samples in foreign blocks until the worker that manages them has written the tombstones. */
@@ -206,7 +241,9 @@ export class WorkerBlocks {
     this.#foreign.hide(deletions)
   }
 
-  /** Hard-links the files of a shard's blocks and of the foreign blocks that it reads. Returns them with their sizes. */
+  /**
+   * Hard-links the files of a shard's blocks and of the foreign blocks that it reads. Returns them with their sizes.
+   */
   linkTo(shard: number, directory: string): CopiedFile[] {
     const isRead = (block: BlockReader): boolean =>
       isForeign(block.meta) ? this.#readersOf(block).some(({ id }) => id === shard) : shardOf(block.meta) === shard
@@ -236,14 +273,21 @@ export class WorkerBlocks {
     return this.parts().some((part) => part.minTime <= endMs && part.maxTime >= startMs)
   }
 
-  /** The end of the newest window that this shard has written to a block. A shard that has lost its snapshot resumes from there. */
+  /**
+   * The end of the newest window that this shard has written to a block. A shard that has lost its snapshot resumes
+   * from there.
+   */
   cutUntil(shard: number): number {
     return cutUntil(this.#blocks.values(), shard)
   }
 
-  /** Whether the block, or one compacted from it, is open. A damaged block is renamed, so that it can be written again from the head. */
+  /**
+   * Whether the block, or one compacted from it, is open. A damaged block is renamed, so that it can be written again
+   * from the head.
+   */
   isPresent(ulid: string): boolean {
-    for (const { meta } of this.#blocks.values()) if (meta.ulid === ulid || meta.compaction.sources.includes(ulid)) return true
+    for (const { meta } of this.#blocks.values())
+      if (meta.ulid === ulid || meta.compaction.sources.includes(ulid)) return true
     const path = `${this.#setup.dataDirectory}/${ulid}`
     if (!this.#disk.exists(path)) return false
     this.add(ulid)
@@ -282,7 +326,9 @@ export class WorkerBlocks {
   /** Stops serving a block that may be open, broken or missing, and keeps its files under another name. */
   setAside(ulid: string): void {
     const { dataDirectory, worker } = this.#setup
-    const isOwn = this.#blocks.has(ulid) || this.#shards.keys().some((id) => this.#manifests.of(id).blocks.some((one) => one.ulid === ulid))
+    const isOwn =
+      this.#blocks.has(ulid) ||
+      this.#shards.keys().some((id) => this.#manifests.of(id).blocks.some((one) => one.ulid === ulid))
     const isManaged = isOwn || worker === foreignBlocksWorker || (this.broken.get(ulid)?.meta?.shard ?? null) !== null
     this.#close(ulid)
     this.#manifests.unlist(ulid)
@@ -321,8 +367,17 @@ export class WorkerBlocks {
     for (const [block, matchers] of this.#listed(selectors, startMs, endMs)) yield* block.labelNames(matchers)
   }
 
-  /** Reads one block at a time. @param onCount gets the number of a block's values before they are read, if it is known. It may throw. */
-  *labelValues(name: string, selectors: Selectors, startMs: number, endMs: number, onCount?: (values: number) => void): Iterable<string> {
+  /**
+   * Reads one block at a time.
+   * @param onCount gets the number of a block's values before they are read, if it is known. It may throw.
+   */
+  *labelValues(
+    name: string,
+    selectors: Selectors,
+    startMs: number,
+    endMs: number,
+    onCount?: (values: number) => void,
+  ): Iterable<string> {
     for (const [block, matchers] of this.#listed(selectors, startMs, endMs)) {
       if (matchers.length === 0 && !block.isDamaged) onCount?.(block.index.table.valueCount(name))
       yield* block.labelValues(name, matchers)
@@ -330,14 +385,17 @@ export class WorkerBlocks {
   }
 
   selectEach(selectors: Selectors, startMs: number, endMs: number, use: (set: SeriesSet) => void): void {
-    for (const [block, matchers] of this.#listed(selectors, startMs, endMs)) use(block.selectCompiled(matchers, startMs, endMs))
+    for (const [block, matchers] of this.#listed(selectors, startMs, endMs))
+      use(block.selectCompiled(matchers, startMs, endMs))
   }
 
   /** Each block in the range with each selector. */
   *#listed(selectors: Selectors, startMs: number, endMs: number): Iterable<[BlockReader, readonly CompiledMatcher[]]> {
     // In a hive, shard 0 may have imported a foreign block that other shards still read.
     const isListed = (block: BlockReader): boolean =>
-      isForeign(block.meta) && this.#setup.hive !== undefined ? this.#readersOf(block).length > 0 : this.#shards.has(shardOf(block.meta))
+      isForeign(block.meta) && this.#setup.hive !== undefined
+        ? this.#readersOf(block).length > 0
+        : this.#shards.has(shardOf(block.meta))
     for (const block of [...this.all(), ...(this.#hinted?.blocks() ?? [])]) {
       if (endMs < block.meta.minTime || startMs >= block.meta.maxTime || !isListed(block)) continue
       for (const matchers of selectors.length === 0 ? [[]] : selectors) yield [block, matchers]
@@ -357,14 +415,19 @@ export class WorkerBlocks {
     return this.#metrics.families(this.#blocks.size, bytes)
   }
 
-  /** Opens blocks that were added to the directory, and closes removed ones. Must also be called when the worker gains or loses a shard. */
+  /**
+   * Opens blocks that were added to the directory, and closes removed ones. Must also be called when the worker gains
+   * or loses a shard.
+   */
   reload(): void {
     this.#metrics.reloads++
     const present = new Set(visitBlocks(this.#disk, this.#setup.dataDirectory, (ulid) => this.add(ulid)))
     for (const [ulid, block] of this.#blocks) if (!present.has(ulid)) this.#forget(block)
     for (const ulid of this.broken.keys()) if (!present.has(ulid)) this.broken.delete(ulid)
     // a crash may have left the sources of a compaction next to its result
-    const intact = [...this.#blocks.values()].filter(({ meta }) => !this.#manifests.losses.some(({ block }) => block === meta.ulid))
+    const intact = [...this.#blocks.values()].filter(
+      ({ meta }) => !this.#manifests.losses.some(({ block }) => block === meta.ulid),
+    )
     const parents = new Set(intact.flatMap(({ meta }) => meta.compaction.parents.map(({ ulid }) => ulid)))
     for (const block of this.#blocks.values()) {
       if (parents.has(block.meta.ulid) || block.meta.compaction.deletable) this.remove(block)
@@ -391,8 +454,8 @@ export class WorkerBlocks {
   }
 
   /**
-   * Opens a block that this worker has just written. If that fails, deletes it and throws, so that the caller keeps the source of its
-   * samples. Left on disk, the block would be opened later, without the deletions in between.
+   * Opens a block that this worker has just written. If that fails, deletes it and throws, so that the caller keeps the
+   * source of its samples. Left on disk, the block would be opened later, without the deletions in between.
    */
   addWritten(ulid: string): BlockReader {
     this.add(ulid)

@@ -1,5 +1,5 @@
-// Serves remote reads that accept chunks, which take a tenth of the memory of raw samples. It reads each series from the head and the
-// blocks, encodes it again, and pauses regularly for other work.
+// Serves remote reads that accept chunks, which take a tenth of the memory of raw samples. It reads each series from
+// the head and the blocks, encodes it again, and pauses regularly for other work.
 import { PromhiveError } from '../../base/errors.ts'
 import { compareLabels } from '../../model/labels.ts'
 import { SampleColumns } from '../../model/samples.ts'
@@ -24,14 +24,16 @@ export function* chunksOf(
     const columns = new SampleColumns()
     let bytes = 0
     for (let i = 0; i < set.length; i++) {
-      if ((i & 31) === 0 && context.cancelled()) throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
+      if ((i & 31) === 0 && context.cancelled())
+        throw new PromhiveError('QUERY_CANCELED', 'query was canceled in remote read')
       set.read(i, columns)
       if (columns.length === 0) continue
       // the remote read protocol has no chunk encodings with start times
       columns.startTimes = null
       const chunks = encodeChunks(columns)
       for (const chunk of chunks) bytes += chunk.bytes.length
-      if (bytesMax > 0 && bytes > bytesMax) throw new PromhiveError('TOO_LARGE', `the answer has more than ${bytesMax} bytes`, { bytesMax })
+      if (bytesMax > 0 && bytes > bytesMax)
+        throw new PromhiveError('TOO_LARGE', `the answer has more than ${bytesMax} bytes`, { bytesMax })
       const series = { labels: set.labels(i), chunks }
       // twice, because the main thread gets a copy
       context.memory.reserve(2 * copiedBytes(series))

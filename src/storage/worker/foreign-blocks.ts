@@ -1,6 +1,6 @@
-// Reads foreign blocks: those written by Prometheus or another program, which contain series of all shards. The first worker of each node
-// manages their files. Each worker reads only its own shards' series from them, so that all samples of a series come from one worker.
-// The same hash filter applies to the blocks that a shard wrote before it split.
+// Reads foreign blocks: those written by Prometheus or another program, which contain series of all shards. The first
+// worker of each node manages their files. Each worker reads only its own shards' series from them, so that all samples
+// of a series come from one worker. The same hash filter applies to the blocks that a shard wrote before it split.
 import { ByteWriter } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -41,7 +41,8 @@ export class ForeignBlocks {
   open(ulid: string): boolean {
     const { disk, cache, directory } = this.#deps
     const path = `${directory}/${ulid}`
-    // a deletion that widens an earlier one may leave the size unchanged, and the file's own checksum would make this one constant
+    // a deletion that widens an earlier one may leave the size unchanged, and the file's own checksum would make this
+    // one constant
     const tombstones = disk.exists(`${path}/tombstones`) ? disk.read(`${path}/tombstones`) : new Uint8Array(0)
     const deleted = crc32c(tombstones, 0, Math.max(0, tombstones.length - 4))
     if (this.#open.get(ulid)?.deleted === deleted) return false
@@ -96,7 +97,8 @@ export type HashFilter = Readonly<{ total: number; isMeant: (remainder: number) 
 /** @param shardsTotal the modulus of shards that have never split. */
 export function hashFilterOf(shards: readonly Pick<Shard, 'id' | 'modulus'>[], shardsTotal: number): HashFilter {
   const mask = new Uint8Array(Math.max(shardsTotal, largest(shards.map(({ modulus }) => modulus))))
-  for (const { id, modulus } of shards) for (let at = id; at < mask.length; at += Math.max(shardsTotal, modulus)) mask[at] = 1
+  for (const { id, modulus } of shards)
+    for (let at = id; at < mask.length; at += Math.max(shardsTotal, modulus)) mask[at] = 1
   return { total: mask.length, isMeant: (remainder) => mask[remainder] === 1 }
 }
 
@@ -112,7 +114,10 @@ export function hashOfLabels(labels: Labels): number {
 }
 
 /** Limits a part to the series that pass a filter. */
-export function filteredPart({ block, minTime, maxTime, isRetired = false }: BlockPart, filter: HashFilter): SeriesPart {
+export function filteredPart(
+  { block, minTime, maxTime, isRetired = false }: BlockPart,
+  filter: HashFilter,
+): SeriesPart {
   const select: SeriesPart['select'] = (matchers, startMs, endMs, hints) =>
     block.selectCompiled(matchers, startMs, endMs, hints).filtered((ref) => passes(filter, block.labelsOf(ref)))
   return { minTime, maxTime, isRetired, select }

@@ -1,5 +1,5 @@
-// Runs the background jobs that write head samples to blocks: for windows that have passed, for stale series and, on request, for whole
-// heads. This file starts, retries and cancels the jobs; block-cut.ts does the writing.
+// Runs the background jobs that write head samples to blocks: for windows that have passed, for stale series and, on
+// request, for whole heads. This file starts, retries and cancels the jobs; block-cut.ts does the writing.
 import type { Logger } from '../../base/logger.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { finishSteps, type Steps } from '../../base/steps.ts'
@@ -60,7 +60,14 @@ export class HeadCuts {
   constructor(deps: HeadCutsDependencies) {
     const { disk, clock, metrics, setup } = deps
     this.#deps = deps
-    this.#cut = new BlockCut({ disk, clock, metrics, segmentBytesMax: setup.blockSegmentBytesMax, hive: setup.hive, salt: setup.salt })
+    this.#cut = new BlockCut({
+      disk,
+      clock,
+      metrics,
+      segmentBytesMax: setup.blockSegmentBytesMax,
+      hive: setup.hive,
+      salt: setup.salt,
+    })
     this.setOptions(setup.blocks)
   }
 
@@ -89,8 +96,8 @@ export class HeadCuts {
   }
 
   /**
-   * Begins to write the passed windows of a shard, and out-of-order samples, to blocks. `done` is called at the end, even after an error.
-   * Samples that could not be written remain in the head, and are written later.
+   * Begins to write the passed windows of a shard, and out-of-order samples, to blocks. `done` is called at the end,
+   * even after an error. Samples that could not be written remain in the head, and are written later.
    */
   startCut(shard: Shard, done: () => void): void {
     const name = `cut ${shard.id}`
@@ -116,8 +123,8 @@ export class HeadCuts {
   }
 
   /**
-   * Starts writing the series that were stale at record `offset` to separate blocks, and dropping them from the head. During a replay this
-   * is synchronous, so that later records have the same results as they had originally.
+   * Starts writing the series that were stale at record `offset` to separate blocks, and dropping them from the head.
+   * During a replay this is synchronous, so that later records have the same results as they had originally.
    */
   startStaleCut(shard: Shard, offset: number, replaying: boolean): void {
     const name = `stale cut ${shard.id}`
@@ -127,22 +134,28 @@ export class HeadCuts {
     const stale = shard.endedSeries()
     if (stale.length === 0) return
     const steps = this.#retire(shard, stale, offset, 'stale')
-    this.#deps.jobs.start(name, this.#reported(shard, stale.length, steps), { urgent: true, done: () => (shard.retiring = null) })
+    this.#deps.jobs.start(name, this.#reported(shard, stale.length, steps), {
+      urgent: true,
+      done: () => (shard.retiring = null),
+    })
     if (replaying) this.#deps.jobs.finish(name)
   }
 
   /**
-   * Removes the series that no longer count for the limits from the head. Those with samples are written to blocks first. This is
-   * synchronous during a replay, and when new series arrive faster than it makes room.
+   * Removes the series that no longer count for the limits from the head. Those with samples are written to blocks
+   * first. This is synchronous during a replay, and when new series arrive faster than it makes room.
    * @param all the shards that share the head.
    */
   removeUnused(shard: Shard, replaying: boolean, all: readonly Shard[]): void {
     const { jobs } = this.#deps
     const name = `stale cut ${shard.id}`
     if (this.#hasJustFailed(shard)) return
-    if (!jobs.has(name)) jobs.start(name, this.#unusedSteps(shard), { urgent: true, done: () => (shard.retiring = null) })
-    // All shards fill up at the same time. Cutting one makes room for the others, so that scrapes and rules need not wait for all cuts
-    const isShort = (shards: readonly Shard[]): boolean => shards.reduce((sum, { limiter }) => sum + (limiter.spareBytes ?? 0), 0) < 0
+    if (!jobs.has(name))
+      jobs.start(name, this.#unusedSteps(shard), { urgent: true, done: () => (shard.retiring = null) })
+    // All shards fill up at the same time. Cutting one makes room for the others, so that scrapes and rules need not
+    // wait for all cuts
+    const isShort = (shards: readonly Shard[]): boolean =>
+      shards.reduce((sum, { limiter }) => sum + (limiter.spareBytes ?? 0), 0) < 0
     if (!replaying && !(isShort([shard]) && isShort(all))) return
     jobs.finish(`cut ${shard.id}`)
     jobs.finish(name)
@@ -188,7 +201,10 @@ export class HeadCuts {
     yield* this.#retire(shard, retired, shard.applied, 'retired')
   }
 
-  /** Marks series as retiring, and returns the steps that move them to blocks. A replay trusts any block that has the same name. */
+  /**
+   * Marks series as retiring, and returns the steps that move them to blocks. A replay trusts any block that has the
+   * same name.
+   */
   #retire(shard: Shard, members: readonly number[], offset: number, why: string): Steps {
     const { clock, deletions } = this.#deps
     // A replay may choose other series at this offset
@@ -196,7 +212,13 @@ export class HeadCuts {
     // A replay repeats unfinished deletions in these blocks, which hides the samples that were appended after them
     const unique = deletions.retry(shard.id) ? '' : ` ${clock.nowMs()}`
     shard.retiring = new Set(members)
-    return this.#cut.staleSeries(shard, new Set(members), offset, this.#target(shard), `${members.length} ${why} series ${digest}${unique}`)
+    return this.#cut.staleSeries(
+      shard,
+      new Set(members),
+      offset,
+      this.#target(shard),
+      `${members.length} ${why} series ${digest}${unique}`,
+    )
   }
 
   /** Runs a cut of `count` stale series, and reports how it ends. */
@@ -210,7 +232,10 @@ export class HeadCuts {
     } catch (thrown) {
       this.#deps.metrics.staleFailures++
       this.#afterMs.set(shard.id, this.#deps.clock.monotonicMs() + cutRetryMs)
-      this.#deps.log.error({ shard: shard.id, series: count, err: messageOf(thrown) }, 'cannot cut stale series: they stay in the head')
+      this.#deps.log.error(
+        { shard: shard.id, series: count, err: messageOf(thrown) },
+        'cannot cut stale series: they stay in the head',
+      )
     }
   }
 
@@ -226,7 +251,13 @@ export class HeadCuts {
       shard.retiring = new Set(takesAll ? shard.members().filter((series) => !head.outOfOrder.has(series)) : ended)
       try {
         finishSteps(
-          this.#cut.staleSeries(shard, shard.retiring, shard.applied, this.#target(shard), takesAll ? 'all series' : 'ended series'),
+          this.#cut.staleSeries(
+            shard,
+            shard.retiring,
+            shard.applied,
+            this.#target(shard),
+            takesAll ? 'all series' : 'ended series',
+          ),
         )
       } finally {
         shard.retiring = null
@@ -247,7 +278,10 @@ export class HeadCuts {
     }
   }
 
-  /** The next window may have samples that were appended after a deletion, so a replay must not repeat that deletion in its block. */
+  /**
+   * The next window may have samples that were appended after a deletion, so a replay must not repeat that deletion in
+   * its block.
+   */
   #finishDeletions({ id, retiring }: Shard): void {
     const { deletions, jobs } = this.#deps
     if (deletions.retry(id) || retiring === null) return
@@ -277,7 +311,10 @@ export class HeadCuts {
     this.#deps.onCut()
   }
 
-  /** Makes a TSDB snapshot in `directory`: writes the heads as one block, and hard-links all blocks, including those cut meanwhile. */
+  /**
+   * Makes a TSDB snapshot in `directory`: writes the heads as one block, and hard-links all blocks, including those cut
+   * meanwhile.
+   */
   snapshotTo(directory: string, heads: readonly Shard[]): Promise<void> {
     const closing = new PromhiveError('UNAVAILABLE', 'cannot make a snapshot: the storage is closing')
     return this.#deps.jobs.promised(`snapshot ${directory}`, closing, this.#snapshotSteps(directory, heads))

@@ -3,9 +3,15 @@ import { singleMetric, type MetricFamily } from '../../base/metrics.ts'
 import type { ChunkStore } from '../../tsdb/head/chunk-store.ts'
 import type { WorkerSnapshots } from './snapshots.ts'
 
-export function headFamilies(chunks: ChunkStore, snapshotsDamaged: number, { written, failed }: WorkerSnapshots): MetricFamily[] {
-  const counter = (name: string, help: string, value: number): MetricFamily => singleMetric('counter', name, help, value)
-  // head snapshots count as Prometheus' checkpoints: the log before them is not needed, and a new one replaces the one before the last
+export function headFamilies(
+  chunks: ChunkStore,
+  snapshotsDamaged: number,
+  { written, failed }: WorkerSnapshots,
+): MetricFamily[] {
+  const counter = (name: string, help: string, value: number): MetricFamily =>
+    singleMetric('counter', name, help, value)
+  // head snapshots count as Prometheus' checkpoints: the log before them is not needed, and a new one replaces the one
+  // before the last
   const checkpoints = (name: string, help: string, value: number): MetricFamily =>
     counter(`prometheus_tsdb_checkpoint_${name}_total`, help, value)
   return [
@@ -13,9 +19,21 @@ export function headFamilies(chunks: ChunkStore, snapshotsDamaged: number, { wri
     checkpoints('creations_failed', 'Total number of checkpoint creations that failed.', failed),
     checkpoints('deletions', 'Total number of checkpoint deletions attempted.', written),
     checkpoints('deletions_failed', 'Total number of checkpoint deletions that failed.', 0),
-    counter('prometheus_tsdb_mmap_chunk_corruptions_total', 'Total number of memory-mapped chunk corruptions.', chunks.segmentsLost),
-    counter('prometheus_tsdb_snapshot_replay_error_total', 'Total number snapshot replays that failed.', snapshotsDamaged),
-    counter('promhive_head_chunks_lost_total', 'Full chunks of the head that were lost to damaged files.', chunks.chunksLost),
+    counter(
+      'prometheus_tsdb_mmap_chunk_corruptions_total',
+      'Total number of memory-mapped chunk corruptions.',
+      chunks.segmentsLost,
+    ),
+    counter(
+      'prometheus_tsdb_snapshot_replay_error_total',
+      'Total number snapshot replays that failed.',
+      snapshotsDamaged,
+    ),
+    counter(
+      'promhive_head_chunks_lost_total',
+      'Full chunks of the head that were lost to damaged files.',
+      chunks.chunksLost,
+    ),
     counter('promhive_head_chunk_writes_failed_total', 'Writes of full head chunks that failed.', chunks.failedWrites),
     counter('promhive_head_snapshots_failed_total', 'Head snapshots that could not be written.', failed),
   ]

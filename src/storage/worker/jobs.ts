@@ -1,5 +1,6 @@
-// Runs a storage worker's background jobs, such as snapshots and compactions, in time slices between records and requests. A job is a
-// generator. Urgent jobs run first, one after the other; while one waits for the disk, a non-urgent job may run.
+// Runs a storage worker's background jobs, such as snapshots and compactions, in time slices between records and
+// requests. A job is a generator. Urgent jobs run first, one after the other; while one waits for the disk, a
+// non-urgent job may run.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Pause, Steps } from '../../base/steps.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -39,7 +40,8 @@ export class WorkerJobs {
 
   /** Runs a job, before others if it is urgent. Rejects with its error, or with `closing` if it is cancelled. */
   promised<T>(name: string, closing: Error, steps: Steps<T>, urgent = true): Promise<T> {
-    if (this.has(name)) return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot start the job "${name}": it is already running`))
+    if (this.has(name))
+      return Promise.reject(new PromhiveError('UNAVAILABLE', `cannot start the job "${name}": it is already running`))
     const done = Promise.withResolvers<T>()
     let outcome: { result: T } | { failure: unknown } = { failure: closing }
     const guarded = function* (): Steps {

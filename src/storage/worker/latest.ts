@@ -1,4 +1,5 @@
-// Reads the newest sample of each series, for /federate. That may be all series of the head, so it pauses for other requests.
+// Reads the newest sample of each series, for /federate. That may be all series of the head, so it pauses for other
+// requests.
 import type { MemoryAccount } from '../../base/query-memory/account.ts'
 import { copiedBytes, labelSetBytes } from '../../base/query-memory/estimate.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -10,7 +11,11 @@ import { storedSeries } from './stored-series.ts'
 import type { LatestResponse, SelectRequest } from '../shared/operations.ts'
 import type { RequestContext, WorkerResponse, WorkerState } from './state.ts'
 
-export function* latestOf(state: WorkerState, request: SelectRequest, context: RequestContext): Steps<WorkerResponse<LatestResponse>> {
+export function* latestOf(
+  state: WorkerState,
+  request: SelectRequest,
+  context: RequestContext,
+): Steps<WorkerResponse<LatestResponse>> {
   const { shards, memory } = context
   const view = state.head.views.open()
   try {
@@ -21,7 +26,10 @@ export function* latestOf(state: WorkerState, request: SelectRequest, context: R
   }
 }
 
-/** The newest sample of every series in the range, unless the series has ended. With a limit, that of any so many series. */
+/**
+ * The newest sample of every series in the range, unless the series has ended. With a limit, that of any so many
+ * series.
+ */
 function* latest(
   source: SeriesSource,
   { matchers, startMs, endMs, limit }: SelectRequest,

@@ -1,4 +1,5 @@
-// Reports how much of the series limits the shards of a storage worker use. The report does not affect which series are admitted.
+// Reports how much of the series limits the shards of a storage worker use. The report does not affect which series are
+// admitted.
 import { largest } from '../../base/extremes.ts'
 import type { SeriesLimits } from '../../model/series-limits.ts'
 import type { Head } from '../../tsdb/head/head.ts'
@@ -6,15 +7,23 @@ import { headBytes } from '../../tsdb/head/series-usage.ts'
 import type { LimitUsage } from '../shared/operations.ts'
 import type { Shard } from './shard.ts'
 
-/** A worker reports more groups than users see, because a group that is among the fullest in total may not be so in this worker. */
+/**
+ * A worker reports more groups than users see, because a group that is among the fullest in total may not be so in this
+ * worker.
+ */
 const groupsMax = 300
 
-export function limitUsage(head: Head, shards: ReadonlyMap<number, Shard>, { seriesMax, labels }: SeriesLimits): LimitUsage {
+export function limitUsage(
+  head: Head,
+  shards: ReadonlyMap<number, Shard>,
+  { seriesMax, labels }: SeriesLimits,
+): LimitUsage {
   const limiters = Array.from(shards.values(), ({ limiter }) => limiter)
   const usages = Array.from({ length: largest([-1, ...shards.keys()]) + 1 }, (_, id) => shards.get(id)?.limiter.usage)
   const groups = labels.flatMap(({ by, seriesMax: usual, except }) => {
     const exceptions = new Map(except)
-    const limitOf = (pair: number): number => (exceptions.size === 0 ? usual : (exceptions.get(head.pairs.value(pair)) ?? usual))
+    const limitOf = (pair: number): number =>
+      exceptions.size === 0 ? usual : (exceptions.get(head.pairs.value(pair)) ?? usual)
     const counted = head.pairs.pairsOf(by).map((pair) => {
       const list = head.postings.list(pair)
       let used = 0

@@ -1,5 +1,5 @@
-// Loads a valid snapshot that an older version could not read and renamed to `damaged-snapshot-…`, so that its samples can be recovered
-// (src/data-directory/older-snapshots.ts). It goes into a separate head, and no file is changed.
+// Loads a valid snapshot that an older version could not read and renamed to `damaged-snapshot-…`, so that its samples
+// can be recovered (src/data-directory/older-snapshots.ts). It goes into a separate head, and no file is changed.
 import { PromhiveError } from '../../base/errors.ts'
 import { silentLogger } from '../../base/logger.ts'
 import { SampleColumns } from '../../model/samples.ts'
@@ -22,7 +22,9 @@ export class SetAsideSnapshot {
   readonly shard: Shard
   /** Offset of the last record in the snapshot. */
   readonly offset: number
-  /** Number of full chunks whose files are gone. A server removes them after two snapshots that do not refer to them. */
+  /**
+   * Number of full chunks whose files are gone. A server removes them after two snapshots that do not refer to them.
+   */
   readonly chunksLost: number
 
   private constructor(shard: Shard, chunksLost: number) {
@@ -47,8 +49,8 @@ export class SetAsideSnapshot {
       const shard = restore(bytes, `${directory}/chunks`)
       const { chunks } = shard.head
       if (haveExpectedTimes(chunks)) return new SetAsideSnapshot(shard, chunks.chunksLost)
-      // The files were removed, and their numbers reused for chunks of other series. With a directory that does not exist, all chunks read
-      // as empty.
+      // The files were removed, and their numbers reused for chunks of other series. With a directory that does not
+      // exist, all chunks read as empty.
       return new SetAsideSnapshot(restore(bytes, `${directory}/no-chunks`), chunks.live)
     } catch (thrown) {
       if (thrown instanceof PromhiveError) return null
@@ -57,8 +59,8 @@ export class SetAsideSnapshot {
   }
 
   /**
-   * Whether the log still has the snapshot's last record. A log that was deleted and recreated has a different record, with newer samples,
-   * at that offset.
+   * Whether the log still has the snapshot's last record. A log that was deleted and recreated has a different record,
+   * with newer samples, at that offset.
    */
   async isContinuedBy(log: ShardLog): Promise<boolean> {
     const { shard, offset } = this
@@ -67,14 +69,18 @@ export class SetAsideSnapshot {
     await eachRecord(log, shard.id, offset, ({ publisher, sequence, bytes }) => {
       const { times, length, histograms } = decodeWriteBatch(bytes)
       const isOld = (timeMs: number): boolean => timeMs <= shard.maxTime
-      isSame = shard.hasPassed(publisher, sequence) && times.subarray(0, length).every(isOld) && histograms.every((h) => isOld(h.timeMs))
+      isSame =
+        shard.hasPassed(publisher, sequence) &&
+        times.subarray(0, length).every(isOld) &&
+        histograms.every((h) => isOld(h.timeMs))
       return false
     })
     return isSame
   }
 
   /**
-   * Applies the remaining records of the publishers in the snapshot, whose refs only the snapshot can resolve, and all later deletions.
+   * Applies the remaining records of the publishers in the snapshot, whose refs only the snapshot can resolve, and all
+   * later deletions.
    * @param log must continue the snapshot.
    * @returns false if a record cannot be read, so that a deletion may be missing.
    */
@@ -90,7 +96,12 @@ export class SetAsideSnapshot {
 }
 
 /** Visits records until `visit` returns false. Returns false if one cannot be read. */
-async function eachRecord(log: ShardLog, shard: number, from: number, visit: (record: LogRecord) => boolean): Promise<boolean> {
+async function eachRecord(
+  log: ShardLog,
+  shard: number,
+  from: number,
+  visit: (record: LogRecord) => boolean,
+): Promise<boolean> {
   try {
     for await (const record of log.read(shard, from)) if (!visit(record)) break
     return true

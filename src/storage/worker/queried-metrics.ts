@@ -1,5 +1,6 @@
-// Remembers which metrics have been read, so that the cardinality page can mark those that nobody uses. It keeps selectors rather than
-// series, which costs a query one entry in a map. In a hive, the queries of all nodes pass through here.
+// Remembers which metrics have been read, so that the cardinality page can mark those that nobody uses. It keeps
+// selectors rather than series, which costs a query one entry in a map. In a hive, the queries of all nodes pass
+// through here.
 import { metricNameLabel } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers } from '../../model/matching.ts'
@@ -9,7 +10,9 @@ import { selectSeries } from '../../tsdb/head/select.ts'
 import type { QueriedResponse } from '../shared/operations.ts'
 import type { MetricRead, QueriedState } from '../shared/inherited-state.ts'
 
-/** How many metric names are remembered, how many selectors without a fixed name, and how many characters each may have. */
+/**
+ * How many metric names are remembered, how many selectors without a fixed name, and how many characters each may have.
+ */
 const namesMax = 20_000
 const selectorsMax = 200
 const lengthMax = 4_096
@@ -17,10 +20,14 @@ const lengthMax = 4_096
 const charactersMax = 2_000_000
 const rememberedMs = 7 * 86_400_000
 
-/** A query uses only the metrics that it names. One such as `count({job="a"})` would otherwise make all of them look used. */
+/**
+ * A query uses only the metrics that it names. One such as `count({job="a"})` would otherwise make all of them look
+ * used.
+ */
 export function namesMetrics(matchers: readonly Matcher[]): boolean {
   return matchers.some(
-    ({ name, kind, value }) => name === metricNameLabel && (kind === '=' || (kind === '=~' && value !== '.+' && value !== '.*')),
+    ({ name, kind, value }) =>
+      name === metricNameLabel && (kind === '=' || (kind === '=~' && value !== '.+' && value !== '.*')),
   )
 }
 
@@ -81,7 +88,10 @@ export class QueriedMetrics {
 
   lastReads(head: Head, metrics: readonly string[]): QueriedResponse {
     const sinceMs = Math.max(this.#sinceMs, this.#clock.nowMs() - rememberedMs)
-    const selectors = Array.from(this.#selectors.byKey.values(), ({ matchers, atMs }) => ({ matchers: compileMatchers(matchers), atMs }))
+    const selectors = Array.from(this.#selectors.byKey.values(), ({ matchers, atMs }) => ({
+      matchers: compileMatchers(matchers),
+      atMs,
+    }))
     const lastMs = metrics.map((metric) => {
       const named = compileMatchers([{ name: metricNameLabel, kind: '=', value: metric }])
       const selector = selectors.findLast(
@@ -96,6 +106,7 @@ export class QueriedMetrics {
   }
 
   #remember(reads: RecentReads, key: string, matchers: readonly Matcher[]): void {
-    if (key.length <= lengthMax) this.#sinceMs = Math.max(this.#sinceMs, reads.add(key, { matchers, atMs: this.#clock.nowMs() }))
+    if (key.length <= lengthMax)
+      this.#sinceMs = Math.max(this.#sinceMs, reads.add(key, { matchers, atMs: this.#clock.nowMs() }))
   }
 }

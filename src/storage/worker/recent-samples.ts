@@ -1,5 +1,6 @@
-// Remembers which record brought each sample of the last seconds, so that a query can leave out unfinished appends (shared/isolation.ts).
-// The series and times of all entries are in a ring, which grows with the rate of samples, up to about one entry for each series.
+// Remembers which record brought each sample of the last seconds, so that a query can leave out unfinished appends
+// (shared/isolation.ts). The series and times of all entries are in a ring, which grows with the rate of samples, up to
+// about one entry for each series.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import type { Clock } from '../../ports/clock.ts'
 import { verdict } from '../../pairs/series-state.ts'
@@ -28,7 +29,10 @@ export class RecentSamples {
   #times = new Float64Array(256)
   #end = 0
 
-  /** @param isInHive the log of a hive doubles the appender's sequence numbers (src/replication/writing/shard-writer.ts). */
+  /**
+   * @param isInHive the log of a hive doubles the appender's sequence numbers
+   * (src/replication/writing/shard-writer.ts).
+   */
   constructor(head: Head, clock: Pick<Clock, 'monotonicMs'>, isInHive: boolean) {
     this.#head = head
     this.#clock = clock
@@ -67,7 +71,8 @@ export class RecentSamples {
 
   #expire(nowMs: number): void {
     const records = this.#records
-    while (records.length > recordsMax || (records.length > 0 && nowMs - records[0]!.appliedMs > this.#hiddenMsMax)) records.shift()
+    while (records.length > recordsMax || (records.length > 0 && nowMs - records[0]!.appliedMs > this.#hiddenMsMax))
+      records.shift()
   }
 
   /** Returns false for a record that is larger than the ring, which is empty then. */
@@ -85,7 +90,9 @@ export class RecentSamples {
   /** The newest time that a query may see, for the series that have hidden samples; null if there are none. */
   capsOf(isolation: Isolation = []): SeriesCaps | null {
     const mayHide = isolation.some(({ publisher, sequences, unfinished }) => {
-      return unfinished.length > 0 || this.#newest.get(publisher)?.some((sequence, shard) => sequence > sequences[shard]!)
+      return (
+        unfinished.length > 0 || this.#newest.get(publisher)?.some((sequence, shard) => sequence > sequences[shard]!)
+      )
     })
     if (!mayHide) return null
     this.#expire(this.#clock.monotonicMs())

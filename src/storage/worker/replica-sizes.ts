@@ -14,7 +14,8 @@ export function replicaSizes({ shards, blocks, head, ports }: WorkerState): Repl
     for (const block of blocks.of(shard)) {
       if (isForeign(block.meta)) continue
       const { sizeBytes, index, path } = block
-      // Both halves may need every symbol and label pair. A pair has an entry in the table, and a list header that is about as large.
+      // Both halves may need every symbol and label pair. A pair has an entry in the table, and a list header that is
+      // about as large.
       const pairBytes = 2 * (ports.disk.stat(`${path}/index`).sizeBytes - index.toc.postingsTable)
       const repeatedBytes = Math.min(sizeBytes, index.toc.series + pairBytes + blockOverheadBytes)
       // A wide block counts with the size that it will have once it is rewritten.

@@ -1,5 +1,5 @@
-// Sorts series by their labels, as a block requires, in short steps. To avoid most string comparisons, the distinct label pairs are sorted
-// once, and series are then compared by the ranks of their pairs.
+// Sorts series by their labels, as a block requires, in short steps. To avoid most string comparisons, the distinct
+// label pairs are sorted once, and series are then compared by the ranks of their pairs.
 import { growTo } from '../../base/grow-column.ts'
 import { freeColumn } from '../../base/short-lived-columns.ts'
 import { sortSteps, type Steps } from '../../base/steps.ts'
@@ -7,7 +7,10 @@ import type { Shard } from './shard.ts'
 
 const seriesPerStep = 4096
 
-/** The series of some shards, sorted by labels. Series created meanwhile may be missing; they have no samples in a passed window. */
+/**
+ * The series of some shards, sorted by labels. Series created meanwhile may be missing; they have no samples in a
+ * passed window.
+ */
 export function* seriesByLabels(shards: readonly Shard[], among?: Pick<ReadonlySet<number>, 'has'>): Steps<number[]> {
   const [first] = shards
   if (first === undefined) return []

@@ -4,7 +4,10 @@ import { labelSetBytes } from '../../base/query-memory/estimate.ts'
 import { compareLabels, labelsKey, type Labels } from '../../model/labels.ts'
 import type { SeriesSet } from '../../model/samples.ts'
 
-/** With a limit, this many series are still collected, so that a short list has the first ones in the order of their labels. */
+/**
+ * With a limit, this many series are still collected, so that a short list has the first ones in the order of their
+ * labels.
+ */
 const sortedMax = 20_000
 
 export class SeriesList {
@@ -25,7 +28,8 @@ export class SeriesList {
       const key = labelsKey(labels)
       if (found.has(key)) continue
       const bytes = labelSetBytes(labels) + key.length
-      // Estimating from the first series makes a request that is too large fail at once, and tells how much memory it needs in all.
+      // Estimating from the first series makes a request that is too large fail at once, and tells how much memory it
+      // needs in all.
       if (found.size === 0) this.#memory.expect(bytes * Math.min(set.length, this.#seriesMax))
       this.#memory.reserve(bytes)
       found.set(key, labels)

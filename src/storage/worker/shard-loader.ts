@@ -66,7 +66,10 @@ export class ShardLoader {
     schedule.opened(id, found?.series ?? 0)
     head.chunks.sweep(id)
     shards.set(id, shard)
-    const publisher = Array.from(shard.publishers.keys(), (key) => key % publisherEpochs).reduce((a, b) => Math.max(a, b), 0)
+    const publisher = Array.from(shard.publishers.keys(), (key) => key % publisherEpochs).reduce(
+      (a, b) => Math.max(a, b),
+      0,
+    )
     // the main thread reads this shard's log while the other shards are loaded
     const modulus = this.#modulusOf(shard, least)
     const size = { headBytes: headBytes(head), series: head.live }

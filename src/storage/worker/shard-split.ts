@@ -1,6 +1,7 @@
-// The files of a shard's split (docs/internals/replication.md#splitting-a-shard). The child begins as hard links to its parent's head
-// snapshot and blocks, so a split copies no samples. Each of the two then removes the other's series from its head. Their blocks are *wide*
-// until compaction has rewritten them: they still have series of both, and are read through a hash filter.
+// The files of a shard's split (docs/internals/replication.md#splitting-a-shard). The child begins as hard links to its
+// parent's head snapshot and blocks, so a split copies no samples. Each of the two then removes the other's series from
+// its head. Their blocks are *wide* until compaction has rewritten them: they still have series of both, and are read
+// through a hash filter.
 import { ByteWriter } from '../../base/bytes.ts'
 import { makeDurableDirectory, type Disk } from '../../ports/disk.ts'
 import type { ShardId } from '../../model/ids.ts'
@@ -16,7 +17,10 @@ import { assert } from '../../base/assert.ts'
 
 type Parent = Readonly<{ shard: ShardId; blocks: readonly BlockReader[]; manifest: Manifest; hive: string | undefined }>
 
-/** Creates the child's files from the parent's newest snapshot and its blocks. The child's directory appears last, when all is durable. */
+/**
+ * Creates the child's files from the parent's newest snapshot and its blocks. The child's directory appears last, when
+ * all is durable.
+ */
 export function linkChild(disk: Disk, dataDirectory: string, parent: Parent, child: ShardId): void {
   const own = shardDirectory(dataDirectory, child)
   const unfinished = `${dataDirectory}/promhive/incoming/child-${child}`
@@ -72,7 +76,10 @@ function childMeta(meta: BlockMeta, child: ShardId): BlockMeta {
 /** Gives a shard a larger modulus, and removes the series that now belong to other shards from its head. */
 export function narrowShard(shard: Shard, modulus: number): void {
   const { head } = shard
-  assert(modulus >= shard.modulus && shard.id < modulus, `shard ${shard.id} of modulus ${shard.modulus} cannot get ${modulus}`)
+  assert(
+    modulus >= shard.modulus && shard.id < modulus,
+    `shard ${shard.id} of modulus ${shard.modulus} cannot get ${modulus}`,
+  )
   shard.modulus = modulus
   const labels = new ByteWriter(1024)
   const isOther = (series: number): boolean => {

@@ -1,7 +1,7 @@
-// One storage shard: applies the records of its log to the head, which it shares with the other shards of the worker. The result depends on
-// the log alone, so every replica gets the same series, rejects the same samples and cuts the same blocks.
-// A publisher (one run of a node's appender) announces each series once, and then identifies it by a number, its ref. The shard keeps the
-// refs of each publisher, and ignores duplicate records by their sequence numbers.
+// One storage shard: applies the records of its log to the head, which it shares with the other shards of the worker.
+// The result depends on the log alone, so every replica gets the same series, rejects the same samples and cuts the
+// same blocks. A publisher (one run of a node's appender) announces each series once, and then identifies it by a
+// number, its ref. The shard keeps the refs of each publisher, and ignores duplicate records by their sequence numbers.
 import type { WriteBatch } from '../../../protocols/bus/batch-parts.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -17,7 +17,13 @@ import { SeriesLimiter } from '../../tsdb/head/series-limiter.ts'
 import type { ShardState } from '../../tsdb/head/snapshot.ts'
 import type { SeriesPart } from '../../tsdb/query/merged-source.ts'
 import { AnnouncementReader } from '../../../protocols/bus/announcements.ts'
-import { BatchColumns, decodeWriteBatch, isClockCheck, modulusOfRecord, wasSpooled } from '../../../protocols/bus/write-batch.ts'
+import {
+  BatchColumns,
+  decodeWriteBatch,
+  isClockCheck,
+  modulusOfRecord,
+  wasSpooled,
+} from '../../../protocols/bus/write-batch.ts'
 import type { BatchDeletion } from '../../../protocols/bus/batch-parts.ts'
 import { Arrivals } from './arrivals.ts'
 import { boundsOf, setBackMsMax } from '../shared/record-bounds.ts'
@@ -33,7 +39,9 @@ import { resolved } from '../shared/ledger.ts'
 import type { LedgerEntry } from '../shared/manifest-file.ts'
 import type { SkipCause } from '../shared/worker-protocol.ts'
 
-/** A gap that ends further behind a shard's newest sample is over: all writers have long announced their series again. */
+/**
+ * A gap that ends further behind a shard's newest sample is over: all writers have long announced their series again.
+ */
 const recentGapMsMax = 3_600_000
 
 interface Publisher extends PublisherRefs {
@@ -55,7 +63,8 @@ export class Shard {
   /** First offset of the shard's log: in a hive, a new log replaces a lost one. */
   log = 1
   /**
-   * The shard's modulus (protocols/bus/shard-numbers.ts) once it has split. Until then it is 1, and the shard takes all series of its log.
+   * The shard's modulus (protocols/bus/shard-numbers.ts) once it has split. Until then it is 1, and the shard takes all
+   * series of its log.
    */
   modulus = 1
   #arrivals = new Arrivals()
@@ -64,7 +73,10 @@ export class Shard {
   minTime = Infinity
   /** End of the newest window that has been cut into a block: older samples are out of bounds. */
   cutUntil = -Infinity
-  /** The offset at which the shard last rewound; 0 if never. It is part of block names, because a window may be cut again afterwards. */
+  /**
+   * The offset at which the shard last rewound; 0 if never. It is part of block names, because a window may be cut
+   * again afterwards.
+   */
   rewoundAt = 0
   readonly totals = new Float64Array(countsLength)
   /** The number of applied deletions: if it changes while a block is being cut, the cut begins again. */
@@ -83,14 +95,18 @@ export class Shard {
   decisions: DecisionJournal | null = null
   /** Null until queries read the shard. */
   recent: RecentSamples | null = null
-  /** Stale series that are being written to blocks. They are then dropped from the head, unless they are announced again meanwhile. */
+  /**
+   * Stale series that are being written to blocks. They are then dropped from the head, unless they are announced again
+   * meanwhile.
+   */
   retiring: Set<number> | null = null
   /** Offset of the last record that was not skipped. */
   #lastRecord = 0
   /** Whether samples with unknown refs are still to be logged: once after each loss of records. */
   #logsUnknownRefs = true
   /**
-   * Samples before this time may be missing from this replica. Infinity after a skip, until the next record that was not spooled sets it.
+   * Samples before this time may be missing from this replica. Infinity after a skip, until the next record that was
+   * not spooled sets it.
    */
   lacksUntilMs = -Infinity
   /** Records that could not be decoded. */
@@ -108,17 +124,31 @@ export class Shard {
 
   /**
    * Applies one record and adds the results of its samples to `counts` (see `counted`). Rejected samples are
-   * appended to `refusals`, see readRefusals; histograms are indexed after the floats. A record that is not a batch is counted and skipped.
-   * Returns false if any entry was dropped or late.
+   * appended to `refusals`, see readRefusals; histograms are indexed after the floats. A record that is not a batch is
+   * counted and skipped. Returns false if any entry was dropped or late.
    */
-  apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): boolean {
+  apply(
+    offset: number,
+    publisherId: number,
+    sequence: number,
+    bytes: Uint8Array,
+    counts: Float64Array,
+    refusals: number[],
+  ): boolean {
     this.#apply(offset, publisherId, sequence, bytes, counts, refusals)
     const decisions = this.ingester.takeDecisions()
     this.decisions?.add(offset, decisions)
     return decisions === null
   }
 
-  #apply(offset: number, publisherId: number, sequence: number, bytes: Uint8Array, counts: Float64Array, refusals: number[]): void {
+  #apply(
+    offset: number,
+    publisherId: number,
+    sequence: number,
+    bytes: Uint8Array,
+    counts: Float64Array,
+    refusals: number[],
+  ): void {
     this.applied = offset
     this.#lastRecord = offset
     const newer = successorOf(publisherId, this.publishers)
@@ -131,9 +161,13 @@ export class Shard {
       batch = decodeWriteBatch(bytes, columns)
       if (batch.announcements.length > 0) this.#announce(publisherId, publisher, batch)
     } catch (thrown) {
-      // the log's checksum was right, so this is a bug or a foreign writer. Every replica skips the record in the same way
+      // the log's checksum was right, so this is a bug or a foreign writer. Every replica skips the record in the same
+      // way
       this.undecodable++
-      this.#log.error({ shard: this.id, offset, bytes: bytes.length, err: messageOf(thrown) }, 'BUG: a record of the log is no write batch')
+      this.#log.error(
+        { shard: this.id, offset, bytes: bytes.length, err: messageOf(thrown) },
+        'BUG: a record of the log is no write batch',
+      )
       return
     }
     if (isClockCheck(bytes)) this.#checkClock(offset, batch.appendedMs)
@@ -144,7 +178,17 @@ export class Shard {
     this.recent?.note(this.id, { publisher: publisherId, sequence }, batch, publisher.refs, verdicts)
     const overLimit = new OverLimitList(refusals, (cause) => this.limiter.cause(cause))
     const isWide = this.modulus > 1 && modulusOfRecord(bytes) < this.modulus
-    const oldestMs = this.ingester.ingest({ publisherId, isWide, overLimit, publisher, batch, bounds, verdicts, counts, refusals })
+    const oldestMs = this.ingester.ingest({
+      publisherId,
+      isWide,
+      overLimit,
+      publisher,
+      batch,
+      bounds,
+      verdicts,
+      counts,
+      refusals,
+    })
     this.#addExemplars(batch, publisher, counts)
     if (batch.deletions.length > 0) this.#delete(offset, resolved(batch.deletions, offset, this.ledger()))
     for (const ref of batch.released) this.#release(publisher, ref)
@@ -155,7 +199,8 @@ export class Shard {
     for (let i = 0; i < counts.length; i++) this.totals[i]! += counts[i]! - before[i]!
     const unknown = counts[counted.unknownRef]! - before[counted.unknownRef]!
     if (unknown > 0 && this.#logsUnknownRefs) {
-      // unknown refs are expected after a gap or a replaced log, because writers that have exited cannot announce their series again
+      // unknown refs are expected after a gap or a replaced log, because writers that have exited cannot announce their
+      // series again
       this.#logsUnknownRefs = false
       this.#log.error(
         { shard: this.id, offset, samples: unknown },
@@ -177,7 +222,8 @@ export class Shard {
       const replica = publisher.replicas?.[exemplar.ref] ?? 0
       const isTaken = series >= 0 && (replica === 0 || replica === this.head.replicas.active(series))
       const { appended } = ring
-      if (isTaken && !ring.add(series, exemplar, batch.appendedMs, batch.outOfOrderWindowMs)) counts[counted.exemplarsOutOfOrder]!++
+      if (isTaken && !ring.add(series, exemplar, batch.appendedMs, batch.outOfOrderWindowMs))
+        counts[counted.exemplarsOutOfOrder]!++
       // Without exemplar storage, remote write passes on all of them
       if (!isTaken || (ring.capacity > 0 && ring.appended === appended))
         this.ingester.decide(batch, batch.length + batch.histograms.length + i, decision.dropped)
@@ -185,9 +231,9 @@ export class Shard {
   }
 
   /**
-   * Rewinds the shard if a wrong clock has left it far in the future, where it would reject all new samples. All samples of the head become
-   * late samples, which the next cut writes to blocks, and the shard accepts any time again. No sample is lost, even if it is the record's
-   * time that is wrong.
+   * Rewinds the shard if a wrong clock has left it far in the future, where it would reject all new samples. All
+   * samples of the head become late samples, which the next cut writes to blocks, and the shard accepts any time again.
+   * No sample is lost, even if it is the record's time that is wrong.
    */
   #checkClock(offset: number, nowMs: number): void {
     const aheadMs = Math.max(this.maxTime, this.cutUntil) - nowMs
@@ -209,12 +255,13 @@ export class Shard {
   }
 
   /**
-   * Skips records that the log has lost. A single lost record may have announced refs, whose samples are then rejected. Two may have
-   * released a ref and reassigned it, so all refs are then forgotten until they are announced again.
+   * Skips records that the log has lost. A single lost record may have announced refs, whose samples are then rejected.
+   * Two may have released a ref and reassigned it, so all refs are then forgotten until they are announced again.
    */
   skip(until: number, cause: SkipCause = 'damage'): void {
     this.applied = until
-    // Nothing is lost if a partial replica does not know a series: the in-sync replicas, which are down, store its samples when they return
+    // Nothing is lost if a partial replica does not know a series: the in-sync replicas, which are down, store its
+    // samples when they return
     this.#logsUnknownRefs = cause === 'damage'
     this.lacksUntilMs = Infinity
     if (until - this.#lastRecord >= 2) this.forgetRefs()
@@ -227,12 +274,16 @@ export class Shard {
     }
   }
 
-  /** Switches to a new log that replaces the previous one. It starts at offset `first`, after all records that the shard has now. */
+  /**
+   * Switches to a new log that replaces the previous one. It starts at offset `first`, after all records that the shard
+   * has now.
+   */
   follow(first: number): void {
     this.log = first
     this.applied = first - 1
     this.#lastRecord = first - 1
-    // Announcements may be lost with the previous log, unless this is a new partial replica, which has just skipped that log
+    // Announcements may be lost with the previous log, unless this is a new partial replica, which has just skipped
+    // that log
     if (this.lacksUntilMs !== Infinity) this.#logsUnknownRefs = true
   }
 
@@ -250,13 +301,17 @@ export class Shard {
     this.skip(last)
   }
 
-  /** Restores the shard from the state in a snapshot, whose series are in the head already. The caller restores its exemplars. */
+  /**
+   * Restores the shard from the state in a snapshot, whose series are in the head already. The caller restores its
+   * exemplars.
+   */
   restore(state: ShardState): void {
     this.applied = state.applied
     this.#lastRecord = state.applied
     this.log = state.log
     this.lacksUntilMs = state.lacksUntilMs ?? -Infinity
-    // Unknown refs from a recent gap are no new loss. `lacksUntilMs` stays set for good, so an old gap must not hide later losses
+    // Unknown refs from a recent gap are no new loss. `lacksUntilMs` stays set for good, so an old gap must not hide
+    // later losses
     this.#logsUnknownRefs = this.lacksUntilMs < state.maxTime - recentGapMsMax || this.lacksUntilMs === -Infinity
     this.#arrivals = new Arrivals(state.arrivals)
     this.minTime = state.minTime
@@ -302,11 +357,15 @@ export class Shard {
   members(): number[] {
     const { head, id } = this
     const out: number[] = []
-    for (let series = 0; series < head.count; series++) if (head.alive[series] === 1 && head.shards[series] === id) out.push(series)
+    for (let series = 0; series < head.count; series++)
+      if (head.alive[series] === 1 && head.shards[series] === id) out.push(series)
     return out
   }
 
-  /** Removes all series of the shard from the head, even those that publishers still use, because this node is dropping the shard. */
+  /**
+   * Removes all series of the shard from the head, even those that publishers still use, because this node is dropping
+   * the shard.
+   */
   abandon(): void {
     const { head } = this
     head.views.beforeRemoval()
@@ -317,7 +376,9 @@ export class Shard {
     this.forget(series)
   }
 
-  /** Series that have ended, that no publisher uses and that have no late samples. They are the same on every replica. */
+  /**
+   * Series that have ended, that no publisher uses and that have no late samples. They are the same on every replica.
+   */
   endedSeries(): number[] {
     return this.members().filter((series) => this.head.hasEnded(series) && !this.limiter.usage.hasResumed(series))
   }
@@ -365,7 +426,8 @@ export class Shard {
 
   /** True once samples span one and a half windows, as in Prometheus: the oldest window can be cut. */
   get windowPassed(): boolean {
-    // When memory is short, the oldest window is cut as soon as it can get no more in-order samples, even if the samples span less.
+    // When memory is short, the oldest window is cut as soon as it can get no more in-order samples, even if the
+    // samples span less.
     if (this.limiter.awaitsCut && this.minTime < this.limiter.usage.keptFromMs) return true
     return this.maxTime - this.minTime > this.head.options.chunkRangeMs * 1.5
   }
@@ -381,9 +443,15 @@ export class Shard {
     return Math.max(this.cutUntil, this.maxTime - this.head.options.chunkRangeMs / 2)
   }
 
-  /** Whether applying a record would change nothing: it is already applied, or a newer epoch of its node has superseded its publisher. */
+  /**
+   * Whether applying a record would change nothing: it is already applied, or a newer epoch of its node has superseded
+   * its publisher.
+   */
   hasPassed(publisherId: number, sequence: number): boolean {
-    return sequence <= (this.publishers.get(publisherId)?.lastSequence ?? -Infinity) || successorOf(publisherId, this.publishers) !== 0
+    return (
+      sequence <= (this.publishers.get(publisherId)?.lastSequence ?? -Infinity) ||
+      successorOf(publisherId, this.publishers) !== 0
+    )
   }
 
   /** Finds or creates a publisher. A new one retires its node's older epochs. */
@@ -409,9 +477,16 @@ export class Shard {
     }
   }
 
-  #announceSeries(id: number, publisher: Publisher, reader: AnnouncementReader, appendedMs: number, isExempt: boolean): void {
+  #announceSeries(
+    id: number,
+    publisher: Publisher,
+    reader: AnnouncementReader,
+    appendedMs: number,
+    isExempt: boolean,
+  ): void {
     const { ref, labels, to, createdUs } = reader
-    if (ref >= publisher.refs.length) publisher.refs = growTo(publisher.refs, nextCapacity(publisher.refs.length, ref + 1))
+    if (ref >= publisher.refs.length)
+      publisher.refs = growTo(publisher.refs, nextCapacity(publisher.refs.length, ref + 1))
     if (publisher.refs[ref] !== 0) this.#release(publisher, ref)
     const start = untagged(labels, 0, to)
     setReplica(publisher, ref, start === 0 ? 0 : taggedReplica(labels, 0))

@@ -1,8 +1,9 @@
-// Triggers early snapshots, to keep recovery after a crash fast. It estimates the cost of replaying each shard's tail (the log after its
-// newest snapshot), and compares it with the cost of a snapshot. A snapshot is due in three cases:
+// Triggers early snapshots, to keep recovery after a crash fast. It estimates the cost of replaying each shard's tail
+// (the log after its newest snapshot), and compares it with the cost of a snapshot. A snapshot is due in three cases:
 //
 //   busy      the replay would take at least four times as long as a snapshot, and at least `tailUs` × 8
-//   settled   replaying new series alone would take at least half a snapshot and `tailUs`, and none was created for `quietMs`
+//   settled   replaying new series alone would take at least half a snapshot and `tailUs`, and none was created for
+//             `quietMs`
 //   idle      the replay would take at least half a snapshot and `tailUs`, and no record has arrived for `quietMs`
 import type { Clock, Timer } from '../../ports/clock.ts'
 
@@ -11,7 +12,10 @@ const pollEveryMs = 500
 const restMs = 20
 /** Under heavy load, snapshots follow each other faster than this. */
 const shortLivedMs = 5_000
-/** Costs on a typical machine, in µs. They are not measured at run time, so that the estimates depend on the records alone. */
+/**
+ * Costs on a typical machine, in µs. They are not measured at run time, so that the estimates depend on the records
+ * alone.
+ */
 const replayUs = { record: 20, sample: 0.15, series: 2.5 }
 const snapshotUs = { fixed: 2_000, series: 0.5 }
 
@@ -27,7 +31,10 @@ type Tail = {
   createdMs: number
   /** When the newest snapshot was begun. */
   begunMs: number
-  /** Whether the last snapshot failed. A retry would write as much again, so the shard waits for its next periodic snapshot. */
+  /**
+   * Whether the last snapshot failed. A retry would write as much again, so the shard waits for its next periodic
+   * snapshot.
+   */
   failed: boolean
 }
 
@@ -45,7 +52,11 @@ export class SnapshotSchedule {
    * @param quietMs must be longer than the usual pause between two records.
    * @param snapshot requests a snapshot, which the shard may decline.
    */
-  constructor(clock: Clock, { tailUs, quietMs }: Readonly<{ tailUs: number; quietMs: number }>, snapshot: (shard: number) => void) {
+  constructor(
+    clock: Clock,
+    { tailUs, quietMs }: Readonly<{ tailUs: number; quietMs: number }>,
+    snapshot: (shard: number) => void,
+  ) {
     this.#clock = clock
     this.#tailUs = tailUs
     this.#quietMs = quietMs
@@ -54,7 +65,15 @@ export class SnapshotSchedule {
 
   /** @param series number of series that were read from the shard's snapshot. */
   opened(shard: number, series: number): void {
-    const nothing = { us: 0, createdUs: 0, coveredUs: 0, coveredCreatedUs: 0, appliedMs: 0, createdMs: 0, failed: false }
+    const nothing = {
+      us: 0,
+      createdUs: 0,
+      coveredUs: 0,
+      coveredCreatedUs: 0,
+      appliedMs: 0,
+      createdMs: 0,
+      failed: false,
+    }
     this.#tails.set(shard, { ...nothing, begunMs: -Infinity, snapshotUs: costOf(series) })
   }
 
@@ -74,7 +93,10 @@ export class SnapshotSchedule {
     if (this.#poll === null) this.#pollAfter(pollEveryMs)
   }
 
-  /** Whether a snapshot that begins now will probably be replaced within seconds. One that follows the end of a burst stays for minutes. */
+  /**
+   * Whether a snapshot that begins now will probably be replaced within seconds. One that follows the end of a burst
+   * stays for minutes.
+   */
   isShortLived(shard: number): boolean {
     const tail = this.#tails.get(shard)!
     return this.#isBusy(tail) && this.#clock.monotonicMs() - tail.begunMs < shortLivedMs

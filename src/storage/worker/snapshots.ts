@@ -1,5 +1,6 @@
-// Writes the head snapshots of a storage worker's shards, and notifies the main thread how much of each log can then be trimmed. Snapshots
-// are normally background jobs, but are written synchronously when a shard closes or its log changes.
+// Writes the head snapshots of a storage worker's shards, and notifies the main thread how much of each log can then be
+// trimmed. Snapshots are normally background jobs, but are written synchronously when a shard closes or its log
+// changes.
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { finishSteps, stepsWhile, type Steps } from '../../base/steps.ts'
@@ -30,11 +31,14 @@ export type WorkerSnapshotDependencies = Readonly<{
 export class WorkerSnapshots {
   readonly #deps: WorkerSnapshotDependencies
   /**
-   * By shard: how far the next snapshot lets the log be trimmed. This is normally the offset of the snapshot before it, so that one damaged
-   * snapshot loses nothing.
+   * By shard: how far the next snapshot lets the log be trimmed. This is normally the offset of the snapshot before it,
+   * so that one damaged snapshot loses nothing.
    */
   readonly #applied = new Map<number, number>()
-  /** By shard: offset of the newest snapshot file. A snapshot with the same offset replaces this file, and the file before stays. */
+  /**
+   * By shard: offset of the newest snapshot file. A snapshot with the same offset replaces this file, and the file
+   * before stays.
+   */
   readonly #newest = new Map<number, number>()
   readonly #running = new Set<number>()
   written = 0
@@ -51,7 +55,10 @@ export class WorkerSnapshots {
     else this.#newest.delete(shard)
   }
 
-  /** Begins a snapshot. `ended` is called when it is written, has failed or may not be written now, but not when it is cancelled. */
+  /**
+   * Begins a snapshot. `ended` is called when it is written, has failed or may not be written now, but not when it is
+   * cancelled.
+   */
   start(shard: Shard, ended: () => void): void {
     this.#running.add(shard.id)
     const done = (): void => {
@@ -75,12 +82,16 @@ export class WorkerSnapshots {
   /** Writes a snapshot of the shard's present state, unless there is one. Returns whether there is one now. */
   save(shard: Shard): boolean {
     const isSaved = (): boolean => this.#newest.get(shard.id) === shard.applied
-    // An older snapshot may refer to lost chunks, so that the child of a split would report a loss that is already repaired.
+    // An older snapshot may refer to lost chunks, so that the child of a split would report a loss that is already
+    // repaired.
     if (!isSaved() || this.#deps.chunks.segmentsLost > 0) this.now(shard)
     return isSaved() || shard.applied === 0
   }
 
-  /** Called when the log has lost its records after `last`. Replaces the snapshots that are ahead of the log with a new one. */
+  /**
+   * Called when the log has lost its records after `last`. Replaces the snapshots that are ahead of the log with a new
+   * one.
+   */
   regressed(shard: Shard, last: number): void {
     // the snapshot being written has records that the log has lost
     this.#deps.jobs.cancel(jobOf(shard))
@@ -118,8 +129,8 @@ export class WorkerSnapshots {
   }
 
   /**
-   * False while a cut of stale series or a deletion is unfinished. A restart replays only the log after the snapshot, and would never
-   * finish them. Nor would it find a loss again that is not in the manifest.
+   * False while a cut of stale series or a deletion is unfinished. A restart replays only the log after the snapshot,
+   * and would never finish them. Nor would it find a loss again that is not in the manifest.
    */
   #mayBegin(shard: Shard): boolean {
     return shard.retiring === null && this.#deps.deletions.retry(shard.id) && this.#deps.manifests.save(shard.id)
@@ -128,7 +139,10 @@ export class WorkerSnapshots {
   /** Returns null if the snapshot may not be written now. */
   *#write(shard: Shard): Steps<WrittenSnapshot | null> {
     const { deletions, collections } = shard
-    const made = yield* stepsWhile(this.#begin(shard), () => shard.deletions === deletions && shard.collections === collections)
+    const made = yield* stepsWhile(
+      this.#begin(shard),
+      () => shard.deletions === deletions && shard.collections === collections,
+    )
     if (made !== null) return made.value
     // samples or series were removed in the meantime: another snapshot is written, this time without a pause
     return this.#mayBegin(shard) ? finishSteps(this.#begin(shard)) : null

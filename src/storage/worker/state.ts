@@ -65,7 +65,10 @@ export type WorkerState = Readonly<{
 }>
 
 export type RequestContext = Readonly<{
-  /** 1 for each shard whose series are read; null means all. In a hive, each shard is read from only one of its replicas. */
+  /**
+   * 1 for each shard whose series are read; null means all. In a hive, each shard is read from only one of its
+   * replicas.
+   */
   shards: Uint8Array | null
   /** The slot of the query's reservation, or 0. */
   reservation: number
@@ -75,9 +78,9 @@ export type RequestContext = Readonly<{
   cancelled: () => boolean
   monotonicMs: () => number
   /**
-   * A long request calls this every few milliseconds. It returns false while the time slice lasts. After that it calls `freeze`, applies
-   * records, serves other requests and returns true; the request should then `yield` as soon as it can. The head may change meanwhile, so
-   * the request must read through a view (src/tsdb/head/read-view.ts).
+   * A long request calls this every few milliseconds. It returns false while the time slice lasts. After that it calls
+   * `freeze`, applies records, serves other requests and returns true; the request should then `yield` as soon as it
+   * can. The head may change meanwhile, so the request must read through a view (src/tsdb/head/read-view.ts).
    */
   pause: (freeze: () => void) => boolean
 }>

@@ -3,11 +3,17 @@ import type { SeriesSource } from '../../model/samples.ts'
 import { mergedSource, type SeriesPart, type SourceScope } from '../../tsdb/query/merged-source.ts'
 import type { RequestContext, WorkerState } from './state.ts'
 
-/** @param more parts from outside this worker, such as blocks of a bucket. `scope.hints` default to all current hints. */
+/**
+ * @param more parts from outside this worker, such as blocks of a bucket. `scope.hints` default to all current hints.
+ */
 export function storedSeries(
   { head, blocks, hinted }: WorkerState,
   scope: SourceScope & Pick<RequestContext, 'shards'> & Readonly<{ hints?: readonly SeriesPart[] }>,
   more: readonly SeriesPart[] = [],
 ): SeriesSource {
-  return mergedSource(head, () => [...more, ...blocks.parts(scope.shards), ...(scope.hints ?? hinted.parts(scope.shards))], scope)
+  return mergedSource(
+    head,
+    () => [...more, ...blocks.parts(scope.shards), ...(scope.hints ?? hinted.parts(scope.shards))],
+    scope,
+  )
 }

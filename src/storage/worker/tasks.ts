@@ -1,13 +1,14 @@
-// Schedules a storage worker's long requests in time slices, as a multilevel feedback queue. Records and new requests are handled between
-// slices. The longer a task has run, the higher its level. The high levels finish one task before they start the next, which limits how
-// many large tasks hold memory.
+// Schedules a storage worker's long requests in time slices, as a multilevel feedback queue. Records and new requests
+// are handled between slices. The longer a task has run, the higher its level. The high levels finish one task before
+// they start the next, which limits how many large tasks hold memory.
 //
 //   request ──first slice──▶ response
 //                 └─▶ level 0 ──32 ms of work──▶ level 1 ──128 ms──▶ level 2 ──1 s──▶ level 3
 //                     round robin                round robin          one after the other, the oldest first
 //
-// If all levels have work, levels 0 to 3 get four, two, one and one of every eight turns, so no task starves. A task whose slice ends where
-// it cannot pause calls `serveOthers`, which runs a slice of a new request and one of a lower-level task, and then returns to it.
+// If all levels have work, levels 0 to 3 get four, two, one and one of every eight turns, so no task starves. A task
+// whose slice ends where it cannot pause calls `serveOthers`, which runs a slice of a new request and one of a
+// lower-level task, and then returns to it.
 import type { Clock } from '../../ports/clock.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -17,7 +18,8 @@ const levelMs = [32, 128, 1_000, Infinity]
 /** Number of levels on which all tasks take turns. */
 const roundRobin = 2
 /**
- * A task whose response has grown to this many pages (4 MiB) moves to the last level, so that few large responses are incomplete at once.
+ * A task whose response has grown to this many pages (4 MiB) moves to the last level, so that few large responses are
+ * incomplete at once.
  */
 const pagesMax = 16
 /** The level of each turn. If that level has no work, the turn goes to the lowest one that has. */
@@ -69,17 +71,32 @@ export class WorkerTasks {
   }
 
   /**
-   * Runs the first slice now. `done` or `failed` is called when the task ends, possibly before this returns. If a paused task is cancelled,
-   * its `finally` blocks still run.
+   * Runs the first slice now. `done` or `failed` is called when the task ends, possibly before this returns. If a
+   * paused task is cancelled, its `finally` blocks still run.
    */
-  run<T>(steps: Steps<T>, cancelled: () => boolean, done: (value: T) => void, failed: (thrown: unknown) => void, isUrgent = false): void {
-    const task: Task = { steps, cancelled, done: done as (value: unknown) => void, failed, isUrgent, workedMs: 0, pages: 0, startedMs: 0 }
+  run<T>(
+    steps: Steps<T>,
+    cancelled: () => boolean,
+    done: (value: T) => void,
+    failed: (thrown: unknown) => void,
+    isUrgent = false,
+  ): void {
+    const task: Task = {
+      steps,
+      cancelled,
+      done: done as (value: unknown) => void,
+      failed,
+      isUrgent,
+      workedMs: 0,
+      pages: 0,
+      startedMs: 0,
+    }
     if (!this.#slice(task)) this.#queue(task, false)
   }
 
   /**
-   * Called by the running task where it cannot yield. Runs a slice of a new request and one of a lower-level task, then starts a new slice
-   * for the caller.
+   * Called by the running task where it cannot yield. Runs a slice of a new request and one of a lower-level task, then
+   * starts a new slice for the caller.
    */
   serveOthers(): void {
     const task = this.#running[0]

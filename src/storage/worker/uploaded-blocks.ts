@@ -1,5 +1,5 @@
-// Delays the compaction of blocks until another program, such as the Thanos sidecar, has uploaded them. That program lists its uploads in a
-// file. Source: prometheus cmd/prometheus, exludeBlocksPendingUpload.
+// Delays the compaction of blocks until another program, such as the Thanos sidecar, has uploaded them. That program
+// lists its uploads in a file. Source: prometheus cmd/prometheus, exludeBlocksPendingUpload.
 import { messageOf } from '../../base/errors.ts'
 import { isShortage } from '../../base/file-errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -8,8 +8,8 @@ import type { Disk } from '../../ports/disk.ts'
 import type { BlockMeta } from '../../tsdb/block/meta.ts'
 
 /**
- * Returns a predicate for the blocks that must wait. If the file cannot be read, none waits, as in Prometheus, so that compaction never
- * stops for good.
+ * Returns a predicate for the blocks that must wait. If the file cannot be read, none waits, as in Prometheus, so that
+ * compaction never stops for good.
  */
 export function waitingForUpload(disk: Disk, path: string, logger: Logger): (meta: BlockMeta) => boolean {
   if (path === '') return () => false

@@ -1,5 +1,5 @@
-// Writes the samples that some shards have in one time window as a single block. For an upload, these blocks are collected from all
-// workers and nodes, and merged.
+// Writes the samples that some shards have in one time window as a single block. For an upload, these blocks are
+// collected from all workers and nodes, and merged.
 //
 //   samples that are still in the head ─▶ a block ─┐
 //   the blocks of these shards ─────────── links ──┴─▶ ‹directory›/parts-‹worker›/ ─▶ merged ─▶ ‹directory›/‹ULID›/
@@ -28,14 +28,20 @@ export type WindowDependencies = Readonly<{
   blocks: () => readonly BlockReader[]
 }>
 
-/** Whether the head still has samples before `endMs`. That is rare: it happens if a shard's series have all ended, or only just begun. */
+/**
+ * Whether the head still has samples before `endMs`. That is rare: it happens if a shard's series have all ended, or
+ * only just begun.
+ */
 function isInHead({ id, minTime, head }: Shard, endMs: number): boolean {
   return minTime < endMs || head.outOfOrder.oldestTime(id) < endMs
 }
 
 const described = new WeakMap<Shard, Readonly<{ applied: number; uncut: readonly UncutSamples[] }>>()
 
-/** Describes the head of a shard that gets no new samples. It cuts no blocks, so nothing else shows that it has received late ones. */
+/**
+ * Describes the head of a shard that gets no new samples. It cuts no blocks, so nothing else shows that it has received
+ * late ones.
+ */
 export function uncutSamples(shard: Shard): readonly UncutSamples[] {
   const { id, applied, head, minTime, maxTime, totals } = shard
   if (described.get(shard)?.applied === applied) return described.get(shard)!.uncut
@@ -77,8 +83,11 @@ export function* windowSteps(
     )
     const names = blockNames(disk, parts)
     const isMeant = ({ meta }: BlockReader): boolean =>
-      meta.minTime < endMs && meta.maxTime > startMs && (isForeign(meta) || shards.some(({ id }) => id === shardOf(meta)))
-    // for equal timestamps, the merge prefers the first part but queries prefer the last block, so the order is reversed
+      meta.minTime < endMs &&
+      meta.maxTime > startMs &&
+      (isForeign(meta) || shards.some(({ id }) => id === shardOf(meta)))
+    // for equal timestamps, the merge prefers the first part but queries prefer the last block, so the order is
+    // reversed
     for (const { path, meta } of blocks().filter(isMeant).sort(byRank)) {
       linkBlock(disk, path, `${parts}/${meta.ulid}`)
       names.unshift(meta.ulid)

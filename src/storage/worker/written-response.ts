@@ -1,5 +1,5 @@
-// Buffers a storage worker's JSON response for the main thread. A small response is copied; a large one stays in shared memory pages until
-// it has been sent to the client.
+// Buffers a storage worker's JSON response for the main thread. A small response is copied; a large one stays in shared
+// memory pages until it has been sent to the client.
 import { releasePages, type SharedPages } from '../../base/memory/shared-pages.ts'
 import { JsonBytes } from '../../model/json-bytes.ts'
 

@@ -7,11 +7,15 @@ import type { AlertContext } from './alerts.ts'
 import { impairedRules, whySeriesAreMissing, type ScrapingState } from './scraping-state.ts'
 
 /** Removes the labels whose templates show the address of the server, which is another one in a trial. */
-export function withoutServerAddress(alerts: readonly AlertStatus[], groups: readonly RuleGroupStatus[]): AlertStatus[] {
+export function withoutServerAddress(
+  alerts: readonly AlertStatus[],
+  groups: readonly RuleGroupStatus[],
+): AlertStatus[] {
   const byRule = new Map<string, Set<string>>()
   for (const rule of groups.flatMap(({ rules }) => rules))
     for (const [name, template] of labelPairs(rule.labels))
-      if (/\{\{.*\b([eE]xternalURL|pathPrefix)\b/s.test(template)) byRule.set(rule.name, new Set(byRule.get(rule.name)).add(name))
+      if (/\{\{.*\b([eE]xternalURL|pathPrefix)\b/s.test(template))
+        byRule.set(rule.name, new Set(byRule.get(rule.name)).add(name))
 
   return alerts.map((alert) => {
     const names = byRule.get(labelValue(alert.labels, 'alertname'))
@@ -27,7 +31,9 @@ export function alertContext(state: ScrapingState): AlertContext {
     ({ name }) => name,
   )
   const rulesOf = (labels: Labels) => rules.get(labelValue(labels, 'alertname')) ?? []
-  const jobs = new Map(targets.map(({ labels, scrapeInterval }) => [labelValue(labels, 'job'), parseDuration(scrapeInterval).ms]))
+  const jobs = new Map(
+    targets.map(({ labels, scrapeInterval }) => [labelValue(labels, 'job'), parseDuration(scrapeInterval).ms]),
+  )
   const slowestMs = Math.min(facts.lookbackMs, largest([facts.scrapeIntervalMs, ...jobs.values()]))
   const impaired = impairedRules(state)
   const whyMissing = whySeriesAreMissing(state)

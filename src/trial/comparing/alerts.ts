@@ -1,5 +1,5 @@
-// Compares when alerts fire on both servers. An episode lasts while an alert fires on either. The servers scrape and evaluate at different
-// moments, so one may be ahead of the other by a tolerance.
+// Compares when alerts fire on both servers. An episode lasts while an alert fires on either. The servers scrape and
+// evaluate at different moments, so one may be ahead of the other by a tolerance.
 import type { AlertStatus } from '../../../protocols/bus/status.ts'
 import type { Comparison, Outcome } from '../../../protocols/http/trial.ts'
 import { labelsKey, labelValue, printLabels, withLabel, type Labels } from '../../model/labels.ts'
@@ -48,10 +48,13 @@ export class AlertComparison {
   check(ours: readonly AlertStatus[], theirs: readonly AlertStatus[], context: AlertContext, nowMs: number): void {
     const unseenMs = nowMs - (this.#checkedMs ?? nowMs)
     this.#checkedMs = nowMs
-    if (this.#isUnreachable && this.#outages.push({ fromMs: nowMs - unseenMs, untilMs: nowMs }) > outagesMax) this.#outages.shift()
+    if (this.#isUnreachable && this.#outages.push({ fromMs: nowMs - unseenMs, untilMs: nowMs }) > outagesMax)
+      this.#outages.shift()
     this.#isUnreachable = false
     // Two rules may have alerts with the same labels. The firing one counts
-    const sides = [ours, theirs].map((all) => new Map([...all, ...all.filter(isFiring)].map((alert) => [labelsKey(alert.labels), alert])))
+    const sides = [ours, theirs].map(
+      (all) => new Map([...all, ...all.filter(isFiring)].map((alert) => [labelsKey(alert.labels), alert])),
+    )
     for (const { labels } of [...ours, ...theirs].filter(isFiring))
       if (!this.#open.has(labelsKey(labels)))
         this.#open.set(labelsKey(labels), {
@@ -89,7 +92,12 @@ export class AlertComparison {
 
 const isFiring = (alert: AlertStatus | undefined): boolean => alert?.state === 'firing'
 
-function advance(episode: Episode, [own, other]: readonly (AlertStatus | undefined)[], context: AlertContext, check: Check): void {
+function advance(
+  episode: Episode,
+  [own, other]: readonly (AlertStatus | undefined)[],
+  context: AlertContext,
+  check: Check,
+): void {
   const { nowMs, unseenMs, outages } = check
   const { labels, sides } = episode
   episode.checkedMs = nowMs
@@ -112,7 +120,8 @@ function advance(episode: Episode, [own, other]: readonly (AlertStatus | undefin
       ? 'It is active in both, but its "for" began at different times, as after a late or missing scrape.'
       : episode.lastingDoubt || outageDoubt(beginningsMs, outages, toleranceMs) || context.handicap(labels)
   // A doubt that passes within the tolerance, as at the start, leaves the alert equal
-  if (episode.mismatchMs > toleranceMs) episode.outcome ??= notCompared(doubt || 'A part of the mismatch may be due to the trial.')
+  if (episode.mismatchMs > toleranceMs)
+    episode.outcome ??= notCompared(doubt || 'A part of the mismatch may be due to the trial.')
   // Only a mismatch that is watched throughout, and has no explanation, becomes a difference
   if (!isMismatch) episode.mismatchSinceMs = null
   else if (episode.mismatchSinceMs === null || hasGap || doubt !== '') episode.mismatchSinceMs = nowMs
@@ -121,14 +130,17 @@ function advance(episode: Episode, [own, other]: readonly (AlertStatus | undefin
 
 /** Only the trial has the samples of an outage, and a rule reads them for as long as its window lasts. */
 function outageDoubt(beginningsMs: readonly number[], outages: readonly Outage[], toleranceMs: number): string {
-  const isNear = outages.some(({ fromMs, untilMs }) => beginningsMs.some((ms) => ms >= fromMs && ms <= untilMs + toleranceMs))
+  const isNear = outages.some(({ fromMs, untilMs }) =>
+    beginningsMs.some((ms) => ms >= fromMs && ms <= untilMs + toleranceMs),
+  )
   return isNear ? 'The mismatch follows an outage of Prometheus, which may lack the samples of that time.' : ''
 }
 
 function comparisonOf({ labels, sides, mismatchSinceMs, outcome, checkedMs }: Episode): Comparison {
   const agrees = mismatchSinceMs === null && !sides.includes(null)
   const { verdict, detail } =
-    outcome ?? (agrees ? ({ verdict: 'equal', detail: '' } as const) : notCompared('The mismatch is too short to tell.'))
+    outcome ??
+    (agrees ? ({ verdict: 'equal', detail: '' } as const) : notCompared('The mismatch is too short to tell.'))
   const clockOf = (ms: number): string => new Date(ms).toISOString().slice(11, 19)
   const [ours, theirs] = sides.map((side) =>
     side === null

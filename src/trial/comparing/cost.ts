@@ -1,4 +1,5 @@
-// Measures CPU and memory of both servers, over the periods in which they scrape the same targets and the trial reads no samples.
+// Measures CPU and memory of both servers, over the periods in which they scrape the same targets and the trial reads
+// no samples.
 import type { TrialReport } from '../../../protocols/http/trial.ts'
 
 export type ProcessUsage = Readonly<{ cpuSeconds: number; memoryBytes: number }>
@@ -39,7 +40,10 @@ export class CostComparison {
       return none('Not measured, because /metrics of Prometheus lacks its CPU and memory.')
     if (ms < measuredMsMin)
       return none('Not measured yet: that takes a minute in which no page or comparison reads samples from Prometheus.')
-    const usageOf = (side: 'ours' | 'theirs') => ({ cores: (1000 * this.#sum(side)) / ms, memoryBytes: last[side].memoryBytes })
+    const usageOf = (side: 'ours' | 'theirs') => ({
+      cores: (1000 * this.#sum(side)) / ms,
+      memoryBytes: last[side].memoryBytes,
+    })
     return {
       figures: { ours: usageOf('ours'), theirs: usageOf('theirs') },
       note:

@@ -1,4 +1,5 @@
-// Compares the rules that the trial has loaded with those that Prometheus runs. Paths of files may differ, and are ignored.
+// Compares the rules that the trial has loaded with those that Prometheus runs. Paths of files may differ, and are
+// ignored.
 import type { RuleGroupStatus } from '../../../protocols/bus/status.ts'
 import type { Comparison } from '../../../protocols/http/trial.ts'
 import { printDuration } from '../../model/duration.ts'
@@ -17,7 +18,13 @@ export function compareDefinitions(
   const unmatched = Map.groupBy(definitionsOf(theirs, features), ({ name }) => name)
   const found: Comparison[] = []
   const differs = (name: string, detail: string): void =>
-    void found.push({ subject: 'definition', name, verdict: 'different', detail, links: { ours: 'rules', theirs: 'rules' } })
+    void found.push({
+      subject: 'definition',
+      name,
+      verdict: 'different',
+      detail,
+      links: { ours: 'rules', theirs: 'rules' },
+    })
   // Rules may share a name, so the equal ones are paired first
   const changed: Definition[] = []
   for (const own of definitionsOf(ours, features)) {
@@ -41,7 +48,8 @@ function changesOf({ parts: ours }: Definition, { parts: theirs }: Definition): 
 }
 
 export function definitionsOf(groups: readonly RuleGroupStatus[], features: PromqlFeatures): Definition[] {
-  const named = (kind: string, labels: Labels) => Object.fromEntries(labelPairs(labels).map(([name, value]) => [`${kind} ${name}`, value]))
+  const named = (kind: string, labels: Labels) =>
+    Object.fromEntries(labelPairs(labels).map(([name, value]) => [`${kind} ${name}`, value]))
   return groups.flatMap((group) =>
     group.rules.map((rule) => {
       // Versions print an expression differently

@@ -50,8 +50,10 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
     const operand = filteredOperand(expr)
     return operand === null ? notCompared('Neither finds any data.') : compare(printExpr(operand), range, engines)
   }
-  if (firstDifference(ours, pointsOf(await engines.ours(query, range))) !== null) return notCompared('Its samples were still arriving.')
-  const known = (await magnifiedRounding(expr, range, engines).catch(() => null)) ?? (await knownCause(expr, range, engines))
+  if (firstDifference(ours, pointsOf(await engines.ours(query, range))) !== null)
+    return notCompared('Its samples were still arriving.')
+  const known =
+    (await magnifiedRounding(expr, range, engines).catch(() => null)) ?? (await knownCause(expr, range, engines))
   const detail = known === null ? difference.text : `${known.detail} ${difference.text}`
   return {
     verdict: known?.verdict ?? 'different',
@@ -64,14 +66,21 @@ async function compare(query: string, range: QueryRange, engines: Engines): Prom
 
 function filteredOperand(expr: Expr): Expr | null {
   if (expr.kind === 'paren') return filteredOperand(expr.expr)
-  if (expr.kind !== 'binary' || !['==', '!=', '>', '<', '>=', '<=', 'and', 'or', 'unless'].includes(expr.op)) return null
+  if (expr.kind !== 'binary' || !['==', '!=', '>', '<', '>=', '<=', 'and', 'or', 'unless'].includes(expr.op))
+    return null
   return [expr.left, expr.right].find((side) => selectorsOf(side).length > 0) ?? null
 }
 
-/** A subtraction of similar values, as in `x - avg_over_time(x[1h])`, turns their last digits into the first ones of the result. */
+/**
+ * A subtraction of similar values, as in `x - avg_over_time(x[1h])`, turns their last digits into the first ones of the
+ * result.
+ */
 async function magnifiedRounding(expr: Expr, range: QueryRange, engines: Engines): Promise<Outcome | null> {
-  const subtractions = (root: Expr) => nodesOf(root).flatMap((node) => (node.kind === 'binary' && node.op === '-' ? [node] : []))
-  const operands = subtractions(expr).flatMap(({ left, right }) => [left, right].filter((side) => subtractions(side).length === 0))
+  const subtractions = (root: Expr) =>
+    nodesOf(root).flatMap((node) => (node.kind === 'binary' && node.op === '-' ? [node] : []))
+  const operands = subtractions(expr).flatMap(({ left, right }) =>
+    [left, right].filter((side) => subtractions(side).length === 0),
+  )
   let isRounded = false
   for (const query of new Set(operands.map((operand) => printExpr(operand)))) {
     const ours = pointsOf(await engines.ours(query, range))
@@ -83,7 +92,11 @@ async function magnifiedRounding(expr: Expr, range: QueryRange, engines: Engines
 }
 
 /** The rewrites add up, because several changes may affect one expression. */
-async function knownCause(original: Expr, { startMs, endMs, stepMs }: QueryRange, engines: Engines): Promise<Outcome | null> {
+async function knownCause(
+  original: Expr,
+  { startMs, endMs, stepMs }: QueryRange,
+  engines: Engines,
+): Promise<Outcome | null> {
   let expr = original
   let shiftMs = 0
   for (const change of knownChanges.filter(({ since }) => isBefore(engines.version, ...since))) {
@@ -104,7 +117,9 @@ async function agreeOnValues(expr: Expr, range: QueryRange, engines: Engines): P
   return ours.size > 0 || (operand !== null && agreeOnValues(operand, range, engines))
 }
 
-/** Links to the API, because the query pages round the time, and that of the trial would read the trial's own samples. */
+/**
+ * Links to the API, because the query pages round the time, and that of the trial would read the trial's own samples.
+ */
 function resultLinks(query: string, timeMs: number): NonNullable<Outcome['links']> {
   const parameters = new URLSearchParams({ query, time: String(timeMs / 1000) }).toString()
   return { ours: `${trialPath.slice(1)}/query?${parameters}`, theirs: `api/v1/query?${parameters}` }

@@ -1,5 +1,5 @@
-// Reasons for which two correct engines may differ. That an expression could be affected proves nothing. So each reason has a rewrite
-// that avoids it, and counts only if both engines agree on the rewritten expression.
+// Reasons for which two correct engines may differ. That an expression could be affected proves nothing. So each reason
+// has a rewrite that avoids it, and counts only if both engines agree on the rewritten expression.
 import type { Outcome } from '../../../protocols/http/trial.ts'
 import { describeChange, versionChanges, type VersionChangeId } from '../../config/version-changes/changes.ts'
 import type { Expr } from '../../promql/ast.ts'
@@ -13,7 +13,11 @@ type KnownChange = Outcome &
     shiftMs?: number
   }>
 
-const changed = (id: VersionChangeId) => ({ since: versionChanges[id].since, verdict: 'version' as const, ...describeChange(id) })
+const changed = (id: VersionChangeId) => ({
+  since: versionChanges[id].since,
+  verdict: 'version' as const,
+  ...describeChange(id),
+})
 
 export const knownChanges: readonly KnownChange[] = [
   {
@@ -39,18 +43,28 @@ export const knownChanges: readonly KnownChange[] = [
     ...changed('lineBreaks'),
     avoid: (node) =>
       node.kind === 'selector'
-        ? { ...node, matchers: node.matchers.map((one) => (one.kind.endsWith('~') ? { ...one, value: `(?s:${one.value})` } : one)) }
+        ? {
+            ...node,
+            matchers: node.matchers.map((one) =>
+              one.kind.endsWith('~') ? { ...one, value: `(?s:${one.value})` } : one,
+            ),
+          }
         : node,
   },
   {
     ...changed('extrapolation'),
-    // `delta` extrapolates in the same way, but does not look for the time at which the counter was 0. It also ignores resets
+    // `delta` extrapolates in the same way, but does not look for the time at which the counter was 0. It also ignores
+    // resets
     avoid(node) {
       if (node.kind !== 'call' || !['rate', 'increase'].includes(node.func)) return node
       const { span } = node
       const left = { ...node, func: 'delta' }
       const right = { ...node, func: 'resets' }
-      return { kind: 'paren', span, expr: { kind: 'binary', span, op: '+', left, right, returnBool: false, matching: null } }
+      return {
+        kind: 'paren',
+        span,
+        expr: { kind: 'binary', span, op: '+', left, right, returnBool: false, matching: null },
+      }
     },
   },
 ]

@@ -1,5 +1,5 @@
-// The queries of a dashboard's panels, with one value for each variable. Both engines get the same text, so the value need not be the one
-// that a browser would choose. It only has to select some series.
+// The queries of a dashboard's panels, with one value for each variable. Both engines get the same text, so the value
+// need not be the one that a browser would choose. It only has to select some series.
 import { variableReference } from '../../../protocols/http/dashboard-syntax.ts'
 import type { DashboardData, VariableData } from '../../../protocols/http/dashboards.ts'
 import { parseDuration, printDuration } from '../../model/duration.ts'
@@ -16,17 +16,23 @@ export async function panelQueries(
 ): Promise<NamedQuery[]> {
   const values = timeVariables(range, parseDuration(dashboard.scrapeInterval).ms)
   const filled = (text: string): string =>
-    text.replace(variableReference, (whole, a?: string, b?: string, _format?: string, c?: string) => values.get((a ?? b ?? c)!) ?? whole)
+    text.replace(
+      variableReference,
+      (whole, a?: string, b?: string, _format?: string, c?: string) => values.get((a ?? b ?? c)!) ?? whole,
+    )
   for (const variable of dashboard.variables) {
     const value = await valueOf({ ...variable, query: filled(variable.query) }, range, prometheus)
     if (value !== undefined) values.set(variable.name, value.replaceAll('\\', '\\\\'))
   }
   return dashboard.panels.flatMap(({ title, path, queries, missing }): NamedQuery[] => {
     const name = `${dashboard.title} › ${title || path}`
-    if (queries.length === 0 && missing !== '') return [{ name, query: '', range, problem: 'The panel has no query for Prometheus.' }]
+    if (queries.length === 0 && missing !== '')
+      return [{ name, query: '', range, problem: 'The panel has no query for Prometheus.' }]
     return queries.map(({ ref, expr, isRange }) => {
       const query = filled(expr)
-      const open = dashboard.variables.find((one) => query.matchAll(variableReference).some((found) => found.includes(one.name)))
+      const open = dashboard.variables.find((one) =>
+        query.matchAll(variableReference).some((found) => found.includes(one.name)),
+      )
       return {
         name: queries.length > 1 ? `${name} (${ref})` : name,
         query,
@@ -58,11 +64,17 @@ async function valueOf(
   prometheus: Pick<Prometheus, 'labelValues'>,
 ): Promise<string | undefined> {
   if (kind === 'constant' || kind === 'text') return current[0] || query
-  const saved = [...current, ...options.map(({ value }) => value)].find((value) => value !== '' && !value.startsWith('$__'))
+  const saved = [...current, ...options.map(({ value }) => value)].find(
+    (value) => value !== '' && !value.startsWith('$__'),
+  )
   const all = hasAll ? allValue || '.*' : undefined
   const [, selector, label] = /^label_values\((?:(.+),)?\s*(\w+)\s*\)$/s.exec(query.trim()) ?? []
   if (label === undefined) return saved ?? all
-  const parameters = { start: String(startMs / 1000), end: String(endMs / 1000), ...(selector && { 'match[]': selector }) }
+  const parameters = {
+    start: String(startMs / 1000),
+    end: String(endMs / 1000),
+    ...(selector && { 'match[]': selector }),
+  }
   const found = await prometheus.labelValues(label, parameters).catch(() => null)
   if (found === null || pattern !== '') return saved ?? all ?? found?.[0]
   // Dashboards for several clusters also work without such a label, because the empty value matches

@@ -7,10 +7,13 @@ import { exactName, usuallyEmpty } from '../../rules/selectors/needs.ts'
 import type { Selector } from '../../rules/selectors/stored-series.ts'
 
 /**
- * Includes the selectors of the recording rules that a query reads, before its own. Such a rule also reads the earlier samples of
- * Prometheus, so it would hide a lost metric for as long as its window lasts.
+ * Includes the selectors of the recording rules that a query reads, before its own. Such a rule also reads the earlier
+ * samples of Prometheus, so it would hide a lost metric for as long as its window lasts.
  */
-export function selectorsByQuery(queries: readonly string[], groups: readonly RuleGroupStatus[]): Map<string, Selector[]> {
+export function selectorsByQuery(
+  queries: readonly string[],
+  groups: readonly RuleGroupStatus[],
+): Map<string, Selector[]> {
   const recording = groups.flatMap(({ rules }) => rules.filter(({ kind }) => kind === 'recording'))
   const byName = Map.groupBy(recording, ({ name }) => name)
 
@@ -20,7 +23,9 @@ export function selectorsByQuery(queries: readonly string[], groups: readonly Ru
 
     const { expr } = parseExpr(query, allFeatures)
     const own = expr === null ? [] : selectorsOf(expr).map(({ matchers }) => matchers)
-    const inputs = own.flatMap((matchers) => byName.get(exactName(matchers)) ?? []).flatMap((rule) => collect(rule.query, visited))
+    const inputs = own
+      .flatMap((matchers) => byName.get(exactName(matchers)) ?? [])
+      .flatMap((rule) => collect(rule.query, visited))
     return [...inputs, ...own.filter((matchers) => !usuallyEmpty.has(exactName(matchers)))]
   }
   return new Map(queries.map((query) => [query, collect(query, new Set())]))

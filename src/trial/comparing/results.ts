@@ -2,43 +2,63 @@
 import { labelsFromObject, printSeries } from '../../model/labels.ts'
 
 type Point = readonly [seconds: number, value: unknown]
-type SeriesJson = Readonly<{ metric: Record<string, string>; value?: Point; histogram?: Point; values?: Point[]; histograms?: Point[] }>
+type SeriesJson = Readonly<{
+  metric: Record<string, string>
+  value?: Point
+  histogram?: Point
+  values?: Point[]
+  histograms?: Point[]
+}>
 
 /** Values by series and time. A value is the text of a number, or a native histogram. */
 export type Points = ReadonlyMap<string, ReadonlyMap<number, unknown>>
 
-/** The order of series and compensated summation change the last digits. A difference of such sums may then be almost 0 instead of 0. */
+/**
+ * The order of series and compensated summation change the last digits. A difference of such sums may then be almost 0
+ * instead of 0.
+ */
 const relativeErrorMax = 1e-10
 const absoluteErrorMax = 1e-13
 
 export function pointsOf(data: unknown): Points {
   const { resultType, result } = data as Readonly<{ resultType: string; result: unknown }>
   const all =
-    resultType === 'scalar' || resultType === 'string' ? [{ metric: {}, value: result as Point }] : ((result ?? []) as SeriesJson[])
+    resultType === 'scalar' || resultType === 'string'
+      ? [{ metric: {}, value: result as Point }]
+      : ((result ?? []) as SeriesJson[])
   return new Map(
     all.map(({ metric, value, histogram, values = [], histograms = [] }: SeriesJson) => {
       const single = value ?? histogram
       const points = single === undefined ? values.concat(histograms) : [single]
-      return [printSeries(labelsFromObject(metric)), new Map(points.map(([seconds, one]) => [Math.round(seconds * 1000), one]))]
+      return [
+        printSeries(labelsFromObject(metric)),
+        new Map(points.map(([seconds, one]) => [Math.round(seconds * 1000), one])),
+      ]
     }),
   )
 }
 
 /** Null if the results are equal. */
-export function firstDifference(ours: Points, theirs: Points, isEqual = isSame): Readonly<{ timeMs: number; text: string }> | null {
+export function firstDifference(
+  ours: Points,
+  theirs: Points,
+  isEqual = isSame,
+): Readonly<{ timeMs: number; text: string }> | null {
   for (const series of new Set([...ours.keys(), ...theirs.keys()])) {
     const own = ours.get(series)
     const other = theirs.get(series)
     for (const timeMs of new Set([...(own?.keys() ?? []), ...(other?.keys() ?? [])])) {
       const a = own?.get(timeMs)
       const b = other?.get(timeMs)
-      if (!isEqual(a, b)) return { timeMs, text: `${series} is ${shown(a)} in Promhive, and ${shown(b)} in Prometheus.` }
+      if (!isEqual(a, b))
+        return { timeMs, text: `${series} is ${shown(a)} in Promhive, and ${shown(b)} in Prometheus.` }
     }
   }
   return null
 }
 
-const shown = (value: unknown): string => (value === undefined ? 'missing' : typeof value === 'string' ? value : JSON.stringify(value))
+const shown = (value: unknown): string =>
+  value === undefined ? 'missing' : typeof value === 'string' ? value : JSON.stringify(value)
 
 function isSame(a: unknown, b: unknown): boolean {
   if (a === b) return true

@@ -18,7 +18,9 @@ export type ScrapingState = Readonly<{
 
 /** The rules that fail because a trial cannot read their earlier samples. */
 export function rulesWithoutPast({ groups, queriesWithoutPast }: ScrapingState): RuleStatus[] {
-  return groups.flatMap(({ rules }) => rules.filter(({ health, query }) => health === 'err' && queriesWithoutPast.has(query)))
+  return groups.flatMap(({ rules }) =>
+    rules.filter(({ health, query }) => health === 'err' && queriesWithoutPast.has(query)),
+  )
 }
 
 /** The names of the rules that lack earlier samples, and of those that depend on them. */

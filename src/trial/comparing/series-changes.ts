@@ -36,7 +36,11 @@ export function withFloatBounds(labels: Labels): Labels {
 
 function withUnderscores(labels: Labels): Labels {
   const escaped = (name: string): string => name.replace(/^\d|\W/gu, '_')
-  return labelsFrom(labelPairs(labels).map(([name, value]) => [escaped(name), name === metricNameLabel ? escaped(value) : value] as const))
+  return labelsFrom(
+    labelPairs(labels).map(
+      ([name, value]) => [escaped(name), name === metricNameLabel ? escaped(value) : value] as const,
+    ),
+  )
 }
 
 /** Each function removes the effect of its change. */
@@ -57,22 +61,27 @@ export function changesByMetric({ ours, theirs }: Sides<readonly CurrentSeries[]
   const otherByKey = new Map(theirs.map((one) => [keyOf(one), one]))
 
   // In place of a native histogram, a target sends the series of a classic one
-  const familyOf = ({ labels }: CurrentSeries): string => metricName(withUnderscores(labels)).replace(/_(bucket|count|sum)$/, '')
+  const familyOf = ({ labels }: CurrentSeries): string =>
+    metricName(withUnderscores(labels)).replace(/_(bucket|count|sum)$/, '')
   const nativeFamilies = new Set(theirs.filter(({ isHistogram }) => isHistogram).map(familyOf))
 
   const changesOf = (series: CurrentSeries): VersionChangeId[] => {
     const key = keyOf(series)
     const own = ownByKey.get(key)
     const other = otherByKey.get(key)
-    if (own === undefined || other === undefined) return nativeFamilies.has(familyOf(series)) ? ['nativeHistograms'] : []
-    return spellings.map(({ id }) => id).filter((id) => !labelsEqual(normalized(own.labels, id), normalized(other.labels, id)))
+    if (own === undefined || other === undefined)
+      return nativeFamilies.has(familyOf(series)) ? ['nativeHistograms'] : []
+    return spellings
+      .map(({ id }) => id)
+      .filter((id) => !labelsEqual(normalized(own.labels, id), normalized(other.labels, id)))
   }
 
   const found = new Map<string, MetricChange>()
   for (const [name, series] of Map.groupBy([...ours, ...theirs], ({ labels }) => metricName(labels))) {
     const changes = series.map(changesOf)
     const unexplained = series.filter((_, i) => changes[i]!.length === 0).map(({ labels }) => labelsKey(labels))
-    if (unexplained.length < series.length) found.set(name, { ids: new Set(changes.flat()), unexplained: new Set(unexplained) })
+    if (unexplained.length < series.length)
+      found.set(name, { ids: new Set(changes.flat()), unexplained: new Set(unexplained) })
   }
   return found
 }

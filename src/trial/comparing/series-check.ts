@@ -1,7 +1,7 @@
 // Compares the label sets that both servers have stored for a target or a selector.
 //
-// The servers scrape at different moments, and series come and go. So a series that only one server has is at first a suspect. It becomes
-// a difference if, two intervals later, it has a newer sample and the other server still lacks it.
+// The servers scrape at different moments, and series come and go. So a series that only one server has is at first a
+// suspect. It becomes a difference if, two intervals later, it has a newer sample and the other server still lacks it.
 import type { Outcome } from '../../../protocols/http/trial.ts'
 import { largest } from '../../base/extremes.ts'
 import { describeChange, type VersionChangeId } from '../../config/version-changes/changes.ts'
@@ -29,7 +29,10 @@ const namesMax = 3
 /** For a scrape's samples to be stored. */
 const marginMs = 2_000
 
-export function matchSeries({ ours, theirs }: Sides<readonly CurrentSeries[]>, normalize = (labels: Labels) => labels): SeriesMatch {
+export function matchSeries(
+  { ours, theirs }: Sides<readonly CurrentSeries[]>,
+  normalize = (labels: Labels) => labels,
+): SeriesMatch {
   const keyOf = ({ labels, isHistogram }: CurrentSeries): string => `${isHistogram} ${labelsKey(normalize(labels))}`
   const ownKeys = new Set(ours.map(keyOf))
   const otherKeys = new Set(theirs.map(keyOf))
@@ -50,7 +53,8 @@ export class SeriesCheck {
       ...match.ours.map(({ labels }) => context.doubt(labels, 'ours')),
     ]
     const certain = unmatched.filter((_, i) => doubts[i] === null)
-    const hasLasted = ({ labels, timeMs }: CurrentSeries): boolean => timeMs > (this.#suspects.get(labelsKey(labels)) ?? Infinity)
+    const hasLasted = ({ labels, timeMs }: CurrentSeries): boolean =>
+      timeMs > (this.#suspects.get(labelsKey(labels)) ?? Infinity)
     const lasting = certain.filter(hasLasted)
 
     const isFirstSight = certain.length > 0 && this.#suspects.size === 0
@@ -59,7 +63,10 @@ export class SeriesCheck {
       return 2 * largest(unmatched.map(({ labels }) => context.intervalMs(labels))) + marginMs
     }
 
-    const outcome = lasting.length > 0 ? difference(match, lasting, context) : (doubts.find((one) => one !== null) ?? agreement(match))
+    const outcome =
+      lasting.length > 0
+        ? difference(match, lasting, context)
+        : (doubts.find((one) => one !== null) ?? agreement(match))
     this.outcome = { ...outcome, atMs, series: match.common.length + Math.max(match.ours.length, match.theirs.length) }
     this.#suspects = new Map()
     return null
@@ -70,7 +77,9 @@ export class SeriesCheck {
 function suspectsOf(all: readonly CurrentSeries[]): Map<string, number> {
   const byMetric = Map.groupBy(all, ({ labels }) => metricName(labels))
   const countEach = Math.ceil(suspectsMax / byMetric.size)
-  const chosen = byMetric.values().flatMap((series) => series.toSorted((a, b) => b.timeMs - a.timeMs).slice(0, countEach))
+  const chosen = byMetric
+    .values()
+    .flatMap((series) => series.toSorted((a, b) => b.timeMs - a.timeMs).slice(0, countEach))
   return new Map(chosen.map(({ labels, timeMs }) => [labelsKey(labels), timeMs]))
 }
 

@@ -15,12 +15,17 @@ export const instanceKey = (labels: Labels): string => valuesKey(withoutDefaultP
 export const intervalMsOf = ({ own, other }: TargetPair): number => parseDuration((own ?? other)!.scrapeInterval).ms
 
 /** @param changesAt what the last check of an instance has found. */
-export function seriesContext(state: ScrapingState, changesAt: (key: string) => MetricChanges | undefined): SeriesContext {
+export function seriesContext(
+  state: ScrapingState,
+  changesAt: (key: string) => MetricChanges | undefined,
+): SeriesContext {
   const { facts, groups, targets } = state
   const byInstance = Map.groupBy(targets, ({ own, other }) => instanceKey((own ?? other)!.labels))
   const targetsOf = (labels: Labels): readonly TargetPair[] => byInstance.get(instanceKey(labels)) ?? []
   const skipped = new Set(state.skipped.map(({ labels }) => instanceKey(labels)))
-  const ruleIntervalsMs = new Map(groups.flatMap(({ rules, intervalMs }) => rules.map(({ name }) => [name, intervalMs])))
+  const ruleIntervalsMs = new Map(
+    groups.flatMap(({ rules, intervalMs }) => rules.map(({ name }) => [name, intervalMs])),
+  )
   const slowestMs = Math.min(facts.lookbackMs, largest([facts.scrapeIntervalMs, ...targets.map(intervalMsOf)]))
   const impaired = impairedRules(state)
   const whyMissing = whySeriesAreMissing(state)
@@ -36,7 +41,10 @@ export function seriesContext(state: ScrapingState, changesAt: (key: string) => 
   return {
     intervalMs(labels) {
       const sources = targetsOf(labels)
-      return (sources.length === 0 ? slowestMs : largest(sources.map(intervalMsOf))) + (ruleIntervalsMs.get(metricName(labels)) ?? 0)
+      return (
+        (sources.length === 0 ? slowestMs : largest(sources.map(intervalMsOf))) +
+        (ruleIntervalsMs.get(metricName(labels)) ?? 0)
+      )
     },
 
     doubt(labels, holder) {
@@ -45,7 +53,8 @@ export function seriesContext(state: ScrapingState, changesAt: (key: string) => 
       if (impaired.has(name) || sources.some(({ isSettled }) => !isSettled)) return waiting
 
       // A rule that lacks a part of its input may return fewer series, or more
-      const mayBeForeign = ruleIntervalsMs.has(name) || (holder === 'theirs' && (sources.length === 0 || skipped.has(instanceKey(labels))))
+      const mayBeForeign =
+        ruleIntervalsMs.has(name) || (holder === 'theirs' && (sources.length === 0 || skipped.has(instanceKey(labels))))
       return whyMissing !== '' && mayBeForeign ? notCompared(whyMissing) : null
     },
 

@@ -1,5 +1,5 @@
-// Compares the targets of both servers, and the number of series in their scrapes. The servers discover and scrape at different moments,
-// so a mismatch counts only if it lasts.
+// Compares the targets of both servers, and the number of series in their scrapes. The servers discover and scrape at
+// different moments, so a mismatch counts only if it lasts.
 import type { ActiveTarget } from '../../../protocols/bus/status.ts'
 import type { Comparison, Outcome } from '../../../protocols/http/trial.ts'
 import { largest, smallest } from '../../base/extremes.ts'
@@ -26,7 +26,12 @@ export type ScrapedTarget = ActiveTarget & Readonly<{ lacksContentType?: boolean
 /** `counts` is the result of a query for `seriesCountMetric`. */
 export type Scraping = Readonly<{ targets: readonly ScrapedTarget[]; counts: Points }>
 /** A target of either server. `isSettled` is false while the other one may only be late. */
-export type TargetPair = Readonly<{ name: string; own: ScrapedTarget | undefined; other: ScrapedTarget | undefined; isSettled: boolean }>
+export type TargetPair = Readonly<{
+  name: string
+  own: ScrapedTarget | undefined
+  other: ScrapedTarget | undefined
+  isSettled: boolean
+}>
 type Mismatch = Readonly<{ sinceMs: number; ours: number[]; theirs: number[] }>
 
 /** Both servers delay updates of their targets, twice by 5 s. */
@@ -55,53 +60,65 @@ export class TargetComparison {
     this.pairs = []
     const ownByKey = byKey(ours)
     const otherByKey = byKey(theirs)
-    return [...new Map([...ownByKey, ...otherByKey])].flatMap(([key, { scrapePool, labels, scrapeInterval }]): Comparison[] => {
-      const own = ownByKey.get(key)
-      const other = otherByKey.get(key)
-      const name = `${scrapePool} › ${labelValue(labels, 'instance')}`
-      const settleMs = 2 * parseDuration(scrapeInterval).ms + discoveryMs
-      const outcome = compareTarget(own, other, version)
-      if (outcome.verdict !== 'equal') {
-        const { sinceMs } = follow(`${key} ${own?.health} ${other?.health}`)
-        const awaitsRefresh = (own === undefined || other === undefined) && sinceMs > firstMs
-        const hasLasted = nowMs - sinceMs > settleMs + (awaitsRefresh ? refreshMs : 0)
-        this.pairs.push({ name, own, other, isSettled: hasLasted && outcome !== waiting })
-        return [{ subject: 'target', name, ...(hasLasted ? { ...outcome, links: { ours: 'targets', theirs: 'targets' } } : waiting) }]
-      }
-      this.pairs.push({ name, own, other, isSettled: true })
-
-      const series = printSeries(withLabel(labels, metricNameLabel, seriesCountMetric))
-      const countIn = ({ counts }: Scraping): number => Number(counts.get(series)?.values().next().value)
-      const compareCounts = (a: number, b: number): Outcome => {
-        if (own!.health === 'down') return notCompared('The target is down for both.')
-        if (Number.isNaN(a + b)) return waiting
-        if (a === b) return { verdict: 'equal', detail: `${a} series`, series: a }
-        const seen = follow(key)
-        for (const [list, count] of [
-          [seen.ours, a],
-          [seen.theirs, b],
-        ] as const)
-          if (list.push(count) > checksKept) list.shift()
-        if (nowMs - seen.sinceMs <= settleMs || seen.ours.length < 3) return waiting
-        const variation = Math.max(largest(seen.ours) - smallest(seen.ours), largest(seen.theirs) - smallest(seen.theirs))
-        if (Math.abs(a - b) <= 2 * variation) return notCompared('The number changes from scrape to scrape.')
-        return {
-          verdict: 'different',
-          detail: `${a} series in Promhive, and ${b} in Prometheus.`,
-          series: Math.max(a, b),
-          links: graphLinks(series),
+    return [...new Map([...ownByKey, ...otherByKey])].flatMap(
+      ([key, { scrapePool, labels, scrapeInterval }]): Comparison[] => {
+        const own = ownByKey.get(key)
+        const other = otherByKey.get(key)
+        const name = `${scrapePool} › ${labelValue(labels, 'instance')}`
+        const settleMs = 2 * parseDuration(scrapeInterval).ms + discoveryMs
+        const outcome = compareTarget(own, other, version)
+        if (outcome.verdict !== 'equal') {
+          const { sinceMs } = follow(`${key} ${own?.health} ${other?.health}`)
+          const awaitsRefresh = (own === undefined || other === undefined) && sinceMs > firstMs
+          const hasLasted = nowMs - sinceMs > settleMs + (awaitsRefresh ? refreshMs : 0)
+          this.pairs.push({ name, own, other, isSettled: hasLasted && outcome !== waiting })
+          return [
+            {
+              subject: 'target',
+              name,
+              ...(hasLasted ? { ...outcome, links: { ours: 'targets', theirs: 'targets' } } : waiting),
+            },
+          ]
         }
-      }
-      return [
-        { subject: 'target', name, ...outcome },
-        { subject: 'series', name, ...compareCounts(countIn(ours), countIn(theirs)) },
-      ]
-    })
+        this.pairs.push({ name, own, other, isSettled: true })
+
+        const series = printSeries(withLabel(labels, metricNameLabel, seriesCountMetric))
+        const countIn = ({ counts }: Scraping): number => Number(counts.get(series)?.values().next().value)
+        const compareCounts = (a: number, b: number): Outcome => {
+          if (own!.health === 'down') return notCompared('The target is down for both.')
+          if (Number.isNaN(a + b)) return waiting
+          if (a === b) return { verdict: 'equal', detail: `${a} series`, series: a }
+          const seen = follow(key)
+          for (const [list, count] of [
+            [seen.ours, a],
+            [seen.theirs, b],
+          ] as const)
+            if (list.push(count) > checksKept) list.shift()
+          if (nowMs - seen.sinceMs <= settleMs || seen.ours.length < 3) return waiting
+          const variation = Math.max(
+            largest(seen.ours) - smallest(seen.ours),
+            largest(seen.theirs) - smallest(seen.theirs),
+          )
+          if (Math.abs(a - b) <= 2 * variation) return notCompared('The number changes from scrape to scrape.')
+          return {
+            verdict: 'different',
+            detail: `${a} series in Promhive, and ${b} in Prometheus.`,
+            series: Math.max(a, b),
+            links: graphLinks(series),
+          }
+        }
+        return [
+          { subject: 'target', name, ...outcome },
+          { subject: 'series', name, ...compareCounts(countIn(ours), countIn(theirs)) },
+        ]
+      },
+    )
   }
 }
 
 function byKey({ targets }: Scraping): Map<string, ScrapedTarget> {
-  const keyOf = ({ scrapePool, labels }: ActiveTarget): string => `${scrapePool} ${labelsKey(withoutDefaultPort(labels))}`
+  const keyOf = ({ scrapePool, labels }: ActiveTarget): string =>
+    `${scrapePool} ${labelsKey(withoutDefaultPort(labels))}`
   const sorted = targets.toSorted((a, b) => compareText(a.scrapeUrl, b.scrapeUrl))
   return new Map(
     Map.groupBy(sorted, keyOf)
@@ -114,7 +131,9 @@ function compareTarget(own: ScrapedTarget | undefined, other: ActiveTarget | und
   const differs = (detail: string): Outcome => ({ verdict: 'different', detail })
   const changed = (id: VersionChangeId, detail: string): Outcome => {
     const change = describeChange(id)
-    return predates(version, id) ? { ...change, verdict: 'version', detail: `${change.detail} ${detail}` } : differs(detail)
+    return predates(version, id)
+      ? { ...change, verdict: 'version', detail: `${change.detail} ${detail}` }
+      : differs(detail)
   }
 
   if (own === undefined || other === undefined)

@@ -7,7 +7,12 @@ import type { CurrentSeries, Sides } from '../comparing/series-changes.ts'
 import { hasEnded } from './queryable.ts'
 import type { PrometheusSamples } from './samples.ts'
 
-export type SeriesSources = Readonly<{ ownSeries: () => Queryable; samples: PrometheusSamples; clock: Clock; signal: Cancellation }>
+export type SeriesSources = Readonly<{
+  ownSeries: () => Queryable
+  samples: PrometheusSamples
+  clock: Clock
+  signal: Cancellation
+}>
 
 /** The clock of Prometheus or of a target may be ahead. */
 const aheadMs = 600_000
@@ -28,6 +33,10 @@ export async function readCurrentSeries(
     ),
     theirs: theirs
       .filter((one) => !hasEnded(one))
-      .map(({ labels, times, histograms }) => ({ labels, timeMs: times.at(-1)!, isHistogram: Boolean(histograms?.at(-1)) })),
+      .map(({ labels, times, histograms }) => ({
+        labels,
+        timeMs: times.at(-1)!,
+        isHistogram: Boolean(histograms?.at(-1)),
+      })),
   }
 }

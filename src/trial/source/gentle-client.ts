@@ -1,4 +1,5 @@
-// All requests of a trial to Prometheus pass this client, which sends few at a time, and pauses when Prometheus is slow or overloaded.
+// All requests of a trial to Prometheus pass this client, which sends few at a time, and pauses when Prometheus is slow
+// or overloaded.
 import { Cancel } from '../../base/cancel.ts'
 import { Semaphore } from '../../base/semaphore.ts'
 import type { Clock } from '../../ports/clock.ts'
@@ -16,7 +17,8 @@ export function gentleClient(client: HttpClient, clock: Clock, onPause: (pauseMs
     async request(request) {
       const { signal = new Cancel() } = request
       const leave = await places.take(signal)
-      while (resumeMs > clock.monotonicMs() && !signal.aborted) await pause(clock, resumeMs - clock.monotonicMs(), signal)
+      while (resumeMs > clock.monotonicMs() && !signal.aborted)
+        await pause(clock, resumeMs - clock.monotonicMs(), signal)
       const startMs = clock.monotonicMs()
       let isOverloaded = false
       try {

@@ -1,5 +1,5 @@
-// Keeps the samples from before the trial that rules read. They do not change, and the window of a rule only moves forward, so Prometheus
-// gets one request for each selector instead of one for each evaluation.
+// Keeps the samples from before the trial that rules read. They do not change, and the window of a rule only moves
+// forward, so Prometheus gets one request for each selector instead of one for each evaluation.
 import type { ReadQuery } from '../../../protocols/remote/read.ts'
 import { Cancel } from '../../base/cancel.ts'
 import { PromhiveError } from '../../base/errors.ts'
@@ -39,14 +39,16 @@ export class PastCache {
     this.#untilMs = untilMs
     this.#clock = clock
     every(clock, idleMsMax / 5, () => {
-      for (const [key, { usedMs }] of this.#entries) if (clock.monotonicMs() - usedMs > idleMsMax) this.#entries.delete(key)
+      for (const [key, { usedMs }] of this.#entries)
+        if (clock.monotonicMs() - usedMs > idleMsMax) this.#entries.delete(key)
     })
   }
 
   /** The result may also have samples outside of the range. */
   read({ matchers, startMs, endMs: wantedEndMs }: ReadQuery): Promise<FlatSeries[]> {
     const endMs = Math.min(wantedEndMs, this.#untilMs)
-    // Windows of other lengths or offsets have their own entries, so that one that is too large does not fail the others
+    // Windows of other lengths or offsets have their own entries, so that one that is too large does not fail the
+    // others
     const key = `${matchersKey(matchers)} ${Math.round(Math.log2(wantedEndMs - startMs + 1))} ${Math.floor((this.#untilMs - endMs) / aheadMs)}`
     let entry = this.#entries.get(key)
     if (entry === undefined || entry.startMs > startMs || entry.endMs < endMs)
@@ -56,7 +58,12 @@ export class PastCache {
   }
 
   #load(key: string, query: ReadQuery): Entry {
-    const entry: Entry = { ...query, series: this.#readSlices(query, (bytes) => this.#reserve(entry, bytes)), bytes: 0, usedMs: 0 }
+    const entry: Entry = {
+      ...query,
+      series: this.#readSlices(query, (bytes) => this.#reserve(entry, bytes)),
+      bytes: 0,
+      usedMs: 0,
+    }
     this.#entries.set(key, entry)
     entry.series.catch((thrown: unknown) => {
       entry.bytes = 0
@@ -81,7 +88,10 @@ export class PastCache {
 
   #reserve(entry: Entry, bytes: number): void {
     if (this.#entries.values().reduce((sum, one) => sum + one.bytes, bytes) > bytesMax)
-      throw new PromhiveError('TOO_LARGE', `a trial keeps at most ${bytesMax >> 20} MiB of earlier samples for its rules`)
+      throw new PromhiveError(
+        'TOO_LARGE',
+        `a trial keeps at most ${bytesMax >> 20} MiB of earlier samples for its rules`,
+      )
     entry.bytes += bytes
   }
 }

@@ -40,9 +40,14 @@ export class Prometheus {
     this.client = client
   }
 
-  /** Returns `data`. Throws PROMQL_EXECUTION if Prometheus rejects a query, and otherwise mostly UNAVAILABLE. @param path below /api/v1. */
+  /**
+   * Returns `data`. Throws PROMQL_EXECUTION if Prometheus rejects a query, and otherwise mostly UNAVAILABLE.
+   * @param path below /api/v1.
+   */
   async get<T>(path: string, parameters: ApiParameters = {}, signal?: Cancellation): Promise<T> {
-    const pairs = Object.entries(parameters).flatMap(([name, values]) => [values].flat().map((value): [string, string] => [name, value]))
+    const pairs = Object.entries(parameters).flatMap(([name, values]) =>
+      [values].flat().map((value): [string, string] => [name, value]),
+    )
     const form = new URLSearchParams(pairs).toString()
     const url = `${this.url}/api/v1/${path}`
     const limits = { timeoutMs: requestTimeoutMs, bodyBytesMax, signal }
@@ -64,7 +69,10 @@ export class Prometheus {
     return Math.round(1000 * (await this.get<{ result: [number, string] }>('query', { query: 'time()' })).result[0])
   }
 
-  /** When it last loaded its configuration, in whole seconds; '' if that is unknown, as behind a proxy that hides the path. */
+  /**
+   * When it last loaded its configuration, in whole seconds; '' if that is unknown, as behind a proxy that hides the
+   * path.
+   */
   async loadedAt(): Promise<string> {
     const info = await this.get('status/runtimeinfo').catch(() => null)
     return textOf(recordOf(info)['lastConfigTime'])
@@ -79,7 +87,8 @@ export class Prometheus {
     const global = recordOf(config['global'])
     const externalLabels = labelsFromObject(recordOf(global['external_labels']) as Record<string, string>)
     const storedExternal: string[] = []
-    for (const [name, value] of labelPairs(externalLabels)) if ((await this.labelValues(name)).includes(value)) storedExternal.push(name)
+    for (const [name, value] of labelPairs(externalLabels))
+      if ((await this.labelValues(name)).includes(value)) storedExternal.push(name)
     return {
       version,
       flags,
@@ -100,7 +109,12 @@ export class Prometheus {
 
   /** NaN for what its /metrics does not show. */
   async usage(): Promise<Readonly<{ cpuSeconds: number; memoryBytes: number }>> {
-    const { body } = await this.client.request({ method: 'GET', url: `${this.url}/metrics`, timeoutMs: requestTimeoutMs, bodyBytesMax })
+    const { body } = await this.client.request({
+      method: 'GET',
+      url: `${this.url}/metrics`,
+      timeoutMs: requestTimeoutMs,
+      bodyBytesMax,
+    })
     const page = new TextDecoder().decode(body)
     const valueOf = (name: string): number => Number(new RegExp(`^${name} (\\S+)`, 'm').exec(page)?.[1])
     return { cpuSeconds: valueOf('process_cpu_seconds_total'), memoryBytes: valueOf('process_resident_memory_bytes') }

@@ -36,7 +36,8 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
     query.startMs > untilMs ? [] : samples.read({ ...query, endMs: Math.min(query.endMs, untilMs) }, signal)
   const readFlat = async (query: ReadQuery, signal: Cancellation): Promise<FlatSeries[]> =>
     query.startMs > query.endMs ? [] : [flattenSeries(await samples.chunks(query, signal), query)]
-  const readForRule = async (query: ReadQuery): Promise<FlatSeries[]> => (query.startMs > untilMs ? [] : cache.read(query))
+  const readForRule = async (query: ReadQuery): Promise<FlatSeries[]> =>
+    query.startMs > untilMs ? [] : cache.read(query)
   const parametersOf = ({ matchers, startMs, endMs, limit }: SelectRequest): ApiParameters => ({
     'match[]': matchers.map((selector) => `{${selector.map((matcher) => printMatcher(matcher)).join(',')}}`),
     start: String(Math.max(startMs, 0) / 1000),
@@ -58,7 +59,9 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
 
       const isRule = query.form === 'vector' && untilMs < Infinity
       if (!isRule) {
-        const flat = await readAll((selector) => readFlat({ ...selector, endMs: Math.min(selector.endMs, untilMs) }, read.signal))
+        const flat = await readAll((selector) =>
+          readFlat({ ...selector, endMs: Math.min(selector.endMs, untilMs) }, read.signal),
+        )
         return own.leaves({ ...stage, flat }, query, read)
       }
 
@@ -74,7 +77,9 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
       const found = await own.series(selection, read)
       if (selection.startMs > untilMs) return found
       return found.concat(
-        (await prometheus.get<Record<string, string>[]>('series', parametersOf(selection), read.signal)).map(labelsFromObject),
+        (await prometheus.get<Record<string, string>[]>('series', parametersOf(selection), read.signal)).map(
+          labelsFromObject,
+        ),
       )
     },
     async labelTexts(name, selection, read) {
@@ -87,7 +92,9 @@ export function withPast(own: Queryable, { prometheus, samples, untilMs, queries
     samples: async (request, read) => [await readPast(request, read.signal), ...(await own.samples(request, read))],
     async latest(request, read) {
       if (request.endMs > untilMs) return own.latest(request, read)
-      const found = await Promise.all(request.matchers.map((matchers) => readPast({ ...request, matchers }, read.signal)))
+      const found = await Promise.all(
+        request.matchers.map((matchers) => readPast({ ...request, matchers }, read.signal)),
+      )
       const distinct = new Map(found.flat().map((one) => [labelsKey(one.labels), one]))
       return [lastOf([...distinct.values()].filter((one) => !hasEnded(one)))]
     },

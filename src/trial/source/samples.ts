@@ -1,7 +1,8 @@
 // Reads samples of Prometheus by remote read, within the trial's bound, and with the labels that its own queries see.
 //
-// Remote read adds the external labels to every series that lacks them, and turns a matcher for one of them into a matcher for its absence.
-// Both are undone here. Where series also have such a label as their own, those with and without it are requested separately.
+// Remote read adds the external labels to every series that lacks them, and turns a matcher for one of them into a
+// matcher for its absence. Both are undone here. Where series also have such a label as their own, those with and
+// without it are requested separately.
 import { chunkedContentType, decodeFrames, type ChunkedSeries } from '../../../protocols/remote/read-chunks.ts'
 import { decodeReadResponse, encodeReadRequest } from '../../../protocols/remote/read-client.ts'
 import type { ReadQuery } from '../../../protocols/remote/read.ts'
@@ -42,18 +43,26 @@ export class PrometheusSamples {
 
   /** Like `chunks`, but decoded. */
   async read(query: ReadQuery, signal: Cancellation): Promise<readonly SeriesColumns[]> {
-    return (await this.chunks(query, signal)).map((one) => decodeSeries(one, query)).filter(({ times }) => times.length > 0)
+    return (await this.chunks(query, signal))
+      .map((one) => decodeSeries(one, query))
+      .filter(({ times }) => times.length > 0)
   }
 
-  /** The chunks may reach beyond the range. Never returns a part: throws TOO_LARGE beyond the bounds, UNAVAILABLE or DECODE. */
+  /**
+   * The chunks may reach beyond the range. Never returns a part: throws TOO_LARGE beyond the bounds, UNAVAILABLE or
+   * DECODE.
+   */
   async chunks({ matchers, startMs, endMs }: ReadQuery, signal: Cancellation): Promise<readonly ChunkedSeries[]> {
-    if (this.count >= this.max) throw new PromhiveError('TOO_LARGE', `the trial has read its ${this.max} samples: raise --max-samples`)
+    if (this.count >= this.max)
+      throw new PromhiveError('TOO_LARGE', `the trial has read its ${this.max} samples: raise --max-samples`)
 
     const parts = partsOf(matchers, this.external)
     const request = encodeReadRequest(parts.map((part) => ({ matchers: part.matchers, startMs, endMs, stepMs: 0 })))
     const results = resultsOf(await this.#post(request, signal), parts.length)
 
-    const found = parts.flatMap(({ added }, i) => results[i]!.map((one) => ({ ...one, labels: withoutPairs(one.labels, added) })))
+    const found = parts.flatMap(({ added }, i) =>
+      results[i]!.map((one) => ({ ...one, labels: withoutPairs(one.labels, added) })),
+    )
     for (const { chunks } of found) for (const { encoding, bytes } of chunks) this.count += sampleCount(encoding, bytes)
     return found
   }
@@ -87,12 +96,18 @@ function resultsOf({ status, headers, body }: HttpResponse, queries: number): Ch
   if (status === 200 && contentType.startsWith(chunkedContentType)) return decodeFrames(body, queries, responseBytesMax)
   if (status !== 200 || !contentType.startsWith('application/x-protobuf')) {
     const text = new TextDecoder().decode(body.subarray(0, 200)).trim()
-    throw new PromhiveError('UNAVAILABLE', `cannot read samples of Prometheus: status ${status}, type "${contentType}". ${text}`.trim())
+    throw new PromhiveError(
+      'UNAVAILABLE',
+      `cannot read samples of Prometheus: status ${status}, type "${contentType}". ${text}`.trim(),
+    )
   }
 
   const results = decodeReadResponse(body, decompressedBytesMax)
   if (results.length !== queries)
-    throw new PromhiveError('DECODE', `cannot read samples of Prometheus: ${results.length} results for ${queries} queries`)
+    throw new PromhiveError(
+      'DECODE',
+      `cannot read samples of Prometheus: ${results.length} results for ${queries} queries`,
+    )
   return results.map((series) => series.map((one) => ({ labels: one.labels, chunks: encodeChunks(columnsOf(one)) })))
 }
 
@@ -108,11 +123,16 @@ function partsOf(wanted: ReadQuery['matchers'], { externalLabels, storedExternal
   for (const name of storedExternal)
     parts = parts.flatMap(({ matchers, added }) => [
       { matchers: [...matchers, equals(name, '')], added },
-      { matchers: [...matchers, { name, kind: '!=' as const, value: '' }], added: withoutLabels(added, new Set([name])) },
+      {
+        matchers: [...matchers, { name, kind: '!=' as const, value: '' }],
+        added: withoutLabels(added, new Set([name])),
+      },
     ])
   return parts
 }
 
 function withoutPairs(labels: Labels, pairs: Labels): Labels {
-  return pairs.length === 0 ? labels : labelsFrom(labelPairs(labels).filter(([name, value]) => labelValue(pairs, name) !== value))
+  return pairs.length === 0
+    ? labels
+    : labelsFrom(labelPairs(labels).filter(([name, value]) => labelValue(pairs, name) !== value))
 }

@@ -85,16 +85,20 @@ type Request = <Q, A>(channel: Channel<Q, A>, request: Q) => Promise<A>
 export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Clock): Request {
   const targets = cached(clock, 10_000, () => readTargets(prometheus))
   const dropped = cached(clock, 300_000, async () =>
-    (await prometheus.get<TargetsData>('targets', { state: 'dropped' })).droppedTargets.map(({ scrapePool, discoveredLabels }) => ({
-      // Prometheus 2 does not name the pool
-      scrapePool: scrapePool ?? discoveredLabels['job'],
-      discoveredLabels: labelsFromObject(discoveredLabels),
-    })),
+    (await prometheus.get<TargetsData>('targets', { state: 'dropped' })).droppedTargets.map(
+      ({ scrapePool, discoveredLabels }) => ({
+        // Prometheus 2 does not name the pool
+        scrapePool: scrapePool ?? discoveredLabels['job'],
+        discoveredLabels: labelsFromObject(discoveredLabels),
+      }),
+    ),
   )
   // The metadata of all targets would be as large as a scrape of them all, so one target stands for each job
   const metadata = cached(clock, 300_000, async () => {
     const byJob = new Map(
-      (await targets()).filter(({ health }) => health === 'up').map(({ labels }) => [labelValue(labels, 'job'), labels]),
+      (await targets())
+        .filter(({ health }) => health === 'up')
+        .map(({ labels }) => [labelValue(labels, 'job'), labels]),
     )
     const found: TargetMetadata[] = []
     for (const target of byJob.values())
@@ -107,11 +111,14 @@ export function mirroredStatus(own: Request, prometheus: Prometheus, clock: Cloc
       entries: entries.filter(({ metric }) => wanted === '' || metric === wanted),
     }))
   const handlers = new Map<unknown, unknown>()
-  const handle = <Q, A>(channel: Channel<Q, A>, handler: (request: Q) => Promise<NoInfer<A>>): void => void handlers.set(channel, handler)
+  const handle = <Q, A>(channel: Channel<Q, A>, handler: (request: Q) => Promise<NoInfer<A>>): void =>
+    void handlers.set(channel, handler)
   handle(channels.activeTargets, async (wanted) => selectTargets(await targets(), wanted ?? {}))
   handle(channels.targetCounts, async (filter) => countTargets(await targets(), filter))
   handle(channels.scrapePools, async () => [...new Set((await targets()).map(({ scrapePool }) => scrapePool))])
-  handle(channels.droppedTargets, async (pool) => (await dropped()).filter(({ scrapePool }) => !pool || scrapePool === pool))
+  handle(channels.droppedTargets, async (pool) =>
+    (await dropped()).filter(({ scrapePool }) => !pool || scrapePool === pool),
+  )
   handle(channels.droppedCounts, async () => {
     const byPool = Map.groupBy(await dropped(), ({ scrapePool }) => scrapePool)
     return Object.fromEntries(byPool.entries().map(([pool, { length }]) => [pool, length]))

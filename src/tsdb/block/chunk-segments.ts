@@ -1,4 +1,5 @@
-// Chunk segments of a block: chunks/000001, 000002, … Source: prometheus tsdb/docs/format/chunks.md, tsdb/chunks/chunks.go.
+// Chunk segments of a block: chunks/000001, 000002, … Source: prometheus tsdb/docs/format/chunks.md,
+// tsdb/chunks/chunks.go.
 //
 //   ┌ magic 0x85BD40DD <u32> │ version 1 <u8> │ 0 <3 bytes> │ chunks … ┐      chunk  ┌ length <uvarint> │ encoding <u8> │ data │ CRC <u32> ┐
 //
@@ -53,7 +54,8 @@ export class ChunkSegmentsWriter {
     head.u8(encoding)
     const size = head.length + data.length + 4
     let file = this.#file
-    if (file === null || (file.position + size > this.#segmentBytesMax && file.position > segmentHeaderBytes)) file = this.#cut()
+    if (file === null || (file.position + size > this.#segmentBytesMax && file.position > segmentHeaderBytes))
+      file = this.#cut()
     const ref = this.#segment * refUnit + file.position
     for (let i = 0; i < head.length - 1; i++) file.u8(head.bytes[i]!)
     file.startCrc()
@@ -124,7 +126,8 @@ export class ChunkSegmentsReader {
 
   /**
    * The chunk's data, as a view that must not be changed and stays valid. Sets `encoding`. Throws STORAGE_CORRUPT.
-   * @param lastRef the last of the following chunks that the caller may need, so that one read of the file fetches many of them.
+   * @param lastRef the last of the following chunks that the caller may need, so that one read of the file fetches many
+   * of them.
    */
   read(ref: number, lastRef: number): Uint8Array {
     this.#load(ref, lastRef)
@@ -137,7 +140,8 @@ export class ChunkSegmentsReader {
     this.#load(ref, lastRef)
     const { bytes, view } = this.#buffer
     try {
-      if (this.encoding === chunkEncoding.xor) decodeXorWithin(bytes, view, this.#start, this.#end - this.#start, startMs, endMs, into)
+      if (this.encoding === chunkEncoding.xor)
+        decodeXorWithin(bytes, view, this.#start, this.#end - this.#start, startMs, endMs, into)
       else decodeChunk(this.encoding, bytes.subarray(this.#start, this.#end), startMs, endMs, into)
     } catch (thrown) {
       decodeAt(this.#files[Math.floor(ref / refUnit)]!.path, ref % refUnit, () => {
@@ -166,7 +170,8 @@ export class ChunkSegmentsReader {
     const segment = Math.floor(ref / refUnit)
     const offset = ref - segment * refUnit
     const file = this.#files[segment]
-    if (file === undefined) throw corrupt(`${this.#directory}/${segmentName(segment)}`, offset, 'the segment is missing')
+    if (file === undefined)
+      throw corrupt(`${this.#directory}/${segmentName(segment)}`, offset, 'the segment is missing')
     if (!this.#checked[segment]) this.#checkHeader(file, segment)
     const aheadBytes = Math.min(bufferBytes, Math.max(0, lastRef - ref) + readBytesMin)
     // The smallest chunk is longer than the longest length
@@ -183,7 +188,8 @@ export class ChunkSegmentsReader {
     const { bytes, view, start } = this.#buffer
     const at = (offset - start + lengthBytes) | 0
     const end = (at + 1 + length) | 0
-    if (crc32cOfView(view, at, end) !== view.getUint32(end)) throw corrupt(file.path, offset, 'checksum of the chunk does not match')
+    if (crc32cOfView(view, at, end) !== view.getUint32(end))
+      throw corrupt(file.path, offset, 'checksum of the chunk does not match')
     const encoding = bytes[at]!
     if (!isChunkEncoding(encoding) && (encoding === 0 || encoding !== this.#foreignEncoding))
       throw corrupt(file.path, offset, `chunk encoding ${encoding} is unknown`)
@@ -192,7 +198,10 @@ export class ChunkSegmentsReader {
     this.#end = end
   }
 
-  /** Makes sure that the buffer has `length` bytes from `offset` on. If they have to be read, reads `aheadBytes` if the file has them. */
+  /**
+   * Makes sure that the buffer has `length` bytes from `offset` on. If they have to be read, reads `aheadBytes` if the
+   * file has them.
+   */
   #need(file: PagedFile, offset: number, length: number, aheadBytes: number): void {
     if (this.#buffer.has(file, offset, length)) return
     file.need(offset, length)
@@ -203,7 +212,8 @@ export class ChunkSegmentsReader {
   #checkHeader(file: PagedFile, segment: number): void {
     const view = new DataView(file.readDirect(0, segmentHeaderBytes).buffer)
     if (view.getUint32(0) !== segmentMagic) throw corrupt(file.path, 0, `magic is 0x${view.getUint32(0).toString(16)}`)
-    if (view.getUint8(4) !== 1) throw corrupt(file.path, 4, `chunk segment version ${view.getUint8(4)} is not supported`)
+    if (view.getUint8(4) !== 1)
+      throw corrupt(file.path, 4, `chunk segment version ${view.getUint8(4)} is not supported`)
     this.#checked[segment] = true
   }
 }

@@ -2,7 +2,12 @@ import { messageOf, PromhiveError } from '../../base/errors.ts'
 
 /** The error for a damaged file, with its name and the offset of the damage. */
 export function corrupt(path: string, offset: number, why: string, cause?: unknown): PromhiveError {
-  return new PromhiveError('STORAGE_CORRUPT', `cannot read ${path} at byte ${offset}: ${why}`, { file: path, offset }, cause)
+  return new PromhiveError(
+    'STORAGE_CORRUPT',
+    `cannot read ${path} at byte ${offset}: ${why}`,
+    { file: path, offset },
+    cause,
+  )
 }
 
 /** Runs a decoder that does not know of files. Its errors become errors that name the file. */
@@ -10,7 +15,8 @@ export function decodeAt<T>(path: string, offset: number, decode: () => T): T {
   try {
     return decode()
   } catch (thrown) {
-    if (thrown instanceof PromhiveError && thrown.code === 'DECODE') throw corrupt(path, offset, messageOf(thrown), thrown)
+    if (thrown instanceof PromhiveError && thrown.code === 'DECODE')
+      throw corrupt(path, offset, messageOf(thrown), thrown)
     throw thrown
   }
 }

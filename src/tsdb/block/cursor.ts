@@ -89,7 +89,9 @@ const noBytes = new Uint8Array(0)
 
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** Decodes UTF-8; null if the bytes are invalid. Short ASCII text, as nearly all labels are, does not need the decoder. */
+/**
+ * Decodes UTF-8; null if the bytes are invalid. Short ASCII text, as nearly all labels are, does not need the decoder.
+ */
 export function textOf(bytes: Uint8Array): string | null {
   const { length } = bytes
   if (length <= 32) {

@@ -1,5 +1,5 @@
-// The blocks in a data directory, and the leftovers of crashes. Source: prometheus tsdb/db.go (reloadBlocks, openBlocks,
-// removeBestEffortTmpDirs).
+// The blocks in a data directory, and the leftovers of crashes. Source: prometheus tsdb/db.go (reloadBlocks,
+// openBlocks, removeBestEffortTmpDirs).
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import { ifUsable, unlessAbsent } from '../../base/file-errors.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -19,9 +19,9 @@ export type OpenedBlocks = Readonly<{
 }>
 
 /**
- * Calls `visit` once for each block of a directory that other threads may change, and returns the names of those that exist in the end.
- * A compaction may replace a block after it was listed, so the directory is listed until it has no changes: `visit` may find a block
- * missing, but is then called for its replacement.
+ * Calls `visit` once for each block of a directory that other threads may change, and returns the names of those that
+ * exist in the end. A compaction may replace a block after it was listed, so the directory is listed until it has no
+ * changes: `visit` may find a block missing, but is then called for its replacement.
  */
 export function visitBlocks(disk: Disk, directory: string, visit: (ulid: string) => void): string[] {
   const isBlock = new Map<string, boolean>()
@@ -47,7 +47,12 @@ export function blockNames(disk: Disk, directory: string): string[] {
 }
 
 /** Opens new blocks, and closes removed ones. A damaged block does not affect the others. */
-export function openBlocks(disk: Disk, cache: PageCache, directory: string, open: readonly BlockReader[] = []): OpenedBlocks {
+export function openBlocks(
+  disk: Disk,
+  cache: PageCache,
+  directory: string,
+  open: readonly BlockReader[] = [],
+): OpenedBlocks {
   const known = new Map(open.map((block) => [block.meta.ulid, block]))
   const found: BlockReader[] = []
   const broken: { ulid: string; error: PromhiveError }[] = []
@@ -57,7 +62,8 @@ export function openBlocks(disk: Disk, cache: PageCache, directory: string, open
     try {
       found.push(before ?? BlockReader.open(disk, cache, `${directory}/${ulid}`))
     } catch (thrown) {
-      const error = thrown instanceof PromhiveError ? thrown : new PromhiveError('INTERNAL', messageOf(thrown), { ulid }, thrown)
+      const error =
+        thrown instanceof PromhiveError ? thrown : new PromhiveError('INTERNAL', messageOf(thrown), { ulid }, thrown)
       broken.push({ ulid, error })
     }
   }
@@ -68,7 +74,10 @@ export function openBlocks(disk: Disk, cache: PageCache, directory: string, open
   for (const block of obsolete) block.close()
   return {
     blocks: found.filter((block) => !isObsolete(block)).sort(byStart),
-    obsolete: [...obsolete.map(({ meta }) => meta.ulid), ...broken.filter(({ ulid }) => parents.has(ulid)).map(({ ulid }) => ulid)],
+    obsolete: [
+      ...obsolete.map(({ meta }) => meta.ulid),
+      ...broken.filter(({ ulid }) => parents.has(ulid)).map(({ ulid }) => ulid),
+    ],
     broken: broken.filter(({ ulid }) => !parents.has(ulid)),
   }
 }
@@ -87,7 +96,9 @@ export function deleteBlock(disk: Disk, directory: string, ulid: string): void {
   disk.remove(path + deletionSuffix)
 }
 
-/** Whether a block cannot be opened. Damage within its chunks is only found when they are read. Throws in a shortage. */
+/**
+ * Whether a block cannot be opened. Damage within its chunks is only found when they are read. Throws in a shortage.
+ */
 export function isDamaged(disk: Disk, path: string): boolean {
   return ifUsable(() => BlockReader.open(disk, new PageCache(0), path).close()) === null
 }
@@ -103,7 +114,9 @@ export function sweepUnfinished(disk: Disk, directory: string): string[] {
   const left = disk
     .list(directory)
     .filter((name) =>
-      [creationSuffix, deletionSuffix, '.tmp'].some((suffix) => name.endsWith(suffix) && isUlid(name.slice(0, -suffix.length))),
+      [creationSuffix, deletionSuffix, '.tmp'].some(
+        (suffix) => name.endsWith(suffix) && isUlid(name.slice(0, -suffix.length)),
+      ),
     )
   for (const name of left) disk.remove(`${directory}/${name}`)
   return left
@@ -114,7 +127,8 @@ export function sweepBlockFiles(disk: Disk, directory: string): void {
   for (const ulid of blockNames(disk, directory)) {
     // A block without permissions is reported when it is opened
     ifUsable(() => {
-      for (const name of disk.list(`${directory}/${ulid}`)) if (name.endsWith('.tmp')) disk.remove(`${directory}/${ulid}/${name}`)
+      for (const name of disk.list(`${directory}/${ulid}`))
+        if (name.endsWith('.tmp')) disk.remove(`${directory}/${ulid}/${name}`)
     })
   }
 }
@@ -124,7 +138,9 @@ export function canLink(disk: Disk, block: BlockReader): boolean {
   return !block.isDamaged || ['index', 'meta.json'].every((name) => disk.exists(`${block.path}/${name}`))
 }
 
-/** Copies a block by hard links to its files, for snapshots. Throws NOT_FOUND if another thread deletes it meanwhile. */
+/**
+ * Copies a block by hard links to its files, for snapshots. Throws NOT_FOUND if another thread deletes it meanwhile.
+ */
 export function linkBlock(disk: Disk, from: string, to: string): void {
   disk.makeDirectory(`${to}/chunks`)
   for (const name of listNumbered(disk, `${from}/chunks`)) disk.link(`${from}/chunks/${name}`, `${to}/chunks/${name}`)

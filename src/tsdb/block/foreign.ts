@@ -1,5 +1,6 @@
-// Prepares blocks for a storage that may divide the series differently: a block without a shard is read by all shards. They are also
-// renamed, because all servers name their blocks after their windows, so that storage may have or get other blocks of the same names.
+// Prepares blocks for a storage that may divide the series differently: a block without a shard is read by all shards.
+// They are also renamed, because all servers name their blocks after their windows, so that storage may have or get
+// other blocks of the same names.
 import type { Steps } from '../../base/steps.ts'
 import { hashBytes } from '../../model/label-bytes.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -11,21 +12,23 @@ import { derivedUlid } from './ulid.ts'
 const sampledBytes = 64 << 10
 
 /**
- * Converts a snapshot of `dataDirectory`. Blocks that are foreign there keep their names, unlike one with the heads of several shards.
- * Each block takes several syncs, and is a step of its own.
+ * Converts a snapshot of `dataDirectory`. Blocks that are foreign there keep their names, unlike one with the heads of
+ * several shards. Each block takes several syncs, and is a step of its own.
  */
 export function* makeForeign(disk: Disk, snapshot: string, dataDirectory: string, salt?: () => string): Steps {
   // Listed before the first pause, because an import may end and remove its block
   const stored = new Set(blockNames(disk, dataDirectory))
   for (const name of blockNames(disk, snapshot)) {
-    if (readMeta(disk, `${snapshot}/${name}`).shard !== null || !stored.has(name)) makeBlockForeign(disk, snapshot, name, salt?.())
+    if (readMeta(disk, `${snapshot}/${name}`).shard !== null || !stored.has(name))
+      makeBlockForeign(disk, snapshot, name, salt?.())
     yield
   }
 }
 
 /**
  * Returns the new name. A crash may leave the block under both names; the call can then be repeated.
- * @param salt by default, the replicas of a block get the same name, and blocks of different servers get different ones.
+ * @param salt by default, the replicas of a block get the same name, and blocks of different servers get different
+ * ones.
  */
 export function makeBlockForeign(disk: Disk, directory: string, name: string, salt?: string): string {
   const path = `${directory}/${name}`
@@ -35,7 +38,12 @@ export function makeBlockForeign(disk: Disk, directory: string, name: string, sa
   if (!disk.exists(target)) {
     disk.remove(`${target}.tmp`)
     linkBlock(disk, path, `${target}.tmp`)
-    writeMeta(disk, `${target}.tmp`, { ...meta, ulid, shard: null, compaction: { ...meta.compaction, sources: [ulid], parents: [] } })
+    writeMeta(disk, `${target}.tmp`, {
+      ...meta,
+      ulid,
+      shard: null,
+      compaction: { ...meta.compaction, sources: [ulid], parents: [] },
+    })
     disk.rename(`${target}.tmp`, target)
     disk.syncDirectory(directory)
   }

@@ -2,9 +2,8 @@
 //
 //   "promhive": { "shard": 3, "generation": 1, "check": 123 }
 //
-// `check` is a CRC32C of the members that version 0.1.0 knows, and only of these, so that a member that is added later does not look like
-// damage to older versions.
-// A hive adds its identity as `hive`, with the checksum `hiveCheck`.
+// `check` is a CRC32C of the members that version 0.1.0 knows, and only of these, so that a member that is added later
+// does not look like damage to older versions. A hive adds its identity as `hive`, with the checksum `hiveCheck`.
 // A file that another program has written again lacks the key, and is not checked.
 import { utf8Bytes, utf8Text } from '../../base/bytes.ts'
 import { crc32c } from '../../base/crc32c.ts'
@@ -20,7 +19,10 @@ export const blockHints = {
   staleSeries: 'from-stale-series',
   selectedSeries: 'from-selected-series',
 } as const
-/** Marks a repaired or imported block, which may repeat samples of the blocks that it overlaps until compaction has merged them. */
+/**
+ * Marks a repaired or imported block, which may repeat samples of the blocks that it overlaps until compaction has
+ * merged them.
+ */
 export const repairHint = 'from-repair'
 
 export type BlockStats = Readonly<{
@@ -54,14 +56,17 @@ export type BlockMeta = Readonly<{
   stats: BlockStats
   compaction: BlockCompaction
   /**
-   * The shard that wrote the block; null for blocks of other programs. `generation` is the modulus that the shard had then
-   * (protocols/bus/shard-numbers.ts), or 1 if it had never split. `hive` is missing outside a hive and before release 0.3.
+   * The shard that wrote the block; null for blocks of other programs. `generation` is the modulus that the shard had
+   * then (protocols/bus/shard-numbers.ts), or 1 if it had never split. `hive` is missing outside a hive and before
+   * release 0.3.
    */
   shard: BlockShard | null
 }>
 export type BlockShard = Readonly<{ shard: number; generation: number; hive?: string | undefined }>
 
-/** Whether a node of this hive finds a block of a shard that is not one of the hive's. Always false on a single server. */
+/**
+ * Whether a node of this hive finds a block of a shard that is not one of the hive's. Always false on a single server.
+ */
 export function isOfOtherStorage({ shard }: BlockMeta, hive: string | undefined): boolean {
   return hive !== undefined && shard !== null && shard.hive !== hive
 }
@@ -77,8 +82,9 @@ export function isOfStaleSeries({ compaction }: BlockMeta): boolean {
 }
 
 /**
- * Sorts blocks by which of them counts where they have samples with the same time. That is the order of arrival: series that left the head
- * early, the rest of their window, late samples. Queries and compactions use the same order, so compaction changes no result.
+ * Sorts blocks by which of them counts where they have samples with the same time. That is the order of arrival: series
+ * that left the head early, the rest of their window, late samples. Queries and compactions use the same order, so
+ * compaction changes no result.
  */
 export function byPrecedence(a: BlockMeta, b: BlockMeta): number {
   if (isOfStaleSeries(a) !== isOfStaleSeries(b)) return isOfStaleSeries(a) ? -1 : 1
@@ -156,7 +162,11 @@ export function encodeMeta(meta: BlockMeta): Uint8Array {
   const check = checkOf(plain, meta.shard)
   const { hive } = meta.shard
   return utf8Bytes(
-    JSON.stringify({ ...plain, promhive: { ...shardOf(meta.shard), check, hive, hiveCheck: hiveCheckOf(hive) } }, null, '\t'),
+    JSON.stringify(
+      { ...plain, promhive: { ...shardOf(meta.shard), check, hive, hiveCheck: hiveCheckOf(hive) } },
+      null,
+      '\t',
+    ),
   )
 }
 
@@ -185,7 +195,9 @@ function withoutDefaults({ ulid, minTime, maxTime, stats, compaction }: BlockMet
       level,
       ...(sources.length > 0 && { sources }),
       ...(deletable && { deletable }),
-      ...(parents.length > 0 && { parents: parents.map((p) => ({ ulid: p.ulid, minTime: p.minTime, maxTime: p.maxTime })) }),
+      ...(parents.length > 0 && {
+        parents: parents.map((p) => ({ ulid: p.ulid, minTime: p.minTime, maxTime: p.maxTime })),
+      }),
       ...(failed && { failed }),
       ...(hints.length > 0 && { hints }),
     },

@@ -1,6 +1,7 @@
-// Reads block files at random through a cache. It holds pages of files, and values that were decoded from them, such as the list of a
-// label's values. All files share one limit in bytes, so memory is bounded whatever is queried.
-// Entries are dropped by the second-chance rule: one at the front of the queue that was used since it got there moves to the end once more.
+// Reads block files at random through a cache. It holds pages of files, and values that were decoded from them, such as
+// the list of a label's values. All files share one limit in bytes, so memory is bounded whatever is queried.
+// Entries are dropped by the second-chance rule: one at the front of the queue that was used since it got there moves
+// to the end once more.
 import { assert } from '../../base/assert.ts'
 import type { DiskFile } from '../../ports/disk.ts'
 import { corrupt } from './corrupt.ts'
@@ -129,7 +130,10 @@ export class PagedFile {
     this.cache = cache
     assert(this.size <= pagesPerFileMax * pageBytes, 'file is too large for the page cache')
   }
-  /** Bytes from `offset` on, as a view that must not be changed and stays valid. Throws STORAGE_CORRUPT if the file is shorter. */
+  /**
+   * Bytes from `offset` on, as a view that must not be changed and stays valid. Throws STORAGE_CORRUPT if the file is
+   * shorter.
+   */
   read(offset: number, length: number): Uint8Array {
     this.need(offset, length)
     const index = Math.floor(offset / pageBytes)
@@ -171,7 +175,8 @@ export class PagedFile {
   }
   /**
    * A value that is decoded from the file, and cached under a name. It must not be changed.
-   * @param sizeBytes an estimate of its memory. If it is too large for the cache, nothing is decoded, and the result is null.
+   * @param sizeBytes an estimate of its memory. If it is too large for the cache, nothing is decoded, and the result is
+   * null.
    */
   decoded<T>(name: string, sizeBytes: number, decode: () => T): T | null {
     this.#decodedNames.add(name)

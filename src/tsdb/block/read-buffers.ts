@@ -1,6 +1,6 @@
-// Reusable buffers for reading chunks. Chunks are not cached: a long query reads more of them than any cache holds, and the operating
-// system caches the files anyway. A file keeps its buffer for a while, because a query reads several blocks in turn, and the chunks of the
-// next series usually follow those of the last one.
+// Reusable buffers for reading chunks. Chunks are not cached: a long query reads more of them than any cache holds, and
+// the operating system caches the files anyway. A file keeps its buffer for a while, because a query reads several
+// blocks in turn, and the chunks of the next series usually follow those of the last one.
 import { lookAheadBytes } from '../chunks/xor.ts'
 
 /** The size up to which a buffer grows. Only a single chunk may be larger, and has its memory until the next read. */
@@ -8,7 +8,10 @@ export const bufferBytes = 64 << 10
 
 type File = Readonly<{ readInto(into: Uint8Array, offset: number): void }>
 
-/** Holds the bytes [start, end) of a file at the beginning of `bytes`. They are followed by at least `lookAheadBytes` others. */
+/**
+ * Holds the bytes [start, end) of a file at the beginning of `bytes`. They are followed by at least `lookAheadBytes`
+ * others.
+ */
 export class ReadBuffer {
   file: File | null = null
   start = 0
@@ -46,7 +49,9 @@ export class ReadBuffers {
     this.#countMax = Math.max(1, Math.floor(budgetBytes / bufferBytes))
   }
 
-  /** The buffer of a file. If it has none, it gets a new one, or that of the file that has had one for the longest time. */
+  /**
+   * The buffer of a file. If it has none, it gets a new one, or that of the file that has had one for the longest time.
+   */
   of(file: File): ReadBuffer {
     const buffers = this.#buffers
     let buffer = buffers.get(file)

@@ -7,7 +7,15 @@ import type { Labels } from '../../model/labels.ts'
 import { type Matcher, matchersKey } from '../../model/matcher.ts'
 import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
 import { lastWindowEnd, moveSample, nextWindowStart } from '../../model/samples.ts'
-import type { SampleColumns, SelectHints, SelectQuery, SeriesSet, SeriesSource, StepWindows, SummaryKind } from '../../model/samples.ts'
+import type {
+  SampleColumns,
+  SelectHints,
+  SelectQuery,
+  SeriesSet,
+  SeriesSource,
+  StepWindows,
+  SummaryKind,
+} from '../../model/samples.ts'
 import type { Disk } from '../../ports/disk.ts'
 import { fewSeries, type IdList, labelIdReader, type LabelIds } from '../../model/label-ids.ts'
 import { KnownPostings, noSeries, type IndexSelection } from '../index/known-postings.ts'
@@ -37,12 +45,15 @@ export class BlockReader implements SeriesSource {
   #tombstones: Tombstones
   /** True if there are deletions that have not been written to the files yet. */
   #unsaved = false
-  /** Makes reads skip what is damaged instead of failing. Whoever sets it must warn that their results are incomplete. */
+  /**
+   * Makes reads skip what is damaged instead of failing. Whoever sets it must warn that their results are incomplete.
+   */
   isDamaged = false
 
   /**
    * Reads meta.json, tombstones, and header and table of contents of the index. Throws STORAGE_CORRUPT, NOT_FOUND.
-   * @param foreignEncoding encoding of chunks that `chunksOf` returns but nothing else here can read; 0: there are none.
+   * @param foreignEncoding encoding of chunks that `chunksOf` returns but nothing else here can read; 0: there are
+   * none.
    */
   static open(disk: Disk, cache: PageCache, path: string, foreignEncoding = 0): BlockReader {
     return new BlockReader(disk, cache, path, foreignEncoding)
@@ -96,7 +107,12 @@ export class BlockReader implements SeriesSource {
     return this.selectCompiled(compileMatchers(query.matchers), query.startMs, query.endMs, query)
   }
 
-  selectCompiled(matchers: readonly CompiledMatcher[], startMs: number, endMs: number, hints: SelectHints = {}): BlockSeriesSet {
+  selectCompiled(
+    matchers: readonly CompiledMatcher[],
+    startMs: number,
+    endMs: number,
+    hints: SelectHints = {},
+  ): BlockSeriesSet {
     const range: ReadRange = { startMs, endMs, windows: hints.windows ?? null, summaries: null }
     if (endMs < this.#meta.minTime || startMs >= this.#meta.maxTime) return new BlockSeriesSet(this, noSeries, range)
     const selection = this.isDamaged
@@ -106,7 +122,8 @@ export class BlockReader implements SeriesSource {
     if (found.length === 0) return new BlockSeriesSet(this, selection, range)
     if (hints.summary) range.summaries = this.#summariesOf(matchers, hints.summary, found, range)
     // Every series of a block has a chunk in it. So if the whole block is wanted, no series needs to be read
-    if (this.#isWithin(startMs, endMs) && this.#tombstones.count === 0) return new BlockSeriesSet(this, selection, range)
+    if (this.#isWithin(startMs, endMs) && this.#tombstones.count === 0)
+      return new BlockSeriesSet(this, selection, range)
     const kept = new Uint32Array(found.length)
     const onlyChunks = new Float64Array(found.length)
     let n = 0
@@ -123,9 +140,15 @@ export class BlockReader implements SeriesSource {
     return startMs <= this.#meta.minTime && endMs >= this.#meta.maxTime - 1
   }
 
-  #summariesOf(matchers: readonly Matcher[], kind: SummaryKind, refs: Uint32Array, { startMs, endMs }: ReadRange): SummaryTable | null {
+  #summariesOf(
+    matchers: readonly Matcher[],
+    kind: SummaryKind,
+    refs: Uint32Array,
+    { startMs, endMs }: ReadRange,
+  ): SummaryTable | null {
     if (this.isDamaged || endMs - startMs < summarizedMsMin) return null
-    // Windows that contain the block share their summaries. Others contain different chunks, and would replace each other's
+    // Windows that contain the block share their summaries. Others contain different chunks, and would replace each
+    // other's
     const window = this.#isWithin(startMs, endMs) ? 'all' : endMs - startMs
     return this.#indexFile.cache.summaries.table(this, `${kind} ${window} ${matchersKey(matchers)}`, kind, refs)
   }
@@ -224,9 +247,16 @@ export class BlockReader implements SeriesSource {
 
   /**
    * Appends the samples of a series in the closed range, without deleted ones.
-   * @param windows if given, chunks between them are skipped, and others are decoded only up to the end of their last window.
+   * @param windows if given, chunks between them are skipped, and others are decoded only up to the end of their last
+   * window.
    */
-  readSeries(ref: number, startMs: number, endMs: number, into: SampleColumns, windows: StepWindows | null = null): void {
+  readSeries(
+    ref: number,
+    startMs: number,
+    endMs: number,
+    into: SampleColumns,
+    windows: StepWindows | null = null,
+  ): void {
     this.index.series(ref, entry, startMs, endMs)
     const deleted = this.#tombstones.of(ref)
     const { minTimes, maxTimes, chunkRefs, chunkCount } = entry
@@ -243,8 +273,8 @@ export class BlockReader implements SeriesSource {
   }
 
   /**
-   * Like `readSeries`, for a series without deletions. If possible, a summary takes the place of the chunks that lie wholly within the
-   * range. Returns whether it has.
+   * Like `readSeries`, for a series without deletions. If possible, a summary takes the place of the chunks that lie
+   * wholly within the range. Returns whether it has.
    */
   readSummary(ref: number, startMs: number, endMs: number, into: SampleColumns, summaries: SummaryTable): boolean {
     if (this.#isWithin(startMs, endMs) && summaries.read(ref, into)) return true
@@ -360,7 +390,8 @@ export class BlockReader implements SeriesSource {
     for (let i = 0; i < entry.chunkCount; i++) {
       const minTime = entry.minTimes[i]!
       const maxTime = entry.maxTimes[i]!
-      if (maxTime >= startMs && minTime <= endMs && !(deleted.length > 0 && covers(deleted, minTime, maxTime))) return true
+      if (maxTime >= startMs && minTime <= endMs && !(deleted.length > 0 && covers(deleted, minTime, maxTime)))
+        return true
     }
     return false
   }
@@ -384,7 +415,12 @@ export class BlockSeriesSet implements SeriesSet {
    * @param onlyChunks for each series, the reference of its only chunk in the range, or `severalChunks`.
    * An instant query would otherwise spend more time on the series' list of chunks than on the one that it needs.
    */
-  constructor(block: BlockReader, { refs, id }: IndexSelection, range: ReadRange, onlyChunks: Float64Array | null = null) {
+  constructor(
+    block: BlockReader,
+    { refs, id }: IndexSelection,
+    range: ReadRange,
+    onlyChunks: Float64Array | null = null,
+  ) {
     this.refs = refs
     this.selectionId = id
     this.#block = block
@@ -398,7 +434,12 @@ export class BlockSeriesSet implements SeriesSet {
   filtered(passes: (ref: number) => boolean): BlockSeriesSet {
     const isKept = Uint8Array.from(this.refs, (ref) => Number(passes(ref)))
     const kept = (_: number, index: number): boolean => isKept[index] === 1
-    return new BlockSeriesSet(this.#block, { refs: this.refs.filter(kept) }, this.#range, this.#onlyChunks?.filter(kept))
+    return new BlockSeriesSet(
+      this.#block,
+      { refs: this.refs.filter(kept) },
+      this.#range,
+      this.#onlyChunks?.filter(kept),
+    )
   }
   labels(index: number): Labels {
     return this.#block.labelsOf(this.refs[index]!)

@@ -1,8 +1,9 @@
-// Keeps the summaries (summary.ts) that repeated queries use, such as rules with windows of days. Chunks never change, so a summary is
-// valid as long as its block is open. Each series has one for all its chunks within the window: one for each chunk would take many times
-// the memory, only to save decoding a part of one block every few hours.
+// Keeps the summaries (summary.ts) that repeated queries use, such as rules with windows of days. Chunks never change,
+// so a summary is valid as long as its block is open. Each series has one for all its chunks within the window: one for
+// each chunk would take many times the memory, only to save decoding a part of one block every few hours.
 //
-// A full cache takes no more. Rules read their series in a cycle, so evicting the oldest summaries would drop each before its next use.
+// A full cache takes no more. Rules read their series in a cycle, so evicting the oldest summaries would drop each
+// before its next use.
 import { growTo } from '../../base/grow-column.ts'
 import type { SampleColumns, SummaryKind } from '../../model/samples.ts'
 import { appendSummary, summarize, summaryLength, summarySpans } from './summary.ts'
@@ -27,7 +28,10 @@ export class SummaryCache {
     return this.#bytes
   }
 
-  /** Null if the table is new and there is no room. @param refs the series that a selector finds; the same for each use of `key`. */
+  /**
+   * Null if the table is new and there is no room.
+   * @param refs the series that a selector finds; the same for each use of `key`.
+   */
   table(block: object, key: string, kind: SummaryKind, refs: Uint32Array): SummaryTable | null {
     const tables = this.#tables.get(block) ?? new Map<string, SummaryTable>()
     let table = tables.get(key)
@@ -87,7 +91,10 @@ export class SummaryTable {
     this.#reserve = reserve
   }
 
-  /** Appends the summary of a series. Returns false if there is none, or if times are given and it is that of other chunks. */
+  /**
+   * Appends the summary of a series. Returns false if there is none, or if times are given and it is that of other
+   * chunks.
+   */
   read(ref: number, into: SampleColumns, minTime?: number, maxTime?: number): boolean {
     const at = this.#positions[this.#indexOf(ref)]!
     if (at < 0 || (minTime !== undefined && !summarySpans(this.#data, at, minTime, maxTime!))) return false
@@ -95,7 +102,10 @@ export class SummaryTable {
     return true
   }
 
-  /** Replaces the samples from index `from` on by their summary, and keeps that. Returns false if they have none, or there is no room. */
+  /**
+   * Replaces the samples from index `from` on by their summary, and keeps that. Returns false if they have none, or
+   * there is no room.
+   */
   keep(ref: number, columns: SampleColumns, from: number): boolean {
     const summary = summarize(columns, from, this.#kind)
     if (summary === null) return false

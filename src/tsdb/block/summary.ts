@@ -1,5 +1,6 @@
-// Reduces a run of samples to the few that a function over a whole window looks at. The summary consists of real samples, so the usual
-// kernels do the same float operations in the same order, and give the same bits. Partial sums, as for sum_over_time, would not.
+// Reduces a run of samples to the few that a function over a whole window looks at. The summary consists of real
+// samples, so the usual kernels do the same float operations in the same order, and give the same bits. Partial sums,
+// as for sum_over_time, would not.
 //
 //   samples    3  5  8  1  2  6  4  4  9
 //   resets     3     8  1     6  4     9      the ends, and both sides of each fall
@@ -49,8 +50,16 @@ export function summarize(columns: SampleColumns, from: number, kind: SummaryKin
   return encodeSummary(times, values, indexes, samples, changes)
 }
 
-/** @param indexes of the kept samples; ascending, with repetitions. `samples` and `changes` are those of the whole run. */
-function encodeSummary(times: Float64Array, values: Float64Array, indexes: readonly number[], samples: number, changes: number): number[] {
+/**
+ * @param indexes of the kept samples; ascending, with repetitions. `samples` and `changes` are those of the whole run.
+ */
+function encodeSummary(
+  times: Float64Array,
+  values: Float64Array,
+  indexes: readonly number[],
+  samples: number,
+  changes: number,
+): number[] {
   const summary = [0, samples, changes]
   let previous = -1
   for (const i of indexes) {

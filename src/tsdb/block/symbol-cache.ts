@@ -1,5 +1,6 @@
-// Recently used symbols of all open indexes, within one limit in bytes. Each index has its own Map, so that a hit costs one lookup of a
-// small integer. When the limit is reached, all are emptied: the frequent symbols are few, and are soon back.
+// Recently used symbols of all open indexes, within one limit in bytes. Each index has its own Map, so that a hit costs
+// one lookup of a small integer. When the limit is reached, all are emptied: the frequent symbols are few, and are soon
+// back.
 
 /** Memory of a cached symbol, in addition to its text. */
 const entryBytes = 64

@@ -1,4 +1,5 @@
-// The tombstones file of a block: deleted samples that compaction has not removed yet. Source: prometheus tsdb/tombstones/tombstones.go.
+// The tombstones file of a block: deleted samples that compaction has not removed yet. Source: prometheus
+// tsdb/tombstones/tombstones.go.
 //
 //   ┌ magic 0x0130BA30 <u32> │ version 1 <u8> │ (series <uvarint> │ first ms <varint> │ last ms <varint>) … │ CRC <u32> ┐
 //
@@ -74,7 +75,8 @@ export function readTombstones(disk: Disk, block: string): Tombstones {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   if (view.getUint32(0) !== magic) throw corrupt(path, 0, `magic is 0x${view.getUint32(0).toString(16)}`)
   if (bytes[4] !== 1) throw corrupt(path, 4, `tombstones version ${bytes[4]} is not supported`)
-  if (view.getUint32(end) !== crc32c(bytes, headerBytes, end)) throw corrupt(path, headerBytes, 'checksum of the tombstones does not match')
+  if (view.getUint32(end) !== crc32c(bytes, headerBytes, end))
+    throw corrupt(path, headerBytes, 'checksum of the tombstones does not match')
   const reader = new BitReader()
   reader.reset(bytes.subarray(0, end), headerBytes)
   try {

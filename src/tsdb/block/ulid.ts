@@ -1,6 +1,6 @@
 // Names of blocks. A ULID has 48 bits for the time and 80 other bits, in 26 letters of Crockford's base 32.
-// Here the other bits are a hash of the block's sources. So nodes that cut or compact the same data give the block the same name, and so
-// does a node that repeats this after a crash.
+// Here the other bits are a hash of the block's sources. So nodes that cut or compact the same data give the block the
+// same name, and so does a node that repeats this after a crash.
 import { utf8Bytes } from '../../base/bytes.ts'
 import { hashBytes } from '../../model/label-bytes.ts'
 
@@ -40,17 +40,23 @@ export function ulidFrom(timeMs: number, identity: string): string {
 }
 
 /**
- * The name of a block that a shard cuts from its head. @param kind distinguishes blocks that may be cut from the same window:
- * samples in order, stale series.
+ * The name of a block that a shard cuts from its head. @param kind distinguishes blocks that may be cut from the same
+ * window: samples in order, stale series.
  * @param sequence how often a block of this kind has been cut.
  */
-export function blockUlid(shard: number, windowStartMs: number, windowEndMs: number, kind: string, sequence: number): string {
+export function blockUlid(
+  shard: number,
+  windowStartMs: number,
+  windowEndMs: number,
+  kind: string,
+  sequence: number,
+): string {
   return ulidFrom(windowEndMs, `head ${shard} ${windowStartMs} ${windowEndMs} ${kind} ${sequence}`)
 }
 
 /**
- * The name of a block with the late samples up to the record at `offset`. Names follow the order of the log: of two samples with the same
- * time, the first one counts.
+ * The name of a block with the late samples up to the record at `offset`. Names follow the order of the log: of two
+ * samples with the same time, the first one counts.
  */
 export function lateBlockUlid(shard: number, windowStartMs: number, windowEndMs: number, offset: number): string {
   const time = letters(windowEndMs, 10)
@@ -58,7 +64,9 @@ export function lateBlockUlid(shard: number, windowStartMs: number, windowEndMs:
   return time + letters(offset, 10) + letters(shard, 2) + rest
 }
 
-/** A new name for a copy of a block. It keeps the letters that determine the block's precedence over overlapping blocks. */
+/**
+ * A new name for a copy of a block. It keeps the letters that determine the block's precedence over overlapping blocks.
+ */
 export function derivedUlid(ulid: string, identity: string): string {
   return ulid.slice(0, 20) + ulidFrom(0, `${ulid} ${identity}`).slice(20)
 }

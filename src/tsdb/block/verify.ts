@@ -10,8 +10,8 @@ const bytesPerStep = 256 << 10
 const lookupBytes = 256
 
 /**
- * Checks every checksum of a block that a query could meet, without decoding samples. It opens the block again, because a reader in use
- * has parts of it in memory. Throws an error for which `damagedFileOf` names the file.
+ * Checks every checksum of a block that a query could meet, without decoding samples. It opens the block again, because
+ * a reader in use has parts of it in memory. Throws an error for which `damagedFileOf` names the file.
  */
 export function* verifyBlock(disk: Disk, path: string): Steps {
   const block = BlockReader.open(disk, new PageCache(cacheBytes), path)

@@ -1,5 +1,6 @@
-// Writes a block: ‹directory›/‹ULID›/{chunks/000001…, index, meta.json, tombstones}. It is written to ‹ULID›.tmp-for-creation, and renamed
-// when all files are durable. So a crash leaves either a whole block or a directory that the next start removes.
+// Writes a block: ‹directory›/‹ULID›/{chunks/000001…, index, meta.json, tombstones}. It is written to
+// ‹ULID›.tmp-for-creation, and renamed when all files are durable. So a crash leaves either a whole block or a
+// directory that the next start removes.
 import { assert } from '../../base/assert.ts'
 import { finishSteps, type Steps } from '../../base/steps.ts'
 import type { Labels } from '../../model/labels.ts'
@@ -46,8 +47,8 @@ export class BlockWriter {
   }
 
   /**
-   * Adds a series; series must be sorted by labels. Its chunks must be sorted by time, must not overlap, and must not be empty.
-   * A series without chunks is ignored.
+   * Adds a series; series must be sorted by labels. Its chunks must be sorted by time, must not overlap, and must not
+   * be empty. A series without chunks is ignored.
    */
   add(labels: Labels, chunks: readonly ChunkData[]): void {
     assert(!this.#done, 'block is finished')
@@ -70,8 +71,8 @@ export class BlockWriter {
   }
 
   /**
-   * Writes the remaining files, makes the block durable, and gives it its name. Returns null, and leaves no block, if no series was added.
-   * After an error, call `abort`.
+   * Writes the remaining files, makes the block durable, and gives it its name. Returns null, and leaves no block, if
+   * no series was added. After an error, call `abort`.
    */
   *finishing(describe: () => BlockDescriptionToWrite): Steps<BlockMeta | null> {
     this.#done = true

@@ -1,7 +1,11 @@
-// Bits in byte ranges, most significant first, as all chunk encodings lay them out. Positions are bit offsets from the start of the array.
+// Bits in byte ranges, most significant first, as all chunk encodings lay them out. Positions are bit offsets from the
+// start of the array.
 import { PromhiveError } from '../../base/errors.ts'
 
-/** Writes the low `count` (0–32) bits of `value` at `position`; the bits there must be zero. Returns the position behind them. */
+/**
+ * Writes the low `count` (0–32) bits of `value` at `position`; the bits there must be zero. Returns the position behind
+ * them.
+ */
 export function putBits(bytes: Uint8Array, position: number, value: number, count: number): number {
   let at = position >>> 3
   // Bits that are left after the first byte is full; negative if that byte has room to spare
@@ -107,8 +111,8 @@ export class BitWriter {
 }
 
 /**
- * Reads a bit stream; every read is checked against the end. 64-bit reads leave their halves in `high` and `low` (both as signed 32-bit
- * numbers), so that nothing is allocated and no bit is lost.
+ * Reads a bit stream; every read is checked against the end. 64-bit reads leave their halves in `high` and `low` (both
+ * as signed 32-bit numbers), so that nothing is allocated and no bit is lost.
  */
 export class BitReader {
   bytes: Uint8Array = noBytes
@@ -123,10 +127,14 @@ export class BitReader {
     if (bytes.length < headerBytes) throw this.short(headerBytes * 8)
   }
   short(count: number): PromhiveError {
-    return new PromhiveError('DECODE', `cannot decode chunk: ${count} bits wanted at bit ${this.position} of ${this.end}`, {
-      bit: this.position,
-      bits: this.end,
-    })
+    return new PromhiveError(
+      'DECODE',
+      `cannot decode chunk: ${count} bits wanted at bit ${this.position} of ${this.end}`,
+      {
+        bit: this.position,
+        bits: this.end,
+      },
+    )
   }
   bit(): number {
     const at = this.position
@@ -177,7 +185,9 @@ export class BitReader {
         return
       }
     }
-    throw new PromhiveError('DECODE', `cannot decode chunk: varint overflows 64 bits at bit ${this.position}`, { bit: this.position })
+    throw new PromhiveError('DECODE', `cannot decode chunk: varint overflows 64 bits at bit ${this.position}`, {
+      bit: this.position,
+    })
   }
   varint64(): void {
     this.uvarint64()
@@ -197,7 +207,9 @@ export class BitReader {
     return (this.high >>> 0) * 4294967296 + (this.low >>> 0)
   }
   tooLarge(): PromhiveError {
-    return new PromhiveError('DECODE', `cannot decode chunk: number over 2^53 before bit ${this.position}`, { bit: this.position })
+    return new PromhiveError('DECODE', `cannot decode chunk: number over 2^53 before bit ${this.position}`, {
+      bit: this.position,
+    })
   }
 }
 const noBytes = new Uint8Array(0)

@@ -6,7 +6,10 @@ import { type ChunkData, encodeChunks } from './encode.ts'
 
 const columns = new SampleColumns()
 
-/** Gives the same samples without start times. Chunks in encodings 1 to 3 stay as they are. Throws DECODE if a chunk is damaged. */
+/**
+ * Gives the same samples without start times. Chunks in encodings 1 to 3 stay as they are. Throws DECODE if a chunk is
+ * damaged.
+ */
 export function inCommonEncodings(chunks: readonly ChunkData[]): readonly ChunkData[] {
   if (chunks.every(({ encoding }) => encoding <= chunkEncoding.floatHistogram)) return chunks
   return chunks.flatMap((chunk) => {

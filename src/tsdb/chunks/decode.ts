@@ -6,7 +6,14 @@ import { decodeHistogram, histogramHeader } from './histogram.ts'
 import { chunkSampleCount, decodeXor } from './xor.ts'
 import { decodeXor2 } from './xor2.ts'
 
-export const chunkEncoding = { xor: 1, histogram: 2, floatHistogram: 3, xor2: 4, histogramSt: 5, floatHistogramSt: 6 } as const
+export const chunkEncoding = {
+  xor: 1,
+  histogram: 2,
+  floatHistogram: 3,
+  xor2: 4,
+  histogramSt: 5,
+  floatHistogramSt: 6,
+} as const
 export type ChunkEncoding = (typeof chunkEncoding)[keyof typeof chunkEncoding]
 
 export function isChunkEncoding(code: number): code is ChunkEncoding {
@@ -19,12 +26,19 @@ export function holdsFloats(encoding: number): boolean {
 }
 
 export function sampleCount(encoding: number, chunk: Uint8Array): number {
-  if (encoding === chunkEncoding.histogramSt || encoding === chunkEncoding.floatHistogramSt) return histogramHeader(chunk, true).count
+  if (encoding === chunkEncoding.histogramSt || encoding === chunkEncoding.floatHistogramSt)
+    return histogramHeader(chunk, true).count
   return chunkSampleCount(chunk)
 }
 
 /** Appends the samples with times in [startMs, endMs]. Throws PromhiveError DECODE and then leaves `into` as it was. */
-export function decodeChunk(encoding: number, chunk: Uint8Array, startMs: number, endMs: number, into: SampleColumns): void {
+export function decodeChunk(
+  encoding: number,
+  chunk: Uint8Array,
+  startMs: number,
+  endMs: number,
+  into: SampleColumns,
+): void {
   // sets the length of `into` last, so an error changes nothing
   if (encoding === chunkEncoding.xor) return decodeXor(chunk, startMs, endMs, into)
   const lengthBefore = into.length

@@ -5,7 +5,10 @@ import { isFloatChunk, OpenHistogramChunk } from './open-histogram.ts'
 import { encodeXor } from './xor.ts'
 import { encodeXor2 } from './xor2.ts'
 
-/** A chunk with its data, as block writers take it and block readers return it. The times are those of its first and last sample. */
+/**
+ * A chunk with its data, as block writers take it and block readers return it. The times are those of its first and
+ * last sample.
+ */
 export type ChunkData = Readonly<{ encoding: number; minTime: number; maxTime: number; bytes: Uint8Array }>
 
 /** How many samples Prometheus puts into a chunk. */
@@ -16,7 +19,12 @@ export const samplesPerChunk = 120
  * A new chunk begins every 120 samples, where the kind of sample changes, and where histograms demand it.
  * @param histogramStarts true: histograms get an encoding with start times even if no start time is known.
  */
-export function encodeChunks(columns: SampleColumns, from = 0, to = columns.length, histogramStarts = false): ChunkData[] {
+export function encodeChunks(
+  columns: SampleColumns,
+  from = 0,
+  to = columns.length,
+  histogramStarts = false,
+): ChunkData[] {
   const out: ChunkData[] = []
   const { times, bits, histograms } = columns
   let i = from
@@ -28,7 +36,9 @@ export function encodeChunks(columns: SampleColumns, from = 0, to = columns.leng
       for (let at = i; at < end; at += samplesPerChunk) {
         const last = Math.min(end, at + samplesPerChunk)
         const withStarts = hasStarts(columns, at, last)
-        const bytes = withStarts ? encodeXor2(times, bits, columns.startTimes, at, last) : encodeXor(times, bits, at, last)
+        const bytes = withStarts
+          ? encodeXor2(times, bits, columns.startTimes, at, last)
+          : encodeXor(times, bits, at, last)
         const encoding = withStarts ? chunkEncoding.xor2 : chunkEncoding.xor
         out.push({ encoding, minTime: times[at]!, maxTime: times[last - 1]!, bytes })
       }

@@ -1,5 +1,5 @@
-// Float histogram chunks (encodings 3 and 6). They are like integer histogram chunks (histogram.ts), but counts and buckets are floats:
-// whole in the first sample, XOR-compressed in the later ones.
+// Float histogram chunks (encodings 3 and 6). They are like integer histogram chunks (histogram.ts), but counts and
+// buckets are floats: whole in the first sample, XOR-compressed in the later ones.
 // Source: prometheus tsdb/docs/format/chunks.md, chunkenc/float_histogram.go, float_histogram_st.go.
 import type { ReusedBuckets } from '../../model/bucket-pool.ts'
 import type { Histogram } from '../../model/histogram.ts'
@@ -9,7 +9,16 @@ import { isStaleAt } from '../../model/staleness.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { BitReader, BitWriter } from './bits.ts'
 import { emptyLayout, layoutOf, putLayout, readLayout, withKnownSchema } from './histogram-layout.ts'
-import { atBuckets, atCount, atSum, atZeroCount, histogramHeader, histogramHeaderBytes, resetHint, staleHistogram } from './histogram.ts'
+import {
+  atBuckets,
+  atCount,
+  atSum,
+  atZeroCount,
+  histogramHeader,
+  histogramHeaderBytes,
+  resetHint,
+  staleHistogram,
+} from './histogram.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { StartTimes } from './start-times.ts'
 import { putVarbitInt, readVarbitInt } from './varbit.ts'
@@ -20,9 +29,16 @@ const reader = new BitReader()
 const starts = new StartTimes()
 
 /**
- * Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the damage were appended.
+ * Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the
+ * damage were appended.
  */
-export function decodeFloatHistogram(chunk: Uint8Array, startMs: number, endMs: number, into: SampleColumns, withStart: boolean): void {
+export function decodeFloatHistogram(
+  chunk: Uint8Array,
+  startMs: number,
+  endMs: number,
+  into: SampleColumns,
+  withStart: boolean,
+): void {
   const header = histogramHeader(chunk, withStart)
   if (header.count === 0) return
   reader.reset(chunk, histogramHeaderBytes)
@@ -101,7 +117,9 @@ export class FloatHistogramSamples {
     this.#values.putFirst(this.writer, atSum, histogram.sum)
     if (stale) return
     histogram.positiveBuckets.forEach((bucket, b) => this.#values.putFirst(this.writer, atBuckets + b, bucket))
-    histogram.negativeBuckets.forEach((bucket, b) => this.#values.putFirst(this.writer, atBuckets + positives + b, bucket))
+    histogram.negativeBuckets.forEach((bucket, b) =>
+      this.#values.putFirst(this.writer, atBuckets + positives + b, bucket),
+    )
   }
 
   next(time: number, histogram: Histogram, stale: boolean): void {
@@ -115,7 +133,8 @@ export class FloatHistogramSamples {
     if (stale) return
     const { positiveBuckets: positive, negativeBuckets: negative } = histogram
     for (let b = 0; b < positive.length; b++) this.#values.put(this.writer, atBuckets + b, positive[b]!)
-    for (let b = 0; b < negative.length; b++) this.#values.put(this.writer, atBuckets + positive.length + b, negative[b]!)
+    for (let b = 0; b < negative.length; b++)
+      this.#values.put(this.writer, atBuckets + positive.length + b, negative[b]!)
   }
 
   /** Saves the state besides the writer and the newest time. */

@@ -18,7 +18,13 @@ export type HistogramLayout = Readonly<{
   customBounds: Float64Array | null
 }>
 
-export const emptyLayout: HistogramLayout = { schema: 0, zeroThreshold: 0, positiveSpans: [], negativeSpans: [], customBounds: null }
+export const emptyLayout: HistogramLayout = {
+  schema: 0,
+  zeroThreshold: 0,
+  positiveSpans: [],
+  negativeSpans: [],
+  customBounds: null,
+}
 
 /** The finest schema that PromQL knows. Histograms of schemas 9 to 52 are converted to it when they are read. */
 const schemaMax = 8
@@ -95,7 +101,8 @@ export function hasPackedLayout(from: PackedNumbers, histogram: Histogram): bool
 
 function hasPackedSpans(from: PackedNumbers, spans: readonly Span[]): boolean {
   if (from.next() !== spans.length) return false
-  for (let i = 0; i < spans.length; i++) if (from.next() !== spans[i]!.offset || from.next() !== spans[i]!.length) return false
+  for (let i = 0; i < spans.length; i++)
+    if (from.next() !== spans[i]!.offset || from.next() !== spans[i]!.length) return false
   return true
 }
 
@@ -123,7 +130,8 @@ export function putLayout(writer: BitWriter, layout: HistogramLayout): void {
   putVarbitUint(writer, bounds.length)
   for (const bound of bounds) {
     const thousandths = Math.round(bound * 1000)
-    if (bound * 1000 >= 0 && bound * 1000 <= 33_554_430 && thousandths / 1000 === bound) putVarbitUint(writer, thousandths + 1)
+    if (bound * 1000 >= 0 && bound * 1000 <= 33_554_430 && thousandths / 1000 === bound)
+      putVarbitUint(writer, thousandths + 1)
     else {
       writer.put(0, 1)
       putFloat(writer, bound)
@@ -131,7 +139,10 @@ export function putLayout(writer: BitWriter, layout: HistogramLayout): void {
   }
 }
 
-/** Throws PromhiveError DECODE if the layout ends early, has an unknown schema, or is larger than the remaining bits allow. */
+/**
+ * Throws PromhiveError DECODE if the layout ends early, has an unknown schema, or is larger than the remaining bits
+ * allow.
+ */
 export function readLayout(reader: BitReader): HistogramLayout {
   const zeroThreshold = readZeroThreshold(reader)
   const schema = readVarbitInt(reader)
@@ -155,7 +166,13 @@ function putZeroThreshold(writer: BitWriter, threshold: number): void {
   scratch[0] = threshold
   const exponent = ((scratchBits[1]! >>> 20) & 0x7ff) - 1023
   if (threshold === 0) writer.put(0, 8)
-  else if (threshold > 0 && scratchBits[0] === 0 && (scratchBits[1]! & 0xfffff) === 0 && exponent >= -243 && exponent <= 10) {
+  else if (
+    threshold > 0 &&
+    scratchBits[0] === 0 &&
+    (scratchBits[1]! & 0xfffff) === 0 &&
+    exponent >= -243 &&
+    exponent <= 10
+  ) {
     writer.put(exponent + 244, 8)
   } else {
     writer.put(255, 8)
@@ -194,11 +211,15 @@ function readSpans(reader: BitReader): Span[] {
 }
 
 /**
- * Refuses a count that is larger than the number of remaining bits, before memory is allocated for it: every item takes at least one bit.
+ * Refuses a count that is larger than the number of remaining bits, before memory is allocated for it: every item takes
+ * at least one bit.
  */
 function boundedCount(reader: BitReader, count: number, what: string): number {
   if (count <= reader.end - reader.position) return count
-  throw new PromhiveError('DECODE', `cannot decode histogram chunk: ${count} ${what} in ${reader.end - reader.position} bits`)
+  throw new PromhiveError(
+    'DECODE',
+    `cannot decode histogram chunk: ${count} ${what} in ${reader.end - reader.position} bits`,
+  )
 }
 
 const scratch = new Float64Array(1)
@@ -217,8 +238,8 @@ function readFloat(reader: BitReader): number {
 }
 
 /**
- * Converts a histogram of a schema over 8, which a newer Prometheus has written, to schema 8 by adding up neighbouring buckets.
- * Returns others as they are.
+ * Converts a histogram of a schema over 8, which a newer Prometheus has written, to schema 8 by adding up neighbouring
+ * buckets. Returns others as they are.
  */
 export function withKnownSchema(histogram: Histogram): Histogram {
   if (histogram.schema <= schemaMax) return histogram

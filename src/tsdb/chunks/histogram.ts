@@ -1,4 +1,5 @@
-// Integer histogram chunks (encodings 2 and 5). Source: prometheus tsdb/docs/format/chunks.md, chunkenc/histogram.go, histogram_st.go.
+// Integer histogram chunks (encodings 2 and 5). Source: prometheus tsdb/docs/format/chunks.md, chunkenc/histogram.go,
+// histogram_st.go.
 //
 //   2   ┌ samples <u16 BE> │ counter reset <2 bits>, 0 <6 bits> │ layout │ samples … ┐
 //   5   ┌ counter reset <2 bits>, samples <14 bits> │ start time header <u8> │ layout │ samples … ┐
@@ -46,13 +47,20 @@ export const staleHistogram = {
   counterReset: counterReset.unknown,
 } as const
 
-/** Reads the number of samples, the reset header and the start time header. @param withStart true for encodings 5 and 6. */
-export function histogramHeader(chunk: Uint8Array, withStart: boolean): { count: number; reset: ResetHeader; start: number } {
+/**
+ * Reads the number of samples, the reset header and the start time header.
+ * @param withStart true for encodings 5 and 6.
+ */
+export function histogramHeader(
+  chunk: Uint8Array,
+  withStart: boolean,
+): { count: number; reset: ResetHeader; start: number } {
   if (chunk.length < histogramHeaderBytes) {
     throw new PromhiveError('DECODE', `cannot decode histogram chunk: it has ${chunk.length} bytes`)
   }
   const first = chunk[0]!
-  if (withStart) return { count: ((first & 0x3f) << 8) | chunk[1]!, reset: (first & 0xc0) as ResetHeader, start: chunk[2]! }
+  if (withStart)
+    return { count: ((first & 0x3f) << 8) | chunk[1]!, reset: (first & 0xc0) as ResetHeader, start: chunk[2]! }
   return { count: (first << 8) | chunk[1]!, reset: (chunk[2]! & 0xc0) as ResetHeader, start: 0 }
 }
 
@@ -72,9 +80,16 @@ const sum = new XorValues(1, true)
 const scratch = new Float64Array(1024)
 
 /**
- * Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the damage were appended.
+ * Appends the histograms with times in [startMs, endMs]. Throws PromhiveError DECODE, after the histograms before the
+ * damage were appended.
  */
-export function decodeHistogram(chunk: Uint8Array, startMs: number, endMs: number, into: SampleColumns, withStart: boolean): void {
+export function decodeHistogram(
+  chunk: Uint8Array,
+  startMs: number,
+  endMs: number,
+  into: SampleColumns,
+  withStart: boolean,
+): void {
   const header = histogramHeader(chunk, withStart)
   if (header.count === 0) return
   reader.reset(chunk, histogramHeaderBytes)
@@ -154,7 +169,9 @@ export class HistogramSamples {
   readonly writer = new BitWriter(histogramHeaderBytes)
   /** The numbers of the newest sample that is not stale. The array may be longer. */
   last = new Float64Array(0)
-  /** How they changed with that sample. For a bucket, this is the change of its difference from the bucket before it. */
+  /**
+   * How they changed with that sample. For a bucket, this is the change of its difference from the bucket before it.
+   */
   #deltas = new Float64Array(0)
   readonly #sum = new XorValues(1, false)
   #time = 0
@@ -181,12 +198,22 @@ export class HistogramSamples {
   }
 
   /**
-   * The fast path for `unpack`, `next` and `pack`, for a sample in which no count has fallen and the packed buckets keep their size.
-   * For any other, it returns false, and has moved only the two cursors.
+   * The fast path for `unpack`, `next` and `pack`, for a sample in which no count has fallen and the packed buckets
+   * keep their size. For any other, it returns false, and has moved only the two cursors.
    */
-  nextPacked(from: PackedNumbers, into: PackedNumbers, timeBefore: number, time: number, histogram: Histogram): boolean {
+  nextPacked(
+    from: PackedNumbers,
+    into: PackedNumbers,
+    timeBefore: number,
+    time: number,
+    histogram: Histogram,
+  ): boolean {
     const { positiveBuckets, negativeBuckets } = histogram
-    if (negativeBuckets.length > 0 || histogram.counterReset === counterReset.reset || !repackGrown(from, into, positiveBuckets))
+    if (
+      negativeBuckets.length > 0 ||
+      histogram.counterReset === counterReset.reset ||
+      !repackGrown(from, into, positiveBuckets)
+    )
       return false
     this.#reserve(atBuckets)
     this.#unpackTotals(from, timeBefore)
@@ -280,8 +307,8 @@ export class HistogramSamples {
 }
 
 /**
- * Reads the runs of the last buckets and their deltas, and writes those of the next sample in the same pass. Leaves the numbers for the
- * chunk in `scratch`. False if a bucket has shrunk, or a run needs another width.
+ * Reads the runs of the last buckets and their deltas, and writes those of the next sample in the same pass. Leaves the
+ * numbers for the chunk in `scratch`. False if a bucket has shrunk, or a run needs another width.
  */
 function repackGrown(from: PackedNumbers, into: PackedNumbers, buckets: Float64Array): boolean {
   const length = buckets.length | 0

@@ -1,5 +1,5 @@
-// Joins neighbouring chunks of a series for blocks. Queries mostly read all chunks of a series in a block, and each chunk costs a header, a
-// checksum, an index entry, and a first time and value that are not compressed.
+// Joins neighbouring chunks of a series for blocks. Queries mostly read all chunks of a series in a block, and each
+// chunk costs a header, a checksum, an index entry, and a first time and value that are not compressed.
 import { SampleColumns } from '../../model/samples.ts'
 import { chunkEncoding, decodeChunk } from './decode.ts'
 import { type ChunkData, samplesPerChunk } from './encode.ts'
@@ -17,7 +17,9 @@ export type FloatEncoding = 'xor' | 'xor2'
 const chunksPerJoin = 4
 /** The largest size of chunks that are joined although they are packed already, which costs time. */
 const joinedBytesMax = 1024
-/** The same for chunks that are packed anyway: two hours of numbers that change in all their digits every 15 seconds. */
+/**
+ * The same for chunks that are packed anyway: two hours of numbers that change in all their digits every 15 seconds.
+ */
 const packedBytesMax = 4096
 /** The largest number of samples that the format can state. */
 const chunkSamplesMax = 0xffff
@@ -25,12 +27,12 @@ const chunkSamplesMax = 0xffff
 const columns = new SampleColumns()
 
 /**
- * Joins chunks that are sorted by time and do not overlap. Neighbours with floats become one chunk, within limits of samples and bytes, and
- * are packed (xor-pack.ts). Chunks with start times or histograms stay as they are. The result depends only on the chunks.
- * Throws DECODE if a chunk is damaged.
+ * Joins chunks that are sorted by time and do not overlap. Neighbours with floats become one chunk, within limits of
+ * samples and bytes, and are packed (xor-pack.ts). Chunks with start times or histograms stay as they are. The result
+ * depends only on the chunks. Throws DECODE if a chunk is damaged.
  * @param floats encoding of packed chunks.
- * @param perChunk number of samples in a full chunk of the input. @param packAll also packs chunks that have no neighbour to join. Times of
- * their first and last samples must then be exact, as those of the head are.
+ * @param perChunk number of samples in a full chunk of the input. @param packAll also packs chunks that have no
+ * neighbour to join. Times of their first and last samples must then be exact, as those of the head are.
  * @param bytesMax the largest size of the chunks that become one.
  */
 export function joinChunks(
@@ -73,8 +75,9 @@ function joined(chunks: readonly ChunkData[], from: number, to: number, floats: 
 }
 
 /**
- * Joins chunks of a series that never changes, which many series do: they differ only in their start, and all bits after the second time
- * are zero. Gives the same bytes as `packXor`, without decoding. Null if a value changes, or the interval.
+ * Joins chunks of a series that never changes, which many series do: they differ only in their start, and all bits
+ * after the second time are zero. Gives the same bytes as `packXor`, without decoding. Null if a value changes, or the
+ * interval.
  */
 function joinSteady(chunks: readonly ChunkData[], from: number, to: number): ChunkData | null {
   const first = chunks[from]!
@@ -91,7 +94,8 @@ function joinSteady(chunks: readonly ChunkData[], from: number, to: number): Chu
     if (minTime !== last + step || maxTime !== last + samples * step) return null
     const at = endOfTime(bytes, 2)
     for (let k = 0; k < 8; k++) if (bytes[at + k] !== first.bytes[value + k]) return null
-    for (let k = samples < 2 ? bytes.length : endOfTime(bytes, at + 8); k < bytes.length; k++) if (bytes[k] !== 0) return null
+    for (let k = samples < 2 ? bytes.length : endOfTime(bytes, at + 8); k < bytes.length; k++)
+      if (bytes[k] !== 0) return null
     total += samples
     last = maxTime
   }

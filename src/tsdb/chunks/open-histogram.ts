@@ -14,25 +14,45 @@ import { isStale, staleNaN } from '../../model/staleness.ts'
 import { decodeChunk } from './decode.ts'
 import { FloatHistogramSamples } from './float-histogram.ts'
 import { bucketIndices, emptyLayout, layoutOf, spansOf, type HistogramLayout } from './histogram-layout.ts'
-import { atBuckets, atCount, atSum, atZeroCount, histogramHeader, HistogramSamples, resetHeader, type ResetHeader } from './histogram.ts'
+import {
+  atBuckets,
+  atCount,
+  atSum,
+  atZeroCount,
+  histogramHeader,
+  HistogramSamples,
+  resetHeader,
+  type ResetHeader,
+} from './histogram.ts'
 import type { PackedNumbers } from './packed-numbers.ts'
 import { StartTimesWriter } from './start-times.ts'
 
 /**
  * Whether a histogram needs a float chunk.
- * Integer chunks hold counts up to 2^53 exactly; larger ones are stored as floats, which PromQL converts them to anyway.
+ * Integer chunks hold counts up to 2^53 exactly; larger ones are stored as floats, which PromQL converts them to
+ * anyway.
  */
 export function isFloatChunk(histogram: Histogram): boolean {
   return histogram.isFloat || histogram.count > Number.MAX_SAFE_INTEGER
 }
 
-/** Whether the next sample needs a new chunk. The format counts samples in 16 bits, and the head records lengths of up to 16 MiB. */
+/**
+ * Whether the next sample needs a new chunk. The format counts samples in 16 bits, and the head records lengths of up
+ * to 16 MiB.
+ */
 export function isFullChunk(samples: number, bytes: number, samplesMax: number): boolean {
   return samples >= Math.min(samplesMax, 0xffff) || bytes >= 1 << 20
 }
 
 /** What a chunk needs besides the state of its encoder to be continued. */
-type Stored = Readonly<{ data: Uint8Array; bits: number; layout: HistogramLayout; endsStale: boolean; minTime: number; maxTime: number }>
+type Stored = Readonly<{
+  data: Uint8Array
+  bits: number
+  layout: HistogramLayout
+  endsStale: boolean
+  minTime: number
+  maxTime: number
+}>
 
 /**
  * How the buckets of a histogram fit a chunk: the union of both sides' buckets, and which side lacks some.
@@ -66,7 +86,12 @@ export class OpenHistogramChunk {
    * null if there is none or it held floats.
    * @param startTime null: a chunk without start times; otherwise in ms, 0 = unknown.
    */
-  static start(time: number, histogram: Histogram, before: OpenHistogramChunk | null, startTime: number | null = null): OpenHistogramChunk {
+  static start(
+    time: number,
+    histogram: Histogram,
+    before: OpenHistogramChunk | null,
+    startTime: number | null = null,
+  ): OpenHistogramChunk {
     const chunk = new OpenHistogramChunk(isFloatChunk(histogram), startTime !== null)
     chunk.#add(time, histogram, startTime ?? 0)
     if (histogram.counterReset === counterReset.gauge) chunk.#header = resetHeader.gauge
@@ -273,7 +298,13 @@ export class OpenHistogramChunk {
     if (!this.#sameBounds(histogram) || histogram.zeroCount < last[atZeroCount]!) return { fit: null, header: reset }
     const { positiveSpans, negativeSpans } = this.#layout
     const positive = follow(positiveSpans, last, atBuckets, histogram.positiveSpans, histogram.positiveBuckets)
-    const negative = follow(negativeSpans, last, atBuckets + bucketCount(positiveSpans), histogram.negativeSpans, histogram.negativeBuckets)
+    const negative = follow(
+      negativeSpans,
+      last,
+      atBuckets + bucketCount(positiveSpans),
+      histogram.negativeSpans,
+      histogram.negativeBuckets,
+    )
     if (positive === null || negative === null) return { fit: null, header: reset }
     return { fit: { positive, negative }, header: notReset }
   }
@@ -314,7 +345,13 @@ function union(chunk: Int32Array, sample: Int32Array): Union {
  * The union of both histograms' buckets, or null if a bucket has shrunk or disappeared, which is a counter reset.
  * The earlier histogram's buckets are in `last`, from index `at` on.
  */
-function follow(spansBefore: readonly Span[], last: Float64Array, at: number, spans: readonly Span[], buckets: Float64Array): Union | null {
+function follow(
+  spansBefore: readonly Span[],
+  last: Float64Array,
+  at: number,
+  spans: readonly Span[],
+  buckets: Float64Array,
+): Union | null {
   if (spansAlike(spansBefore, spans)) return hasShrunk(last, at, buckets) ? null : sameBuckets
   const before = last.subarray(at)
   const from = bucketIndices(spansBefore)
@@ -341,8 +378,16 @@ function widen(histogram: Histogram, positiveSpans: readonly Span[], negativeSpa
     ...histogram,
     positiveSpans,
     negativeSpans,
-    positiveBuckets: spread(bucketIndices(histogram.positiveSpans), histogram.positiveBuckets, bucketIndices(positiveSpans)),
-    negativeBuckets: spread(bucketIndices(histogram.negativeSpans), histogram.negativeBuckets, bucketIndices(negativeSpans)),
+    positiveBuckets: spread(
+      bucketIndices(histogram.positiveSpans),
+      histogram.positiveBuckets,
+      bucketIndices(positiveSpans),
+    ),
+    negativeBuckets: spread(
+      bucketIndices(histogram.negativeSpans),
+      histogram.negativeBuckets,
+      bucketIndices(negativeSpans),
+    ),
   }
 }
 

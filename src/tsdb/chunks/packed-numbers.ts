@@ -5,7 +5,9 @@
 
 const smallMax = 2 ** 29
 
-/** A cursor that writes or reads. Unlike ByteWriter and ByteReader, it can be moved to other bytes without allocating. */
+/**
+ * A cursor that writes or reads. Unlike ByteWriter and ByteReader, it can be moved to other bytes without allocating.
+ */
 export class PackedNumbers {
   view: DataView = new DataView(new ArrayBuffer(0))
   at = 0
@@ -54,7 +56,8 @@ export class PackedNumbers {
       return
     }
     let { at } = this
-    // Each number overwrites the unused bytes of the one before. Those of the last one stay, because it is read as four bytes too
+    // Each number overwrites the unused bytes of the one before. Those of the last one stay, because it is read as four
+    // bytes too
     for (let i = from; i < to; i++, at += width) view.setInt32(at, values[i]!, true)
     this.at = at + 4 - width
   }

@@ -1,10 +1,14 @@
-// Start times of samples in XOR2 chunks and in histogram chunks with start times. Bit 7 of the header byte says whether the first sample
-// has one. Bits 0 to 6 are the index of the sample from which on all samples have one; 0: none has. The first value stored is "time of the
-// previous sample − start time"; later ones are changes of this difference. Source: prometheus tsdb/docs/format/chunks.md, chunkenc/st.go.
+// Start times of samples in XOR2 chunks and in histogram chunks with start times. Bit 7 of the header byte says whether
+// the first sample has one. Bits 0 to 6 are the index of the sample from which on all samples have one; 0: none has.
+// The first value stored is "time of the previous sample − start time"; later ones are changes of this difference.
+// Source: prometheus tsdb/docs/format/chunks.md, chunkenc/st.go.
 import { type BitReader, type BitWriter, highHalf } from './bits.ts'
 import { putVarbitInt, readVarbitInt } from './varbit.ts'
 
-/** From this sample on, start times are written even if they do not change, because the header has no room for a later index. */
+/**
+ * From this sample on, start times are written even if they do not change, because the header has no room for a later
+ * index.
+ */
 const fromMax = 0x7f
 
 export class StartTimes {

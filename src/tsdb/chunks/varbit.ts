@@ -1,4 +1,5 @@
-// Numbers of variable width in histogram chunks. A number is written in the first of these widths that fits it; the prefix says which.
+// Numbers of variable width in histogram chunks. A number is written in the first of these widths that fits it; the
+// prefix says which.
 // Source: chunkenc/varbit.go.
 //
 //   0  zero     10 + 3 bits   110 + 6   1110 + 9   11110 + 12   111110 + 18   1111110 + 25   11111110 + 56   11111111 + 64
@@ -98,8 +99,8 @@ export function readVarbitUint(reader: BitReader): number {
   return reader.unsigned()
 }
 
-// The buckets of a histogram mostly change by little. The next two functions handle numbers of up to 12 bits, which take at most 17 with
-// their prefix, without a branch that depends on the number: the processor could not predict it.
+// The buckets of a histogram mostly change by little. The next two functions handle numbers of up to 12 bits, which
+// take at most 17 with their prefix, without a branch that depends on the number: the processor could not predict it.
 
 const smallMax = 1 << 11
 /** By number + smallMax − 1: its bits with the prefix, shifted left by 5, and their count. */

@@ -1,4 +1,5 @@
-// Appends to open XOR chunks. Their state is in columns, so that a head with a million series needs no object for each of them.
+// Appends to open XOR chunks. Their state is in columns, so that a head with a million series needs no object for each
+// of them.
 //
 //   state of chunk i   counts u16 │ positions u32 (bits from the chunk's start) │ times f64 │ deltas f64 │ values u32 high, low │ windows u16 (leading << 8 | trailing)
 import { assert } from '../../base/assert.ts'
@@ -57,7 +58,8 @@ export class XorStates {
 /**
  * Appends the sample at `index` of the columns to chunk i, which begins at `base` in `bytes`.
  * The bytes behind the chunk must be zero, with room for xorSampleBytesMax more (2 more for the first sample).
- * Also updates the sample count in the header. Writes the same bits as Prometheus' appender; the staleness marker keeps its exact bits.
+ * Also updates the sample count in the header. Writes the same bits as Prometheus' appender; the staleness marker keeps
+ * its exact bits.
  * @param times ms, integers within ±chunkTimeMax. @param bits two numbers for each value, the lower half first.
  */
 export function appendXor(
@@ -126,7 +128,14 @@ export function appendXor(
 }
 
 /** Writes `size` bits of (high, low) >> trailing. */
-export function putWindow(bytes: Uint8Array, at: number, high: number, low: number, trailing: number, size: number): number {
+export function putWindow(
+  bytes: Uint8Array,
+  at: number,
+  high: number,
+  low: number,
+  trailing: number,
+  size: number,
+): number {
   if (trailing === 0) return putBits64(bytes, at, high, low, size)
   if (trailing >= 32) return putBits(bytes, at, high >>> (trailing - 32), size)
   return putBits64(bytes, at, high >>> trailing, (low >>> trailing) | (high << (32 - trailing)), size)

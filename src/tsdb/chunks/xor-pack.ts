@@ -1,9 +1,11 @@
 // Encodes XOR chunks (encoding 1) in fewer bits, for blocks, which are written once.
 // The format is that of src/tsdb/chunks/xor.ts, so every reader of it can read the chunks.
-// The difference is when a value begins a new window of significant bits. Appending code does not know the next values, and keeps a window
-// as long as values fit it. Here all values are known, so they are divided into runs that cost few bits.
+// The difference is when a value begins a new window of significant bits. Appending code does not know the next values,
+// and keeps a window as long as values fit it. Here all values are known, so they are divided into runs that cost few
+// bits.
 //
-//   a run of k changed values with one window of w bits   11 + 11 bits + w for the first, 10 + w for each other: 11 + k × (2 + w) bits
+//   a run of k changed values with one window of w bits   11 + 11 bits + w for the first, 10 + w for each other: 11 + k
+//                                                         × (2 + w) bits
 //
 // Groups of three values are joined to runs as long as that saves bits.
 // Planning the runs of a whole chunk would save another percent, and take more time.
@@ -15,7 +17,8 @@ import { chunkTimeMax, trailingZeros, xorSampleBytesMax } from './xor-append.ts'
 const groupLength = 3
 const windowBits = 11
 
-// These arrays never grow, because V8 compiles quicker code for constant ones. Pages that are never written take no memory
+// These arrays never grow, because V8 compiles quicker code for constant ones. Pages that are never written take no
+// memory
 const samplesMax = 0xffff
 /** For each value that differs from the previous one: its index, and the difference. */
 const changes = new Uint16Array(samplesMax + 1)
@@ -28,8 +31,8 @@ const output = new Uint8Array((samplesMax + 1) * xorSampleBytesMax)
 const outputView = new DataView(output.buffer)
 
 /**
- * Encodes samples [from, to) of the columns as one chunk, at most 65,535 samples. The staleness marker is written with its exact bits.
- * The result depends only on the samples.
+ * Encodes samples [from, to) of the columns as one chunk, at most 65,535 samples. The staleness marker is written with
+ * its exact bits. The result depends only on the samples.
  *   times  Float64Array  ms, rising integers      bits  Uint32Array over the buffer of the values column
  */
 export function packXor(times: Float64Array, bits: Uint32Array, from: number, to: number): Uint8Array {

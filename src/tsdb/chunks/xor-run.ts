@@ -1,5 +1,5 @@
-// The usual way into an open XOR chunk: successive samples of one series, with the chunk's state in local variables. appendXor takes the
-// samples that are not usual.
+// The usual way into an open XOR chunk: successive samples of one series, with the chunk's state in local variables.
+// appendXor takes the samples that are not usual.
 import { noWindow, trailingZeros, xorSampleBytesMax, type XorStates } from './xor-append.ts'
 
 /**
@@ -9,11 +9,12 @@ import { noWindow, trailingZeros, xorSampleBytesMax, type XorStates } from './xo
 const changeBits = xorSampleBytesMax * 8
 
 /**
- * Appends samples [from, to) of the columns to chunk i, until one is not usual: it is not newer than the sample before, not before `endMs`,
- * NaN or infinite, its interval has changed by more than eight seconds, or the chunk has fewer than two samples.
- * Writes the same bits as appendXor.
+ * Appends samples [from, to) of the columns to chunk i, until one is not usual: it is not newer than the sample before,
+ * not before `endMs`, NaN or infinite, its interval has changed by more than eight seconds, or the chunk has fewer than
+ * two samples. Writes the same bits as appendXor.
  * @param base the chunk's first byte in `bytes`. @param size of its range, in bytes; those behind the chunk are zero.
- * @returns the index of the first sample that was not appended; if the range is too small for that sample, the complement of the index.
+ * @returns the index of the first sample that was not appended; if the range is too small for that sample, the
+ * complement of the index.
  */
 export function appendXorRun(
   states: XorStates,
@@ -45,7 +46,8 @@ export function appendXorRun(
     const low = bits[k * 2]!
     const step = time - lastMs
     const change = step - delta
-    if (!(step > 0 && time < endMs && change >= -0x1fff && change <= 0x2000) || (high & 0x7ff00000) === 0x7ff00000) break
+    if (!(step > 0 && time < endMs && change >= -0x1fff && change <= 0x2000) || (high & 0x7ff00000) === 0x7ff00000)
+      break
     const changeHigh = lastHigh ^ high
     const changeLow = lastLow ^ low
     const isSteady = change === 0 && (changeHigh | changeLow) === 0
@@ -80,7 +82,8 @@ export function appendXorRun(
       put(bytes, at, 0x1800 | (leading << 6) | ((64 - leading - trailing) & 63), 13)
       at += 13
     }
-    // the changed bits, moved to the left end of 64 bits, and from there to the right by the bits that the first byte has already
+    // the changed bits, moved to the left end of 64 bits, and from there to the right by the bits that the first byte
+    // has already
     const upper = leading === 0 ? changeHigh : (changeHigh << leading) | (changeLow >>> (32 - leading))
     const lower = changeLow << leading
     const used = at & 7

@@ -46,21 +46,32 @@ export class XorValues {
     }
     const leading = Math.min(31, Math.clz32(high))
     const trailing = low !== 0 ? trailingZeros(low) : 32 + trailingZeros(high)
-    if (this.#leading[i] !== noWindow && leading >= this.#leading[i]! && trailing >= this.#trailing[i]!) writer.put(2, 2)
+    if (this.#leading[i] !== noWindow && leading >= this.#leading[i]! && trailing >= this.#trailing[i]!)
+      writer.put(2, 2)
     else {
       writer.put(0x1800 | (leading << 6) | ((64 - leading - trailing) & 63), 13)
       this.#leading[i] = leading
       this.#trailing[i] = trailing
     }
     writer.reserve(12)
-    writer.position = putWindow(writer.bytes, writer.position, high, low, this.#trailing[i]!, 64 - this.#leading[i]! - this.#trailing[i]!)
+    writer.position = putWindow(
+      writer.bytes,
+      writer.position,
+      high,
+      low,
+      this.#trailing[i]!,
+      64 - this.#leading[i]! - this.#trailing[i]!,
+    )
   }
   read(reader: BitReader, i: number): void {
     if (reader.bit() === 0) return
     if (reader.bit() === 1) readWindow(reader, this.#leading, this.#trailing, i)
     readWithin(reader, this.bits, this.#leading[i]!, this.#trailing[i]!, i)
   }
-  /** Saves the first `count` values with their windows. As bits, because a NaN may change when it passes through a number. */
+  /**
+   * Saves the first `count` values with their windows. As bits, because a NaN may change when it passes through a
+   * number.
+   */
   pack(into: PackedNumbers, count: number): void {
     into.reserve(count * 2)
     const { view } = into
@@ -84,7 +95,8 @@ export class XorValues {
   }
   #set(i: number, value: number): void {
     this.numbers[i] = value
-    if (this.bits[i * 2] === staleLow && (this.bits[i * 2 + 1]! & ~0x00080000) >>> 0 === staleHigh) this.bits[i * 2 + 1] = staleHigh
+    if (this.bits[i * 2] === staleLow && (this.bits[i * 2 + 1]! & ~0x00080000) >>> 0 === staleHigh)
+      this.bits[i * 2 + 1] = staleHigh
   }
 }
 
@@ -93,7 +105,10 @@ export function readWindow(reader: BitReader, leading: Uint8Array, trailing: Uin
   const zeros = reader.bits(5)
   const size = reader.bits(6) || 64
   if (zeros + size > 64) {
-    throw new PromhiveError('DECODE', `cannot decode chunk: ${zeros} leading zeros and ${size} bits before bit ${reader.position}`)
+    throw new PromhiveError(
+      'DECODE',
+      `cannot decode chunk: ${zeros} leading zeros and ${size} bits before bit ${reader.position}`,
+    )
   }
   leading[i] = zeros
   trailing[i] = 64 - zeros - size

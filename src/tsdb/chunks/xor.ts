@@ -12,8 +12,8 @@ import { appendXor, chunkTimeMax, XorStates, xorSampleBytesMax } from './xor-app
 import { appendXorRun } from './xor-run.ts'
 
 /**
- * Chunks at the end of their memory are copied into this buffer before decoding, so that the loop may read past their end without a check.
- * A sample has 145 bits at most.
+ * Chunks at the end of their memory are copied into this buffer before decoding, so that the loop may read past their
+ * end without a check. A sample has 145 bits at most.
  */
 let scratch = new Uint8Array(4096)
 let scratchView = new DataView(scratch.buffer)
@@ -57,7 +57,8 @@ export type XorPlace = { samples: number; position: number; delta: number; leadi
 /**
  * Like decodeXor, for a chunk that is followed by at least `lookAheadBytes` other bytes, whose content does not matter.
  * `view` is a view of `bytes`.
- * @param place decoding continues there, and updates it. If it is not at the chunk's start, `into` ends with the last sample before it.
+ * @param place decoding continues there, and updates it. If it is not at the chunk's start, `into` ends with the last
+ * sample before it.
  */
 export function decodeXorWithin(
   bytes: Uint8Array,
@@ -84,7 +85,8 @@ export function decodeXorWithin(
   let delta = 0
   let high = 0
   let low = 0
-  // The window of significant bits. Like Prometheus' reader, this one starts with 0 and 0 until the first window is read
+  // The window of significant bits. Like Prometheus' reader, this one starts with 0 and 0 until the first window is
+  // read
   let leading = 0
   let trailing = 0
   const next = place === null || place.samples === 0 ? 1 : place.samples
@@ -140,12 +142,19 @@ export function decodeXorWithin(
         const zeros = isLong ? zeroBits(view, position, end) : Math.clz32(window)
         const last = Math.min(count, i + (zeros >>> 1))
         position += (last - i) * 2
-        if (position > end) throw broken(`sample ${last - 1} of ${count} ends at bit ${position - start * 8} of ${length * 8}`)
+        if (position > end)
+          throw broken(`sample ${last - 1} of ${count} ends at bit ${position - start * 8} of ${length * 8}`)
         const lastTime = time + (last - i) * delta
         if (delta >= 0 && lastTime < startMs && lastTime <= endMs) {
           time = lastTime
           i = last
-        } else if (isLong && delta >= 0 && time >= startMs && lastTime <= endMs && (high & exponentBits) !== exponentBits) {
+        } else if (
+          isLong &&
+          delta >= 0 &&
+          time >= startMs &&
+          lastTime <= endMs &&
+          (high & exponentBits) !== exponentBits
+        ) {
           // Not for NaN, because a staleness marker must be copied as bits
           n = repeatLast(into, n, last - i, delta)
           time = lastTime
@@ -277,7 +286,8 @@ const encoding = new XorStates(1)
 let output = new Uint8Array(4096)
 
 /**
- * Encodes samples [from, to) of the columns as one chunk, at most 65,535 samples. The staleness marker is written with its exact bits.
+ * Encodes samples [from, to) of the columns as one chunk, at most 65,535 samples. The staleness marker is written with
+ * its exact bits.
  *   times  Float64Array  ms, integers      bits  Uint32Array over the buffer of the values column
  */
 export function encodeXor(times: Float64Array, bits: Uint32Array, from: number, to: number): Uint8Array {

@@ -1,5 +1,5 @@
-// XOR2 chunks (encoding 4). They differ from XOR chunks: time and value share a prefix, staleness markers take a few bits,
-// and samples may have start times.
+// XOR2 chunks (encoding 4). They differ from XOR chunks: time and value share a prefix, staleness markers take a few
+// bits, and samples may have start times.
 // Source: prometheus tsdb/docs/format/chunks.md, chunkenc/xor2.go.
 //
 //   ┌ samples <u16 BE> │ start time header <u8> │ t0 <varint> │ v0 <f64 BE> │ Δt1 <uvarint> │ v1 <value> │ samples … ┐
@@ -23,7 +23,10 @@ const base = new Uint32Array(2)
 const leading = new Uint8Array(1)
 const trailing = new Uint8Array(1)
 
-/** Appends the samples with times in [startMs, endMs]. Throws PromhiveError DECODE, after the samples before the damage were appended. */
+/**
+ * Appends the samples with times in [startMs, endMs]. Throws PromhiveError DECODE, after the samples before the damage
+ * were appended.
+ */
 export function decodeXor2(chunk: Uint8Array, startMs: number, endMs: number, into: SampleColumns): void {
   const count = chunkSampleCount(chunk)
   if (count === 0) return
@@ -101,7 +104,13 @@ const noWindow = 0xff
  * Writes the same bits as Prometheus.
  * The columns are those of encodeXor; startTimes null: no start time is known.
  */
-export function encodeXor2(times: Float64Array, bits: Uint32Array, startTimes: Float64Array | null, from: number, to: number): Uint8Array {
+export function encodeXor2(
+  times: Float64Array,
+  bits: Uint32Array,
+  startTimes: Float64Array | null,
+  from: number,
+  to: number,
+): Uint8Array {
   const writer = new BitWriter(headerBytes)
   const starting = new StartTimesWriter()
   const window = new ValueWindow(writer)
@@ -196,6 +205,13 @@ class ValueWindow {
       this.#trailing = trailing
     }
     writer.reserve(12)
-    writer.position = putWindow(writer.bytes, writer.position, changeHigh, changeLow, this.#trailing, 64 - this.#leading - this.#trailing)
+    writer.position = putWindow(
+      writer.bytes,
+      writer.position,
+      changeHigh,
+      changeLow,
+      this.#trailing,
+      64 - this.#leading - this.#trailing,
+    )
   }
 }

@@ -1,4 +1,5 @@
-// Merges the chunks that several blocks have of one series. Chunks that overlap no other chunk and have lost no sample stay as they are.
+// Merges the chunks that several blocks have of one series. Chunks that overlap no other chunk and have lost no sample
+// stay as they are.
 import { appendAll } from '../../base/append-all.ts'
 import { forgetResets } from '../../model/histogram-reset.ts'
 import { SampleColumns } from '../../model/samples.ts'
@@ -41,7 +42,10 @@ export function mergeChunks(chunks: readonly ChunkData[]): ChunkData[] {
   return out
 }
 
-/** Removes samples in deleted intervals from a chunk. Returns the chunk itself if it has none, and [] if nothing is left. */
+/**
+ * Removes samples in deleted intervals from a chunk. Returns the chunk itself if it has none, and [] if nothing is
+ * left.
+ */
 export function withoutDeleted(chunk: ChunkData, deleted: readonly Interval[]): readonly ChunkData[] {
   if (deleted.length === 0 || !overlapsAny(deleted, chunk.minTime, chunk.maxTime)) return [chunk]
   if (covers(deleted, chunk.minTime, chunk.maxTime)) return []
@@ -53,7 +57,13 @@ export function withoutDeleted(chunk: ChunkData, deleted: readonly Interval[]): 
 }
 
 function sameChunk(a: ChunkData, b: ChunkData): boolean {
-  if (a.encoding !== b.encoding || a.minTime !== b.minTime || a.maxTime !== b.maxTime || a.bytes.length !== b.bytes.length) return false
+  if (
+    a.encoding !== b.encoding ||
+    a.minTime !== b.minTime ||
+    a.maxTime !== b.maxTime ||
+    a.bytes.length !== b.bytes.length
+  )
+    return false
   for (let i = 0; i < a.bytes.length; i++) if (a.bytes[i] !== b.bytes[i]) return false
   return true
 }

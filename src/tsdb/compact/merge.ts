@@ -1,4 +1,5 @@
-// Merges several blocks into one, series by series. Memory holds one series, and a few numbers for each series and symbol.
+// Merges several blocks into one, series by series. Memory holds one series, and a few numbers for each series and
+// symbol.
 import { appendAll } from '../../base/append-all.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -23,12 +24,13 @@ const seriesPerStep = 64
 export type SeriesFilter = Readonly<{ shard: BlockShard; keeps: (labels: Labels) => boolean }>
 
 /**
- * Compacts blocks into a new block in `parent`, in steps. The old blocks stay, and the caller deletes them when the new block is open.
- * If no sample is left, no block is written, the old ones are marked as deletable, and null is returned.
+ * Compacts blocks into a new block in `parent`, in steps. The old blocks stay, and the caller deletes them when the new
+ * block is open. If no sample is left, no block is written, the old ones are marked as deletable, and null is returned.
  * After an error, the old blocks are marked as failed, so that they are not tried again, and the error is thrown.
  * Damage marks only its own block, and a full disk none. `return()` ends the compaction and removes what was written.
  * @param joinedBytesMax see joinChunks.
- * @returns description of the new block. Its name follows from the old ones, so all nodes give the same block the same name.
+ * @returns description of the new block. Its name follows from the old ones, so all nodes give the same block the same
+ * name.
  */
 export function* compactBlocks(
   disk: Disk,
@@ -53,15 +55,20 @@ export function* compactBlocks(
     let series = 0
     const winning = sorted.toSorted((a, b) => byPrecedence(a.meta, b.meta))
     for (const { labels, chunks } of mergedSeries(winning, description.minTime, description.maxTime)) {
-      if (filter?.keeps(labels) !== false) writer.add(labels, joinChunks(chunks, undefined, false, floats, joinedBytesMax))
+      if (filter?.keeps(labels) !== false)
+        writer.add(labels, joinChunks(chunks, undefined, false, floats, joinedBytesMax))
       if (++series % seriesPerStep === 0) yield
     }
-    // Sources stand for samples, for example in what counts as uploaded. The rest of a damaged block must not claim to have them all
-    const compaction = sorted.some(({ isDamaged }) => isDamaged) ? { ...description.compaction, sources: [ulid] } : description.compaction
+    // Sources stand for samples, for example in what counts as uploaded. The rest of a damaged block must not claim to
+    // have them all
+    const compaction = sorted.some(({ isDamaged }) => isDamaged)
+      ? { ...description.compaction, sources: [ulid] }
+      : description.compaction
     const meta = yield* writer.finishing(() => ({ ...description, compaction }))
     finished = true
     if (meta === null) {
-      for (const block of sorted) block.rewriteMeta({ ...block.meta, compaction: { ...block.meta.compaction, deletable: true } })
+      for (const block of sorted)
+        block.rewriteMeta({ ...block.meta, compaction: { ...block.meta.compaction, deletable: true } })
     }
     return meta
   } catch (thrown) {
@@ -72,15 +79,20 @@ export function* compactBlocks(
         block.rewriteMeta({ ...block.meta, compaction: { ...block.meta.compaction, failed: true } })
     const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'
     const names = metas.map((meta) => meta.ulid)
-    throw new PromhiveError(code, `cannot compact blocks ${names.join(', ')}: ${messageOf(thrown)}`, { blocks: names }, thrown)
+    throw new PromhiveError(
+      code,
+      `cannot compact blocks ${names.join(', ')}: ${messageOf(thrown)}`,
+      { blocks: names },
+      thrown,
+    )
   } finally {
     if (!finished) writer.abort()
   }
 }
 
 /**
- * All series of the blocks, sorted by labels and without duplicates, with their chunks in [minTime, maxTime) and without deleted samples.
- * Series that `keeps` rejects come without chunks, so that the caller can pause among them.
+ * All series of the blocks, sorted by labels and without duplicates, with their chunks in [minTime, maxTime) and
+ * without deleted samples. Series that `keeps` rejects come without chunks, so that the caller can pause among them.
  */
 export function* mergedSeries(
   blocks: readonly BlockReader[],
@@ -135,7 +147,8 @@ class SeriesCursor {
     const without = deleted.length === 0 ? outside : [...outside, ...deleted]
     return decodeAt(`${block.path}/chunks`, 0, () => {
       const chunks = block.chunksOf(ref, minTime, maxTime - 1)
-      const isWhole = deleted.length === 0 && chunks.every((chunk) => chunk.minTime >= minTime && chunk.maxTime < maxTime)
+      const isWhole =
+        deleted.length === 0 && chunks.every((chunk) => chunk.minTime >= minTime && chunk.maxTime < maxTime)
       return isWhole ? chunks : chunks.flatMap((chunk) => withoutDeleted(chunk, without))
     })
   }

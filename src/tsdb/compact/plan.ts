@@ -11,8 +11,9 @@ export function blockRanges(minRangeMs: number, maxRangeMs: number): number[] {
 }
 
 /**
- * Groups the blocks that may be compacted with each other: those of one shard and generation; blocks of other programs are one group.
- * Blocks of different shards have the same times and different series, so they must never be treated as overlapping.
+ * Groups the blocks that may be compacted with each other: those of one shard and generation; blocks of other programs
+ * are one group. Blocks of different shards have the same times and different series, so they must never be treated as
+ * overlapping.
  */
 export function blockGroups(metas: readonly BlockMeta[]): BlockMeta[][] {
   const groups = new Map<string, BlockMeta[]>()
@@ -27,12 +28,19 @@ export function blockGroups(metas: readonly BlockMeta[]): BlockMeta[][] {
 
 /**
  * The blocks of a group that are to be compacted into one now, oldest first; [] if there are none.
- * Blocks with a part of the head (stale or selected series) are compacted only among themselves, so that the new block has the same hint.
+ * Blocks with a part of the head (stale or selected series) are compacted only among themselves, so that the new block
+ * has the same hint.
  * @param overlapping false: does not compact blocks because they overlap.
  */
-export function planCompaction(group: readonly BlockMeta[], ranges: readonly number[], overlapping = true): BlockMeta[] {
+export function planCompaction(
+  group: readonly BlockMeta[],
+  ranges: readonly number[],
+  overlapping = true,
+): BlockMeta[] {
   const stale = group.filter(isOfStaleSeries)
-  const selected = group.filter((meta) => !stale.includes(meta) && meta.compaction.hints.includes(blockHints.selectedSeries))
+  const selected = group.filter(
+    (meta) => !stale.includes(meta) && meta.compaction.hints.includes(blockHints.selectedSeries),
+  )
   const rest = group.filter((meta) => !stale.includes(meta) && !selected.includes(meta))
   for (const part of [rest, stale, selected]) {
     const plan = planClass(part, ranges, overlapping)
@@ -114,14 +122,19 @@ function partsOf(sorted: readonly BlockMeta[], range: number): BlockMeta[][] {
 }
 
 /** The description of the block that is made from these, without its name and numbers. */
-export function mergedDescription(parents: readonly BlockMeta[]): Pick<BlockMeta, 'minTime' | 'maxTime' | 'compaction' | 'shard'> {
+export function mergedDescription(
+  parents: readonly BlockMeta[],
+): Pick<BlockMeta, 'minTime' | 'maxTime' | 'compaction' | 'shard'> {
   const has = (hint: string) => (meta: BlockMeta) => meta.compaction.hints.includes(hint)
   const hints: string[] = []
-  // A block with some in-order data is not marked as out of order. The other hints are kept if any of the blocks has them
+  // A block with some in-order data is not marked as out of order. The other hints are kept if any of the blocks has
+  // them
   if (parents.every(has(blockHints.outOfOrder))) hints.push(blockHints.outOfOrder)
   for (const hint of [blockHints.selectedSeries, blockHints.staleSeries]) if (parents.some(has(hint))) hints.push(hint)
   const [first] = parents
-  const sameShard = parents.every(({ shard }) => shard?.shard === first?.shard?.shard && shard?.generation === first?.shard?.generation)
+  const sameShard = parents.every(
+    ({ shard }) => shard?.shard === first?.shard?.shard && shard?.generation === first?.shard?.generation,
+  )
   return {
     minTime: smallest(parents.map((meta) => meta.minTime)),
     maxTime: largest(parents.map((meta) => meta.maxTime)),
@@ -145,15 +158,18 @@ export type RetentionLimits = Readonly<{
   maxBytes: number
   /** Size of the head and its log, which are counted before blocks. */
   headBytes: number
-  /** Set if another node of the hive has no room for blocks that end at this time or earlier. Default: all nodes have room. */
+  /**
+   * Set if another node of the hive has no room for blocks that end at this time or earlier. Default: all nodes have
+   * room.
+   */
   roomFromMs?: number
 }>
 
 /**
- * Chooses the blocks to delete. The time of retention counts back from the end of the newest block, or from now if a wrong clock has left
- * blocks of the future. Sizes are added from the newest block to the oldest. Each shard has its own blocks.
- * So blocks that are as old as the first one without room are deleted too: otherwise, sums over that time would lack some of their series.
- * Blocks marked as deletable are always chosen.
+ * Chooses the blocks to delete. The time of retention counts back from the end of the newest block, or from now if a
+ * wrong clock has left blocks of the future. Sizes are added from the newest block to the oldest. Each shard has its
+ * own blocks. So blocks that are as old as the first one without room are deleted too: otherwise, sums over that time
+ * would lack some of their series. Blocks marked as deletable are always chosen.
  * @returns also `roomFromMs`: there is only room for blocks that end after this time.
  */
 export function planRetention(
@@ -165,13 +181,18 @@ export function planRetention(
     ({ shard }) => shard?.shard,
   )
   const sorted = blocks
-    .map(({ meta, sizeBytes }) => ({ meta: { ...meta, maxTime: retainedEnd(meta, byShard.get(meta.shard?.shard)!) }, sizeBytes }))
+    .map(({ meta, sizeBytes }) => ({
+      meta: { ...meta, maxTime: retainedEnd(meta, byShard.get(meta.shard?.shard)!) },
+      sizeBytes,
+    }))
     .sort((a, b) => b.meta.maxTime - a.meta.maxTime || (a.meta.ulid < b.meta.ulid ? -1 : 1))
   const deletable = sorted.filter(({ meta }) => meta.compaction.deletable).map(({ meta }) => meta.ulid)
   const { retentionMs, nowMs, maxBytes, headBytes } = limits
   const newest = Math.min(nowMs, sorted[0]?.meta.maxTime ?? 0)
   const beyondTime =
-    retentionMs <= 0 ? [] : sorted.filter(({ meta }, i) => i > 0 && newest - meta.maxTime >= retentionMs).map(({ meta }) => meta.ulid)
+    retentionMs <= 0
+      ? []
+      : sorted.filter(({ meta }, i) => i > 0 && newest - meta.maxTime >= retentionMs).map(({ meta }) => meta.ulid)
   let roomFromMs = limits.roomFromMs ?? -Infinity
   let bytes = headBytes
   for (const { meta, sizeBytes } of maxBytes <= 0 ? [] : sorted) {
@@ -184,10 +205,16 @@ export function planRetention(
   return { deletable, beyondTime, beyondSize, roomFromMs }
 }
 
-/** The end by which retention judges a block. Stale series stay as long as the other series of their time, or sums would lack them. */
+/**
+ * The end by which retention judges a block. Stale series stay as long as the other series of their time, or sums would
+ * lack them.
+ */
 function retainedEnd(meta: BlockMeta, ofShard: readonly BlockMeta[]): number {
   if (!isOfStaleSeries(meta)) return meta.maxTime
-  return ofShard.reduce((end, { minTime, maxTime }) => (minTime < meta.maxTime ? Math.max(end, maxTime) : end), meta.maxTime)
+  return ofShard.reduce(
+    (end, { minTime, maxTime }) => (minTime < meta.maxTime ? Math.max(end, maxTime) : end),
+    meta.maxTime,
+  )
 }
 
 /** The limit in bytes. `retention.percentage` wins over `retention.size` if it is set. */

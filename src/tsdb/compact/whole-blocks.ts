@@ -1,5 +1,6 @@
-// Writes extra copies of the data, with one block a window, for Thanos and other programs that reject overlapping blocks. (Each shard cuts
-// its own blocks.) The storage never reads these copies, so it loses nothing if a copy is damaged or removed.
+// Writes extra copies of the data, with one block a window, for Thanos and other programs that reject overlapping
+// blocks. (Each shard cuts its own blocks.) The storage never reads these copies, so it loses nothing if a copy is
+// damaged or removed.
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
 import type { Disk } from '../../ports/disk.ts'
@@ -17,9 +18,14 @@ export type WholeBlock = Readonly<{
   ulid: string
   startMs: number
   endMs: number
-  /** Names of the blocks that are merged into this one. Of samples with the same time, that of the first block counts. */
+  /**
+   * Names of the blocks that are merged into this one. Of samples with the same time, that of the first block counts.
+   */
   parts: readonly string[]
-  /** Its source in `meta.json`, where several servers write the same window under names of their own. Default: the block itself. */
+  /**
+   * Its source in `meta.json`, where several servers write the same window under names of their own. Default: the block
+   * itself.
+   */
   source?: string
 }>
 /** Copies to write, oldest first, and copies to remove because the storage has deleted their samples. */
@@ -28,19 +34,27 @@ export type WholeBlockPlan = Readonly<{ missing: readonly WholeBlock[]; obsolete
 const cacheBytes = 8 << 20
 const seriesPerStep = 64
 
-/** The name follows from the window and the owner, so that servers that upload to the same bucket do not use the same names. */
+/**
+ * The name follows from the window and the owner, so that servers that upload to the same bucket do not use the same
+ * names.
+ */
 export function wholeUlid(startMs: number, endMs: number, owner: string): string {
   return blockUlid(0, startMs, endMs, owner === '' ? 'whole' : `whole ${owner}`, 0)
 }
 
 /**
- * @param blocks blocks of all shards. @param headFromMs the oldest window that is still in the head of a shard. @param present names in the
- *   directory of the copies.
+ * @param blocks blocks of all shards. @param headFromMs the oldest window that is still in the head of a shard. @param
+ *   present names in the directory of the copies.
  * @param owner the external labels of this server, as text.
  */
 export function planWholeBlocks(
   blocks: readonly BlockMeta[],
-  { rangeMs, headFromMs, present, owner }: Readonly<{ rangeMs: number; headFromMs: number; present: ReadonlySet<string>; owner: string }>,
+  {
+    rangeMs,
+    headFromMs,
+    present,
+    owner,
+  }: Readonly<{ rangeMs: number; headFromMs: number; present: ReadonlySet<string>; owner: string }>,
 ): WholeBlockPlan {
   const missing = new Map<number, WholeBlock>()
   // A window may have a copy under another name, written before the external labels were changed.
@@ -50,21 +64,31 @@ export function planWholeBlocks(
   const others = blocks.filter(({ shard }) => shard === null)
   const own = blocks.filter(({ shard }) => shard !== null).sort(byPrecedence)
   for (const { minTime, maxTime } of own) {
-    for (let startMs = Math.floor(minTime / rangeMs) * rangeMs; startMs < Math.min(maxTime, headFromMs); startMs += rangeMs) {
+    for (
+      let startMs = Math.floor(minTime / rangeMs) * rangeMs;
+      startMs < Math.min(maxTime, headFromMs);
+      startMs += rangeMs
+    ) {
       const endMs = startMs + rangeMs
       const ulid = wholeUlid(startMs, endMs, owner)
       if (endMs > headFromMs || missing.has(startMs) || written.has(endMs)) continue
       const overlaps = (meta: BlockMeta): boolean => meta.minTime < endMs && meta.maxTime > startMs
-      if (!others.some(overlaps)) missing.set(startMs, { ulid, startMs, endMs, parts: own.filter(overlaps).map((meta) => meta.ulid) })
+      if (!others.some(overlaps))
+        missing.set(startMs, { ulid, startMs, endMs, parts: own.filter(overlaps).map((meta) => meta.ulid) })
     }
   }
   const oldest = blocks.reduce((from, { minTime }) => Math.min(from, minTime), Infinity)
   const isObsolete = (ulid: string): boolean => {
     const endMs = ulidTimeMs(ulid)
     // Older versions wrote names without an owner
-    return blocks.length > 0 && endMs <= oldest && ['', owner].some((one) => ulid === wholeUlid(endMs - rangeMs, endMs, one))
+    return (
+      blocks.length > 0 && endMs <= oldest && ['', owner].some((one) => ulid === wholeUlid(endMs - rangeMs, endMs, one))
+    )
   }
-  return { missing: [...missing.values()].sort((a, b) => a.startMs - b.startMs), obsolete: [...present].filter(isObsolete) }
+  return {
+    missing: [...missing.values()].sort((a, b) => a.startMs - b.startMs),
+    obsolete: [...present].filter(isObsolete),
+  }
 }
 
 /** Names of the blocks in the directory of the copies. Creates the directory if it is missing. */
@@ -73,8 +97,17 @@ export function wholeBlockNames(disk: Disk, directory: string): ReadonlySet<stri
   return new Set(blockNames(disk, directory))
 }
 
-/** Writes and removes copies according to a plan, in steps. Throws PromhiveError; the next plan then includes what is still missing. */
-export function* writeWholeBlocks(disk: Disk, from: string, to: string, plan: WholeBlockPlan, segmentBytesMax: number): Steps {
+/**
+ * Writes and removes copies according to a plan, in steps. Throws PromhiveError; the next plan then includes what is
+ * still missing.
+ */
+export function* writeWholeBlocks(
+  disk: Disk,
+  from: string,
+  to: string,
+  plan: WholeBlockPlan,
+  segmentBytesMax: number,
+): Steps {
   sweepUnfinished(disk, to)
   for (const ulid of plan.obsolete) deleteBlock(disk, to, ulid)
   for (const whole of plan.missing) yield* writeWholeBlock(disk, from, to, whole, segmentBytesMax)
@@ -100,7 +133,12 @@ export function* writeWholeBlock(
       if (++series % seriesPerStep === 0) yield
     }
     // Written like a block that a Prometheus has cut, because Thanos uploads only blocks of the first level
-    yield* writer.finishing(() => ({ minTime: startMs, maxTime: endMs, compaction: newCompaction(source), shard: null }))
+    yield* writer.finishing(() => ({
+      minTime: startMs,
+      maxTime: endMs,
+      compaction: newCompaction(source),
+      shard: null,
+    }))
     finished = true
   } catch (thrown) {
     const code = thrown instanceof PromhiveError ? thrown.code : 'INTERNAL'

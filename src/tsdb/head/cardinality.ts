@@ -1,5 +1,5 @@
-// Finds what takes the most room in a head, for the lists of /api/v1/status/tsdb. A million label values are counted to show ten, so names
-// are made only for the entries that are shown.
+// Finds what takes the most room in a head, for the lists of /api/v1/status/tsdb. A million label values are counted to
+// show ten, so names are made only for the entries that are shown.
 import type { Matcher } from '../../model/matcher.ts'
 import { compileMatchers } from '../../model/matching.ts'
 import type { Head } from './head.ts'
@@ -14,13 +14,14 @@ export type Cardinality = Readonly<{
   seriesCountByFocusLabelValue: readonly NameCount[]
 }>
 /**
- * `series`: how many were counted. `fingerprints`: for each label name, those of its pairs, if requested. Nodes of older versions send
- * neither, nor the list of the focus label.
+ * `series`: how many were counted. `fingerprints`: for each label name, those of its pairs, if requested. Nodes of
+ * older versions send neither, nor the list of the focus label.
  */
 export type HeadCardinality = Cardinality &
   Readonly<{ series?: number; fingerprints?: readonly (readonly [name: string, pairs: Float64Array])[] }>
 /**
- * Wants at most `limit` entries in each list, with values of at least `least`. With `of`: the values of the entries named there instead.
+ * Wants at most `limit` entries in each list, with values of at least `least`. With `of`: the values of the entries
+ * named there instead.
  */
 export type CardinalityRequest = Readonly<{
   limit: number
@@ -29,8 +30,15 @@ export type CardinalityRequest = Readonly<{
   withFingerprints?: boolean
   scope?: CardinalityScope
 }>
-/** Counts only series that match one of the selectors, if there are any, and were created since a time. `focusLabel` is '' for none. */
-export type CardinalityScope = Readonly<{ matchers: readonly (readonly Matcher[])[]; focusLabel: string; createdFromMs?: number }>
+/**
+ * Counts only series that match one of the selectors, if there are any, and were created since a time. `focusLabel` is
+ * '' for none.
+ */
+export type CardinalityScope = Readonly<{
+  matchers: readonly (readonly Matcher[])[]
+  focusLabel: string
+  createdFromMs?: number
+}>
 
 /** The number of series, and of those that have a label pair. */
 type Counts = Readonly<{ series: number; count: (pair: number) => number }>
@@ -38,10 +46,15 @@ type Counts = Readonly<{ series: number; count: (pair: number) => number }>
 const everything: CardinalityScope = { matchers: [], focusLabel: '' }
 
 /**
- * Sorts each list by falling value, then by name. Among equal values at the end of a list, the ones found first are kept.
+ * Sorts each list by falling value, then by name. Among equal values at the end of a list, the ones found first are
+ * kept.
  * @param shards counts only series of the shards marked with 1; null: all shards.
  */
-export function cardinality(head: Head, question: CardinalityRequest, shards: Uint8Array | null = null): HeadCardinality {
+export function cardinality(
+  head: Head,
+  question: CardinalityRequest,
+  shards: Uint8Array | null = null,
+): HeadCardinality {
   const { limit, least = {}, of, withFingerprints = false, scope = everything } = question
   const { pairs } = head
   const postings = countsOf(head, scope, shards)
@@ -75,7 +88,9 @@ export function cardinality(head: Head, question: CardinalityRequest, shards: Ui
     seriesCountByLabelValuePair: pairCounts.named((pair) => `${pairs.name(pair)}=${pairs.value(pair)}`),
     seriesCountByFocusLabelValue: focused.named((pair) => pairs.value(pair)),
     series: postings.series,
-    ...(withFingerprints && { fingerprints: names.map((name) => [name, fingerprintsOf(head, postings, name)] as const) }),
+    ...(withFingerprints && {
+      fingerprints: names.map((name) => [name, fingerprintsOf(head, postings, name)] as const),
+    }),
   }
 }
 
@@ -118,12 +133,17 @@ function valuesOf(
     const pair = pairs.find(name, value)
     return pair < 0 ? 0 : postings.count(pair)
   }
-  const sumOver = (name: string, of: (pair: number) => number): number => pairs.pairsOf(name).reduce((sum, pair) => sum + of(pair), 0)
+  const sumOver = (name: string, of: (pair: number) => number): number =>
+    pairs.pairsOf(name).reduce((sum, pair) => sum + of(pair), 0)
   return {
     seriesCountByMetricName: list(of.seriesCountByMetricName, (name) => countOf('__name__', name)),
     // Nodes of older versions do not ask for this list
-    seriesCountByFocusLabelValue: list(focusLabel === '' ? [] : of.seriesCountByFocusLabelValue, (value) => countOf(focusLabel, value)),
-    labelValueCountByLabelName: list(of.labelValueCountByLabelName, (name) => sumOver(name, (pair) => Math.sign(postings.count(pair)))),
+    seriesCountByFocusLabelValue: list(focusLabel === '' ? [] : of.seriesCountByFocusLabelValue, (value) =>
+      countOf(focusLabel, value),
+    ),
+    labelValueCountByLabelName: list(of.labelValueCountByLabelName, (name) =>
+      sumOver(name, (pair) => Math.sign(postings.count(pair))),
+    ),
     memoryInBytesByLabelName: list(of.memoryInBytesByLabelName, (name) =>
       sumOver(name, (pair) => pairs.prometheusBytes(pair) * postings.count(pair)),
     ),
@@ -175,10 +195,10 @@ export function byValue(a: NameCount, b: NameCount): number {
 }
 
 /**
- * Finds the largest sums over several heads without fetching all their entries. An entry whose sum is large enough has, in at least one
- * head, its share of that sum. So each head first names the entries that reach this share,
- * and then all heads are asked for the values of these entries.
- * Heads share many label values, so these are counted by their fingerprints instead.
+ * Finds the largest sums over several heads without fetching all their entries. An entry whose sum is large enough has,
+ * in at least one head, its share of that sum. So each head first names the entries that reach this share, and then all
+ * heads are asked for the values of these entries. Heads share many label values, so these are counted by their
+ * fingerprints instead.
  * @returns labelPairs: the number of different pairs; null if there is only one head.
  */
 export async function cardinalityOfAll(

@@ -4,7 +4,8 @@
 //   chunk in a segment, at a multiple of 16   ┌ encoding <u8> │ length, bits 16–23 <u8> │ length <u16 LE> │ data ┐    the CRC is the segment's
 //   table, one entry per full chunk           minTimes f64 │ spans u32 │ places u32 (segment << 16 | offset / 16) │ previous u32 (entry + 1, 0 = none)
 //
-// A segment belongs to one shard, so that a shard can be moved to another node. Its file is ‹directory›/‹file number, 8 digits›.
+// A segment belongs to one shard, so that a shard can be moved to another node. Its file is ‹directory›/‹file number, 8
+// digits›.
 import { PromhiveError } from '../../base/errors.ts'
 import type { Steps } from '../../base/steps.ts'
 import { syncDirectorySteps, type Disk } from '../../ports/disk.ts'
@@ -26,12 +27,17 @@ const copiesBytes = 64 << 10
 /** The longest time from the first to the last sample of a chunk, as `spans` has 32 bits: 49.7 days. */
 export const chunkSpanMsMax = 0xffffffff
 
-/** Length of the aligned windows that no chunk leaves: that of blocks, or a fraction of it if a chunk cannot span so much time. */
+/**
+ * Length of the aligned windows that no chunk leaves: that of blocks, or a fraction of it if a chunk cannot span so
+ * much time.
+ */
 export function chunkWindowMs(blockMs: number): number {
   return blockMs / 2 ** Math.max(0, Math.ceil(Math.log2(blockMs / chunkSpanMsMax)))
 }
 
-/** A problem that the store reports: a damaged file, which it has renamed, or a failed write, which it will try again. */
+/**
+ * A problem that the store reports: a damaged file, which it has renamed, or a failed write, which it will try again.
+ */
 export type ChunkStoreProblem = Readonly<{
   shard: number
   path: string
@@ -110,7 +116,15 @@ export class ChunkStore {
    * @param previous entry + 1 of the series' previous chunk.
    * @param samples as in the column.
    */
-  add(shard: number, encoding: number, bytes: Uint8Array, minTime: number, maxTime: number, previous: number, samples = 0): number {
+  add(
+    shard: number,
+    encoding: number,
+    bytes: Uint8Array,
+    minTime: number,
+    maxTime: number,
+    previous: number,
+    samples = 0,
+  ): number {
     let entry: number
     if (this.#free !== 0) {
       entry = this.#free - 1
@@ -121,7 +135,8 @@ export class ChunkStore {
     }
     const size = Math.ceil((bytes.length + 4) / unit) * unit
     let index = this.#open.get(shard)
-    if (index === undefined || this.#segments[index]!.used + size > this.#segmentBytes) index = this.#newSegment(shard, index, size)
+    if (index === undefined || this.#segments[index]!.used + size > this.#segmentBytes)
+      index = this.#newSegment(shard, index, size)
     const segment = this.#segments[index]!
     const at = segment.used
     const out = segment.memory!.bytes
@@ -146,7 +161,10 @@ export class ChunkStore {
     return this.#segments[this.places[entry]! >>> 16]!.lost ? 0 : this.samples[entry]!
   }
 
-  /** True if the chunk's bytes are lost to damage; it then reads as a chunk without samples. Reads the chunk if it is not in memory. */
+  /**
+   * True if the chunk's bytes are lost to damage; it then reads as a chunk without samples. Reads the chunk if it is
+   * not in memory.
+   */
   isLost(entry: number): boolean {
     return this.#find(entry) === null
   }
@@ -193,8 +211,8 @@ export class ChunkStore {
   }
 
   /**
-   * Checks the files of a shard, and yields the size of each. Damage is handled as when a query finds it, unless the segment is still in
-   * memory: then the next snapshot writes its file again.
+   * Checks the files of a shard, and yields the size of each. Damage is handled as when a query finds it, unless the
+   * segment is still in memory: then the next snapshot writes its file again.
    */
   *verify(shard: number): Generator<number> {
     for (const segment of this.#segments) {
@@ -223,8 +241,8 @@ export class ChunkStore {
   }
 
   /**
-   * Writes everything that is not in files yet, for a snapshot of the shard. Returns the shard's segments as they were at the first step.
-   * No chunk of the shard may be released between two steps.
+   * Writes everything that is not in files yet, for a snapshot of the shard. Returns the shard's segments as they were
+   * at the first step. No chunk of the shard may be released between two steps.
    */
   *save(shard: number): Steps<{ index: number; file: number; used: number }[]> {
     const out: { index: number; file: number; used: number }[] = []
@@ -267,8 +285,8 @@ export class ChunkStore {
   /**
    * Adds the chunks of many series, oldest first, and writes the newest entry of each series to `newest`,
    * beginning at `first`. @param given as in a snapshot:
-   * the number of chunks of each series; for each chunk its time, then its span, its index in `segments`, and its unit; and its number of
-   * samples, or 0.
+   * the number of chunks of each series; for each chunk its time, then its span, its index in `segments`, and its unit;
+   * and its number of samples, or 0.
    */
   restoreAll(given: {
     counts: Uint32Array
@@ -322,7 +340,8 @@ export class ChunkStore {
   }
 
   /**
-   * To be called when a snapshot of the shard is durable. Removes the files that neither this snapshot nor the previous one names.
+   * To be called when a snapshot of the shard is durable. Removes the files that neither this snapshot nor the previous
+   * one names.
    * @param isAgain the snapshot has replaced the newest one, so the previous one is the same as before.
    */
   snapshotTaken(shard: number, isAgain = false): void {
@@ -343,7 +362,9 @@ export class ChunkStore {
     // A segment that was open may have no chunk whose release would drop it
     for (const [index, segment] of this.#segments.entries()) if (segment?.shard === shard) this.#dropIfUnused(index)
     const owned = new Set(
-      this.#segments.flatMap((segment) => (segment?.shard === shard ? [this.#pool.path(segment), this.#pool.currentPath(segment)] : [])),
+      this.#segments.flatMap((segment) =>
+        segment?.shard === shard ? [this.#pool.path(segment), this.#pool.currentPath(segment)] : [],
+      ),
     )
     const directory = this.#directoryOf(shard)
     for (const name of this.#disk.list(directory)) {
@@ -382,7 +403,10 @@ export class ChunkStore {
   #newSegment(shard: number, before: number | undefined, need: number): number {
     const index = this.#slot()
     if (index > 0xffff)
-      throw new PromhiveError('STORAGE_FULL', `cannot keep another chunk: ${index} segments of ${this.#segmentBytes} bytes are in use`)
+      throw new PromhiveError(
+        'STORAGE_FULL',
+        `cannot keep another chunk: ${index} segments of ${this.#segmentBytes} bytes are in use`,
+      )
     const file = this.#nextFile.get(shard) ?? 0
     this.#nextFile.set(shard, file + 1)
     const segment = (this.#segments[index] = new Segment(shard, file))

@@ -1,4 +1,5 @@
-// Memory for the columns and open chunks of the head. Columns grow by half, so that at most a third of a column is unused.
+// Memory for the columns and open chunks of the head. Columns grow by half, so that at most a third of a column is
+// unused.
 
 /** The next capacity for a column that must hold `need` entries. */
 export function nextCapacity(capacity: number, need: number): number {
@@ -11,7 +12,10 @@ export function nextCapacity(capacity: number, need: number): number {
  */
 export class ByteArena {
   readonly pages: Uint8Array[] = []
-  /** For each size: the address + 1 of the range that was freed last, or 0. Its first word names the one before it in the same way. */
+  /**
+   * For each size: the address + 1 of the range that was freed last, or 0. Its first word names the one before it in
+   * the same way.
+   */
   readonly #free = new Uint32Array(classes)
   /** For each size: the next address in its newest page that was never used, and how many ranges follow it. */
   readonly #fresh = new Uint32Array(classes)

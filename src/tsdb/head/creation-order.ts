@@ -1,5 +1,5 @@
-// Sorts series by their creation, which is the order of Prometheus' answers. Shards are written one after the other, so the numbers of
-// series follow this order only within a shard: within one scrape or, after a restart, in general.
+// Sorts series by their creation, which is the order of Prometheus' answers. Shards are written one after the other, so
+// the numbers of series follow this order only within a shard: within one scrape or, after a restart, in general.
 import type { Head } from './head.ts'
 
 /** Sorts by creation, and reuses `found`. Sorted series cost one look each; others cost about log2(shards) more. */
@@ -26,8 +26,8 @@ export function byCreation(head: Head, found: Uint32Array): Uint32Array {
 }
 
 /**
- * Arranges the series by shard, and keeps their order within each shard. Then there are about as many sorted runs as shards; reused numbers
- * of removed series add a few.
+ * Arranges the series by shard, and keeps their order within each shard. Then there are about as many sorted runs as
+ * shards; reused numbers of removed series add a few.
  */
 function byShard(shards: Uint16Array, found: Uint32Array): Uint32Array {
   let last = 0
@@ -46,8 +46,18 @@ function runEnd(series: Uint32Array, created: Float64Array, from: number): numbe
   return end
 }
 
-/** Merges [start, middle) and [middle, end) into the same places of `to`. Among equals, those of the first run come first. */
-function mergeRuns(from: Uint32Array, created: Float64Array, start: number, middle: number, end: number, to: Uint32Array): void {
+/**
+ * Merges [start, middle) and [middle, end) into the same places of `to`. Among equals, those of the first run come
+ * first.
+ */
+function mergeRuns(
+  from: Uint32Array,
+  created: Float64Array,
+  start: number,
+  middle: number,
+  end: number,
+  to: Uint32Array,
+): void {
   let a = start
   let b = middle
   for (let at = start; at < end; at++) {

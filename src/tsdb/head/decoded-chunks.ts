@@ -1,8 +1,10 @@
-// Samples of chunks that queries read repeatedly: dashboards read the same hours every few seconds, and decoding takes much of the time of
-// a query over many series. An open chunk is kept with the place where its decoding ended, so that only its new samples are decoded.
-// Only chunks with equal distances between their samples are kept, because they need no times.
+// Samples of chunks that queries read repeatedly: dashboards read the same hours every few seconds, and decoding takes
+// much of the time of a query over many series. An open chunk is kept with the place where its decoding ended, so that
+// only its new samples are decoded. Only chunks with equal distances between their samples are kept, because they need
+// no times.
 //
-//   slot = number of the chunk % slots    page of 256 slots, made when one of them is used: bits u32 × 240 for each slot
+//   slot = number of the chunk % slots    page of 256 slots, made when one of them is used: bits u32 × 240 for each
+//                                         slot
 import { SampleColumns } from '../../model/samples.ts'
 import { decodeXorWithin, type XorPlace } from '../chunks/xor.ts'
 
@@ -51,7 +53,10 @@ export class DecodedChunks {
     this.#mask = Math.min(slots, slotsMax) - 1
   }
 
-  /** Appends the samples in [startMs, endMs] of a chunk with at least `count` samples. Returns false if not all of them are here. */
+  /**
+   * Appends the samples in [startMs, endMs] of a chunk with at least `count` samples. Returns false if not all of them
+   * are here.
+   */
   find(chunk: number, count: number, startMs: number, endMs: number, into: SampleColumns): boolean {
     const slots = this.#slots
     const slot = chunk & this.#mask

@@ -20,7 +20,8 @@ export function deleteSamples(head: Head, shard: number, deletion: Deletion): nu
     kept.clear()
     readInOrder(head, series, -Infinity, Infinity, kept)
     let touched = false
-    for (let i = 0; i < kept.length && !touched; i++) touched = kept.times[i]! >= deletion.startMs && kept.times[i]! <= deletion.endMs
+    for (let i = 0; i < kept.length && !touched; i++)
+      touched = kept.times[i]! >= deletion.startMs && kept.times[i]! <= deletion.endMs
     if (!touched) continue
     changed++
     const last = head.xor.times[series]!
@@ -32,8 +33,8 @@ export function deleteSamples(head: Head, shard: number, deletion: Deletion): nu
       if (histogram !== null) head.appendHistogram(series, time, histogram, -Infinity)
       else head.append(series, kept.times, kept.bits, i, true)
     }
-    // the series keeps its newest timestamp, so that deleted samples are rejected if they are sent again; the open chunk ends at an
-    // earlier one, so it is closed
+    // the series keeps its newest timestamp, so that deleted samples are rejected if they are sent again; the open
+    // chunk ends at an earlier one, so it is closed
     if (head.xor.times[series] !== last) {
       head.closeChunk(series)
       head.xor.times[series] = last

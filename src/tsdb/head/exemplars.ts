@@ -1,4 +1,5 @@
-// The newest exemplars of a storage worker, in a ring. When it is full, the oldest exemplar is dropped, whatever its series.
+// The newest exemplars of a storage worker, in a ring. When it is full, the oldest exemplar is dropped, whatever its
+// series.
 import { compareLabels, hasRepeatedName, labelsEqual, type Labels } from '../../model/labels.ts'
 
 export type Exemplar = Readonly<{ labels: Labels; value: number; timeMs: number }>
@@ -37,8 +38,8 @@ export class ExemplarRing {
   }
 
   /**
-   * Returns false if the exemplar is older than the newest one of its series by `windowMs` or more. Accepts a repeated exemplar without
-   * storing it, and likewise one with a repeated label name.
+   * Returns false if the exemplar is older than the newest one of its series by `windowMs` or more. Accepts a repeated
+   * exemplar without storing it, and likewise one with a repeated label name.
    */
   add(
     series: number,
@@ -47,21 +48,36 @@ export class ExemplarRing {
     windowMs = 0,
   ): boolean {
     if (this.#entries.length === 0) return true
-    const exemplar: Exemplar = { labels: given.labels, value: given.value, timeMs: given.hasTime ? given.timeMs : given.timeMs || nowMs }
+    const exemplar: Exemplar = {
+      labels: given.labels,
+      value: given.value,
+      timeMs: given.hasTime ? given.timeMs : given.timeMs || nowMs,
+    }
     const known = this.#bySeries.get(series)
     if (known !== undefined) {
       const { newest, newestHasTime, times } = known
-      if (newest.timeMs === exemplar.timeMs && Object.is(newest.value, exemplar.value) && labelsEqual(newest.labels, exemplar.labels))
+      if (
+        newest.timeMs === exemplar.timeMs &&
+        Object.is(newest.value, exemplar.value) &&
+        labelsEqual(newest.labels, exemplar.labels)
+      )
         return true
       // An exemplar without a time is scraped again and again until its value changes
-      if (!given.hasTime && !newestHasTime && Object.is(newest.value, exemplar.value) && labelsEqual(newest.labels, exemplar.labels))
+      if (
+        !given.hasTime &&
+        !newestHasTime &&
+        Object.is(newest.value, exemplar.value) &&
+        labelsEqual(newest.labels, exemplar.labels)
+      )
         return true
       const isLate = exemplar.timeMs < newest.timeMs && exemplar.timeMs > newest.timeMs - windowMs
       if (isLate && times.has(exemplar.timeMs)) return true
       // Those of one millisecond need an order too, or each scrape of a native histogram would store them all again
       if (
         !isLate &&
-        (exemplar.timeMs - newest.timeMs || exemplar.value - newest.value || compareLabels(exemplar.labels, newest.labels)) < 0
+        (exemplar.timeMs - newest.timeMs ||
+          exemplar.value - newest.value ||
+          compareLabels(exemplar.labels, newest.labels)) < 0
       ) {
         this.outOfOrder++
         return false
@@ -80,7 +96,10 @@ export class ExemplarRing {
     return true
   }
 
-  /** Adds exemplars from snapshots by time. Otherwise a full ring would first drop those of the first shard, however new. */
+  /**
+   * Adds exemplars from snapshots by time. Otherwise a full ring would first drop those of the first shard, however
+   * new.
+   */
   restore(entries: readonly Entry[]): void {
     for (const { series, exemplar } of entries.toSorted((a, b) => a.exemplar.timeMs - b.exemplar.timeMs))
       this.add(series, { ...exemplar, hasTime: true }, exemplar.timeMs, Infinity)

@@ -1,5 +1,6 @@
-// The series of a head without their samples: numbers them, keeps their labels as ids of pairs, and finds them by labels or posting lists.
-// head.ts extends it instead of holding it, so that hot loops reach all columns of a series through one object.
+// The series of a head without their samples: numbers them, keeps their labels as ids of pairs, and finds them by
+// labels or posting lists. head.ts extends it instead of holding it, so that hot loops reach all columns of a series
+// through one object.
 import { viewOf } from '../../base/byte-ranges.ts'
 import type { ByteWriter } from '../../base/bytes.ts'
 import { firstCapacity, lengthen } from '../../base/grow-column.ts'
@@ -33,7 +34,10 @@ export abstract class HeadIndex {
   hashes = new Uint32Array(firstCapacity)
   readonly labelLists = new LabelLists()
   readonly knownLabels = new KnownLabels(this)
-  /** The number + 1 of the series that was removed last, or 0. Its entry in `hashes` names the one before it in the same way. */
+  /**
+   * The number + 1 of the series that was removed last, or 0. Its entry in `hashes` names the one before it in the same
+   * way.
+   */
   #freeSeries = 0
   protected readonly table = new SeriesTable()
   #isIndexed = false
@@ -52,7 +56,8 @@ export abstract class HeadIndex {
     if (bytes !== this.#labelBytes) this.#labelView = viewOf((this.#labelBytes = bytes))
     const view = this.#labelView
     const hash = hashRange(view, from, to, 0) >>> 0
-    // Still has the pairs of the series before. New series come one target after the other, so that most of their pairs are the same
+    // Still has the pairs of the series before. New series come one target after the other, so that most of their pairs
+    // are the same
     const pairs = this.#pairScratch
     let n = 0
     for (let i = from; i < to; n++) {
@@ -69,7 +74,8 @@ export abstract class HeadIndex {
 
   /**
    * Like `series`, but creates nothing; −1 if the series is new.
-   * @param pairs receives the ids of its label pairs, −1 for new ones. It must have those of the previous call, which are tried first.
+   * @param pairs receives the ids of its label pairs, −1 for new ones. It must have those of the previous call, which
+   * are tried first.
    */
   find(bytes: Uint8Array, from: number, to: number, pairs: number[]): number {
     if (bytes !== this.#labelBytes) this.#labelView = viewOf((this.#labelBytes = bytes))
@@ -77,7 +83,8 @@ export abstract class HeadIndex {
     let n = 0
     for (let i = from; i < to; n++) {
       const end = labelEnd(bytes, i)
-      if (n === pairs.length || pairs[n]! < 0 || !this.pairs.isPair(pairs[n]!, view, i, end)) pairs[n] = this.pairs.findBytes(bytes, i, end)
+      if (n === pairs.length || pairs[n]! < 0 || !this.pairs.isPair(pairs[n]!, view, i, end))
+        pairs[n] = this.pairs.findBytes(bytes, i, end)
       i = end
     }
     if (pairs.length !== n) pairs.length = n
@@ -196,12 +203,18 @@ export abstract class HeadIndex {
   }
 
   /**
-   * Adds the series of a snapshot, and returns the number of the first; the others follow it. The caller sets their columns.
-   * They cannot be found before `index` is called or, if the head has been in use, `indexFrom`.
-   * @param labels for each series, the number of its pairs and their indexes in `pairs`, which has ids of this head. @param uses number of
-   *   series with each of the pairs.
+   * Adds the series of a snapshot, and returns the number of the first; the others follow it. The caller sets their
+   * columns. They cannot be found before `index` is called or, if the head has been in use, `indexFrom`.
+   * @param labels for each series, the number of its pairs and their indexes in `pairs`, which has ids of this head.
+   * @param   uses number of series with each of the pairs.
    */
-  restoreSeries(shard: number, hashes: Uint32Array, labels: Uint32Array, pairs: Uint32Array, uses: Uint32Array): number {
+  restoreSeries(
+    shard: number,
+    hashes: Uint32Array,
+    labels: Uint32Array,
+    pairs: Uint32Array,
+    uses: Uint32Array,
+  ): number {
     const n = hashes.length
     const first = this.count
     this.reserve(n)
@@ -224,9 +237,13 @@ export abstract class HeadIndex {
     this.#isIndexed = true
   }
 
-  /** Adds the series from `first` on, which come from a snapshot, to the table and the posting lists of a head that has been in use. */
+  /**
+   * Adds the series from `first` on, which come from a snapshot, to the table and the posting lists of a head that has
+   * been in use.
+   */
   indexFrom(first: number): void {
-    for (let series = first; series < this.count; series++) for (const pair of this.pairsOf(series)) this.postings.add(pair, series)
+    for (let series = first; series < this.count; series++)
+      for (const pair of this.pairsOf(series)) this.postings.add(pair, series)
     if (this.table.hasRoomFor(this.live))
       for (let series = first; series < this.count; series++) this.table.add(series, this.hashes[series]!)
     else this.#rebuildTable()

@@ -2,11 +2,13 @@
 // The shards of a worker share one head, because a head for each shard would repeat every label and posting list.
 //
 //   series i   labels: head-index.ts
-//              open chunk: arena address, size class, first time, XOR state (its newest time and value stay when the chunk closes)
+//              open chunk: arena address, size class, first time, XOR state (its newest time and value stay when the
+//              chunk closes)
 //              full chunks: a list in the chunk store, newest first
 //
-// A float sample costs a few reads of columns, and its bits in the open chunk. Native histograms are in open-histograms.ts.
-// The head knows neither logs nor threads: shards apply batches in the order of the log, and the result depends only on the batches.
+// A float sample costs a few reads of columns, and its bits in the open chunk. Native histograms are in
+// open-histograms.ts. The head knows neither logs nor threads: shards apply batches in the order of the log, and the
+// result depends only on the batches.
 import { assert } from '../../base/assert.ts'
 import { firstCapacity, lengthen } from '../../base/grow-column.ts'
 import type { Steps } from '../../base/steps.ts'
@@ -58,8 +60,8 @@ export class Head extends HeadIndex {
   firstTimes = new Float64Array(firstCapacity)
   readonly #open = new OpenFloats(firstCapacity)
   /**
-   * States of the open chunks. `times` always has the newest time of a series; `values` has the bits of its newest float,
-   * also when its chunk has closed.
+   * States of the open chunks. `times` always has the newest time of a series; `values` has the bits of its newest
+   * float, also when its chunk has closed.
    */
   readonly xor = this.#open.xor
   /** Number of refs that publishers and others have to each series. Only series without refs are removed. */
@@ -81,7 +83,8 @@ export class Head extends HeadIndex {
     this.histograms = new OpenHistograms({
       samplesPerChunk: options.samplesPerChunk,
       windowMs: this.#windowMs,
-      onClosed: (series, chunk) => this.#keepChunk(series, chunk.encoding, chunk.data(), chunk.minTime, chunk.maxTime, 0),
+      onClosed: (series, chunk) =>
+        this.#keepChunk(series, chunk.encoding, chunk.data(), chunk.minTime, chunk.maxTime, 0),
     })
   }
 
@@ -90,8 +93,8 @@ export class Head extends HeadIndex {
   /**
    * Appends the float at `index` of the columns.
    * Takes columns instead of numbers, because V8 allocates an object for each double in a call that it does not inline.
-   * @param times ms. @param bits two numbers for each value, the lower half first, so that the staleness marker survives. @param
-   *   isWithinBounds false: the sample is too old.
+   * @param times ms. @param bits two numbers for each value, the lower half first, so that the staleness marker
+   *   survives. @param isWithinBounds false: the sample is too old.
    */
   append(series: number, times: Float64Array, bits: Uint32Array, index: number, isWithinBounds: boolean): Outcome {
     const { xor } = this
@@ -108,7 +111,9 @@ export class Head extends HeadIndex {
     if (open === 0) this.histograms.close(series)
     if (
       open > 0 &&
-      (open >= this.options.samplesPerChunk || this.#open.isFull(series) || this.#leavesWindow(this.firstTimes[series]!, time))
+      (open >= this.options.samplesPerChunk ||
+        this.#open.isFull(series) ||
+        this.#leavesWindow(this.firstTimes[series]!, time))
     )
       this.closeChunk(series)
     if (xor.counts[series] === 0) {
@@ -123,8 +128,8 @@ export class Head extends HeadIndex {
   }
 
   /**
-   * Appends samples [from, to) of the columns, all of one series, to its open chunk, until one needs more than that, such as a staleness
-   * marker: `append` takes it. They must be within bounds.
+   * Appends samples [from, to) of the columns, all of one series, to its open chunk, until one needs more than that,
+   * such as a staleness marker: `append` takes it. They must be within bounds.
    * @returns the index of that sample, or `to`.
    */
   appendRun(series: number, times: Float64Array, bits: Uint32Array, from: number, to: number): number {
@@ -137,7 +142,10 @@ export class Head extends HeadIndex {
     return next
   }
 
-  /** Does the same as `appendRun` for samples of one time and different series. @param seriesOf by ref: the series + 1, or 0. */
+  /**
+   * Does the same as `appendRun` for samples of one time and different series.
+   * @param seriesOf by ref: the series + 1, or 0.
+   */
   appendAcross(seriesOf: Uint32Array, samples: RefSamples, from: number): number {
     const { samplesPerChunk } = this.options
     const time = samples.times[from]!
@@ -170,7 +178,10 @@ export class Head extends HeadIndex {
     return outcome.appended
   }
 
-  /** True if the newest sample of the series is a native histogram. A float staleness marker is then stored as a histogram. */
+  /**
+   * True if the newest sample of the series is a native histogram. A float staleness marker is then stored as a
+   * histogram.
+   */
   isHistogram(series: number): boolean {
     return (
       this.histograms.slots.has(series) ||
@@ -189,7 +200,14 @@ export class Head extends HeadIndex {
   closeChunk(series: number): void {
     if (this.xor.counts[series] === 0) return this.histograms.close(series)
     const samples = this.marked[series] === 1 ? 0 : this.xor.counts[series]!
-    this.#keepChunk(series, chunkEncoding.xor, this.openChunk(series), this.firstTimes[series]!, this.xor.times[series]!, samples)
+    this.#keepChunk(
+      series,
+      chunkEncoding.xor,
+      this.openChunk(series),
+      this.firstTimes[series]!,
+      this.xor.times[series]!,
+      samples,
+    )
     this.#open.release(series)
     this.xor.counts[series] = 0
   }
@@ -208,10 +226,25 @@ export class Head extends HeadIndex {
     return this.histograms.slots.get(series)
   }
 
-  #keepChunk(series: number, encoding: number, bytes: Uint8Array, minTime: number, maxTime: number, samples: number): void {
+  #keepChunk(
+    series: number,
+    encoding: number,
+    bytes: Uint8Array,
+    minTime: number,
+    maxTime: number,
+    samples: number,
+  ): void {
     if (this.options.forgetsChunks === true) return
     const previous = this.newestChunk[series]!
-    this.newestChunk[series] = this.chunks.add(this.shards[series]!, encoding, bytes, minTime, maxTime, previous, samples)
+    this.newestChunk[series] = this.chunks.add(
+      this.shards[series]!,
+      encoding,
+      bytes,
+      minTime,
+      maxTime,
+      previous,
+      samples,
+    )
     this.chunksCreated++
   }
 
@@ -280,7 +313,8 @@ export class Head extends HeadIndex {
   /** Time of the oldest sample of a series; Infinity if it has none. */
   oldestTime(series: number): number {
     let oldest = this.openFrom(series)
-    for (let link = this.newestChunk[series]!; link !== 0; link = this.chunks.previous[link - 1]!) oldest = this.chunks.minTimes[link - 1]!
+    for (let link = this.newestChunk[series]!; link !== 0; link = this.chunks.previous[link - 1]!)
+      oldest = this.chunks.minTimes[link - 1]!
     return oldest
   }
 
@@ -350,10 +384,17 @@ export class Head extends HeadIndex {
 
   /** Whether a series is stale and has neither refs nor late samples, so that it may be removed. */
   hasEnded(series: number): boolean {
-    return this.alive[series] === 1 && this.holders[series] === 0 && this.isStaleSeries(series) && !this.outOfOrder.has(series)
+    return (
+      this.alive[series] === 1 &&
+      this.holders[series] === 0 &&
+      this.isStaleSeries(series) &&
+      !this.outOfOrder.has(series)
+    )
   }
 
-  /** Memory of all columns, lists and arenas in bytes, by purpose. Includes room to grow, but not the JavaScript heap. */
+  /**
+   * Memory of all columns, lists and arenas in bytes, by purpose. Includes room to grow, but not the JavaScript heap.
+   */
   get memory(): HeadMemory {
     const perSeries = 1 + 8 + 2 + 4 + 8 + 32 + 4 + 4 + 1 + 4 + 1 + 4
     return {
@@ -377,8 +418,8 @@ export class Head extends HeadIndex {
   }
 
   /**
-   * Restores open chunks from a snapshot: one after the other, each in whole words. The XOR states of the series, which begin with `first`,
-   * have been restored before.
+   * Restores open chunks from a snapshot: one after the other, each in whole words. The XOR states of the series, which
+   * begin with `first`, have been restored before.
    */
   restoreOpenChunks(first: number, words: Uint32Array): void {
     this.#open.restore(first, this.count, words)

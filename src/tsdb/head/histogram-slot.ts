@@ -1,10 +1,10 @@
-// The open chunk of one native histogram. An encoder has several arrays with eight bytes for each bucket, so series do not keep one.
-// Each has a slot, from which a shared encoder is loaded for every sample:
+// The open chunk of one native histogram. An encoder has several arrays with eight bytes for each bucket, so series do
+// not keep one. Each has a slot, from which a shared encoder is loaded for every sample:
 //
 //   ┌ layout of the buckets ┬ bytes of the chunk ┬ state of its encoder ┬ free ┐
 //
-// The size of a slot follows from the newest sample alone, and a chunk is closed when it outgrows its slot. So a series takes the same
-// memory at any age and on every replica, and the series limits can charge it.
+// The size of a slot follows from the newest sample alone, and a chunk is closed when it outgrows its slot. So a series
+// takes the same memory at any age and on every replica, and the series limits can charge it.
 import { copyRange } from '../../base/byte-ranges.ts'
 import { counterReset, type Histogram } from '../../model/histogram.ts'
 import { isStale } from '../../model/staleness.ts'
@@ -14,7 +14,9 @@ import { atBuckets, atCount, atZeroCount, HistogramSamples } from '../chunks/his
 import { hasShrunk, isFloatChunk, isFullChunk, OpenHistogramChunk } from '../chunks/open-histogram.ts'
 import { PackedNumbers } from '../chunks/packed-numbers.ts'
 
-/** Room for about twenty samples in which all buckets change. A staleness marker needs none, because it ends the chunk. */
+/**
+ * Room for about twenty samples in which all buckets change. A staleness marker needs none, because it ends the chunk.
+ */
 export function slotBytesFor(histogram: Histogram): number {
   if (isStale(histogram.sum)) return 0
   const buckets = histogram.positiveBuckets.length + histogram.negativeBuckets.length
@@ -71,7 +73,14 @@ export class HistogramSlot {
     const chunk = this.isFloat ? chunks.float : chunks.integer
     const { minTime, maxTime } = this
     const layout = unpackLayout(this.#readLayout())
-    chunk.unpack(this.#readState(), { data: this.data(), bits: this.#chunkBits, layout, endsStale: this.#endsStale, minTime, maxTime })
+    chunk.unpack(this.#readState(), {
+      data: this.data(),
+      bits: this.#chunkBits,
+      layout,
+      endsStale: this.#endsStale,
+      minTime,
+      maxTime,
+    })
     return chunk
   }
 
@@ -97,8 +106,9 @@ export class HistogramSlot {
   }
 
   /**
-   * The fast path for the usual sample: it has the buckets of the chunk, follows no reset, and fits. Gives the same slot as `load`,
-   * `append` and `store`, without touching earlier samples. For any other sample, returns false and changes nothing.
+   * The fast path for the usual sample: it has the buckets of the chunk, follows no reset, and fits. Gives the same
+   * slot as `load`, `append` and `store`, without touching earlier samples. For any other sample, returns false and
+   * changes nothing.
    */
   appendInPlace(time: number, histogram: Histogram): boolean {
     if (!this.#hasShapeOf(histogram)) return false
@@ -157,6 +167,9 @@ function bytesOfBits(bits: number): number {
 /** @param last the numbers of the previous sample, which has the same buckets. */
 function isReset(last: Float64Array, histogram: Histogram): boolean {
   const { count, zeroCount, positiveBuckets, negativeBuckets } = histogram
-  if (histogram.counterReset === counterReset.reset || count < last[atCount]! || zeroCount < last[atZeroCount]!) return true
-  return hasShrunk(last, atBuckets, positiveBuckets) || hasShrunk(last, atBuckets + positiveBuckets.length, negativeBuckets)
+  if (histogram.counterReset === counterReset.reset || count < last[atCount]! || zeroCount < last[atZeroCount]!)
+    return true
+  return (
+    hasShrunk(last, atBuckets, positiveBuckets) || hasShrunk(last, atBuckets + positiveBuckets.length, negativeBuckets)
+  )
 }

@@ -1,5 +1,5 @@
-// The label sets of series that queries have returned. A later query gets the same objects, which saves making them, and finds what was
-// made from them (src/model/label-texts.ts).
+// The label sets of series that queries have returned. A later query gets the same objects, which saves making them,
+// and finds what was made from them (src/model/label-texts.ts).
 import { labelTexts } from '../../model/label-texts.ts'
 import type { Labels } from '../../model/labels.ts'
 
@@ -8,7 +8,10 @@ type Series = Readonly<{ seriesRemoved: number; labels(series: number): Labels }
 
 /** Number of label sets that are kept. More series than this should be read with `Head.labels`. */
 export const knownLabelsMax = 1 << 14
-/** The memory of a kept set besides its strings: two entries of Maps and an array, and a pointer for each name and value. */
+/**
+ * The memory of a kept set besides its strings: two entries of Maps and an array, and a pointer for each name and
+ * value.
+ */
 const setBytes = { fixed: 128, perText: 8 }
 
 export class KnownLabels {

@@ -1,5 +1,5 @@
-// The series that selectors have found. Dashboards and rules repeat their selectors every few seconds, and the answer stays the same until
-// a series of the selected metric is added, or any series is removed.
+// The series that selectors have found. Dashboards and rules repeat their selectors every few seconds, and the answer
+// stays the same until a series of the selected metric is added, or any series is removed.
 import { newSelectionId } from '../../model/label-ids.ts'
 import { labelsKey, metricNameLabel, type Labels } from '../../model/labels.ts'
 import { matchersKey } from '../../model/matcher.ts'
@@ -21,7 +21,10 @@ export type Selection = Readonly<{
   /** See `PartSet.selectionId`. Only a selection that is kept has one. */
   id?: number | undefined
   isInCreationOrder: boolean
-  /** Functions that give some of the labels of a series, by the names of these labels; null if the selection is not kept. */
+  /**
+   * Functions that give some of the labels of a series, by the names of these labels; null if the selection is not
+   * kept.
+   */
   someLabels: Map<string, (index: number) => Labels> | null
 }>
 

@@ -6,8 +6,8 @@ import { firstCapacity, lengthen } from '../../base/grow-column.ts'
 
 const pageBits = 16
 /**
- * Entries of the first page that are used. They are so few that the second page begins before V8 optimizes the functions here (see
- * firstCapacity); memory that is never written costs nothing.
+ * Entries of the first page that are used. They are so few that the second page begins before V8 optimizes the
+ * functions here (see firstCapacity); memory that is never written costs nothing.
  */
 const firstPageEntries = 256
 /** A series cannot have more pairs than this. */
@@ -18,7 +18,10 @@ export class LabelLists {
   #at = new Uint32Array(firstCapacity)
   readonly #pages: Uint32Array[] = []
   #used = labelPageEntries
-  /** By number of pairs: the place + 1 of the list that was freed last, or 0. Its last entry names the one before it in the same way. */
+  /**
+   * By number of pairs: the place + 1 of the list that was freed last, or 0. Its last entry names the one before it in
+   * the same way.
+   */
   readonly #free: number[] = []
 
   /** Number of labels of all series together. */

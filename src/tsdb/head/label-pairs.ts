@@ -1,5 +1,6 @@
-// Stores each distinct pair of label name and value of a storage worker once. A series is then a short list of pair ids, and each posting
-// list belongs to a pair id. A pair is stored and found by its canonical label bytes, without making a string.
+// Stores each distinct pair of label name and value of a storage worker once. A series is then a short list of pair
+// ids, and each posting list belongs to a pair id. A pair is stored and found by its canonical label bytes, without
+// making a string.
 //
 //   arena    Uint8Array   pair bytes one after the other          starts, lengths  Uint32Array[pairs]; length 0 = the id is free
 //   table    Uint32Array  open addressing: pair id + 1, 0 = free  hashes           Uint32Array[pairs]
@@ -40,11 +41,16 @@ export class LabelPairs {
   /** `bytes`: the size of the name with its length. */
   readonly #names: { name: string; bytes: number; pairs: number[] }[] = []
   readonly #nameIndex = new Map<string, number>()
-  /** The id + 1 of the pair that was removed last, or 0. Its entry in `#hashes` names the one before it in the same way. */
+  /**
+   * The id + 1 of the pair that was removed last, or 0. Its entry in `#hashes` names the one before it in the same way.
+   */
   #freePair = 0
   readonly #freeNames: number[] = []
   readonly #key = new ByteWriter(256)
-  /** By the length and the ends of a name: the id + 1 of a pair with such a name, whose name is then compared without making a string. */
+  /**
+   * By the length and the ends of a name: the id + 1 of a pair with such a name, whose name is then compared without
+   * making a string.
+   */
   readonly #recent = new Uint32Array(256)
 
   /** Number of pairs. */
@@ -231,7 +237,9 @@ export class LabelPairs {
   /** Whether the pair has the bytes [from, to). False for a free id. */
   isPair(pair: number, view: DataView, from: number, to: number): boolean {
     const length = to - from
-    return this.#lengths[pair] === length && commonPrefix(this.#view, this.#starts[pair]!, view, from, length) === length
+    return (
+      this.#lengths[pair] === length && commonPrefix(this.#view, this.#starts[pair]!, view, from, length) === length
+    )
   }
 
   /** Like `isPair`, for bytes without a view. */

@@ -1,5 +1,6 @@
-// The late samples that are not in a chunk yet (out-of-order.ts): a linked list for each series, newest first, in columns that all series
-// share. A backlog gives all series of a sender a few such samples, and columns of their own would take a kilobyte for each.
+// The late samples that are not in a chunk yet (out-of-order.ts): a linked list for each series, newest first, in
+// columns that all series share. A backlog gives all series of a sender a few such samples, and columns of their own
+// would take a kilobyte for each.
 import { growTo } from '../../base/grow-column.ts'
 import { unpooled } from '../../model/bucket-pool.ts'
 import type { Histogram } from '../../model/histogram.ts'

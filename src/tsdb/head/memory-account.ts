@@ -1,9 +1,11 @@
-// Keeps the series of one shard within their memory. Below nine tenths of it, all new series are admitted. The last tenth is a reserve, of
-// which each job may take only a part of what is left, so the job that grows fastest is refused first, and others can still add a target.
-// Before a series is admitted to the reserve or refused, the series that have ended are retired to make room.
+// Keeps the series of one shard within their memory. Below nine tenths of it, all new series are admitted. The last
+// tenth is a reserve, of which each job may take only a part of what is left, so the job that grows fastest is refused
+// first, and others can still add a target. Before a series is admitted to the reserve or refused, the series that have
+// ended are retired to make room.
 //
-// An exact figure takes a pass over the head. So new series are added with their highest possible cost, and the pass is made only when this
-// upper bound reaches the reserve. When that happens is part of the state, which follows from the log alone and is kept in snapshots.
+// An exact figure takes a pass over the head. So new series are added with their highest possible cost, and the pass is
+// made only when this upper bound reaches the reserve. When that happens is part of the state, which follows from the
+// log alone and is kept in snapshots.
 import { seriesCost, type Retirement, type SeriesUsage } from './series-usage.ts'
 
 export type MemoryState = Readonly<{
@@ -24,8 +26,9 @@ const unsureMax = 0.01
 /** Series are retired only if that frees this part of the memory, because each retirement writes blocks. */
 const retiredMin = 0.02
 /**
- * Retirements may free so many times the memory in a burst, and then so many for each `age`. Without this bound, a target that replaces
- * its series every few scrapes would never be refused, and would fill the disk with blocks that no query can read.
+ * Retirements may free so many times the memory in a burst, and then so many for each `age`. Without this bound, a
+ * target that replaces its series every few scrapes would never be refused, and would fill the disk with blocks that no
+ * query can read.
  */
 const retiredMax = { burst: 10, perAge: 0.5 }
 
@@ -40,7 +43,10 @@ export class MemoryAccount {
   #releasedBytes: number
   /** What recent retirements have freed. */
   #retiredBytes: number
-  /** What each job has taken of the reserve. Jobs with hardly any series share the key null, so inventing jobs gains nothing. */
+  /**
+   * What each job has taken of the reserve. Jobs with hardly any series share the key null, so inventing jobs gains
+   * nothing.
+   */
   readonly #growth: Map<string | null, Growth>
   /** The limit of the newest record. */
   bytesMax: number
@@ -96,7 +102,10 @@ export class MemoryAccount {
     return this.#usage.accounting > 1 && this.#retiredBytes < this.bytesMax * retiredMax.burst
   }
 
-  /** Decides whether to retire series, and books it. Returns the memory that this frees; 0 if they are not to be retired. */
+  /**
+   * Decides whether to retire series, and books it. Returns the memory that this frees; 0 if they are not to be
+   * retired.
+   */
   retire(retirement: Retirement): number {
     if (!this.mayRetire || this.#releasedBytes < this.bytesMax * unsureMax) return 0
     this.#releasedBytes = 0
@@ -159,9 +168,10 @@ export class MemoryAccount {
   }
 
   /**
-   * Runs `advance`, after which the series of the oldest window no longer count. Their memory stays taken until the next `age`.
-   * @param isAfterOutage whether the shard has had no samples since that window. Its series are then about to return, and must not count
-   * twice.
+   * Runs `advance`, after which the series of the oldest window no longer count. Their memory stays taken until the
+   * next `age`.
+   * @param isAfterOutage whether the shard has had no samples since that window. Its series are then about to return,
+   * and must not count twice.
    */
   passWindow(advance: () => void, isAfterOutage: boolean): void {
     const before = isAfterOutage ? 0 : this.#usage.keptBytes()

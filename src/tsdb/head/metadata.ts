@@ -10,7 +10,8 @@ import { selectSeries } from './select.ts'
 export function overlaps(head: Head, series: number, startMs: number, endMs: number): boolean {
   const open = head.openHistogram(series)
   if (open !== undefined && open.maxTime >= startMs && open.minTime <= endMs) return true
-  if (head.xor.counts[series]! > 0 && head.xor.times[series]! >= startMs && head.firstTimes[series]! <= endMs) return true
+  if (head.xor.counts[series]! > 0 && head.xor.times[series]! >= startMs && head.firstTimes[series]! <= endMs)
+    return true
   for (let link = head.newestChunk[series]!; link !== 0; link = head.chunks.previous[link - 1]!) {
     if (head.chunks.maxTime(link - 1) < startMs) break
     if (head.chunks.minTimes[link - 1]! <= endMs) return true
@@ -18,8 +19,15 @@ export function overlaps(head: Head, series: number, startMs: number, endMs: num
   return head.outOfOrder.overlaps(series, startMs, endMs)
 }
 
-/** Series that match any of the selectors and have samples in the range, without duplicates. No selectors: all series. */
-export function seriesInRange(head: Head, selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): Uint32Array {
+/**
+ * Series that match any of the selectors and have samples in the range, without duplicates. No selectors: all series.
+ */
+export function seriesInRange(
+  head: Head,
+  selectors: readonly (readonly CompiledMatcher[])[],
+  startMs: number,
+  endMs: number,
+): Uint32Array {
   if (head.minTime > endMs || head.maxTime < startMs) return none
   const { series } = knownSelections(head).find(selectors[0] ?? [], true)
   const one = new Uint32Array(series.length)
@@ -38,11 +46,17 @@ export function seriesInRange(head: Head, selectors: readonly (readonly Compiled
 
 const none = new Uint32Array(0)
 
-export function labelNames(head: Head, selectors: readonly (readonly CompiledMatcher[])[], startMs: number, endMs: number): Set<string> {
+export function labelNames(
+  head: Head,
+  selectors: readonly (readonly CompiledMatcher[])[],
+  startMs: number,
+  endMs: number,
+): Set<string> {
   const names = new Set<string>()
   if (head.minTime > endMs || head.maxTime < startMs) return names
   if (selectors.length === 0) {
-    for (const name of head.pairs.names()) if (head.pairs.pairsOf(name).some((pair) => head.postings.count(pair) > 0)) names.add(name)
+    for (const name of head.pairs.names())
+      if (head.pairs.pairsOf(name).some((pair) => head.postings.count(pair) > 0)) names.add(name)
     return names
   }
   const ids = new Set<number>()

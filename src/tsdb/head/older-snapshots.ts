@@ -1,6 +1,8 @@
-// Gives the snapshots of older releases today's form (snapshot.ts). Those releases ignore the fields of `meta` that they do not know.
+// Gives the snapshots of older releases today's form (snapshot.ts). Those releases ignore the fields of `meta` that
+// they do not know.
 //
-// In version 2, the sections are not packed. Version 1 has magic, version, then sections, the one of meta first, with their bytes behind
+// In version 2, the sections are not packed. Version 1 has magic, version, then sections, the one of meta first, with
+// their bytes behind
 // `length u32 │ zeroes to a multiple of 8`; its open chunks have no gaps between them, and its checksum is CRC-32C.
 import { ByteReader, ByteWriter } from '../../base/bytes.ts'
 import { crc32 } from '../../base/crc32.ts'
@@ -8,7 +10,15 @@ import { crc32c } from '../../base/crc32c.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { HistogramSlot, slotBytesFor } from './histogram-slot.ts'
 import type { LimiterState } from './series-limiter.ts'
-import { sectionsOf, snapshotHeadBytes, uint16s, uint32s, xorBytes, type SnapshotMeta, type SnapshotParts } from './snapshot.ts'
+import {
+  sectionsOf,
+  snapshotHeadBytes,
+  uint16s,
+  uint32s,
+  xorBytes,
+  type SnapshotMeta,
+  type SnapshotParts,
+} from './snapshot.ts'
 
 type AddedLater = 'log' | 'arrivals' | 'dated' | 'samples' | 'marked'
 export type AnyMeta = Omit<SnapshotMeta, AddedLater> & Partial<Pick<SnapshotMeta, AddedLater>>
@@ -26,7 +36,8 @@ export function olderSections(bytes: Uint8Array, version: number): Uint8Array[] 
   if (version !== 1) return sectionsOf(new ByteReader(bytes, snapshotHeadBytes, bytes.length - 4))
   const [meta, ...sections] = sectionsOf(new ByteReader(bytes, 8, bytes.length - 4), 1)
   const open = sections[at.open]
-  if (open !== undefined) sections[at.open] = withGaps(open, uint16s(sections[at.counts]!), uint32s(sections[at.positions]!))
+  if (open !== undefined)
+    sections[at.open] = withGaps(open, uint16s(sections[at.counts]!), uint32s(sections[at.positions]!))
   return meta === undefined ? [] : [...sections, meta]
 }
 
@@ -37,11 +48,15 @@ function withGaps(open: Uint8Array, counts: Uint16Array, positions: Uint32Array)
     if (counts[i] !== 0) out.raw(open.subarray(from, (from += xorBytes(position))))
     out.align(4)
   })
-  if (from !== open.length) throw new PromhiveError('STORAGE_CORRUPT', 'cannot restore a snapshot: its parts do not fit (open chunks)')
+  if (from !== open.length)
+    throw new PromhiveError('STORAGE_CORRUPT', 'cannot restore a snapshot: its parts do not fit (open chunks)')
   return out.written()
 }
 
-/** Adds what later releases have introduced. Sizes come from the sections, because the numbers in `meta` are not checked yet. */
+/**
+ * Adds what later releases have introduced. Sizes come from the sections, because the numbers in `meta` are not checked
+ * yet.
+ */
 export function withNewerParts(meta: AnyMeta, sections: Uint8Array[]): SnapshotParts {
   const series = (sections[at.hashes]?.length ?? 0) >> 2
   const all = (): number[] => Array.from({ length: series }, (_, i) => i)
@@ -63,7 +78,8 @@ export function withNewerParts(meta: AnyMeta, sections: Uint8Array[]): SnapshotP
 
 function slotBytesOf({ histograms }: AnyMeta, count: number): Uint32Array {
   const column = new Uint32Array(count)
-  for (const { series, isFloat, bytes } of histograms) column[series] = slotBytesFor(HistogramSlot.of(isFloat, bytes).load().last())
+  for (const { series, isFloat, bytes } of histograms)
+    column[series] = slotBytesFor(HistogramSlot.of(isFloat, bytes).load().last())
   return column
 }
 

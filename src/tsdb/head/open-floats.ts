@@ -1,4 +1,5 @@
-// The open float chunk of each series: its bits, in an arena with ranges of growing size, and the state that the next sample needs.
+// The open float chunk of each series: its bits, in an arena with ranges of growing size, and the state that the next
+// sample needs.
 import { assert } from '../../base/assert.ts'
 import { lengthen } from '../../base/grow-column.ts'
 import { highAt } from '../../model/staleness.ts'
@@ -38,7 +39,10 @@ export class OpenFloats {
     this.#classes = lengthen(this.#classes, capacity)
   }
 
-  /** Whether the largest range of the arena may have no room for another sample. Only chunks of some hundred samples get so large. */
+  /**
+   * Whether the largest range of the arena may have no room for another sample. Only chunks of some hundred samples get
+   * so large.
+   */
   isFull(series: number): boolean {
     return this.xor.positions[series]! + xorSampleBytesMax * 8 > arenaBytesMax * 8
   }
@@ -53,9 +57,9 @@ export class OpenFloats {
       xor.clear(series)
       this.#decoded.forget(series)
     } else {
-      // A sample of a steady series needs two bits. So the chunk must not grow to make room for a sample of the largest size.
-      // All three conditions are evaluated from the second sample on: if one were first reached at the third sample,
-      // V8 would discard its optimized code.
+      // A sample of a steady series needs two bits. So the chunk must not grow to make room for a sample of the largest
+      // size. All three conditions are evaluated from the second sample on: if one were first reached at the third
+      // sample, V8 would discard its optimized code.
       const sameHigh = xor.values[series * 2] === highAt(bits, index)
       const sameLow = xor.values[series * 2 + 1] === bits[index * 2]
       const sameStep = times[index]! - xor.times[series]! === xor.deltas[series]
@@ -78,7 +82,18 @@ export class OpenFloats {
       const address = this.#addresses[series]!
       const sizeClass = this.#classes[series]!
       const page = this.arena.page(address)
-      next = appendXorRun(this.xor, series, page, this.arena.offset(address), classBytes(sizeClass), times, bits, next, to, endMs)
+      next = appendXorRun(
+        this.xor,
+        series,
+        page,
+        this.arena.offset(address),
+        classBytes(sizeClass),
+        times,
+        bits,
+        next,
+        to,
+        endMs,
+      )
       if (next >= 0) return next
       next = ~next
       if (classBytes(sizeClass) === arenaBytesMax) return next
@@ -128,7 +143,9 @@ export class OpenFloats {
     const from = this.#addresses[series]!
     const to = this.arena.allocate(sizeClass + 1)
     const start = this.arena.offset(from)
-    this.arena.page(to).set(this.arena.page(from).subarray(start, start + this.xor.byteLength(series)), this.arena.offset(to))
+    this.arena
+      .page(to)
+      .set(this.arena.page(from).subarray(start, start + this.xor.byteLength(series)), this.arena.offset(to))
     this.arena.release(from, sizeClass)
     this.#addresses[series] = to
     this.#classes[series] = sizeClass + 1

@@ -15,7 +15,9 @@ export type OpenHistogramsDependencies = Readonly<{
 export class OpenHistograms {
   readonly #deps: OpenHistogramsDependencies
   readonly #slots = new Map<number, HistogramSlot>()
-  /** By series: `slotBytesFor` its newest histogram. It outlasts the slot, which replicas close at different moments. */
+  /**
+   * By series: `slotBytesFor` its newest histogram. It outlasts the slot, which replicas close at different moments.
+   */
   #slotBytes = new Uint32Array(0)
   /** The memory of all slots. */
   byteLength = 0
@@ -87,7 +89,11 @@ export class OpenHistograms {
   }
 
   /** Restores the series of a snapshot, whose numbers begin with `first`. */
-  restore(first: number, open: readonly Readonly<{ series: number; slot: HistogramSlot }>[], state: Uint32Array | undefined): void {
+  restore(
+    first: number,
+    open: readonly Readonly<{ series: number; slot: HistogramSlot }>[],
+    state: Uint32Array | undefined,
+  ): void {
     for (const { series, slot } of open) {
       this.#slots.set(first + series, slot)
       this.byteLength += slot.byteLength
@@ -96,7 +102,8 @@ export class OpenHistograms {
   }
 
   #setSlotBytes(series: number, bytes: number): void {
-    if (series >= this.#slotBytes.length) this.#slotBytes = growTo(this.#slotBytes, nextCapacity(this.#slotBytes.length, series + 1))
+    if (series >= this.#slotBytes.length)
+      this.#slotBytes = growTo(this.#slotBytes, nextCapacity(this.#slotBytes.length, series + 1))
     this.#slotBytes[series] = bytes
   }
 }

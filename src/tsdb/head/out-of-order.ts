@@ -89,7 +89,9 @@ export class OutOfOrder {
     this.#series.delete(series)
   }
 
-  /** About the memory of a shard's late samples. The data of chunks is not included, because the chunk store bounds it. */
+  /**
+   * About the memory of a shard's late samples. The data of chunks is not included, because the chunk store bounds it.
+   */
   bytesOf(shard: number): number {
     return this.#bytes[shard] ?? 0
   }
@@ -133,8 +135,16 @@ export class OutOfOrder {
     return false
   }
 
-  /** Merges the late samples of a series in the closed range with the sorted samples that `into` has from index `from` on. */
-  mergeInto(series: number, range: Readonly<{ startMs: number; endMs: number }>, from: number, into: SampleColumns): void {
+  /**
+   * Merges the late samples of a series in the closed range with the sorted samples that `into` has from index `from`
+   * on.
+   */
+  mergeInto(
+    series: number,
+    range: Readonly<{ startMs: number; endMs: number }>,
+    from: number,
+    into: SampleColumns,
+  ): void {
     const late = this.#series.get(series)
     if (late === undefined) return
     const more = this.#read(late.newest, late.open, range)
@@ -157,7 +167,9 @@ export class OutOfOrder {
     forgetResets(into, from)
   }
 
-  /** Frozen late samples of a series in the closed range, sorted and without duplicate times. Valid until the next call. */
+  /**
+   * Frozen late samples of a series in the closed range, sorted and without duplicate times. Valid until the next call.
+   */
   frozen(newest: number, range: Readonly<{ startMs: number; endMs: number }>): SampleColumns {
     return this.#read(newest, 0, range)
   }
@@ -202,13 +214,17 @@ export class OutOfOrder {
     return oldest
   }
 
-  /** Time of the newest late sample of a shard; −Infinity if there is none. After a rewind, it may be newer than all in-order samples. */
+  /**
+   * Time of the newest late sample of a shard; −Infinity if there is none. After a rewind, it may be newer than all
+   * in-order samples.
+   */
   newestTime(shard: number): number {
     let time = -Infinity
     for (const { shard: own, open, openLength, newest } of this.#series.values()) {
       if (own !== shard) continue
       if (open !== 0) time = Math.max(time, this.#lists.read(open).times[openLength - 1]!)
-      for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!) time = Math.max(time, this.#chunks.maxTime(link - 1))
+      for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!)
+        time = Math.max(time, this.#chunks.maxTime(link - 1))
     }
     return time
   }
@@ -265,7 +281,11 @@ export class OutOfOrder {
     if (newest === 0 && times.length === 0) return
     this.#add(shard, series, newest)
     times.forEach((time, i) =>
-      this.insert(shard, series, time, { low: bits[i * 2]!, high: bits[i * 2 + 1]!, histogram: histograms?.[i] ?? null }),
+      this.insert(shard, series, time, {
+        low: bits[i * 2]!,
+        high: bits[i * 2 + 1]!,
+        histogram: histograms?.[i] ?? null,
+      }),
     )
   }
 
@@ -300,10 +320,12 @@ export class OutOfOrder {
     for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!) {
       if (this.#chunks.minTimes[link - 1]! <= endMs && this.#chunks.maxTime(link - 1) >= startMs) entries.push(link - 1)
     }
-    for (const entry of entries.reverse()) decodeChunk(this.#chunks.encoding(entry), this.#chunks.data(entry), startMs, endMs, all)
+    for (const entry of entries.reverse())
+      decodeChunk(this.#chunks.encoding(entry), this.#chunks.data(entry), startMs, endMs, all)
     if (this.#lists.has(list, startMs, endMs)) {
       const open = this.#lists.read(list)
-      for (let i = 0; i < open.length; i++) if (open.times[i]! >= startMs && open.times[i]! <= endMs) copySample(open, i, all)
+      for (let i = 0; i < open.length; i++)
+        if (open.times[i]! >= startMs && open.times[i]! <= endMs) copySample(open, i, all)
     }
     const { times } = all
     let sorted = true

@@ -1,5 +1,5 @@
-// Posting lists: for each pair id, the series that have the pair, ascending. A list of one series is in its own entry, a short list in an
-// arena of ranges whose sizes are powers of two, and a long list in a typed array of its own.
+// Posting lists: for each pair id, the series that have the pair, ascending. A list of one series is in its own entry,
+// a short list in an arena of ranges whose sizes are powers of two, and a long list in a typed array of its own.
 //
 //   lengths  Uint32Array[pairs]      places  Uint32Array[pairs]   length 1: the series; ≤ longest: arena address; else index into `long`
 import { firstCapacity, growTo, lengthen } from '../../base/grow-column.ts'
@@ -19,7 +19,9 @@ export class Postings {
   readonly #free: number[][] = []
   #fresh = 0
   readonly #long: Uint32Array[] = []
-  /** Lists that are not sorted since a series with a smaller number was added. They are sorted when they are next read. */
+  /**
+   * Lists that are not sorted since a series with a smaller number was added. They are sorted when they are next read.
+   */
   readonly #unsorted = new Set<number>()
 
   count(pair: number): number {
@@ -147,7 +149,12 @@ export class Postings {
   }
 
   get byteLength(): number {
-    return (this.#lengths.length * 2 + this.#pages.length * pageEntries + this.#long.reduce((sum, list) => sum + list.length, 0)) * 4
+    return (
+      (this.#lengths.length * 2 +
+        this.#pages.length * pageEntries +
+        this.#long.reduce((sum, list) => sum + list.length, 0)) *
+      4
+    )
   }
 
   #view(pair: number, n: number): Uint32Array {

@@ -1,10 +1,12 @@
-// The view of the data that a query keeps while it pauses. Meanwhile records are applied, the head is cut into blocks, and blocks are
-// compacted. The query still sees the data as of its first pause. A query that never pauses needs no view, and costs nothing.
+// The view of the data that a query keeps while it pauses. Meanwhile records are applied, the head is cut into blocks,
+// and blocks are compacted. The query still sees the data as of its first pause. A query that never pauses needs no
+// view, and costs nothing.
 //
-// Samples that arrive in order are newer than all others of their series, so a copy of the newest times is enough to hide them.
-// Late samples are not hidden, as in Prometheus. Neither are samples that arrived after the first pause and are in a block already; this is
-// rare, because a window is cut only when half its length has passed since. When data is removed or moved, the query selects its series
-// again, and keeps their numbers and labels. A selection that is itself paused at that time starts over (../query/pausing-selection.ts).
+// Samples that arrive in order are newer than all others of their series, so a copy of the newest times is enough to
+// hide them. Late samples are not hidden, as in Prometheus. Neither are samples that arrived after the first pause and
+// are in a block already; this is rare, because a window is cut only when half its length has passed since. When data
+// is removed or moved, the query selects its series again, and keeps their numbers and labels. A selection that is
+// itself paused at that time starts over (../query/pausing-selection.ts).
 import { assert } from '../../base/assert.ts'
 import { peakReserver, type ReservePeak } from '../../base/query-memory/peak.ts'
 import { freeColumn } from '../../base/short-lived-columns.ts'
@@ -40,7 +42,10 @@ export class ReadViews {
     return view
   }
 
-  /** To be called when records are applied, or series are restored from a snapshot: views that are frozen later see them. */
+  /**
+   * To be called when records are applied, or series are restored from a snapshot: views that are frozen later see
+   * them.
+   */
   advance(): void {
     const caps = this.#caps
     this.#caps = null

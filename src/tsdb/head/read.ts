@@ -5,8 +5,18 @@ import type { Head } from './head.ts'
 
 const order: number[] = []
 
-/** Appends the samples of a series within [startMs, endMs] to `into`. @param capMs hides samples that arrived in order and are newer. */
-export function readSeries(head: Head, series: number, startMs: number, endMs: number, into: SampleColumns, capMs = Infinity): void {
+/**
+ * Appends the samples of a series within [startMs, endMs] to `into`.
+ * @param capMs hides samples that arrived in order and are newer.
+ */
+export function readSeries(
+  head: Head,
+  series: number,
+  startMs: number,
+  endMs: number,
+  into: SampleColumns,
+  capMs = Infinity,
+): void {
   const from = into.length
   readInOrder(head, series, startMs, Math.min(endMs, capMs), into)
   if (head.outOfOrder.size === 0) return
@@ -14,11 +24,21 @@ export function readSeries(head: Head, series: number, startMs: number, endMs: n
   if (!head.starts.isEmpty) head.starts.fill(series, into, from)
 }
 
-/** Appends at least the newest sample that readSeries would find. The head usually has this sample outside of the chunk. */
-export function readNewest(head: Head, series: number, startMs: number, endMs: number, into: SampleColumns, capMs = Infinity): void {
+/**
+ * Appends at least the newest sample that readSeries would find. The head usually has this sample outside of the chunk.
+ */
+export function readNewest(
+  head: Head,
+  series: number,
+  startMs: number,
+  endMs: number,
+  into: SampleColumns,
+  capMs = Infinity,
+): void {
   const { xor } = head
   const time = xor.times[series]!
-  if (time > endMs || time > capMs || head.outOfOrder.size > 0) return readSeries(head, series, startMs, endMs, into, capMs)
+  if (time > endMs || time > capMs || head.outOfOrder.size > 0)
+    return readSeries(head, series, startMs, endMs, into, capMs)
   if (xor.counts[series] === 0) {
     // The first histogram of a chunk does not know whether it follows a reset, so it comes with the one before
     const open = head.openHistogram(series)
@@ -40,7 +60,14 @@ export function readNewest(head: Head, series: number, startMs: number, endMs: n
  * Appends the samples of a series, or one sample that stands for all of them.
  * Full chunks are then not read, which after a start are only in files.
  */
-export function readCount(head: Head, series: number, startMs: number, endMs: number, into: SampleColumns, capMs = Infinity): void {
+export function readCount(
+  head: Head,
+  series: number,
+  startMs: number,
+  endMs: number,
+  into: SampleColumns,
+  capMs = Infinity,
+): void {
   const count = head.outOfOrder.size > 0 ? -1 : countWhole(head, series, startMs, Math.min(endMs, capMs))
   if (count < 0) return readSeries(head, series, startMs, endMs, into, capMs)
   if (count === 0) return

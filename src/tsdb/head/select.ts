@@ -4,13 +4,16 @@ import type { CompiledMatcher } from '../../model/matching.ts'
 import type { Head } from './head.ts'
 import { intersect } from './postings.ts'
 
-/** A matcher that is tested for each series. `passes` is by pair id; `absent`: whether a series without the label passes. */
+/**
+ * A matcher that is tested for each series. `passes` is by pair id; `absent`: whether a series without the label
+ * passes.
+ */
 type SeriesTest = Readonly<{ name: string; passes: Uint8Array; absent: boolean }>
 
 /**
  * The series that pass all matchers, ascending, as a new list.
- * A matcher may pause the query, and series may be added meanwhile. So all values are tested before any series or posting list is read.
- * A new series may be left out. A removal must abort the call (read-view.ts).
+ * A matcher may pause the query, and series may be added meanwhile. So all values are tested before any series or
+ * posting list is read. A new series may be left out. A removal must abort the call (read-view.ts).
  * @param shards bit set of the shards whose series are wanted; null: all.
  */
 export function selectSeries(head: Head, matchers: readonly CompiledMatcher[], shards: Uint8Array | null): Uint32Array {
@@ -43,7 +46,10 @@ function seriesWith(
   const tests = allTests
     .map(({ name, passes, absent }) => ({ nameId: head.pairs.findName(name), passes, absent }))
     .filter(({ nameId }) => nameId !== -1)
-  const exact = required.map((pairs) => ({ pairs, count: pairs.reduce((sum, pair) => sum + head.postings.count(pair), 0) }))
+  const exact = required.map((pairs) => ({
+    pairs,
+    count: pairs.reduce((sum, pair) => sum + head.postings.count(pair), 0),
+  }))
   exact.sort((a, b) => a.count - b.count)
   let found: Uint32Array
   const first = exact[0]
@@ -95,7 +101,10 @@ function passingPairs(head: Head, matcher: CompiledMatcher): readonly number[] {
   })
 }
 
-/** All series that have one of these pairs, as a copy. The pairs have the same name, so no series is in two of the lists. */
+/**
+ * All series that have one of these pairs, as a copy. The pairs have the same name, so no series is in two of the
+ * lists.
+ */
 function union(head: Head, pairs: readonly number[], count: number): Uint32Array {
   const out = new Uint32Array(count)
   let n = 0

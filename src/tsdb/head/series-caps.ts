@@ -1,6 +1,6 @@
-// The newest time that one query may see, for the series that have hidden samples. Every query builds these anew, and a large scrape or
-// a slow disk affects most series, so a Map would be too slow and too large. The series of a target mostly have adjacent numbers. So the
-// times are kept in pages, which take at most 8 bytes for each series of the head.
+// The newest time that one query may see, for the series that have hidden samples. Every query builds these anew, and a
+// large scrape or a slow disk affects most series, so a Map would be too slow and too large. The series of a target
+// mostly have adjacent numbers. So the times are kept in pages, which take at most 8 bytes for each series of the head.
 import { lengthen } from '../../base/grow-column.ts'
 
 const pageBits = 6
@@ -31,7 +31,10 @@ export class SeriesCaps {
     const start = this.#end
     this.#end += pageLength
     if (start === this.#times.length)
-      this.#times = lengthen(this.#times, Math.min(2 * start, (this.#starts.length + 1) * pageLength)).fill(Infinity, start)
+      this.#times = lengthen(this.#times, Math.min(2 * start, (this.#starts.length + 1) * pageLength)).fill(
+        Infinity,
+        start,
+      )
     return start
   }
 }

@@ -12,7 +12,8 @@ export function openChunks(head: Head): number {
 export function histogramCounts(head: Head): Readonly<{ histogramSeries: number; histogramBuckets: number }> {
   let histogramSeries = 0
   let histogramBuckets = 0
-  for (let series = 0; series < head.count; series++) if (head.xor.counts[series] === 0 && head.isHistogram(series)) histogramSeries++
+  for (let series = 0; series < head.count; series++)
+    if (head.xor.counts[series] === 0 && head.isHistogram(series)) histogramSeries++
   for (const { buckets } of head.histograms.slots.values()) histogramBuckets += buckets
   return { histogramSeries, histogramBuckets }
 }
@@ -20,7 +21,8 @@ export function histogramCounts(head: Head): Readonly<{ histogramSeries: number;
 /** Number of series whose newest sample is a staleness marker. */
 export function staleSeries(head: Head): number {
   let stale = 0
-  for (let series = 0; series < head.count; series++) if (head.alive[series] === 1 && head.isStaleSeries(series)) stale++
+  for (let series = 0; series < head.count; series++)
+    if (head.alive[series] === 1 && head.isStaleSeries(series)) stale++
   return stale
 }
 

@@ -1,5 +1,6 @@
-// Decides which new series one shard admits. A series that counts already (series-usage.ts) is never refused. The limits come with the
-// record that announces a series, so all replicas and every replay refuse the same ones, whatever files and memory their nodes have.
+// Decides which new series one shard admits. A series that counts already (series-usage.ts) is never refused. The
+// limits come with the record that announces a series, so all replicas and every replay refuse the same ones, whatever
+// files and memory their nodes have.
 import { growTo } from '../../base/grow-column.ts'
 import type { Histogram } from '../../model/histogram.ts'
 import { decodeLabels, labelEnd } from '../../model/label-bytes.ts'
@@ -10,7 +11,15 @@ import { nextCapacity } from './columns.ts'
 import type { Head } from './head.ts'
 import { MemoryAccount, type MemoryState } from './memory-account.ts'
 import { slotBytesFor } from './histogram-slot.ts'
-import { endedBy, flatHistogramBytes, histogramBytes, noRetirement, seriesCost, SeriesUsage, type Resumption } from './series-usage.ts'
+import {
+  endedBy,
+  flatHistogramBytes,
+  histogramBytes,
+  noRetirement,
+  seriesCost,
+  SeriesUsage,
+  type Resumption,
+} from './series-usage.ts'
 
 /** What a snapshot keeps. `refused` has the refused refs of each publisher. */
 export type LimiterState = Readonly<{
@@ -26,7 +35,13 @@ export type LimiterState = Readonly<{
 /** A limit of a label. No value's share is below `shareMin`. */
 type Rule = Readonly<{ by: string; seriesMax: number; except: ReadonlyMap<string, number>; shareMin: number }>
 /** A limit that has refused series, with the labels of some recent ones. */
-type Refusing = { seriesMax: number; series: number; readonly by: string; readonly value: string; readonly sample: Labels[] }
+type Refusing = {
+  seriesMax: number
+  series: number
+  readonly by: string
+  readonly value: string
+  readonly sample: Labels[]
+}
 
 /** A job with fewer series in the shard has no part of the memory's reserve for itself. */
 const ownGrowthFrom = 10
@@ -35,7 +50,10 @@ const sampleEvery = 61
 const shownValueLengthMax = 200
 /** Series that no longer count are removed from the head when they take this part of the memory. */
 const unusedMax = 0.03
-/** In a full head, late samples may still take this part of the memory, and this size. With less, a backlog would make tiny blocks. */
+/**
+ * In a full head, late samples may still take this part of the memory, and this size. With less, a backlog would make
+ * tiny blocks.
+ */
 const lateLeast = { part: 0.05, bytes: 256 << 10 }
 /** Marks a refused ref whose cause is not known, because snapshots do not keep causes. */
 const forgotten = 0xffffffff
@@ -57,7 +75,10 @@ export class SeriesLimiter {
   readonly #pairs: number[] = []
   /** About the memory of series that are in the head although they no longer count. It differs between replicas. */
   unusedBytes = 0
-  /** For the temporary head of hinted records: the limiter of the head that follows the log. Both heads share the shard's memory. */
+  /**
+   * For the temporary head of hinted records: the limiter of the head that follows the log. Both heads share the
+   * shard's memory.
+   */
   main: SeriesLimiter | null = null
   /** False for that temporary head, which therefore cannot retire series. */
   writesBlocks = true
@@ -83,7 +104,10 @@ export class SeriesLimiter {
     else (this.#memory ??= new MemoryAccount(this.usage, null)).bytesMax = limits.headBytesMax
   }
 
-  /** Decides on an announced series with the canonical label bytes[from, to). A refusal lasts until the ref is announced again. */
+  /**
+   * Decides on an announced series with the canonical label bytes[from, to). A refusal lasts until the ref is announced
+   * again.
+   */
   admits(publisher: number, ref: number, bytes: Uint8Array, from: number, to: number, isExempt: boolean): boolean {
     const cause = isExempt || this.#limits === null ? 0 : this.#judge(this.#limits, bytes, from, to)
     this.#mark(publisher, ref, cause)
@@ -103,7 +127,8 @@ export class SeriesLimiter {
       // The head has at least the series that count, so most groups need not be counted
       if (pair < 0 || postings.count(pair) < rule.shareMin) continue
       const limit = rule.except.get(pairs.value(pair)) ?? rule.seriesMax
-      if (usage.count(pair) >= shardShare(limit, shards)) return this.#refuse(rule.by, pairs.value(pair), limit, bytes.subarray(from, to))
+      if (usage.count(pair) >= shardShare(limit, shards))
+        return this.#refuse(rule.by, pairs.value(pair), limit, bytes.subarray(from, to))
     }
     const share = shardShare(seriesMax, shards)
     if (live >= share && usage.count() >= share) return this.#refuse(byTotal, '', seriesMax, bytes.subarray(from, to))
@@ -114,7 +139,10 @@ export class SeriesLimiter {
     return this.#refuse(byMemory, job ?? '', 0, bytes.subarray(from, to))
   }
 
-  /** Makes the series that have ended cease to count, if that is worth it. Each replica then removes them in its own time. */
+  /**
+   * Makes the series that have ended cease to count, if that is worth it. Each replica then removes them in its own
+   * time.
+   */
   #retireEnded(memory: MemoryAccount): boolean {
     const { usage } = this
     const { pairs } = this.#head
@@ -131,7 +159,10 @@ export class SeriesLimiter {
     return true
   }
 
-  /** Series that the main head lacks may take only the memory that it leaves. Counts a series, and returns whether it fits. */
+  /**
+   * Series that the main head lacks may take only the memory that it leaves. Counts a series, and returns whether it
+   * fits.
+   */
   addBesideMain(bytes: Uint8Array, from: number, to: number): boolean {
     const { main } = this
     if (main === null || main.#memory === null || main.#head.find(bytes, from, to, main.#pairs) >= 0) return true
@@ -150,12 +181,19 @@ export class SeriesLimiter {
   #job(bytes: Uint8Array, from: number, to: number): string | null {
     const pair = this.#pairNamed('job')
     if (pair >= 0) return this.usage.count(pair) >= ownGrowthFrom ? this.#head.pairs.value(pair) : null
-    for (let at = from; at < to; at = labelEnd(bytes, at)) if (jobName.every((byte, i) => bytes[at + i] === byte)) return null
+    for (let at = from; at < to; at = labelEnd(bytes, at))
+      if (jobName.every((byte, i) => bytes[at + i] === byte)) return null
     return ''
   }
 
   #refuse(by: string, value: string, seriesMax: number, labels: Uint8Array): number {
-    const id = this.#causes.idOf(by, value, () => ({ by, value: value.slice(0, shownValueLengthMax), seriesMax, series: 0, sample: [] }))
+    const id = this.#causes.idOf(by, value, () => ({
+      by,
+      value: value.slice(0, shownValueLengthMax),
+      seriesMax,
+      series: 0,
+      sample: [],
+    }))
     const refusing = this.#causes.get(id)!
     const n = refusing.series++
     refusing.seriesMax = seriesMax
@@ -168,7 +206,10 @@ export class SeriesLimiter {
     let column = this.#refused.get(publisher)
     if (column === undefined || ref >= column.length) {
       if (cause === 0) return
-      this.#refused.set(publisher, (column = growTo(column ?? new Uint32Array(0), nextCapacity(column?.length ?? 0, ref + 1))))
+      this.#refused.set(
+        publisher,
+        (column = growTo(column ?? new Uint32Array(0), nextCapacity(column?.length ?? 0, ref + 1))),
+      )
     }
     column[ref] = cause
   }
@@ -189,9 +230,11 @@ export class SeriesLimiter {
   hold(series: number, labelBytes: number): void {
     const { usage } = this
     const { holders, labelLists } = this.#head
-    if (holders[series] === 0 && usage.mayBeRemoved(series) && !usage.hasResumed(series)) this.#head.replicas.clear(series)
+    if (holders[series] === 0 && usage.mayBeRemoved(series) && !usage.hasResumed(series))
+      this.#head.replicas.clear(series)
     if (!usage.isActive(series)) usage.change(series, 1)
-    if (!usage.isKept(series)) this.#memory?.add(SeriesUsage.bytesAtMost(labelLists.page(series)[labelLists.start(series)]!, labelBytes))
+    if (!usage.isKept(series))
+      this.#memory?.add(SeriesUsage.bytesAtMost(labelLists.page(series)[labelLists.start(series)]!, labelBytes))
     holders[series]!++
   }
 
@@ -242,7 +285,10 @@ export class SeriesLimiter {
     this.unusedBytes += series * seriesCost.series
   }
 
-  /** Makes the series that have ended by this time cease to count, because they are written to blocks. −Infinity undoes this. */
+  /**
+   * Makes the series that have ended by this time cease to count, because they are written to blocks. −Infinity undoes
+   * this.
+   */
   cutStaleSeries(maxTimeMs: number): void {
     this.usage.retirement = maxTimeMs === -Infinity ? noRetirement : { ...this.usage.retirement, staleMs: maxTimeMs }
     this.samplesRemoved(0)
@@ -253,28 +299,42 @@ export class SeriesLimiter {
     return this.#memory?.awaitsCut ?? false
   }
 
-  /** Whether retired series, and those without samples, as of failed scrapes, take too much memory to wait for the next cut. */
+  /**
+   * Whether retired series, and those without samples, as of failed scrapes, take too much memory to wait for the next
+   * cut.
+   */
   get hasManyUnused(): boolean {
     return this.unusedBytes > (this.#memory?.bytesMax ?? Infinity) * unusedMax
   }
 
-  /** What new series can take before they need the memory of the unused ones; negative if they do. Null without a limit. */
+  /**
+   * What new series can take before they need the memory of the unused ones; negative if they do. Null without a limit.
+   */
   get spareBytes(): number | null {
     return this.#memory === null ? null : this.#memory.freeBytes - this.unusedBytes
   }
 
-  /** The memory for late samples: what the series leave. Late samples never cause a refusal, because replicas differ in them. */
+  /**
+   * The memory for late samples: what the series leave. Late samples never cause a refusal, because replicas differ in
+   * them.
+   */
   get lateBytesMax(): number {
     const memory = this.#memory
     return memory === null ? Infinity : Math.max(memory.freeBytes, memory.bytesMax * lateLeast.part, lateLeast.bytes)
   }
 
-  /** The number of series in the head that would make room for new ones: those that no longer count, and those that can be retired. */
+  /**
+   * The number of series in the head that would make room for new ones: those that no longer count, and those that can
+   * be retired.
+   */
   replaceableSeries(): number {
     if (this.#memory === null) return 0
     const { usage } = this
     const retirement = endedBy(this.#maxTimeMs)
-    return usage.countUnused() + (this.#memory.mayRetire && !usage.isFlood(retirement) ? usage.retirable(retirement).length : 0)
+    return (
+      usage.countUnused() +
+      (this.#memory.mayRetire && !usage.isFlood(retirement) ? usage.retirable(retirement).length : 0)
+    )
   }
 
   /** A lower bound for the memory that counts for the limit. */

@@ -1,4 +1,5 @@
-// Finds a series by the hash of its labels, with open addressing: a slot has a series + 1, or 0, and collisions use the next free slot.
+// Finds a series by the hash of its labels, with open addressing: a slot has a series + 1, or 0, and collisions use the
+// next free slot.
 import { firstCapacity } from '../../base/grow-column.ts'
 import type { LabelLists } from './label-lists.ts'
 
@@ -13,14 +14,20 @@ export class SeriesTable {
 
   /**
    * The series with this hash and these pairs; −1 if there is none.
-   * @param shard limits the search to one shard, because a shard that has yet to split has the same series as its child. −1: any shard.
+   * @param shard limits the search to one shard, because a shard that has yet to split has the same series as its
+   * child. −1: any shard.
    */
   find(hash: number, pairs: readonly number[], { hashes, labelLists, shards }: SeriesColumns, shard = -1): number {
     const slots = this.#slots
     const mask = slots.length - 1
     let slot = hash & mask
     for (let entry = slots[slot]!; entry !== 0; entry = slots[(slot = (slot + 1) & mask)]!)
-      if (hashes[entry - 1] === hash && labelLists.equals(entry - 1, pairs) && (shard < 0 || shards[entry - 1] === shard)) return entry - 1
+      if (
+        hashes[entry - 1] === hash &&
+        labelLists.equals(entry - 1, pairs) &&
+        (shard < 0 || shards[entry - 1] === shard)
+      )
+        return entry - 1
     return -1
   }
 
@@ -39,7 +46,9 @@ export class SeriesTable {
 
   /** Rebuilds the table from all living series, with room for twice `live` series. The table never shrinks. */
   rebuild(live: number, count: number, alive: Uint8Array, hashes: Uint32Array): void {
-    this.#slots = this.hasRoomFor(live + 1) ? this.#slots.fill(0) : new Uint32Array(2 ** Math.ceil(Math.log2((live + 1) * 2)))
+    this.#slots = this.hasRoomFor(live + 1)
+      ? this.#slots.fill(0)
+      : new Uint32Array(2 ** Math.ceil(Math.log2((live + 1) * 2)))
     for (let series = 0; series < count; series++) if (alive[series] === 1) this.add(series, hashes[series]!)
   }
 }

@@ -1,11 +1,12 @@
-// Counts the series of one shard for its limits. Replicas cut their heads at different moments, so being in the head does not make a series
-// count. It counts while a publisher has a ref to it, or while its newest sample is recent, judged by the shard's newest sample:
+// Counts the series of one shard for its limits. Replicas cut their heads at different moments, so being in the head
+// does not make a series count. It counts while a publisher has a ref to it, or while its newest sample is recent,
+// judged by the shard's newest sample:
 //
 //   ───────────────┬───────────────────────────┬──────────────┤ newest sample of the shard
 //    may be cut     keptFromMs: takes memory    activeFromMs: counts for the limits of labels
 //
-// Series that have ended cease to count earlier when they are retired: written to blocks of their own, to make room or on request.
-// No series that counts is ever removed from the head, so all counts follow from the log alone.
+// Series that have ended cease to count earlier when they are retired: written to blocks of their own, to make room or
+// on request. No series that counts is ever removed from the head, so all counts follow from the log alone.
 import type { Histogram } from '../../model/histogram.ts'
 import { SampleColumns } from '../../model/samples.ts'
 import type { Accounting } from '../../model/series-limits.ts'
@@ -14,18 +15,27 @@ import type { Head } from './head.ts'
 import { slotBytesFor } from './histogram-slot.ts'
 import { readInOrder } from './read.ts'
 
-/** The memory that series take in the head and in their writers, in bytes. Measured by test/bench/series-limits.test.ts. */
+/**
+ * The memory that series take in the head and in their writers, in bytes. Measured by test/bench/series-limits.test.ts.
+ */
 export const seriesCost = { series: 320, label: 9, pair: 60, histogram: 700 } as const
 /** What any native histogram costs in the first accounting. */
 export const flatHistogramBytes = 1_500
 
-/** What a native histogram costs more than a float: its slot, the objects around it, and the entries of its more numerous full chunks. */
+/**
+ * What a native histogram costs more than a float: its slot, the objects around it, and the entries of its more
+ * numerous full chunks.
+ */
 export function histogramBytes(slotBytes: number): number {
-  // Whether a staleness marker is stored as a histogram depends on earlier samples, which some replicas may have retired
+  // Whether a staleness marker is stored as a histogram depends on earlier samples, which some replicas may have
+  // retired
   return slotBytes === 0 ? 0 : seriesCost.histogram + slotBytes
 }
 
-/** Series without refs are retired if their newest sample is a staleness marker up to `staleMs`, or any sample up to `idleMs`. */
+/**
+ * Series without refs are retired if their newest sample is a staleness marker up to `staleMs`, or any sample up to
+ * `idleMs`.
+ */
 export type Retirement = Readonly<{ staleMs: number; idleMs: number }>
 export const noRetirement: Retirement = { staleMs: -Infinity, idleMs: -Infinity }
 /** Without a staleness marker, a series has ended when queries no longer find it, by default. */
@@ -36,7 +46,10 @@ export function endedBy(timeMs: number): Retirement {
   return { staleMs: timeMs, idleMs: timeMs - lookbackMs }
 }
 
-/** The newest sample of a retired series that has returned with older samples, and its `slotBytesFor` if it is a histogram. */
+/**
+ * The newest sample of a retired series that has returned with older samples, and its `slotBytesFor` if it is a
+ * histogram.
+ */
 export type Resumption = Readonly<{ timeMs: number; slotBytes: number }>
 
 /** A series counts for this long after its last sample, or for half of a block's window if that is shorter. */
@@ -47,7 +60,9 @@ const steps = 12
 const cachedFrom = 64
 const all = -1
 
-/** An estimate of the memory that all series of a head take. Unlike `SeriesUsage.keptBytes`, it needs no pass over them. */
+/**
+ * An estimate of the memory that all series of a head take. Unlike `SeriesUsage.keptBytes`, it needs no pass over them.
+ */
 export function headBytes({ live, pairs, labelLists, histograms }: Head): number {
   const { series, label, pair, histogram } = seriesCost
   const ofHistograms = histograms.slots.size * histogram + histograms.byteLength
@@ -63,8 +78,9 @@ export class SeriesUsage {
   retirement = noRetirement
   accounting: Accounting = 1
   /**
-   * A replica that has removed a retired series appends its older samples in order, and counts it again. One that still has the series
-   * stores them as late samples, and must count and judge it by this instead. The keys come from `#keyOf`.
+   * A replica that has removed a retired series appends its older samples in order, and counts it again. One that still
+   * has the series stores them as late samples, and must count and judge it by this instead. The keys come from
+   * `#keyOf`.
    */
   resumed = new Map<string, Resumption>()
   /** The numbers of active series that have been asked for, by label pair. */
@@ -85,7 +101,8 @@ export class SeriesUsage {
     this.#step = step
     this.keptFromMs = keptFromMs
     this.#activeFromMs = Math.max(keptFromMs, (step * activeMs) / steps - activeMs)
-    for (const [key, { timeMs }] of this.resumed) if (timeMs < keptFromMs || timeMs > maxTimeMs) this.resumed.delete(key)
+    for (const [key, { timeMs }] of this.resumed)
+      if (timeMs < keptFromMs || timeMs > maxTimeMs) this.resumed.delete(key)
     this.forgetCounts()
     return true
   }
@@ -122,10 +139,15 @@ export class SeriesUsage {
   }
 
   #resumptionOf(series: number): Resumption | undefined {
-    return this.resumed.size === 0 || !this.#head.isStaleSeries(series) ? undefined : this.resumed.get(this.#keyOf(series))
+    return this.resumed.size === 0 || !this.#head.isStaleSeries(series)
+      ? undefined
+      : this.resumed.get(this.#keyOf(series))
   }
 
-  /** Unlike a series' number, it survives a restart. It changes with the next sample in order, which ends the resumption. */
+  /**
+   * Unlike a series' number, it survives a restart. It changes with the next sample in order, which ends the
+   * resumption.
+   */
   #keyOf(series: number): string {
     return `${this.#head.hashes[series]} ${this.#head.xor.times[series]}`
   }
@@ -159,12 +181,16 @@ export class SeriesUsage {
   }
 
   /**
-   * Whether a series ends with a retired sample, even if it has a ref again. Other replicas, or a replay, may have removed it and take it
-   * for a new one. So its past must not decide which samples it accepts.
+   * Whether a series ends with a retired sample, even if it has a ref again. Other replicas, or a replay, may have
+   * removed it and take it for a new one. So its past must not decide which samples it accepts.
    */
   mayBeRemoved(series: number): boolean {
     const newestMs = this.#head.xor.times[series]!
-    return this.accounting > 1 && newestMs > -Infinity && (this.#endsBefore(series, newestMs, this.retirement) || this.hasResumed(series))
+    return (
+      this.accounting > 1 &&
+      newestMs > -Infinity &&
+      (this.#endsBefore(series, newestMs, this.retirement) || this.hasResumed(series))
+    )
   }
 
   /** The series that count for the memory now, and would not after this retirement. Takes a pass over the head. */
@@ -172,19 +198,26 @@ export class SeriesUsage {
     const { alive, shards, count } = this.#head
     const found: number[] = []
     for (let series = 0; series < count; series++)
-      if (shards[series] === this.#shard && alive[series] === 1 && this.isRetired(series, retirement) && this.hasKeptSample(series))
+      if (
+        shards[series] === this.#shard &&
+        alive[series] === 1 &&
+        this.isRetired(series, retirement) &&
+        this.hasKeptSample(series)
+      )
         found.push(series)
     return found
   }
 
   /**
-   * Whether most retirable series have just ended after a single sample. Making room for more of these would keep the worker busy with
-   * writing blocks. Samples before an earlier marker or a long gap do not count, because other replicas may have retired them.
+   * Whether most retirable series have just ended after a single sample. Making room for more of these would keep the
+   * worker busy with writing blocks. Samples before an earlier marker or a long gap do not count, because other
+   * replicas may have retired them.
    */
   isFlood(retirement: Retirement): boolean {
     const retirable = this.retirable(retirement)
     const samples = new SampleColumns()
-    const isValue = (i: number): boolean => i >= 0 && !isStaleAt(samples.bits, i) && !isStale(samples.histograms?.[i]?.sum ?? 0)
+    const isValue = (i: number): boolean =>
+      i >= 0 && !isStaleAt(samples.bits, i) && !isStale(samples.histograms?.[i]?.sum ?? 0)
     const isVisibleAt = (i: number, timeMs: number): boolean => isValue(i) && timeMs - samples.times[i]! < lookbackMs
     let single = 0
     for (const series of retirable) {
@@ -226,11 +259,15 @@ export class SeriesUsage {
     return count
   }
 
-  /** The number of series in the head that no longer count for its memory, such as deleted ones. Takes a pass over the head. */
+  /**
+   * The number of series in the head that no longer count for its memory, such as deleted ones. Takes a pass over the
+   * head.
+   */
   countUnused(): number {
     const { alive, shards, count: end } = this.#head
     let count = 0
-    for (let series = 0; series < end; series++) if (shards[series] === this.#shard && alive[series] === 1 && !this.isKept(series)) count++
+    for (let series = 0; series < end; series++)
+      if (shards[series] === this.#shard && alive[series] === 1 && !this.isKept(series)) count++
     return count
   }
 
@@ -247,14 +284,23 @@ export class SeriesUsage {
     this.#counts.clear()
   }
 
-  /** The memory of the kept series, or of those left after a retirement. Each label pair counts once. Takes a pass over the head. */
+  /**
+   * The memory of the kept series, or of those left after a retirement. Each label pair counts once. Takes a pass over
+   * the head.
+   */
   keptBytes(after = noRetirement): number {
     const head = this.#head
     const { alive, shards, labelLists, pairs, count } = head
     const seen = new Uint8Array(pairs.count)
     let bytes = 0
     for (let series = 0; series < count; series++) {
-      if (shards[series] !== this.#shard || alive[series] === 0 || !this.isKept(series) || this.isRetired(series, after)) continue
+      if (
+        shards[series] !== this.#shard ||
+        alive[series] === 0 ||
+        !this.isKept(series) ||
+        this.isRetired(series, after)
+      )
+        continue
       const page = labelLists.page(series)
       const start = labelLists.start(series)
       bytes += seriesCost.series + page[start]! * seriesCost.label + this.histogramBytes(series)
@@ -275,7 +321,9 @@ export class SeriesUsage {
     return SeriesUsage.bytesAtMost(pairs.length, labelBytes)
   }
 
-  /** The most that a series can add to `keptBytes` before its first sample: as if no other series had any of its labels. */
+  /**
+   * The most that a series can add to `keptBytes` before its first sample: as if no other series had any of its labels.
+   */
   static bytesAtMost(labels: number, labelBytes: number): number {
     return seriesCost.series + labels * (seriesCost.label + seriesCost.pair) + labelBytes
   }

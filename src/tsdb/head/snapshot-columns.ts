@@ -1,6 +1,6 @@
 // Copies the series of a shard for a snapshot, in small functions that handle one series each.
-// V8 would compile a long function with several loops once for each of its loops, and completely every time, which would be most of the
-// cost of a snapshot in the first minutes of a process.
+// V8 would compile a long function with several loops once for each of its loops, and completely every time, which
+// would be most of the cost of a snapshot in the first minutes of a process.
 import { ByteWriter } from '../../base/bytes.ts'
 import { growTo } from '../../base/grow-column.ts'
 import { freeColumn, type ShortLivedColumns } from '../../base/short-lived-columns.ts'
@@ -19,7 +19,8 @@ export type MemberColumns = Readonly<{
 export function membersOf({ alive, shards, count, live }: Head, shard: number, memory: ShortLivedColumns): Uint32Array {
   const members = memory.add(new Uint32Array(live))
   let n = 0
-  for (let series = 0; series < count; series++) if (shards[series] === shard && alive[series] === 1) members[n++] = series
+  for (let series = 0; series < count; series++)
+    if (shards[series] === shard && alive[series] === 1) members[n++] = series
   return members.subarray(0, n)
 }
 
@@ -87,7 +88,9 @@ export function renumberRefs(refs: Uint32Array, localOf: Uint32Array): void {
   for (let i = 0; i < refs.length; i++) if (refs[i] !== 0) refs[i] = localOf[refs[i]! - 1]!
 }
 
-/** Label lists with local pair numbers, which are assigned in the order in which pairs occur, and the pairs themselves. */
+/**
+ * Label lists with local pair numbers, which are assigned in the order in which pairs occur, and the pairs themselves.
+ */
 export class LabelColumns implements MemberColumns {
   readonly pairs = new ByteWriter(1 << 16)
   pairCount = 0
@@ -203,7 +206,8 @@ class FullChunkCounter implements MemberColumns {
   add(i: number): void {
     const { previous, places } = this.#chunks
     let count = 0
-    for (let link = this.#newest[i]!; link !== 0; link = previous[link - 1]!) if (this.#segmentOf.has(places[link - 1]! >>> 16)) count++
+    for (let link = this.#newest[i]!; link !== 0; link = previous[link - 1]!)
+      if (this.#segmentOf.has(places[link - 1]! >>> 16)) count++
     this.counts[i] = count
     this.total += count
   }

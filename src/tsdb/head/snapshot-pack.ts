@@ -1,4 +1,5 @@
-// Packs the sections of a snapshot in pieces. Most of a snapshot are names and columns of similar numbers, which shrink to a fifth.
+// Packs the sections of a snapshot in pieces. Most of a snapshot are names and columns of similar numbers, which shrink
+// to a fifth.
 //
 //   piece   length u32 │ length when unpacked u32 │ bytes, packed with Zstandard unless both lengths are equal
 // tidy: node: Zstandard is a computation of Node's
@@ -60,7 +61,8 @@ export function unpackPieces(bytes: Uint8Array, from: number, end: number): Uint
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   let total = 0
   for (let at = from; at < end; at += 8 + view.getUint32(at, true)) {
-    if (at + 8 > end || at + 8 + view.getUint32(at, true) > end || view.getUint32(at + 4, true) > pieceBytes) throw unfit()
+    if (at + 8 > end || at + 8 + view.getUint32(at, true) > end || view.getUint32(at + 4, true) > pieceBytes)
+      throw unfit()
     total += view.getUint32(at + 4, true)
   }
   const out = new Uint8Array(total)

@@ -8,10 +8,21 @@ import { HistogramSlot } from './histogram-slot.ts'
 import { labelPageEntries } from './label-lists.ts'
 import { unpackPieces } from './snapshot-pack.ts'
 import { checksumOf, olderSections, versionWithSizes, withNewerParts, type AnyMeta } from './older-snapshots.ts'
-import { columnSections, float64s, sectionsOf, snapshotCodec, snapshotHeadBytes, snapshotMagic, snapshotVersion } from './snapshot.ts'
+import {
+  columnSections,
+  float64s,
+  sectionsOf,
+  snapshotCodec,
+  snapshotHeadBytes,
+  snapshotMagic,
+  snapshotVersion,
+} from './snapshot.ts'
 import { uint16s, uint32s, xorBytes, type ShardState, type SnapshotParts } from './snapshot.ts'
 
-/** Reads the size of a snapshot from its first bytes, before anything is checked; null if they are not those of a snapshot. */
+/**
+ * Reads the size of a snapshot from its first bytes, before anything is checked; null if they are not those of a
+ * snapshot.
+ */
 export function snapshotSize(head: Uint8Array): Readonly<{ series: number; chunks: number }> | null {
   if (head.length < snapshotHeadBytes) return null
   const view = new DataView(head.buffer, head.byteOffset, head.byteLength)
@@ -26,7 +37,9 @@ export function checkSnapshot(bytes: Uint8Array): string | null {
   if (view.getUint32(0, true) !== snapshotMagic) return 'it is not a snapshot'
   const version = view.getUint32(4, true)
   if (version < 1 || version > snapshotVersion) return `version ${version} is not supported`
-  return view.getUint32(bytes.length - 4, true) === checksumOf(bytes.subarray(0, -4), version) ? null : 'checksum does not match'
+  return view.getUint32(bytes.length - 4, true) === checksumOf(bytes.subarray(0, -4), version)
+    ? null
+    : 'checksum does not match'
 }
 
 /** Returns views of `unpacked`, or of the given bytes if that is null. Throws PromhiveError STORAGE_CORRUPT. */
@@ -44,7 +57,8 @@ export function partsOf(bytes: Uint8Array): SnapshotParts & Readonly<{ unpacked:
  * Adds the series of a checked snapshot to the head. After all snapshots, `index` of the head is to be called.
  * Keeps no reference to `bytes`.
  * Throws PromhiveError STORAGE_CORRUPT if the parts contradict each other.
- * @param shard the shard that gets the series, if it may not be the one that wrote them: a new shard starts from its parent's snapshot.
+ * @param shard the shard that gets the series, if it may not be the one that wrote them: a new shard starts from its
+ * parent's snapshot.
  */
 export function restoreSnapshot(head: Head, bytes: Uint8Array, shard?: number): ShardState {
   const parts = partsOf(bytes)
@@ -59,7 +73,18 @@ function restoreParts(head: Head, { meta, sections }: SnapshotParts, shard: numb
     new PromhiveError('STORAGE_CORRUPT', `cannot restore snapshot of shard ${shard}: its parts do not fit (${what})`)
   const createdBytes = sections.pop()
   if (sections.length !== columnSections + meta.publishers.length) throw unfit(`${sections.length} sections`)
-  const [pairBytes, labelBytes, hashBytes, firstBytes, countBytes, positionBytes, timeBytes, deltaBytes, windowBytes, valueBytes] = sections
+  const [
+    pairBytes,
+    labelBytes,
+    hashBytes,
+    firstBytes,
+    countBytes,
+    positionBytes,
+    timeBytes,
+    deltaBytes,
+    windowBytes,
+    valueBytes,
+  ] = sections
   const [openBytes, chunkCountBytes, chunkTimeBytes, chunkPlaceBytes, ...refBytes] = sections.slice(10)
   const labels = uint32s(labelBytes!)
   const hashes = uint32s(hashBytes!)
@@ -87,8 +112,10 @@ function restoreParts(head: Head, { meta, sections }: SnapshotParts, shard: numb
   for (const refs of refsOf) if (!allBelow(refs, n + 1)) throw unfit('refs')
   const isMember = (series: number): boolean => Number.isInteger(series) && series >= 0 && series < n
   const late = meta.outOfOrder ?? []
-  if (![...meta.histograms, ...late, ...meta.exemplars].every(({ series }) => isMember(series))) throw unfit('numbers of series')
-  if (late.some(({ chunks }) => chunks.some((x, i) => i % 4 === 2 && !(x >= 0 && x < meta.segments.length)))) throw unfit('late chunks')
+  if (![...meta.histograms, ...late, ...meta.exemplars].every(({ series }) => isMember(series)))
+    throw unfit('numbers of series')
+  if (late.some(({ chunks }) => chunks.some((x, i) => i % 4 === 2 && !(x >= 0 && x < meta.segments.length))))
+    throw unfit('late chunks')
   if (meta.samples.length !== chunkTimes.length) throw unfit('samples of chunks')
   if (!meta.marked.every(isMember)) throw unfit('staleness markers')
   const { starts } = meta
@@ -195,7 +222,10 @@ function internPairs(head: Head, bytes: Uint8Array, count: number): Uint32Array 
   return pairs
 }
 
-/** The number of series that have each pair; null if the list does not consist of `n` times a count and that many pair numbers. */
+/**
+ * The number of series that have each pair; null if the list does not consist of `n` times a count and that many pair
+ * numbers.
+ */
 function pairUses(labels: Uint32Array, n: number, pairs: number): Uint32Array | null {
   const uses = new Uint32Array(pairs)
   const { length } = labels

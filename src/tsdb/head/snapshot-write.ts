@@ -3,7 +3,8 @@
 //
 //   first step   copies the list of series, their columns and refs, and late samples
 //   later steps  labels and lists of full chunks: only a removal changes them, and then the caller starts again
-//                open XOR chunks: the bits up to the copied position do not change, and their memory is not used again meanwhile
+//                open XOR chunks: the bits up to the copied position do not change, and their memory is not used again
+//                meanwhile
 //                open histogram chunks: encoded now, or before their next sample
 import { ByteWriter } from '../../base/bytes.ts'
 import { ShortLivedColumns } from '../../base/short-lived-columns.ts'
@@ -37,11 +38,16 @@ const bytesPerStep = 256 << 10
 
 /**
  * Calls `write` with the bytes of the file, without the checksum, part by part; a part is valid during the call.
- * Also saves the segments of the chunk store, so that everything that the snapshot names is on disk. Returns the number of series.
- * No sample or series of the shard may be removed between two steps.
+ * Also saves the segments of the chunk store, so that everything that the snapshot names is on disk. Returns the number
+ * of series. No sample or series of the shard may be removed between two steps.
  * @param packs whether to spend time on a smaller file.
  */
-export function* encodeSnapshot(head: Head, state: ShardState, write: (bytes: Uint8Array) => void, packs = true): Steps<number> {
+export function* encodeSnapshot(
+  head: Head,
+  state: ShardState,
+  write: (bytes: Uint8Array) => void,
+  packs = true,
+): Steps<number> {
   const { shard } = state
   const memory = new ShortLivedColumns()
   const members = membersOf(head, shard, memory)
@@ -87,7 +93,8 @@ export function* encodeSnapshot(head: Head, state: ShardState, write: (bytes: Ui
     yield* section(memory.add(labels.pairs.written()), put)
     yield* section(memory.add(labels.lists), put)
     const { hashes, firstTimes, counts, positions, times, deltas, windows, values } = columns
-    for (const column of [hashes, firstTimes, counts, positions, times, deltas, windows, values]) yield* section(column, put)
+    for (const column of [hashes, firstTimes, counts, positions, times, deltas, windows, values])
+      yield* section(column, put)
     const open = new OpenChunkBytes(head.arena, columns, memory)
     yield* inSteps(n, open)
     yield* section(open.words, put)
@@ -108,7 +115,8 @@ export function* encodeSnapshot(head: Head, state: ShardState, write: (bytes: Ui
       for (let at = link; at !== 0; at = head.chunks.previous[at - 1]!) {
         const place = head.chunks.places[at - 1]!
         const segment = segmentOf.get(place >>> 16)
-        if (segment !== undefined) list.unshift(head.chunks.minTimes[at - 1]!, head.chunks.spans[at - 1]!, segment, place & 0xffff)
+        if (segment !== undefined)
+          list.unshift(head.chunks.minTimes[at - 1]!, head.chunks.spans[at - 1]!, segment, place & 0xffff)
       }
       return { ...kept, series: localOf[kept.series]! - 1, chunks: list }
     })
@@ -132,7 +140,9 @@ export function* encodeSnapshot(head: Head, state: ShardState, write: (bytes: Ui
       marked: columns.marked,
       segments: segments.map(({ file, used }) => ({ file, used })),
       // Sorted, so that the file does not depend on when they were encoded
-      histograms: histograms.map((one) => ({ ...one, series: localOf[one.series]! - 1 })).sort((a, b) => a.series - b.series),
+      histograms: histograms
+        .map((one) => ({ ...one, series: localOf[one.series]! - 1 }))
+        .sort((a, b) => a.series - b.series),
       series: n,
       pairs: labels.pairCount,
     }
@@ -158,7 +168,10 @@ function addRange(to: MemberColumns, from: number, end: number): void {
   for (let i = from; i < end; i++) to.add(i)
 }
 
-function* section(column: Uint8Array | Uint16Array | Uint32Array | Float64Array, put: (bytes: Uint8Array) => void): Steps {
+function* section(
+  column: Uint8Array | Uint16Array | Uint32Array | Float64Array,
+  put: (bytes: Uint8Array) => void,
+): Steps {
   const bytes = new Uint8Array(column.buffer, column.byteOffset, column.byteLength)
   const frame = new Uint32Array(2)
   frame[0] = bytes.length

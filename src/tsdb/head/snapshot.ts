@@ -9,7 +9,8 @@
 //   columns   hashes u32 │ firstTimes f64 │ xor: counts u16, positions u32, times f64, deltas f64, windows u16, values u32×2
 //   open      bytes of the open XOR chunks, one after the other,
 //             each filled up to a multiple of 4 (their lengths follow from the positions)
-//   chunks    u32 per series: how many full chunks, oldest first; then per chunk minTime f64, and span u32, segment u32, unit u32
+//   chunks    u32 per series: how many full chunks, oldest first; then per chunk minTime f64, and span u32, segment
+//             u32, unit u32
 //   refs      per publisher u32: ref → local series + 1
 //   created   f64 per series, µs
 //   meta      msgpack: shard, applied, times, publishers' ids and sequences, segments, open histograms, exemplars
@@ -31,7 +32,12 @@ export const snapshotVersion = 3
 export const snapshotHeadBytes = 16
 export const columnSections = 14
 
-export type PublisherState = Readonly<{ id: number; lastSequence: number; refs: Uint32Array; replicas?: Uint32Array | undefined }>
+export type PublisherState = Readonly<{
+  id: number
+  lastSequence: number
+  refs: Uint32Array
+  replicas?: Uint32Array | undefined
+}>
 /** The part of a shard's state that the head does not have. */
 export type ShardState = Readonly<{
   shard: number
@@ -69,7 +75,10 @@ export type SnapshotMeta = Omit<ShardState, 'publishers'> &
     starts?: StartState
     /** Missing if no series is from an HA pair. */
     replicas?: SavedPairRows
-    /** For each full chunk its number of samples, or 0 (chunk-store.ts), and the series whose open chunks may have staleness markers. */
+    /**
+     * For each full chunk its number of samples, or 0 (chunk-store.ts), and the series whose open chunks may have
+     * staleness markers.
+     */
     samples: Uint16Array
     marked: readonly number[]
     /** Missing if the shard has no late samples. */
@@ -78,7 +87,10 @@ export type SnapshotMeta = Omit<ShardState, 'publishers'> &
     pairs: number
   }>
 
-/** Late samples of a series, with its number within the shard, and its chunks, oldest first: minTime, span, segment and unit of each. */
+/**
+ * Late samples of a series, with its number within the shard, and its chunks, oldest first: minTime, span, segment and
+ * unit of each.
+ */
 export type LateSnapshot = LateState & Readonly<{ chunks: readonly number[] }>
 
 /** `sections` are all but that of `meta`. Their lengths are not checked yet. */

@@ -1,6 +1,6 @@
-// Start times of samples in the head (`--enable-feature=st-storage`). The start time of a counter changes only when the counter is reset.
-// So each series has a list of runs:
-// a start time, and the first sample to which it applies. Chunks of the head have no start times; chunks of blocks have.
+// Start times of samples in the head (`--enable-feature=st-storage`). The start time of a counter changes only when the
+// counter is reset. So each series has a list of runs: a start time, and the first sample to which it applies. Chunks
+// of the head have no start times; chunks of blocks have.
 //
 //   newest run    starts[series], from the sample at since[series] on      earlier runs    from, start, from, start, …  ascending; few series have any
 import { growTo } from '../../base/grow-column.ts'
@@ -78,7 +78,10 @@ export class StartRuns {
     return 0
   }
 
-  /** Fills in the start times of the samples from index `from` on. The samples belong to one series and are sorted by time. */
+  /**
+   * Fills in the start times of the samples from index `from` on. The samples belong to one series and are sorted by
+   * time.
+   */
   fill(series: number, columns: SampleColumns, from: number): void {
     if (!this.has(series) || columns.length === from) return
     const { times, length } = columns

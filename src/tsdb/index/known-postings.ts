@@ -1,5 +1,6 @@
-// The series that selectors have found in the index of a block. Rules and dashboards repeat their selectors, and an index never changes.
-// A selector visits dozens of blocks, and finds nothing in most of them. Those add a small entry, or none if short lists rule them out.
+// The series that selectors have found in the index of a block. Rules and dashboards repeat their selectors, and an
+// index never changes. A selector visits dozens of blocks, and finds nothing in most of them. Those add a small entry,
+// or none if short lists rule them out.
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { newSelectionId } from '../../model/label-ids.ts'
 import { matchersKey } from '../../model/matcher.ts'
@@ -42,6 +43,11 @@ export class KnownPostings {
     if (refs.length > knownPostingsMax) return { refs }
     if (refs.length === 0) return selections.keep(byIndex, this.#id, noSeries)
     // A copy, because the found series may be the beginning of a much longer array
-    return selections.keep(byIndex, this.#id, { refs: refs.slice(), id: newSelectionId() }, selectionBytes + refs.byteLength)
+    return selections.keep(
+      byIndex,
+      this.#id,
+      { refs: refs.slice(), id: newSelectionId() },
+      selectionBytes + refs.byteLength,
+    )
   }
 }

@@ -1,5 +1,5 @@
-// Finds the values that some series of an index have for a label. Reads either the series or the posting lists of the label's values,
-// whichever is less work.
+// Finds the values that some series of an index have for a label. Reads either the series or the posting lists of the
+// label's values, whichever is less work.
 import { type IndexReader, SeriesEntry } from './reader.ts'
 
 /** Reading a series, or opening a posting list, costs about as much as reading this many entries of a list. */
@@ -12,7 +12,8 @@ export function valuesOfSeries(index: IndexReader, name: string, series: Uint32A
   // The table of version 1 is not sorted
   if (index.version === 1 || !hasShortLists(index, name, series.length)) return valuesInEntries(index, name, series)
   const out: string[] = []
-  for (const [value, offset] of index.table.values(name)) if (intersects(index.postings(offset), series)) out.push(value)
+  for (const [value, offset] of index.table.values(name))
+    if (intersects(index.postings(offset), series)) out.push(value)
   return out
 }
 

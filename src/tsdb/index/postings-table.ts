@@ -1,6 +1,6 @@
-// The postings offset table of an index, which leads from a label pair to its posting list. The table stays in the file.
-// Memory holds the position of every 32nd value of each name, and the page cache the values of names that were listed recently.
-// Tables of version 1 are not sorted, and are kept in memory as a whole.
+// The postings offset table of an index, which leads from a label pair to its posting list. The table stays in the
+// file. Memory holds the position of every 32nd value of each name, and the page cache the values of names that were
+// listed recently. Tables of version 1 are not sorted, and are kept in memory as a whole.
 import { utf8Bytes } from '../../base/bytes.ts'
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { compareBytes, Cursor } from '../block/cursor.ts'
@@ -100,7 +100,10 @@ export class PostingsTable {
     return -1
   }
 
-  /** All values of a name, sorted by their bytes (not in version 1). A list that is too long for the cache is read while it is iterated. */
+  /**
+   * All values of a name, sorted by their bytes (not in version 1). A list that is too long for the cache is read while
+   * it is iterated.
+   */
   values(name: string): Iterable<TableValue> {
     if (this.#unsorted !== null) return this.#unsorted.get(name) ?? []
     const entry = this.#names.get(name)
@@ -135,7 +138,8 @@ function compareNext(cursor: Cursor, wanted: Uint8Array): number {
   const length = cursor.uvarint()
   const { bytes, at } = cursor
   cursor.skip(length)
-  for (let i = 0; i < length && i < wanted.length; i++) if (bytes[at + i] !== wanted[i]) return bytes[at + i]! - wanted[i]!
+  for (let i = 0; i < length && i < wanted.length; i++)
+    if (bytes[at + i] !== wanted[i]) return bytes[at + i]! - wanted[i]!
   return length - wanted.length
 }
 
@@ -143,5 +147,8 @@ const encodedValues = new Map<string, Uint8Array>()
 
 /** A selector looks for the same values in each block, and encoding one takes longer than finding it. */
 function bytesOf(value: string): Uint8Array {
-  return encodedValues.get(value) ?? threadCaches.selections.keep(encodedValues, value, utf8Bytes(value), 200 + 3 * value.length)
+  return (
+    encodedValues.get(value) ??
+    threadCaches.selections.keep(encodedValues, value, utf8Bytes(value), 200 + 3 * value.length)
+  )
 }

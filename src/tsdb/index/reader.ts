@@ -34,7 +34,10 @@ export class SeriesEntry {
   }
 }
 
-/** Shared by all indexes, so that each does not keep its last posting list in memory. It is set and used within one call. */
+/**
+ * Shared by all indexes, so that each does not keep its last posting list in memory. It is set and used within one
+ * call.
+ */
 const sharedCursor = new Cursor()
 
 export class IndexReader {
@@ -110,7 +113,8 @@ export class IndexReader {
     const header = this.#file.seek(sharedCursor, offset, 8)
     const length = header.u32be()
     const count = header.u32be()
-    if (length !== 4 + count * 4) throw corrupt(this.path, offset, `a posting list of ${length} bytes claims ${count} series`)
+    if (length !== 4 + count * 4)
+      throw corrupt(this.path, offset, `a posting list of ${length} bytes claims ${count} series`)
     const cursor = this.#checked(offset + 4, length, 'posting list')
     cursor.skip(4)
     return cursor
@@ -204,11 +208,15 @@ export class IndexReader {
   #readToc(): Toc {
     const start = this.#file.size - tocBytes
     const cursor = this.#checked(start, tocBytes - 4, 'table of contents')
-    const [symbols, series, labelIndices, labelIndicesTable, postings, postingsTable] = Array.from({ length: 6 }, (_, i) => {
-      const offset = cursor.u32be() * 4294967296 + cursor.u32be()
-      if (offset > start) throw corrupt(this.path, start + i * 8, `section ${i} is said to start at ${offset}, behind the end`)
-      return offset
-    }) as [number, number, number, number, number, number]
+    const [symbols, series, labelIndices, labelIndicesTable, postings, postingsTable] = Array.from(
+      { length: 6 },
+      (_, i) => {
+        const offset = cursor.u32be() * 4294967296 + cursor.u32be()
+        if (offset > start)
+          throw corrupt(this.path, start + i * 8, `section ${i} is said to start at ${offset}, behind the end`)
+        return offset
+      },
+    ) as [number, number, number, number, number, number]
     return { symbols, series, labelIndices, labelIndicesTable, postings, postingsTable }
   }
 }

@@ -9,7 +9,10 @@ const entriesPerSeries = 8
 /** Searching a posting list for so many series costs about as much as allocating a copy of it. */
 export const searchedSeriesMax = 64
 
-/** References of the series that pass all matchers, ascending. Uses posting lists, and reads series only if that is cheaper. */
+/**
+ * References of the series that pass all matchers, ascending. Uses posting lists, and reads series only if that is
+ * cheaper.
+ */
 export function selectPostings(index: IndexReader, matchers: readonly CompiledMatcher[]): Uint32Array {
   const lists: { offsets: number[]; count: number }[] = []
   const tests: CompiledMatcher[] = []

@@ -1,6 +1,6 @@
-// The short posting lists of the label pairs that selectors name, decoded. Each shard has its own blocks, so a selector for one series
-// finds nothing in most blocks, although they have each of its pairs. The selectors of a dashboard combine the same few pairs, so with
-// these lists, even a new selector passes such a block without reading its index.
+// The short posting lists of the label pairs that selectors name, decoded. Each shard has its own blocks, so a selector
+// for one series finds nothing in most blocks, although they have each of its pairs. The selectors of a dashboard
+// combine the same few pairs, so with these lists, even a new selector passes such a block without reading its index.
 import { threadCaches } from '../../base/memory/thread-caches.ts'
 import { keyPart } from '../../model/labels.ts'
 import type { Matcher } from '../../model/matcher.ts'
@@ -22,8 +22,15 @@ const common = new Uint32Array(shortListMax)
 /** A query passes the same matchers to one block after the other. */
 let last: Readonly<{ matchers: readonly Matcher[]; pairs: readonly Pair[] }> | null = null
 
-/** The series that pass all matchers, ascending, if short lists alone decide that; otherwise null. The result must not be changed. */
-export function selectByShortLists(index: IndexReader, indexId: string, matchers: readonly Matcher[]): Uint32Array | null {
+/**
+ * The series that pass all matchers, ascending, if short lists alone decide that; otherwise null. The result must not
+ * be changed.
+ */
+export function selectByShortLists(
+  index: IndexReader,
+  indexId: string,
+  matchers: readonly Matcher[],
+): Uint32Array | null {
   let series: Uint32Array | null = null
   let applied = 0
   for (const pair of pairsOf(matchers)) {
@@ -48,7 +55,11 @@ function pairsOf(matchers: readonly Matcher[]): readonly Pair[] {
     .filter(({ kind, value }) => kind === '=' && value !== '')
     .map(({ name, value }) => {
       const key = `${keyPart(name)}\xff${value}`
-      return { name, value, lists: byPair.get(key) ?? threadCaches.selections.keep<Lists>(byPair, key, new Map(), objectBytes) }
+      return {
+        name,
+        value,
+        lists: byPair.get(key) ?? threadCaches.selections.keep<Lists>(byPair, key, new Map(), objectBytes),
+      }
     })
   last = { matchers, pairs }
   return pairs

@@ -1,4 +1,5 @@
-// Sorts the symbols of a new index by an external merge sort, because a block of weeks may have more of them than fit in memory.
+// Sorts the symbols of a new index by an external merge sort, because a block of weeks may have more of them than fit
+// in memory.
 //
 //   idOf ─▶ Map of recent symbols ─(full)─▶ sorted run in the spill ─┐
 //                                           …                        ├─ sort ─▶ one list without duplicates, and the rank of each id
@@ -97,7 +98,8 @@ export class SymbolSorter {
 
 function* entriesOf(run: SpilledList): Generator<RunEntry, undefined> {
   for (const page of run.pages())
-    for (const reader = new ByteReader(page); reader.remaining() > 0;) yield { id: reader.uvarint(), text: reader.raw(reader.uvarint()) }
+    for (const reader = new ByteReader(page); reader.remaining() > 0;)
+      yield { id: reader.uvarint(), text: reader.raw(reader.uvarint()) }
 }
 
 function* merged(runs: readonly SpilledList[]): Generator<RunEntry, undefined> {

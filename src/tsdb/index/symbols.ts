@@ -1,4 +1,5 @@
-// The symbol table of an index. Strings stay in the file. Memory holds the position of every 32nd string, and recently used strings.
+// The symbol table of an index. Strings stay in the file. Memory holds the position of every 32nd string, and recently
+// used strings.
 import type { Cursor } from '../block/cursor.ts'
 import { textOf } from '../block/cursor.ts'
 import { corrupt } from '../block/corrupt.ts'
@@ -65,10 +66,12 @@ export class Symbols {
 
   #read(reference: number): string {
     if (this.#version === 1) {
-      if (reference < this.#start + 4 || reference >= this.#end) throw corrupt(this.#file.path, reference, 'no symbol lies there')
+      if (reference < this.#start + 4 || reference >= this.#end)
+        throw corrupt(this.#file.path, reference, 'no symbol lies there')
       return this.#at(reference, 0, lookAheadBytes)
     }
-    if (reference >= this.count) throw corrupt(this.#file.path, this.#start, `symbol ${reference} of ${this.count} does not exist`)
+    if (reference >= this.count)
+      throw corrupt(this.#file.path, this.#start, `symbol ${reference} of ${this.count} does not exist`)
     const group = Math.floor(reference / stride)
     const start = this.#places[group]!
     return this.#at(this.#start + start, reference % stride, this.#places[group + 1]! - start)
@@ -80,11 +83,15 @@ export class Symbols {
       const bytes = this.#bytes(offset, Math.min(size, this.#end - offset))
       const text = this.#scan(bytes, skip, offset)
       if (text !== null) return text
-      if (offset + bytes.length >= this.#end) throw corrupt(this.#file.path, offset, 'the symbol table ends within a symbol')
+      if (offset + bytes.length >= this.#end)
+        throw corrupt(this.#file.path, offset, 'the symbol table ends within a symbol')
     }
   }
 
-  /** Series refer to symbols in random order. In a table that is much larger than the page cache, each would cost a whole page. */
+  /**
+   * Series refer to symbols in random order. In a table that is much larger than the page cache, each would cost a
+   * whole page.
+   */
   #bytes(offset: number, length: number): Uint8Array {
     const file = this.#file
     if (this.#end - this.#start <= 2 * file.cache.budgetBytes) return file.read(offset, length)

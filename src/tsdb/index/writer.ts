@@ -43,7 +43,10 @@ export class IndexWriter {
   #lastRef = -1
   readonly #chunks = new ByteWriter()
 
-  /** Writes `path`, and `path`.spill temporarily. @param memoryBytes for recent symbols, and as much for the start of the spill. */
+  /**
+   * Writes `path`, and `path`.spill temporarily.
+   * @param memoryBytes for recent symbols, and as much for the start of the spill.
+   */
   constructor(disk: Disk, path: string, memoryBytes = memoryBytesDefault) {
     this.#disk = disk
     this.#path = path
@@ -141,7 +144,8 @@ export class IndexWriter {
       body.range(reader.view, chunksAt, reader.position)
       file.align(seriesAlign)
       const ref = file.position / seriesAlign
-      if (ref > 0xffffffff) throw new PromhiveError('TOO_LARGE', `cannot write ${this.#path}: an index must not exceed 64 GiB`)
+      if (ref > 0xffffffff)
+        throw new PromhiveError('TOO_LARGE', `cannot write ${this.#path}: an index must not exceed 64 GiB`)
       refs[i++] = ref
       file.uvarint(body.length)
       file.startCrc()
@@ -175,7 +179,8 @@ export class IndexWriter {
         }
         if (isPause(i)) yield
       }
-      for (const [name, { values, series }] of gathered) yield* writeName(file, values, series, counts, this.#entriesOfName(name))
+      for (const [name, { values, series }] of gathered)
+        yield* writeName(file, values, series, counts, this.#entriesOfName(name))
     }
   }
 
@@ -204,7 +209,13 @@ function isPause(i: number): boolean {
  * Writes the posting lists of one name, by a counting sort over its values that keeps the order of series.
  * `counts` is zero before and after.
  */
-function* writeName(file: FileWriter, values: Uint32Array, series: Uint32Array, counts: Uint32Array, addEntry: AddTableEntry): Steps {
+function* writeName(
+  file: FileWriter,
+  values: Uint32Array,
+  series: Uint32Array,
+  counts: Uint32Array,
+  addEntry: AddTableEntry,
+): Steps {
   const touched = new Uint32Array(values.length)
   let distinct = 0
   for (const value of values) if (counts[value]!++ === 0) touched[distinct++] = value
@@ -232,7 +243,8 @@ function* writeName(file: FileWriter, values: Uint32Array, series: Uint32Array, 
 
 /** Writes a posting list and returns its offset. */
 function writePostings(file: FileWriter, series: Uint32Array, from: number, count: number): number {
-  if (4 + count * 4 > sectionBytesMax) throw new PromhiveError('TOO_LARGE', `cannot write ${file.path}: a posting list of ${count} series`)
+  if (4 + count * 4 > sectionBytesMax)
+    throw new PromhiveError('TOO_LARGE', `cannot write ${file.path}: a posting list of ${count} series`)
   file.align(4)
   const offset = file.position
   file.u32(4 + count * 4)
@@ -254,7 +266,8 @@ function* writeSection(file: FileWriter, entries: SpilledList, what: string): St
     yield
   }
   const length = file.position - start - 4
-  if (length > sectionBytesMax) throw new PromhiveError('TOO_LARGE', `cannot write ${file.path}: a ${what} of ${length} bytes`)
+  if (length > sectionBytesMax)
+    throw new PromhiveError('TOO_LARGE', `cannot write ${file.path}: a ${what} of ${length} bytes`)
   file.putCrc()
   const bytes = new Uint8Array(4)
   new DataView(bytes.buffer).setUint32(0, length)

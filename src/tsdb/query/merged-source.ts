@@ -27,7 +27,9 @@ export interface SeriesPart {
   readonly isElsewhere?: boolean
   /** True for samples that the storage has yet to receive. Any stored sample with the same time counts instead. */
   readonly isPending?: boolean
-  /** True for series that left the head early. If one returns with a time that it had before, its first sample counts. */
+  /**
+   * True for series that left the head early. If one returns with a time that it had before, its first sample counts.
+   */
   readonly isRetired?: boolean
   /** For a head: the view through which it is read. */
   readonly view?: ReadView | null
@@ -49,25 +51,41 @@ const readLate: HeadReader = (head, series, startMs, endMs, into) => {
 const readTimely: HeadReader = (head, series, startMs, endMs, into, capMs) =>
   readInOrder(head, series, startMs, Math.min(endMs, capMs), into)
 
-/** The head as a part with its present time range, as far as the view shows it. @param only reads only late samples, or only the others. */
-export function headPart(head: Head, { view = null, shards = null }: SourceScope = {}, only?: 'late' | 'timely'): SeriesPart {
+/**
+ * The head as a part with its present time range, as far as the view shows it.
+ * @param only reads only late samples, or only the others.
+ */
+export function headPart(
+  head: Head,
+  { view = null, shards = null }: SourceScope = {},
+  only?: 'late' | 'timely',
+): SeriesPart {
   return {
     minTime: head.minTime,
     maxTime: head.maxTime,
     view,
-    select: (matchers, startMs, endMs, { newestOnly = false, inAnyOrder = false, names = null, countsOnly = false } = {}) => {
+    select: (
+      matchers,
+      startMs,
+      endMs,
+      { newestOnly = false, inAnyOrder = false, names = null, countsOnly = false } = {},
+    ) => {
       const whole = countsOnly ? readCount : newestOnly ? readNewest : readSeries
       const read = only === 'late' ? readLate : only === 'timely' ? readTimely : whole
       const selection = selected(head, matchers, shards, inAnyOrder, only === 'late')
       const { series: found, isInCreationOrder } = selection
       const isKnown = found.length <= knownLabelsMax
-      const allLabels = (index: number): Labels => (isKnown ? head.knownLabels.of(found[index]!) : head.labels(found[index]!))
+      const allLabels = (index: number): Labels =>
+        isKnown ? head.knownLabels.of(found[index]!) : head.labels(found[index]!)
       return {
         length: found.length,
         selectionId: selection.id,
         isInCreationOrder,
         createdUs: (index) => head.created[found[index]!]!,
-        labels: names === null ? allLabels : knownSelections(head).someLabels(selection, names, () => sharedLabels(head, names)),
+        labels:
+          names === null
+            ? allLabels
+            : knownSelections(head).someLabels(selection, names, () => sharedLabels(head, names)),
         idReader: (ids) => (found.length <= fewSeries ? labelIdReader(allLabels, ids) : headIds(head, found, ids)),
         read: (index, into) => {
           into.clear()
@@ -91,7 +109,9 @@ function selected(
   return { series: inAnyOrder ? series : byCreation(head, series), isInCreationOrder: !inAnyOrder, someLabels: null }
 }
 
-/** Gives the labels with these names. Series that have the same ones get the same object, so they can be grouped by it. */
+/**
+ * Gives the labels with these names. Series that have the same ones get the same object, so they can be grouped by it.
+ */
 function sharedLabels(head: Head, names: readonly string[]): (series: number) => Labels {
   const wanted = head.pairs.nameMask(names)
   const found: Labels[] = []
@@ -101,7 +121,8 @@ function sharedLabels(head: Head, names: readonly string[]): (series: number) =>
     pairs.length = 0
     const page = head.labelLists.page(series)
     const start = head.labelLists.start(series) + 1
-    for (let at = start; at < start + page[start - 1]!; at++) if (wanted[head.pairs.nameId(page[at]!)] === 1) pairs.push(page[at]!)
+    for (let at = start; at < start + page[start - 1]!; at++)
+      if (wanted[head.pairs.nameId(page[at]!)] === 1) pairs.push(page[at]!)
     return (found[sets.add(pairs)] ??= head.someLabels(series, wanted))
   }
 }
@@ -121,14 +142,15 @@ function headIds(head: Head, found: Uint32Array, ids: LabelIds): (index: number,
 }
 
 /**
- * Calls `parts` for every select, so that new and compacted blocks are used. Among samples with the same time, that of the last part
- * counts, which must be the one that was first in the log.
+ * Calls `parts` for every select, so that new and compacted blocks are used. Among samples with the same time, that of
+ * the last part counts, which must be the one that was first in the log.
  */
 export function mergedSource(head: Head, parts: () => readonly SeriesPart[], scope: SourceScope = {}): SeriesSource {
   const { view = null, fromMs = -Infinity } = scope
   const select = (query: SelectQuery, compiled: readonly CompiledMatcher[], reservePeak: ReservePeak): PartSet => {
     const { endMs, inAnyOrder } = query
-    const startOf = ({ isElsewhere = false }: SeriesPart): number => (isElsewhere ? query.startMs : Math.max(query.startMs, fromMs))
+    const startOf = ({ isElsewhere = false }: SeriesPart): number =>
+      isElsewhere ? query.startMs : Math.max(query.startMs, fromMs)
     const sets: PartSet[] = []
     let setBytes = 0
     const others = parts().filter((part) => part.minTime <= endMs && part.maxTime >= startOf(part))
@@ -150,7 +172,9 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
       if (part.minTime > endMs || part.maxTime < startMs) continue
       const set = part.select(compiled, startMs, endMs, hints)
       if (set.length > 0) sets.push(set)
-      setBytes += set.length * (startMs <= part.minTime && endMs >= part.maxTime ? selectedBytes.ofWholePart : selectedBytes.ofRange)
+      setBytes +=
+        set.length *
+        (startMs <= part.minTime && endMs >= part.maxTime ? selectedBytes.ofWholePart : selectedBytes.ofRange)
       if (sets.length > 1) reservePeak(setBytes)
     }
     if (sets.length === 0) return emptySet
@@ -171,7 +195,9 @@ export function mergedSource(head: Head, parts: () => readonly SeriesPart[], sco
 
 const emptySet: PartSet = { length: 0, labels: () => [], idReader: () => () => {}, read: () => {} }
 
-/** The memory of a series in the set of one part. For a range within a block, the set also has the place of its chunk. */
+/**
+ * The memory of a series in the set of one part. For a range within a block, the set also has the place of its chunk.
+ */
 const selectedBytes = { ofWholePart: 4, ofRange: 12 }
 
 /** A block's set, read with summaries. Only the kernels for plain floats allow for omitted samples. */
@@ -186,7 +212,10 @@ function summarized(set: PartSet): PartSet {
   }
 }
 
-/** Merges sets that are sorted by time as far as possible. Among samples with the same time, that of the later set counts. */
+/**
+ * Merges sets that are sorted by time as far as possible. Among samples with the same time, that of the later set
+ * counts.
+ */
 function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak: ReservePeak): PartSet {
   const { ids, merged, starts, first, last, next } = seriesUnion(sets, reservePeak)
   let part: SampleColumns | null = null
@@ -198,7 +227,8 @@ function mergeSets(sets: readonly PartSet[], isSummarized: boolean, reservePeak:
     for (let at = first[index]!, s = 0, target = into; ; at = next[at]!, target = part) {
       s = setOf(starts, at, s)
       const set = sets[s]!
-      if (withSummaries && set.readSummary !== undefined) hasSummary = set.readSummary(at - starts[s]!, target) || hasSummary
+      if (withSummaries && set.readSummary !== undefined)
+        hasSummary = set.readSummary(at - starts[s]!, target) || hasSummary
       else set.read(at - starts[s]!, target)
       if (target === part) {
         if (hasSummary && !follows(into, part)) return false
@@ -267,7 +297,10 @@ function follows(earlier: SampleColumns, more: SampleColumns): boolean {
   return earlier.length === 0 || more.length === 0 || more.times[0]! > earlier.times[earlier.length - 1]!
 }
 
-/** Merges the samples of `more` into `into`. They are usually all later; a sample with the same time replaces the one in `into`. */
+/**
+ * Merges the samples of `more` into `into`. They are usually all later; a sample with the same time replaces the one in
+ * `into`.
+ */
 export function mergeInto(into: SampleColumns, more: SampleColumns): void {
   if (more.length === 0) return
   if (follows(into, more)) return appendAll(into, more)

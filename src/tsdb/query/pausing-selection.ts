@@ -1,8 +1,9 @@
 // Lets a selection pause while it tests a pattern on label values, of which there may be millions.
 //
-// During a pause, the worker applies records and serves other requests. Additions do no harm: blocks never change, and the head reads its
-// posting lists after the last pause. But a removal closes blocks, and frees the numbers of series and label pairs for others. The
-// selection is then aborted as soon as the pause ends, before it can read or cache anything, and starts over.
+// During a pause, the worker applies records and serves other requests. Additions do no harm: blocks never change, and
+// the head reads its posting lists after the last pause. But a removal closes blocks, and frees the numbers of series
+// and label pairs for others. The selection is then aborted as soon as the pause ends, before it can read or cache
+// anything, and starts over.
 import type { PartSet } from '../../model/label-ids.ts'
 import { compileMatchers, type CompiledMatcher } from '../../model/matching.ts'
 import type { SelectQuery } from '../../model/samples.ts'

@@ -1,5 +1,6 @@
 // Finds the series that several parts of the data have in common, which takes a read of all their labels.
-// A rule over a day selects the same series from dozens of blocks at each evaluation, so the union of unchanged selections is cached.
+// A rule over a day selects the same series from dozens of blocks at each evaluation, so the union of unchanged
+// selections is cached.
 import { firstCapacity, growTo } from '../../base/grow-column.ts'
 import type { ReservePeak } from '../../base/query-memory/peak.ts'
 import { threadCaches } from '../../base/memory/thread-caches.ts'
@@ -18,7 +19,10 @@ export type SeriesUnion = Readonly<{
   next: Uint32Array
 }>
 
-/** Null for a small union that was needed only once. Most are of panels that nobody opens again, and take more memory than time. */
+/**
+ * Null for a small union that was needed only once. Most are of panels that nobody opens again, and take more memory
+ * than time.
+ */
 const unions = new Map<string, SeriesUnion | null>()
 const smallEntriesMax = 256
 /** The memory of a union's objects, without their content. */
@@ -39,7 +43,15 @@ export function seriesUnion(sets: readonly PartSet[], reservePeak: ReservePeak):
 }
 
 function sizeOf({ ids, merged, starts, first, last, next }: SeriesUnion): number {
-  return unionBytes + ids.sizeBytes + merged.sizeBytes + starts.byteLength + first.byteLength + last.byteLength + next.byteLength
+  return (
+    unionBytes +
+    ids.sizeBytes +
+    merged.sizeBytes +
+    starts.byteLength +
+    first.byteLength +
+    last.byteLength +
+    next.byteLength
+  )
 }
 
 function buildUnion(sets: readonly PartSet[], reservePeak: ReservePeak): SeriesUnion {

@@ -1,4 +1,5 @@
-// Full chunks of a Prometheus head, in chunks_head/. Source: prometheus tsdb/docs/format/head_chunks.md, tsdb/chunks/head_chunks.go.
+// Full chunks of a Prometheus head, in chunks_head/. Source: prometheus tsdb/docs/format/head_chunks.md,
+// tsdb/chunks/head_chunks.go.
 //
 //   ┌ magic 0x0130BC91 <u32> │ version 1 <u8> │ 0 <3 bytes> │ chunks … │ zeros ┐
 //   chunk  ┌ series <u64> │ first ms <i64> │ last ms <i64> │ encoding, 128 = out of order <u8> │ length <uvarint> │ data │ CRC of all that <u32> ┐
@@ -26,7 +27,8 @@ export type HeadChunk = Readonly<{
 
 /**
  * All chunks, file by file, in the order in which they were written.
- * @returns the error that ended the reading, or null. The last file may be empty: Prometheus removes such a file before it begins another.
+ * @returns the error that ended the reading, or null. The last file may be empty: Prometheus removes such a file before
+ * it begins another.
  */
 export function* readHeadChunks(disk: Disk, directory: string): Generator<HeadChunk, PromhiveError | null> {
   const paths = segmentPaths(disk, directory)
@@ -34,7 +36,8 @@ export function* readHeadChunks(disk: Disk, directory: string): Generator<HeadCh
     const bytes = disk.read(path)
     if (path === paths.at(-1) && bytes.every((byte) => byte === 0)) continue
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
-    if (bytes.length < headerBytes || view.getUint32(0) !== magic) return corrupt(path, 0, 'this is not a file of head chunks')
+    if (bytes.length < headerBytes || view.getUint32(0) !== magic)
+      return corrupt(path, 0, 'this is not a file of head chunks')
     if (bytes[4] !== 1) return corrupt(path, 4, `head chunk version ${bytes[4]} is not supported`)
     const cursor = new Cursor()
     cursor.reset(bytes, path, 0)
@@ -50,7 +53,8 @@ export function* readHeadChunks(disk: Disk, directory: string): Generator<HeadCh
       }
       const end = cursor.at
       if (cursor.remaining < 4) return corrupt(path, start, 'the file ends within a chunk')
-      if (cursor.u32be() !== crc32c(bytes, start, end)) return corrupt(path, start, 'checksum of the chunk does not match')
+      if (cursor.u32be() !== crc32c(bytes, start, end))
+        return corrupt(path, start, 'checksum of the chunk does not match')
       yield chunk
     }
   }
@@ -63,7 +67,15 @@ function readChunk(cursor: Cursor, path: string): HeadChunk {
   const maxTime = (cursor.u32be() | 0) * 4294967296 + cursor.u32be()
   const encoding = cursor.u8()
   const bytes = cursor.blob()
-  return { path, ref, minTime, maxTime, encoding: encoding & ~outOfOrderFlag, outOfOrder: (encoding & outOfOrderFlag) !== 0, bytes }
+  return {
+    path,
+    ref,
+    minTime,
+    maxTime,
+    encoding: encoding & ~outOfOrderFlag,
+    outOfOrder: (encoding & outOfOrderFlag) !== 0,
+    bytes,
+  }
 }
 
 function onlyZeros(bytes: Uint8Array, from: number, to: number): boolean {

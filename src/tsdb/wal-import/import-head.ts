@@ -1,5 +1,6 @@
 // Reads the head of a Prometheus: the samples in wal/, chunks_head/ and wbl/ that are not in blocks yet.
-// Used once, when Promhive takes over a data directory, and by the tools that print one. Source: prometheus tsdb/head_wal.go.
+// Used once, when Promhive takes over a data directory, and by the tools that print one. Source: prometheus
+// tsdb/head_wal.go.
 //
 //   pass 1   wal: series, deletions, metadata      ─▶ labels by reference
 //   pass 2   chunks_head, then wal                 ─▶ samples, per series in time order
@@ -34,7 +35,10 @@ export type HeadImport = Readonly<{
   exemplars: number
   /** Number of samples, from `fromMs` on, whose series the log does not know, so that their labels are lost. */
   orphans: number
-  /** Files that could only be read up to a point; usually a record was cut off by a crash. Everything before that point was read. */
+  /**
+   * Files that could only be read up to a point; usually a record was cut off by a crash. Everything before that point
+   * was read.
+   */
   damages: readonly PromhiveError[]
 }>
 
@@ -42,9 +46,8 @@ export type ImportOptions = Readonly<{
   /** Leaves out earlier samples, because they are in blocks. Does not apply to late samples. */
   fromMs?: number
   /**
-   * Passes samples in slices of this length, oldest first, for sinks that refuse samples that are too old compared with others.
-   * Late samples come last, in one slice.
-   * All files are read again for each slice. Default: one slice.
+   * Passes samples in slices of this length, oldest first, for sinks that refuse samples that are too old compared with
+   * others. Late samples come last, in one slice. All files are read again for each slice. Default: one slice.
    */
   sliceMs?: number
 }>
@@ -69,7 +72,8 @@ export function* importHead(
   yield* replay(source, log, numbers)
   let start = options.fromMs ?? -Infinity
   if (options.sliceMs !== undefined) {
-    for (const { minTime, maxTime, outOfOrder } of headChunks(source, chunkDirectory)) if (!outOfOrder) numbers.see(minTime, maxTime)
+    for (const { minTime, maxTime, outOfOrder } of headChunks(source, chunkDirectory))
+      if (!outOfOrder) numbers.see(minTime, maxTime)
     start = Math.max(start, numbers.minTime)
   }
 
@@ -127,7 +131,11 @@ function* replay(source: Source, segments: readonly string[], sink: RecordSink):
   }
 }
 
-function* replayed({ disk, decompress, damages }: Source, segments: readonly string[], sink: RecordSink): Generator<void> {
+function* replayed(
+  { disk, decompress, damages }: Source,
+  segments: readonly string[],
+  sink: RecordSink,
+): Generator<void> {
   const records = readLog(disk, segments, decompress)
   let unknownIn = ''
   for (let next = records.next(); ; next = records.next()) {
@@ -139,7 +147,8 @@ function* replayed({ disk, decompress, damages }: Source, segments: readonly str
     try {
       const unknown = readRecord(bytes, sink)
       // One report for each segment is enough, because the log of a future Prometheus may have many such records
-      if (unknown !== null && unknownIn !== path) damages.push(corrupt(path, offset, `records of the unknown type ${unknown} are skipped`))
+      if (unknown !== null && unknownIn !== path)
+        damages.push(corrupt(path, offset, `records of the unknown type ${unknown} are skipped`))
       if (unknown !== null) unknownIn = path
     } catch (thrown) {
       damages.push(asDamage(path, thrown))
@@ -193,7 +202,8 @@ class SeriesNumbers implements RecordSink {
   deletion(ref: number, minTime: number, maxTime: number): void {
     const series = this.#byRef.get(ref)
     if (minTime === -Infinity && maxTime === Infinity) this.#evicted.add(ref)
-    else if (series !== undefined) this.#deleted.set(series, withInterval(this.#deleted.get(series) ?? [], { minTime, maxTime }))
+    else if (series !== undefined)
+      this.#deleted.set(series, withInterval(this.#deleted.get(series) ?? [], { minTime, maxTime }))
   }
   metadata(ref: number, metadata: Metadata): void {
     const number = this.#byRef.get(ref)

@@ -1,4 +1,5 @@
-// Records of a Prometheus write-ahead log: wal/, its checkpoints, and wbl/. Source: prometheus tsdb/docs/format/wal.md, tsdb/wlog.
+// Records of a Prometheus write-ahead log: wal/, its checkpoints, and wbl/. Source: prometheus tsdb/docs/format/wal.md,
+// tsdb/wlog.
 //
 //   segment   pages of 32 KiB, each ┌ fragments … │ 0 up to the page's end ┐
 //   fragment  ┌ type <3 bits>, 8 snappy, 16 zstd <u8> │ length <u16 BE> │ CRC32C <u32 BE> │ data ┐   types: 1 whole, 2 first, 3 middle, 4 last
@@ -34,10 +35,14 @@ export function segmentPaths(disk: Disk, directory: string, from = 0): string[] 
 
 /** The segments that describe the present state: those of the last checkpoint, then all later ones. */
 export function logSegments(disk: Disk, directory: string): string[] {
-  const checkpoints = disk.list(directory).flatMap((name) => (/^checkpoint\.\d+$/.test(name) ? [Number(name.slice(11))] : []))
+  const checkpoints = disk
+    .list(directory)
+    .flatMap((name) => (/^checkpoint\.\d+$/.test(name) ? [Number(name.slice(11))] : []))
   if (checkpoints.length === 0) return segmentPaths(disk, directory)
   const last = largest(checkpoints)
-  const name = disk.list(directory).find((entry) => /^checkpoint\.\d+$/.test(entry) && Number(entry.slice(11)) === last)!
+  const name = disk
+    .list(directory)
+    .find((entry) => /^checkpoint\.\d+$/.test(entry) && Number(entry.slice(11)) === last)!
   return [...segmentPaths(disk, `${directory}/${name}`), ...segmentPaths(disk, directory, last + 1)]
 }
 
@@ -53,9 +58,9 @@ export function missingSegments(segments: readonly string[]): LogDamage[] {
 }
 
 /**
- * Detects a segment of a checkpoint that was cut off. Segments of checkpoints are closed before the checkpoint gets its name, which fills
- * up their last page. Like Prometheus, the caller then reads what is left of the segment, and the log behind it.
- * Returns null if the segment is whole.
+ * Detects a segment of a checkpoint that was cut off. Segments of checkpoints are closed before the checkpoint gets its
+ * name, which fills up their last page. Like Prometheus, the caller then reads what is left of the segment, and the log
+ * behind it. Returns null if the segment is whole.
  */
 export function checkpointCut(disk: Disk, path: string): LogDamage | null {
   const { sizeBytes } = disk.stat(path)
@@ -71,7 +76,11 @@ export type LogEntry = Readonly<{ path: string; offset: number; bytes: Uint8Arra
  * @returns the error that ended the reading, or else a cut that did not end it, or null.
  *   A segment that ends after a whole record is not damaged.
  */
-export function* readLog(disk: Disk, segments: readonly string[], decompress: Decompressors): Generator<LogEntry, LogDamage | null> {
+export function* readLog(
+  disk: Disk,
+  segments: readonly string[],
+  decompress: Decompressors,
+): Generator<LogEntry, LogDamage | null> {
   let cut: LogDamage | null = null
   for (const path of segments) {
     const damage = yield* readSegment(path, disk.read(path), decompress, (found) => (cut ??= found))
@@ -95,7 +104,8 @@ function* readSegment(
     const type = head & 7
     if (type === fragment.end) {
       const pageEnd = Math.min(bytes.length, (Math.floor(at / pageBytes) + 1) * pageBytes)
-      for (let i = at; i < pageEnd; i++) if (bytes[i] !== 0) return corrupt(path, i, 'a byte in the padding of a page is not zero')
+      for (let i = at; i < pageEnd; i++)
+        if (bytes[i] !== 0) return corrupt(path, i, 'a byte in the padding of a page is not zero')
       at = pageEnd
       continue
     }
@@ -107,7 +117,8 @@ function* readSegment(
     let body = bytes.subarray(at, at + length)
     const isCut = body.length < length
     if (isCut) {
-      // Prometheus fills the last page with zeros, so a record that has lost only zeros is whole, and the next segments are read
+      // Prometheus fills the last page with zeros, so a record that has lost only zeros is whole, and the next segments
+      // are read
       body = new Uint8Array(length)
       body.set(bytes.subarray(at))
     }
@@ -115,11 +126,13 @@ function* readSegment(
     if (crc32c(body) !== stored) return corrupt(path, start, why)
     if (isCut) onCut(corrupt(path, start, why))
     const begins = type === fragment.whole || type === fragment.first
-    if (type > fragment.last || begins !== (parts.length === 0)) return corrupt(path, start, `a fragment of type ${type} out of place`)
+    if (type > fragment.last || begins !== (parts.length === 0))
+      return corrupt(path, start, `a fragment of type ${type} out of place`)
     parts.push(body)
     partBytes += length
     at += length
-    if (partBytes > limits.remoteWriteDecompressedBytesMax) return corrupt(path, start, `a record of more than ${partBytes} bytes`)
+    if (partBytes > limits.remoteWriteDecompressedBytesMax)
+      return corrupt(path, start, `a record of more than ${partBytes} bytes`)
     if (type === fragment.first || type === fragment.middle) continue
     let record: Uint8Array
     try {

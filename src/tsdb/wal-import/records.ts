@@ -1,9 +1,11 @@
-// Decodes the records of a Prometheus log. Source: prometheus tsdb/docs/format/wal.md, tsdb/record/record.go. Numbers are big-endian.
+// Decodes the records of a Prometheus log. Source: prometheus tsdb/docs/format/wal.md, tsdb/record/record.go. Numbers
+// are big-endian.
 //
 //   1 series   2, 11 floats   3 deletions   4 exemplars   5 markers (wbl)   6 metadata   7, 9, 12 integer histograms   8, 10, 13 float histograms
 //
-// Types 2, 4 and 7–10 begin with a series and a time, to which all entries are relative. Types 11–13 have only varints, a series that is
-// relative to the previous entry, and a start time for each entry: marker 0 none, 1 the same as before, 2 relative to the first.
+// Types 2, 4 and 7–10 begin with a series and a time, to which all entries are relative. Types 11–13 have only varints,
+// a series that is relative to the previous entry, and a start time for each entry: marker 0 none, 1 the same as
+// before, 2 relative to the first.
 import { ByteReader } from '../../base/bytes.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import { customBucketsSchema, type CounterReset, type Histogram, type Span } from '../../model/histogram.ts'
@@ -96,7 +98,10 @@ class RecordReader extends ByteReader {
   count(): number {
     const count = this.uvarint()
     if (count > this.remaining() || count > entriesMax) {
-      throw new PromhiveError('DECODE', `cannot decode record: ${count} entries in ${this.remaining()} bytes at offset ${this.position}`)
+      throw new PromhiveError(
+        'DECODE',
+        `cannot decode record: ${count} entries in ${this.remaining()} bytes at offset ${this.position}`,
+      )
     }
     return count
   }

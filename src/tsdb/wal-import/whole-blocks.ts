@@ -19,18 +19,25 @@ const seriesLookedAt = 32
  * Prometheus marks blocks of late samples, but the mark is lost when it merges two of them.
  * So if the newest block lacks many samples that the head has for its time, it is treated as such a block.
  */
-export function wholeBlocks(disk: Disk, dataDirectory: string, decompress: Decompressors, blocks: readonly BlockReader[]): BlockReader[] {
+export function wholeBlocks(
+  disk: Disk,
+  dataDirectory: string,
+  decompress: Decompressors,
+  blocks: readonly BlockReader[],
+): BlockReader[] {
   const whole = blocks.filter(({ meta }) => !isPartOfWindow(meta)).sort((a, b) => a.meta.maxTime - b.meta.maxTime)
   for (;;) {
     const newest = whole.at(-1)
     if (newest === undefined || newest.meta.compaction.parents.length === 0) return whole
-    if (whole.at(-2)?.meta.maxTime === newest.meta.maxTime || !lacksHead(newest, disk, dataDirectory, decompress)) return whole
+    if (whole.at(-2)?.meta.maxTime === newest.meta.maxTime || !lacksHead(newest, disk, dataDirectory, decompress))
+      return whole
     whole.pop()
   }
 }
 
 /**
- * True if more than a fourth of the head's samples for the time of the block are not in it. Some may be missing because they were refused.
+ * True if more than a fourth of the head's samples for the time of the block are not in it. Some may be missing because
+ * they were refused.
  */
 function lacksHead(block: BlockReader, disk: Disk, dataDirectory: string, decompress: Decompressors): boolean {
   const { minTime, maxTime } = block.meta

@@ -5,12 +5,19 @@ import { Button, LinkButton } from '../design/button.tsx'
 import { useLater } from '../navigation/later.ts'
 import { webLink, type LabelSet } from '../text.ts'
 
-type Props = Readonly<{ labels: LabelSet; isSmall?: boolean; /** Called when the dialog is closed. */ changed: () => void }>
+type Props = Readonly<{
+  labels: LabelSet
+  isSmall?: boolean
+  /** Called when the dialog is closed. */ changed: () => void
+}>
 
 export function SilenceButton({ labels, isSmall, changed }: Props) {
   // The dialog keeps the labels for which it was opened, even if those of a group change meanwhile
   const [chosen, setChosen] = useState<LabelSet | null>(null)
-  const Dialog = useLater(chosen !== null, async () => (await import('../pages/silences/silence-dialog.tsx')).SilenceDialog)
+  const Dialog = useLater(
+    chosen !== null,
+    async () => (await import('../pages/silences/silence-dialog.tsx')).SilenceDialog,
+  )
   return (
     <>
       <Button icon={BellOff} label="Silence" data-action="silence" isSmall={isSmall} onClick={() => setChosen(labels)}>

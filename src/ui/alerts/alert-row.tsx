@@ -1,4 +1,5 @@
-// The layout of lists of alerts: state, subject, receivers, age and actions in columns, or below each other in a narrow container.
+// The layout of lists of alerts: state, subject, receivers, age and actions in columns, or below each other in a narrow
+// container.
 import { BellOff, Send, UserCheck } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { classes } from '../design/classes.ts'
@@ -14,7 +15,10 @@ import { summaryTextOf, type Fate, type SentAlert } from './alerts-of-alertmanag
 import { isUsualSeverity, levelOf } from './severity.ts'
 
 /** @param isFlush without a frame, for a list within a card. */
-export const AlertList = ({ isFlush = false, children }: Readonly<{ isFlush?: boolean; children: ComponentChildren }>) => (
+export const AlertList = ({
+  isFlush = false,
+  children,
+}: Readonly<{ isFlush?: boolean; children: ComponentChildren }>) => (
   <div class={styles.container}>
     <List class={classes(styles.list, isFlush && styles.flush)}>{children}</List>
   </div>
@@ -62,7 +66,17 @@ type Props = Readonly<{
   isNested?: boolean
 }>
 
-export const AlertRow = ({ status, title, summary, children, delivery, sinceMs, value, actions, isNested = false }: Props) => (
+export const AlertRow = ({
+  status,
+  title,
+  summary,
+  children,
+  delivery,
+  sinceMs,
+  value,
+  actions,
+  isNested = false,
+}: Props) => (
   <li class={classes(styles.row, isNested && styles.nested)} data-state={kindOf(status)}>
     <AlertState {...status} />
     <div class={styles.subject}>
@@ -73,7 +87,10 @@ export const AlertRow = ({ status, title, summary, children, delivery, sinceMs, 
     </div>
     <div class={styles.delivery}>{delivery}</div>
     <div class={styles.since}>
-      <time dateTime={new Date(sinceMs).toISOString()} title={`${capitalized(status.state)} since ${timeText(sinceMs)}`}>
+      <time
+        dateTime={new Date(sinceMs).toISOString()}
+        title={`${capitalized(status.state)} since ${timeText(sinceMs)}`}
+      >
         {status.state} for {roughly(Math.max(1_000, nowMs() - sinceMs))}
       </time>
       {value !== undefined && <span>value {value}</span>}
@@ -102,7 +119,11 @@ export function Suppression({ alert, known }: Readonly<{ alert: SentAlert; known
   return (
     <span class={styles.note}>
       <Icon of={acknowledgementOfAlert(alert, known.silences) === null ? BellOff : UserCheck} />
-      {id === undefined ? <span>{text}</span> : <a href={`silences?${new URLSearchParams({ id }).toString()}`}>{text}</a>}
+      {id === undefined ? (
+        <span>{text}</span>
+      ) : (
+        <a href={`silences?${new URLSearchParams({ id }).toString()}`}>{text}</a>
+      )}
     </span>
   )
 }

@@ -11,10 +11,16 @@ export type SentAlert = Readonly<{
   fingerprint: string
   generatorURL?: string
   receivers: readonly Readonly<{ name: string }>[]
-  status: Readonly<{ state: string; silencedBy: readonly string[]; inhibitedBy: readonly string[]; mutedBy: readonly string[] }>
+  status: Readonly<{
+    state: string
+    silencedBy: readonly string[]
+    inhibitedBy: readonly string[]
+    mutedBy: readonly string[]
+  }>
 }>
 
-export const summaryTextOf = (annotations: LabelSet): string => annotations['summary'] ?? annotations['description'] ?? ''
+export const summaryTextOf = (annotations: LabelSet): string =>
+  annotations['summary'] ?? annotations['description'] ?? ''
 
 export const fates = ['active', 'silenced', 'inhibited', 'muted'] as const
 export type Fate = (typeof fates)[number]
@@ -25,7 +31,11 @@ export function fateOf({ status }: SentAlert): Fate {
   return status.mutedBy.length > 0 ? 'muted' : 'active'
 }
 
-export type SentGroup = Readonly<{ alerts: readonly SentAlert[]; labels: LabelSet; receiver: Readonly<{ name: string }> }>
+export type SentGroup = Readonly<{
+  alerts: readonly SentAlert[]
+  labels: LabelSet
+  receiver: Readonly<{ name: string }>
+}>
 
 /** All alerts without duplicates. Time intervals mute groups, so an alert counts as muted if all of its groups are. */
 export function alertsOf(groups: readonly SentGroup[]): readonly SentAlert[] {
@@ -38,7 +48,9 @@ export function alertsOf(groups: readonly SentGroup[]): readonly SentAlert[] {
 /** Groups the same alerts by the values of these labels. */
 export function regrouped(groups: readonly SentGroup[], names: readonly string[]): readonly SentGroup[] {
   const sharing = Map.groupBy(alertsOf(groups), ({ labels }) =>
-    JSON.stringify(Object.fromEntries(names.flatMap((name) => (labels[name] === undefined ? [] : [[name, labels[name]]])))),
+    JSON.stringify(
+      Object.fromEntries(names.flatMap((name) => (labels[name] === undefined ? [] : [[name, labels[name]]]))),
+    ),
   )
   return Array.from(sharing, ([labels, alerts]) => ({
     alerts,
@@ -50,7 +62,9 @@ export function regrouped(groups: readonly SentGroup[], names: readonly string[]
 /** Parameters for the history, to find notifications that failed. */
 export const deliveries: Parameters = { decision: ['sent', 'failed'] }
 
-/** A receiver that cannot be reached. `since` is the time of its first failure after its last successful notification. */
+/**
+ * A receiver that cannot be reached. `since` is the time of its first failure after its last successful notification.
+ */
 export type DeadReceiver = Readonly<{
   receiver: string
   why: string
@@ -75,8 +89,8 @@ export function deadReceivers(history: HistoryResponse | undefined): readonly De
 }
 
 /**
- * By the fingerprint of an alert: its last notification, if that failed. Receivers that cannot be reached are left out, because they are
- * reported once for all alerts.
+ * By the fingerprint of an alert: its last notification, if that failed. Receivers that cannot be reached are left out,
+ * because they are reported once for all alerts.
  */
 export function lostMessages(history: HistoryResponse | undefined): ReadonlyMap<string, DecisionResponse> {
   const dead = new Set(deadReceivers(history).map(({ receiver }) => receiver))
@@ -96,13 +110,19 @@ export function notificationTimes(history: HistoryResponse | undefined): Readonl
   const times = new Map<string, number>()
   for (const { decision, at, lastAt = at, alerts } of history?.decisions ?? []) {
     if (decision !== 'sent') continue
-    for (const { fingerprint } of alerts) times.set(fingerprint, Math.max(times.get(fingerprint) ?? 0, Date.parse(lastAt)))
+    for (const { fingerprint } of alerts)
+      times.set(fingerprint, Math.max(times.get(fingerprint) ?? 0, Date.parse(lastAt)))
   }
   return times
 }
 
-/** Finds an alert in the Alertmanager, where it may have additional external labels. Fast, because there may be thousands of alerts. */
-export function finderOf<T extends Readonly<{ labels: LabelSet }>>(sent: readonly T[]): (labels: LabelSet) => T | undefined {
+/**
+ * Finds an alert in the Alertmanager, where it may have additional external labels. Fast, because there may be
+ * thousands of alerts.
+ */
+export function finderOf<T extends Readonly<{ labels: LabelSet }>>(
+  sent: readonly T[],
+): (labels: LabelSet) => T | undefined {
   /** Alerts by their label names, then by their values. Alerts of the same rule usually have the same names. */
   const known = new Map<string, Map<string, T>>()
   // Of several alerts that have the wanted labels, the one with the fewest others is added last, and wins

@@ -39,10 +39,19 @@ export const wordOf = (decision: string): string => kindOf(decision)[0]
 const lastMsOf = ({ at, lastAt = at }: DecisionResponse): number => Date.parse(lastAt)
 
 /** By the times that the rows show, which for a repeated decision is its last. @param decisions the oldest first. */
-export const newestFirst = (decisions: readonly DecisionResponse[]) => decisions.toReversed().sort((a, b) => lastMsOf(b) - lastMsOf(a))
+export const newestFirst = (decisions: readonly DecisionResponse[]) =>
+  decisions.toReversed().sort((a, b) => lastMsOf(b) - lastMsOf(a))
 
 /** @param names whether each row names its alerts. */
-export function DecisionList({ decisions, known, names }: { decisions: readonly DecisionResponse[]; known: Known; names: boolean }) {
+export function DecisionList({
+  decisions,
+  known,
+  names,
+}: {
+  decisions: readonly DecisionResponse[]
+  known: Known
+  names: boolean
+}) {
   return (
     <div class={styles.container} data-names={names || undefined}>
       {names && decisions.length > 0 && (
@@ -84,7 +93,10 @@ function Reason({ decision: { decision, why = '' }, known }: { decision: Decisio
   if (decision === 'silenced') {
     return why.split(', ').map((id, i) => {
       const silence = known.silences.find((one) => one.id === id)
-      return [i > 0 && ', ', <a href={`silences?id=${id}`}>{silence === undefined ? `silence ${id.slice(0, 8)}` : silenceText(silence)}</a>]
+      return [
+        i > 0 && ', ',
+        <a href={`silences?id=${id}`}>{silence === undefined ? `silence ${id.slice(0, 8)}` : silenceText(silence)}</a>,
+      ]
     })
   }
   if (decision === 'inhibited') {
@@ -109,7 +121,11 @@ function AlertNames({ decision: { alerts, alertsLeftOut = 0 } }: { decision: Dec
         {names.slice(0, 3).join(', ')}
         {names.length > 3 && ' …'}
       </b>{' '}
-      {count === 1 && alerts[0] ? <Labels labels={alerts[0].labels} without={['alertname']} /> : <span class="quiet">{count} alerts</span>}
+      {count === 1 && alerts[0] ? (
+        <Labels labels={alerts[0].labels} without={['alertname']} />
+      ) : (
+        <span class="quiet">{count} alerts</span>
+      )}
     </span>
   )
 }

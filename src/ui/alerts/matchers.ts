@@ -1,13 +1,18 @@
-// Parses matchers as users type them: `{alertname="Down", instance=~"a.*"}`, with or without braces, or one on each line.
+// Parses matchers as users type them: `{alertname="Down", instance=~"a.*"}`, with or without braces, or one on each
+// line.
 
 export type Matcher = Readonly<{ name: string; value: string; isRegex: boolean; isEqual: boolean }>
 
 /** Null if the text is not a list of matchers. */
 export function readMatchers(text: string): readonly Matcher[] | null {
-  let rest = text.trim().replace(/^\{(.*)\}$/s, '$1').trim() // prettier-ignore
+  let rest = text
+    .trim()
+    .replace(/^\{(.*)\}$/s, '$1')
+    .trim()
   const matchers: Matcher[] = []
   while (rest !== '') {
-    const found = /^("(?:[^"\\]|\\.)*"|[^\s=!~,"{}]+)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|[^\s,"{}]*)\s*(?:[,\n]\s*|$)/s.exec(rest)
+    const found =
+      /^("(?:[^"\\]|\\.)*"|[^\s=!~,"{}]+)\s*(=~|!~|!=|=)\s*("(?:[^"\\]|\\.)*"|[^\s,"{}]*)\s*(?:[,\n]\s*|$)/s.exec(rest)
     if (found === null) return null
     const [whole, name, kind, value] = found as unknown as readonly [string, string, string, string]
     const plainName = unquoted(name)
@@ -22,7 +27,9 @@ export function readMatchers(text: string): readonly Matcher[] | null {
 function unquoted(text: string): string | null {
   if (!text.startsWith('"')) return text
   // As in Alertmanager, a backslash that begins no escape sequence stands for itself: `"10\.0\..*"`
-  const escaped = text.replace(/\\(["\\/bfnrt]|u[\da-fA-F]{4})?/g, (whole, known?: string) => (known === undefined ? '\\\\' : whole))
+  const escaped = text.replace(/\\(["\\/bfnrt]|u[\da-fA-F]{4})?/g, (whole, known?: string) =>
+    known === undefined ? '\\\\' : whole,
+  )
   try {
     return JSON.parse(escaped.replaceAll('\n', '\\n')) as string
   } catch {
@@ -30,7 +37,8 @@ function unquoted(text: string): string | null {
   }
 }
 
-export const operatorOf = ({ isRegex, isEqual }: Matcher): string => `${isEqual ? '=' : '!'}${isRegex ? '~' : isEqual ? '' : '='}`
+export const operatorOf = ({ isRegex, isEqual }: Matcher): string =>
+  `${isEqual ? '=' : '!'}${isRegex ? '~' : isEqual ? '' : '='}`
 
 function printed(matcher: Matcher, plainName: RegExp): string {
   const { name, value } = matcher

@@ -2,10 +2,15 @@
 import type { LabelSet } from '../text.ts'
 
 /** Names from the worst to the least severity. Unknown names rank between warnings and lower severities. */
-const severities = [/^(critical|page|disaster|emergency|fatal)$/i, /^(error|high|major)$/i, /^(warning|warn|medium|minor)$/i]
+const severities = [
+  /^(critical|page|disaster|emergency|fatal)$/i,
+  /^(error|high|major)$/i,
+  /^(warning|warn|medium|minor)$/i,
+]
 const harmless = /^(info|low|none|debug)$/i
 
-export const isUsualSeverity = (severity: string): boolean => [...severities, harmless].some((pattern) => pattern.test(severity))
+export const isUsualSeverity = (severity: string): boolean =>
+  [...severities, harmless].some((pattern) => pattern.test(severity))
 
 /** 0 for the worst, 5 for the least. */
 export function rankOf(labels: LabelSet): number {

@@ -1,4 +1,5 @@
-// Copies text to the clipboard. On pages without TLS, browsers do not allow the clipboard API, but an older function still works.
+// Copies text to the clipboard. On pages without TLS, browsers do not allow the clipboard API, but an older function
+// still works.
 
 /** Returns whether the text was copied. */
 export async function copyText(text: string): Promise<boolean> {

@@ -21,8 +21,8 @@ export function keepDraft(key: string, text: string | null): void {
 }
 
 /**
- * The fields of a form, which survive a reload. Only changed fields are stored, so the others follow `initial`, which somebody else may
- * have changed meanwhile. Call `discard` when the form is sent or cancelled.
+ * The fields of a form, which survive a reload. Only changed fields are stored, so the others follow `initial`, which
+ * somebody else may have changed meanwhile. Call `discard` when the form is sent or cancelled.
  */
 export function useForm<T extends object>(
   key: string,

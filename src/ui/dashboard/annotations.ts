@@ -54,30 +54,57 @@ export function useAnnotations(
     const queryInterval = inExpression(annotation.interval, scope) || '1m'
     const steps = stepsOf({ rangeMs, points, panelInterval: '', queryInterval, factor: 1, scrapeMs })
     const expr = filtered(inExpression(annotation.expr, { ...scope, ...stepVariables(steps, rangeMs) }), scope)
-    const [start, end] = [shown.startMs, shown.endMs].map((ms) => Math.floor(ms / steps.stepMs) * steps.stepMs) as [number, number]
-    return { annotation, stepMs: steps.stepMs, parameters: { query: expr, start: String(start / 1000), end: String(end / 1000), step: String(steps.stepMs / 1000), limit: String(marksMax) } } // prettier-ignore
+    const [start, end] = [shown.startMs, shown.endMs].map((ms) => Math.floor(ms / steps.stepMs) * steps.stepMs) as [
+      number,
+      number,
+    ]
+    return {
+      annotation,
+      stepMs: steps.stepMs,
+      parameters: {
+        query: expr,
+        start: String(start / 1000),
+        end: String(end / 1000),
+        step: String(steps.stepMs / 1000),
+        limit: String(marksMax),
+      },
+    }
   })
   const load = (signal: AbortSignal) =>
     Promise.all(
       requests.map(async ({ annotation, stepMs, parameters }): Promise<AnnotationMarks> => {
         try {
           const { data, warnings } = await callApi<SeriesData>('api/v1/query_range', parameters, signal)
-          const words = { ...annotation, title: readable(annotation.title, scope), text: readable(annotation.text, scope) }
-          return { annotation, marks: marksOf(words, data.result, stepMs).slice(0, marksMax), problem: gapsIn(warnings).join(' ') }
+          const words = {
+            ...annotation,
+            title: readable(annotation.title, scope),
+            text: readable(annotation.text, scope),
+          }
+          return {
+            annotation,
+            marks: marksOf(words, data.result, stepMs).slice(0, marksMax),
+            problem: gapsIn(warnings).join(' '),
+          }
         } catch (thrown) {
           return { annotation, marks: [], problem: messageOf(thrown) }
         }
       }),
     )
   const key = requests.length === 0 ? null : JSON.stringify(requests.map(({ parameters }) => parameters.query))
-  return useLoad(key, load, { tick: JSON.stringify(requests.map(({ parameters }) => parameters)) }).answer ?? noAnnotations
+  return (
+    useLoad(key, load, { tick: JSON.stringify(requests.map(({ parameters }) => parameters)) }).answer ?? noAnnotations
+  )
 }
 
 const noAnnotations: readonly AnnotationMarks[] = []
 const none: readonly Mark[] = []
 
 /** The marks of one panel. Returns the same list as long as nothing changes. */
-export const useMarksOfPanel = (all: readonly AnnotationMarks[], id: number, happened: readonly Mark[]): readonly Mark[] =>
+export const useMarksOfPanel = (
+  all: readonly AnnotationMarks[],
+  id: number,
+  happened: readonly Mark[],
+): readonly Mark[] =>
   useMemo(() => {
     const own = all.flatMap(({ annotation: { panels }, marks }) =>
       panels === null || panels.ids.includes(id) !== panels.isExcluded ? marks : none,

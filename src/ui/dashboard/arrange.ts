@@ -1,4 +1,5 @@
-// Arranges the panels of a dashboard. Repeated panels are copied for each value of their variable, and overlapping panels are moved.
+// Arranges the panels of a dashboard. Repeated panels are copied for each value of their variable, and overlapping
+// panels are moved.
 import { compacted, gridColumns, type Place } from '../../../protocols/http/dashboard-grid.ts'
 import type { PanelData } from '../../../protocols/http/dashboards.ts'
 import { largest } from '../graphs/extremes.ts'
@@ -74,7 +75,14 @@ export function arranged(
       count += placed.length
       const height = Math.max(0, largest(placed.map(({ place: [, y, , h] }) => y + h)))
       if (placed.length > 0 || (group.row !== null && !isCut))
-        sections.push({ key: `${group.at}${copy.key}`, index: group.index, row: group.row, scope: copy.scope, panels: placed, height })
+        sections.push({
+          key: `${group.at}${copy.key}`,
+          index: group.index,
+          row: group.row,
+          scope: copy.scope,
+          panels: placed,
+          height,
+        })
       for (const inner of group.inner) add(inner, copy)
     }
   }

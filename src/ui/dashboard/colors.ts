@@ -18,7 +18,8 @@ export const palettes: Readonly<Record<Theme, readonly string[]>> = {
 /** Share of black or white in a shade. */
 const shades: Readonly<Record<string, number>> = { dark: -0.35, 'semi-dark': -0.18, light: 0.25, 'super-light': 0.5 }
 
-const mixed = (a: Rgb, b: Rgb, share: number): Rgb => [0, 1, 2].map((i) => Math.round(a[i]! + (b[i]! - a[i]!) * share)) as unknown as Rgb
+const mixed = (a: Rgb, b: Rgb, share: number): Rgb =>
+  [0, 1, 2].map((i) => Math.round(a[i]! + (b[i]! - a[i]!) * share)) as unknown as Rgb
 const hexOf = (rgb: Rgb): string => `#${rgb.map((part) => part.toString(16).padStart(2, '0')).join('')}`
 
 /** Null if the text is not a colour. `transparent` is not one either. */
@@ -35,7 +36,9 @@ export function readColor(text: string, theme: Theme = 'light'): Rgb | null {
     return [0, 2, 4].map((at) => parseInt(long.slice(at, at + 2), 16)) as unknown as Rgb
   }
   const parts = /^rgba?\(\s*([\d.]+)[\s,]+([\d.]+)[\s,]+([\d.]+)/.exec(text)
-  return parts === null ? null : (parts.slice(1, 4).map((part) => Math.min(255, Math.round(Number(part)))) as unknown as Rgb)
+  return parts === null
+    ? null
+    : (parts.slice(1, 4).map((part) => Math.min(255, Math.round(Number(part)))) as unknown as Rgb)
 }
 
 function luminance(rgb: Rgb): number {

@@ -1,4 +1,5 @@
-// Whether a row, tab or panel is shown. Grafana's new format makes that depend on variables and on the length of the time range.
+// Whether a row, tab or panel is shown. Grafana's new format makes that depend on variables and on the length of the
+// time range.
 import type { ConditionData } from '../../../protocols/http/dashboards.ts'
 import { durationMs } from '../time/times.ts'
 import { compile, isQuick } from './patterns/patterns.ts'
@@ -10,7 +11,8 @@ function isMet({ kind, variable, value, isNegated }: ConditionData['rules'][numb
   const held = scope[variable]
   if (typeof held !== 'object') return null
   const values = held.chosen.length === 0 ? [''] : valuesOf(held)
-  if (kind === 'equals') return (values.includes(value) || (held.chosen[0] === allValue && /^(\$__)?all$/i.test(value))) !== isNegated
+  if (kind === 'equals')
+    return (values.includes(value) || (held.chosen[0] === allValue && /^(\$__)?all$/i.test(value))) !== isNegated
   const pattern = compile(`/${value}/`)
   if (pattern === null || !values.every(({ length }) => isQuick(pattern.source, length))) return null
   return values.some((one) => pattern.test(one)) !== isNegated
@@ -20,5 +22,8 @@ function isMet({ kind, variable, value, isNegated }: ConditionData['rules'][numb
 export function isShown(condition: ConditionData | undefined, scope: Scope): boolean {
   if (condition === undefined) return true
   const results = condition.rules.map((rule) => isMet(rule, scope))
-  return results.includes(null) || (condition.needsAll ? !results.includes(false) : results.includes(true)) !== condition.hides
+  return (
+    results.includes(null) ||
+    (condition.needsAll ? !results.includes(false) : results.includes(true)) !== condition.hides
+  )
 }

@@ -33,7 +33,11 @@ export const DashboardMenu = (props: Omit<ActionsProps, 'close'>) => (
 )
 
 /** Switches a kind of marks on or off. */
-export const MarksControl = ({ name, isOn, set }: Readonly<{ name: string; isOn: boolean; set: (isOn: boolean) => void }>) => (
+export const MarksControl = ({
+  name,
+  isOn,
+  set,
+}: Readonly<{ name: string; isOn: boolean; set: (isOn: boolean) => void }>) => (
   <label class={styles.marks}>
     <input type="checkbox" checked={isOn} onChange={() => set(!isOn)} />
     <span>{name.slice(0, 200) || 'Annotations'}</span>

@@ -15,12 +15,19 @@ export function csvOf(items: readonly Item[]): string {
   if (frames.every(isTimeSeries) && frames.length > 1) {
     const names = new Map(shown.map(({ field, name }) => [field, name]))
     const { times, columns, fields } = joined(frames)
-    const series = fields.flatMap(({ field }, i) => (names.has(field) ? [{ name: names.get(field)!, values: columns[i]! }] : []))
-    const rows = times.map((ms, at) => [cellText(ms, 'time'), ...series.map(({ values }) => cellText(values[at], 'number'))])
+    const series = fields.flatMap(({ field }, i) =>
+      names.has(field) ? [{ name: names.get(field)!, values: columns[i]! }] : [],
+    )
+    const rows = times.map((ms, at) => [
+      cellText(ms, 'time'),
+      ...series.map(({ values }) => cellText(values[at], 'number')),
+    ])
     return csvText([['Time', ...series.map(({ name }) => name)], ...rows])
   }
   return Array.from(tables.values(), (columns) => {
-    const rows = columns[0]!.field.values.map((_, at) => columns.map(({ field }) => cellText(field.values[at], field.kind)))
+    const rows = columns[0]!.field.values.map((_, at) =>
+      columns.map(({ field }) => cellText(field.values[at], field.kind)),
+    )
     return csvText([columns.map(({ name }) => name), ...rows])
   }).join('\r\n')
 }

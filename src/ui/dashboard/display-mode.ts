@@ -2,7 +2,10 @@
 import { useEffect } from 'preact/hooks'
 import { applyTheme } from '../browser/theme.ts'
 
-/** `kiosk` hides the application's header and the dashboard's controls, `tv` only the header, and `solo` everything but one panel. */
+/**
+ * `kiosk` hides the application's header and the dashboard's controls, `tv` only the header, and `solo` everything but
+ * one panel.
+ */
 export type DisplayMode = '' | 'tv' | 'kiosk' | 'solo'
 
 function modeOf(parameters: URLSearchParams): DisplayMode {

@@ -17,7 +17,8 @@ type Slots = Readonly<{
 
 export const EditorSlots = createContext<Slots | null>(null)
 
-export const RowToolsSlot = ({ row }: Readonly<{ row: number }>): ComponentChildren => useContext(EditorSlots)?.rowToolsOf(row)
+export const RowToolsSlot = ({ row }: Readonly<{ row: number }>): ComponentChildren =>
+  useContext(EditorSlots)?.rowToolsOf(row)
 
 export function useReportedAnswer(path: string, result: PanelResult | null): void {
   const slots = useContext(EditorSlots)

@@ -1,4 +1,5 @@
-// How a field is shown: combines the settings of the panel with overrides for the field, and formats values with unit, colour and mappings.
+// How a field is shown: combines the settings of the panel with overrides for the field, and formats values with unit,
+// colour and mappings.
 import type { FieldData, MappingData, OverrideData, PanelData } from '../../../protocols/http/dashboards.ts'
 import { continuous, palettes, visible, type Theme } from './colors.ts'
 import { isNamed, nameOf, withoutPadding, type Field, type Frame } from './frames.ts'
@@ -39,7 +40,19 @@ function compares(value: Cell, op: string, other: number): boolean {
     eq: value === other,
     neq: value !== other,
   }[op]
-  return found ?? { '>': value > other, '>=': value >= other, '<': value < other, '<=': value <= other, '=': value === other, '==': value === other, '!=': value !== other }[op] ?? false // prettier-ignore
+  return (
+    found ??
+    {
+      '>': value > other,
+      '>=': value >= other,
+      '<': value < other,
+      '<=': value <= other,
+      '=': value === other,
+      '==': value === other,
+      '!=': value !== other,
+    }[op] ??
+    false
+  )
 }
 
 export function displayOf(
@@ -63,10 +76,20 @@ export type Range = Readonly<{ min: number; max: number }>
 /** A value as it is shown. `color` is '' if it has no special colour. */
 export type ShownValue = Readonly<{ text: string; color: string }>
 
-const usualSteps: NonNullable<FieldData['thresholds']> = { isPercentage: false, steps: [{ color: 'green', value: null }, { color: 'red', value: 80 }] } // prettier-ignore
+const usualSteps: NonNullable<FieldData['thresholds']> = {
+  isPercentage: false,
+  steps: [
+    { color: 'green', value: null },
+    { color: 'red', value: 80 },
+  ],
+}
 
 /** The colour of the last threshold that is not above the value; that of the first one if all are. */
-export function thresholdColor(value: number, thresholds: FieldData['thresholds'] = usualSteps, { min, max }: Range): string {
+export function thresholdColor(
+  value: number,
+  thresholds: FieldData['thresholds'] = usualSteps,
+  { min, max }: Range,
+): string {
   const compared = thresholds.isPercentage ? (100 * (value - min)) / (max - min || 1) : value
   let found = thresholds.steps[0]?.color ?? ''
   for (const { value: from, color } of thresholds.steps) if (from === null || compared >= from) found = color
@@ -76,13 +99,25 @@ export function thresholdColor(value: number, thresholds: FieldData['thresholds'
 function mappingFor(value: Cell, mappings: readonly MappingData[]): MappingData | undefined {
   return mappings.find(({ kind, match, from, to }) => {
     if (kind === 'value')
-      return value !== null && (String(value) === match || (typeof value === 'number' && match !== '' && Number(match) === value))
+      return (
+        value !== null &&
+        (String(value) === match || (typeof value === 'number' && match !== '' && Number(match) === value))
+      )
     if (kind === 'regex') return typeof value === 'string' && tests(match, value)
     const amount = Number.parseFloat(String(value))
     if (kind === 'range') return amount >= (from ?? -Infinity) && amount <= (to ?? Infinity)
     const isNull = value === null
     const isNaN = typeof value === 'number' && Number.isNaN(value)
-    return { null: isNull, nan: isNaN, 'null+nan': isNull || isNaN, empty: value === '', true: String(value) === 'true', false: String(value) === 'false' }[match] ?? false // prettier-ignore
+    return (
+      {
+        null: isNull,
+        nan: isNaN,
+        'null+nan': isNull || isNaN,
+        empty: value === '',
+        true: String(value) === 'true',
+        false: String(value) === 'false',
+      }[match] ?? false
+    )
   })
 }
 
@@ -93,7 +128,8 @@ const amountOf = (value: Cell, { unit = 'string' }: FieldData): Cell =>
 /** The text of a value: mapped, or with its unit. */
 export function valueText(value: Cell, display: FieldData, kind: Field['kind'] = 'number'): string {
   const mapping = mappingFor(value, display.mappings ?? [])
-  if (mapping?.text) return mapping.kind === 'regex' ? replacedBy(mapping.match, String(value), mapping.text) : mapping.text
+  if (mapping?.text)
+    return mapping.kind === 'regex' ? replacedBy(mapping.match, String(value), mapping.text) : mapping.text
   const amount = amountOf(value, display)
   if (amount === null) return display.noValue ?? 'No data'
   if (typeof amount === 'string') return amount || (display.noValue ?? '')
@@ -125,13 +161,18 @@ export function shownValue(
   kind: Field['kind'] = 'number',
 ): ShownValue {
   const mapping = mappingFor(value, display.mappings ?? [])
-  const color = visible(mapping?.color || colorFor(amountOf(value, display), display, range, index, theme), theme, ratio)
+  const color = visible(
+    mapping?.color || colorFor(amountOf(value, display), display, range, index, theme),
+    theme,
+    ratio,
+  )
   return { text: valueText(value, display, kind), color }
 }
 
 /** Whether the file hides this value by its colour, as timelines do with the state "off". */
 export function isTransparent(value: Cell, display: FieldData, range: Range): boolean {
-  const color = mappingFor(value, display.mappings ?? [])?.color || colorFor(amountOf(value, display), display, range, 0, 'light')
+  const color =
+    mappingFor(value, display.mappings ?? [])?.color || colorFor(amountOf(value, display), display, range, 0, 'light')
   return /^(transparent|#[\da-f]{6}00|rgba\(.*,\s*0\))$/i.test(color)
 }
 
@@ -140,7 +181,8 @@ export function colorFor(value: Cell, display: FieldData, range: Range, index: n
   if (colorMode === 'fixed' || colorMode === 'shades') return color || 'green'
   if (colorMode.startsWith('palette')) return palettes[theme][index % palettes[theme].length]!
   if (typeof value !== 'number' || Number.isNaN(value)) return ''
-  if (colorMode.startsWith('continuous')) return continuous(colorMode, (value - range.min) / (range.max - range.min || 1), theme)
+  if (colorMode.startsWith('continuous'))
+    return continuous(colorMode, (value - range.min) / (range.max - range.min || 1), theme)
   return thresholdColor(value, display.thresholds, range)
 }
 
@@ -159,12 +201,25 @@ export function rangeOf(display: FieldData, fields: readonly Field[]): Range {
 
 /** The range of each item: a missing end is that of all items, as in Grafana. */
 export function rangesOf(items: readonly Item[]): (item: Item) => Range {
-  const all = rangeOf({}, items.map(({ field }) => field)) // prettier-ignore
+  const all = rangeOf(
+    {},
+    items.map(({ field }) => field),
+  )
   return ({ display, field }) => rangeOf(display.hasOwnRange === true ? display : { ...all, ...display }, [field])
 }
 
-/** A field with its settings, for all kinds of panels. `name` is the one in Grafana; `shortName` is for places with little room. */
-export type Item = Readonly<{ field: Field; frame: Frame; display: FieldData; name: string; shortName: string; index: number }>
+/**
+ * A field with its settings, for all kinds of panels. `name` is the one in Grafana; `shortName` is for places with
+ * little room.
+ */
+export type Item = Readonly<{
+  field: Field
+  frame: Frame
+  display: FieldData
+  name: string
+  shortName: string
+  index: number
+}>
 
 export function itemsOf(panel: PanelData, frames: readonly Frame[]): readonly Item[] {
   let index = 0
@@ -185,12 +240,18 @@ export function itemsOf(panel: PanelData, frames: readonly Frame[]): readonly It
 
 /** Whether the file names the series. Otherwise its name consists of labels or an expression. */
 export function hasOwnName({ frame, display }: Item, { queries }: PanelData): boolean {
-  return display.displayName !== undefined || queries.some(({ ref, legend }) => ref === frame.ref && legend !== '' && legend !== '__auto')
+  return (
+    display.displayName !== undefined ||
+    queries.some(({ ref, legend }) => ref === frame.ref && legend !== '' && legend !== '__auto')
+  )
 }
 
 /** A figure in a legend. */
 export const figureOf = ({ field: { values }, display }: Item, reducer: string): Cell =>
-  reduced(display.isNullZero === true && !/^(first|last)/.test(reducer) ? values.map((value) => value ?? 0) : values, reducer)
+  reduced(
+    display.isNullZero === true && !/^(first|last)/.test(reducer) ? values.map((value) => value ?? 0) : values,
+    reducer,
+  )
 
 /** A single value for a stat, gauge, bar or slice: one for each series, or for each row of a table. */
 export type Single = Readonly<{ name: string; shortName: string; value: Cell; item: Item }>
@@ -201,11 +262,17 @@ const rowsMax = 25
 const singlesMax = 1_000
 
 const isSelected = (fields: string | undefined, { field, frame, name }: Item): boolean =>
-  fields === undefined ? field.kind === 'number' : fields === name || tests(fields, name) || tests(fields, nameOf(field, frame))
+  fields === undefined
+    ? field.kind === 'number'
+    : fields === name || tests(fields, name) || tests(fields, nameOf(field, frame))
 
-/** The texts of a row, and the name of the column if the row has other numbers. @param columns all items of the frame. */
+/**
+ * The texts of a row, and the name of the column if the row has other numbers.
+ * @param columns all items of the frame.
+ */
 function rowName(item: Item, columns: readonly Item[], row: number, ownName: string): string {
-  const cellOf = ({ field, display }: Item): string => valueText(field.values[row] ?? '', { mappings: display.mappings ?? [] }, field.kind)
+  const cellOf = ({ field, display }: Item): string =>
+    valueText(field.values[row] ?? '', { mappings: display.mappings ?? [] }, field.kind)
   if (item.display.displayName !== undefined) {
     const cells = columns.map((one) => ({ name: nameOf(one.field, one.frame), text: cellOf(one) }))
     return ofRow(
@@ -216,7 +283,9 @@ function rowName(item: Item, columns: readonly Item[], row: number, ownName: str
   }
   const others = columns.filter((one) => one !== item)
   const texts = others.flatMap((one) => (one.field.kind === 'string' && cellOf(one)) || [])
-  return (texts.length === 0 || others.some(({ field }) => field.kind === 'number') ? [...texts, ownName] : texts).join(' ')
+  return (texts.length === 0 || others.some(({ field }) => field.kind === 'number') ? [...texts, ownName] : texts).join(
+    ' ',
+  )
 }
 
 /** `count` and `total`, the sum of positive values, include the values beyond the limit. */

@@ -1,5 +1,5 @@
-// Finds the marks of a time range: restarts, new versions and firing alerts. Each step of the queries covers all samples since the previous
-// one, so that a long range misses no short event.
+// Finds the marks of a time range: restarts, new versions and firing alerts. Each step of the queries covers all
+// samples since the previous one, so that a long range misses no short event.
 import type { IncidentList, ListedIncident } from '../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
 import { levelOf, rankOf } from '../alerts/severity.ts'
@@ -21,13 +21,25 @@ const firingAlerts = 'ALERTS{alertstate="firing"}'
 /** A series without a staleness marker is still found for this long. */
 const lookbackMs = 5 * 60_000
 
-export async function findMarks(startMs: number, endMs: number, stepMs: number, signal: AbortSignal): Promise<FoundMarks> {
+export async function findMarks(
+  startMs: number,
+  endMs: number,
+  stepMs: number,
+  signal: AbortSignal,
+): Promise<FoundMarks> {
   // The last step is at the end of the range, where the newest events are
-  const steps = { ...inSeconds({ startMs: endMs - Math.ceil((endMs - startMs) / stepMs) * stepMs, endMs }), step: String(stepMs / 1000) }
+  const steps = {
+    ...inSeconds({ startMs: endMs - Math.ceil((endMs - startMs) / stepMs) * stepMs, endMs }),
+    step: String(stepMs / 1000),
+  }
   const over = (query: string) => callApi<SeriesData>('api/v1/query_range', { query, ...steps, limit: '500' }, signal)
   const byVersion = `group by (${targetLabels.join()}, version)`
   // The first steps also find alerts that ended shortly before the range
-  const fired = { ...inSeconds({ startMs: startMs - Math.max(stepMs, lookbackMs), endMs }), state: ['firing', 'resolved'], limit: '1000' }
+  const fired = {
+    ...inSeconds({ startMs: startMs - Math.max(stepMs, lookbackMs), endMs }),
+    state: ['firing', 'resolved'],
+    limit: '1000',
+  }
   const [starts, running, alerts, record] = await Promise.all([
     over(`max by (${targetLabels.join()}) (${startTimes} or max_over_time(${startTimes}[${steps.step}s]))`),
     over(`${byVersion} (${versions}) or 0 * ${byVersion} (last_over_time(${versions}[${steps.step}s]))`),
@@ -38,7 +50,10 @@ export async function findMarks(startMs: number, endMs: number, stepMs: number, 
       (thrown: unknown) => ({ incidents: [], warnings: [messageOf(thrown)] }),
     ),
   ])
-  const marks = [...targetMarks(starts.data.result, running.data.result), ...alertMarks(record.incidents, alerts.data.result, stepMs)]
+  const marks = [
+    ...targetMarks(starts.data.result, running.data.result),
+    ...alertMarks(record.incidents, alerts.data.result, stepMs),
+  ]
   return {
     marks: marks.filter(({ toMs }) => toMs >= startMs),
     gaps: gapsIn([starts, running, alerts, record].flatMap(({ warnings }) => warnings)),
@@ -47,17 +62,32 @@ export async function findMarks(startMs: number, endMs: number, stepMs: number, 
 
 const where = ({ job = '', instance = '' }: LabelSet): string => [job, instance].filter((part) => part !== '').join(' ')
 
-/** @param running has 1 at the steps at which a version ran, and 0 if it ran only between that step and the previous one. */
+/**
+ * @param running has 1 at the steps at which a version ran, and 0 if it ran only between that step and the previous
+ * one.
+ */
 export function targetMarks(starts: Series, running: Series): PageMarks {
-  const targets = Map.groupBy([...starts, ...running], ({ metric }) => JSON.stringify(targetLabels.map((name) => metric[name])))
+  const targets = Map.groupBy([...starts, ...running], ({ metric }) =>
+    JSON.stringify(targetLabels.map((name) => metric[name])),
+  )
   return [...targets.values()].flatMap((series) => {
     const labels = series[0]!.metric
-    const mark = (kind: Mark['kind'], ms: number, text: string) => ({ kind, fromMs: ms, toMs: ms, text: where(labels) + text, labels })
-    const startAt = new Map('version' in labels ? [] : series[0]!.values?.map(([step, text]) => [step, Number(text) * 1000]))
-    const deployments = versionChanges(series.filter(({ metric }) => 'version' in metric)).map(({ previous, step, version }) => {
-      const hasRestarted = startAt.has(step) && startAt.get(step) !== startAt.get(previous)
-      return mark('version', hasRestarted ? startAt.get(step)! : step * 1000, `: version ${version}`)
+    const mark = (kind: Mark['kind'], ms: number, text: string) => ({
+      kind,
+      fromMs: ms,
+      toMs: ms,
+      text: where(labels) + text,
+      labels,
     })
+    const startAt = new Map(
+      'version' in labels ? [] : series[0]!.values?.map(([step, text]) => [step, Number(text) * 1000]),
+    )
+    const deployments = versionChanges(series.filter(({ metric }) => 'version' in metric)).map(
+      ({ previous, step, version }) => {
+        const hasRestarted = startAt.has(step) && startAt.get(step) !== startAt.get(previous)
+        return mark('version', hasRestarted ? startAt.get(step)! : step * 1000, `: version ${version}`)
+      },
+    )
     const restarts = new Set(startAt.values()).difference(new Set(deployments.map(({ fromMs }) => fromMs)))
     return [...Array.from(restarts, (ms) => mark('restart', ms, ' started')), ...deployments]
   })
@@ -95,8 +125,8 @@ const alertKey = (labels: LabelSet): string =>
   JSON.stringify([rankOf(labels), ...['alertname', ...targetLabels].map((name) => labels[name])])
 
 /**
- * Incidents have the exact times. Samples add the alerts that the record lacks: those that other servers write, and those that only the
- * bucket still has. The worst alerts come last, so that they are drawn over the others.
+ * Incidents have the exact times. Samples add the alerts that the record lacks: those that other servers write, and
+ * those that only the bucket still has. The worst alerts come last, so that they are drawn over the others.
  */
 export function alertMarks(incidents: readonly ListedIncident[], samples: Series, stepMs: number): PageMarks {
   const recorded = incidents.map(({ labels, addedLabels, firedMs, endMs }) => ({
@@ -105,7 +135,10 @@ export function alertMarks(incidents: readonly ListedIncident[], samples: Series
     fromMs: firedMs!,
     toMs: endMs ?? Infinity,
   }))
-  const indexes = [Map.groupBy(recorded, ({ ofRule }) => alertKey(ofRule)), Map.groupBy(recorded, ({ labels }) => alertKey(labels))]
+  const indexes = [
+    Map.groupBy(recorded, ({ ofRule }) => alertKey(ofRule)),
+    Map.groupBy(recorded, ({ labels }) => alertKey(labels)),
+  ]
   const sampled = samples.flatMap(({ metric: labels, values = [] }) => {
     const known = indexes.flatMap((index) => index.get(alertKey(labels)) ?? [])
     const spans: Firing[] = []

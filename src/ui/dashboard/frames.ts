@@ -1,4 +1,5 @@
-// Converts query results to tables (frames): one for each series, or one for each query. Panels and transformations work only with frames.
+// Converts query results to tables (frames): one for each series, or one for each query. Panels and transformations
+// work only with frames.
 import type { FieldData } from '../../../protocols/http/dashboards.ts'
 import type { QueryData, WireSample, WireSeries } from '../../../protocols/http/prometheus-responses.ts'
 import { timesOf } from '../graphs/columns.ts'
@@ -33,7 +34,10 @@ export const isTimeSeries = ({ fields }: Frame): boolean =>
 const numberOf = (text: number | string | null): number | null =>
   text === null ? null : typeof text === 'number' ? text : Number(text.replace('Inf', 'Infinity'))
 
-/** @param hasSeveral true if several queries of the panel are shown as tables, so that their value columns need different names. */
+/**
+ * @param hasSeveral true if several queries of the panel are shown as tables, so that their value columns need
+ * different names.
+ */
 export function framesOf(request: PanelRequest, answer: QueryData, hasSeveral: boolean): readonly Frame[] {
   const series =
     Array.isArray(answer.result[0]) || typeof answer.result[0] !== 'number'
@@ -41,7 +45,9 @@ export function framesOf(request: PanelRequest, answer: QueryData, hasSeveral: b
       : [{ metric: {}, value: answer.result as WireSample }]
   const { query } = request
   const times =
-    request.kind === 'range' ? timesOf(request.startMs, request.endMs, request.stepMs).map((time) => Math.round(time * 1000)) : []
+    request.kind === 'range'
+      ? timesOf(request.startMs, request.endMs, request.stepMs).map((time) => Math.round(time * 1000))
+      : []
   if (query.format === 'table') return [tableOf(request, series, times, hasSeveral ? `Value #${query.ref}` : 'Value')]
   const onlyLabel = singleLabel(series)
   if (series.some(({ histograms }) => histograms !== undefined)) return bucketsOf(series, request, times)
@@ -64,7 +70,10 @@ export function withoutPadding(frame: Frame): Frame {
   if (time?.steps !== time?.values || frame.fields.length !== 2 || !series!.values.includes(null)) return frame
   return {
     ...frame,
-    fields: frame.fields.map((field) => ({ ...field, values: field.values.filter((_, i) => series!.values[i] !== null) })),
+    fields: frame.fields.map((field) => ({
+      ...field,
+      values: field.values.filter((_, i) => series!.values[i] !== null),
+    })),
   }
 }
 
@@ -76,7 +85,10 @@ export function withPadding(frame: Frame): Frame {
   const rowOf = new Map(time.values.map((ms, i) => [ms, i]))
   const rows = steps.map((ms) => rowOf.get(ms) ?? -1)
   if (rows.filter((row) => row >= 0).length < time.values.length) return frame
-  const padded = (field: Field): Field => ({ ...field, values: field === time ? steps : rows.map((row) => field.values[row] ?? null) })
+  const padded = (field: Field): Field => ({
+    ...field,
+    values: field === time ? steps : rows.map((row) => field.values[row] ?? null),
+  })
   return { ...frame, fields: frame.fields.map(padded) }
 }
 
@@ -90,7 +102,9 @@ export function nonCumulative(frames: readonly Frame[]): readonly Frame[] {
       .sort((a, b) => boundOf(a) - boundOf(b))
       .map(({ ref, fields: [time, own] }, at) => {
         const below = buckets[at - 1]?.fields[1]!.values ?? []
-        const values = own!.values.map((count, i) => (count === null ? null : Math.max(0, Number(count) - Number(below[i] ?? 0))))
+        const values = own!.values.map((count, i) =>
+          count === null ? null : Math.max(0, Number(count) - Number(below[i] ?? 0)),
+        )
         return { ref, fields: [time!, { ...own!, values, legend: own!.labels['le']! }] }
       }),
   )
@@ -113,20 +127,29 @@ function bucketsOf(series: readonly WireSeries[], { query }: PanelRequest, times
   const time: Field = { name: 'Time', kind: 'time', values: times, labels: {}, legend: '' }
   return [...columns]
     .sort(([a], [b]) => Number(a.replace('Inf', 'Infinity')) - Number(b.replace('Inf', 'Infinity')))
-    .map(([upper, values]) => ({ ref: query.ref, fields: [time, { name: 'Value', kind: 'number', values, labels: {}, legend: upper }] }))
+    .map(([upper, values]) => ({
+      ref: query.ref,
+      fields: [time, { name: 'Value', kind: 'number', values, labels: {}, legend: upper }],
+    }))
 }
 
 function pointsOf(
   { value, values, column }: WireSeries,
   times: readonly number[],
 ): readonly [times: readonly number[], values: readonly Cell[]] {
-  if (column !== undefined) return [times, column.some((one) => typeof one === 'string') ? column.map(numberOf) : column]
+  if (column !== undefined)
+    return [times, column.some((one) => typeof one === 'string') ? column.map(numberOf) : column]
   const points = values ?? (value === undefined ? [] : [value])
   return [points.map(([seconds]) => Math.round(seconds * 1000)), points.map(([, text]) => numberOf(text))]
 }
 
 /** A table with a row for each sample in the order of time, and a column for each label. */
-function tableOf({ query }: PanelRequest, series: readonly WireSeries[], times: readonly number[], valueName: string): Frame {
+function tableOf(
+  { query }: PanelRequest,
+  series: readonly WireSeries[],
+  times: readonly number[],
+  valueName: string,
+): Frame {
   const labels = [...new Set(series.flatMap(({ metric }) => Object.keys(metric).sort()))]
   const [when, values]: [Cell[], Cell[]] = [[], []]
   const columns = labels.map((): Cell[] => [])
@@ -163,8 +186,13 @@ function singleLabel(series: readonly WireSeries[]): string {
   return names.size === 1 ? [...names][0]! : ''
 }
 
-export function legendOf({ expr, legend }: Pick<PanelRequest, 'expr' | 'legend'>, metric: LabelSet, onlyLabel: string): string {
-  if (legend !== '' && legend !== '__auto') return legend.replace(/\{\{\s*([^}]+?)\s*\}\}/g, (_, name: string) => metric[name] ?? '')
+export function legendOf(
+  { expr, legend }: Pick<PanelRequest, 'expr' | 'legend'>,
+  metric: LabelSet,
+  onlyLabel: string,
+): string {
+  if (legend !== '' && legend !== '__auto')
+    return legend.replace(/\{\{\s*([^}]+?)\s*\}\}/g, (_, name: string) => metric[name] ?? '')
   if (Object.keys(metric).length === 0) return expr
   if (legend === '__auto' && onlyLabel !== '' && metric[onlyLabel] !== undefined) return metric[onlyLabel]
   return seriesText(metric)
@@ -183,11 +211,18 @@ export function nameOf(field: Field, frame: Frame): string {
   return same.length > 1 ? `${field.name} ${same.indexOf(field) + 1}` : field.name
 }
 
-/** Whether one of the names is the field's shown or original name. Older files call the values of every metric `Value`. */
+/**
+ * Whether one of the names is the field's shown or original name. Older files call the values of every metric `Value`.
+ */
 export const isNamed = (names: readonly string[], field: Field, frame: Frame): boolean =>
-  names.includes(field.name) || names.includes(nameOf(field, frame)) || (names.includes('Value') && field.name === field.labels['__name__'])
+  names.includes(field.name) ||
+  names.includes(nameOf(field, frame)) ||
+  (names.includes('Value') && field.name === field.labels['__name__'])
 
-/** Joins frames for a graph, whose lines need a common column of times. If queries have different steps, missing points are `undefined`. */
+/**
+ * Joins frames for a graph, whose lines need a common column of times. If queries have different steps, missing points
+ * are `undefined`.
+ */
 export function joined(frames: readonly Frame[]): Readonly<{
   times: readonly number[]
   columns: readonly (readonly (Cell | undefined)[])[]
@@ -197,13 +232,16 @@ export function joined(frames: readonly Frame[]): Readonly<{
     const time = frame.fields.find(({ kind }) => kind === 'time')
     return time === undefined
       ? []
-      : frame.fields.filter(({ kind }) => kind === 'number').map((field) => ({ field, frame, times: time.values as readonly number[] }))
+      : frame.fields
+          .filter(({ kind }) => kind === 'number')
+          .map((field) => ({ field, frame, times: time.values as readonly number[] }))
   })
   const first = parts[0]?.times ?? []
   const fields = parts.map(({ field, frame }) => ({ field, frame }))
   const isSame = (times: readonly number[]): boolean =>
     times === first || (times.length === first.length && times.every((time, i) => time === first[i]))
-  if (parts.every(({ times }) => isSame(times))) return { times: first, columns: parts.map(({ field }) => field.values), fields }
+  if (parts.every(({ times }) => isSame(times)))
+    return { times: first, columns: parts.map(({ field }) => field.values), fields }
   const times = [...new Set(parts.flatMap((part) => part.times))].sort((a, b) => a - b)
   const places = new Map(times.map((time, i) => [time, i]))
   const columns = parts.map(({ field, times: own }) => {

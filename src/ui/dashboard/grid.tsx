@@ -42,7 +42,21 @@ type PanelsProps = Readonly<{
 }>
 
 export function Panels(props: PanelsProps) {
-  const { dashboard, scope, isMarked, hasMarks, shown, time, viewed, isSolo, isOffline, link, toolsOf, setRange, view } = props
+  const {
+    dashboard,
+    scope,
+    isMarked,
+    hasMarks,
+    shown,
+    time,
+    viewed,
+    isSolo,
+    isOffline,
+    link,
+    toolsOf,
+    setRange,
+    view,
+  } = props
   const place = useRef<HTMLDivElement>(null)
   const [widthPx, setWidth] = useState(0)
   useEffect(() => {
@@ -63,7 +77,10 @@ export function Panels(props: PanelsProps) {
   const annotations = useAnnotations(dashboard.annotations, isMarked, shown, scope, scrapeMs)
   const number = viewed.replace(/^panel-/, '')
   const all = sections.flatMap((section) => section.panels)
-  const alone = viewed === '' ? undefined : (all.find(({ key }) => key === viewed) ?? all.find(({ panel }) => String(panel.id) === number))
+  const alone =
+    viewed === ''
+      ? undefined
+      : (all.find(({ key }) => key === viewed) ?? all.find(({ panel }) => String(panel.id) === number))
   const shared = {
     shown,
     scope,
@@ -81,7 +98,8 @@ export function Panels(props: PanelsProps) {
     <div ref={place} data-rows>
       {gaps.length > 0 && <Notice>Warning: graphs may lack alerts and restarts: {gaps[0]}</Notice>}
       {annotations.map(
-        ({ annotation: { name }, problem }) => problem !== '' && <Problem key={name} text={`Annotation ${name}: ${problem}`} />,
+        ({ annotation: { name }, problem }) =>
+          problem !== '' && <Problem key={name} text={`Annotation ${name}: ${problem}`} />,
       )}
       {widthPx > 0 &&
         (alone !== undefined ? (
@@ -137,7 +155,12 @@ function Row({
     <div class={styles.row} data-row={index} data-title={title}>
       {hasTitle && (
         <h2 class={styles.title}>
-          <Button kind="plain" icon={isOpen ? ChevronDown : ChevronRight} aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+          <Button
+            kind="plain"
+            icon={isOpen ? ChevronDown : ChevronRight}
+            aria-expanded={isOpen}
+            onClick={() => setOpen(!isOpen)}
+          >
             {title} {!isOpen && <small>{panels.length === 1 ? '1 panel' : `${panels.length} panels`}</small>}
           </Button>
         </h2>

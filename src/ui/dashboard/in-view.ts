@@ -5,9 +5,12 @@ const listeners = new WeakMap<Element, (isInView: boolean) => void>()
 let observer: IntersectionObserver | null = null
 
 function observe(): IntersectionObserver {
-  observer ??= new IntersectionObserver((entries) => {
-    for (const { target, isIntersecting } of entries) listeners.get(target)?.(isIntersecting)
-  }, { rootMargin: '250px 0px' }) // prettier-ignore
+  observer ??= new IntersectionObserver(
+    (entries) => {
+      for (const { target, isIntersecting } of entries) listeners.get(target)?.(isIntersecting)
+    },
+    { rootMargin: '250px 0px' },
+  )
   return observer
 }
 

@@ -1,4 +1,5 @@
-// Links in a dashboard's file. Links to other dashboards lead to pages of this application. Of other links, only web addresses are allowed.
+// Links in a dashboard's file. Links to other dashboards lead to pages of this application. Of other links, only web
+// addresses are allowed.
 import type { LinkData } from '../../../protocols/http/dashboards.ts'
 import { webLink } from '../text.ts'
 import { inAddress, type Held, type Scope } from './variables/variables.ts'
@@ -15,15 +16,24 @@ export type Row = Readonly<{
 }>
 
 /** Replaces references such as `${__field.labels.pod}`. */
-export function ofRow(template: string, { value, name, timeMs, cells, labels }: Row, escape: (text: string) => string): string {
+export function ofRow(
+  template: string,
+  { value, name, timeMs, cells, labels }: Row,
+  escape: (text: string) => string,
+): string {
   const text = (found: string | undefined): string => escape(found ?? '')
   return template
     .replace(/\$\{__(?:series\.name|field\.name|field\.displayName)(?::\w+)?\}/g, () => text(name))
     .replace(/\$\{__value\.time(?::\w+)?\}/g, () => String(timeMs ?? ''))
-    .replace(/\$\{__data\.fields(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?:\.\w+)?(?::\w+)?\}/g, (_, a?: string, b?: string) => {
-      const name = a ?? b ?? ''
-      return text((cells.find((cell) => cell.name === name || cell.originalName === name) ?? cells[Number(name)])?.text)
-    })
+    .replace(
+      /\$\{__data\.fields(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?:\.\w+)?(?::\w+)?\}/g,
+      (_, a?: string, b?: string) => {
+        const name = a ?? b ?? ''
+        return text(
+          (cells.find((cell) => cell.name === name || cell.originalName === name) ?? cells[Number(name)])?.text,
+        )
+      },
+    )
     .replace(/\$\{__field\.labels(?:\.(\w+)|\[["']?([^\]"']+)["']?\])(?::\w+)?\}/g, (_, a?: string, b?: string) =>
       text(labels[a ?? b ?? '']),
     )
@@ -35,7 +45,9 @@ const variablesOf = (scope: Scope): string =>
   Object.values(scope)
     .filter((held): held is Held => typeof held !== 'string')
     .flatMap(({ variable, chosen }) =>
-      variable.kind === 'source' ? [] : chosen.map((value) => `var-${encodeURIComponent(variable.name)}=${encodeURIComponent(value)}`),
+      variable.kind === 'source'
+        ? []
+        : chosen.map((value) => `var-${encodeURIComponent(variable.name)}=${encodeURIComponent(value)}`),
     )
     .join('&')
 
@@ -51,7 +63,11 @@ export function followed(link: LinkData, scope: Scope, time: string, row?: Row):
   const title = (row === undefined ? link.title : ofRow(link.title, row, String)) || 'Open'
   const dashboard = /^(?:\.?\/)?(?:grafana\/)?d\/([^/?#]+)[^?]*(?:\?(.*))?$/.exec(url)
   if (dashboard !== null)
-    return { title, href: `dashboard?uid=${dashboard[1]!}${dashboard[2] === undefined ? '' : `&${dashboard[2]}`}`, isElsewhere: false }
+    return {
+      title,
+      href: `dashboard?uid=${dashboard[1]!}${dashboard[2] === undefined ? '' : `&${dashboard[2]}`}`,
+      isElsewhere: false,
+    }
   const href = webLink(url)
   return href === null ? null : { title, href, isElsewhere: true }
 }

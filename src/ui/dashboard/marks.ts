@@ -1,5 +1,5 @@
-// Draws events in graphs: restarts and new versions as dashed lines with icons, firing alerts as a strip at the top, and annotations
-// of the file.
+// Draws events in graphs: restarts and new versions as dashed lines with icons, firing alerts as a strip at the top,
+// and annotations of the file.
 import { ArrowUp, RotateCw, type IconNode } from 'lucide'
 import type uPlot from 'uplot'
 import { visible } from './colors.ts'
@@ -29,12 +29,15 @@ export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColor
     ctx.fillStyle = {
       restart: colors.quiet,
       version: colors.main,
-      firing: { bad: visible('red', colors.theme, 3), warning: visible('orange', colors.theme, 3), off: colors.quiet }[level],
+      firing: { bad: visible('red', colors.theme, 3), warning: visible('orange', colors.theme, 3), off: colors.quiet }[
+        level
+      ],
       file: visible(color, colors.theme, 3) || colors.main,
     }[kind]
     const width = Math.max((kind === 'firing' ? stripPx : 1) * devicePixelRatio, right - left)
     // The strip lies in the padding above the graph, where it covers no line
-    if (kind === 'firing') ctx.fillRect(left, bbox.top - (stripPx + 2) * devicePixelRatio, width, stripPx * devicePixelRatio)
+    if (kind === 'firing')
+      ctx.fillRect(left, bbox.top - (stripPx + 2) * devicePixelRatio, width, stripPx * devicePixelRatio)
     else if (kind === 'file') ctx.fillRect(left, bbox.top, width, bbox.height)
     else drawEvent(plot, left, kind === 'restart' ? RotateCw : ArrowUp)
   }
@@ -45,7 +48,8 @@ export function drawMarks(plot: uPlot, marks: readonly Mark[], colors: PageColor
 function drawEvent({ ctx, bbox }: uPlot, x: number, icon: IconNode): void {
   const size = iconPx * devicePixelRatio
   const dash = 3 * devicePixelRatio
-  for (let y = size; y < bbox.height - dash; y += 2 * dash) ctx.fillRect(Math.round(x), bbox.top + y, devicePixelRatio, dash)
+  for (let y = size; y < bbox.height - dash; y += 2 * dash)
+    ctx.fillRect(Math.round(x), bbox.top + y, devicePixelRatio, dash)
   ctx.save()
   ctx.translate(x - size / 2, bbox.top - size / 6)
   ctx.scale(size / 24, size / 24)

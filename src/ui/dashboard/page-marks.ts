@@ -1,4 +1,5 @@
-// Loads the restarts, new versions and firing alerts once for all panels of a page. Each panel shows those that concern it.
+// Loads the restarts, new versions and firing alerts once for all panels of a page. Each panel shows those that concern
+// it.
 import { useEffect, useState } from 'preact/hooks'
 import type { PanelKind } from '../../../protocols/http/dashboards.ts'
 import { useLoad } from '../server/load.ts'
@@ -16,7 +17,8 @@ export function usePageMarks(shown: Shown, isOn: boolean): FoundMarks {
   const { startMs, endMs } = shown
   // The marks of a long range are not loaded with every refresh
   const tick = `${stepMs} ${Math.floor(startMs / stepMs)} ${Math.floor(endMs / Math.max(15_000, stepMs / 20))}`
-  const load = async (signal: AbortSignal) => (await import('./find-marks.ts')).findMarks(startMs, endMs, stepMs, signal)
+  const load = async (signal: AbortSignal) =>
+    (await import('./find-marks.ts')).findMarks(startMs, endMs, stepMs, signal)
   return useLoad(isOn && isDue ? 'marks' : null, load, { tick }).answer ?? { marks: [], gaps: [] }
 }
 
@@ -51,8 +53,15 @@ export function marksFor(marks: PageMarks, requests: readonly PanelRequest[], ki
     ]
   })
   const found =
-    wanted.length === 0 ? [] : marks.filter(({ labels }) => wanted.every(({ label, values }) => values.has(labels[label] ?? '')))
-  const own = found.length === 0 ? none : found.length > marksMax ? { marks: none.marks, count: found.length } : { marks: found, count: 0 }
+    wanted.length === 0
+      ? []
+      : marks.filter(({ labels }) => wanted.every(({ label, values }) => values.has(labels[label] ?? '')))
+  const own =
+    found.length === 0
+      ? none
+      : found.length > marksMax
+        ? { marks: none.marks, count: found.length }
+        : { marks: found, count: 0 }
   if (known.size > 1000) known.clear()
   known.set(key, { of: marks, own })
   return own

@@ -22,7 +22,11 @@ export type PanelRequest = Readonly<{
  * The time range of a panel, which may differ from that of the page: the last hour, or the day before.
  * As in Grafana, a panel's own range only applies if the page's range is relative.
  */
-export function timeOfPanel({ timeFrom, timeShift }: Pick<PanelData, 'timeFrom' | 'timeShift'>, page: Shown, scope: Scope): Shown {
+export function timeOfPanel(
+  { timeFrom, timeShift }: Pick<PanelData, 'timeFrom' | 'timeShift'>,
+  page: Shown,
+  scope: Scope,
+): Shown {
   const [own, shift] = [timeFrom, timeShift].map((text) => inSettings(text, scope).trim()) as [string, string]
   const { nowMs = page.endMs, isRelative } = page
   const ownStartMs = own === '' || !isRelative ? nowMs : before(nowMs, own, false)
@@ -32,10 +36,18 @@ export function timeOfPanel({ timeFrom, timeShift }: Pick<PanelData, 'timeFrom' 
 
 /** @param distance such as `1d/d`, `1h30m` or `now/w`. */
 function before(ms: number, distance: string, isEnd: boolean): number {
-  return timeOf(distance.startsWith('now') ? distance : `now-${distance}`, ms, isEnd) ?? ms - (durationMs(distance) ?? 0)
+  return (
+    timeOf(distance.startsWith('now') ? distance : `now-${distance}`, ms, isEnd) ?? ms - (durationMs(distance) ?? 0)
+  )
 }
 
-export function requestsOf(panel: PanelData, page: Shown, widthPx: number, scrapeMs: number, scope: Scope): readonly PanelRequest[] {
+export function requestsOf(
+  panel: PanelData,
+  page: Shown,
+  widthPx: number,
+  scrapeMs: number,
+  scope: Scope,
+): readonly PanelRequest[] {
   const { startMs, endMs } = timeOfPanel(panel, page, scope)
   const rangeMs = endMs - startMs
   return panel.queries
@@ -60,7 +72,9 @@ export function requestsOf(panel: PanelData, page: Shown, widthPx: number, scrap
       const offsetMs = zoneOffsetMs(endMs)
       const aligned = (ms: number): number => Math.floor((ms + offsetMs) / stepMs) * stepMs - offsetMs
       return [
-        ...(query.isRange ? [{ ...request, kind: 'range' as const, startMs: aligned(startMs), endMs: aligned(endMs), stepMs }] : []),
+        ...(query.isRange
+          ? [{ ...request, kind: 'range' as const, startMs: aligned(startMs), endMs: aligned(endMs), stepMs }]
+          : []),
         ...(query.isInstant ? [{ ...request, kind: 'instant' as const, startMs: endMs, endMs, stepMs }] : []),
       ]
     })
@@ -71,6 +85,13 @@ export function titleOf(panel: PanelData, page: Shown, widthPx: number, scrapeMs
   if (!panel.title.includes('__')) return readable(panel.title, scope)
   const rangeMs = page.endMs - page.startMs
   const panelInterval = inExpression(panel.interval, scope)
-  const steps = stepsOf({ rangeMs, points: panel.maxPoints || widthPx, panelInterval, queryInterval: '', factor: 1, scrapeMs })
+  const steps = stepsOf({
+    rangeMs,
+    points: panel.maxPoints || widthPx,
+    panelInterval,
+    queryInterval: '',
+    factor: 1,
+    scrapeMs,
+  })
   return readable(panel.title, { ...scope, ...stepVariables(steps, rangeMs) })
 }

@@ -17,13 +17,16 @@ function median(values: readonly number[]): number {
   return (sorted[Math.floor(middle)]! + sorted[Math.ceil(middle)]!) / 2
 }
 
-const least = (values: readonly number[]): number | null => (values.length === 0 ? null : values.reduce((a, b) => Math.min(a, b)))
-const most = (values: readonly number[]): number | null => (values.length === 0 ? null : values.reduce((a, b) => Math.max(a, b)))
+const least = (values: readonly number[]): number | null =>
+  values.length === 0 ? null : values.reduce((a, b) => Math.min(a, b))
+const most = (values: readonly number[]): number | null =>
+  values.length === 0 ? null : values.reduce((a, b) => Math.max(a, b))
 
 /** The increase of a counter. As in Grafana, neither a reset nor the step after it counts. */
 function growth(values: readonly number[]): number {
   let sum = 0
-  for (let i = 1; i < values.length; i++) if (i === 1 || values[i - 1]! >= values[i - 2]!) sum += Math.max(0, values[i]! - values[i - 1]!)
+  for (let i = 1; i < values.length; i++)
+    if (i === 1 || values[i - 1]! >= values[i - 2]!) sum += Math.max(0, values[i]! - values[i - 1]!)
   return sum
 }
 
@@ -76,7 +79,9 @@ const reducers: Readonly<Record<ReducerId, Reduce>> = {
   stdDev: ofNumbers((numbers) => Math.sqrt(variance(numbers)), 0),
 }
 
-/** An unknown reducer gives no value, and its panel names it. A percentile is the nearest value, without interpolation. */
+/**
+ * An unknown reducer gives no value, and its panel names it. A percentile is the nearest value, without interpolation.
+ */
 export function reduced(values: readonly Cell[], reducer: string): Cell {
   const id = reducerNamed(reducer)
   if (typeof id !== 'number') return id === null ? null : reducers[id](values)

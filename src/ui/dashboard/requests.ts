@@ -1,4 +1,5 @@
-// Sends the queries of all panels: at most six at a time, equal ones only once. Queries that no panel needs any more are cancelled.
+// Sends the queries of all panels: at most six at a time, equal ones only once. Queries that no panel needs any more
+// are cancelled.
 import { callApi, type Parameters } from '../server/api.ts'
 import type { PanelRequest } from './queries.ts'
 import type { ExemplarsData, QueryData } from '../../../protocols/http/prometheus-responses.ts'
@@ -16,7 +17,9 @@ type Request = {
 }
 
 const atOnce = 6
-/** Answers are kept this long, for panels that send the same query a little later, for example when their row is opened. */
+/**
+ * Answers are kept this long, for panels that send the same query a little later, for example when their row is opened.
+ */
 const keptMs = 5_000
 
 const requests = new Map<string, Request>()
@@ -34,13 +37,23 @@ export function responseOf(request: PanelRequest, signal: AbortSignal): Promise<
   return kind === 'range'
     ? shared(
         'api/v1/query_range',
-        { query: expr, start: seconds(startMs), end: seconds(endMs), step: seconds(stepMs), limit: linesMax, columns: '1' },
+        {
+          query: expr,
+          start: seconds(startMs),
+          end: seconds(endMs),
+          step: seconds(stepMs),
+          limit: linesMax,
+          columns: '1',
+        },
         signal,
       )
     : shared('api/v1/query', { query: expr, time: seconds(endMs), limit: rowsMax }, signal)
 }
 
-/** The range of a request ends at a whole step, before the newest exemplars. There is no data if the expression selects no series. */
+/**
+ * The range of a request ends at a whole step, before the newest exemplars. There is no data if the expression selects
+ * no series.
+ */
 export const exemplarsOf = ({ expr, startMs, endMs, stepMs }: PanelRequest, signal: AbortSignal) =>
   shared<ExemplarsData | undefined>(
     'api/v1/query_exemplars',
@@ -61,7 +74,7 @@ function shared<T>(path: string, parameters: Parameters, signal: AbortSignal): P
     if (signal.aborted) return leave()
     signal.addEventListener('abort', leave, { once: true })
     const answer = request.answer as Promise<QueryResponse<T>>
-    answer.then(resolve, reject).finally(() => signal.removeEventListener('abort', leave)) // prettier-ignore
+    answer.then(resolve, reject).finally(() => signal.removeEventListener('abort', leave))
   })
 }
 

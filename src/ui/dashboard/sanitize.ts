@@ -2,11 +2,67 @@
 import purify from 'dompurify'
 import type { Followed } from './links.ts'
 
-const kept = ['a', 'img', 'div', 'center', 'h1', 'h2', 'h3', 'h4', 'h5', 'h6', 'p', 'ul', 'ol', 'li', 'b', 'strong', 'i', 'em', 'del', 'code', 'pre', 'blockquote', 'table', 'thead', 'tbody', 'tr', 'th', 'td', 'br', 'hr', 'small', 'sub', 'sup', 'dl', 'dt', 'dd'] // prettier-ignore
+const kept = [
+  'a',
+  'img',
+  'div',
+  'center',
+  'h1',
+  'h2',
+  'h3',
+  'h4',
+  'h5',
+  'h6',
+  'p',
+  'ul',
+  'ol',
+  'li',
+  'b',
+  'strong',
+  'i',
+  'em',
+  'del',
+  'code',
+  'pre',
+  'blockquote',
+  'table',
+  'thead',
+  'tbody',
+  'tr',
+  'th',
+  'td',
+  'br',
+  'hr',
+  'small',
+  'sub',
+  'sup',
+  'dl',
+  'dt',
+  'dd',
+]
 /** Elements whose content is not text, and is removed as well. */
-const dropped = ['script', 'style', 'template', 'iframe', 'object', 'embed', 'svg', 'math', 'noscript', 'head', 'title', 'form', 'select', 'video', 'audio'] // prettier-ignore
+const dropped = [
+  'script',
+  'style',
+  'template',
+  'iframe',
+  'object',
+  'embed',
+  'svg',
+  'math',
+  'noscript',
+  'head',
+  'title',
+  'form',
+  'select',
+  'video',
+  'audio',
+]
 const elementsMax = 5_000
-/** The browser reports these attributes as violations of the content security policy while parsing, before they are removed. */
+/**
+ * The browser reports these attributes as violations of the content security policy while parsing, before they are
+ * removed.
+ */
 const reported = /\s(?:on\w+|style)\s*=\s*(?:"[^"]*"|'[^']*'|[^\s>]+)/gi
 
 /** The nodes to show, and descriptions of what was left out. */
@@ -36,7 +92,8 @@ export function sanitize(html: string, linkOf: (url: string) => Followed | null)
   for (const anchor of nodes.querySelectorAll('a')) {
     const link = linkOf(anchor.getAttribute('href') ?? '')
     if (link === null || anchor.textContent === '') anchor.replaceWith(childrenOf(anchor))
-    else Object.assign(anchor, { href: link.href }, link.isElsewhere && { target: '_blank', rel: 'noopener noreferrer' })
+    else
+      Object.assign(anchor, { href: link.href }, link.isElsewhere && { target: '_blank', rel: 'noopener noreferrer' })
   }
   // The page has its own headings of higher levels
   for (const heading of nodes.querySelectorAll('h1, h2, h3, h5, h6')) {

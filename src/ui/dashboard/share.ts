@@ -3,7 +3,8 @@ import type { Shown } from './queries.ts'
 import type { Held } from './variables/variables.ts'
 
 /**
- * The page's URL with absolute times and the values of all variables, because `now` and the defaults may have changed when it is opened.
+ * The page's URL with absolute times and the values of all variables, because `now` and the defaults may have changed
+ * when it is opened.
  * @param panel the key of a panel to show alone.
  */
 export function sharedLink({ startMs, endMs }: Shown, variables: readonly Held[], panel?: string): string {

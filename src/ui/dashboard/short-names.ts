@@ -1,5 +1,5 @@
-// Names series by what distinguishes them. A series without a legend is named by all its labels, and cut to the width of a number,
-// all such names read `up{instanc…`.
+// Names series by what distinguishes them. A series without a legend is named by all its labels, and cut to the width
+// of a number, all such names read `up{instanc…`.
 import { seriesText, tellingLabels } from '../text.ts'
 import type { Field } from './frames.ts'
 
@@ -25,4 +25,5 @@ export function shortNamesOf(fields: readonly Field[]): ReadonlyMap<Field, strin
 }
 
 /** A bare number would be taken for the value of the series. */
-const partOf = (name: string, value = ''): string[] => (value === '' ? [] : [Number.isNaN(Number(value)) ? value : `${name}=${value}`])
+const partOf = (name: string, value = ''): string[] =>
+  value === '' ? [] : [Number.isNaN(Number(value)) ? value : `${name}=${value}`]

@@ -39,7 +39,10 @@ export function stepsOf({ rangeMs, points, panelInterval, queryInterval, factor,
 }
 
 /** The values by the names that expressions use. */
-export function stepVariables({ stepMs, interval, rateMs }: Intervals, rangeMs: number): Readonly<Record<string, string>> {
+export function stepVariables(
+  { stepMs, interval, rateMs }: Intervals,
+  rangeMs: number,
+): Readonly<Record<string, string>> {
   const seconds = Math.round(rangeMs / 1000)
   return {
     __interval: interval,

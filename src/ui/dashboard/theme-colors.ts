@@ -4,11 +4,22 @@ import { useEffect, useState } from 'preact/hooks'
 import { colorNamed, onThemeChange } from '../browser/theme.ts'
 import { readColor, type Theme } from './colors.ts'
 
-export type PageColors = Readonly<{ theme: Theme; ink: string; quiet: string; rule: string; main: string; bad: string; waiting: string }>
+export type PageColors = Readonly<{
+  theme: Theme
+  ink: string
+  quiet: string
+  rule: string
+  main: string
+  bad: string
+  waiting: string
+}>
 
 function read(): PageColors {
   const names = ['ink', 'quiet', 'rule', 'main', 'bad', 'waiting'] as const
-  const colors = Object.fromEntries(names.map((name) => [name, colorNamed(name)])) as Record<(typeof names)[number], string>
+  const colors = Object.fromEntries(names.map((name) => [name, colorNamed(name)])) as Record<
+    (typeof names)[number],
+    string
+  >
   const [red = 255] = readColor(colorNamed('raised')) ?? []
   return { ...colors, theme: red < 128 ? 'dark' : 'light' }
 }

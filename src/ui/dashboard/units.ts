@@ -1,4 +1,5 @@
-// Formats numbers with units, by Grafana's ids for units. Ids that follow a pattern are covered by rules instead of a list.
+// Formats numbers with units, by Grafana's ids for units. Ids that follow a pattern are covered by rules instead of a
+// list.
 import { dateText } from '../time/date-format.ts'
 import { digits, type Format } from './units/digits.ts'
 import { fixedSymbols, leadingCurrencies, rateSymbols, siSymbols, trailingCurrencies } from './units/symbols.ts'
@@ -17,9 +18,17 @@ const largePrefixes = ['', 'k', 'M', 'G', 'T', 'P', 'E', 'Z', 'Y']
 const siPrefixes = ['f', 'p', 'n', 'µ', 'm', ...largePrefixes]
 
 const si = (symbol: string, prefix = ''): Format =>
-  scaled(1000, siPrefixes.map((one) => ` ${one}${symbol}`.trimEnd()), siPrefixes.indexOf(prefix)) // prettier-ignore
+  scaled(
+    1000,
+    siPrefixes.map((one) => ` ${one}${symbol}`.trimEnd()),
+    siPrefixes.indexOf(prefix),
+  )
 const binary = (symbol: string, prefix = ''): Format =>
-  scaled(1024, largePrefixes.map((one) => ` ${one && `${one.toUpperCase()}i`}${symbol}`), largePrefixes.indexOf(prefix)) // prettier-ignore
+  scaled(
+    1024,
+    largePrefixes.map((one) => ` ${one && `${one.toUpperCase()}i`}${symbol}`),
+    largePrefixes.indexOf(prefix),
+  )
 const counted = scaled(1000, ['', 'K', 'M', 'B', 'T'])
 
 const suffixed =
@@ -63,14 +72,20 @@ const prefixOf = (letter: string): string => letter.toUpperCase().replace('K', '
 
 function financial(symbol: string, position: string): Format {
   return (value, decimals) => {
-    const text = value.toLocaleString('en', { minimumFractionDigits: decimals ?? 0, maximumFractionDigits: decimals ?? 1 })
+    const text = value.toLocaleString('en', {
+      minimumFractionDigits: decimals ?? 0,
+      maximumFractionDigits: decimals ?? 1,
+    })
     return position === '' ? symbol + text : text + symbol
   }
 }
 
 /** The first pattern that matches an id passes its groups on. */
 const rules: readonly (readonly [RegExp, (first: string, second: string, third: string) => Format])[] = [
-  [/^(dec)?([kmgtp]?)b(yte|it)s$/, (dec, letter, what) => (dec === '' ? binary : si)(what === 'it' ? 'b' : 'B', prefixOf(letter))],
+  [
+    /^(dec)?([kmgtp]?)b(yte|it)s$/,
+    (dec, letter, what) => (dec === '' ? binary : si)(what === 'it' ? 'b' : 'B', prefixOf(letter)),
+  ],
   [/^([KMGTP])(i?)(B|bit)s$/, (letter, i, what) => (i === '' ? si : binary)(`${what[0]!}/s`, prefixOf(letter))],
   [/^([mgtpezy]?)flops$/, (letter) => si('FLOPS', prefixOf(letter))],
   [/^([KMGTPE]?)Hs$/, (letter) => si('H/s', prefixOf(letter))],
@@ -79,7 +94,9 @@ const rules: readonly (readonly [RegExp, (first: string, second: string, third: 
   [
     /^currency(.+)/,
     (code) =>
-      trailingCurrencies.has(code) ? suffixed(trailingCurrencies.get(code)!, money) : prefixed(leadingCurrencies.get(code) ?? code, money),
+      trailingCurrencies.has(code)
+        ? suffixed(trailingCurrencies.get(code)!, money)
+        : prefixed(leadingCurrencies.get(code) ?? code, money),
   ],
   // The micro sign is often typed as the Greek letter
   [/^si:([fpnµ\u03bcmkMGTPEZY]?)(.*)/, (prefix, symbol) => si(symbol, prefix.replace('\u03bc', 'µ'))],

@@ -1,4 +1,5 @@
-// An open dashboard: its controls and panels. The URL contains the time range, variables and a maximized panel, with Grafana's names.
+// An open dashboard: its controls and panels. The URL contains the time range, variables and a maximized panel, with
+// Grafana's names.
 import { ExternalLink, LayoutDashboard, Minimize, SlidersHorizontal } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
@@ -64,7 +65,10 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const changed = useRef<ReadonlySet<string>>(new Set())
   const state = useVariables(dashboard, parameters, shown, `${from} ${to}`, changed)
   // Loads while the options are requested
-  const Control = useLater(dashboard.variables.length > 0, async () => (await import('./variables/control.tsx')).VariableControl)
+  const Control = useLater(
+    dashboard.variables.length > 0,
+    async () => (await import('./variables/control.tsx')).VariableControl,
+  )
   const choose = (name: string, values: readonly string[]): void => {
     changed.current = dependentsOf(name, dashboard.variables)
     set({ [`var-${name}`]: values.length === 0 ? '' : values })
@@ -73,7 +77,8 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const held = state?.held.filter(({ variable }) => !variable.isHidden && variable.kind !== 'source') ?? []
   const { choices, values } = summaryOf(held)
   // the URL takes precedence over the file
-  const isMarked = ({ name, isOn }: AnnotationData): boolean => (parameters.get(`mark-${name}`) ?? String(isOn)) === 'true'
+  const isMarked = ({ name, isOn }: AnnotationData): boolean =>
+    (parameters.get(`mark-${name}`) ?? String(isOn)) === 'true'
   const marked = dashboard.annotations.filter(({ isHidden }) => !isHidden)
   const hasMarks = parameters.get('marks') !== 'false'
   const [showsVariables, setShowsVariables] = useState(false)
@@ -85,10 +90,18 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
   const viewed = (mode === 'solo' ? parameters.get('panelId') : null) ?? parameters.get('viewPanel') ?? ''
   const zone = parameters.get('timezone') ?? ''
   // The viewer has not chosen the zone of the file, and would take the times for local ones
-  const aside = [mode === 'kiosk' && choices, dashboard.calendar.zone && `Times are in ${zoneText()}`].filter(Boolean).join(', ')
+  const aside = [mode === 'kiosk' && choices, dashboard.calendar.zone && `Times are in ${zoneText()}`]
+    .filter(Boolean)
+    .join(', ')
   return (
     <>
-      <div class={styles.top} data-mode={mode} data-editing={editor !== undefined || undefined} data-full-width data-undimmed>
+      <div
+        class={styles.top}
+        data-mode={mode}
+        data-editing={editor !== undefined || undefined}
+        data-full-width
+        data-undimmed
+      >
         {mode !== 'solo' && (
           <div class={styles.heading}>
             <PageHeader
@@ -115,7 +128,9 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
             )}
             <div class={styles.actions}>
               {mode === '' && action}
-              {mode === '' && editor === undefined && <DashboardMenu {...menu} enterKiosk={() => set({ kiosk: 'true' })} />}
+              {mode === '' && editor === undefined && (
+                <DashboardMenu {...menu} enterKiosk={() => set({ kiosk: 'true' })} />
+              )}
               {mode !== '' && <Button kind="plain" icon={Minimize} label="Exit kiosk mode" onClick={leaveKiosk} />}
             </div>
           </div>
@@ -129,7 +144,10 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
       </div>
       {hasControls && hasVariables && (
         <div class={styles.variables} role="group" aria-label="Variables" data-open={showsVariables || undefined}>
-          {held.map((one) => Control && <Control key={one.variable.name} held={one} choose={(to) => choose(one.variable.name, to)} />)}
+          {held.map(
+            (one) =>
+              Control && <Control key={one.variable.name} held={one} choose={(to) => choose(one.variable.name, to)} />,
+          )}
           <div class={styles.options}>
             {state !== null && <Links dashboard={dashboard} scope={state.scope} time={time} />}
             {marked.map((one) => (
@@ -144,7 +162,9 @@ export function Dashboard({ dashboard, parameters, action, editor }: Props) {
         </div>
       )}
       {shown.isRelative && !durationMs(refresh) && <Age sinceMs={loadedAtMs} />}
-      {zone !== '' && zoneNamed(zone) === null && <Notice>There is no time zone "{zone.slice(0, 100)}", so your own is used.</Notice>}
+      {zone !== '' && zoneNamed(zone) === null && (
+        <Notice>There is no time zone "{zone.slice(0, 100)}", so your own is used.</Notice>
+      )}
       {dashboard.missing && <Notice>{dashboard.missing}</Notice>}
       {state?.problems.map((text) => (
         <Problem key={text} text={text} />
@@ -203,16 +223,30 @@ function useShownTime({ from, to }: TimeRange, refresh: string, { nowDelay, cale
 
 /** A dashboard that does not refresh still says "now" in its time range. */
 function Age({ sinceMs }: { sinceMs: number }) {
-  return useNow(60_000) - sinceMs > 5 * 60_000 && <Notice>Data of {clockText(sinceMs)}: automatic refresh is off.</Notice>
+  return (
+    useNow(60_000) - sinceMs > 5 * 60_000 && <Notice>Data of {clockText(sinceMs)}: automatic refresh is off.</Notice>
+  )
 }
 
 function Links({ dashboard, scope, time }: { dashboard: DashboardData; scope: Scope; time: string }) {
   return (
     <>
       {dashboard.links.map((link, i) => {
-        const found = link.url === '' && link.tags.length > 0 ? { title: link.title || link.tags.join(', '), href: `dashboards?${new URLSearchParams(link.tags.map((tag) => ['tag', tag])).toString()}`, isElsewhere: false } : followed(link, scope, time) // prettier-ignore
+        const found =
+          link.url === '' && link.tags.length > 0
+            ? {
+                title: link.title || link.tags.join(', '),
+                href: `dashboards?${new URLSearchParams(link.tags.map((tag) => ['tag', tag])).toString()}`,
+                isElsewhere: false,
+              }
+            : followed(link, scope, time)
         return found === null ? null : (
-          <LinkButton key={i} kind="plain" icon={found.isElsewhere ? ExternalLink : LayoutDashboard} {...linkAttributes(found)}>
+          <LinkButton
+            key={i}
+            kind="plain"
+            icon={found.isElsewhere ? ExternalLink : LayoutDashboard}
+            {...linkAttributes(found)}
+          >
             <span>{readable(found.title, scope)}</span>
           </LinkButton>
         )

@@ -6,7 +6,10 @@ import { classes } from './classes.ts'
 import { Icon } from './icon.tsx'
 
 export type ButtonStyle = Readonly<{
-  /** `primary` is for the one main action of a page or dialog, `plain` for toolbars and rows, and `link` for use within text. */
+  /**
+   * `primary` is for the one main action of a page or dialog, `plain` for toolbars and rows, and `link` for use within
+   * text.
+   */
   kind?: 'primary' | 'plain' | 'link' | 'danger' | undefined
   icon?: IconNode | undefined
   /** For rows of lists and the headers of panels. */
@@ -30,11 +33,17 @@ function withStyle<P extends Readonly<{ class?: unknown; children?: ComponentChi
 /** Does not send the form around it, unless its type is `submit`. */
 export const Button = (props: ComponentProps<'button'> & ButtonStyle) => <button type="button" {...withStyle(props)} />
 
-type LinkProps = Pick<ComponentProps<'a'>, 'href' | 'target' | 'rel' | 'download' | 'title' | 'class' | 'onClick' | 'children'>
+type LinkProps = Pick<
+  ComponentProps<'a'>,
+  'href' | 'target' | 'rel' | 'download' | 'title' | 'class' | 'onClick' | 'children'
+>
 
 export const LinkButton = (props: LinkProps & ButtonStyle) => <a {...withStyle(props)} />
 
 /** Buttons and inputs that belong together, without gaps. */
-export const Joined = ({ children, class: own }: Readonly<{ children: ComponentChildren; class?: string | undefined }>) => (
+export const Joined = ({
+  children,
+  class: own,
+}: Readonly<{ children: ComponentChildren; class?: string | undefined }>) => (
   <span class={classes(styles.joined, own)}>{children}</span>
 )

@@ -41,7 +41,9 @@ type SegmentsProps<T> = Readonly<{
 export const Segments = <T extends string>({ label, value, choose, options, isTabs = false }: SegmentsProps<T>) => (
   <span class={styles.segments} role={isTabs ? 'tablist' : 'group'} aria-label={label}>
     {options.map(([own, text, icon]) => {
-      const state = isTabs ? ({ role: 'tab', 'aria-selected': own === value } as const) : { 'aria-pressed': own === value }
+      const state = isTabs
+        ? ({ role: 'tab', 'aria-selected': own === value } as const)
+        : { 'aria-pressed': own === value }
       return (
         <Button key={own} kind="plain" icon={icon} {...state} onClick={() => choose(own)}>
           {text}
@@ -55,7 +57,11 @@ export type Chip = Readonly<{ value: string; name: string; /** Null: not known. 
 
 /** A chip for each state in `names`, with the number of items that are in this state. */
 export const stateChips = (names: Readonly<Record<string, string>>, states: readonly string[]): readonly Chip[] =>
-  Object.entries(names).map(([value, name]) => ({ value, name, count: states.filter((state) => state === value).length }))
+  Object.entries(names).map(([value, name]) => ({
+    value,
+    name,
+    count: states.filter((state) => state === value).length,
+  }))
 
 type ChipsProps = Readonly<{
   chips: readonly Chip[]
@@ -76,7 +82,13 @@ export const Chips = ({ chips, chosen, choose, waits = false }: ChipsProps) => (
   </span>
 )
 
-type FilterProps = Readonly<{ value: string; set: (value: string) => void; what: string; placeholder?: string; isWide?: boolean }>
+type FilterProps = Readonly<{
+  value: string
+  set: (value: string) => void
+  what: string
+  placeholder?: string
+  isWide?: boolean
+}>
 
 export const Filter = ({ value, set, what, placeholder = `Filter ${what}`, isWide = false }: FilterProps) => (
   <span class={classes(styles.filter, isWide && styles.wide)}>

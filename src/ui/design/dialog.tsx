@@ -10,7 +10,10 @@ type Props = Readonly<{
   title: string
   /** Called on Escape and by the button in the corner. It must end the rendering of the dialog. */
   close: () => void
-  /** Without a heading and that button. A click beside such a dialog closes it, so it must hold no input that could be lost. */
+  /**
+   * Without a heading and that button. A click beside such a dialog closes it, so it must hold no input that could be
+   * lost.
+   */
   isBare?: boolean
   class?: string | undefined
   children: ComponentChildren
@@ -45,4 +48,6 @@ export function Dialog({ title, close, isBare = false, class: own, children }: P
 }
 
 /** The last row of a dialog. The main action comes last. */
-export const DialogActions = ({ children }: { children: ComponentChildren }) => <div class={styles.actions}>{children}</div>
+export const DialogActions = ({ children }: { children: ComponentChildren }) => (
+  <div class={styles.actions}>{children}</div>
+)

@@ -6,7 +6,10 @@ import styles from './disclosure.module.css'
 import { Icon } from './icon.tsx'
 
 /** The first child of a `details` element. */
-export const Summary = ({ class: own, children }: Readonly<{ class?: string | undefined; children: ComponentChildren }>) => (
+export const Summary = ({
+  class: own,
+  children,
+}: Readonly<{ class?: string | undefined; children: ComponentChildren }>) => (
   <summary class={classes(styles.summary, own)}>
     <Icon of={ChevronRight} />
     <div>{children}</div>

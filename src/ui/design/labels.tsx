@@ -37,7 +37,11 @@ export function Long({ text, most = 300 }: { text: string; most?: number }) {
 const labelMost = 80
 
 /** One label, or one matcher if `operator` is given. */
-export const Label = ({ name, operator = '=', value }: Readonly<{ name: string; operator?: string; value: string }>) => (
+export const Label = ({
+  name,
+  operator = '=',
+  value,
+}: Readonly<{ name: string; operator?: string; value: string }>) => (
   <span class={styles.label}>
     {name}
     {operator}

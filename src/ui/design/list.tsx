@@ -4,6 +4,9 @@ import { classes } from './classes.ts'
 import styles from './list.module.css'
 
 /** The children are `li` elements. `data-state` on one of them, `bad` or `warning`, marks its left edge. */
-export const List = ({ class: own, children }: Readonly<{ class?: string | undefined; children: ComponentChildren }>) => (
+export const List = ({
+  class: own,
+  children,
+}: Readonly<{ class?: string | undefined; children: ComponentChildren }>) => (
   <ul class={classes(styles.list, own)}>{children}</ul>
 )

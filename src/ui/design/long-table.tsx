@@ -76,7 +76,13 @@ export function LongTable<T>({ rows, columns: all, label }: TableProps<T>) {
         style={isFew ? { maxHeight: `${heightMax}px` } : { height: `${height}px` }}
         onScroll={(event) => setFirst(Math.floor(event.currentTarget.scrollTop / rowPx))}
       >
-        <div style={isFew ? {} : { height: `${rows.length * rowPx}px`, paddingTop: `${from * rowPx}px`, boxSizing: 'border-box' }}>
+        <div
+          style={
+            isFew
+              ? {}
+              : { height: `${rows.length * rowPx}px`, paddingTop: `${from * rowPx}px`, boxSizing: 'border-box' }
+          }
+        >
           {rows.slice(from, to).map((row, i) => (
             <div key={from + i} class={styles.row} role="row" aria-rowindex={from + i + 1} style={template}>
               {columns.map(({ show, isNumber }, column) => (

@@ -16,7 +16,9 @@ export function MenuItems({ children }: { children: ComponentChildren }) {
   // The popover around the list is shown after this effect, and nothing hidden can take the focus
   useLayoutEffect(() => queueMicrotask(() => list.current?.focus({ preventScroll: true })), [])
   const move = (event: KeyboardEvent): void => {
-    const items = [...(event.currentTarget as HTMLElement).querySelectorAll<HTMLElement>('a, input, button:not(:disabled)')]
+    const items = [
+      ...(event.currentTarget as HTMLElement).querySelectorAll<HTMLElement>('a, input, button:not(:disabled)'),
+    ]
     const at = items.indexOf(document.activeElement as HTMLElement)
     const next = { ArrowDown: (at + 1) % items.length, ArrowUp: Math.max(at, 0) - 1, Home: 0, End: -1 }[event.key]
     if (next === undefined) return
@@ -45,7 +47,12 @@ type ItemProps = Readonly<{
 }>
 
 export function MenuItem({ icon, href, isChosen = false, isDanger = false, children, onClick, ...link }: ItemProps) {
-  const common = { class: styles.item, onClick, 'aria-current': isChosen || undefined, 'data-danger': isDanger || undefined }
+  const common = {
+    class: styles.item,
+    onClick,
+    'aria-current': isChosen || undefined,
+    'data-danger': isDanger || undefined,
+  }
   const content = [icon && <Icon of={icon} />, children]
   return href === undefined ? (
     <button type="button" {...common} children={content} />

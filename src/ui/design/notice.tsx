@@ -17,13 +17,21 @@ type Props = Readonly<{
 }>
 
 export const Notice = ({ kind = 'warning', isOutage = false, class: own, children }: Props) => (
-  <div class={classes(styles.notice, own)} role={kind === 'bad' ? 'alert' : undefined} data-kind={kind} data-outage={isOutage || undefined}>
+  <div
+    class={classes(styles.notice, own)}
+    role={kind === 'bad' ? 'alert' : undefined}
+    data-kind={kind}
+    data-outage={isOutage || undefined}
+  >
     <Icon of={icons[kind]} />
     <div>{children}</div>
   </div>
 )
 
-/** Shows an error, if there is one. @param waits true while the first response is missing, which is shown if it takes long. */
+/**
+ * Shows an error, if there is one.
+ * @param waits true while the first response is missing, which is shown if it takes long.
+ */
 export function Problem({ text, waits = false }: { text: string; waits?: boolean }) {
   if (text === '') return waits ? <p class="hint late">Loading …</p> : null
   return (

@@ -4,13 +4,25 @@ import { autoUpdate, computePosition, flip, offset, shift, size } from '@floatin
 const padding = 8
 
 /** Follows scrolling and changes of size until `signal` is aborted. Resolves when the popover has its first place. */
-export async function keepBeside(popover: HTMLElement, anchor: HTMLElement, align: 'start' | 'end', signal: AbortSignal): Promise<void> {
+export async function keepBeside(
+  popover: HTMLElement,
+  anchor: HTMLElement,
+  align: 'start' | 'end',
+  signal: AbortSignal,
+): Promise<void> {
   if (signal.aborted) return
   Object.assign(popover.style, { margin: '0', inset: '0 auto auto 0' })
-  const limitHeight = size({ padding, apply: ({ availableHeight }) => void (popover.style.maxHeight = `${availableHeight}px`) })
+  const limitHeight = size({
+    padding,
+    apply: ({ availableHeight }) => void (popover.style.maxHeight = `${availableHeight}px`),
+  })
   const place = async (): Promise<void> => {
     const middleware = [offset(4), flip({ padding, crossAxis: false }), shift({ padding }), limitHeight]
-    const { x, y } = await computePosition(anchor, popover, { strategy: 'fixed', placement: `bottom-${align}`, middleware })
+    const { x, y } = await computePosition(anchor, popover, {
+      strategy: 'fixed',
+      placement: `bottom-${align}`,
+      middleware,
+    })
     Object.assign(popover.style, { left: `${Math.round(x)}px`, top: `${Math.round(y)}px` })
   }
   const stop = autoUpdate(anchor, popover, () => void place())

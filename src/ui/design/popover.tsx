@@ -26,7 +26,8 @@ export function Popover({ anchor, label, close, align = 'start', class: own, chi
     const beside = anchor.current!
     const open = new AbortController()
     element.showPopover()
-    // The library is no part of a page's first load. If it cannot be loaded, the popover stays in the middle of the window
+    // The library is no part of a page's first load. If it cannot be loaded, the popover stays in the middle of the
+    // window
     void import('./placement.ts')
       .then(({ keepBeside }) => keepBeside(element, beside, align, open.signal))
       .catch(() => {})
@@ -50,7 +51,14 @@ export function Popover({ anchor, label, close, align = 'start', class: own, chi
   }, [])
   return (
     // With a tab index, a click on its background leaves the focus inside
-    <div ref={layer} popover="manual" tabIndex={-1} role="group" aria-label={label} class={classes(styles.popover, own)}>
+    <div
+      ref={layer}
+      popover="manual"
+      tabIndex={-1}
+      role="group"
+      aria-label={label}
+      class={classes(styles.popover, own)}
+    >
       {children}
     </div>
   )
@@ -83,7 +91,13 @@ export function Dropdown({ label, text, button, align, class: own, onClose, chil
   }
   return (
     <>
-      <Button label={text === undefined ? label : undefined} {...button} aria-expanded={isOpen} onClick={toggle} children={text} />
+      <Button
+        label={text === undefined ? label : undefined}
+        {...button}
+        aria-expanded={isOpen}
+        onClick={toggle}
+        children={text}
+      />
       {isOpen && (
         <Popover anchor={anchor} label={label} close={close} align={align} class={own}>
           {children(close)}

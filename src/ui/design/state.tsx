@@ -6,7 +6,13 @@ import { classes } from './classes.ts'
 import { Icon } from './icon.tsx'
 import styles from './state.module.css'
 
-export const stateIcons = { good: CircleCheck, bad: TriangleAlert, warning: CircleAlert, waiting: Clock, off: CircleDashed }
+export const stateIcons = {
+  good: CircleCheck,
+  bad: TriangleAlert,
+  warning: CircleAlert,
+  waiting: Clock,
+  off: CircleDashed,
+}
 export type StateKind = keyof typeof stateIcons
 
 type Props = Readonly<{
@@ -21,6 +27,8 @@ type Props = Readonly<{
 export const State = ({ of, icon = stateIcons[of], isBadge, children }: Props) => (
   <span class={classes(styles.state, isBadge && styles.badge)} data-state={of}>
     <Icon of={icon} />{' '}
-    {isBadge ? toChildArray(children).map((one, i) => (i === 0 && typeof one === 'string' ? capitalized(one) : one)) : children}
+    {isBadge
+      ? toChildArray(children).map((one, i) => (i === 0 && typeof one === 'string' ? capitalized(one) : one))
+      : children}
   </span>
 )

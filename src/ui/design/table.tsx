@@ -41,7 +41,9 @@ export const Facts = ({ rows }: { rows: readonly (readonly [name: string, value:
         <th>
           <MetricName name={name} />
         </th>
-        <td class={typeof value === 'number' ? 'number' : ''}>{typeof value === 'number' ? countText(value) : value}</td>
+        <td class={typeof value === 'number' ? 'number' : ''}>
+          {typeof value === 'number' ? countText(value) : value}
+        </td>
       </tr>
     ))}
   </Table>

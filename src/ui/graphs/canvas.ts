@@ -1,5 +1,5 @@
-// What graphs and heat maps have in common: the zone and ticks of their times, zooming by a selection, a size that follows the page,
-// and cells.
+// What graphs and heat maps have in common: the zone and ticks of their times, zooming by a selection, a size that
+// follows the page, and cells.
 import uPlot from 'uplot'
 import { chosenZone, timeText } from '../text.ts'
 import { colorNamed } from '../browser/theme.ts'

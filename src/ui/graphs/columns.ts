@@ -18,7 +18,12 @@ export function columnOf(points: readonly Point[], startMs: number, stepMs: numb
   return column
 }
 
-export function columnsOf(lines: readonly (readonly Point[])[], startMs: number, endMs: number, stepMs: number): Columns {
+export function columnsOf(
+  lines: readonly (readonly Point[])[],
+  startMs: number,
+  endMs: number,
+  stepMs: number,
+): Columns {
   const times = timesOf(startMs, endMs, stepMs)
   return [times, ...lines.map((points) => columnOf(points, startMs, stepMs, times.length))] as Columns
 }

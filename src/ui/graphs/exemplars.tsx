@@ -30,7 +30,8 @@ export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answer
       <h2>Exemplars</h2>
       {answer !== null && rows.length === 0 && (
         <p class="hint">
-          These series have no exemplars. {!keeps && 'Start the server with --enable-feature=exemplar-storage to store them.'}
+          These series have no exemplars.{' '}
+          {!keeps && 'Start the server with --enable-feature=exemplar-storage to store them.'}
         </p>
       )}
       <CommonLabels labels={common} />
@@ -40,7 +41,11 @@ export function Exemplars({ answer: { expr, startMs, endMs } }: { answer: Answer
           rows={rows}
           columns={[
             { name: 'Time', width: 'min(10rem, 28%)', show: ({ timestamp }) => timeText(timestamp * 1000) },
-            { name: 'Labels', width: 'minmax(0, 1fr)', show: ({ labels }) => <code>{seriesText(labels).replace(/^\{|\}$/g, '')}</code> },
+            {
+              name: 'Labels',
+              width: 'minmax(0, 1fr)',
+              show: ({ labels }) => <code>{seriesText(labels).replace(/^\{|\}$/g, '')}</code>,
+            },
             {
               name: 'Series',
               width: 'minmax(0, 1fr)',

@@ -39,7 +39,17 @@ const figures = [
   ['last', 'Last'],
 ] as const
 
-export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, isStacked, lowest, zoom, unit }: GraphProps) {
+export function Graph({
+  lines,
+  startMs,
+  endMs,
+  stepMs,
+  axisStartMs = startMs,
+  isStacked,
+  lowest,
+  zoom,
+  unit,
+}: GraphProps) {
   // The selection is a name, because the next result may have another series at the same index
   const [selected, setSelected] = useState<string | null>(null)
   const only = useMemo(() => {
@@ -51,7 +61,10 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
   const [hovered, setHovered] = useState<number | null>(null)
   /** The time under the pointer. */
   const [at, setAt] = useState<number | null>(null)
-  const data = useMemo(() => [timesOf(startMs, endMs, stepMs), ...lines.map(({ column }) => drawn(column))] as Columns, [lines, startMs, endMs, stepMs]) // prettier-ignore
+  const data = useMemo(
+    () => [timesOf(startMs, endMs, stepMs), ...lines.map(({ column }) => drawn(column))] as Columns,
+    [lines, startMs, endMs, stepMs],
+  )
   const { __name__: commonName, ...common } = useMemo(() => commonLabels(lines.map(({ metric }) => metric)), [lines])
   const hidden = new Set(Object.keys(common))
   /** A metric name that all lines share is left out, unless nothing else would remain. */
@@ -59,7 +72,8 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
     commonName !== undefined && Object.keys(metric).length > hidden.size + 1 ? { ...metric, __name__: '' } : metric
   const first = useMemo(() => (lines.length > fewRows ? tellingLabels(lines.map(({ metric }) => metric)) : []), [lines])
   const named = useMemo(
-    () => lines.map(({ metric, column, letter, agoMs }, index) => ({ metric, letter, agoMs, index, ...figuresOf(column) })), // prettier-ignore
+    () =>
+      lines.map(({ metric, column, letter, agoMs }, index) => ({ metric, letter, agoMs, index, ...figuresOf(column) })),
     [lines, data],
   )
   const lineStyles = useMemo(() => {
@@ -115,7 +129,14 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
         unit={unit}
         names={names}
         pointed={setAt}
-        pointedText={pointedAt === '' ? 'now' : `${pointedAt}: ${rows.slice(0, 5).map(({ metric, index }) => `${seriesText(metric, hidden)} ${valueAt(index)}`).join(', ')}`} // prettier-ignore
+        pointedText={
+          pointedAt === ''
+            ? 'now'
+            : `${pointedAt}: ${rows
+                .slice(0, 5)
+                .map(({ metric, index }) => `${seriesText(metric, hidden)} ${valueAt(index)}`)
+                .join(', ')}`
+        }
         label={`Graph of ${lines.length} series; the table below has their values`}
       />
       <CommonLabels labels={common} />
@@ -157,7 +178,13 @@ export function Graph({ lines, startMs, endMs, stepMs, axisStartMs = startMs, is
               order: order === figure ? ('down' as const) : ('' as const),
               sort: () => setOrder(order === figure ? '' : figure),
               show: (row: (typeof rows)[number]) =>
-                isPointed ? <b>{valueAt(row.index, pointedFormat)}</b> : Number.isNaN(row[figure]) ? 'NaN' : formats[i]!(row[figure]),
+                isPointed ? (
+                  <b>{valueAt(row.index, pointedFormat)}</b>
+                ) : Number.isNaN(row[figure]) ? (
+                  'NaN'
+                ) : (
+                  formats[i]!(row[figure])
+                ),
             }
           }),
         ]}
@@ -173,7 +200,10 @@ const sortable = (value: number): number => (Number.isNaN(value) ? -Infinity : v
 const largestFirst = <F extends string, T extends Readonly<Record<F, number>>>(rows: readonly T[], figure: F): T[] =>
   rows.toSorted((a, b) => sortable(b[figure]) - sortable(a[figure]))
 
-/** Lines for comparison have the colour of the line with the same labels. @param order the indexes of the lines, as they get colours. */
+/**
+ * Lines for comparison have the colour of the line with the same labels.
+ * @param order the indexes of the lines, as they get colours.
+ */
 function lineStylesOf(lines: readonly Line[], order: readonly number[]): LineStyle[] {
   const isCompared = lines.some(({ agoMs }) => agoMs > 0)
   const keys = lines.map(({ letter, metric }, i) => (isCompared ? letter + seriesText(metric) : i))

@@ -1,4 +1,5 @@
-// Draws native histograms over time, for all series together: the darker a cell, the larger its share of the observations at that time.
+// Draws native histograms over time, for all series together: the darker a cell, the larger its share of the
+// observations at that time.
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import { largest } from './extremes.ts'
@@ -74,7 +75,12 @@ export function HeatMap({ answer, zoom }: { answer: Answered; zoom: (startMs: nu
   const shown = pointed ?? columns.at(-1)
   return (
     <>
-      <div ref={place} class={styles.canvas} role="img" aria-label="Heat map of histograms; the line below has the numbers of one time" />
+      <div
+        ref={place}
+        class={styles.canvas}
+        role="img"
+        aria-label="Heat map of histograms; the line below has the numbers of one time"
+      />
       {shown !== undefined && (
         <div class={styles.caption}>
           <span role="status">

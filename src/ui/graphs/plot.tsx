@@ -31,7 +31,8 @@ export type PlotProps = Readonly<{
   zoom?: (startMs: number, endMs: number) => void
   lineStyles?: readonly LineStyle[]
   /**
-   * Called with the index of the time under the pointer; null if there is none. If it is given, the arrow keys also move through the times.
+   * Called with the index of the time under the pointer; null if there is none. If it is given, the arrow keys also
+   * move through the times.
    */
   pointed?: (at: number | null) => void
   /** Unit of the values, with Grafana's name. */
@@ -242,7 +243,12 @@ function rangeOf(
   return lowest === null || lowest >= high ? [low, high] : [lowest, high]
 }
 
-function roomyRange(min: number | null, max: number | null, threshold: number | null, fromZero: boolean): [number, number] {
+function roomyRange(
+  min: number | null,
+  max: number | null,
+  threshold: number | null,
+  fromZero: boolean,
+): [number, number] {
   const all = [min, max, threshold].filter((value) => value !== null && Number.isFinite(value)) as number[]
   if (all.length === 0) return [0, 1]
   const low = Math.min(smallest(all), smallest(fromZero ? [0] : []))

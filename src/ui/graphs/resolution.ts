@@ -22,7 +22,10 @@ export function readResolution(read: (name: string) => string): Resolution {
   return stepMs === null ? { density: 'medium' } : { stepMs }
 }
 
-/** The parameters for a text that was typed: a duration, the name of a density, or nothing. Null if it is something else. */
+/**
+ * The parameters for a text that was typed: a duration, the name of a density, or nothing. Null if it is something
+ * else.
+ */
 export function typedResolution(text: string): Readonly<Record<string, string | null>> | null {
   const wanted = text.trim()
   const none = { step_input: null, res_type: null, res_density: null, res_step: null }
@@ -38,4 +41,6 @@ export const resolutionText = (resolution: Resolution): string =>
 
 /** The step of a graph over this range, in whole seconds unless another one was chosen. */
 export const stepOf = (resolution: Resolution, rangeMs: number): number =>
-  'stepMs' in resolution ? resolution.stepMs : Math.max(1000, Math.ceil(rangeMs / densities[resolution.density] / 1000) * 1000)
+  'stepMs' in resolution
+    ? resolution.stepMs
+    : Math.max(1000, Math.ceil(rangeMs / densities[resolution.density] / 1000) * 1000)

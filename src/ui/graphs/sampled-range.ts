@@ -3,7 +3,12 @@ import { useMemo } from 'preact/hooks'
 import { nowMs, useClockOffset } from '../server/clock.ts'
 import { rangeBetween, resolveRange, type TimeRange } from '../time/range.ts'
 
-export type SampledRange = Readonly<{ startMs: number; endMs: number; stepMs: number; zoom: (startMs: number, endMs: number) => void }>
+export type SampledRange = Readonly<{
+  startMs: number
+  endMs: number
+  stepMs: number
+  zoom: (startMs: number, endMs: number) => void
+}>
 
 const steps = 60
 

@@ -1,4 +1,5 @@
-// A line without axes. The pointer shows its values, and dragging zooms. Screen readers skip it, so a number must stand beside it.
+// A line without axes. The pointer shows its values, and dragging zooms. Screen readers skip it, so a number must stand
+// beside it.
 import { useState } from 'preact/hooks'
 import { classes } from '../design/classes.ts'
 import type { StateKind } from '../design/state.tsx'
@@ -46,7 +47,8 @@ export function Sparkline({ points, range, text, low = 0, high = low, level, isI
   }
   const release = (event: PointerEvent): void => {
     const to = stepAt(event)
-    if (from !== null && Math.abs(to - from) > 1) zoom(startMs + Math.min(from, to) * stepMs, startMs + Math.max(from, to) * stepMs)
+    if (from !== null && Math.abs(to - from) > 1)
+      zoom(startMs + Math.min(from, to) * stepMs, startMs + Math.max(from, to) * stepMs)
     setFrom(null)
   }
   const dotAt = at ?? runs.at(-1)?.last
@@ -62,10 +64,15 @@ export function Sparkline({ points, range, text, low = 0, high = low, level, isI
       onPointerUp={release}
     >
       <svg viewBox={`0 0 ${steps} ${height}`} preserveAspectRatio="none">
-        <path class={styles.area} d={runs.map(({ first, last, line }) => `M${first},${height} ${line} ${last},${height}`).join('')} />
+        <path
+          class={styles.area}
+          d={runs.map(({ first, last, line }) => `M${first},${height} ${line} ${last},${height}`).join('')}
+        />
         {/* With a segment of no length, a single point is drawn as a dot */}
         <path class={styles.line} d={runs.map(({ line }) => `M${line}h0`).join('')} />
-        {dotAt !== undefined && values[dotAt] !== null && <path class={styles.dot} d={`M${dotAt},${yOf(values[dotAt]!)}h0`} />}
+        {dotAt !== undefined && values[dotAt] !== null && (
+          <path class={styles.dot} d={`M${dotAt},${yOf(values[dotAt]!)}h0`} />
+        )}
         {at !== null && <path class={styles.cursor} d={`M${at},0V${height}H${from ?? at}V0`} />}
       </svg>
       {at !== null && (

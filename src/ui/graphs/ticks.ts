@@ -1,4 +1,5 @@
-// Where an axis has its ticks, so that they are round in its unit, and the labels of durations. Units have Grafana's names.
+// Where an axis has its ticks, so that they are round in its unit, and the labels of durations. Units have Grafana's
+// names.
 import { decimalSteps } from './decimal-steps.ts'
 
 const powersOfTwo = Array.from({ length: 70 }, (_, power) => 2 ** power)

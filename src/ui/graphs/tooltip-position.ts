@@ -8,7 +8,8 @@ const marginPx = 4
 
 /** The top left corner. The tooltip is beside the pointer, or above or below it if neither side has room. */
 export function tooltipPosition({ x, y }: Point, { width, height }: Size, window: Size): Point {
-  const within = (start: number, length: number, room: number): number => Math.max(marginPx, Math.min(start, room - length - marginPx))
+  const within = (start: number, length: number, room: number): number =>
+    Math.max(marginPx, Math.min(start, room - length - marginPx))
   const beside = [x + gapPx, x - gapPx - width].find((left) => within(left, width, window.width) === left)
   if (beside !== undefined) return { x: beside, y: within(y + gapPx, height, window.height) }
   // Above is better, because a finger hides what is below it

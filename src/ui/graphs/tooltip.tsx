@@ -33,7 +33,9 @@ export function Tooltip({ pointer, data, only, names, lineStyles, unit }: Props)
   const strength = (line: number): number => Number(lineStyles?.[line]?.isStrong === true)
   const all = data
     .slice(1)
-    .flatMap(({ [pointer.at]: value }, line) => (typeof value === 'number' && (only ?? line) === line ? [{ line, value }] : []))
+    .flatMap(({ [pointer.at]: value }, line) =>
+      typeof value === 'number' && (only ?? line) === line ? [{ line, value }] : [],
+    )
     .sort((a, b) => strength(b.line) - strength(a.line) || b.value - a.value)
   if (all.length === 0 || point.y < 0 || point.y > innerHeight) return null
   // The line under the pointer is always among the rows

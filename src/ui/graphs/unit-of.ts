@@ -1,5 +1,5 @@
-// Derives the unit of an expression's values from the names of its metrics, which end with it by Prometheus' conventions.
-// Units have Grafana's names.
+// Derives the unit of an expression's values from the names of its metrics, which end with it by Prometheus'
+// conventions. Units have Grafana's names.
 import { mayBeTimestamp } from '../../../protocols/http/metric-types.ts'
 import type { QueryPart } from '../../../protocols/http/query-parts.ts'
 
@@ -25,7 +25,8 @@ const words: Readonly<Record<string, string>> = {
 const rates: Readonly<Record<string, string>> = { bytes: 'binBps', joule: 'watt', '': 'count:/s' }
 const comparisons = /^(==|!=|>=|<=|>|<)/
 /** Functions whose result is a count, whatever their argument is. */
-const counting = /^(count|count_values|group|changes|resets|count_over_time|present_over_time|absent|absent_over_time|histogram_count|histogram_fraction|sgn|stdvar|stdvar_over_time)$/ // prettier-ignore
+const counting =
+  /^(count|count_values|group|changes|resets|count_over_time|present_over_time|absent|absent_over_time|histogram_count|histogram_fraction|sgn|stdvar|stdvar_over_time)$/
 /** Functions whose result has another kind of value: logarithms, parts of dates, angles. */
 const odd = /^(ln|log2|log10|exp|sqrt|deg|rad|a?(sin|cos|tan)h?|(day|days|hour|minute|month|year)(_of|_in|$).*)$/
 

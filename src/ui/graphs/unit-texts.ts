@@ -1,4 +1,5 @@
-// Values and ticks with a unit, which values.ts loads on demand. Units have Grafana's names, and `time` is seconds since 1970.
+// Values and ticks with a unit, which values.ts loads on demand. Units have Grafana's names, and `time` is seconds
+// since 1970.
 import { withUnit } from '../dashboard/units.ts'
 import { shortNumber, tickTexts, timeText } from '../text.ts'
 import { durationTicks } from './ticks.ts'
@@ -11,7 +12,10 @@ const isTimestamp = (seconds: number): boolean => seconds >= 1e9 && seconds < 1e
 export const valueInUnit = (value: number, unit: string): string =>
   unit === 'time' && isTimestamp(value) ? timeText(value * 1000) : withUnit(value, unit === 'time' ? 's' : unit)
 
-/** Uses the first part of the timestamps that distinguishes them: day and minute, time with seconds, date, or fraction of a second. */
+/**
+ * Uses the first part of the timestamps that distinguishes them: day and minute, time with seconds, date, or fraction
+ * of a second.
+ */
 function timestampTicks(ticks: readonly number[]): string[] {
   for (const [start, end] of [
     [5, 16],

@@ -28,6 +28,7 @@ function unitOfQuery(query: string): Promise<string> {
 
 /** '' until the unit is known, and if the expressions have different units. */
 export function useUnit(exprs: readonly string[]): string {
-  const units = useLoad(exprs.length === 0 ? null : exprs.join('\0'), () => Promise.all(exprs.map(unitOfQuery))).answer ?? []
+  const units =
+    useLoad(exprs.length === 0 ? null : exprs.join('\0'), () => Promise.all(exprs.map(unitOfQuery))).answer ?? []
   return new Set(units).size === 1 ? units[0]! : ''
 }

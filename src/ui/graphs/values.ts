@@ -16,8 +16,8 @@ export const valueText = (value: number, unit: string): string =>
 const columnDigitsMax = 7
 
 /**
- * Formats the values of a column with the same number of decimals: enough for four digits of the largest and two of the smallest.
- * Values with a unit or a prefix, and those too small for the column, are formatted one by one.
+ * Formats the values of a column with the same number of decimals: enough for four digits of the largest and two of the
+ * smallest. Values with a unit or a prefix, and those too small for the column, are formatted one by one.
  */
 export function columnFormat(values: readonly number[], unit: string): (value: number) => string {
   const sizes = values.map(Math.abs).filter((size) => size > 0 && size < Infinity)

@@ -18,11 +18,16 @@ export function Annotations({ annotations }: { annotations: LabelSet }) {
     ),
   ]
   return names.map((name) => (
-    <p key={name} class={classes(styles.annotation, name === 'summary' && styles.summary, !sentences.includes(name) && 'small')}>
+    <p
+      key={name}
+      class={classes(styles.annotation, name === 'summary' && styles.summary, !sentences.includes(name) && 'small')}
+    >
       {!sentences.includes(name) && <span class="quiet">{name}: </span>}
       <bdi>
         {splitAtLinks(annotations[name]!).map((part, i) => (
-          <Fragment key={i}>{i % 2 === 0 ? <Long text={shortened(part)} most={1_000} /> : <WebLink to={part}>{part}</WebLink>}</Fragment>
+          <Fragment key={i}>
+            {i % 2 === 0 ? <Long text={shortened(part)} most={1_000} /> : <WebLink to={part}>{part}</WebLink>}
+          </Fragment>
         ))}
       </bdi>
     </p>

@@ -35,7 +35,8 @@ const icons = {
   down: ArrowDown, up: ArrowUp, started: RotateCw, deployed: Rocket, reloaded: FileCog,
 }
 
-export type ShownEvent = TimelineRow & Readonly<{ level: StateKind; kind?: keyof typeof icons; link?: string; isChange?: boolean }>
+export type ShownEvent = TimelineRow &
+  Readonly<{ level: StateKind; kind?: keyof typeof icons; link?: string; isChange?: boolean }>
 
 function levelOf(event: IncidentEvent, labels: LabelSet): ShownEvent['level'] {
   if (event.kind === 'notified') return event.outcome === 'sent' ? 'off' : 'bad'
@@ -75,15 +76,19 @@ export function EventList({ events, dayMs, shownMax = Infinity }: Props) {
   return (
     <>
       <ol class={styles.events}>
-        {(isWhole || !isLong ? events : events.slice(0, shownMax)).map(({ atMs, text, level, kind, link, isChange = false }, i) => (
-          <li key={i} data-level={kind === 'pending' ? 'waiting' : level} data-change={isChange || undefined}>
-            <time dateTime={new Date(atMs).toISOString()}>{exactClock(atMs, dayMs)}</time>
-            <span class={styles.mark}>
-              <Icon of={kind === undefined ? Dot : icons[kind]} />
-            </span>
-            <span class={styles.text}>{link === undefined ? <Long text={text} /> : <a href={link}>{text.slice(0, 500)}</a>}</span>
-          </li>
-        ))}
+        {(isWhole || !isLong ? events : events.slice(0, shownMax)).map(
+          ({ atMs, text, level, kind, link, isChange = false }, i) => (
+            <li key={i} data-level={kind === 'pending' ? 'waiting' : level} data-change={isChange || undefined}>
+              <time dateTime={new Date(atMs).toISOString()}>{exactClock(atMs, dayMs)}</time>
+              <span class={styles.mark}>
+                <Icon of={kind === undefined ? Dot : icons[kind]} />
+              </span>
+              <span class={styles.text}>
+                {link === undefined ? <Long text={text} /> : <a href={link}>{text.slice(0, 500)}</a>}
+              </span>
+            </li>
+          ),
+        )}
       </ol>
       {isLong && (
         <Button kind="link" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>

@@ -7,9 +7,16 @@ import styles from './incident-figures.module.css'
 export type Figure = readonly [title: string, value: ComponentChildren, note?: ComponentChildren]
 
 /** A time of a permanent record, with its date. */
-export const datedFigure = (title: string, ms: number): Figure => [title, timeText(ms).slice(11), timeText(ms).slice(0, 10)]
+export const datedFigure = (title: string, ms: number): Figure => [
+  title,
+  timeText(ms).slice(11),
+  timeText(ms).slice(0, 10),
+]
 
-export const Figures = ({ of, class: own }: Readonly<{ of: readonly (Figure | false)[]; class?: string | undefined }>) => (
+export const Figures = ({
+  of,
+  class: own,
+}: Readonly<{ of: readonly (Figure | false)[]; class?: string | undefined }>) => (
   <dl class={classes(styles.figures, own)}>
     {of
       .filter((figure) => figure !== false)

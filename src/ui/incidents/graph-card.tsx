@@ -1,4 +1,5 @@
-// An alert's expression with its graph and the time picker. The code of the graph loads after the page, whose text is more urgent.
+// An alert's expression with its graph and the time picker. The code of the graph loads after the page, whose text is
+// more urgent.
 import { ChartLine, Crosshair } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useMemo } from 'preact/hooks'
@@ -25,7 +26,9 @@ type Props = Readonly<{
   unit: string
   /** The incident, which is shown with the time around it unless the user has chosen a range. */
   around: Readonly<{ startMs: number; endMs: number | null }> | undefined
-  /** On the page of an alert, the range comes along from other pages, and its parameters must differ from all labels. */
+  /**
+   * On the page of an alert, the range comes along from other pages, and its parameters must differ from all labels.
+   */
   page: 'alert' | 'incident'
   now: number
   /** Further links, below the graph. */
@@ -58,7 +61,9 @@ export function GraphCard({ around, page, now, children, ...graph }: Props) {
       </code>
       <div class={styles.graph}>
         <LoadBoundary>
-          {Graph !== null && <Graph {...graph} selector={selectorOf(graph.labels)} range={resolved} now={now} zoom={zoom} />}
+          {Graph !== null && (
+            <Graph {...graph} selector={selectorOf(graph.labels)} range={resolved} now={now} zoom={zoom} />
+          )}
         </LoadBoundary>
       </div>
       <div class={styles.links}>

@@ -1,4 +1,5 @@
-// A graph of an alert's expression and the threshold it is compared with. The times when it was pending or firing are from the record.
+// A graph of an alert's expression and the threshold it is compared with. The times when it was pending or firing are
+// from the record.
 import { useMemo, useState } from 'preact/hooks'
 import { incidentStates, type IncidentList } from '../../../protocols/http/incidents.ts'
 import type { SeriesData } from '../../../protocols/http/prometheus-responses.ts'
@@ -40,16 +41,32 @@ export function IncidentGraph({ expr, forMs, labels, selector, unit, range: want
   const comparison = parts?.comparison ?? null
   const query = comparison?.text ?? expr
   const times = { ...range, step: String(stepMs / 1000) }
-  const lines = useApi<SeriesData>(parts === undefined ? '' : 'api/v1/query_range', { query, limit: '1000' }, 0, times).answer
+  const lines = useApi<SeriesData>(
+    parts === undefined ? '' : 'api/v1/query_range',
+    { query, limit: '1000' },
+    0,
+    times,
+  ).answer
   const filter = { 'match[]': selector, state: incidentStates, limit: '500' }
   const incidents = useApi<IncidentList>(incidentsApi, filter, 0, range).answer?.data.incidents
   const shown = useMemo(() => closestTo(labels, lines?.data.result ?? []), [lines, selector])
-  const data = useMemo(() => columnsOf(shown.map(({ values }) => values ?? []), startMs, endMs, stepMs), [shown, startMs, endMs]) // prettier-ignore
+  const data = useMemo(
+    () =>
+      columnsOf(
+        shown.map(({ values }) => values ?? []),
+        startMs,
+        endMs,
+        stepMs,
+      ),
+    [shown, startMs, endMs],
+  )
   const shades = useMemo(
     () =>
       (incidents ?? []).flatMap((one): Shade[] => [
         { fromMs: one.startMs, toMs: one.firedMs ?? one.endMs ?? activeUntilMs, kind: 'waiting' },
-        ...(one.firedMs === null ? [] : [{ fromMs: one.firedMs, toMs: one.endMs ?? activeUntilMs, kind: 'bad' } as const]),
+        ...(one.firedMs === null
+          ? []
+          : [{ fromMs: one.firedMs, toMs: one.endMs ?? activeUntilMs, kind: 'bad' } as const]),
       ]),
     [incidents, activeUntilMs],
   )
@@ -63,7 +80,9 @@ export function IncidentGraph({ expr, forMs, labels, selector, unit, range: want
         threshold={comparison?.threshold ?? null}
         pointed={setAt}
         pointedText={
-          time === undefined ? 'now' : `${timeText(time * 1000)}: ${typeof value === 'number' ? valueText(value, unit) : 'no value'}`
+          time === undefined
+            ? 'now'
+            : `${timeText(time * 1000)}: ${typeof value === 'number' ? valueText(value, unit) : 'no value'}`
         }
         label={`The expression of the alert from ${timeText(startMs)} to ${timeText(endMs)}`}
       />
@@ -77,7 +96,9 @@ export function IncidentGraph({ expr, forMs, labels, selector, unit, range: want
         <span data-sign="pending">Pending</span>
         <span data-sign="firing">Firing</span>
         {shown.length > 1 && <span>{shown.length} series</span>}
-        {shown.length === 1 && differences(labels, shown[0]!.metric) > 0 && <span>Closest series: {names[0]!.slice(0, 300)}</span>}
+        {shown.length === 1 && differences(labels, shown[0]!.metric) > 0 && (
+          <span>Closest series: {names[0]!.slice(0, 300)}</span>
+        )}
         {lines !== null && shown.length === 0 && <b>No data in this time range</b>}
       </p>
     </>

@@ -61,7 +61,11 @@ export function IncidentRows({ incidents, now, without = [], range }: Props) {
                 </div>
               </div>
               <div class={styles.time}>
-                <span>{endMs === null ? `since ${exactClock(fromMs)}` : `${exactClock(fromMs)} – ${exactClock(endMs, fromMs)}`}</span>
+                <span>
+                  {endMs === null
+                    ? `since ${exactClock(fromMs)}`
+                    : `${exactClock(fromMs)} – ${exactClock(endMs, fromMs)}`}
+                </span>
                 <b>{lengthOf(incident, Math.max(now, nowMs()))}</b>
                 {axis !== undefined && <Track incident={incident} range={axis} now={now} />}
               </div>
@@ -79,11 +83,15 @@ function Track({
   range,
   now,
 }: Readonly<{ incident: ListedIncident; range: Range; now: number }>) {
-  const percentOf = (ms: number): number => 100 * Math.max(0, Math.min(1, (ms - range.startMs) / (range.endMs - range.startMs || 1)))
+  const percentOf = (ms: number): number =>
+    100 * Math.max(0, Math.min(1, (ms - range.startMs) / (range.endMs - range.startMs || 1)))
   const bar = (phase: 'pending' | 'firing', fromMs: number, toMs: number) =>
     fromMs <= range.endMs &&
     toMs >= range.startMs && (
-      <i data-phase={phase} style={{ left: `min(${percentOf(fromMs)}%, 100% - 3px)`, width: `${percentOf(toMs) - percentOf(fromMs)}%` }} />
+      <i
+        data-phase={phase}
+        style={{ left: `min(${percentOf(fromMs)}%, 100% - 3px)`, width: `${percentOf(toMs) - percentOf(fromMs)}%` }}
+      />
     )
   const lastMs = endMs ?? now
   return (
@@ -97,7 +105,8 @@ function Track({
 function handlingOf({ receivers, acknowledgedBy, wasSilenced }: ListedIncident): (readonly [IconNode, string])[] {
   return [
     receivers.length > 0 && ([Send, `Notified ${receivers.join(', ')}`] as const),
-    acknowledgedBy !== null && ([UserCheck, `Acknowledged${acknowledgedBy === '' ? '' : ` by ${acknowledgedBy}`}`] as const),
+    acknowledgedBy !== null &&
+      ([UserCheck, `Acknowledged${acknowledgedBy === '' ? '' : ` by ${acknowledgedBy}`}`] as const),
     wasSilenced && ([BellOff, 'Silenced'] as const),
   ].filter((one) => one !== false)
 }

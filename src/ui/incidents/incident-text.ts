@@ -11,7 +11,8 @@ export type Range = Readonly<{ startMs: number; endMs: number }>
 export const incidentsApi = incidentsPath.slice(1)
 
 export const incidentLink = (id: string): string => `incident?${new URLSearchParams({ id }).toString()}`
-export const listLink = (parameters: Readonly<Record<string, string>>): string => `incidents?${new URLSearchParams(parameters).toString()}`
+export const listLink = (parameters: Readonly<Record<string, string>>): string =>
+  `incidents?${new URLSearchParams(parameters).toString()}`
 
 /** A range as parameters of the API. */
 export const inSeconds = ({ startMs, endMs }: Range) => ({ start: String(startMs / 1000), end: String(endMs / 1000) })
@@ -31,7 +32,10 @@ export const lengthOf = ({ startMs, firedMs, endMs, endReason }: ListedIncident,
 
 const placeOf = ({ state }: ListedIncident): number => (state === 'firing' ? 0 : state === 'pending' ? 1 : 2)
 
-/** Firing incidents, then pending ones, then those that have ended; each by the start that a list shows, the latest first. */
+/**
+ * Firing incidents, then pending ones, then those that have ended; each by the start that a list shows, the latest
+ * first.
+ */
 export const activeFirst = (incidents: readonly ListedIncident[]): readonly ListedIncident[] =>
   incidents.toSorted((a, b) => placeOf(a) - placeOf(b) || (b.firedMs ?? b.startMs) - (a.firedMs ?? a.startMs))
 
@@ -39,14 +43,20 @@ export function stateOf({ state, endReason, labels }: ListedIncident) {
   if (state === 'firing') return { of: levelOf(labels), word: 'firing' } as const
   if (state === 'pending') return { of: 'waiting', word: 'pending' } as const
   if (state === 'cleared') return { of: 'off', word: 'never fired' } as const
-  return endReason === 'resolved' ? ({ of: 'good', word: 'resolved' } as const) : ({ of: 'off', word: 'ended' } as const)
+  return endReason === 'resolved'
+    ? ({ of: 'good', word: 'resolved' } as const)
+    : ({ of: 'off', word: 'ended' } as const)
 }
 
 export const hasLabels = (labels: LabelSet, wanted: LabelSet): boolean =>
   Object.entries(wanted).every(([name, value]) => labels[name] === value)
 export const areSameLabels = (a: LabelSet, b: LabelSet): boolean => hasLabels(a, b) && hasLabels(b, a)
 
-export const formatWith = (time: Format['time']): Format => ({ time, duration: lengthText, labels: (labels) => seriesText(labels) })
+export const formatWith = (time: Format['time']): Format => ({
+  time,
+  duration: lengthText,
+  labels: (labels) => seriesText(labels),
+})
 
 /** The zone of all shown times, such as `Europe/Berlin`. */
 export const zoneName = (): string => chosenZone() ?? new Intl.DateTimeFormat().resolvedOptions().timeZone

@@ -5,14 +5,19 @@ import { readDuration } from '../text.ts'
 import type { ResolvedRange, TimeRange } from '../time/range.ts'
 import { timeOf } from '../time/times.ts'
 
-/** Matchers, or a part of an alert's name or of its instance. Null if the text has an operator but is not a list of matchers. */
+/**
+ * Matchers, or a part of an alert's name or of its instance. Null if the text has an operator but is not a list of
+ * matchers.
+ */
 export function selectorsOf(search: string): string[] | null {
   const text = search.trim()
   if (/[={}~]/.test(text)) {
     const matchers = readMatchers(text)
     return matchers && (matchers.length === 0 ? [] : [`{${matchersText(matchers)}}`])
   }
-  return text === '' ? [] : ['alertname', 'instance'].map((name) => `{${name}=~${JSON.stringify(`(?i).*${escapedRegex(text)}.*`)}}`)
+  return text === ''
+    ? []
+    : ['alertname', 'instance'].map((name) => `{${name}=~${JSON.stringify(`(?i).*${escapedRegex(text)}.*`)}}`)
 }
 
 /** The range of an address without `from`: the duration `last`, or a day, before `to`. */
@@ -22,7 +27,10 @@ export function defaultRange(parameters: URLSearchParams): TimeRange {
   const to = parameters.get('to') ?? 'now'
   const endMs = to.startsWith('now') ? null : timeOf(to, 0, true)
   if (endMs !== null) return { from: new Date(Math.max(0, endMs - (lastMs ?? 86_400_000))).toISOString(), to }
-  return { from: `now-${lastMs === null ? '24h' : /^\d+[smhdwy]$/.test(last) ? last : `${Math.ceil(lastMs / 1000)}s`}`, to: 'now' }
+  return {
+    from: `now-${lastMs === null ? '24h' : /^\d+[smhdwy]$/.test(last) ? last : `${Math.ceil(lastMs / 1000)}s`}`,
+    to: 'now',
+  }
 }
 
 export function listFilter(parameters: URLSearchParams, range: TimeRange, { startMs, endMs }: ResolvedRange) {

@@ -9,7 +9,13 @@ import { useGaps, useLoad, type Loaded } from '../server/load.ts'
 import { countText, seriesText, type LabelSet } from '../text.ts'
 import { incidentsApi, exactClock, incidentLink, inSeconds, listLink, type Range } from './incident-text.ts'
 import { rangeParameters } from './ranges.ts'
-import { changedTargetsQuery, eventMetrics, isRelated, targetEvents, type NearbyEvent } from '../../../protocols/http/target-events.ts'
+import {
+  changedTargetsQuery,
+  eventMetrics,
+  isRelated,
+  targetEvents,
+  type NearbyEvent,
+} from '../../../protocols/http/target-events.ts'
 
 /** Both lists have the oldest event first. `notes` say what was left out, and `gaps` are the server's warnings. */
 export type Nearby = Readonly<{
@@ -55,23 +61,32 @@ async function loadRange(subject: Subject, whole: Range, signal: AbortSignal) {
     for (const text of response.warnings) warnings.push(text)
     return response.data
   }
-  const query = async (text: string) => (await request<SeriesData>('api/v1/query', { query: text, time: inSeconds(range).end })).result
+  const query = async (text: string) =>
+    (await request<SeriesData>('api/v1/query', { query: text, time: inSeconds(range).end })).result
   const [changed, list] = await Promise.all([
     query(changedTargetsQuery(range)),
     request<IncidentList>(incidentsApi, { ...inSeconds(range), limit: String(alertsMax) }),
   ])
-  const rank = (labels: LabelSet): number => (isRelated(labels, subject.labels) ? 0 : labels['job'] === subject.labels['job'] ? 1 : 2)
+  const rank = (labels: LabelSet): number =>
+    isRelated(labels, subject.labels) ? 0 : labels['job'] === subject.labels['job'] ? 1 : 2
   const targets = changed.map(({ metric }) => metric).sort((a, b) => rank(a) - rank(b))
   const anyOf = (name: string): string =>
     `${name}=~${JSON.stringify([...new Set(targets.slice(0, targetsMax).map((labels) => escapedRegex(labels[name] ?? '')))].join('|'))}`
   const span = `${Math.ceil((range.endMs - range.startMs) / 1000)}s`
-  const series = targets.length === 0 ? [] : await query(`{__name__=~"${eventMetrics}", ${anyOf('job')}, ${anyOf('instance')}}[${span}]`)
+  const series =
+    targets.length === 0
+      ? []
+      : await query(`{__name__=~"${eventMetrics}", ${anyOf('job')}, ${anyOf('instance')}}[${span}]`)
   const oldestListedMs = list.next === null ? -Infinity : list.incidents.at(-1)!.startMs
   return {
     events: [...targetEvents(series, range), ...alertEvents(list.incidents, subject, range)],
     notes: [
-      ...(targets.length > targetsMax ? [`${countText(targets.length)} targets had events; those of ${targetsMax} are listed.`] : []),
-      ...(oldestListedMs > range.startMs ? [`Other alerts are listed only from ${exactClock(oldestListedMs)}: there were too many.`] : []),
+      ...(targets.length > targetsMax
+        ? [`${countText(targets.length)} targets had events; those of ${targetsMax} are listed.`]
+        : []),
+      ...(oldestListedMs > range.startMs
+        ? [`Other alerts are listed only from ${exactClock(oldestListedMs)}: there were too many.`]
+        : []),
     ],
     gaps: gapsIn(warnings),
   }
@@ -84,7 +99,9 @@ function alertEvents(incidents: readonly ListedIncident[], subject: Subject, ran
   // An alert that became pending within the range belongs to it, even if it fired only afterwards
   const beginOf = ({ firedMs, startMs }: ListedIncident): number => (isInRange(firedMs) ? firedMs : startMs)
   const others = incidents.filter(({ id }) => id !== subject.id)
-  const groups = Map.groupBy(others, ({ labels }) => JSON.stringify([labels['alertname'], isRelated(labels, subject.labels)]))
+  const groups = Map.groupBy(others, ({ labels }) =>
+    JSON.stringify([labels['alertname'], isRelated(labels, subject.labels)]),
+  )
   return [...groups.values()].flatMap((some): NearbyEvent[] => {
     const { labels } = some[0]!
     const name = labels['alertname'] ?? ''
@@ -106,7 +123,10 @@ function alertEvents(incidents: readonly ListedIncident[], subject: Subject, ran
     const event = (one: ListedIncident, atMs: number, kind: keyof typeof verbs): NearbyEvent => {
       // The severity is only needed to distinguish another alert of the same name
       const hidden = name === subject.labels['alertname'] ? ['alertname'] : ['alertname', 'severity']
-      const shared = new Set([...hidden, ...Object.keys(one.labels).filter((label) => one.labels[label] === subject.labels[label])])
+      const shared = new Set([
+        ...hidden,
+        ...Object.keys(one.labels).filter((label) => one.labels[label] === subject.labels[label]),
+      ])
       const text = `${name} ${seriesText(one.labels, shared).replace(/^\{\}$/, '')}`.trim()
       return {
         atMs,

@@ -4,12 +4,18 @@ import { readTime, timeText } from '../text.ts'
 import type { Range } from './incident-text.ts'
 import type { TimeRange } from '../time/range.ts'
 
-export const rangeParameters = ({ startMs, endMs }: Range) => ({ from: new Date(startMs).toISOString(), to: new Date(endMs).toISOString() })
+export const rangeParameters = ({ startMs, endMs }: Range) => ({
+  from: new Date(startMs).toISOString(),
+  to: new Date(endMs).toISOString(),
+})
 
 const minuteMs = 60_000
 
 /** An incident with the time before and after it. The range follows the clock until that time has passed. */
-export function rangeAround(incident: Readonly<{ startMs: number; endMs: number | null }> | undefined, now: number): TimeRange {
+export function rangeAround(
+  incident: Readonly<{ startMs: number; endMs: number | null }> | undefined,
+  now: number,
+): TimeRange {
   if (incident === undefined) return { from: 'now-1h', to: 'now' }
   const { startMs, endMs } = incident
   const marginMs = ((endMs ?? now) - startMs) / 3

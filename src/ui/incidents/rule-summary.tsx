@@ -65,7 +65,11 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
             isNumber: true,
             show: ({ name }) => {
               const href = backtestOf(name, groups, time)
-              return href !== null && <LinkButton kind="plain" isSmall icon={FlaskConical} label={`Backtest ${name}`} href={href} />
+              return (
+                href !== null && (
+                  <LinkButton kind="plain" isSmall icon={FlaskConical} label={`Backtest ${name}`} href={href} />
+                )
+              )
             },
           },
         ]}
@@ -73,7 +77,11 @@ export function RuleSummary({ summary, order, setOrder, linkOf, time }: Props) {
       <p class="hint small">
         {count > fewRules && (
           <Button kind="link" aria-expanded={isLong} onClick={() => setLong(!isLong)}>
-            {isLong ? 'Show fewer' : count > manyRules ? `Show ${manyRules} of ${countText(count)} rules` : `Show all ${count} rules`}
+            {isLong
+              ? 'Show fewer'
+              : count > manyRules
+                ? `Show ${manyRules} of ${countText(count)} rules`
+                : `Show all ${count} rules`}
           </Button>
         )}{' '}
         {hasPages && `“At night” and “${short}” count only incidents with a notification.`}

@@ -1,4 +1,5 @@
-// Events in the half hour before an incident: restarts, deployments, failed targets, reloaded configurations, and other alerts.
+// Events in the half hour before an incident: restarts, deployments, failed targets, reloaded configurations, and other
+// alerts.
 import type { ListedIncident } from '../../../protocols/http/incidents.ts'
 import { rangeBefore, type NearbyEvent } from '../../../protocols/http/target-events.ts'
 import { EventList } from './event-list.tsx'
@@ -8,7 +9,8 @@ import styles from './incident-timeline.module.css'
 export function ShortlyBefore({ incident: { id, labels, startMs }, now }: { incident: ListedIncident; now: number }) {
   const { state, answer } = useNearby({ id, labels }, [rangeBefore(startMs)], now)
   if (answer === null) return null
-  const latestFirst = (events: readonly NearbyEvent[]) => events.filter(({ atMs, level }) => atMs <= startMs || level === 'bad').reverse()
+  const latestFirst = (events: readonly NearbyEvent[]) =>
+    events.filter(({ atMs, level }) => atMs <= startMs || level === 'bad').reverse()
   const related = latestFirst(answer.related)
   const elsewhere = latestFirst(answer.elsewhere)
   return (

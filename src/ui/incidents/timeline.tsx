@@ -1,4 +1,5 @@
-// The timeline of an incident: its record and the events of its machine, in the order of their times, and then events elsewhere.
+// The timeline of an incident: its record and the events of its machine, in the order of their times, and then events
+// elsewhere.
 import { markdownOf, shortenedTimelineNote } from '../../../protocols/http/incident-text.ts'
 import type { Incident } from '../../../protocols/http/incidents.ts'
 import { isSameEvent, rangesAround } from '../../../protocols/http/target-events.ts'
@@ -11,9 +12,17 @@ import { useNearby } from './nearby-events.ts'
 import styles from './incident-timeline.module.css'
 
 /** Adds the recorded deployments that samples no longer show. */
-function withDeployments(found: readonly ShownEvent[], { deployments = [] }: Incident, isRelated: boolean): ShownEvent[] {
-  const missing = deployments.filter((one) => one.isRelated === isRelated && !found.some((other) => isSameEvent(one, other)))
-  return [...found, ...missing.map((one): ShownEvent => ({ ...one, level: 'off', kind: 'deployed' }))].sort((a, b) => a.atMs - b.atMs)
+function withDeployments(
+  found: readonly ShownEvent[],
+  { deployments = [] }: Incident,
+  isRelated: boolean,
+): ShownEvent[] {
+  const missing = deployments.filter(
+    (one) => one.isRelated === isRelated && !found.some((other) => isSameEvent(one, other)),
+  )
+  return [...found, ...missing.map((one): ShownEvent => ({ ...one, level: 'off', kind: 'deployed' }))].sort(
+    (a, b) => a.atMs - b.atMs,
+  )
 }
 
 export function Timeline({ incident, now }: { incident: Incident; now: number }) {
@@ -34,14 +43,18 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
   const notes = [
     ...limits,
     ...((endMs ?? now) > first.endMs ? [`Restarts, deployments and other alerts ${skipped} are not listed.`] : []),
-    ...(source === 'samples' ? ['This incident began before incidents were recorded, so only its labels and times are known.'] : []),
+    ...(source === 'samples'
+      ? ['This incident began before incidents were recorded, so only its labels and times are known.']
+      : []),
     ...(source === 'rule' && flags !== null && !hasAlertmanager(flags)
       ? ['Notifications and silences are not listed, because this server has no Alertmanager of its own.']
       : []),
   ]
   const isComplete = nearby.state === 'current' && gaps.length === 0
   const markdown = (): string => {
-    const missing = isComplete ? [] : ['Restarts, deployments and other alerts may be missing: not all of them could be loaded.']
+    const missing = isComplete
+      ? []
+      : ['Restarts, deployments and other alerts may be missing: not all of them could be loaded.']
     const zone = `Times are in ${zoneName()}.`
     const url = new URL(incidentLink(id), location.href).href
     return markdownOf(incident, formatWith(timeText), url, { related, elsewhere, notes: [zone, ...notes, ...missing] })
@@ -51,7 +64,9 @@ export function Timeline({ incident, now }: { incident: Incident; now: number })
       <CopyButton class={styles.copy} isSmall text={markdown} children="Copy as Markdown" />
       <h3 class={styles.phase}>Shortly before</h3>
       <EventList events={before} dayMs={startMs} />
-      {before.length === 0 && isComplete && <p class="hint small">No restart, deployment or other alert here in the half hour before.</p>}
+      {before.length === 0 && isComplete && (
+        <p class="hint small">No restart, deployment or other alert here in the half hour before.</p>
+      )}
       <h3 class={styles.phase}>The incident</h3>
       <EventList events={events.slice(before.length, events.length - after.length)} dayMs={startMs} />
       {after.length > 0 && <h3 class={styles.phase}>Afterwards</h3>}

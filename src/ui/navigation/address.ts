@@ -2,7 +2,8 @@
 import { useEffect, useState } from 'preact/hooks'
 import { newAddress, newPrometheusAddress, type Serves } from './old-links.ts'
 
-export const serves: Serves = document.documentElement.dataset['serves'] === 'alertmanager' ? 'alertmanager' : 'prometheus'
+export const serves: Serves =
+  document.documentElement.dataset['serves'] === 'alertmanager' ? 'alertmanager' : 'prometheus'
 export const isTrial = 'trial' in document.documentElement.dataset
 const home = serves === 'alertmanager' ? 'notifications' : 'overview'
 
@@ -23,7 +24,9 @@ export const isFromHistory = (): boolean => isTraversed
 /** Opens the page that an old link stands for, also if the link is entered while a page is open. */
 export function followOldLink(): void {
   const { hash, search } = location
-  const url = newAddress(hash, serves) ?? (serves === 'prometheus' ? newPrometheusAddress(readAddress().page, search, hash) : null)
+  const url =
+    newAddress(hash, serves) ??
+    (serves === 'prometheus' ? newPrometheusAddress(readAddress().page, search, hash) : null)
   if (url === null) return
   history.replaceState(null, '', url)
   changed.dispatchEvent(new Event('change'))
@@ -75,13 +78,17 @@ export function useParameter(name: string, otherwise = ''): [string, (value: str
 }
 
 /** A parameter that may occur several times, such as `state=firing&state=pending`. */
-export function useChoices(name: string, otherwise: readonly string[] = []): [readonly string[], (value: string) => void] {
+export function useChoices(
+  name: string,
+  otherwise: readonly string[] = [],
+): [readonly string[], (value: string) => void] {
   const { page, parameters } = useAddress()
   const chosen = parameters.has(name) ? parameters.getAll(name).flatMap((value) => value.split(',')) : otherwise
   const toggle = (value: string): void => {
     const next = new URLSearchParams(parameters)
     next.delete(name)
-    for (const one of chosen.includes(value) ? chosen.filter((other) => other !== value) : [...chosen, value]) next.append(name, one)
+    for (const one of chosen.includes(value) ? chosen.filter((other) => other !== value) : [...chosen, value])
+      next.append(name, one)
     go(page, next, true)
   }
   return [chosen, toggle]

@@ -1,4 +1,5 @@
-// Keyboard shortcuts for all pages. They do nothing while the user is typing, and those without a modifier key can be switched off.
+// Keyboard shortcuts for all pages. They do nothing while the user is typing, and those without a modifier key can be
+// switched off.
 import { useEffect, useRef } from 'preact/hooks'
 import { go, serves } from './address.ts'
 import { isOn } from '../browser/settings.ts'
@@ -35,7 +36,9 @@ export function useKeyboard(commands: Readonly<{ palette: () => void; help: () =
       if (page !== undefined) return go(page)
       if (event.key === '?') return latest.current.help()
       if (event.key !== '/') return
-      const field = document.querySelector<HTMLElement>('main [type=search], main textarea, main [data-editor]:not([hidden])')
+      const field = document.querySelector<HTMLElement>(
+        'main [type=search], main textarea, main [data-editor]:not([hidden])',
+      )
       if (field === null) return
       event.preventDefault()
       const inside = field.shadowRoot?.querySelector<HTMLElement>('[contenteditable]')
@@ -49,5 +52,7 @@ export function useKeyboard(commands: Readonly<{ palette: () => void; help: () =
 /** The editor is in a shadow root, so the target of the event has to be taken from its path. */
 function isTyping(event: KeyboardEvent): boolean {
   const from = event.composedPath()[0]
-  return from instanceof HTMLElement && (from.isContentEditable || ['INPUT', 'TEXTAREA', 'SELECT'].includes(from.tagName))
+  return (
+    from instanceof HTMLElement && (from.isContentEditable || ['INPUT', 'TEXTAREA', 'SELECT'].includes(from.tagName))
+  )
 }

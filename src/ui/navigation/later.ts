@@ -6,6 +6,9 @@ import { useLoad } from '../server/load.ts'
 export function useLater<T>(isWanted: boolean, load: () => Promise<T>): T | null {
   const wasWanted = useRef(false)
   wasWanted.current ||= isWanted
-  const fail = () => Promise.reject(new Error('A part of this page cannot be loaded: the server may have been updated. Reload the page.'))
+  const fail = () =>
+    Promise.reject(
+      new Error('A part of this page cannot be loaded: the server may have been updated. Reload the page.'),
+    )
   return useLoad(wasWanted.current ? 'code' : null, () => load().catch(fail)).answer
 }

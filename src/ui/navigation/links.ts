@@ -5,14 +5,19 @@ import { goTo } from './address.ts'
 /** A page that grows later than this has not been loading, but has new rows. */
 const loadingMsMax = 3_000
 
-/** For clicks anywhere in the document. Leaves to the browser what is to be opened in another tab or window, or is not a page. */
+/**
+ * For clicks anywhere in the document. Leaves to the browser what is to be opened in another tab or window, or is not a
+ * page.
+ */
 export function followLink(event: MouseEvent): void {
-  if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey || event.button !== 0) return
+  if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey || event.button !== 0)
+    return
   const anchor = (event.target as Element).closest('a')
   const link = anchor?.getAttribute('href') ?? ''
   if (anchor?.target !== '' || link.includes('#') || !Object.hasOwn(pages, link.split('?')[0]!)) return
   const isInNavigation = anchor.closest('body > header') !== null
-  // A page may keep state for the subject in its address, so a link to the same page loads it afresh, unless it is in the navigation
+  // A page may keep state for the subject in its address, so a link to the same page loads it afresh, unless it is in
+  // the navigation
   if (anchor.pathname === location.pathname && !isInNavigation) return
   event.preventDefault()
   history.replaceState({ ...history.state, scrollY }, '')
@@ -22,7 +27,9 @@ export function followLink(event: MouseEvent): void {
   if (!isInNavigation) document.querySelector('main')?.focus({ preventScroll: true })
 }
 
-/** For `popstate`. The browser's own attempt comes too early: the page is empty until its data has been loaded again. */
+/**
+ * For `popstate`. The browser's own attempt comes too early: the page is empty until its data has been loaded again.
+ */
 export function restoreScrolling(): void {
   const { scrollY: top = 0, ...state } = (history.state ?? {}) as Readonly<{ scrollY?: number }>
   if (top === 0) return

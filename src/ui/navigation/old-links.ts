@@ -4,7 +4,10 @@
 /** The kind of server that has sent this page. */
 export type Serves = 'prometheus' | 'alertmanager'
 
-/** The address that corresponds to the old one; null if the link is not one of Alertmanager's. @param hash begins with `#`. */
+/**
+ * The address that corresponds to the old one; null if the link is not one of Alertmanager's.
+ * @param hash begins with `#`.
+ */
 export function newAddress(hash: string, serves: Serves): string | null {
   const found = /^#\/?([^?]*)(?:\?(.*))?$/s.exec(hash)
   if (found === null || !hash.startsWith('#/')) return null
@@ -37,7 +40,8 @@ export function newPrometheusAddress(page: string, search: string, hash: string)
     return withParameters(page, parameters)
   }
   // Links to rule groups have backslashes before special characters
-  if (page === 'rules' && hash.length > 1 && hash !== '#content') return withParameters(page, new URLSearchParams({ search: decoded(hash.slice(1)).replaceAll('\\', '') })) // prettier-ignore
+  if (page === 'rules' && hash.length > 1 && hash !== '#content')
+    return withParameters(page, new URLSearchParams({ search: decoded(hash.slice(1)).replaceAll('\\', '') }))
   // Alerting rules that are not firing are on the page of rules
   if (page === 'alerts' && parameters.getAll('state').join() === 'inactive') {
     parameters.delete('state')

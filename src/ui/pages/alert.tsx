@@ -1,6 +1,6 @@
-// /alert?alertname=…&label=…: one alert as it is now, its latest incident, and its incidents in the last thirty days. The URL contains its
-// labels. With `__at`, a time in ms, it leads to the incident that was active then: a notification knows that time, but not the id.
-// `__from` and `__to` are the range of the graph.
+// /alert?alertname=…&label=…: one alert as it is now, its latest incident, and its incidents in the last thirty days.
+// The URL contains its labels. With `__at`, a time in ms, it leads to the incident that was active then: a notification
+// knows that time, but not the id. `__from` and `__to` are the range of the graph.
 import { Bell, History } from 'lucide'
 import { useEffect } from 'preact/hooks'
 import type { IncidentList, ListedIncident } from '../../../protocols/http/incidents.ts'
@@ -8,7 +8,14 @@ import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import { finderOf, selectorOf } from '../alerts/alerts-of-alertmanager.ts'
 import { useUnit } from '../graphs/use-unit.ts'
 import { valueText } from '../graphs/values.ts'
-import { incidentsApi, areSameLabels, exactClock, hasLabels, incidentLink, inSeconds } from '../incidents/incident-text.ts'
+import {
+  incidentsApi,
+  areSameLabels,
+  exactClock,
+  hasLabels,
+  incidentLink,
+  inSeconds,
+} from '../incidents/incident-text.ts'
 import { useLater } from '../navigation/later.ts'
 import { go, goTo, useAddress } from '../navigation/address.ts'
 import { AlertDashboards } from '../parts/alert-dashboards.tsx'
@@ -44,7 +51,9 @@ export default function AlertPage() {
   const filter = { 'match[]': selectorOf(stored ?? {}), ...inSeconds({ startMs: Number(at), endMs: Number(at) }) }
   const linked = useApi<IncidentList>(isLinked && stored !== null ? incidentsApi : '', filter)
   // Other alerts may have the same labels and more
-  const id = linked.answer?.data.incidents.toSorted((a, b) => Object.keys(a.labels).length - Object.keys(b.labels).length)[0]?.id
+  const id = linked.answer?.data.incidents.toSorted(
+    (a, b) => Object.keys(a.labels).length - Object.keys(b.labels).length,
+  )[0]?.id
   useEffect(() => void (id !== undefined && goTo(incidentLink(id), true)), [id])
   if ((labels['alertname'] ?? '') === '')
     return (
@@ -69,7 +78,9 @@ export default function AlertPage() {
 function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }) {
   const name = labels['alertname']!
   const rules = useApi<RulesData>('api/v1/rules', { type: 'alert', 'rule_name[]': name }, 10_000)
-  const all = (rules.answer?.data.groups ?? []).flatMap((group) => group.rules).filter((rule) => rule.type === 'alerting')
+  const all = (rules.answer?.data.groups ?? [])
+    .flatMap((group) => group.rules)
+    .filter((rule) => rule.type === 'alerting')
   const siblings = all.flatMap(({ alerts }) => alerts ?? [])
   // links of an Alertmanager also contain external labels
   const alert = siblings
@@ -84,7 +95,10 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   const filter = { 'match[]': selectorOf(stored ?? {}), limit: '200' }
   const list = useApiState<IncidentList>(stored === null ? '' : incidentsApi, filter, 10_000, { start })
   const incidents = list.answer?.data.incidents ?? []
-  const latest = alert === undefined ? (incidents.find(({ endMs }) => endMs === null) ?? incidents[0]) : incidents.find((one) => one.endMs === null && areSameLabels(one.labels, alert.labels)) // prettier-ignore
+  const latest =
+    alert === undefined
+      ? (incidents.find(({ endMs }) => endMs === null) ?? incidents[0])
+      : incidents.find((one) => one.endMs === null && areSameLabels(one.labels, alert.labels))
   const rule =
     all.find(({ alerts }) => alerts?.some((one) => one === alert)) ??
     all.find((one) => hasLabels(latest?.labels ?? labels, one.labels)) ??
@@ -95,7 +109,8 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   const unit = useUnit(rule === undefined ? [] : [rule.query])
   const { known, hasAlerts, isAcknowledged, reload } = useKnown()
   const sent = finderOf(known.alerts)(labels)
-  const kind = state === 'firing' ? levelOf(labels) : state !== null ? 'waiting' : rule?.health === 'ok' ? 'good' : 'off'
+  const kind =
+    state === 'firing' ? levelOf(labels) : state !== null ? 'waiting' : rule?.health === 'ok' ? 'good' : 'off'
   const isStateKnown = state !== null || (isReliable(rules) && list.state !== 'loading')
   const isUneventful = isStateKnown && isReliable(list) && (alert ?? latest ?? sent) === undefined
   const figures = [
@@ -103,7 +118,10 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
     alert !== undefined && (['Value', valueText(alertValue(alert.value), unit), 'now'] as const),
     sent !== undefined && (['Receiver', receiversOf(sent)] as const),
   ]
-  const ShortlyBefore = useLater(latest !== undefined, async () => (await import('../incidents/shortly-before.tsx')).ShortlyBefore)
+  const ShortlyBefore = useLater(
+    latest !== undefined,
+    async () => (await import('../incidents/shortly-before.tsx')).ShortlyBefore,
+  )
   const side = (
     <>
       <Card title="Who was notified">
@@ -128,7 +146,11 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
   )
   return (
     <>
-      <PageHeader title={name} parent={parent} aside={isStateKnown && <State of={kind} isBadge children={state ?? 'not firing'} />}>
+      <PageHeader
+        title={name}
+        parent={parent}
+        aside={isStateKnown && <State of={kind} isBadge children={state ?? 'not firing'} />}
+      >
         <AlertActions {...{ labels, annotations, sent, isAcknowledged }} changed={reload} />
       </PageHeader>
       {rule?.health === 'err' && <Problem text={`Its rule is failing: ${rule.lastError}`} />}
@@ -136,11 +158,19 @@ function Alert({ labels, stored }: { labels: LabelSet; stored: LabelSet | null }
       <DetailsLayout side={isUneventful ? null : side} below={occurrences}>
         <SummaryCard state={kind} {...{ labels, annotations, figures }}>
           {sent !== undefined && <Suppression alert={sent} known={known} />}
-          {alert !== undefined && rule !== undefined && /\bup\b/.test(rule.query) && <ScrapeError labels={alert.labels} />}
+          {alert !== undefined && rule !== undefined && /\bup\b/.test(rule.query) && (
+            <ScrapeError labels={alert.labels} />
+          )}
           {alert !== undefined && <Where labels={alert.labels} siblings={siblings} />}
         </SummaryCard>
         {rule !== undefined && stored !== null && (
-          <GraphCard page="alert" expr={rule.query} forMs={rule.duration * 1000} labels={stored} {...{ around, unit, now }}>
+          <GraphCard
+            page="alert"
+            expr={rule.query}
+            forMs={rule.duration * 1000}
+            labels={stored}
+            {...{ around, unit, now }}
+          >
             <AlertDashboards
               expr={rule.query}
               labels={alert?.labels ?? labels}

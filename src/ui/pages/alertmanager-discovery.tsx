@@ -14,7 +14,9 @@ import { type Trouble, Troubles } from '../parts/troubles.tsx'
 import { webLink } from '../text.ts'
 import { ownAlertmanager } from '../server/where-alertmanagers-are.ts'
 
-type Alertmanagers = Readonly<Record<'activeAlertmanagers' | 'droppedAlertmanagers', readonly Readonly<{ url: string }>[]>>
+type Alertmanagers = Readonly<
+  Record<'activeAlertmanagers' | 'droppedAlertmanagers', readonly Readonly<{ url: string }>[]>
+>
 
 export default function AlertmanagersPage() {
   const flags = useFlags()

@@ -34,7 +34,11 @@ export default function AlertmanagerStatusPage() {
           value={isStandalone ? 'Standalone' : cluster.peers.length}
           suffix={isStandalone ? undefined : cluster.peers.length === 1 ? 'member' : 'members'}
         >
-          {isStandalone ? 'Clustering is disabled' : <State of={cluster.status === 'ready' ? 'good' : 'waiting'}>{cluster.status}</State>}
+          {isStandalone ? (
+            'Clustering is disabled'
+          ) : (
+            <State of={cluster.status === 'ready' ? 'good' : 'waiting'}>{cluster.status}</State>
+          )}
         </KeyFigure>
         <KeyFigure name="Version" value={versionInfo['buildUser']}>
           compatible with Alertmanager {versionInfo['version']}

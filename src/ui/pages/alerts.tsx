@@ -1,4 +1,5 @@
-// /alerts: current alerts, since when they exist, and whether somebody was notified. Sorted by severity; each one links to its page.
+// /alerts: current alerts, since when they exist, and whether somebody was notified. Sorted by severity; each one links
+// to its page.
 import { BellPlus, CircleCheck, CircleDashed, SearchX } from 'lucide'
 import type { RulesData } from '../../../protocols/http/prometheus-responses.ts'
 import { useMemo } from 'preact/hooks'
@@ -80,7 +81,8 @@ export default function AlertsPage() {
       {isReliable(loaded) && all.length === 0 && <NoAlerts rules={rules} />}
       {all.length > 0 && shown.length === 0 && (
         <Empty icon={SearchX} title="No alerts match the filter">
-          {all.length === 1 ? 'One alert is' : `${countText(all.length)} alerts are`} active. <a href="alerts">Show all</a>
+          {all.length === 1 ? 'One alert is' : `${countText(all.length)} alerts are`} active.{' '}
+          <a href="alerts">Show all</a>
         </Empty>
       )}
       {Array.from(groups, ([value, some]) => (

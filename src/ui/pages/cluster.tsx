@@ -1,7 +1,13 @@
-// /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are behind the log.
+// /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are
+// behind the log.
 import { Hexagon } from 'lucide'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
-import { natsFullText, troubledNatsServers, type ClusterStatus, type ReplicaStatus } from '../../../protocols/http/cluster-responses.ts'
+import {
+  natsFullText,
+  troubledNatsServers,
+  type ClusterStatus,
+  type ReplicaStatus,
+} from '../../../protocols/http/cluster-responses.ts'
 import { Empty } from '../design/empty.tsx'
 import { Notice, Problem } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'
@@ -17,14 +23,16 @@ import { Moves, Nodes, Shards } from './cluster/hive-parts.tsx'
 export default function ClusterPage() {
   const flags = useFlags()
   const { answer } = useApi<ClusterStatus>(isHive(flags) ? 'api/v1/cluster' : '', {}, 3_000)
-  const replicas = useApi<readonly ReplicaStatus[]>(isHive(flags) ? 'api/promhive/copies' : '', {}, 3_000).answer?.data ?? []
+  const replicas =
+    useApi<readonly ReplicaStatus[]>(isHive(flags) ? 'api/promhive/copies' : '', {}, 3_000).answer?.data ?? []
   if (answer === null) {
     return (
       <>
         <PageHeader title="Hive" />
         {flags !== null && !isHive(flags) && (
           <Empty icon={Hexagon} title="This server is not part of a hive.">
-            Start several servers with <code>--cluster.nats</code>, and they share their work and replicate their samples.
+            Start several servers with <code>--cluster.nats</code>, and they share their work and replicate their
+            samples.
           </Empty>
         )}
       </>
@@ -61,8 +69,11 @@ export default function ClusterPage() {
       {status.cutOff && <Problem text="This node is partitioned from the others: its data may be outdated." />}
       {down.length + lost + short > 0 && (
         <Notice kind={down.length + lost > 0 ? 'bad' : 'warning'}>
-          <b>{down.length > 0 ? `No response from ${down.map(({ name }) => name).join(', ')}.` : 'Replicas are missing.'}</b>{' '}
-          {lost > 0 && `${lost === 1 ? '1 shard has' : `${lost} shards have`} no live replica, so query results are incomplete. `}
+          <b>
+            {down.length > 0 ? `No response from ${down.map(({ name }) => name).join(', ')}.` : 'Replicas are missing.'}
+          </b>{' '}
+          {lost > 0 &&
+            `${lost === 1 ? '1 shard has' : `${lost} shards have`} no live replica, so query results are incomplete. `}
           {short > 0 &&
             `${short} ${lost > 0 ? 'more' : `of ${shards.length} shards`} ${short === 1 ? 'has' : 'have'} fewer than ${status.copies} live replicas.`}
         </Notice>
@@ -70,7 +81,9 @@ export default function ClusterPage() {
       {status.warnings?.map((text) => (
         <Notice key={text}>Warning: {sentence(text)}</Notice>
       ))}
-      {machineLoss && <Notice kind={machineLoss.survives === 'no' ? 'warning' : 'info'}>{sentence(machineLoss.text)}</Notice>}
+      {machineLoss && (
+        <Notice kind={machineLoss.survives === 'no' ? 'warning' : 'info'}>{sentence(machineLoss.text)}</Notice>
+      )}
       <KeyFigures>
         <KeyFigure name="Nodes up" value={members.length - down.length} suffix={`of ${members.length}`}>
           <ShareBar
@@ -90,7 +103,11 @@ export default function ClusterPage() {
           />
         </KeyFigure>
         {natsServers.length > 0 && !status.cutOff && (
-          <KeyFigure name="NATS servers in sync" value={natsServers.length - natsTroubled} suffix={`of ${natsServers.length}`}>
+          <KeyFigure
+            name="NATS servers in sync"
+            value={natsServers.length - natsTroubled}
+            suffix={`of ${natsServers.length}`}
+          >
             <ShareBar
               shares={[
                 ['good', natsServers.length - natsTroubled],

@@ -8,7 +8,10 @@ export default function ConfigPage() {
   const yaml = useApi<Readonly<{ yaml: string }>>('api/v1/status/config').answer?.data.yaml
   return (
     <>
-      <PageHeader title="Configuration" about="The configuration in use, with its defaults filled in and its secrets hidden.">
+      <PageHeader
+        title="Configuration"
+        about="The configuration in use, with its defaults filled in and its secrets hidden."
+      >
         {yaml !== undefined && <CopyButton text={yaml} />}
       </PageHeader>
       {yaml !== undefined && <ConfigView yaml={yaml} />}

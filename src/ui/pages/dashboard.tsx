@@ -34,9 +34,16 @@ export default function DashboardPage() {
   return (
     <>
       {dashboard.conflict !== undefined && (
-        <Notice>This dashboard has a conflict: {dashboard.conflict}. The editor lists all versions; save the right one there.</Notice>
+        <Notice>
+          This dashboard has a conflict: {dashboard.conflict}. The editor lists all versions; save the right one there.
+        </Notice>
       )}
-      <Opened key={`${uid} ${parameters.get('timezone')}`} dashboard={dashboard} parameters={parameters} reload={again} />
+      <Opened
+        key={`${uid} ${parameters.get('timezone')}`}
+        dashboard={dashboard}
+        parameters={parameters}
+        reload={again}
+      />
     </>
   )
 }
@@ -45,12 +52,17 @@ type OpenedProps = Readonly<{ dashboard: DashboardData; parameters: URLSearchPar
 
 /** The dashboard after loading. Links from an alert contain its labels, which set the variables with the same names. */
 function Opened({ dashboard, parameters, reload }: OpenedProps) {
-  const labels = Object.fromEntries([...parameters].flatMap(([name, value]) => (name.startsWith('label-') ? [[name.slice(6), value]] : [])))
+  const labels = Object.fromEntries(
+    [...parameters].flatMap(([name, value]) => (name.startsWith('label-') ? [[name.slice(6), value]] : [])),
+  )
   const hasLabels = Object.keys(labels).length > 0
   useEffect(() => {
     if (!hasLabels) return
     const next = new URLSearchParams([...parameters].filter(([name]) => !name.startsWith('label-')))
-    const { startMs, endMs } = resolveRange({ from: next.get('from') ?? dashboard.from, to: next.get('to') ?? dashboard.to }, nowMs())
+    const { startMs, endMs } = resolveRange(
+      { from: next.get('from') ?? dashboard.from, to: next.get('to') ?? dashboard.to },
+      nowMs(),
+    )
     const range = { start: String(startMs / 1000), end: String(endMs / 1000) }
     const own = new AbortController()
     // If this request fails, so does that for the variable's options, which shows the error
@@ -66,7 +78,11 @@ function Opened({ dashboard, parameters, reload }: OpenedProps) {
     })
     return () => own.abort()
   }, [hasLabels])
-  return hasLabels ? <Problem text="" waits /> : <Editable dashboard={dashboard} parameters={parameters} reload={reload} />
+  return hasLabels ? (
+    <Problem text="" waits />
+  ) : (
+    <Editable dashboard={dashboard} parameters={parameters} reload={reload} />
+  )
 }
 
 /** Loads the editor if the URL has `edit`. */
@@ -83,7 +99,8 @@ function Editable({ dashboard, parameters, reload }: OpenedProps) {
     else next.delete('edit')
     go('dashboard', next, true)
   }
-  if (isEditing && Editor !== null) return <Editor uid={uid} parameters={parameters} close={() => (reload(), setEditing(false))} />
+  if (isEditing && Editor !== null)
+    return <Editor uid={uid} parameters={parameters} close={() => (reload(), setEditing(false))} />
   const action =
     readOnly === '' ? (
       <Button icon={Pencil} onClick={() => setEditing(true)}>

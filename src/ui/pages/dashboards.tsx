@@ -29,7 +29,11 @@ type Health = Readonly<{ all: number; up: number }>
 
 /** The targets of each job, by the uid of its dashboard. */
 function useJobHealth(isWanted: boolean): ReadonlyMap<string, Health> {
-  const { answer } = useApi<Readonly<{ result: readonly WireSeries[] }>>(isWanted ? 'api/v1/query' : '', { query: healthQuery }, 30_000)
+  const { answer } = useApi<Readonly<{ result: readonly WireSeries[] }>>(
+    isWanted ? 'api/v1/query' : '',
+    { query: healthQuery },
+    30_000,
+  )
   const byUid = Map.groupBy(answer?.data.result ?? [], ({ metric }) => `job:${metric['job']}`)
   const valueOf = (some: readonly WireSeries[], name: string): number =>
     Number(some.find(({ metric }) => metric[expressionTag] === name)?.value?.[1])
@@ -57,12 +61,16 @@ export default function DashboardsPage() {
   const all = answer?.data.dashboards ?? []
   const found = all.filter((one) => matches(search, `${one.title} ${one.folder} ${one.tags.join(' ')}`))
   const shown = found.filter((one) => tags.every((tag) => one.tags.includes(tag)))
-  const counts = Map.groupBy(found.flatMap((one) => one.tags), (tag) => tag) // prettier-ignore
+  const counts = Map.groupBy(
+    found.flatMap((one) => one.tags),
+    (tag) => tag,
+  )
   const chips = [...counts]
     .map(([value, some]) => ({ value, name: value.slice(0, 60), count: some.length }))
     .sort((a, b) => b.count - a.count)
   // Users' own dashboards come first, and the many generated ones of jobs last
-  const rankOf = (some: readonly ListedDashboard[]): number => Number(some.every(({ isOwn }) => isOwn)) + Number(some.every(isOfJob))
+  const rankOf = (some: readonly ListedDashboard[]): number =>
+    Number(some.every(({ isOwn }) => isOwn)) + Number(some.every(isOfJob))
   const folders = [...Map.groupBy(shown, ({ folder }) => folder)].sort(
     ([a, inA], [b, inB]) => rankOf(inA) - rankOf(inB) || a.localeCompare(b),
   )
@@ -74,7 +82,13 @@ export default function DashboardsPage() {
       {some
         .toSorted((a, b) => a.title.localeCompare(b.title))
         .map((one) => (
-          <Entry key={one.uid} dashboard={one} health={health.get(one.uid)} isStarred={stars.includes(one.uid)} toggleStar={toggleStar} />
+          <Entry
+            key={one.uid}
+            dashboard={one}
+            health={health.get(one.uid)}
+            isStarred={stars.includes(one.uid)}
+            toggleStar={toggleStar}
+          />
         ))}
     </ul>
   )
@@ -83,9 +97,18 @@ export default function DashboardsPage() {
     <>
       <PageHeader title="Dashboards">{mayEdit && <Create />}</PageHeader>
       <div class="bar" data-undimmed>
-        <Filter value={search} set={setSearch} what="dashboards by title, folder or tag" placeholder="Filter by title, folder or tag" />
+        <Filter
+          value={search}
+          set={setSearch}
+          what="dashboards by title, folder or tag"
+          placeholder="Filter by title, folder or tag"
+        />
         {(chips.length > 1 || tags.length > 0) && (
-          <Chips chips={chips.filter(({ value }, i) => i < tagsMax || tags.includes(value))} chosen={tags} choose={toggleTag} />
+          <Chips
+            chips={chips.filter(({ value }, i) => i < tagsMax || tags.includes(value))}
+            chosen={tags}
+            choose={toggleTag}
+          />
         )}
       </div>
       {problems.length > 0 && <Problems problems={problems} />}
@@ -159,7 +182,8 @@ function Create() {
 
 const JobHealth = ({ all, up }: Health) => (
   <State of={up < all ? 'bad' : 'good'}>
-    {countText(up < all ? all - up : up)} of {countText(all)} {all === 1 ? 'target' : 'targets'} {up < all ? 'down' : 'up'}
+    {countText(up < all ? all - up : up)} of {countText(all)} {all === 1 ? 'target' : 'targets'}{' '}
+    {up < all ? 'down' : 'up'}
   </State>
 )
 
@@ -186,7 +210,13 @@ function Entry({ dashboard, health, isStarred, toggleStar }: EntryProps) {
           [size, ...(tags.length > 0 ? [tags.slice(0, 6).join(', ')] : [])].join(' · ')
         )}
       </span>
-      <Button kind="plain" icon={Star} label={`Star ${title}`} aria-pressed={isStarred} onClick={() => toggleStar(uid)} />
+      <Button
+        kind="plain"
+        icon={Star}
+        label={`Star ${title}`}
+        aria-pressed={isStarred}
+        onClick={() => toggleStar(uid)}
+      />
     </li>
   )
 }

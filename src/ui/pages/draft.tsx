@@ -33,13 +33,15 @@ type Range = Readonly<{ startMs: number; endMs: number }>
 /** Reads `from` and `to`, or else `last` and `end`, which is in seconds. Null if the address has no range. */
 function readRange(parameters: URLSearchParams): TimeRange | null {
   const read = (name: string): string => parameters.get(name) ?? ''
-  if (read('from') + read('to') !== '') return { from: read('from') || defaultRange.from, to: read('to') || defaultRange.to }
+  if (read('from') + read('to') !== '')
+    return { from: read('from') || defaultRange.from, to: read('to') || defaultRange.to }
   if (read('last') + read('end') === '') return null
   const endMs = Number(read('end')) > 0 ? Number(read('end')) * 1000 : null
   return rangeOfLength(read('last'), endMs) ?? rangeOfLength('24h', endMs)
 }
 
-const restrictionTo = (tenant: string) => (tenant === '' || !caller?.scopeLabel ? {} : { extra_label: `${caller.scopeLabel}=${tenant}` })
+const restrictionTo = (tenant: string) =>
+  tenant === '' || !caller?.scopeLabel ? {} : { extra_label: `${caller.scopeLabel}=${tenant}` }
 
 export default function DraftPage() {
   const { parameters } = useAddress()
@@ -47,12 +49,15 @@ export default function DraftPage() {
   const rule = useMemo(() => readDraft(parameters), [search])
   const [runs, setRuns] = useState(0)
   const own = readRange(parameters)
-  // The form keeps its state and focus while this page changes the URL, and begins anew if something else does, such as the back button
+  // The form keeps its state and focus while this page changes the URL, and begins anew if something else does, such as
+  // the back button
   const form = useRef({ search, generation: 0 })
   const ownSearch = useRef('')
-  if (form.current.search !== search) form.current = { search, generation: form.current.generation + Number(search !== ownSearch.current) }
+  if (form.current.search !== search)
+    form.current = { search, generation: form.current.generation + Number(search !== ownSearch.current) }
   const show = (next: URLSearchParams, time: TimeRange | null, replace = false): void => {
-    for (const name of savedParameters) if (parameters.has(name) && !next.has(name)) next.set(name, parameters.get(name)!)
+    for (const name of savedParameters)
+      if (parameters.has(name) && !next.has(name)) next.set(name, parameters.get(name)!)
     for (const name of ['last', 'end']) next.delete(name)
     for (const [name, value] of Object.entries(time ?? {})) next.set(name, value)
     ownSearch.current = next.toString()
@@ -63,11 +68,13 @@ export default function DraftPage() {
   const flags = useFlags()
   const tenant = parameters.get('tenant') ?? (savesRules(flags) ? firstTenant('configure') : '')
   const DraftSave = useLater(savesRules(flags), async () => (await import('./rules/draft-save.tsx')).DraftSave)
-  const chooseTenant = (chosen: string): void => show(new URLSearchParams({ ...Object.fromEntries(parameters), tenant: chosen }), own)
+  const chooseTenant = (chosen: string): void =>
+    show(new URLSearchParams({ ...Object.fromEntries(parameters), tenant: chosen }), own)
   const chosenTime = useRef<TimeRange | null>(null)
   const chooseTime = (time: TimeRange, replace: boolean): void => {
     const fields = document.forms.namedItem('draft')
-    if (replace || !isEdited || fields?.checkValidity() !== true) return show(new URLSearchParams(parameters), time, replace)
+    if (replace || !isEdited || fields?.checkValidity() !== true)
+      return show(new URLSearchParams(parameters), time, replace)
     // The form calls `submit` before this returns
     chosenTime.current = time
     fields.requestSubmit()
@@ -83,21 +90,30 @@ export default function DraftPage() {
   }, [time.from, time.to, rule.expr, runs])
   return (
     <>
-      <PageHeader title="Backtest" about="See when an alerting rule would have fired, and who would have been notified. Nothing is sent.">
-        {savesRules(flags) && !parameters.has('version') && <TenantChoice right="configure" value={tenant} choose={chooseTenant} />}
+      <PageHeader
+        title="Backtest"
+        about="See when an alerting rule would have fired, and who would have been notified. Nothing is sent."
+      >
+        {savesRules(flags) && !parameters.has('version') && (
+          <TenantChoice right="configure" value={tenant} choose={chooseTenant} />
+        )}
         <TimePicker range={time} set={setRange} />
       </PageHeader>
       <Draft
         key={form.current.generation}
         rule={rule}
         tenant={tenant}
-        save={(isTested) => savesRules(flags, tenant) && DraftSave !== null && <DraftSave {...{ rule, tenant, parameters, isTested }} />}
+        save={(isTested) =>
+          savesRules(flags, tenant) && DraftSave !== null && <DraftSave {...{ rule, tenant, parameters, isTested }} />
+        }
         isSubmitted={parameters.has('for')}
         range={range}
         submit={(next) => show(draftParameters(next), chosenTime.current ?? own)}
         isEdited={isEdited}
         setEdited={setEdited}
-        zoom={(startMs, endMs) => setRange(rangeBetween(Math.floor(startMs / 1000) * 1000, Math.ceil(endMs / 1000) * 1000))}
+        zoom={(startMs, endMs) =>
+          setRange(rangeBetween(Math.floor(startMs / 1000) * 1000, Math.ceil(endMs / 1000) * 1000))
+        }
       />
     </>
   )
@@ -186,7 +202,9 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
         </section>
       )}
       {/* The position is that in a file which the user has not written */}
-      {isCondition && <Problem text={backtest.problem.replace(/^rules:\d+:\d+: \S+: (group ".*?", rule 1, ".*?": )?/gm, '')} />}
+      {isCondition && (
+        <Problem text={backtest.problem.replace(/^rules:\d+:\d+: \S+: (group ".*?", rule 1, ".*?": )?/gm, '')} />
+      )}
       {failures !== null && (
         <Problem
           text={`${countText(failures.count)} evaluations would have failed, first ${clockText(failures.firstAtMs)}: ${failures.message}`}
@@ -198,7 +216,9 @@ function Draft({ rule, tenant, save, isSubmitted, isEdited, setEdited, range, su
       {result !== undefined && found !== undefined && views !== null && (
         <>
           {isTenant && tenant === '' && (
-            <Notice kind="info">This backtest reads only your series. A rule in a file of the server reads those of all tenants.</Notice>
+            <Notice kind="info">
+              This backtest reads only your series. A rule in a file of the server reads those of all tenants.
+            </Notice>
           )}
           <div class="columns">
             <views.Firings firings={firings} endMs={result.endMs} unit={unit} />

@@ -34,14 +34,20 @@ export default function ExplorePage() {
   const { parameters } = useAddress()
   // Links of earlier releases have a parameter such as `range=6h`
   const length = readDuration(parameters.get('range') ?? '')
-  const [range, set] = useTimeRange({ from: `now-${length === null ? '1h' : oneUnit(length)}`, to: 'now' }, length === null)
+  const [range, set] = useTimeRange(
+    { from: `now-${length === null ? '1h' : oneUnit(length)}`, to: 'now' },
+    length === null,
+  )
   const [job = '', label = '', value = ''] = ['job', 'label', 'value'].map((name) => parameters.get(name) ?? '')
   const filters = equalMatchers({ ...(job !== '' && { job }), ...(label !== '' && value !== '' && { [label]: value }) })
   const names = useApi<readonly string[]>('api/v1/label/__name__/values', matching(filters))
   const metadata = useApi<Metadata>('api/v1/metadata', { limit_per_metric: '1' })
   // the display of a metric depends on its type
   const isKnown = names.answer !== null && metadata.state !== 'loading'
-  const metrics = useMemo(() => (isKnown ? inListOrder(metricsOf(names.answer.data, metadata.answer?.data ?? {})) : []), [names, metadata])
+  const metrics = useMemo(
+    () => (isKnown ? inListOrder(metricsOf(names.answer.data, metadata.answer?.data ?? {})) : []),
+    [names, metadata],
+  )
   const name = parameters.get('metric') ?? ''
   const metric = metrics.find((one) => one.name === name)
   if (!isKnown && name !== '') return null
@@ -63,7 +69,9 @@ export default function ExplorePage() {
   )
 }
 
-const matching = (filters: readonly Matcher[]) => ({ 'match[]': filters.length === 0 ? [] : `{${matchersText(filters)}}` })
+const matching = (filters: readonly Matcher[]) => ({
+  'match[]': filters.length === 0 ? [] : `{${matchersText(filters)}}`,
+})
 
 type ListProps = RangeProps & Readonly<{ metrics: readonly Metric[]; filters: readonly Matcher[]; isKnown: boolean }>
 
@@ -104,7 +112,12 @@ function MetricList({ metrics, filters, isKnown, range, set }: ListProps) {
               {prefixes
                 .filter(([value], i) => i < prefixesMax || value === prefix)
                 .map(([value, some]) => (
-                  <Button key={value} isSmall aria-pressed={value === prefix} onClick={() => setPrefix(value === prefix ? '' : value)}>
+                  <Button
+                    key={value}
+                    isSmall
+                    aria-pressed={value === prefix}
+                    onClick={() => setPrefix(value === prefix ? '' : value)}
+                  >
                     <b>{value.slice(0, 30)}</b> {countText(some.length)}
                   </Button>
                 ))}
@@ -119,7 +132,9 @@ function MetricList({ metrics, filters, isKnown, range, set }: ListProps) {
               <a href={linkOf(metric)} class="name">
                 <MetricName name={metric.name} />
               </a>
-              <p title={metric.help}>{[typeNames[metric.type], metric.help].filter((text) => text !== '').join(' · ')}</p>
+              <p title={metric.help}>
+                {[typeNames[metric.type], metric.help].filter((text) => text !== '').join(' · ')}
+              </p>
             </div>
             <SmallGraph expr={expressionOf(metric, filters)} range={sampled} reading={readings[metric.type]} />
             <small>
@@ -153,7 +168,8 @@ function LabelFilters() {
   const ofJob = { ...matching(job === '' ? [] : equalMatchers({ job })), limit: String(choicesMax) }
   const jobs = useApi<readonly string[]>('api/v1/label/job/values').answer?.data ?? []
   const names = useApi<readonly string[]>('api/v1/labels', ofJob).answer?.data ?? []
-  const values = useApi<readonly string[]>(isOffered(label) ? `api/v1/label/${label}/values` : '', ofJob).answer?.data ?? []
+  const values =
+    useApi<readonly string[]>(isOffered(label) ? `api/v1/label/${label}/values` : '', ofJob).answer?.data ?? []
   const chooseLabel = (next: string): void => {
     const kept = [...parameters].filter(([name]) => name !== 'label' && name !== 'value')
     go('explore', new URLSearchParams(next === '' ? kept : [...kept, ['label', next]]), true)
@@ -180,7 +196,8 @@ function LabelFilters() {
 }
 
 /** The name becomes part of a path, so it must need no escaping. Buckets and quantiles are only parts of a metric. */
-const isOffered = (label: string): boolean => /^[a-zA-Z_]\w*$/.test(label) && !['__name__', 'job', 'le', 'quantile'].includes(label)
+const isOffered = (label: string): boolean =>
+  /^[a-zA-Z_]\w*$/.test(label) && !['__name__', 'job', 'le', 'quantile'].includes(label)
 
 /** A choice from the address stays visible, even if the server does not list it. */
 const including = (chosen: string, all: readonly string[]): readonly string[] =>

@@ -27,12 +27,19 @@ export default function FlagsPage() {
       </div>
       {answer !== null && rows.length === 0 && <Empty icon={SearchX} title="No flag matches the filter." />}
       <FlagTable title="Changed from the default" rows={rows.filter(isChanged)} defaults={defaults} />
-      <FlagTable title={defaults === undefined ? 'All flags' : 'Defaults'} rows={rows.filter((flag) => !isChanged(flag))} />
+      <FlagTable
+        title={defaults === undefined ? 'All flags' : 'Defaults'}
+        rows={rows.filter((flag) => !isChanged(flag))}
+      />
     </>
   )
 }
 
-const FlagTable = ({ title, rows, defaults }: Readonly<{ title: string; rows: readonly Flag[]; defaults?: Values | undefined }>) =>
+const FlagTable = ({
+  title,
+  rows,
+  defaults,
+}: Readonly<{ title: string; rows: readonly Flag[]; defaults?: Values | undefined }>) =>
   rows.length > 0 && (
     <section>
       <h2>

@@ -39,10 +39,17 @@ export default function HistoryPage() {
   const sum = (of: (group: HistoryGroup) => number): number => groups.reduce((all, group) => all + of(group), 0)
   return (
     <>
-      <PageHeader title="History" about={`${bucket}, ${listedMs === null ? 'not listed yet' : `listed ${agoText(listedMs)}`}`} />
+      <PageHeader
+        title="History"
+        about={`${bucket}, ${listedMs === null ? 'not listed yet' : `listed ${agoText(listedMs)}`}`}
+      />
       <KeyFigures>
         <KeyFigure name="Uploaded up to" value={uploadedUntilMs === null ? '–' : agoText(uploadedUntilMs)}>
-          {uploadedUntilMs === null ? <State of="waiting">nothing of {own} is uploaded yet</State> : timeText(uploadedUntilMs)}
+          {uploadedUntilMs === null ? (
+            <State of="waiting">nothing of {own} is uploaded yet</State>
+          ) : (
+            timeText(uploadedUntilMs)
+          )}
         </KeyFigure>
         <KeyFigure name="Blocks to upload" value={countText(waiting.length)}>
           {oldest !== undefined && <State of="waiting">the oldest from {clockText(oldest.startMs)}</State>}
@@ -83,7 +90,9 @@ function Groups({ groups, own }: { groups: readonly HistoryGroup[]; own: string 
           <li key={`${JSON.stringify(labels)} ${resolutionMs}`}>
             <div>
               {isOwn && <b>{own}</b>} <Labels labels={labels} />
-              <div class="quiet small">{resolutionMs === 0 ? 'raw samples' : `downsampled to ${durationText(resolutionMs)}`}</div>
+              <div class="quiet small">
+                {resolutionMs === 0 ? 'raw samples' : `downsampled to ${durationText(resolutionMs)}`}
+              </div>
             </div>
             <div class={styles.range}>
               <div class={styles.coverage} aria-hidden="true">

@@ -35,7 +35,11 @@ const parent = { link: 'incidents', name: 'All incidents' }
 export default function IncidentPage() {
   const id = useAddress().parameters.get('id') ?? ''
   const [isSettled, setSettled] = useState(false)
-  const loaded = useApi<Incident>(id === '' ? '' : `${incidentsApi}/${encodeURIComponent(id)}`, {}, isSettled ? 0 : 5_000)
+  const loaded = useApi<Incident>(
+    id === '' ? '' : `${incidentsApi}/${encodeURIComponent(id)}`,
+    {},
+    isSettled ? 0 : 5_000,
+  )
   const incident = loaded.answer?.data
   useEffect(() => setSettled(nowMs() > (incident?.endMs ?? Infinity) + settledAfterMs), [incident])
   if (incident !== undefined) return <Details key={incident.id} incident={incident} reload={loaded.again} />
@@ -77,7 +81,11 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
   return (
     <>
       <PageHeader title={labels['alertname'] ?? 'Without a name'} parent={parent} aside={badge}>
-        <AlertActions labels={sentLabels} {...{ annotations, sent, isAcknowledged }} changed={() => (reloadKnown(), reload())} />
+        <AlertActions
+          labels={sentLabels}
+          {...{ annotations, sent, isAcknowledged }}
+          changed={() => (reloadKnown(), reload())}
+        />
       </PageHeader>
       <DetailsLayout side={timeline} below={others}>
         <SummaryCard state={of} labels={labels} annotations={annotations} figures={figuresOf(incident, unit)}>
@@ -88,7 +96,8 @@ function Details({ incident, reload }: { incident: Incident; reload: () => void 
           )}
           {source === 'posted' && (
             <p class="hint small">
-              Sent by {webLink(generatorUrl) === null ? 'another server' : <WebLink to={generatorUrl}>another server</WebLink>}
+              Sent by{' '}
+              {webLink(generatorUrl) === null ? 'another server' : <WebLink to={generatorUrl}>another server</WebLink>}
             </p>
           )}
           {sent !== undefined && <Suppression alert={sent} known={known} />}
@@ -110,12 +119,16 @@ function useRule({ rule, source, labels }: Incident): Readonly<{ expr: string; f
   const wanted = { type: 'alert', exclude_alerts: 'true', 'rule_name[]': labels['alertname'] ?? '' }
   const groups = useApi<RulesData>(source === 'samples' ? 'api/v1/rules' : '', wanted).answer?.data.groups ?? []
   const [only, other] = groups.flatMap((group) => group.rules)
-  return rule ?? (only?.type === 'alerting' && other === undefined ? { expr: only.query, forMs: only.duration * 1000 } : null)
+  return (
+    rule ??
+    (only?.type === 'alerting' && other === undefined ? { expr: only.query, forMs: only.duration * 1000 } : null)
+  )
 }
 
 function figuresOf(incident: Incident, unit: string): (Figure | false)[] {
   const { startMs, firedMs, endMs, endReason, value, receivers, acknowledgedBy } = incident
-  const ending = stateOf(incident).word === 'resolved' ? 'Resolved' : endReason === 'unknown' ? 'Ended at about' : 'Ended'
+  const ending =
+    stateOf(incident).word === 'resolved' ? 'Resolved' : endReason === 'unknown' ? 'Ended at about' : 'Ended'
   return [
     startMs !== firedMs && datedFigure('Pending', startMs),
     firedMs !== null && datedFigure('Fired', firedMs),

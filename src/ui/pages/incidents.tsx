@@ -1,7 +1,13 @@
-// /incidents: what happened in a range of time, and which rules paged most. The URL contains the filter and the page of the list.
+// /incidents: what happened in a range of time, and which rules paged most. The URL contains the filter and the page of
+// the list.
 import { ChevronRight, ChevronsLeft, History, Moon } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
-import { nightHours, type IncidentCounts, type IncidentList, type IncidentSummary } from '../../../protocols/http/incidents.ts'
+import {
+  nightHours,
+  type IncidentCounts,
+  type IncidentList,
+  type IncidentSummary,
+} from '../../../protocols/http/incidents.ts'
 import { Button } from '../design/button.tsx'
 import { Chips, Choice, Filter } from '../design/choices.tsx'
 import { classes } from '../design/classes.ts'
@@ -60,7 +66,8 @@ export default function IncidentsPage() {
   const counts = summary.answer?.data
   const { incidents = [], total = 0, next = null, recordedSinceMs = 0 } = list.answer?.data ?? {}
   // The server's pages are ordered by start, so an incident that has been firing for long may be on a later one
-  const isFiringElsewhere = next !== null && !parameters.has('after') && (filter.states.length === 0 || filter.states.includes('firing'))
+  const isFiringElsewhere =
+    next !== null && !parameters.has('after') && (filter.states.length === 0 || filter.states.includes('firing'))
   const firing = useIncidents<IncidentList>(
     '',
     { ...filter, states: ['firing'], selectors: isFiringElsewhere ? filter.selectors : null },
@@ -72,7 +79,8 @@ export default function IncidentsPage() {
     last: lengthMs <= dayMs ? '1d' : lengthMs <= 7 * dayMs ? '7d' : '30d',
     ...(endMs !== null && endMs < now && { end: String(endMs / 1000) }),
   }
-  const linkOf = (name: string): string => `incidents?${changed({ search: `alertname=${JSON.stringify(name)}` }).toString()}`
+  const linkOf = (name: string): string =>
+    `incidents?${changed({ search: `alertname=${JSON.stringify(name)}` }).toString()}`
   const night = lastNight(now)
   return (
     <>
@@ -86,8 +94,14 @@ export default function IncidentsPage() {
         </Button>
         <TimePicker range={range} set={setRange} />
       </PageHeader>
-      <Controls search={parameters.get('search') ?? ''} filter={filter} receivers={counts?.receivers.map(({ name }) => name) ?? []} />
-      {filter.selectors === null && <Problem text='The filter must be a part of a name, or labels such as job="node", severity!="info".' />}
+      <Controls
+        search={parameters.get('search') ?? ''}
+        filter={filter}
+        receivers={counts?.receivers.map(({ name }) => name) ?? []}
+      />
+      {filter.selectors === null && (
+        <Problem text='The filter must be a part of a name, or labels such as job="node", severity!="info".' />
+      )}
       <div class={styles.page}>
         <section class={styles.summary} aria-label="By rule">
           <LoadBoundary of={[summary]}>
@@ -100,7 +114,9 @@ export default function IncidentsPage() {
           </LoadBoundary>
         </section>
         <section>
-          {total > 0 && <h2 class={styles.heading}>{total === 1 ? 'One incident' : `${countText(total)} incidents`}</h2>}
+          {total > 0 && (
+            <h2 class={styles.heading}>{total === 1 ? 'One incident' : `${countText(total)} incidents`}</h2>
+          )}
           <LoadBoundary of={[list, firing]}>
             {total === 0 && isReliable(list) && (
               <Empty icon={History} title="No incidents">
@@ -110,7 +126,13 @@ export default function IncidentsPage() {
             <IncidentRows incidents={[...shown.values()]} now={now} range={{ startMs, endMs: endMs ?? now }} />
             <div class="bar">
               {parameters.has('after') && <Button icon={ChevronsLeft} children="Newest" onClick={() => change({})} />}
-              {next !== null && <Button icon={ChevronRight} children="Older" onClick={() => (change({ after: next }), scrollTo(0, 0))} />}
+              {next !== null && (
+                <Button
+                  icon={ChevronRight}
+                  children="Older"
+                  onClick={() => (change({ after: next }), scrollTo(0, 0))}
+                />
+              )}
               {recordedSinceMs > startMs && (
                 <span class="hint small">
                   Recording began at {timeText(recordedSinceMs)}. Earlier incidents have only labels and times.
@@ -124,13 +146,23 @@ export default function IncidentsPage() {
   )
 }
 
-function useIncidents<T>(path: string, { startMs, endMs, range, selectors, receiver, states }: ListFilter, more: Changes): LoadedApi<T> {
+function useIncidents<T>(
+  path: string,
+  { startMs, endMs, range, selectors, receiver, states }: ListFilter,
+  more: Changes,
+): LoadedApi<T> {
   const filter = { 'match[]': selectors ?? [], receiver, state: states, ...more }
   const times = { start: String(startMs / 1000), ...(endMs !== null && { end: String(endMs / 1000) }) }
-  // `times` replaces these parameters. They identify the range, so the response stays while the clock advances, but not for another range
+  // `times` replaces these parameters. They identify the range, so the response stays while the clock advances, but not
+  // for another range
   const identity = { start: range.from, ...(endMs !== null && { end: range.to }) }
   const followsClock = /^now[^/]*$/.test(range.from)
-  return useApiState<T>(selectors === null ? '' : incidentsApi + path, { ...filter, ...identity }, followsClock ? 0 : refreshMs, times)
+  return useApiState<T>(
+    selectors === null ? '' : incidentsApi + path,
+    { ...filter, ...identity },
+    followsClock ? 0 : refreshMs,
+    times,
+  )
 }
 
 const Totals = ({ incidents, paged, atNight, firingMs }: IncidentCounts) => (
@@ -158,12 +190,19 @@ function Controls({ search, filter: { receiver, states }, receivers }: ControlsP
   }, [typed])
   return (
     <div class="bar">
-      <Filter value={typed ?? search} set={setTyped} what="by name, machine or labels" placeholder='Name, machine, or job="node"' />
+      <Filter
+        value={typed ?? search}
+        set={setTyped}
+        what="by name, machine or labels"
+        placeholder='Name, machine, or job="node"'
+      />
       <Chips
         chips={Object.entries(stateNames).map(([value, name]) => ({ value, name, count: null }))}
         chosen={states}
         choose={(state) =>
-          change({ state: states.some((one) => one === state) ? states.filter((one) => one !== state) : [...states, state] })
+          change({
+            state: states.some((one) => one === state) ? states.filter((one) => one !== state) : [...states, state],
+          })
         }
       />
       {(hasReceivers || receiver !== '') && (

@@ -1,5 +1,5 @@
-// /notifications of an Alertmanager: alerts in their groups, the next flush of each group, and notifications that were sent,
-// suppressed or lost.
+// /notifications of an Alertmanager: alerts in their groups, the next flush of each group, and notifications that were
+// sent, suppressed or lost.
 import { BellOff, CircleCheck, X } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import type { HistoryResponse } from '../../../protocols/http/decision-responses.ts'
@@ -43,7 +43,9 @@ export default function NotificationsPage() {
   const loaded = useApi<readonly NamedSilence[]>(alertmanagerPath('api/v2/silences'), {}, 10_000)
   const silences = loaded.answer?.data ?? []
   // The groups contain the alerts too
-  const alerts = useApi<readonly SentAlert[]>(view === 'history' ? alertmanagerPath('api/v2/alerts') : '', {}, 10_000).answer?.data ?? []
+  const alerts =
+    useApi<readonly SentAlert[]>(view === 'history' ? alertmanagerPath('api/v2/alerts') : '', {}, 10_000).answer
+      ?.data ?? []
   return (
     <>
       <PageHeader title="Notifications">
@@ -90,7 +92,10 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
   // set only in links to Alertmanager's own pages
   const [by, setBy] = useParameter('customGrouping')
   const names = (parameters.get('group') ?? '').split(',').filter((one) => one !== '')
-  const groups = useMemo(() => (by === 'true' ? regrouped(answer?.data ?? [], names) : (answer?.data ?? [])), [answer, by, names.join()])
+  const groups = useMemo(
+    () => (by === 'true' ? regrouped(answer?.data ?? [], names) : (answer?.data ?? [])),
+    [answer, by, names.join()],
+  )
   const alerts = useMemo(() => groups.flatMap((group) => group.alerts), [groups])
   const known: Known = { silences, alerts }
   const counts = useMemo(() => {
@@ -145,7 +150,8 @@ function Groups({ silences, reloadSilences }: GroupsProps) {
           <Empty icon={CircleCheck} title={filter === '' ? 'No alerts' : 'No alerts that match'} />
         ) : (
           <Empty icon={BellOff} title="No alerts to show">
-            The filter and the buttons above hide {alerts.length === 1 ? 'one alert' : `${countText(alerts.length)} alerts`}.
+            The filter and the buttons above hide{' '}
+            {alerts.length === 1 ? 'one alert' : `${countText(alerts.length)} alerts`}.
           </Empty>
         ))}
       {shown.slice(0, groupsShown).map(({ group, alerts: some }) => (

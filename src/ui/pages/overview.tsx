@@ -52,7 +52,9 @@ export default function OverviewPage() {
         !isTrial &&
         alerts.loaded.gaps.length + targets.gaps.length === 0 &&
         alerts.loaded.answer !== null &&
-        counts !== undefined && <NextStep targets={counts.up + counts.down + counts.unknown} hasRules={alerts.rules.length > 0} />}
+        counts !== undefined && (
+          <NextStep targets={counts.up + counts.down + counts.unknown} hasRules={alerts.rules.length > 0} />
+        )}
       <div class={styles.page}>
         <div class={styles.layout}>
           <div>

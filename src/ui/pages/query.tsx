@@ -1,5 +1,5 @@
-// /query: panels with one or more expressions each. URLs are compatible with Prometheus: g0.expr, g0.tab, g0.range_input, g0.end_input …; a
-// panel with several expressions repeats g0.expr.
+// /query: panels with one or more expressions each. URLs are compatible with Prometheus: g0.expr, g0.tab,
+// g0.range_input, g0.end_input …; a panel with several expressions repeats g0.expr.
 import { Link, Plus } from 'lucide'
 import { go, useAddress } from '../navigation/address.ts'
 import { largest } from '../graphs/extremes.ts'
@@ -12,11 +12,14 @@ import { CopyButton } from '../parts/copy-button.tsx'
 import { nowMs } from '../server/clock.ts'
 
 /** Whether the server redirected here from a URL of Prometheus 2, which notifications contain. */
-const linkedExpr = performance.getEntriesByType('navigation').some((entry) => (entry as PerformanceNavigationTiming).redirectCount > 0)
+const linkedExpr = performance
+  .getEntriesByType('navigation')
+  .some((entry) => (entry as PerformanceNavigationTiming).redirectCount > 0)
   ? new URLSearchParams(location.search).get('g0.expr')
   : null
 
-const rangeIn = (parameters: URLSearchParams, panel: number) => readRange((name) => parameters.get(`g${panel}.${name}`) ?? '')
+const rangeIn = (parameters: URLSearchParams, panel: number) =>
+  readRange((name) => parameters.get(`g${panel}.${name}`) ?? '')
 
 function write(parameters: URLSearchParams, panel: number, values: PanelValues): void {
   for (const [name, value] of Object.entries(values)) {
@@ -42,19 +45,28 @@ export default function QueryPage() {
     write(next, panel, values)
     // Panels without a range would take the one that was just chosen for this panel
     if ('range_input' in values && !replace)
-      for (const other of panels) if (rangeIn(next, other) === null) write(next, other, rangeValues(defaultRange, nowMs()))
+      for (const other of panels)
+        if (rangeIn(next, other) === null) write(next, other, rangeValues(defaultRange, nowMs()))
     go('query', next, replace)
   }
   const remove = (panel: number): void => {
-    const next = new URLSearchParams([...new URLSearchParams(location.search)].filter(([name]) => !name.startsWith(`g${panel}.`)))
+    const next = new URLSearchParams(
+      [...new URLSearchParams(location.search)].filter(([name]) => !name.startsWith(`g${panel}.`)),
+    )
     go('query', next)
   }
   const last = largest(panels)
-  const add = (): void => set(last + 1, { expr: '', ...rangeValues(rangeIn(parameters, last) ?? defaultRange, nowMs()) })
+  const add = (): void =>
+    set(last + 1, { expr: '', ...rangeValues(rangeIn(parameters, last) ?? defaultRange, nowMs()) })
   return (
     <>
       <PageHeader title="Query">
-        <CopyButton icon={Link} title="A link with the absolute time range" text={() => sharedLink(panels)} children="Copy link" />
+        <CopyButton
+          icon={Link}
+          title="A link with the absolute time range"
+          text={() => sharedLink(panels)}
+          children="Copy link"
+        />
       </PageHeader>
       {isLinked && OfAlert !== null && <OfAlert expr={linkedExpr} />}
       {panels.map((panel) => (

@@ -1,4 +1,5 @@
-// /routes: shows and tests the routes in use, and edits the routes, receivers and templates of a tenant, or those of no tenant.
+// /routes: shows and tests the routes in use, and edits the routes, receivers and templates of a tenant, or those of no
+// tenant.
 import { Save, Trash2 } from 'lucide'
 import { useEffect, useState } from 'preact/hooks'
 import type { SavedRoutesData, SavedRoutesParts } from '../../../protocols/http/saved-routes.ts'
@@ -32,7 +33,9 @@ export default function RoutesPage() {
   return (
     <>
       <PageHeader title={tenant === '' ? 'Routes' : `Routes of ${tenant}`} about={tenant === '' ? undefined : about}>
-        {tenants !== null && tenants.length > 1 && <Choice aria-label="Tenant" value={tenant} choose={setTenant} options={tenants} />}
+        {tenants !== null && tenants.length > 1 && (
+          <Choice aria-label="Tenant" value={tenant} choose={setTenant} options={tenants} />
+        )}
       </PageHeader>
       {tenant === '' && (
         <>
@@ -60,7 +63,9 @@ function Editor({ tenant }: { tenant: string }) {
     setEdited(next)
   }
   const load = async (version = '') =>
-    JSON.parse(await exchange('GET', `alertmanager/api/promhive/config?version=${version}`, null, tenantHeader(tenant))) as SavedRoutesData
+    JSON.parse(
+      await exchange('GET', `alertmanager/api/promhive/config?version=${version}`, null, tenantHeader(tenant)),
+    ) as SavedRoutesData
   const run = (work: () => Promise<void>, done = ''): void => {
     setOutcome({ isBusy: true })
     work().then(
@@ -71,7 +76,10 @@ function Editor({ tenant }: { tenant: string }) {
   useEffect(() => run(async () => setSaved(await load())), [])
   if (saved === null) return <Problem text={outcome.problem ?? ''} waits />
 
-  const { parts, version } = edited ?? { parts: saved.parts ?? exampleParts(saved.destinations), version: saved.version }
+  const { parts, version } = edited ?? {
+    parts: saved.parts ?? exampleParts(saved.destinations),
+    version: saved.version,
+  }
   const reset = async (): Promise<void> => {
     setSaved(await load())
     edit(null)
@@ -84,7 +92,8 @@ function Editor({ tenant }: { tenant: string }) {
     })
     await reset()
   }
-  const restore = async (earlier: string): Promise<void> => edit({ parts: (await load(earlier)).parts ?? parts, version: saved.version })
+  const restore = async (earlier: string): Promise<void> =>
+    edit({ parts: (await load(earlier)).parts ?? parts, version: saved.version })
   const isBusy = outcome.isBusy === true
   return (
     <>
@@ -115,7 +124,13 @@ function Editor({ tenant }: { tenant: string }) {
                 ? 'Changed, and not in use yet.'
                 : outcome.done || (saved.version === '' && 'An example, which is not in use.')}
             </span>
-            <Button kind="danger" icon={Trash2} class="push" disabled={isBusy || saved.version === ''} onClick={() => setDeleting(true)}>
+            <Button
+              kind="danger"
+              icon={Trash2}
+              class="push"
+              disabled={isBusy || saved.version === ''}
+              onClick={() => setDeleting(true)}
+            >
               Delete
             </Button>
           </div>
@@ -123,7 +138,11 @@ function Editor({ tenant }: { tenant: string }) {
         {saved.versions.length > 0 && <Versions saved={saved} restore={(earlier) => run(() => restore(earlier))} />}
       </div>
       {isDeleting && (
-        <Sure action="Delete the routes" act={() => run(() => change('DELETE'), 'Deleted.')} close={() => setDeleting(false)}>
+        <Sure
+          action="Delete the routes"
+          act={() => run(() => change('DELETE'), 'Deleted.')}
+          close={() => setDeleting(false)}
+        >
           These receivers will get no more notifications, not even when a firing alert is resolved.
         </Sure>
       )}

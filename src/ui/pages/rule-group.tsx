@@ -14,7 +14,15 @@ import { State } from '../design/state.tsx'
 import { Sure } from '../parts/sure.tsx'
 import { firstTenant, TenantChoice } from '../parts/tenant-choice.tsx'
 import { timeText } from '../text.ts'
-import { defaultNamespace, deleteGroup, groupLink, saveGroup, textOf, versionsOf, type GroupAddress } from './rules/requests.ts'
+import {
+  defaultNamespace,
+  deleteGroup,
+  groupLink,
+  saveGroup,
+  textOf,
+  versionsOf,
+  type GroupAddress,
+} from './rules/requests.ts'
 import styles from './rules/rule-group.module.css'
 import { useChange } from './rules/use-change.ts'
 import { YamlInput } from './rules/yaml-input.tsx'
@@ -33,13 +41,20 @@ rules:
 export default function RuleGroupPage() {
   const { parameters } = useAddress()
   const tenant = parameters.get('tenant') ?? firstTenant('configure')
-  const address = { tenant, namespace: parameters.get('namespace') ?? defaultNamespace, name: parameters.get('name') ?? '' }
+  const address = {
+    tenant,
+    namespace: parameters.get('namespace') ?? defaultNamespace,
+    name: parameters.get('name') ?? '',
+  }
   return <Editor key={groupLink(address)} opened={address} />
 }
 
 async function load(address: GroupAddress): Promise<Source & Readonly<{ versions: readonly VersionData[] }>> {
   if (address.name === '') return { text: example, version: '', versions: [] }
-  const [{ data }, versions] = await Promise.all([callApi<readonly SavedGroupData[]>('api/promhive/saved_rules'), versionsOf(address)])
+  const [{ data }, versions] = await Promise.all([
+    callApi<readonly SavedGroupData[]>('api/promhive/saved_rules'),
+    versionsOf(address),
+  ])
   const version = data.find((one) => groupLink(one) === groupLink(address))?.version ?? ''
   return { text: version === '' ? '' : await textOf(address, version), version, versions }
 }
@@ -58,7 +73,10 @@ function Editor({ opened }: { opened: GroupAddress }) {
   const reload = (): void => run(async () => setSaved(await load(opened)))
   useEffect(reload, [])
   const isNew = opened.name === ''
-  const header = { title: isNew ? 'New rule group' : `Rule group ${opened.name}`, parent: { link: 'rules', name: 'Rules' } }
+  const header = {
+    title: isNew ? 'New rule group' : `Rule group ${opened.name}`,
+    parent: { link: 'rules', name: 'Rules' },
+  }
   if (saved === null)
     return (
       <>
@@ -69,7 +87,8 @@ function Editor({ opened }: { opened: GroupAddress }) {
 
   const { text, version } = edited ?? saved
   const finish = (change: Promise<unknown>): void => run(() => change.then(() => (edit(null), goTo('rules'))))
-  const restore = (earlier: string): void => run(async () => edit({ text: await textOf(opened, earlier), version: saved.version }))
+  const restore = (earlier: string): void =>
+    run(async () => edit({ text: await textOf(opened, earlier), version: saved.version }))
   return (
     <>
       <PageHeader {...header}>
@@ -81,8 +100,13 @@ function Editor({ opened }: { opened: GroupAddress }) {
       </PageHeader>
       <SwitchedOff feature="Saving rules" />
       <div class={styles.layout} data-undimmed>
-        <form class="form box" onSubmit={(event) => (event.preventDefault(), finish(saveGroup(address, text, version)))}>
-          {isNew && <TenantChoice right="configure" value={address.tenant} choose={(tenant) => setAddress({ tenant })} />}
+        <form
+          class="form box"
+          onSubmit={(event) => (event.preventDefault(), finish(saveGroup(address, text, version)))}
+        >
+          {isNew && (
+            <TenantChoice right="configure" value={address.tenant} choose={(tenant) => setAddress({ tenant })} />
+          )}
           <label>
             Namespace
             <input
@@ -92,7 +116,12 @@ function Editor({ opened }: { opened: GroupAddress }) {
               onInput={(event) => setAddress({ namespace: event.currentTarget.value })}
             />
           </label>
-          <YamlInput label="The group, as in a rule file" text={text} isReadOnly={isBusy} set={(next) => edit({ text: next, version })} />
+          <YamlInput
+            label="The group, as in a rule file"
+            text={text}
+            isReadOnly={isBusy}
+            set={(next) => edit({ text: next, version })}
+          />
           <p class="hint small">
             {address.tenant !== '' && `Its rules read and write only the series of ${address.tenant}. `}
             {saved.version !== '' && 'To rename it, save a new group and delete this one.'}
@@ -110,7 +139,11 @@ function Editor({ opened }: { opened: GroupAddress }) {
         {saved.versions.length > 0 && <Versions all={saved.versions} current={saved.version} restore={restore} />}
       </div>
       {isDeleting && (
-        <Sure action="Delete the group" act={() => finish(deleteGroup(opened, saved.version))} close={() => setDeleting(false)}>
+        <Sure
+          action="Delete the group"
+          act={() => finish(deleteGroup(opened, saved.version))}
+          close={() => setDeleting(false)}
+        >
           The rules of {opened.name} will no longer be evaluated, and their alerts will be resolved.
         </Sure>
       )}

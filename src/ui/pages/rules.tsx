@@ -45,7 +45,9 @@ export default function RulesPage() {
       ),
     }))
     .filter((one) => one.rules.length > 0)
-    .sort((a, b) => Number(b.rules.some(isBroken)) - Number(a.rules.some(isBroken)) || loadOf(b.group) - loadOf(a.group))
+    .sort(
+      (a, b) => Number(b.rules.some(isBroken)) - Number(a.rules.some(isBroken)) || loadOf(b.group) - loadOf(a.group),
+    )
   const [shown, more] = useFirst(found, shownMax(), shownMax())
   return (
     <>
@@ -63,7 +65,13 @@ export default function RulesPage() {
         )}
       </PageHeader>
       <div class="bar">
-        <Filter value={search} set={setSearch} what="rules" placeholder="Filter by name, group, file or expression" isWide />
+        <Filter
+          value={search}
+          set={setSearch}
+          what="rules"
+          placeholder="Filter by name, group, file or expression"
+          isWide
+        />
         <Chips
           chips={stateChips(
             { firing: 'Firing', err: 'Failing', empty: 'No series', ok: 'OK', unknown: 'Unknown' },
@@ -75,15 +83,21 @@ export default function RulesPage() {
         />
       </div>
       <SavedProblems flags={flags} />
-      {found.length > 0 && <Figures groups={found.map(({ group }) => group)} rules={found.flatMap((one) => one.rules)} />}
+      {found.length > 0 && (
+        <Figures groups={found.map(({ group }) => group)} rules={found.flatMap((one) => one.rules)} />
+      )}
       {answer !== null && groups.length === 0 && isTenant && (
         <Empty icon={ListChecks} title="You have no rules of your own.">
           Rules that all tenants share appear only while they have an alert for you.
         </Empty>
       )}
       {answer !== null && groups.length === 0 && !isTenant && (
-        <Empty icon={ListChecks} title={savesRules(flags) ? 'There are no rules yet.' : 'No rule files are configured.'}>
-          List files below <code>rule_files</code> in the configuration, or <a href="draft">draft an alert</a> and backtest it.
+        <Empty
+          icon={ListChecks}
+          title={savesRules(flags) ? 'There are no rules yet.' : 'No rule files are configured.'}
+        >
+          List files below <code>rule_files</code> in the configuration, or <a href="draft">draft an alert</a> and
+          backtest it.
         </Empty>
       )}
       {groups.length > 0 && found.length === 0 && <Empty icon={SearchX} title="No rule matches the filter." />}
@@ -126,7 +140,11 @@ function Figures({ groups, rules }: Readonly<{ groups: readonly Group[]; rules: 
           ]}
         />
       </KeyFigure>
-      <KeyFigure name="Firing" value={countText(count((rule) => isInState(rule, 'firing')))} suffix={`of ${countText(alerting)}`}>
+      <KeyFigure
+        name="Firing"
+        value={countText(count((rule) => isInState(rule, 'firing')))}
+        suffix={`of ${countText(alerting)}`}
+      >
         {pending > 0 && <State of="waiting">{countText(pending)} pending</State>}
       </KeyFigure>
       <KeyFigure
@@ -147,7 +165,8 @@ function SavedProblems({ flags }: { flags: Flags | null }) {
     .filter(({ problem, conflict }) => problem + conflict !== '')
     .map((group) => (
       <Notice key={groupLink(group)}>
-        The saved group {group.name} {group.problem === '' ? `has a conflict: ${group.conflict}` : `is not evaluated: ${group.problem}`}.{' '}
+        The saved group {group.name}{' '}
+        {group.problem === '' ? `has a conflict: ${group.conflict}` : `is not evaluated: ${group.problem}`}.{' '}
         {savesRules(flags, group.tenant) && <a href={groupLink(group)}>Edit it</a>}
       </Notice>
     ))

@@ -1,4 +1,5 @@
-// /service-discovery: discovered targets by scrape pool, their labels after relabeling, and the rules that dropped targets.
+// /service-discovery: discovered targets by scrape pool, their labels after relabeling, and the rules that dropped
+// targets.
 import { Radar, SearchX } from 'lucide'
 import type { DiscoveredCounts, TargetsOverview } from '../../../protocols/http/prometheus-responses.ts'
 import { Chips, Filter } from '../design/choices.tsx'
@@ -20,7 +21,11 @@ const smallPoolMax = 10
 
 export default function DiscoveryPage() {
   const { answer } = useApi<Readonly<{ scrapePools: readonly string[] }>>('api/v1/scrape_pools', {}, 30_000)
-  const dropped = useApi<Readonly<{ droppedTargetCounts: Readonly<Record<string, number>> }>>('api/v1/targets', { state: 'dropped', scrapePool: '-' }, 30_000) // prettier-ignore
+  const dropped = useApi<Readonly<{ droppedTargetCounts: Readonly<Record<string, number>> }>>(
+    'api/v1/targets',
+    { state: 'dropped', scrapePool: '-' },
+    30_000,
+  )
   const troubles = useApi<readonly Trouble[]>('api/v1/targets/discovery', {}, 30_000).answer?.data ?? []
   const kept = useApi<TargetsOverview>('api/v1/targets/overview', {}, 30_000).answer?.data
   const [pool, setPool] = useParameter('pool')
@@ -40,15 +45,31 @@ export default function DiscoveryPage() {
     if (pool !== '' && name !== pool) return false
     const has = { active: (keptIn.get(name) ?? 0) > 0, dropped: (droppedIn.get(name) ?? 0) > 0 }
     if (state.join() === 'dropped') return has.dropped
-    return !isSearched || !isCounted || (has.active && state.join() !== 'dropped') || (has.dropped && state.join() !== 'active')
+    return (
+      !isSearched ||
+      !isCounted ||
+      (has.active && state.join() !== 'dropped') ||
+      (has.dropped && state.join() !== 'active')
+    )
   }
-  const pools = (answer?.data.scrapePools ?? []).filter(isWanted).toSorted((a, b) => Number(fails(b)) - Number(fails(a)))
+  const pools = (answer?.data.scrapePools ?? [])
+    .filter(isWanted)
+    .toSorted((a, b) => Number(fails(b)) - Number(fails(a)))
   const [shown, more] = useFirst(pools, 100, 500)
   return (
     <>
-      <PageHeader title="Service discovery" about="The targets that discovery has found, and what relabeling has made of them." />
+      <PageHeader
+        title="Service discovery"
+        about="The targets that discovery has found, and what relabeling has made of them."
+      />
       <div class="bar">
-        <Filter value={search} set={setSearch} what="discovered targets" placeholder="Filter by pool, address or label" isWide />
+        <Filter
+          value={search}
+          set={setSearch}
+          what="discovered targets"
+          placeholder="Filter by pool, address or label"
+          isWide
+        />
         <Chips
           chips={[
             { value: 'dropped', name: 'Dropped', count: sumOf(droppedIn) },
@@ -69,7 +90,10 @@ export default function DiscoveryPage() {
             Each job below <code>scrape_configs</code> in the configuration is a pool.
           </Empty>
         ) : (
-          <Empty icon={SearchX} title={isSearched || pool !== '' ? 'No discovered target matches the filter.' : 'No target was dropped.'} />
+          <Empty
+            icon={SearchX}
+            title={isSearched || pool !== '' ? 'No discovered target matches the filter.' : 'No target was dropped.'}
+          />
         ))}
       {shown.map((name, i) => {
         const keptCount = keptIn.get(name) ?? 0
@@ -79,7 +103,9 @@ export default function DiscoveryPage() {
           <FoldCard
             key={`${name} ${search === '' ? '' : 'searched'}`}
             title={name}
-            opens={(isSmall && i < openPoolsMax) || (pools.length <= (search === '' ? 3 : 20) && (!isSearched || isCounted))}
+            opens={
+              (isSmall && i < openPoolsMax) || (pools.length <= (search === '' ? 3 : 20) && (!isSearched || isCounted))
+            }
             aside={
               <>
                 {fails(name) && (

@@ -1,4 +1,5 @@
-// /silences of an Alertmanager: silences with their author, reason and duration, and the number of alerts that they currently affect.
+// /silences of an Alertmanager: silences with their author, reason and duration, and the number of alerts that they
+// currently affect.
 import { BellOff, Plus } from 'lucide'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { go, useAddress, useChoices, useParameter } from '../navigation/address.ts'
@@ -34,7 +35,8 @@ export default function SilencesPage() {
   const silenced = useApi<readonly SentAlert[]>(alertmanagerPath('api/v2/alerts'), { active: 'false' }, 10_000)
   const muted = useMemo(() => {
     const counts = new Map<string, number>()
-    for (const { status } of silenced.answer?.data ?? []) for (const one of status.silencedBy) counts.set(one, (counts.get(one) ?? 0) + 1)
+    for (const { status } of silenced.answer?.data ?? [])
+      for (const one of status.silencedBy) counts.set(one, (counts.get(one) ?? 0) + 1)
     return counts
   }, [silenced.answer])
   const again = (): void => {
@@ -62,14 +64,22 @@ export default function SilencesPage() {
   const expire = (silence: Silence): void =>
     run(() => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${silence.id}`)), {
       text: 'The silence has expired.',
-      run: () => sendChange('POST', alertmanagerPath('api/v2/silences'), { ...draftOf(silence), startsAt: laterOf(silence.startsAt) }),
+      run: () =>
+        sendChange('POST', alertmanagerPath('api/v2/silences'), {
+          ...draftOf(silence),
+          startsAt: laterOf(silence.startsAt),
+        }),
     })
   const isEditing = parameters.has('new') && may('silence')
   const closeForm = (made: string): void => {
     // The back button must not offer to set the same silence again
     go('silences', new URLSearchParams(), true)
     again()
-    if (made !== '') setUndo({ text: 'The silence is set.', run: () => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)) })
+    if (made !== '')
+      setUndo({
+        text: 'The silence is set.',
+        run: () => sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)),
+      })
   }
   // expired silences are only displayed on request
   const wanted = state.length > 0 ? state : id === '' ? ['active', 'pending'] : ['active', 'pending', 'expired']
@@ -147,10 +157,16 @@ export default function SilencesPage() {
 type FormProps = Readonly<{ silence: Silence | undefined; parameters: URLSearchParams; done: (id: string) => void }>
 
 function FormDialog({ silence, parameters, done }: FormProps) {
-  const edited = silence === undefined ? null : { id: silence.status.state === 'expired' ? '' : silence.id, ...draftOf(silence) }
+  const edited =
+    silence === undefined ? null : { id: silence.status.state === 'expired' ? '' : silence.id, ...draftOf(silence) }
   return (
     <Dialog title={edited?.id ? 'Edit silence' : 'New silence'} close={() => done('')}>
-      <SilenceForm edited={edited} filter={parameters.get('filter') ?? ''} comment={parameters.get('comment') ?? ''} done={done} />
+      <SilenceForm
+        edited={edited}
+        filter={parameters.get('filter') ?? ''}
+        comment={parameters.get('comment') ?? ''}
+        done={done}
+      />
     </Dialog>
   )
 }

@@ -29,7 +29,9 @@ export default function StatusPage() {
     <>
       <PageHeader title="Status" />
       {info?.reloadConfigSuccess === false && (
-        <Notice kind="bad">The configuration file could not be loaded: an older one is in use. The log says why.</Notice>
+        <Notice kind="bad">
+          The configuration file could not be loaded: an older one is in use. The log says why.
+        </Notice>
       )}
       {info !== undefined && info.corruptionCount > 0 && (
         <Notice kind="bad">Damaged files in the write-ahead log: {info.corruptionCount}.</Notice>
@@ -40,7 +42,11 @@ export default function StatusPage() {
             since {timeText(Date.parse(info.startTime))}
           </KeyFigure>
           <KeyFigure name="Configuration loaded" value={agoText(info.lastConfigTime)}>
-            {info.reloadConfigSuccess ? <State of="good">successfully</State> : <State of="bad">the last reload failed</State>}
+            {info.reloadConfigSuccess ? (
+              <State of="good">successfully</State>
+            ) : (
+              <State of="bad">the last reload failed</State>
+            )}
           </KeyFigure>
           {hasSamples && <KeyFigure name="Retention" value={info.storageRetention} />}
           <KeyFigure name="Threads" value={info.GOMAXPROCS} />
@@ -109,12 +115,18 @@ function QueryText({ query }: Readonly<{ query: string }>) {
     )
   return (
     <code>
-      <Highlighted text={query.length > queryLengthMax ? `${query.slice(0, queryLengthMax)} …` : query} language="promql" />
+      <Highlighted
+        text={query.length > queryLengthMax ? `${query.slice(0, queryLengthMax)} …` : query}
+        language="promql"
+      />
     </code>
   )
 }
 
-const QueryList = ({ queries, stop }: Readonly<{ queries: readonly QueryOfServer[]; stop: ((id: number) => void) | null }>) => (
+const QueryList = ({
+  queries,
+  stop,
+}: Readonly<{ queries: readonly QueryOfServer[]; stop: ((id: number) => void) | null }>) => (
   <List class={styles.queries}>
     {queries.map(({ id, query, startedAt, tookMs, client }) => (
       <li key={id}>

@@ -30,7 +30,11 @@ export default function TargetsPage() {
   // The scrape of a dead site succeeds, because the blackbox exporter responds
   const sites = useSites(flags?.['agent'] === 'false')
   const deadSites = sites.all.filter(({ state }) => state === 'down')
-  const { answer, again } = useApi<TargetsOverview>('api/v1/targets/overview', { scrapePool: pool, health, search }, 10_000)
+  const { answer, again } = useApi<TargetsOverview>(
+    'api/v1/targets/overview',
+    { scrapePool: pool, health, search },
+    10_000,
+  )
   const { counts, reasons, pools } = answer?.data ?? { counts: { up: 0, down: 0, unknown: 0 }, reasons: [], pools: [] }
   const [shownPools, morePools] = useFirst(pools, 50, 200)
   const listedSites = pool === '' && search === '' && (health.length === 0 || health.includes('down')) ? deadSites : []
@@ -52,9 +56,13 @@ export default function TargetsPage() {
         />
         <ChosenPool name={pool} clear={() => setPool('')} />
       </div>
-      {answer !== null && pools.length > 0 && <Figures of={answer.data} sitesDown={listedSites.length} sites={sites.all.length} />}
+      {answer !== null && pools.length > 0 && (
+        <Figures of={answer.data} sitesDown={listedSites.length} sites={sites.all.length} />
+      )}
       <Sites loaded={sites.loaded} all={listedSites} />
-      {reasons.length > 0 && <Reasons all={reasons} down={counts.down} choose={(words) => setSearch(search === words ? '' : words)} />}
+      {reasons.length > 0 && (
+        <Reasons all={reasons} down={counts.down} choose={(words) => setSearch(search === words ? '' : words)} />
+      )}
       {pools.length > 0 && <h2>Scrape pools</h2>}
       {answer !== null &&
         pools.length === 0 &&
@@ -81,10 +89,16 @@ export default function TargetsPage() {
   )
 }
 
-function Figures({ of: { counts, pools }, sitesDown, sites }: Readonly<{ of: TargetsOverview; sitesDown: number; sites: number }>) {
+function Figures({
+  of: { counts, pools },
+  sitesDown,
+  sites,
+}: Readonly<{ of: TargetsOverview; sitesDown: number; sites: number }>) {
   const failing = pools.filter(({ down }) => down > 0).length
   const listed = pools.flatMap(({ targets }) => targets)
-  const [slowest] = listed.filter(({ health }) => health !== 'unknown').sort((a, b) => b.lastScrapeDuration - a.lastScrapeDuration)
+  const [slowest] = listed
+    .filter(({ health }) => health !== 'unknown')
+    .sort((a, b) => b.lastScrapeDuration - a.lastScrapeDuration)
   const isComplete = listed.length === sizeOf(counts)
   return (
     <KeyFigures>
@@ -103,7 +117,10 @@ function Figures({ of: { counts, pools }, sitesDown, sites }: Readonly<{ of: Tar
         {failing > 0 && `${countText(pools.length - failing)} without errors`}
       </KeyFigure>
       {slowest !== undefined && (
-        <KeyFigure name={isComplete ? 'Slowest scrape' : 'Slowest listed scrape'} value={durationText(slowest.lastScrapeDuration * 1000)}>
+        <KeyFigure
+          name={isComplete ? 'Slowest scrape' : 'Slowest listed scrape'}
+          value={durationText(slowest.lastScrapeDuration * 1000)}
+        >
           <div class={styles.clipped}>{slowest.labels['instance']}</div>
         </KeyFigure>
       )}

@@ -30,9 +30,16 @@ const windows = [
 
 export default function TsdbPage() {
   const { parameters } = useAddress()
-  const [job, metric, label] = ['job', 'metric', 'label'].map((name) => parameters.get(name) ?? '') as [string, string, string]
+  const [job, metric, label] = ['job', 'metric', 'label'].map((name) => parameters.get(name) ?? '') as [
+    string,
+    string,
+    string,
+  ]
   const scope = { job, metric, label }
-  const Deleting = useLater(takesOrders(useFlags()), async () => (await import('./storage/delete-samples.tsx')).DeleteSamples)
+  const Deleting = useLater(
+    takesOrders(useFlags()),
+    async () => (await import('./storage/delete-samples.tsx')).DeleteSamples,
+  )
   const isTop = job + metric + label === ''
   return (
     <>
@@ -81,9 +88,13 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
   const grown = useApi<GrowthData>('api/promhive/cardinality/growth', { ...query, limit: '10', window })
   const counts = status.answer?.data
   const growth = grown.answer?.data
-  const listed = [...(growth?.seriesByMetricName ?? []), ...(counts?.seriesCountByMetricName ?? [])].map(({ name }) => name)
+  const listed = [...(growth?.seriesByMetricName ?? []), ...(counts?.seriesCountByMetricName ?? [])].map(
+    ({ name }) => name,
+  )
   const isKnown = counts !== undefined && grown.state !== 'loading' && label === ''
-  const used = useApi<MetricUseData>(isKnown && !isTenant ? 'api/promhive/cardinality/use' : '', { metric: [...new Set(listed)] })
+  const used = useApi<MetricUseData>(isKnown && !isTenant ? 'api/promhive/cardinality/use' : '', {
+    metric: [...new Set(listed)],
+  })
   const use = used.answer?.data
   if (counts === undefined) return null
 
@@ -113,21 +124,45 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
       {growth !== undefined && <Cause growth={growth} scope={scope} />}
       {growth !== undefined && (
         <div class={classes('columns', styles.lists)}>
-          {showsMetrics && <CountList title="Metrics with the most new series" rows={growth.seriesByMetricName} {...metrics} />}
-          {showsJobs && <CountList title="Jobs with the most new series" rows={growth.seriesByFocusLabelValue} {...jobs} />}
-          {showsLabels && metric !== '' && (
-            <CountList title="Labels with the most values in new series" rows={ownLabels(growth.newValuesByLabelName)} {...labels} />
+          {showsMetrics && (
+            <CountList title="Metrics with the most new series" rows={growth.seriesByMetricName} {...metrics} />
           )}
-          {!showsLabels && <CountList title="Values with the most new series" what={label} rows={growth.seriesByFocusLabelValue} />}
+          {showsJobs && (
+            <CountList title="Jobs with the most new series" rows={growth.seriesByFocusLabelValue} {...jobs} />
+          )}
+          {showsLabels && metric !== '' && (
+            <CountList
+              title="Labels with the most values in new series"
+              rows={ownLabels(growth.newValuesByLabelName)}
+              {...labels}
+            />
+          )}
+          {!showsLabels && (
+            <CountList title="Values with the most new series" what={label} rows={growth.seriesByFocusLabelValue} />
+          )}
         </div>
       )}
       <h2>Highest cardinality</h2>
       <div class={classes('columns', styles.lists)}>
-        {showsMetrics && <CountList title="Metrics with the most series" rows={counts.seriesCountByMetricName} {...metrics} />}
+        {showsMetrics && (
+          <CountList title="Metrics with the most series" rows={counts.seriesCountByMetricName} {...metrics} />
+        )}
         {showsJobs && <CountList title="Jobs with the most series" rows={focused} {...jobs} />}
-        {showsLabels && <CountList title="Labels with the most values" rows={ownLabels(counts.labelValueCountByLabelName)} {...labels} />}
+        {showsLabels && (
+          <CountList
+            title="Labels with the most values"
+            rows={ownLabels(counts.labelValueCountByLabelName)}
+            {...labels}
+          />
+        )}
         {!showsLabels && <CountList title="Values with the most series" what={label} rows={focused} />}
-        {isTop && <CountList title="Label values with the most series" what="Label and value" rows={counts.seriesCountByLabelValuePair} />}
+        {isTop && (
+          <CountList
+            title="Label values with the most series"
+            what="Label and value"
+            rows={counts.seriesCountByLabelValuePair}
+          />
+        )}
         {isTop && (
           <CountList
             title="Labels that take the most memory"
@@ -144,7 +179,8 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
           <h2>Unused metrics</h2>
           <p>
             No rule and no dashboard of this server uses the metrics that are marked above, and no query has since{' '}
-            {clockText(use!.queriesSinceMs)}. Receivers of remote write and dashboards that are rarely opened elsewhere may still need them.
+            {clockText(use!.queriesSinceMs)}. Receivers of remote write and dashboards that are rarely opened elsewhere
+            may still need them.
           </p>
           <DropRule metrics={unused} job={job} />
         </section>
@@ -153,7 +189,11 @@ function Cardinality({ scope, isTop }: { scope: Scope; isTop: boolean }) {
   )
 }
 
-function Figures({ counts, growth, isTop }: Readonly<{ counts: TsdbStatusData; growth: GrowthData | undefined; isTop: boolean }>) {
+function Figures({
+  counts,
+  growth,
+  isTop,
+}: Readonly<{ counts: TsdbStatusData; growth: GrowthData | undefined; isTop: boolean }>) {
   const { headStats: head, totalSeries = head.numSeries } = counts
   return (
     <KeyFigures>
@@ -179,7 +219,10 @@ function Figures({ counts, growth, isTop }: Readonly<{ counts: TsdbStatusData; g
 
 function Cause({ growth, scope }: { growth: GrowthData; scope: Scope }) {
   const { cause, addedSeries, sinceMs, seriesByMetricName } = growth
-  if (cause === null) return <p class="hint">No series has been added. Those that a new server finds in its first scrapes do not count.</p>
+  if (cause === null)
+    return (
+      <p class="hint">No series has been added. Those that a new server finds in its first scrapes do not count.</p>
+    )
   const { job, metric, label, labelValues } = cause
   return (
     <p class="name">
@@ -193,8 +236,8 @@ function Cause({ growth, scope }: { growth: GrowthData; scope: Scope }) {
       )}
       {labelValues > 1 && scope.label === '' && (
         <>
-          The label <ScopeLink to={{ job: scope.job, metric, label }}>{label}</ScopeLink> has {countText(labelValues)} values in these
-          series.
+          The label <ScopeLink to={{ job: scope.job, metric, label }}>{label}</ScopeLink> has {countText(labelValues)}{' '}
+          values in these series.
         </>
       )}
     </p>

@@ -1,4 +1,5 @@
-// The button that acknowledges a firing alert, or withdraws its acknowledgement. Users who may not set silences do not see it.
+// The button that acknowledges a firing alert, or withdraws its acknowledgement. Users who may not set silences do not
+// see it.
 import { Undo2, UserCheck } from 'lucide'
 import { useState } from 'preact/hooks'
 import { acknowledgementPath } from '../../../protocols/http/acknowledgements.ts'
@@ -38,7 +39,12 @@ export function AcknowledgeButton({ alert, isAcknowledged, kind, isSmall, change
   return (
     <>
       {isAcknowledged ? (
-        <Button icon={Undo2} isSmall={isSmall} title="Ends the acknowledgement, so that repeats resume" onClick={withdraw}>
+        <Button
+          icon={Undo2}
+          isSmall={isSmall}
+          title="Ends the acknowledgement, so that repeats resume"
+          onClick={withdraw}
+        >
           Withdraw
         </Button>
       ) : (

@@ -19,7 +19,11 @@ import { DialogActions } from '../design/dialog.tsx'
 import { RowDialog } from '../alerts/row-dialog.tsx'
 import { useForm } from '../browser/drafts.ts'
 
-type Props = Readonly<{ alert: Pick<SentAlert, 'fingerprint' | 'labels' | 'startsAt'>; changed: () => void; close: () => void }>
+type Props = Readonly<{
+  alert: Pick<SentAlert, 'fingerprint' | 'labels' | 'startsAt'>
+  changed: () => void
+  close: () => void
+}>
 
 export function AcknowledgeDialog({ alert, changed, close }: Props) {
   const [name, setName] = useState(caller === null ? (remembered('author') ?? '') : caller.name || 'anonymous')
@@ -36,7 +40,11 @@ export function AcknowledgeDialog({ alert, changed, close }: Props) {
     try {
       remember('author', name)
       const request: AcknowledgementRequest = { name, note, alertStartsAt: alert.startsAt }
-      const stored = await sendChange<AcknowledgementResponse>('POST', alertmanagerPath(acknowledgementPath(alert.fingerprint)), request)
+      const stored = await sendChange<AcknowledgementResponse>(
+        'POST',
+        alertmanagerPath(acknowledgementPath(alert.fingerprint)),
+        request,
+      )
       changed()
       // The server keeps the first acknowledgement, which this page may not have shown yet
       if (stored.name === name.trim() && stored.note === note.trim()) return leave()

@@ -8,7 +8,11 @@ import { useApi } from '../server/load.ts'
 import type { LabelSet } from '../text.ts'
 import { LinkButton } from '../design/button.tsx'
 
-type Tree = Readonly<{ type?: string; name?: string; matchers?: readonly Readonly<{ name: string; type: string; value: string }>[] }>
+type Tree = Readonly<{
+  type?: string
+  name?: string
+  matchers?: readonly Readonly<{ name: string; type: string; value: string }>[]
+}>
 
 const shownMax = 6
 const beforeMs = 30 * 60_000
@@ -21,7 +25,9 @@ export function metricsOfTree(node: unknown): readonly string[] {
   if (Array.isArray(node)) return [...new Set(node.flatMap(metricsOfTree))]
   const { type, name = '', matchers = [] } = node as Tree
   if (type === 'vectorSelector' || type === 'matrixSelector')
-    return [name || (matchers.find((one) => one.name === '__name__' && one.type === '=')?.value ?? '')].filter((one) => one !== '')
+    return [name || (matchers.find((one) => one.name === '__name__' && one.type === '=')?.value ?? '')].filter(
+      (one) => one !== '',
+    )
   return [...new Set(Object.values(node).flatMap(metricsOfTree))]
 }
 
@@ -42,7 +48,8 @@ export function AlertDashboards({ expr, labels, sinceMs, untilMs }: Props) {
   const { answer } = useApi<DashboardList>(metrics.length === 0 ? '' : 'api/promhive/dashboards', { metric: metrics })
   const found = (answer?.data.dashboards ?? []).slice(0, shownMax).map(({ uid, title }) => ({ uid, title }))
   // Every job has metrics, so there is always a dashboard for the job
-  const all = labels['job'] === undefined ? found : [...found, { uid: `job:${labels['job']}`, title: `Job ${labels['job']}` }]
+  const all =
+    labels['job'] === undefined ? found : [...found, { uid: `job:${labels['job']}`, title: `Job ${labels['job']}` }]
   const { alertname: _, ...own } = labels
   const about = [
     ...Object.entries(own).map(([name, value]) => [`label-${name}`, value]),

@@ -15,12 +15,16 @@ export type Known = Readonly<{ silences: readonly NamedSilence[]; alerts: readon
 export type ShownAcknowledgement = Readonly<{ name: string; note: string; endsAt: string }>
 
 /** Null if the alert is not acknowledged. */
-export function acknowledgementOfAlert({ status, fingerprint }: SentAlert, silences: readonly NamedSilence[]): ShownAcknowledgement | null {
+export function acknowledgementOfAlert(
+  { status, fingerprint }: SentAlert,
+  silences: readonly NamedSilence[],
+): ShownAcknowledgement | null {
   for (const id of status.silencedBy) {
     const silence = silences.find((one) => one.id === id)
     if (silence === undefined) continue
     const comment = parseAcknowledgementComment(silence.comment)
-    if (comment?.fingerprint === fingerprint) return { name: silence.createdBy, note: comment.note, endsAt: silence.endsAt }
+    if (comment?.fingerprint === fingerprint)
+      return { name: silence.createdBy, note: comment.note, endsAt: silence.endsAt }
   }
   return null
 }
@@ -30,7 +34,8 @@ export const integrationText = (receiver: string): string => receiver.replace(/\
 
 export const byText = (name: string, note: string): string => `by ${name}${note === '' ? '' : `: ${note}`}`
 
-export const nextCheckText = (ms: number): string => `Next check ${ms - nowMs() < 1000 ? 'now' : `in ${durationText(ms - nowMs())}`}`
+export const nextCheckText = (ms: number): string =>
+  `Next check ${ms - nowMs() < 1000 ? 'now' : `in ${durationText(ms - nowMs())}`}`
 
 /** Reports a notification that has failed. */
 export function Unreached({ decision: { receiver = '', why = '' } }: { decision: DecisionResponse }) {
@@ -46,7 +51,8 @@ export function DeadReceivers({ history }: { history: HistoryResponse | undefine
   return deadReceivers(history).map(({ receiver, why, since, alerts, isMore }) => (
     <Notice key={receiver} kind="bad">
       <b>{integrationText(receiver)} cannot be reached</b> since {sinceText(since)}: {why}.{' '}
-      {alerts === 1 && !isMore ? 'One alert is' : `${isMore ? 'More than ' : ''}${countText(alerts)} alerts are`} not delivered.
+      {alerts === 1 && !isMore ? 'One alert is' : `${isMore ? 'More than ' : ''}${countText(alerts)} alerts are`} not
+      delivered.
     </Notice>
   ))
 }
@@ -61,7 +67,9 @@ export function quietText(alert: SentAlert, known: Known): string {
   }
   if (silencedBy.length > 0) {
     const silence = known.silences.find(({ id }) => id === silencedBy[0])
-    return silence === undefined ? 'Silenced' : `Silenced until ${clockText(silence.endsAt)} by ${silence.createdBy}: ${silence.comment}`
+    return silence === undefined
+      ? 'Silenced'
+      : `Silenced until ${clockText(silence.endsAt)} by ${silence.createdBy}: ${silence.comment}`
   }
   if (inhibitedBy.length > 0) {
     const cause = known.alerts.find(({ fingerprint }) => fingerprint === inhibitedBy[0])

@@ -1,4 +1,5 @@
-// The input field for an expression. It is a plain text field until the editor has been loaded, or for good if loading fails.
+// The input field for an expression. It is a plain text field until the editor has been loaded, or for good if loading
+// fails.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { Editor } from '../queries/editor.ts'
 import styles from './expression.module.css'
@@ -43,8 +44,8 @@ export function Expression(props: Props) {
           run: () => latest.current.run(),
           cancel: () => latest.current.cancel(),
         })
-        // If the user is typing, the editor takes over the focus and the position at once, because the next key may follow immediately.
-        // Only a visible element can get the focus
+        // If the user is typing, the editor takes over the focus and the position at once, because the next key may
+        // follow immediately. Only a visible element can get the focus
         if (plain !== null && document.activeElement === plain) {
           place.current.hidden = false
           editor.current.focus(plain.selectionStart, plain.selectionEnd)

@@ -14,7 +14,9 @@ type Props = Readonly<{
   figures?: ComponentChildren
   /** Small buttons. They are outside of the summary, which must not contain controls. */
   actions?: ComponentChildren
-  /** Opens the card unless the user has closed it. A card never closes by itself, because the user may be reading it. */
+  /**
+   * Opens the card unless the user has closed it. A card never closes by itself, because the user may be reading it.
+   */
   opens: boolean
   children: () => ComponentChildren
 }>

@@ -10,7 +10,8 @@ import styles from './limits.module.css'
 import { ScopeLink } from './scope-link.tsx'
 import { Usage } from './share-bar.tsx'
 
-const useLimits = (): LimitsResponse | undefined => useApi<LimitsResponse>('api/promhive/limits', {}, 5_000).answer?.data
+const useLimits = (): LimitsResponse | undefined =>
+  useApi<LimitsResponse>('api/promhive/limits', {}, 5_000).answer?.data
 
 export function MemoryBudget() {
   const { memory, queries } = useLimits() ?? {}
@@ -44,7 +45,8 @@ export function MemoryBudget() {
       </Table>
       <p class="hint small">
         Queries may use {bytesText(queries.limitBytes)} now, including what the head does not need. Waiting for memory:{' '}
-        {countText(queries.waiting)}. Refused since the start: {countText(queries.refusals)}. <a href="tsdb-status">Series limits</a>
+        {countText(queries.waiting)}. Refused since the start: {countText(queries.refusals)}.{' '}
+        <a href="tsdb-status">Series limits</a>
       </p>
     </section>
   )
@@ -65,7 +67,9 @@ export function SeriesLimits() {
       {refusals.slice(0, limitsShown).map(({ by, value, samples, lastMs, message, metric }) => (
         <Notice key={`${by} ${value}`}>
           <b>{countText(samples)} samples refused</b>, most recently {agoText(lastMs)}: <Long text={message} />.{' '}
-          {metric !== '' && <ScopeLink to={{ job: by === 'job' ? value : '', metric, label: '' }}>Show {metric}</ScopeLink>}
+          {metric !== '' && (
+            <ScopeLink to={{ job: by === 'job' ? value : '', metric, label: '' }}>Show {metric}</ScopeLink>
+          )}
         </Notice>
       ))}
       <Table columns={['Limit of', '#Series', '#Limit', 'Usage']}>
@@ -88,8 +92,8 @@ export function SeriesLimits() {
         ))}
       </Table>
       <p class="hint small">
-        {limits.length > limitsShown && `These are the ${limitsShown} fullest. `}A limit refuses only new series. Lowering it removes none.
-        Series that have ended do not count.
+        {limits.length > limitsShown && `These are the ${limitsShown} fullest. `}A limit refuses only new series.
+        Lowering it removes none. Series that have ended do not count.
       </p>
     </section>
   )
@@ -97,7 +101,8 @@ export function SeriesLimits() {
 
 export function TenantLimits() {
   const tenants = useApi<TenantLimitsResponse>('api/promhive/limits').answer?.data.tenants ?? []
-  const limitText = (limit: number, format: (limit: number) => string = countText): string => (limit === 0 ? 'no limit' : format(limit))
+  const limitText = (limit: number, format: (limit: number) => string = countText): string =>
+    limit === 0 ? 'no limit' : format(limit)
   return (
     <section>
       <h2>Limits of rules and queries</h2>

@@ -1,4 +1,5 @@
-// Shows that data of the components inside is loading, missing or outdated. The style sheet dims what follows a mark of outdated data.
+// Shows that data of the components inside is loading, missing or outdated. The style sheet dims what follows a mark of
+// outdated data.
 import type { ComponentChildren } from 'preact'
 import { useCallback, useState } from 'preact/hooks'
 import { smallest } from '../graphs/extremes.ts'
@@ -46,13 +47,16 @@ function Marks({ all }: { all: readonly Loaded<unknown>[] }) {
       {failed.length > 0 ? (
         <Notice kind="bad" class={outdated}>
           {/* During an outage, the banner at the top has the cause */}
-          <b>{title}</b> {outage === '' && [...new Set(failed.map(({ problem }) => sentence(problem)))].slice(0, 3).join(' ')}{' '}
+          <b>{title}</b>{' '}
+          {outage === '' && [...new Set(failed.map(({ problem }) => sentence(problem)))].slice(0, 3).join(' ')}{' '}
           <Button kind="link" onClick={() => failed.forEach(({ again }) => again())}>
             Try again
           </Button>
         </Notice>
       ) : (
-        all.some(({ state }) => state !== 'current') && <p class={classes('hint late', styles.loading, outdated)}>Loading …</p>
+        all.some(({ state }) => state !== 'current') && (
+          <p class={classes('hint late', styles.loading, outdated)}>Loading …</p>
+        )
       )}
     </>
   )

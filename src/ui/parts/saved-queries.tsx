@@ -1,7 +1,14 @@
 // Saves the present query under a name, opens saved ones, and exports or imports them as a file.
 import { useRef, useState } from 'preact/hooks'
 import { Bookmark, Download, Trash2, Upload } from 'lucide'
-import { exportedQueries, forgetQuery, importQueries, namedQueries, nameQuery, type NamedQuery } from '../queries/named-queries.ts'
+import {
+  exportedQueries,
+  forgetQuery,
+  importQueries,
+  namedQueries,
+  nameQuery,
+  type NamedQuery,
+} from '../queries/named-queries.ts'
 import { countText, matches } from '../text.ts'
 import { Button, LinkButton } from '../design/button.tsx'
 import { Dialog } from '../design/dialog.tsx'
@@ -39,7 +46,12 @@ export function SavedQueries({ exprs, open, close }: Props) {
     const outcome = importQueries(await chosen.text())
     file.current!.value = ''
     if (typeof outcome === 'string') say('', outcome)
-    else say(outcome === 0 ? 'The file has no new queries.' : `Imported ${countText(outcome)} ${outcome === 1 ? 'query' : 'queries'}.`)
+    else
+      say(
+        outcome === 0
+          ? 'The file has no new queries.'
+          : `Imported ${countText(outcome)} ${outcome === 1 ? 'query' : 'queries'}.`,
+      )
   }
   const shown = all.filter((one) => matches(search, [one.name, ...one.exprs].join(' ')))
   const isKnown = all.some((one) => one.name === name.trim())
@@ -116,7 +128,14 @@ export function SavedQueries({ exprs, open, close }: Props) {
         <Button icon={Upload} onClick={() => file.current?.click()}>
           Import
         </Button>
-        <input ref={file} type="file" hidden accept="application/json,.json" aria-label="File with queries" onChange={() => void take()} />
+        <input
+          ref={file}
+          type="file"
+          hidden
+          accept="application/json,.json"
+          aria-label="File with queries"
+          onChange={() => void take()}
+        />
       </div>
     </Dialog>
   )

@@ -13,7 +13,10 @@ export function ShareBar({ shares, total }: Readonly<{ shares: readonly Share[];
   )
   return (
     <span class={styles.bar} aria-hidden="true">
-      {shares.map(([kind, amount]) => amount > 0 && <i key={kind} data-share={kind} style={{ width: `${(100 * amount) / whole}%` }} />)}
+      {shares.map(
+        ([kind, amount]) =>
+          amount > 0 && <i key={kind} data-share={kind} style={{ width: `${(100 * amount) / whole}%` }} />,
+      )}
     </span>
   )
 }

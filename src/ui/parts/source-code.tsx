@@ -10,6 +10,8 @@ export const Highlighted = ({ text, language }: Readonly<{ text: string; languag
   <span class={styles.source}>
     {text.length > highlightedLengthMax
       ? text
-      : sourceTokens(text, language).map(([piece, kind]) => (kind === null ? piece : <span data-token={kind}>{piece}</span>))}
+      : sourceTokens(text, language).map(([piece, kind]) =>
+          kind === null ? piece : <span data-token={kind}>{piece}</span>,
+        )}
   </span>
 )

@@ -1,4 +1,5 @@
-// Splits PromQL and YAML into pieces for highlighting. The pieces of any text, also of an invalid one, add up to that text.
+// Splits PromQL and YAML into pieces for highlighting. The pieces of any text, also of an invalid one, add up to that
+// text.
 
 export type TokenKind = 'keyword' | 'string' | 'number' | 'comment'
 /** The kind is null for plain text. */

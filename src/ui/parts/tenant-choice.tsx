@@ -6,7 +6,11 @@ import { Choice } from '../design/choices.tsx'
 /** '' if the right is not restricted to tenants. */
 export const firstTenant = (right: Right): string => tenantsWith(right)?.[0] ?? ''
 
-export function TenantChoice({ right, value, choose }: Readonly<{ right: Right; value: string; choose: (tenant: string) => void }>) {
+export function TenantChoice({
+  right,
+  value,
+  choose,
+}: Readonly<{ right: Right; value: string; choose: (tenant: string) => void }>) {
   const tenants = tenantsWith(right) ?? []
   if (tenants.length < 2) return null
   return (

@@ -1,6 +1,13 @@
-// Enter both runs a query and accepts the selected suggestion. So a suggestion is selected only while a name is incomplete, or by the
-// arrow keys: after `up` or `sum(up)`, Enter must run the query, however long the user has paused.
-import { acceptCompletion, autocompletion, currentCompletions, setSelectedCompletion, type Completion } from '@codemirror/autocomplete'
+// Enter both runs a query and accepts the selected suggestion. So a suggestion is selected only while a name is
+// incomplete, or by the arrow keys: after `up` or `sum(up)`, Enter must run the query, however long the user has
+// paused.
+import {
+  acceptCompletion,
+  autocompletion,
+  currentCompletions,
+  setSelectedCompletion,
+  type Completion,
+} from '@codemirror/autocomplete'
 import type { Extension } from '@codemirror/state'
 import { EditorView, keymap, type ViewUpdate } from '@codemirror/view'
 

@@ -1,5 +1,5 @@
-// The editor for PromQL, with colours, completion and error marks. It is larger than the rest of the application, so it is loaded after the
-// first answer has been drawn.
+// The editor for PromQL, with colours, completion and error marks. It is larger than the rest of the application, so it
+// is loaded after the first answer has been drawn.
 import { closeBrackets, closeCompletion } from '@codemirror/autocomplete'
 import {
   history,
@@ -26,7 +26,11 @@ export type EditorDependencies = Readonly<{
   run: () => void
   cancel: () => void
 }>
-export type Editor = Readonly<{ setText: (text: string) => void; focus: (anchor: number, head: number) => void; destroy: () => void }>
+export type Editor = Readonly<{
+  setText: (text: string) => void
+  focus: (anchor: number, head: number) => void
+  destroy: () => void
+}>
 
 /** The same kinds of tokens as in parts/source-tokens.ts. */
 const colors = HighlightStyle.define([
@@ -37,7 +41,10 @@ const colors = HighlightStyle.define([
   { tag: tags.invalid, textDecoration: 'underline wavy var(--bad)' },
 ])
 
-/** The editor has the same measures as the plain field that it replaces (parts/expression.module.css), so that the page does not move. */
+/**
+ * The editor has the same measures as the plain field that it replaces (parts/expression.module.css), so that the page
+ * does not move.
+ */
 const editorTheme = EditorView.theme({
   '&': {
     background: 'var(--raised)',
@@ -52,7 +59,11 @@ const editorTheme = EditorView.theme({
   '.cm-content': { padding: 'var(--space-2) 0', caretColor: 'var(--ink)' },
   '.cm-line': { padding: '0 var(--space-3)' },
   '.cm-placeholder': { color: 'var(--quiet)' },
-  '&.cm-focused .cm-matchingBracket': { background: 'var(--hover)', outline: '1px solid var(--line)', borderRadius: '2px' },
+  '&.cm-focused .cm-matchingBracket': {
+    background: 'var(--hover)',
+    outline: '1px solid var(--line)',
+    borderRadius: '2px',
+  },
   '&.cm-focused .cm-nonmatchingBracket': { background: 'var(--bad-ground)' },
   '.cm-snippetField': { background: 'var(--main-ground)' },
   '.cm-tooltip': {
@@ -92,28 +103,38 @@ const editorTheme = EditorView.theme({
   '.cm-diagnostic': { margin: '0', padding: 'var(--space-2) var(--space-3)', borderRadius: 'var(--radius-s)' },
   '.cm-diagnostic-error': { borderLeft: '3px solid var(--bad)' },
   '.cm-diagnostic-warning': { borderLeft: '3px solid var(--waiting)' },
-  '.cm-lintRange-error': { backgroundImage: 'none', textDecoration: 'underline wavy var(--bad)', textUnderlineOffset: '3px' },
+  '.cm-lintRange-error': {
+    backgroundImage: 'none',
+    textDecoration: 'underline wavy var(--bad)',
+    textUnderlineOffset: '3px',
+  },
   '.cm-lintPoint:after': { borderBottomColor: 'var(--bad)' },
 })
 
 /**
- * Replaces selected text without the browser's own editing. The browser would keep the colours of the old text as a style attribute, which
- * the content security policy forbids, and would report a violation.
+ * Replaces selected text without the browser's own editing. The browser would keep the colours of the old text as a
+ * style attribute, which the content security policy forbids, and would report a violation.
  */
 function replaceSelected({ inputType, data }: InputEvent, view: EditorView): boolean {
   const { from, to, empty } = view.state.selection.main
   if (inputType !== 'insertText' || data === null || empty || view.composing) return false
-  const insert = () => view.state.update(view.state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true })
+  const insert = () =>
+    view.state.update(view.state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true })
   const handlers = view.state.facet(EditorView.inputHandler)
   if (!handlers.some((handle) => handle(view, from, to, data, insert))) view.dispatch(insert())
   return true
 }
 
-export function openEditor(place: HTMLElement, { text, label, hint, changed, run, cancel }: EditorDependencies): Editor {
+export function openEditor(
+  place: HTMLElement,
+  { text, label, hint, changed, run, cancel }: EditorDependencies,
+): Editor {
   // In a shadow root, CodeMirror sets its styles as objects, which the content security policy allows.
   // Otherwise it would add a style element, which the policy forbids
   const root = place.shadowRoot ?? place.attachShadow({ mode: 'open' })
-  const promql = new PromQLExtension().setComplete({ remote: { apiPrefix: 'api/v1', httpMethod: 'GET', httpErrorHandler: () => {} } })
+  const promql = new PromQLExtension().setComplete({
+    remote: { apiPrefix: 'api/v1', httpMethod: 'GET', httpErrorHandler: () => {} },
+  })
   const runQuery = (target: EditorView): boolean => {
     closeCompletion(target)
     run()
@@ -160,7 +181,8 @@ export function openEditor(place: HTMLElement, { text, label, hint, changed, run
   })
   return {
     setText(next) {
-      if (next !== view.state.doc.toString()) view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: next } })
+      if (next !== view.state.doc.toString())
+        view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: next } })
     },
     focus(anchor, head) {
       view.focus()

@@ -11,7 +11,11 @@ export const namedMax = 1_000
 const isNamed = (one: unknown): one is NamedQuery => {
   const { name, exprs } = (one ?? {}) as Partial<NamedQuery>
   return (
-    typeof name === 'string' && name !== '' && Array.isArray(exprs) && exprs.length > 0 && exprs.every((expr) => typeof expr === 'string')
+    typeof name === 'string' &&
+    name !== '' &&
+    Array.isArray(exprs) &&
+    exprs.length > 0 &&
+    exprs.every((expr) => typeof expr === 'string')
   )
 }
 
@@ -73,6 +77,7 @@ export function importQueries(text: string): number | string {
   if (!keep([...all.values()])) return 'The browser has no room for them.'
   const history = Array.isArray(found.history) ? found.history.filter((one) => typeof one === 'string') : []
   const known = new Set(pastQueries())
-  for (const one of [...history.filter((text) => !known.has(text)).toReversed(), ...[...known].toReversed()]) noteQuery(one)
+  for (const one of [...history.filter((text) => !known.has(text)).toReversed(), ...[...known].toReversed()])
+    noteQuery(one)
   return added
 }

@@ -1,5 +1,5 @@
-// PromQL for the editor. The published grammar is older than the server's. So the parser gets a text of the same length, in which newer
-// syntax is replaced by older syntax.
+// PromQL for the editor. The published grammar is older than the server's. So the parser gets a text of the same
+// length, in which newer syntax is replaced by older syntax.
 import type { CompletionResult, CompletionSource } from '@codemirror/autocomplete'
 import { forceParsing, Language, LRLanguage } from '@codemirror/language'
 import { linter, type LintSource } from '@codemirror/lint'
@@ -14,10 +14,16 @@ import { isOn } from '../browser/settings.ts'
 const tokens =
   /"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?|`[^`]*`?|#.*|0[xX][\da-fA-F_]+|\d[\d_]*\.(?![\d.])|\d\w*|pi\s*\(\s*\)|[\p{L}_][\p{L}\d_.:]*/gu
 
-/** Finds strings and comments, and outside of them the variables of dashboards with the text that is joined to them, as in `${days}d`. */
+/**
+ * Finds strings and comments, and outside of them the variables of dashboards with the text that is joined to them, as
+ * in `${days}d`.
+ */
 const variables = /"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?|`[^`]*`?|#.*|((?:\$\{[^}]*\}\w*|\$\w+|\[\[\w+\]\]\w*)+)/g
 
-/** Replaces each variable by a duration, a number or a name of its length. `isGuess`: one of them may stand for anything. */
+/**
+ * Replaces each variable by a duration, a number or a name of its length. `isGuess`: one of them may stand for
+ * anything.
+ */
 function withoutVariables(query: string): Readonly<{ text: string; isGuess: boolean }> {
   let isGuess = false
   const text = query.replace(variables, (token, variable: string | undefined, at: number) => {
@@ -73,7 +79,11 @@ const older = LRLanguage.define({
 
 class PromqlParser extends Parser {
   /** Always parses the whole text: queries are short, and a quote changes the meaning of everything behind it. */
-  override createParse(input: Input, _: readonly TreeFragment[], ranges: readonly Readonly<{ from: number; to: number }>[]): PartialParse {
+  override createParse(
+    input: Input,
+    _: readonly TreeFragment[],
+    ranges: readonly Readonly<{ from: number; to: number }>[],
+  ): PartialParse {
     return older.parser.startParse(inOlderWords(input.read(0, input.length)), [], ranges)
   }
 }
@@ -83,7 +93,9 @@ export const promqlLanguage = new Language(older.data, new PromqlParser(), [], '
 /** Adds functions and keywords that the published completion lacks. */
 export function newerCompletion(found: CompletionResult): CompletionResult {
   const options = found.options.map((option) =>
-    typeof option.apply === 'string' ? { ...option, apply: option.apply.replaceAll('\n', '\\n').replaceAll('\r', '\\r') } : option,
+    typeof option.apply === 'string'
+      ? { ...option, apply: option.apply.replaceAll('\n', '\\n').replaceAll('\r', '\\r') }
+      : option,
   )
   if (options.some(({ label }) => label === 'atan2')) for (const label of bitwise) options.push({ label })
   return { ...found, options, ...(found.validFor !== undefined && { validFor: /^[\p{L}\d_:.]+$/u }) }
@@ -116,5 +128,9 @@ export function promqlSupport(promql: PromQLExtension): Extension {
     const found = await complete.promQL(context)
     return found && newerCompletion(found)
   }
-  return [promqlLanguage, promqlLanguage.data.of({ autocomplete }), linter((view) => (isOn('linter') ? mistakes(view) : []))]
+  return [
+    promqlLanguage,
+    promqlLanguage.data.of({ autocomplete }),
+    linter((view) => (isOn('linter') ? mistakes(view) : [])),
+  ]
 }

@@ -9,10 +9,19 @@ export const diagnosisText = (message: string, lastSample: string | number | und
   lastSample === undefined ? message : `${message} The last matching sample was at ${clockText(lastSample)}.`
 
 /** @param gaps the warnings of the empty result that data is missing. */
-export async function whyEmpty(query: string, timeMs: number, gaps: readonly string[], signal: AbortSignal): Promise<string> {
+export async function whyEmpty(
+  query: string,
+  timeMs: number,
+  gaps: readonly string[],
+  signal: AbortSignal,
+): Promise<string> {
   if (gaps.length > 0) return `The cause is unknown. ${unreadable}`
   try {
-    const { data } = await callApi<QueryDiagnosis | null>(diagnosisPath.slice(1), { query, time: String(timeMs / 1000) }, signal)
+    const { data } = await callApi<QueryDiagnosis | null>(
+      diagnosisPath.slice(1),
+      { query, time: String(timeMs / 1000) },
+      signal,
+    )
     return data ? diagnosisText(data.message, data.lastSampleMs) : ''
   } catch (thrown) {
     return `The cause is unknown. ${capitalized(messageOf(thrown).replace(/^partial response.*/, unreadable))}`

@@ -13,17 +13,34 @@ export class ApiFailure extends Error {
 export const unreachable = 'The server cannot be reached. It may be restarting: this page tries again.'
 
 /** Whether the same request may succeed in a moment. */
-export const isPassing = (thrown: unknown): boolean => thrown instanceof ApiFailure && ['unreachable', 'starting'].includes(thrown.kind)
+export const isPassing = (thrown: unknown): boolean =>
+  thrown instanceof ApiFailure && ['unreachable', 'starting'].includes(thrown.kind)
 export const againMs = 3_000
 
 export const messageOf = (thrown: unknown): string => (thrown instanceof Error ? thrown.message : String(thrown))
 
-/** The warnings about missing data, such as that of an unresponsive shard. The others concern the expression or its `limit`. */
-export const gapsIn = (warnings: readonly string[]): readonly string[] => warnings.filter((text) => !/^PromQL |truncated/.test(text))
+/**
+ * The warnings about missing data, such as that of an unresponsive shard. The others concern the expression or its
+ * `limit`.
+ */
+export const gapsIn = (warnings: readonly string[]): readonly string[] =>
+  warnings.filter((text) => !/^PromQL |truncated/.test(text))
 
-export type ApiResponse<T> = Readonly<{ data: T; warnings: readonly string[]; infos: readonly string[]; tookMs: number }>
+export type ApiResponse<T> = Readonly<{
+  data: T
+  warnings: readonly string[]
+  infos: readonly string[]
+  tookMs: number
+}>
 
-export type Envelope<T> = { status: string; data: T; errorType?: string; error?: string; warnings?: string[]; infos?: string[] }
+export type Envelope<T> = {
+  status: string
+  data: T
+  errorType?: string
+  error?: string
+  warnings?: string[]
+  infos?: string[]
+}
 
 /** A list becomes a parameter that is repeated. */
 export type Parameters = Readonly<Record<string, string | readonly string[]>>
@@ -36,7 +53,11 @@ export function formOf(parameters: Parameters): URLSearchParams {
 }
 
 /** Throws ApiFailure with the error message of the server or, if there is none, with a description. */
-export async function callApi<T>(path: string, parameters: Parameters = {}, signal?: AbortSignal): Promise<ApiResponse<T>> {
+export async function callApi<T>(
+  path: string,
+  parameters: Parameters = {},
+  signal?: AbortSignal,
+): Promise<ApiResponse<T>> {
   const startMs = performance.now()
   const form = formOf(parameters).toString()
   // Long queries do not fit into a URL
@@ -62,7 +83,10 @@ export async function callApi<T>(path: string, parameters: Parameters = {}, sign
   return { data: parsed.data, warnings: parsed.warnings ?? [], infos: parsed.infos ?? [], tookMs }
 }
 
-/** The message in an error: Alertmanager's are a text or an object with a text, those of Prometheus' API have another name for the text. */
+/**
+ * The message in an error: Alertmanager's are a text or an object with a text, those of Prometheus' API have another
+ * name for the text.
+ */
 export function errorMessageOf(parsed: unknown): string {
   if (typeof parsed === 'string') return parsed
   const { message, error } = parsed as { message?: unknown; error?: unknown }
@@ -71,7 +95,8 @@ export function errorMessageOf(parsed: unknown): string {
 }
 
 /**
- * Loads the page again, which the server redirects to the login. Not right after a load, because nodes that disagree would cause a loop.
+ * Loads the page again, which the server redirects to the login. Not right after a load, because nodes that disagree
+ * would cause a loop.
  */
 function signInAgain(): void {
   if (performance.now() > reloadAfterMs) location.reload()
@@ -89,13 +114,15 @@ export async function read<T>(response: Response, signal?: AbortSignal): Promise
   } catch {
     if (signal?.aborted === true) throw new DOMException('aborted', 'AbortError')
     if (response.status === 401) {
-      if (caller?.credential !== 'session') throw new ApiFailure('unauthorized', 'The server asks for a user and a password.')
+      if (caller?.credential !== 'session')
+        throw new ApiFailure('unauthorized', 'The server asks for a user and a password.')
       signInAgain()
       throw new ApiFailure('unauthorized', 'The session has ended. Load the page again to sign in.')
     }
     // A proxy in front of a server that is down
     if (response.status === 502) throw new ApiFailure('unreachable', unreachable)
-    if (response.status === 503) throw new ApiFailure('starting', 'The server is starting or stopping: this page tries again.')
+    if (response.status === 503)
+      throw new ApiFailure('starting', 'The server is starting or stopping: this page tries again.')
     if (response.ok) throw new ApiFailure('broken', 'The answer was cut off. Try again.')
     throw new ApiFailure('error', said || `The server answers ${response.status} ${response.statusText}.`)
   }

@@ -12,9 +12,15 @@ export const isTenant = caller !== null && caller.tenants !== null
 /** The tenants for which the caller has a right; null if it is not restricted. */
 export function tenantsWith(right: Right): readonly string[] | null {
   const grants = caller?.grants.filter(({ rights }) => rights.includes(right) || rights.includes('admin'))
-  return grants?.every(({ tenants }) => tenants !== null) === true ? [...new Set(grants.flatMap(({ tenants }) => tenants!))] : null
+  return grants?.every(({ tenants }) => tenants !== null) === true
+    ? [...new Set(grants.flatMap(({ tenants }) => tenants!))]
+    : null
 }
 
-/** The header that chooses a tenant; none for ''. Browsers send one byte for each character, and the server reads UTF-8. */
+/**
+ * The header that chooses a tenant; none for ''. Browsers send one byte for each character, and the server reads UTF-8.
+ */
 export const tenantHeader = (tenant: string): Record<string, string> =>
-  tenant === '' ? {} : { 'X-Scope-OrgID': Array.from(new TextEncoder().encode(tenant), (byte) => String.fromCharCode(byte)).join('') }
+  tenant === ''
+    ? {}
+    : { 'X-Scope-OrgID': Array.from(new TextEncoder().encode(tenant), (byte) => String.fromCharCode(byte)).join('') }

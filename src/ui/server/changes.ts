@@ -5,9 +5,11 @@ import { ApiFailure, errorMessageOf, read, type Envelope } from './api.ts'
 /** Asks the server to change something. The result is '' if the response is empty. */
 export async function sendChange<T>(method: 'POST' | 'DELETE', path: string, body?: unknown): Promise<T> {
   const headers = { [ownPageHeader]: '1', ...(body !== undefined && { 'Content-Type': 'application/json' }) }
-  const response = await fetch(path, { method, headers, body: body === undefined ? null : JSON.stringify(body) }).catch(() => {
-    throw new ApiFailure('unreachable', 'The server cannot be reached: the change may not have been made.')
-  })
+  const response = await fetch(path, { method, headers, body: body === undefined ? null : JSON.stringify(body) }).catch(
+    () => {
+      throw new ApiFailure('unreachable', 'The server cannot be reached: the change may not have been made.')
+    },
+  )
   // The response to ending a silence is empty, too
   const parsed = response.status === 204 || (response.ok && method === 'DELETE') ? ('' as T) : await read<T>(response)
   if (!response.ok) throw new ApiFailure('error', errorMessageOf(parsed))
@@ -15,7 +17,8 @@ export async function sendChange<T>(method: 'POST' | 'DELETE', path: string, bod
 }
 
 /**
- * For requests that need their own headers or body. Returns the response's text, with a byte order mark if it has one. Throws ApiFailure.
+ * For requests that need their own headers or body. Returns the response's text, with a byte order mark if it has one.
+ * Throws ApiFailure.
  */
 export async function exchange(
   method: string,

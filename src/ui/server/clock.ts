@@ -1,4 +1,5 @@
-// The time of the server. With the clock of the computer, which may be wrong, the page would request the wrong samples and show wrong ages.
+// The time of the server. With the clock of the computer, which may be wrong, the page would request the wrong samples
+// and show wrong ages.
 import { useEffect, useState } from 'preact/hooks'
 
 /** Smaller differences may come from the time that the response took. */
@@ -31,14 +32,20 @@ export function useClockOffset(): number {
   return shown
 }
 
-/** The time of the server, which advances in steps while the page is visible. Unlike `nowMs()`, it can be a parameter of `useApi`. */
+/**
+ * The time of the server, which advances in steps while the page is visible. Unlike `nowMs()`, it can be a parameter of
+ * `useApi`.
+ */
 export function useNow(everyMs: number): number {
   const [localMs, setLocalMs] = useState(() => Date.now())
   useEffect(() => whileVisible(everyMs, () => setLocalMs(Date.now())), [everyMs])
   return localMs + useClockOffset()
 }
 
-/** Calls `act` regularly while the page is visible, and at once when it becomes visible. Returns a function that ends this. */
+/**
+ * Calls `act` regularly while the page is visible, and at once when it becomes visible. Returns a function that ends
+ * this.
+ */
 export function whileVisible(everyMs: number, act: () => void): () => void {
   const run = (): void => void (document.hidden || act())
   const timer = setInterval(run, everyMs)

@@ -1,5 +1,6 @@
-// The hooks by which pages load data. `useApi` and `useLoad` report their state to the nearest `LoadBoundary`, which shows it. Every page
-// is inside one, so it cannot hide a failure by reading only the answer. Good news, such as "Nothing is firing", needs `isReliable`.
+// The hooks by which pages load data. `useApi` and `useLoad` report their state to the nearest `LoadBoundary`, which
+// shows it. Every page is inside one, so it cannot hide a failure by reading only the answer. Good news, such as
+// "Nothing is firing", needs `isReliable`.
 import { createContext } from 'preact'
 import { useContext, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { callApi, formOf, type ApiResponse, type Parameters, gapsIn } from './api.ts'
@@ -11,7 +12,10 @@ export type Loaded<T> = LoadState<T> & Readonly<{ isWanted: boolean; gaps: reado
 export type LoadedApi<T> = Loaded<ApiResponse<T>>
 
 type Options = Readonly<{
-  /** What the data is about; default: the key. After a change of the key, the previous answer stays only if it has the same subject. */
+  /**
+   * What the data is about; default: the key. After a change of the key, the previous answer stays only if it has the
+   * same subject.
+   */
   subject?: string
   /** Refreshes this often while the page is visible. */
   everyMs?: number
@@ -35,12 +39,20 @@ export function useLoadState<T>(key: string | null, load: Load<T>, options: Opti
   const isWanted = key !== null && !isPaused
   useEffect(() => () => loader.cancel(), [loader, isWanted])
   useEffect(() => void (isWanted && loader.advance(tick)), [loader, isWanted, tick])
-  useEffect(() => (isWanted && everyMs > 0 ? whileVisible(everyMs, () => loader.refresh(true)) : undefined), [loader, isWanted, everyMs])
+  useEffect(
+    () => (isWanted && everyMs > 0 ? whileVisible(everyMs, () => loader.refresh(true)) : undefined),
+    [loader, isWanted, everyMs],
+  )
   return useMemo(() => ({ ...loader.value, isWanted, gaps: [], again: loader.again }), [loader.value, isWanted])
 }
 
 /** Like `useApi`, for callers that show all four states themselves or pass them to a `LoadBoundary`. */
-export function useApiState<T>(path: string, parameters: Parameters = {}, everyMs = 0, times: Parameters = {}): LoadedApi<T> {
+export function useApiState<T>(
+  path: string,
+  parameters: Parameters = {},
+  everyMs = 0,
+  times: Parameters = {},
+): LoadedApi<T> {
   const urlOf = (some: Parameters): string => `${path}?${formOf(some).toString()}`
   const load: Load<ApiResponse<T>> = (signal) => callApi<T>(path, { ...parameters, ...times }, signal)
   // A list must not vanish at each letter of a search
@@ -66,19 +78,30 @@ function useReported<T>(loaded: Loaded<T>): Loaded<T> {
 export function useGaps(gaps: readonly string[] | undefined): void {
   useReported(
     useMemo(
-      () => ({ state: 'current', answer: null, atMs: 0, problem: '', isWanted: true, gaps: gaps ?? [], again() {} }) as const,
+      () =>
+        ({
+          state: 'current',
+          answer: null,
+          atMs: 0,
+          problem: '',
+          isWanted: true,
+          gaps: gaps ?? [],
+          again() {},
+        }) as const,
       [gaps],
     ),
   )
 }
 
 /** @param key identifies the request; null if there is nothing to request. */
-export const useLoad = <T>(key: string | null, load: Load<T>, options?: Options): Loaded<T> => useReported(useLoadState(key, load, options))
+export const useLoad = <T>(key: string | null, load: Load<T>, options?: Options): Loaded<T> =>
+  useReported(useLoadState(key, load, options))
 
 /**
  * @param path '' if there is nothing to request.
  * @param everyMs 0: loads only once.
- * @param times further parameters, which follow the clock. Unlike a change of the others, theirs keeps the answer until the next one.
+ * @param times further parameters, which follow the clock. Unlike a change of the others, theirs keeps the answer until
+ * the next one.
  */
 export const useApi = <T>(path: string, parameters?: Parameters, everyMs?: number, times?: Parameters): LoadedApi<T> =>
   useReported(useApiState<T>(path, parameters, everyMs, times))

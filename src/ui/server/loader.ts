@@ -49,7 +49,10 @@ export class Loader<T> {
     if (tick !== this.#sentTick) this.refresh()
   }
 
-  /** Leaves a pending request alone until its connection seems dead, because a slow response would otherwise never arrive. */
+  /**
+   * Leaves a pending request alone until its connection seems dead, because a slow response would otherwise never
+   * arrive.
+   */
   refresh(isPoll = false): void {
     const limitMs = isPoll ? Math.max(2 * lateMs, 4 * this.everyMs) : pendingMsMax
     if (this.#pendingSinceMs === null || Date.now() - this.#pendingSinceMs >= limitMs) void this.#send(isPoll)
@@ -90,7 +93,9 @@ export class Loader<T> {
   }
 
   #fail(problem: string): void {
-    this.#set('atMs' in this.value ? { ...this.value, state: 'outdated', problem } : { state: 'failed', answer: null, problem })
+    this.#set(
+      'atMs' in this.value ? { ...this.value, state: 'outdated', problem } : { state: 'failed', answer: null, problem },
+    )
   }
 
   #set(value: LoadState<T>): void {
@@ -102,7 +107,10 @@ export class Loader<T> {
 let movedMs = -Infinity
 globalThis.addEventListener?.('pointermove', () => (movedMs = performance.now()), { passive: true })
 
-/** Delays a change by up to two seconds while the pointer moves, so that nobody clicks on something that has just moved. */
+/**
+ * Delays a change by up to two seconds while the pointer moves, so that nobody clicks on something that has just moved.
+ */
 async function pointerAtRest(): Promise<void> {
-  for (let i = 0; i < 10 && performance.now() - movedMs < 600; i++) await new Promise((resolve) => setTimeout(resolve, 200))
+  for (let i = 0; i < 10 && performance.now() - movedMs < 600; i++)
+    await new Promise((resolve) => setTimeout(resolve, 200))
 }

@@ -5,7 +5,9 @@ import { useApi } from './load.ts'
 import { equalMatchers, matchersText } from '../alerts/matchers.ts'
 import type { LabelSet } from '../text.ts'
 
-/** The path of a request to the Alertmanager that these pages show: this server itself, or the Alertmanager inside it. */
+/**
+ * The path of a request to the Alertmanager that these pages show: this server itself, or the Alertmanager inside it.
+ */
 export const alertmanagerPath = (path: string): string => (serves === 'alertmanager' ? path : `alertmanager/${path}`)
 
 type Found = Readonly<{ activeAlertmanagers: readonly Readonly<{ url: string }>[] }>

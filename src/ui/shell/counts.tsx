@@ -1,4 +1,5 @@
-// Shows the numbers of alerts, of failed targets and sites, and of unresponsive nodes in the navigation, with links to them.
+// Shows the numbers of alerts, of failed targets and sites, and of unresponsive nodes in the navigation, with links to
+// them.
 import { Globe, type IconNode } from 'lucide'
 import { serves } from '../navigation/address.ts'
 import type { AlertCounts } from '../../../protocols/http/prometheus-responses.ts'
@@ -23,18 +24,59 @@ type Mark = Readonly<{
 
 /** Number of firing alerts of a level. Alerts like `Watchdog`, which fire while everything works, are not counted. */
 const firing = (counts: AlertCounts, level: string): number =>
-  Object.entries(counts.severities).reduce((sum, [severity, count]) => sum + (levelOf({ severity }) === level ? count : 0), 0)
+  Object.entries(counts.severities).reduce(
+    (sum, [severity, count]) => sum + (levelOf({ severity }) === level ? count : 0),
+    0,
+  )
 
 const marks: readonly Mark[] = [
-  { page: 'alerts', kind: 'bad', link: 'alerts?state=firing', what: ['firing alert', 'firing alerts'], count: (counts) => firing(counts, 'bad') }, // prettier-ignore
-  { page: 'alerts', kind: 'warning', link: 'alerts?state=firing', what: ['firing warning', 'firing warnings'], count: (counts) => firing(counts, 'warning') }, // prettier-ignore
-  { page: 'alerts', kind: 'waiting', link: 'alerts?state=pending', what: ['pending alert', 'pending alerts'], count: ({ pending }) => pending }, // prettier-ignore
-  { page: 'targets', kind: 'bad', link: 'targets?health=down', what: ['target is down', 'targets are down'], count: ({ targetsDown }) => targetsDown }, // prettier-ignore
-  { page: 'targets', kind: 'bad', icon: Globe, link: 'targets?health=down', what: ['site is down', 'sites are down'], count: ({ sitesDown }) => sitesDown }, // prettier-ignore
-  { page: 'cluster', kind: 'bad', link: 'cluster', what: ['node is unresponsive', 'nodes are unresponsive'], count: ({ nodesSilent }) => nodesSilent }, // prettier-ignore
+  {
+    page: 'alerts',
+    kind: 'bad',
+    link: 'alerts?state=firing',
+    what: ['firing alert', 'firing alerts'],
+    count: (counts) => firing(counts, 'bad'),
+  },
+  {
+    page: 'alerts',
+    kind: 'warning',
+    link: 'alerts?state=firing',
+    what: ['firing warning', 'firing warnings'],
+    count: (counts) => firing(counts, 'warning'),
+  },
+  {
+    page: 'alerts',
+    kind: 'waiting',
+    link: 'alerts?state=pending',
+    what: ['pending alert', 'pending alerts'],
+    count: ({ pending }) => pending,
+  },
+  {
+    page: 'targets',
+    kind: 'bad',
+    link: 'targets?health=down',
+    what: ['target is down', 'targets are down'],
+    count: ({ targetsDown }) => targetsDown,
+  },
+  {
+    page: 'targets',
+    kind: 'bad',
+    icon: Globe,
+    link: 'targets?health=down',
+    what: ['site is down', 'sites are down'],
+    count: ({ sitesDown }) => sitesDown,
+  },
+  {
+    page: 'cluster',
+    kind: 'bad',
+    link: 'cluster',
+    what: ['node is unresponsive', 'nodes are unresponsive'],
+    count: ({ nodesSilent }) => nodesSilent,
+  },
 ]
 
-export const useCounts = (): LoadedApi<AlertCounts> => useApiState(serves === 'prometheus' ? 'api/promhive/alert_counts' : '', {}, 10_000)
+export const useCounts = (): LoadedApi<AlertCounts> =>
+  useApiState(serves === 'prometheus' ? 'api/promhive/alert_counts' : '', {}, 10_000)
 
 type Props = Readonly<{ /** A page. */ of: string; counts: LoadedApi<AlertCounts> }>
 

@@ -61,7 +61,11 @@ export function Navigation({ links, here, openPalette, openPreferences, account 
               {group && <span class={styles.group}>{group}</span>}
               {own.map(([path, { title }]) => (
                 <div key={path} class={styles.row}>
-                  <a href={path} aria-current={path === here ? 'page' : undefined} title={isCollapsed ? title : undefined}>
+                  <a
+                    href={path}
+                    aria-current={path === here ? 'page' : undefined}
+                    title={isCollapsed ? title : undefined}
+                  >
                     <Icon of={pageIcons[path]!} /> <span>{title}</span>
                   </a>
                   <Counts of={path} counts={counts} />

@@ -45,5 +45,12 @@ export function Notices({ path }: Readonly<{ path: string }>) {
 function Progress() {
   const replay = useApi<Replay>('api/v1/status/walreplay', {}, 1_000).answer?.data
   if (replay === undefined || replay.max <= replay.min) return null
-  return <progress class={styles.progress} aria-label="Start" value={replay.current - replay.min} max={replay.max - replay.min} />
+  return (
+    <progress
+      class={styles.progress}
+      aria-label="Start"
+      value={replay.current - replay.min}
+      max={replay.max - replay.min}
+    />
+  )
 }

@@ -38,8 +38,16 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
   const found = useMemo(() => {
     const all: Command[] = [
       ...pages,
-      ...(isPrometheus ? namedQueries() : []).map(({ name, exprs }) => ({ kind: 'Saved', text: name, link: queryLink(exprs) })),
-      ...(isPrometheus && isOn('history') ? pastQueries() : []).map((text) => ({ kind: 'Query', text, link: queryLink(text) })),
+      ...(isPrometheus ? namedQueries() : []).map(({ name, exprs }) => ({
+        kind: 'Saved',
+        text: name,
+        link: queryLink(exprs),
+      })),
+      ...(isPrometheus && isOn('history') ? pastQueries() : []).map((text) => ({
+        kind: 'Query',
+        text,
+        link: queryLink(text),
+      })),
       ...dashboards.map(({ uid, title }) => ({
         kind: 'Dashboard',
         text: title,
@@ -58,7 +66,8 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
     // There may be tens of thousands of metrics, so they are searched only if something was typed
     for (const text of typed.trim() === '' ? [] : metrics) {
       if (some.length >= shownMax) break
-      if (matches(typed, text)) some.push({ kind: 'Metric', text, link: `explore?${new URLSearchParams({ metric: text }).toString()}` })
+      if (matches(typed, text))
+        some.push({ kind: 'Metric', text, link: `explore?${new URLSearchParams({ metric: text }).toString()}` })
     }
     return some.slice(0, shownMax)
   }, [typed, alerts, dashboards, metrics, silences])
@@ -111,4 +120,5 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
   )
 }
 
-const alertName = ({ alertname = '', ...labels }: Readonly<Record<string, string>>): string => `${alertname} ${seriesText(labels)}`
+const alertName = ({ alertname = '', ...labels }: Readonly<Record<string, string>>): string =>
+  `${alertname} ${seriesText(labels)}`

@@ -107,7 +107,11 @@ export function Preferences({ close }: { close: () => void }) {
 function Switch({ name, text }: { name: Setting; text: string }) {
   return (
     <label class={styles.switch}>
-      <input type="checkbox" defaultChecked={isOn(name)} onChange={(event) => switchTo(name, event.currentTarget.checked)} />
+      <input
+        type="checkbox"
+        defaultChecked={isOn(name)}
+        onChange={(event) => switchTo(name, event.currentTarget.checked)}
+      />
       {text}
     </label>
   )

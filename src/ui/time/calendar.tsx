@@ -1,4 +1,5 @@
-// A month in which two clicks select a range of days. Days are texts such as 2026-12-31, so the calendar needs no time zone.
+// A month in which two clicks select a range of days. Days are texts such as 2026-12-31, so the calendar needs no time
+// zone.
 import { ChevronLeft, ChevronRight } from 'lucide'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { Button } from '../design/button.tsx'

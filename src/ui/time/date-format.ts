@@ -21,7 +21,9 @@ export function dateText(ms: number, format: string): string {
     const letter = token[0]!
     const { length } = token
     if (/^(MMM|dd)/.test(token))
-      return at.toLocaleString('en', { timeZone: 'UTC', [letter === 'M' ? 'month' : 'weekday']: 'long' }).slice(0, length < 4 ? length : 9)
+      return at
+        .toLocaleString('en', { timeZone: 'UTC', [letter === 'M' ? 'month' : 'weekday']: 'long' })
+        .slice(0, length < 4 ? length : 9)
     if (token === 'Do') return `${day}${['th', 'st', 'nd', 'rd'][day > 20 ? day % 10 : day] ?? 'th'}`
     if (token === 'YY') return padded(at.getUTCFullYear() % 100, 2)
     if (letter in numbers) return padded(numbers[letter]!, length)

@@ -1,4 +1,5 @@
-// The popover for an evaluation time: presets, a calendar, and the time as text. The range keeps its length, and ends at that time.
+// The popover for an evaluation time: presets, a calendar, and the time as text. The range keeps its length, and ends
+// at that time.
 import { useState } from 'preact/hooks'
 import { Button } from '../design/button.tsx'
 import { MenuItem, MenuItems } from '../design/menu.tsx'

@@ -14,7 +14,10 @@ import { resolveRange, type TimeRange } from './range.ts'
 import { timeOf } from './times.ts'
 
 const lengths = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '30d', '90d']
-const presets: readonly TimeRange[] = [...lengths.map((length) => ({ from: `now-${length}`, to: 'now' })), ...Object.values(calendarRanges)]
+const presets: readonly TimeRange[] = [
+  ...lengths.map((length) => ({ from: `now-${length}`, to: 'now' })),
+  ...Object.values(calendarRanges),
+]
 
 export type PanelProps = Readonly<{
   range: TimeRange
@@ -84,7 +87,9 @@ function TypedRange({ range, set }: Pick<PanelProps, 'range' | 'set'>) {
         first={dayOf(startMs)}
         last={dayOf(endMs)}
         today={dayOf(now)}
-        choose={(first, last) => setTyped({ from: `${first} 00:00:00`, to: last === dayOf(now) ? 'now' : `${last} 23:59:59` })}
+        choose={(first, last) =>
+          setTyped({ from: `${first} 00:00:00`, to: last === dayOf(now) ? 'now' : `${last} 23:59:59` })
+        }
       />
       {field('From', 'from', startMs)}
       {field('Until', 'to', endMs)}

@@ -3,7 +3,15 @@ import { readTime, timeText } from '../text.ts'
 import type { TimeRange } from './range.ts'
 import { timeOf } from './times.ts'
 
-const unitNames: Readonly<Record<string, string>> = { s: 'second', m: 'minute', h: 'hour', d: 'day', w: 'week', M: 'month', y: 'year' }
+const unitNames: Readonly<Record<string, string>> = {
+  s: 'second',
+  m: 'minute',
+  h: 'hour',
+  d: 'day',
+  w: 'week',
+  M: 'month',
+  y: 'year',
+}
 
 export const calendarRanges: Readonly<Record<string, TimeRange>> = {
   Today: { from: 'now/d', to: 'now' },
@@ -17,13 +25,17 @@ export function endText(end: string): string {
   return ms === null ? end : timeText(ms)
 }
 
-/** The end of a range as the address has it; null if the text is not a time. A day without a time includes the whole day. */
+/**
+ * The end of a range as the address has it; null if the text is not a time. A day without a time includes the whole
+ * day.
+ */
 export function readEnd(text: string, isEnd: boolean): string | null {
   const typed = text.trim().replace(/(?<=^| )\d:/, '0$&')
   if (typed.startsWith('now')) return timeOf(typed, 0, isEnd) === null ? null : typed
   const withTime = isEnd && /^\d{4}-\d\d-\d\d$/.test(typed) ? `${typed} 23:59:59` : typed
   // Other formats must have a zone, or be milliseconds. Browsers would read almost any text as a date
-  const ms = readTime(withTime) ?? (/^\d{9,}$|^\d{4}-.*T.*(Z|[-+]\d\d:\d\d)$/.test(typed) ? timeOf(typed, 0, isEnd) : null)
+  const ms =
+    readTime(withTime) ?? (/^\d{9,}$|^\d{4}-.*T.*(Z|[-+]\d\d:\d\d)$/.test(typed) ? timeOf(typed, 0, isEnd) : null)
   return ms === null ? null : String(ms)
 }
 

@@ -20,7 +20,9 @@ export function lastRange(lengthMs: number): TimeRange {
   return { from: `now-${seconds / size}${unit}`, to: 'now' }
 }
 
-/** For addresses with a length such as `1h30m`, and an end, which is null for now. Null if the length is no duration. */
+/**
+ * For addresses with a length such as `1h30m`, and an end, which is null for now. Null if the length is no duration.
+ */
 export function rangeOfLength(length: string, endMs: number | null): TimeRange | null {
   const lengthMs = readDuration(length)
   if (lengthMs === null) return null
@@ -28,7 +30,10 @@ export function rangeOfLength(length: string, endMs: number | null): TimeRange |
   return /^\d+[mhdw]$/.test(length) ? { from: `now-${length}`, to: 'now' } : lastRange(lengthMs)
 }
 
-/** Moves the ends by shares of the range's length. A range that would reach the present ends now, and keeps following the clock. */
+/**
+ * Moves the ends by shares of the range's length. A range that would reach the present ends now, and keeps following
+ * the clock.
+ */
 export function movedRange(range: TimeRange, startBy: number, endBy: number, nowMs: number): TimeRange {
   const { startMs, endMs } = resolveRange(range, nowMs)
   const fromMs = startMs + startBy * (endMs - startMs)
@@ -82,7 +87,11 @@ function writeRange({ from, to }: TimeRange, replace: boolean, prefix: string): 
  * @param takesCarried false for a page about a certain time, such as an incident, which must open at that time.
  * @param prefix of both parameters, for a page whose other parameters are labels.
  */
-export function useTimeRange(otherwise: TimeRange, takesCarried = true, prefix = ''): [TimeRange, (range: TimeRange) => void] {
+export function useTimeRange(
+  otherwise: TimeRange,
+  takesCarried = true,
+  prefix = '',
+): [TimeRange, (range: TimeRange) => void] {
   const { parameters } = useAddress()
   const from = parameters.get(`${prefix}from`)
   const to = parameters.get(`${prefix}to`)

@@ -21,14 +21,17 @@ export function TimePicker({ range, set }: RangeProps) {
   const move = (startBy: number, endBy: number): void => set(movedRange(range, startBy, endBy, nowMs()))
   const group = useRef<HTMLSpanElement>(null)
   const wasFocused = group.current?.contains(document.activeElement) === true
-  // Back disappears at the first range, and Later is disabled at the present. The keyboard must not lose its position then
+  // Back disappears at the first range, and Later is disabled at the present. The keyboard must not lose its position
+  // then
   useLayoutEffect(() => {
     if (wasFocused && group.current!.querySelector(':focus:enabled') === null)
       group.current!.querySelector<HTMLElement>('[aria-expanded]')!.focus()
   }, [range.from, range.to])
   return (
     <span ref={group} class={styles.picker} role="group" aria-label="Time">
-      {previous !== undefined && <Button icon={Undo2} label="Back to the previous range" onClick={() => set(previous)} />}
+      {previous !== undefined && (
+        <Button icon={Undo2} label="Back to the previous range" onClick={() => set(previous)} />
+      )}
       <Joined>
         <Button class={styles.optional} icon={ChevronLeft} label="Earlier" onClick={() => move(-0.5, -0.5)} />
         <Dropdown
@@ -39,14 +42,22 @@ export function TimePicker({ range, set }: RangeProps) {
         >
           {(close) => <LaterPanel range={range} set={(next) => (set(next), close())} move={move} close={close} />}
         </Dropdown>
-        <Button class={styles.optional} icon={ChevronRight} label="Later" disabled={range.to === 'now'} onClick={() => move(0.5, 0.5)} />
+        <Button
+          class={styles.optional}
+          icon={ChevronRight}
+          label="Later"
+          disabled={range.to === 'now'}
+          onClick={() => move(0.5, 0.5)}
+        />
         <Button class={styles.optional} icon={ZoomOut} label="Zoom out" onClick={() => move(-0.5, 0.5)} />
       </Joined>
     </span>
   )
 }
 
-/** The range before the present one. Returning to it, also by the browser's back button, uncovers the range before that. */
+/**
+ * The range before the present one. Returning to it, also by the browser's back button, uncovers the range before that.
+ */
 function usePrevious(range: TimeRange): TimeRange | undefined {
   const visited = useRef<TimeRange[]>([]).current
   if (isSame(visited.at(-2), range)) visited.pop()

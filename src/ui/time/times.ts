@@ -2,7 +2,16 @@
 import { dateMath } from '../../../protocols/http/dashboard-syntax.ts'
 import { pageCalendar, timeText } from '../text.ts'
 
-const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5, M: 2592e6, y: 31536e6 }
+const unitMs: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1e3,
+  m: 6e4,
+  h: 36e5,
+  d: 864e5,
+  w: 6048e5,
+  M: 2592e6,
+  y: 31536e6,
+}
 
 /** Converts `1h30m`, `15s` or `>10s` to ms; null if the text is not a duration. A plain number means seconds. */
 export function durationMs(text: string): number | null {
@@ -60,10 +69,14 @@ function parseTime(text: string, nowMs: number, isEnd: boolean): number {
   const math = trimmed.slice(3).replace(/\s/g, '')
   if (!dateMath.test(math)) return NaN
   let ms = nowMs
-  // A day has 24 hours in Prometheus, but not always in Grafana. And after a change of the clocks, 24 hours ago may not be yesterday
+  // A day has 24 hours in Prometheus, but not always in Grafana. And after a change of the clocks, 24 hours ago may not
+  // be yesterday
   const countsDays = pageCalendar().isOfDashboard || math.includes('/')
   for (const [, sign, count, fiscal, unit] of math.matchAll(/([-+/])(\d*)(f?)(\w)/g))
-    ms = sign === '/' ? edgeOf(ms, unit!, isEnd, fiscal !== '') : moved(ms, Number(sign! + (count || '1')), unit!, countsDays)
+    ms =
+      sign === '/'
+        ? edgeOf(ms, unit!, isEnd, fiscal !== '')
+        : moved(ms, Number(sign! + (count || '1')), unit!, countsDays)
   return ms
 }
 
@@ -78,16 +91,21 @@ function onCalendar(ms: number, change: (at: Date) => void): number {
   change(at)
   const localMs = at.getTime()
   if (!(localMs >= timeMsMin && localMs <= timeMsMax)) return NaN
-  // A time that a change of the clocks repeats keeps its offset. One that is skipped has the offset from before the change
+  // A time that a change of the clocks repeats keeps its offset. One that is skipped has the offset from before the
+  // change
   const offsets = [-1, 1].map((days) => zoneOffsetMs(localMs + days * unitMs['d']!))
-  return localMs - ([zoneOffsetMs(ms), ...offsets].find((offset) => zoneOffsetMs(localMs - offset) === offset) ?? offsets[0]!)
+  return (
+    localMs -
+    ([zoneOffsetMs(ms), ...offsets].find((offset) => zoneOffsetMs(localMs - offset) === offset) ?? offsets[0]!)
+  )
 }
 
 const monthsOf: Readonly<Record<string, number>> = { M: 1, Q: 3, y: 12 }
 
 /** @param countsDays whether days and weeks are those of the calendar, and not multiples of 24 hours. */
 function moved(ms: number, count: number, unit: string, countsDays: boolean): number {
-  if (countsDays && (unit === 'd' || unit === 'w')) return onCalendar(ms, (at) => at.setTime(at.getTime() + count * unitMs[unit]!))
+  if (countsDays && (unit === 'd' || unit === 'w'))
+    return onCalendar(ms, (at) => at.setTime(at.getTime() + count * unitMs[unit]!))
   const months = monthsOf[unit]
   if (months === undefined) return ms + count * unitMs[unit]!
   return onCalendar(ms, (at) => {
@@ -109,7 +127,8 @@ function edgeOf(ms: number, unit: string, isEnd: boolean, isFiscal: boolean): nu
   const edge = onCalendar(ms, (at) => {
     at.setUTCHours(0, 0, 0, 0)
     if (unit === 'w') at.setUTCDate(at.getUTCDate() - ((at.getUTCDay() + 7 - weekStart) % 7))
-    if (unit in monthsOf) at.setUTCMonth(at.getUTCMonth() - ((at.getUTCMonth() + 12 - (isFiscal ? fiscalMonth : 0)) % monthsOf[unit]!), 1)
+    if (unit in monthsOf)
+      at.setUTCMonth(at.getUTCMonth() - ((at.getUTCMonth() + 12 - (isFiscal ? fiscalMonth : 0)) % monthsOf[unit]!), 1)
     if (isEnd && unit in monthsOf) at.setUTCMonth(at.getUTCMonth() + monthsOf[unit]!)
     else if (isEnd) at.setTime(at.getTime() + unitMs[unit]!)
   })

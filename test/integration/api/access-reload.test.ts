@@ -19,7 +19,10 @@ it('fails a reload while the access file is invalid, and applies a valid file at
 
   grant('reed')
   for (const response of [await reload(), await reload()])
-    expect([response.status, await response.text()]).toEqual([500, expect.stringMatching(/access.yml:2:\d+: .*unknown right/)])
+    expect([response.status, await response.text()]).toEqual([
+      500,
+      expect.stringMatching(/access.yml:2:\d+: .*unknown right/),
+    ])
   expect(configurationReloads).toHaveBeenCalledTimes(2)
   grant('read')
   expect([(await reload()).status, (await reload()).status]).toEqual([200, 401])

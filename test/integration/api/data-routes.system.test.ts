@@ -19,7 +19,12 @@ const writeFederation = (...given) => Buffer.concat([...federationPieces(...give
 
 let rig: Rig
 beforeAll(async () => {
-  rig = await startRig({ enableRemoteWriteReceiver: true, enableOtlpReceiver: true, enableSearch: true, searchLimitMax: 50 })
+  rig = await startRig({
+    enableRemoteWriteReceiver: true,
+    enableOtlpReceiver: true,
+    enableSearch: true,
+    searchLimitMax: 50,
+  })
 })
 afterAll(() => rig.api.close(0))
 
@@ -44,12 +49,19 @@ describe('remote write', () => {
 
   it('takes both versions', async () => {
     const first = await fetch(`${rig.url}/api/v1/write`, bytes(compressed(encodeV1(series)), v1))
-    expect([first.status, await first.text(), first.headers.get('x-prometheus-remote-write-samples-written')]).toEqual([204, '', null])
+    expect([first.status, await first.text(), first.headers.get('x-prometheus-remote-write-samples-written')]).toEqual([
+      204,
+      '',
+      null,
+    ])
     const second = await fetch(`${rig.url}/api/v1/write`, bytes(compressed(encodeV2(series)), v2))
     expect([second.status, second.headers.get('x-prometheus-remote-write-samples-written')]).toEqual([204, '1'])
     expect(second.headers.get('x-prometheus-remote-write-histograms-written')).toBe('0')
     expect(second.headers.get('x-prometheus-remote-write-exemplars-written')).toBe('0')
-    expect(rig.backend.appender.samples).toEqual([`{__name__="up", job="a"} 1 @${fakeNowMs}`, `{__name__="up", job="a"} 1 @${fakeNowMs}`])
+    expect(rig.backend.appender.samples).toEqual([
+      `{__name__="up", job="a"} 1 @${fakeNowMs}`,
+      `{__name__="up", job="a"} 1 @${fakeNowMs}`,
+    ])
   })
 
   it('takes a body in many pieces, with and without its length', async () => {
@@ -67,7 +79,9 @@ describe('remote write', () => {
           controller.close()
         },
       })
-      const init = chunked ? ({ method: 'POST', body: stream, duplex: 'half', headers: v1 } as RequestInit) : bytes(body, v1)
+      const init = chunked
+        ? ({ method: 'POST', body: stream, duplex: 'half', headers: v1 } as RequestInit)
+        : bytes(body, v1)
       expect((await fetch(`${rig.url}/api/v1/write`, init)).status).toBe(204)
       expect(rig.backend.appender.samples.length - before).toBe(20_000)
       expect(rig.backend.appender.samples.at(-1)).toBe(`{__name__="m19999"} 19999 @${fakeNowMs}`)
@@ -95,7 +109,11 @@ describe('remote write', () => {
     rig.backend.appender.result = new PromhiveError('STORAGE_FULL', 'no space left on device')
     const answer = await fetch(`${rig.url}/api/v1/write`, bytes(compressed(encodeV1(series)), v1))
     rig.backend.appender.result = {}
-    expect([answer.status, answer.headers.get('retry-after'), await answer.text()]).toEqual([503, '5', 'no space left on device\n'])
+    expect([answer.status, answer.headers.get('retry-after'), await answer.text()]).toEqual([
+      503,
+      '5',
+      'no space left on device\n',
+    ])
   })
 
   it('is off by default', async () => {
@@ -106,7 +124,10 @@ describe('remote write', () => {
       'remote write receiver needs to be enabled with --web.enable-remote-write-receiver\n',
     ])
     const otlp = await fetch(`${off.url}/api/v1/otlp/v1/metrics`, bytes(new Uint8Array(1)))
-    expect([otlp.status, await otlp.text()]).toEqual([404, 'otlp write receiver needs to be enabled with --web.enable-otlp-receiver\n'])
+    expect([otlp.status, await otlp.text()]).toEqual([
+      404,
+      'otlp write receiver needs to be enabled with --web.enable-otlp-receiver\n',
+    ])
     await off.api.close(0)
   })
 })
@@ -123,7 +144,10 @@ describe('OTLP', () => {
     const type = { 'Content-Type': 'application/x-protobuf' }
     const text = new TextEncoder().encode('metrics')
     expect((await fetch(`${rig.url}/api/v1/otlp/v1/metrics`, bytes(text, type))).status).toBe(200)
-    const zipped = await fetch(`${rig.url}/api/v1/otlp/v1/metrics`, bytes(gzipSync(text), { ...type, 'Content-Encoding': 'gzip' }))
+    const zipped = await fetch(
+      `${rig.url}/api/v1/otlp/v1/metrics`,
+      bytes(gzipSync(text), { ...type, 'Content-Encoding': 'gzip' }),
+    )
     expect([zipped.status, (await zipped.arrayBuffer()).byteLength]).toEqual([200, 0])
     expect(taken).toEqual([
       ['application/x-protobuf', 'metrics'],
@@ -138,12 +162,23 @@ describe('OTLP', () => {
       { code: 3, message: expect.stringMatching(/^gzip: /) as string },
     ])
     const json = { 'Content-Type': 'application/json; charset=utf-8' }
-    rig.backend.otlp = { receive: () => Promise.resolve({ status: 503, message: 'full', rejected: 0, retryAfterSeconds: 5 }) }
+    rig.backend.otlp = {
+      receive: () => Promise.resolve({ status: 503, message: 'full', rejected: 0, retryAfterSeconds: 5 }),
+    }
     const later = await fetch(`${rig.url}/api/v1/otlp/v1/metrics`, bytes(text, json))
-    expect([later.status, later.headers.get('retry-after'), await later.json()]).toEqual([503, '5', { code: 14, message: 'full' }])
-    rig.backend.otlp = { receive: () => Promise.resolve({ status: 200, message: 'a is late', rejected: 2, retryAfterSeconds: 0 }) }
+    expect([later.status, later.headers.get('retry-after'), await later.json()]).toEqual([
+      503,
+      '5',
+      { code: 14, message: 'full' },
+    ])
+    rig.backend.otlp = {
+      receive: () => Promise.resolve({ status: 200, message: 'a is late', rejected: 2, retryAfterSeconds: 0 }),
+    }
     const partly = await fetch(`${rig.url}/api/v1/otlp/v1/metrics`, bytes(text, json))
-    expect([partly.status, await partly.json()]).toEqual([200, { partialSuccess: { rejectedDataPoints: '2', errorMessage: 'a is late' } }])
+    expect([partly.status, await partly.json()]).toEqual([
+      200,
+      { partialSuccess: { rejectedDataPoints: '2', errorMessage: 'a is late' } },
+    ])
     const bomb = await fetch(
       `${rig.url}/api/v1/otlp/v1/metrics`,
       bytes(Buffer.concat(Array(130).fill(gzipSync(new Uint8Array(1 << 20)))), { ...type, 'Content-Encoding': 'gzip' }),
@@ -197,7 +232,9 @@ describe('remote read', () => {
       },
       { what: 'samples', with: expect.objectContaining({ startMs: -7 }) as object },
     ])
-    const message = root.lookupType('ReadResponse').decode(unsnappy(new Uint8Array(await answer.arrayBuffer()), 1 << 20))
+    const message = root
+      .lookupType('ReadResponse')
+      .decode(unsnappy(new Uint8Array(await answer.arrayBuffer()), 1 << 20))
     const { results } = message.toJSON() as { results: { timeseries: { labels: object[]; samples: object[] }[] }[] }
     expect(results.length).toBe(2)
     expect(results[0]!.timeseries[0]!.labels).toEqual([
@@ -213,7 +250,9 @@ describe('remote read', () => {
     expect(answer.headers.get('content-type')).toBe(chunkedContentType)
     const chunk = { minTime: 1, maxTime: 2, encoding: 1, bytes: Uint8Array.of(7) }
     const labels = withExternal(['__name__', 'up'], rig.backend.status.externalLabels())
-    expect(decodeFrames(new Uint8Array(await answer.arrayBuffer()), 1, 1 << 20)).toEqual([[{ labels, chunks: [chunk] }]])
+    expect(decodeFrames(new Uint8Array(await answer.arrayBuffer()), 1, 1 << 20)).toEqual([
+      [{ labels, chunks: [chunk] }],
+    ])
   })
 
   it('refuses in plain text', async () => {
@@ -337,15 +376,24 @@ describe('federation', () => {
     expect(nameless.length).toBe(4)
   })
 
-  it.each(['underscores', 'allow-utf-8', 'dots', 'values'])('names outside the legacy alphabet are read by a scrape: %s', (escaping) => {
-    const labels = labelsFromObject({ __name__: 'http "status"\n', 'a.b': '1', a_b: '2', é: '3' })
-    const one = { labels: [labels], times: Float64Array.of(1), values: Float64Array.of(7), histograms: null, warnings: [] }
-    const body = writeFederation(one, external, negotiate(`text/plain;version=1.0.0;escaping=${escaping}`), () => {})
-    const [, sample] = readTextEntries(body, 'text', plainReading)
-    expect(sample!.kind === 'sample' && sample!.value).toBe(7)
-    const names = (sample as { labels: Labels }).labels.filter((_, i) => i % 2 === 0)
-    expect(new Set(names).size).toBe(names.length)
-  })
+  it.each(['underscores', 'allow-utf-8', 'dots', 'values'])(
+    'names outside the legacy alphabet are read by a scrape: %s',
+    (escaping) => {
+      const labels = labelsFromObject({ __name__: 'http "status"\n', 'a.b': '1', a_b: '2', é: '3' })
+      const one = {
+        labels: [labels],
+        times: Float64Array.of(1),
+        values: Float64Array.of(7),
+        histograms: null,
+        warnings: [],
+      }
+      const body = writeFederation(one, external, negotiate(`text/plain;version=1.0.0;escaping=${escaping}`), () => {})
+      const [, sample] = readTextEntries(body, 'text', plainReading)
+      expect(sample!.kind === 'sample' && sample!.value).toBe(7)
+      const names = (sample as { labels: Labels }).labels.filter((_, i) => i % 2 === 0)
+      expect(new Set(names).size).toBe(names.length)
+    },
+  )
 
   it('in protobuf, with native histograms', () => {
     const { root } = protobuf.parse(`syntax = "proto2";
@@ -357,7 +405,8 @@ describe('federation', () => {
       message B { optional double upper_bound = 2; optional double cumulative_count_float = 4; }
       message H { optional double sample_sum = 2; optional double sample_count_float = 4; optional sint32 schema = 5; optional double zero_threshold = 6;
         optional double zero_count_float = 8; repeated S positive_span = 12; repeated double positive_count = 14; repeated B bucket = 3; }`)
-    const accept = 'application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited;escaping=allow-utf-8'
+    const accept =
+      'application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited;escaping=allow-utf-8'
     const format = negotiate(accept)
     expect(format.contentType).toBe(
       'application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited; escaping=allow-utf-8',
@@ -457,9 +506,9 @@ describe('search', () => {
       { name: 'up', score: 1, type: 'gauge', help: 'Up.' },
       { name: 'up_total', score: 1 },
     ])
-    expect(((await lines('/api/v1/search/label_values?label=job&search[]=own'))[0] as { results: object[] }).results).toEqual([
-      { value: 'down' },
-    ])
+    expect(
+      ((await lines('/api/v1/search/label_values?label=job&search[]=own'))[0] as { results: object[] }).results,
+    ).toEqual([{ value: 'down' }])
   })
   const bad: readonly (readonly [string, string])[] = [
     ['label_values', 'missing required parameter "label"'],
@@ -477,7 +526,10 @@ describe('search', () => {
     ['metric_names?start=2&end=1', 'end timestamp must not be before start timestamp'],
     ['metric_names?start=x', `invalid time value for 'start': cannot parse "x" to a valid timestamp`],
     ['metric_names?search[]=a&search_expr=b', 'search[] and search_expr are mutually exclusive'],
-    ['metric_names?search_expr=a AND', 'invalid search_expr: search expression: expected term or (, got end of expression at position 5'],
+    [
+      'metric_names?search_expr=a AND',
+      'invalid search_expr: search expression: expected term or (, got end of expression at position 5',
+    ],
     [`metric_names?${'search[]=a&'.repeat(33)}`, 'too many search[] terms: got 33, maximum is 32'],
   ]
   for (const [path, error] of bad) {
@@ -488,7 +540,9 @@ describe('search', () => {
   }
   it('takes words with AND, OR and NOT', async () => {
     const found = async (expression, more = '') =>
-      (await lines(`/api/v1/search/metric_names?search_expr=${encodeURIComponent(expression)}${more}`))[0].results.map(({ name }) => name)
+      (await lines(`/api/v1/search/metric_names?search_expr=${encodeURIComponent(expression)}${more}`))[0].results.map(
+        ({ name }) => name,
+      )
     expect(await found('up AND NOT total')).toEqual(['up'])
     expect(await found('DOWN or "total"', '&case_sensitive=false')).toEqual(['down', 'up_total'])
   })
@@ -503,7 +557,10 @@ describe('search', () => {
   it('is off by default', async () => {
     const off = await startRig()
     const answer = await fetch(`${off.url}/api/v1/search/metric_names`)
-    expect([answer.status, await answer.json()]).toEqual([500, { status: 'error', errorType: 'unavailable', error: 'search API disabled' }])
+    expect([answer.status, await answer.json()]).toEqual([
+      500,
+      { status: 'error', errorType: 'unavailable', error: 'search API disabled' },
+    ])
     await off.api.close(0)
   })
 

@@ -1,4 +1,5 @@
-// The edge itself: life cycle, readiness, CORS, compression, clients that go away, metrics, pages, bodies that are meant to hurt.
+// The edge itself: life cycle, readiness, CORS, compression, clients that go away, metrics, pages, bodies that are
+// meant to hurt.
 import { once } from 'node:events'
 import { Agent, request, type IncomingMessage } from 'node:http'
 import { connect, type Socket } from 'node:net'
@@ -21,7 +22,9 @@ function raw(
     const sent = request(url, { method: options.method ?? 'GET', headers: options.headers ?? {} }, (answer) => {
       const parts: Buffer[] = []
       answer.on('data', (part: Buffer) => parts.push(part))
-      answer.on('end', () => resolve({ status: answer.statusCode!, headers: answer.headers, body: Buffer.concat(parts) }))
+      answer.on('end', () =>
+        resolve({ status: answer.statusCode!, headers: answer.headers, body: Buffer.concat(parts) }),
+      )
       answer.on('error', reject)
     })
     sent.on('error', reject)
@@ -44,7 +47,13 @@ describe('life cycle', () => {
       backend.state = 'starting'
       expect(await ask('/-/healthy')).toEqual([200, 'Prometheus Server is Healthy.\n', null])
       expect(await ask('/-/healthy', 'HEAD')).toEqual([200, '', null])
-      for (const path of ['/-/ready', '/api/v1/query?query=up', '/api/v1/status/config', '/federate?match[]=up', '/consoles/x']) {
+      for (const path of [
+        '/-/ready',
+        '/api/v1/query?query=up',
+        '/api/v1/status/config',
+        '/federate?match[]=up',
+        '/consoles/x',
+      ]) {
         expect(await ask(path)).toEqual([503, 'Service Unavailable', 'false'])
       }
       expect((await ask('/-/ready', 'HEAD'))[0]).toBe(503)
@@ -107,7 +116,9 @@ describe('life cycle', () => {
       await expect(startRig({ listenAddresses: [api.addresses[0]!] })).rejects.toThrow(
         /^cannot listen on 127\.0\.0\.1:\d+: listen EADDRINUSE/,
       )
-      await expect(startRig({ listenAddresses: ['localhost'] })).rejects.toThrow('cannot listen on "localhost": no port')
+      await expect(startRig({ listenAddresses: ['localhost'] })).rejects.toThrow(
+        'cannot listen on "localhost": no port',
+      )
     })
   })
 
@@ -214,7 +225,10 @@ describe('clients', () => {
     [['GET /-/healthy HTTP/1.0\n\n'], /^HTTP\/1\.1 200 [^]*Healthy/],
     [['GET /-/healthy HTTP/1.1\nHost: x\nConnection: keep-alive\n\n'], /^HTTP\/1\.1 200 [^]*Healthy/],
     [['GET /-/healthy HTTP/1.0\r\nHost: x\r\n\n'], /^HTTP\/1\.1 200 [^]*Healthy/],
-    [[`POST /api/v1/query HTTP/1.1\nHost: x\n${form}\nContent-Length: 8\n\nquery`, '=up'], /^HTTP\/1\.1 200 [^]*success/],
+    [
+      [`POST /api/v1/query HTTP/1.1\nHost: x\n${form}\nContent-Length: 8\n\nquery`, '=up'],
+      /^HTTP\/1\.1 200 [^]*success/,
+    ],
     [['GET /-/healthy HTTP/1.1\nHost: x\rA: b\n\n'], /^HTTP\/1\.1 400 /],
     [['GET http://other:1/-/healthy HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n'], /^HTTP\/1\.1 200 [^]*Healthy/],
     [['GET HTTP://other?x HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n'], /^HTTP\/1\.1 302 /],
@@ -224,7 +238,9 @@ describe('clients', () => {
 
   it('a request with bare line feeds is ended if its body does not arrive', () =>
     withRig({ readTimeoutMs: 100 }, async ({ api }) => {
-      expect(await talk(api, [`POST /api/v1/query HTTP/1.1\nHost: x\n${form}\nContent-Length: 8\n\nquery`])).toMatch(/^HTTP\/1\.1 408 /)
+      expect(await talk(api, [`POST /api/v1/query HTTP/1.1\nHost: x\n${form}\nContent-Length: 8\n\nquery`])).toMatch(
+        /^HTTP\/1\.1 408 /,
+      )
     }))
 
   const healthy = 'GET /-/healthy HTTP/1.1\r\nHost: x\r\n\r\n'
@@ -232,15 +248,29 @@ describe('clients', () => {
   const post = `POST /api/v1/query HTTP/1.1\nHost: x\n${form}\nContent-Length: 8\n`
   it.each([
     { name: 'is served on a used connection', parts: [healthy, unencoded], statuses: ['200', '200'] },
-    { name: 'is served if its URL comes in two packets', parts: [unencoded.slice(0, 21), unencoded.slice(21)], statuses: ['200'] },
+    {
+      name: 'is served if its URL comes in two packets',
+      parts: [unencoded.slice(0, 21), unencoded.slice(21)],
+      statuses: ['200'],
+    },
     { name: 'is the last of its connection', parts: [unencoded + healthy], statuses: ['200'] },
-    { name: 'is refused with two different lengths', parts: [`${post}Content-Length: 9\n\nquery=up`], statuses: ['400'] },
-    { name: 'is refused with a length and chunks', parts: [`${post}Transfer-Encoding: chunked\n\n0\r\n\r\n`], statuses: ['400'] },
+    {
+      name: 'is refused with two different lengths',
+      parts: [`${post}Content-Length: 9\n\nquery=up`],
+      statuses: ['400'],
+    },
+    {
+      name: 'is refused with a length and chunks',
+      parts: [`${post}Transfer-Encoding: chunked\n\n0\r\n\r\n`],
+      statuses: ['400'],
+    },
     { name: 'is refused with a control character', parts: [unencoded.replace('ö', '\x01')], statuses: ['400'] },
     { name: 'is refused with too large a head', parts: [post, 'x'.repeat(1 << 20)], statuses: ['431'] },
     { name: 'is ended if its head does not arrive', parts: [post], options: { readTimeoutMs: 100 }, statuses: ['408'] },
   ])('a request that must be rewritten $name', ({ parts, options = {}, statuses }) =>
-    withRig(options, async ({ api }) => expect((await talk(api, parts)).match(/(?<=HTTP\/1\.1 )\d+/g)).toEqual(statuses)),
+    withRig(options, async ({ api }) =>
+      expect((await talk(api, parts)).match(/(?<=HTTP\/1\.1 )\d+/g)).toEqual(statuses),
+    ),
   )
 
   it('a request behind another one is not taken for one with bare line feeds', () =>
@@ -277,7 +307,10 @@ describe('CORS', () => {
         'access-control-expose-headers': 'Date',
         vary: 'Accept-Encoding, Origin',
       })
-      const preflight = await raw(`${url}/api/v1/query`, { method: 'OPTIONS', headers: { Origin: 'https://grafana.example' } })
+      const preflight = await raw(`${url}/api/v1/query`, {
+        method: 'OPTIONS',
+        headers: { Origin: 'https://grafana.example' },
+      })
       expect([preflight.status, preflight.headers['access-control-allow-origin']]).toEqual([204, '*'])
       expect((await raw(`${url}/api/v1/labels`)).headers['access-control-allow-origin']).toBeUndefined()
     }))
@@ -291,7 +324,10 @@ describe('CORS', () => {
       ]
       for (const [origin, allowed] of rows) {
         const { headers } = await raw(`${url}/api/v1/labels`, { headers: { Origin: origin } })
-        expect([headers['access-control-allow-origin'], headers['access-control-expose-headers']]).toEqual([allowed, 'Date'])
+        expect([headers['access-control-allow-origin'], headers['access-control-expose-headers']]).toEqual([
+          allowed,
+          'Date',
+        ])
       }
     }))
 })
@@ -326,7 +362,12 @@ describe('compression', () => {
           const answer = await raw(`${url}/api/v1/query?query=up`, { headers: { 'Accept-Encoding': accept } })
           const expected = copies === 0 ? undefined : encoding
           expect(answer.headers['content-encoding']).toBe(expected)
-          const plain = expected === 'gzip' ? gunzipSync(answer.body) : expected === 'deflate' ? inflateSync(answer.body) : answer.body
+          const plain =
+            expected === 'gzip'
+              ? gunzipSync(answer.body)
+              : expected === 'deflate'
+                ? inflateSync(answer.body)
+                : answer.body
           expect(plain.toString()).toBe(`{"status":"success","data":${Buffer.concat(parts).toString()}}`)
         }))
     }
@@ -375,8 +416,12 @@ describe('request metrics', () => {
   it('in OpenMetrics for those who ask', () =>
     withRig({}, async ({ backend, url }) => {
       backend.registry.counter('x_total', 'With "quotes" and \\.').inc(3)
-      const answer = await fetch(`${url}/metrics`, { headers: { Accept: 'application/openmetrics-text;version=1.0.0,text/plain;q=0.5' } })
-      expect(answer.headers.get('content-type')).toBe('application/openmetrics-text; version=1.0.0; charset=utf-8; escaping=underscores')
+      const answer = await fetch(`${url}/metrics`, {
+        headers: { Accept: 'application/openmetrics-text;version=1.0.0,text/plain;q=0.5' },
+      })
+      expect(answer.headers.get('content-type')).toBe(
+        'application/openmetrics-text; version=1.0.0; charset=utf-8; escaping=underscores',
+      )
       const text = await answer.text()
       expect(text).toContain('# HELP x With \\"quotes\\" and \\\\.\n# TYPE x counter\nx_total 3.0\n')
       expect(text).toContain('prometheus_http_response_size_bytes_bucket{handler="/api/v1/query",le="100.0"} 0.0\n')
@@ -433,7 +478,9 @@ describe('paths', () => {
 
   it('pages, files and what climbs out of them', () =>
     withRig({}, async ({ backend, url }) => {
-      expect(await (await fetch(`${url}/query`)).text()).toContain('<title>Prometheus Time Series Collection and Processing Server</title>')
+      expect(await (await fetch(`${url}/query`)).text()).toContain(
+        '<title>Prometheus Time Series Collection and Processing Server</title>',
+      )
       const found: string[] = []
       const assets = {
         find: (path: string) => {
@@ -446,10 +493,15 @@ describe('paths', () => {
       backend.ui = assets
       expect(await (await fetch(`${url}/rules`)).text()).toBe('index.html')
       const script = await fetch(`${url}/assets/app.js`)
-      expect([await script.text(), script.headers.get('cache-control')]).toEqual(['assets/app.js', 'public, max-age=31536000, immutable'])
+      expect([await script.text(), script.headers.get('cache-control')]).toEqual([
+        'assets/app.js',
+        'public, max-age=31536000, immutable',
+      ])
       const packed = await fetch(`${url}/assets/packed.js`)
       expect([await packed.text(), packed.headers.get('content-encoding')]).toEqual(['packed before', 'gzip'])
-      expect(await (await fetch(`${url}/assets/packed.js`, { headers: { 'Accept-Encoding': 'identity' } })).text()).toBe('assets/packed.js')
+      expect(
+        await (await fetch(`${url}/assets/packed.js`, { headers: { 'Accept-Encoding': 'identity' } })).text(),
+      ).toBe('assets/packed.js')
       expect((await fetch(`${url}/favicon.ico`)).status).toBe(404)
       expect((await raw(`${url}/assets/..%2f..%2fsecret`)).status).toBe(404)
       expect((await raw(`${url}/assets/%2e%2e/secret`)).status).toBe(404)

@@ -1,4 +1,5 @@
-// Alertmanager's remote procedures as clients of gRPC use them, with the answers that Alertmanager 0.35 gives to the same client.
+// Alertmanager's remote procedures as clients of gRPC use them, with the answers that Alertmanager 0.35 gives to the
+// same client.
 import { createHash } from 'node:crypto'
 import { Client, credentials, Metadata, status, type CallOptions, type ClientOptions } from '@grpc/grpc-js'
 import protobuf from 'protobufjs'
@@ -16,7 +17,12 @@ const same = (bytes: Buffer): Buffer => bytes
 type Ended = readonly [messages: readonly string[], code: number, details: string]
 
 /** @returns calls procedures with bytes. */
-function clientOf({ url }: AlertmanagerRig, options: ClientOptions = {}, secure = credentials.createInsecure(), metadata = new Metadata()) {
+function clientOf(
+  { url }: AlertmanagerRig,
+  options: ClientOptions = {},
+  secure = credentials.createInsecure(),
+  metadata = new Metadata(),
+) {
   const client = new Client(new URL(url).host, secure, options)
   return {
     client,
@@ -79,36 +85,50 @@ const { root: reflection } = protobuf.parse(`syntax = "proto3";
 const input = reflection.lookupType('Request')
 const output = reflection.lookupType('Response')
 
-it.each(['v1', 'v1alpha'])('reflection %s: which services there are, and what their messages look like', async (version) => {
-  const call = client.client.makeBidiStreamRequest(`/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`, same, same)
-  const ended = new Promise((resolve) => call.on('status', ({ code }) => resolve(code)))
-  const answers = call[Symbol.asyncIterator]() as AsyncIterator<Buffer>
-  const ask = async (message) => {
-    call.write(Buffer.from(input.encode(message).finish()))
-    return output.toObject(output.decode((await answers.next()).value as Buffer))
-  }
-  expect(await ask({ host: 'h', listServices: '' })).toEqual({
-    validHost: 'h',
-    originalRequest: { host: 'h', listServices: '' },
-    listServicesResponse: { service: [{ name: 'status.v3alpha.StatusService' }] },
-  })
-  const filesOf = async (message): Promise<Uint8Array[]> =>
-    ((await ask(message))['fileDescriptorResponse'] as { fileDescriptorProto: Uint8Array[] }).fileDescriptorProto
-  const names = (files: readonly Uint8Array[]) => files.map((bytes) => descriptor.FileDescriptorProto.decode(bytes).toJSON()['name'])
-  const files = await filesOf({ fileContainingSymbol: 'status.v3alpha.StatusService' })
-  expect(names(files)).toEqual(['status/v3alpha/status.proto', 'google/protobuf/timestamp.proto'])
-  // byte for byte that of Alertmanager 0.35
-  expect(createHash('sha256').update(files[0]!).digest('hex')).toBe('779de0f41a3842d03ee5ac72cc28d1eb2946c88d5488955e5cb116ace7fe33e7')
-  for (const symbol of ['GetStatusResponse', 'ClusterStatus.State', 'ClusterStatus.STATE_READY', 'VersionInfo.build_date', 'StatusService.GetStatus'])
+it.each(['v1', 'v1alpha'])(
+  'reflection %s: which services there are, and what their messages look like',
+  async (version) => {
+    const call = client.client.makeBidiStreamRequest(
+      `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`,
+      same,
+      same,
+    )
+    const ended = new Promise((resolve) => call.on('status', ({ code }) => resolve(code)))
+    const answers = call[Symbol.asyncIterator]() as AsyncIterator<Buffer>
+    const ask = async (message) => {
+      call.write(Buffer.from(input.encode(message).finish()))
+      return output.toObject(output.decode((await answers.next()).value as Buffer))
+    }
+    expect(await ask({ host: 'h', listServices: '' })).toEqual({
+      validHost: 'h',
+      originalRequest: { host: 'h', listServices: '' },
+      listServicesResponse: { service: [{ name: 'status.v3alpha.StatusService' }] },
+    })
+    const filesOf = async (message): Promise<Uint8Array[]> =>
+      ((await ask(message))['fileDescriptorResponse'] as { fileDescriptorProto: Uint8Array[] }).fileDescriptorProto
+    const names = (files: readonly Uint8Array[]) =>
+      files.map((bytes) => descriptor.FileDescriptorProto.decode(bytes).toJSON()['name'])
+    const files = await filesOf({ fileContainingSymbol: 'status.v3alpha.StatusService' })
+    expect(names(files)).toEqual(['status/v3alpha/status.proto', 'google/protobuf/timestamp.proto'])
+    // byte for byte that of Alertmanager 0.35
+    expect(createHash('sha256').update(files[0]!).digest('hex')).toBe(
+      '779de0f41a3842d03ee5ac72cc28d1eb2946c88d5488955e5cb116ace7fe33e7',
+    )
+    for (const symbol of ['GetStatusResponse', 'ClusterStatus.State', 'ClusterStatus.STATE_READY', 'VersionInfo.build_date', 'StatusService.GetStatus'])
     expect(names(await filesOf({ fileContainingSymbol: `status.v3alpha.${symbol}` }))).toEqual(['status/v3alpha/status.proto']) // prettier-ignore
-  expect(names(await filesOf({ fileByFilename: 'grpc/health/v1/health.proto' }))).toEqual(['grpc/health/v1/health.proto'])
-  const none = { errorResponse: { errorCode: 5, errorMessage: 'proto: not found' } }
-  expect(await ask({ fileByFilename: 'nope.proto' })).toMatchObject(none)
-  expect(await ask({ fileContainingExtension: { containingType: 'a.B', extensionNumber: 1 } })).toMatchObject(none)
-  expect(await ask({ allExtensionNumbersOfType: 'status.v3alpha.VersionInfo' })).toMatchObject({ allExtensionNumbersResponse: { baseTypeName: 'status.v3alpha.VersionInfo' } }) // prettier-ignore
-  call.end()
-  expect(await ended).toBe(status.OK)
-})
+    expect(names(await filesOf({ fileByFilename: 'grpc/health/v1/health.proto' }))).toEqual([
+      'grpc/health/v1/health.proto',
+    ])
+    const none = { errorResponse: { errorCode: 5, errorMessage: 'proto: not found' } }
+    expect(await ask({ fileByFilename: 'nope.proto' })).toMatchObject(none)
+    expect(await ask({ fileContainingExtension: { containingType: 'a.B', extensionNumber: 1 } })).toMatchObject(none)
+    expect(await ask({ allExtensionNumbersOfType: 'status.v3alpha.VersionInfo' })).toMatchObject({
+      allExtensionNumbersResponse: { baseTypeName: 'status.v3alpha.VersionInfo' },
+    })
+    call.end()
+    expect(await ended).toBe(status.OK)
+  },
+)
 
 it.each([
   ['streamIdleMs', status.DEADLINE_EXCEEDED],
@@ -127,9 +147,17 @@ it.each([
 })
 
 it('a client that goes leaves nothing behind, whenever that is', async () => {
-  const running = async () => /stream_requests_in_flight{.*"Watch"} (\d+)/.exec(String((await rig.ask('GET', '/metrics')).body))?.[1]
+  const running = async () =>
+    /stream_requests_in_flight{.*"Watch"} (\d+)/.exec(String((await rig.ask('GET', '/metrics')).body))?.[1]
   for (let turns = 0; turns < 12; turns++) {
-    const call = client.client.makeServerStreamRequest(watch, same, same, Buffer.alloc(0), new Metadata(), turns % 2 === 0 ? { deadline: Date.now() + 1 } : {}) // prettier-ignore
+    const call = client.client.makeServerStreamRequest(
+      watch,
+      same,
+      same,
+      Buffer.alloc(0),
+      new Metadata(),
+      turns % 2 === 0 ? { deadline: Date.now() + 1 } : {},
+    )
     call.on('error', () => {})
     for (let i = 0; i < turns; i++) await new Promise((resolve) => setImmediate(resolve))
     call.cancel()

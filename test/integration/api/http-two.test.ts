@@ -26,7 +26,14 @@ async function start(http2WithoutTls = true) {
     ownBody: true,
   }
   const api = await startEdge(
-    { listenAddresses: ['127.0.0.1:0'], webConfig: null, readTimeoutMs, connectionsMax: 0, responseBytesMax: 0, http2WithoutTls },
+    {
+      listenAddresses: ['127.0.0.1:0'],
+      webConfig: null,
+      readTimeoutMs,
+      connectionsMax: 0,
+      responseBytesMax: 0,
+      http2WithoutTls,
+    },
     () => ({
       routes: [route],
       routePrefix: '/',
@@ -81,7 +88,16 @@ it('both versions are served on one port, however the first bytes come', async (
   expect(await Promise.all([ask().ended, ask().ended, (await fetch(server.url)).text()])).toEqual(['2.0', '2.0', '1.1'])
   expect(made.remoteSettings).toMatchObject({ maxConcurrentStreams: 250, maxHeaderListSize: 1 << 20 })
   expect(await ask({ a: 'x'.repeat(50_000), b: 'x'.repeat(50_000) }).ended).toBe('2.0')
-  const slow = silentClient(server.url, 'PRI * HT', 'TP/2.0\r\n\r', '\nSM\r\n\r', '\n', settings.slice(0, 4), settings.slice(4), get)
+  const slow = silentClient(
+    server.url,
+    'PRI * HT',
+    'TP/2.0\r\n\r',
+    '\nSM\r\n\r',
+    '\n',
+    settings.slice(0, 4),
+    settings.slice(4),
+    get,
+  )
   await expect.poll(() => slow.got()).toContain('2.0')
   slow.socket.destroy()
   made.close()
@@ -90,7 +106,10 @@ it('both versions are served on one port, however the first bytes come', async (
 it('HTTP/2 without TLS is refused where it is not wanted, and so is half of it', async () => {
   await using refusing = await start(false)
   await using server = await start()
-  for (const [url, first] of [[refusing.url, preface], [server.url, 'PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n']] as const) {
+  for (const [url, first] of [
+    [refusing.url, preface],
+    [server.url, 'PRI * HTTP/2.0\r\n\r\nXX\r\n\r\n'],
+  ] as const) {
     const client = silentClient(url, first)
     await client.closed
     expect(client.got()).toMatch(/^HTTP\/1\.1 400 Bad Request/)
@@ -101,7 +120,7 @@ it('HTTP/2 without TLS is refused where it is not wanted, and so is half of it',
   late.socket.write(preface)
   await late.closed
   expect(late.got()).toMatch(/^HTTP\/1\.1 200 [^]*HTTP\/1\.1 400 Bad Request/)
-}) // prettier-ignore
+})
 
 it('an idle connection is told to go; one that does not is cut', async () => {
   await using server = await start()
@@ -157,31 +176,35 @@ it('when the server stops, requests under way are answered and others are not ta
   await closed
 })
 
-it.each(['1.1', '2'])('runs no handler for a client of HTTP/%s that left during the check of its password', async (version) => {
-  await using server = await start()
-  const arrived = Promise.withResolvers()
-  const verdict = Promise.withResolvers()
-  using _ = vi
-    .spyOn(WebGuard.prototype, 'check')
-    .mockImplementationOnce((_request, response) => (arrived.resolve(response), verdict.promise))
-  const bodies = []
-  server.page.handler = async ({ raw, memory }) => {
-    bodies.push('unread')
-    bodies.push((await readBody({ raw, memory }, 100)).bytes.toString())
-    return plain(200, '')
-  }
-  const client =
-    version === '2'
-      ? server.session().ask({ ':method': 'POST' }, false).stream.end('a 1')
-      : silentClient(server.url, 'POST / HTTP/1.1\r\nHost: x\r\nUser-Agent: Go\r\nContent-Length: 3\r\n\r\na 1').socket
-  const closed = once(await arrived.promise, 'close')
-  client.destroy()
-  await closed
-  await untilDelivered()
-  verdict.resolve(null)
-  await untilDelivered()
-  expect(bodies).toEqual([])
-})
+it.each(['1.1', '2'])(
+  'runs no handler for a client of HTTP/%s that left during the check of its password',
+  async (version) => {
+    await using server = await start()
+    const arrived = Promise.withResolvers()
+    const verdict = Promise.withResolvers()
+    using _ = vi
+      .spyOn(WebGuard.prototype, 'check')
+      .mockImplementationOnce((_request, response) => (arrived.resolve(response), verdict.promise))
+    const bodies = []
+    server.page.handler = async ({ raw, memory }) => {
+      bodies.push('unread')
+      bodies.push((await readBody({ raw, memory }, 100)).bytes.toString())
+      return plain(200, '')
+    }
+    const client =
+      version === '2'
+        ? server.session().ask({ ':method': 'POST' }, false).stream.end('a 1')
+        : silentClient(server.url, 'POST / HTTP/1.1\r\nHost: x\r\nUser-Agent: Go\r\nContent-Length: 3\r\n\r\na 1')
+            .socket
+    const closed = once(await arrived.promise, 'close')
+    client.destroy()
+    await closed
+    await untilDelivered()
+    verdict.resolve(null)
+    await untilDelivered()
+    expect(bodies).toEqual([])
+  },
+)
 
 it.each([0, 8])('takes no part of a body for the whole when its stream is reset with code %i', async (code) => {
   await using server = await start()
@@ -197,7 +220,12 @@ it.each([0, 8])('takes no part of a body for the whole when its stream is reset 
   }
   const frame = (type, flags, stream, payload) => [0, 0, payload.length, type, flags, 0, 0, 0, stream, ...payload]
   // SETTINGS, the HEADERS of a POST, DATA without END_STREAM, RST_STREAM
-  const frames = [frame(4, 0, 0, []), frame(1, 4, 1, [0x83, 0x86, 0x84, 1, 1, 120]), frame(0, 0, 1, [97]), frame(3, 0, 1, [0, 0, 0, code])]
+  const frames = [
+    frame(4, 0, 0, []),
+    frame(1, 4, 1, [0x83, 0x86, 0x84, 1, 1, 120]),
+    frame(0, 0, 1, [97]),
+    frame(3, 0, 1, [0, 0, 0, code]),
+  ]
   await silentClient(server.url, 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', ...frames).sent
   expect(await outcome.promise).toBe('QUERY_CANCELED')
 })

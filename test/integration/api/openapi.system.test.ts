@@ -71,13 +71,17 @@ it('names every route, and none that is not there', async () => {
 it('is whole: names are used once, references lead somewhere, and what is defined is used', async () => {
   for (const version of ['3.1', '3.2']) {
     const document = await served(version)
-    const ids = Object.values(document.paths).flatMap((methods) => Object.values(methods).map(({ operationId }) => operationId))
+    const ids = Object.values(document.paths).flatMap((methods) =>
+      Object.values(methods).map(({ operationId }) => operationId),
+    )
     expect(new Set(ids).size).toBe(ids.length)
     expect(ids.length).toBeGreaterThan(50)
     const known = new Set(document.tags.map(({ name }) => name))
     for (const methods of Object.values(document.paths))
       for (const { tags } of Object.values(methods)) expect(tags.filter((tag) => !known.has(tag))).toEqual([])
-    const used = new Set(Array.from(JSON.stringify(document).matchAll(/"#\/components\/schemas\/([A-Za-z]+)"/g), ([, name]) => name!))
+    const used = new Set(
+      Array.from(JSON.stringify(document).matchAll(/"#\/components\/schemas\/([A-Za-z]+)"/g), ([, name]) => name!),
+    )
     expect([...used].filter((name) => !(name in document.components.schemas))).toEqual([])
     expect(Object.keys(document.components.schemas).filter((name) => !used.has(name))).toEqual([])
   }

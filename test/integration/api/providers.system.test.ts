@@ -31,14 +31,20 @@ async function start(habits, oidc = () => ({}), jwt = [{}]) {
   writeFileSync(join(directory, 'access.yml'), JSON.stringify(file))
   const clock = { passedMs: 0, nowMs: () => Date.now(), monotonicMs: () => clock.passedMs }
   const access = new AccessFile(join(directory, 'access.yml'), { clock, logger, ownSecret: {} })
-  const server = new PushgatewayServer(parsePushgatewayFlags(['--web.listen-address=127.0.0.1:0'], '').flags, logger, () => {}, access)
+  const server = new PushgatewayServer(
+    parsePushgatewayFlags(['--web.listen-address=127.0.0.1:0'], '').flags,
+    logger,
+    () => {},
+    access,
+  )
   onTestFinished(async () => {
     await Promise.all([server.stop(), provider.stop()])
     rmSync(directory, { recursive: true })
   })
   await server.start()
   const get = (path, headers) => fetch(`http://${server.addresses[0]}${path}`, { headers, redirect: 'manual' })
-  const outcome = async (response) => (response.ok ? (await response.json()).data : `${response.status} ${await response.text()}`)
+  const outcome = async (response) =>
+    response.ok ? (await response.json()).data : `${response.status} ${await response.text()}`
   const caller = async (headers) => outcome(await get('/api/promhive/caller', headers))
   const cookieOf = (response) => ({ Cookie: response.headers.getSetCookie()[0].split(';')[0] })
   const signIn = async (to = '/') => {
@@ -59,7 +65,14 @@ async function start(habits, oidc = () => ({}), jwt = [{}]) {
       response = await get(`/login/callback?state=${state}&error=invalid_scope`, cookieOf(response))
     }
   }
-  return { provider, clock, access, signIn, refuseScopes, bearing: (token, more) => caller({ Authorization: `Bearer ${token}`, ...more }) }
+  return {
+    provider,
+    clock,
+    access,
+    signIn,
+    refuseScopes,
+    bearing: (token, more) => caller({ Authorization: `Bearer ${token}`, ...more }),
+  }
 }
 const matched = (result) => (typeof result === 'string' ? result : result.grants.map(({ through }) => through).join())
 
@@ -70,7 +83,8 @@ describe('logins', () => {
   ])('begin again without a refused scope, unless it is configured: %j', async (oidc, scopes) => {
     const { refuseScopes } = await start({ scopes: ['openid', 'groups'] }, () => oidc)
     // A refusal is not remembered
-    for (let i = 0; i < 2; i++) expect(await refuseScopes()).toEqual({ scopes, page: expect.stringMatching(/^403.*oidc\.scopes/s) })
+    for (let i = 0; i < 2; i++)
+      expect(await refuseScopes()).toEqual({ scopes, page: expect.stringMatching(/^403.*oidc\.scopes/s) })
   })
 
   const basic = 'client_secret_basic'
@@ -78,14 +92,34 @@ describe('logins', () => {
   it.each([
     ['Google', { id: { email } }, {}, /^user kim/],
     ['only basic authentication', { id: { email }, accepts: basic, offers: [basic] }, {}, /^user kim/],
-    ['a method that is set but not offered', { id: { email }, offers: [basic] }, { client_auth_method: 'client_secret_post' }, /^user kim/],
+    [
+      'a method that is set but not offered',
+      { id: { email }, offers: [basic] },
+      { client_auth_method: 'client_secret_post' },
+      /^user kim/,
+    ],
     ['the wrong method', { id: { email } }, { client_auth_method: basic }, /^403.*client_auth_method/s],
-    ['unverified only in userinfo', { id: { email, groups: [] }, userinfo: { email_verified: false } }, {}, /^403.*not verified/s],
+    [
+      'unverified only in userinfo',
+      { id: { email, groups: [] }, userinfo: { email_verified: false } },
+      {},
+      /^403.*not verified/s,
+    ],
     ['userinfo that fails', { id: { email, groups: [] }, userinfo: null }, {}, /^503.*allow_unverified_email/s],
-    ['userinfo that is not needed', { id: { email, groups: [], email_verified: true }, userinfo: null }, {}, /^user kim/],
+    [
+      'userinfo that is not needed',
+      { id: { email, groups: [], email_verified: true }, userinfo: null },
+      {},
+      /^user kim/,
+    ],
     ['unverified at Entra', { id: { email, xms_edov: '0' } }, {}, /^403.*xms_edov is false/s],
     ['authentik', { id: { email, email_verified: false } }, {}, /^403.*allow_unverified_email/s],
-    ['authentik with the remedy', { id: { email, email_verified: false } }, { allow_unverified_email: true }, /^user kim/],
+    [
+      'authentik with the remedy',
+      { id: { email, email_verified: false } },
+      { allow_unverified_email: true },
+      /^user kim/,
+    ],
     [
       "Keycloak's roles",
       { id: other, access: { realm_access: { roles: ['shop'] } } },
@@ -107,8 +141,13 @@ describe('logins', () => {
   })
 
   it("shows the claims, and explains Entra's group overage", async () => {
-    const { claims, warning } = await (await start({ id: { email, roles: ['a'], _claim_names: { groups: 'src1' } } })).signIn()
-    expect([claims, warning]).toEqual([{ sub: '1', email, roles: '["a"]' }, expect.stringContaining('there are too many')])
+    const { claims, warning } = await (
+      await start({ id: { email, roles: ['a'], _claim_names: { groups: 'src1' } } })
+    ).signIn()
+    expect([claims, warning]).toEqual([
+      { sub: '1', email, roles: '["a"]' },
+      expect.stringContaining('there are too many'),
+    ])
   })
 
   it.each([20, 72, 200])('keeps %i groups with grants within the headers that nginx accepts', async (count) => {
@@ -119,7 +158,9 @@ describe('logins', () => {
   it('sends all requests through proxy_url', async () => {
     const { signIn, provider } = await start({ id: { email } }, (issuer) => ({ proxy_url: issuer }))
     expect((await signIn()).name).toBe(email)
-    expect(provider.requests).toEqual(['/.well-known/openid-configuration', '/token', '/userinfo'].map((path) => provider.issuer + path))
+    expect(provider.requests).toEqual(
+      ['/.well-known/openid-configuration', '/token', '/userinfo'].map((path) => provider.issuer + path),
+    )
   })
 })
 
@@ -127,8 +168,13 @@ describe('bearer JWTs', () => {
   it('accepts only unexpired tokens of the issuer for its audiences', async () => {
     const { provider, bearing } = await start()
     const token = (claims, ...rest) => provider.token({ email, ...claims }, ...rest)
-    expect(await bearing(token({ groups: ['shop'] }))).toMatchObject({ name: email, credential: 'jwt', rights: ['read', 'write'] })
-    for (const access of ['opaque', token({ aud: 'graph' })]) expect((await bearing(access, { 'X-ID-Token': token() })).name).toBe(email)
+    expect(await bearing(token({ groups: ['shop'] }))).toMatchObject({
+      name: email,
+      credential: 'jwt',
+      rights: ['read', 'write'],
+    })
+    for (const access of ['opaque', token({ aud: 'graph' })])
+      expect((await bearing(access, { 'X-ID-Token': token() })).name).toBe(email)
     for (const [wrong, why] of [
       [token({ exp: Date.now() / 1000 - 90 }), 'it has expired'],
       [token({ exp: undefined }), '"exp"'],
@@ -144,9 +190,21 @@ describe('bearer JWTs', () => {
   })
 
   it('reads service accounts of Kubernetes, under names of their own', async () => {
-    const cluster = { audiences: ['promhive'], user_claim: 'sub', groups_claim: 'kubernetes.io.namespace', prefix: 'k8s:' }
-    const { provider, bearing } = await start({}, undefined, [{}, { ...cluster, authorization: { credentials_file: 'secret' } }])
-    const token = provider.token({ aud: ['promhive'], sub: 'system:serviceaccount:shop:agent', 'kubernetes.io': { namespace: 'shop' } })
+    const cluster = {
+      audiences: ['promhive'],
+      user_claim: 'sub',
+      groups_claim: 'kubernetes.io.namespace',
+      prefix: 'k8s:',
+    }
+    const { provider, bearing } = await start({}, undefined, [
+      {},
+      { ...cluster, authorization: { credentials_file: 'secret' } },
+    ])
+    const token = provider.token({
+      aud: ['promhive'],
+      sub: 'system:serviceaccount:shop:agent',
+      'kubernetes.io': { namespace: 'shop' },
+    })
     expect(matched(await bearing(token))).toBe('user k8s:system:serviceaccount:shop:agent,group k8s:shop')
   })
 
@@ -163,7 +221,11 @@ describe('bearer JWTs', () => {
     expect([await status(second, 9_999), await status(second, 1)]).toEqual(['503', 'user'])
     provider.isDown = true
     access.reload()
-    expect([await status(first, 600_000), await status(newKey('third')), await status(first)]).toEqual(['user', '503', 'user'])
+    expect([await status(first, 600_000), await status(newKey('third')), await status(first)]).toEqual([
+      'user',
+      '503',
+      'user',
+    ])
     Object.assign(provider, { isDown: false, keys: [second] })
     await until('the withdrawn key is refused', async () => (await status(first, 600_000)) === '401' || null)
   })

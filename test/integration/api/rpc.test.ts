@@ -40,13 +40,21 @@ it.each([
 }) // prettier-ignore
 
 const call = async (path: string, type: string, message: Uint8Array) => {
-  const answer = await fetch(rig.url + path, { method: 'POST', headers: { 'content-type': type, origin: 'https://mine' }, body: message.slice() })
+  const answer = await fetch(rig.url + path, {
+    method: 'POST',
+    headers: { 'content-type': type, origin: 'https://mine' },
+    body: message.slice(),
+  })
   return { answer, bytes: new Uint8Array(await answer.arrayBuffer()) }
-} // prettier-ignore
+}
 
 it('messages may be protobuf', async () => {
   const { answer, bytes } = await call(status, 'application/proto', new Uint8Array(0))
-  expect([answer.status, answer.headers.get('content-type'), answer.headers.get('cache-control')]).toEqual([200, 'application/proto', 'no-store']) // prettier-ignore
+  expect([answer.status, answer.headers.get('content-type'), answer.headers.get('cache-control')]).toEqual([
+    200,
+    'application/proto',
+    'no-store',
+  ])
   const reader = new ProtoReader(bytes)
   expect([reader.tag(), reader.span()]).toEqual([0x0a, bytes.length])
   expect([reader.tag(), reader.span() - reader.at, reader.tag(), reader.text()]).toEqual([0x0a, 3, 0x0a, '1'])
@@ -76,7 +84,11 @@ it('a connection is used again after a message that was not read', async () => {
     })
   const [large, huge] = [200_000, 1_000_000].map((bytes) => Buffer.alloc(bytes))
   for (const frame of [large, huge]) frame.writeUInt32BE(frame.length - 5, 1)
-  expect([await ask(large), await ask(Buffer.alloc(5)), await ask(large)]).toEqual([['8', false], [undefined, true], ['8', true]]) // prettier-ignore
+  expect([await ask(large), await ask(Buffer.alloc(5)), await ask(large)]).toEqual([
+    ['8', false],
+    [undefined, true],
+    ['8', true],
+  ])
   // beyond 256 KiB, the rest is not read and the connection is closed
   expect([(await ask(huge))[0], (await ask(Buffer.alloc(5)))[0]]).toEqual(['8', undefined])
   agent.destroy()
@@ -94,16 +106,26 @@ it('limits on time, bodies and responses apply', async () => {
       if (isComplete) sent.end()
     })
   expect(await post(health, '{', {}, false)).toEqual(said('deadline_exceeded', 'context deadline exceeded'))
-  expect(await post(health, '{', { 'connect-timeout-ms': '1' }, false)).toEqual(said('deadline_exceeded', 'context deadline exceeded'))
-  expect(await post(health, `{${' '.repeat(20)}}`)).toEqual(said('resource_exhausted', 'the body has more than 20 bytes'))
+  expect(await post(health, '{', { 'connect-timeout-ms': '1' }, false)).toEqual(
+    said('deadline_exceeded', 'context deadline exceeded'),
+  )
+  expect(await post(health, `{${' '.repeat(20)}}`)).toEqual(
+    said('resource_exhausted', 'the body has more than 20 bytes'),
+  )
   expect(await post(status, '{}')).toEqual(said('resource_exhausted', 'exceeds sendMaxBytes 50'))
-  expect(String((await limited.ask('GET', '/metrics')).body)).toMatch(/unary_deadline_exceeded_total\{.*"Check"\} [12]$/m)
+  expect(String((await limited.ask('GET', '/metrics')).body)).toMatch(
+    /unary_deadline_exceeded_total\{.*"Check"\} [12]$/m,
+  )
   await limited.close()
 })
 
 it('calls are counted', async () => {
   const metrics = String((await rig.ask('GET', '/metrics')).body)
   const labels = 'service="grpc.health.v1.Health",procedure="Check",outcome="not_found"'
-  expect(metrics).toMatch(new RegExp(`^alertmanager_api_connect_unary_request_duration_seconds_count\\{${labels}\\} [1-9]`, 'm'))
-  expect(metrics).toMatch(/^alertmanager_api_connect_unary_requests_in_flight\{service="status.v3alpha.StatusService",procedure="GetStatus"\} 0$/m) // prettier-ignore
+  expect(metrics).toMatch(
+    new RegExp(`^alertmanager_api_connect_unary_request_duration_seconds_count\\{${labels}\\} [1-9]`, 'm'),
+  )
+  expect(metrics).toMatch(
+    /^alertmanager_api_connect_unary_requests_in_flight\{service="status.v3alpha.StatusService",procedure="GetStatus"\} 0$/m,
+  )
 })

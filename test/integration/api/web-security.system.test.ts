@@ -4,12 +4,30 @@ import { connect as connectHttp2 } from 'node:http2'
 import { request, type RequestOptions } from 'node:https'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { WebFiles, WebOptions, WebTlsOptions } from '../../../src/api/edge/web-options.ts'
-import { clientProblem, secureContext, subjectNames, WebConfigFile, WebGuard } from '../../../src/api/edge/web-security.ts'
+import {
+  clientProblem,
+  secureContext,
+  subjectNames,
+  WebConfigFile,
+  WebGuard,
+} from '../../../src/api/edge/web-security.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { VirtualClock } from '../../support/virtual-clock.ts'
-import { caCertificate, clientCertificate, clientKey, serverCertificate, serverKey } from '../../support/certificates.ts'
-import { intermediateCertificate, lowerCertificate, lowerKey, shortCertificate, shortKey } from '../../support/odd-certificates.ts'
+import {
+  caCertificate,
+  clientCertificate,
+  clientKey,
+  serverCertificate,
+  serverKey,
+} from '../../support/certificates.ts'
+import {
+  intermediateCertificate,
+  lowerCertificate,
+  lowerKey,
+  shortCertificate,
+  shortKey,
+} from '../../support/odd-certificates.ts'
 import { startRig, type Rig } from '../../support/fake-api-backend.ts'
 
 /** Signed by itself, made for these tests. Not secrets. */
@@ -118,7 +136,8 @@ describe('users', () => {
   it('let the right ones in, and nobody else', async () => {
     const users = { alice: await hash('secret', 4), carl: (await hash('pässword', 4)).replace(/^\$2b/, '$2y') }
     await withWeb({ ...plainOptions, users }, async ({ url, backend }) => {
-      const status = async (init: RequestInit = {}): Promise<number> => (await fetch(`${url}/api/v1/labels`, init)).status
+      const status = async (init: RequestInit = {}): Promise<number> =>
+        (await fetch(`${url}/api/v1/labels`, init)).status
       expect(await status(basic('alice', 'secret'))).toBe(200)
       expect(await status(basic('carl', 'pässword'))).toBe(200)
       const before = backend.asked.length
@@ -144,7 +163,9 @@ describe('users', () => {
     withWeb({ ...plainOptions, users: { alice: secretHash } }, async ({ url }) => {
       const statuses = (init: RequestInit): Promise<number[]> =>
         Promise.all(
-          ['//metrics', '/%zz', '/nothing'].map(async (path) => (await fetch(url + path, { ...init, redirect: 'manual' })).status),
+          ['//metrics', '/%zz', '/nothing'].map(
+            async (path) => (await fetch(url + path, { ...init, redirect: 'manual' })).status,
+          ),
         )
       expect(await statuses({})).toEqual([401, 401, 401])
       expect(await statuses(basic('alice', 'secret'))).toEqual([307, 400, 404])
@@ -173,16 +194,19 @@ describe('users', () => {
 
   it('change with the file, and a broken file closes the door', async () => {
     const before = { alice: await hash('old', 4) }
-    await withWeb({ ...plainOptions, users: before, headers: { 'X-Frame-Options': 'deny' } }, async ({ url }, files) => {
-      const answer = await fetch(`${url}/-/healthy`, basic('alice', 'old'))
-      expect([answer.status, answer.headers.get('x-frame-options')]).toEqual([200, 'deny'])
-      expect(files.reads).toBe(1)
-      files.change({ ...plainOptions, users: { alice: await hash('new', 4) } })
-      expect((await fetch(`${url}/-/healthy`, basic('alice', 'old'))).status).toBe(401)
-      expect((await fetch(`${url}/-/healthy`, basic('alice', 'new'))).status).toBe(200)
-      files.change(null)
-      expect((await fetch(`${url}/-/healthy`, basic('alice', 'new'))).status).toBe(500)
-    })
+    await withWeb(
+      { ...plainOptions, users: before, headers: { 'X-Frame-Options': 'deny' } },
+      async ({ url }, files) => {
+        const answer = await fetch(`${url}/-/healthy`, basic('alice', 'old'))
+        expect([answer.status, answer.headers.get('x-frame-options')]).toEqual([200, 'deny'])
+        expect(files.reads).toBe(1)
+        files.change({ ...plainOptions, users: { alice: await hash('new', 4) } })
+        expect((await fetch(`${url}/-/healthy`, basic('alice', 'old'))).status).toBe(401)
+        expect((await fetch(`${url}/-/healthy`, basic('alice', 'new'))).status).toBe(200)
+        files.change(null)
+        expect((await fetch(`${url}/-/healthy`, basic('alice', 'new'))).status).toBe(500)
+      },
+    )
   })
 
   it('a rate limit holds for all of them together', () =>
@@ -221,7 +245,12 @@ describe('TLS', () => {
       const authorization = basic('alice', 'secret').headers['Authorization']!
       expect(await ask({ ':path': '/-/healthy' })).toEqual([401, 'Unauthorized\n'])
       expect(await ask({ ':path': '/-/healthy', authorization })).toEqual([200, 'Prometheus Server is Healthy.\n'])
-      const form = { ':method': 'POST', ':path': '/api/v1/query', authorization, 'content-type': 'application/x-www-form-urlencoded' }
+      const form = {
+        ':method': 'POST',
+        ':path': '/api/v1/query',
+        authorization,
+        'content-type': 'application/x-www-form-urlencoded',
+      }
       expect((await ask(form, 'query=up'))[1]).toBe('{"status":"success","data":{"resultType":"vector","result":[]}}')
       expect(rig.backend.asked.at(-1)!.with).toMatchObject({ query: 'up' })
       session.close()
@@ -253,7 +282,12 @@ describe('TLS', () => {
           {
             ...plainOptions,
             http2,
-            tls: { ...tlsOptions, clientAuth, clientAllowedSans, clientCaFile: clientAuth === 'NoClientCert' ? '' : '/ca.pem' },
+            tls: {
+              ...tlsOptions,
+              clientAuth,
+              clientAllowedSans,
+              clientCaFile: clientAuth === 'NoClientCert' ? '' : '/ca.pem',
+            },
           },
           async (rig) => {
             expect((await secure(rig)) === '200').toBe(none)
@@ -279,7 +313,9 @@ describe('TLS', () => {
     ['clients of an intermediate authority', { ...onlyAuthority, clientCa: intermediateCertificate }, lower],
     ['one client by its own certificate', { ...onlyAuthority, clientCa: lowerCertificate }, lower],
   ])('as Go does, takes %s', (_, tls, client) =>
-    withWeb({ ...plainOptions, tls: { ...tlsOptions, ...tls } }, async (rig) => expect(await secure(rig, client)).toBe('200')),
+    withWeb({ ...plainOptions, tls: { ...tlsOptions, ...tls } }, async (rig) =>
+      expect(await secure(rig, client)).toBe('200'),
+    ),
   )
 
   it.each([false, true])('tells who speaks plain HTTP what is wrong, http2 %s', (http2) =>
@@ -307,7 +343,9 @@ describe('TLS', () => {
 
   it('refuses to start with what it cannot use', async () => {
     const start = (tls: Partial<WebTlsOptions>): Promise<unknown> =>
-      startRig({ webConfig: { path: '/web.yml', files: new MemoryFiles({ ...plainOptions, tls: { ...tlsOptions, ...tls } }) } })
+      startRig({
+        webConfig: { path: '/web.yml', files: new MemoryFiles({ ...plainOptions, tls: { ...tlsOptions, ...tls } }) },
+      })
     await expect(start({ cipherSuites: ['TLS_NOPE'] })).rejects.toThrow('unknown cipher: TLS_NOPE')
     await expect(start({ curvePreferences: ['CurveX'] })).rejects.toThrow('unknown curve: CurveX')
     await expect(start({ certFile: '', cert: 'nonsense' })).rejects.toThrow()
@@ -334,9 +372,11 @@ it('options become those of Node', () => {
 })
 
 it('subject names', () => {
-  expect(subjectNames('DNS:a.example, IP Address:10.0.0.1, URI:spiffe://x/y, email:a@b, othername:<unsupported>, DNS:"odd, name"')).toEqual(
-    ['a.example', '10.0.0.1', 'spiffe://x/y', 'a@b', 'odd, name'],
-  )
+  expect(
+    subjectNames(
+      'DNS:a.example, IP Address:10.0.0.1, URI:spiffe://x/y, email:a@b, othername:<unsupported>, DNS:"odd, name"',
+    ),
+  ).toEqual(['a.example', '10.0.0.1', 'spiffe://x/y', 'a@b', 'odd, name'])
   expect(subjectNames('')).toEqual([])
 })
 
@@ -358,7 +398,7 @@ it.each([
   ['2001:db8::2', false],
 ])('compares the allowed name %s with the IPv6 address of a certificate', (allowed, isAllowed) => {
   const socket = { authorized: true, getPeerCertificate: () => ({ subjectaltname: 'IP Address:2001:DB8:0:0:0:0:0:1' }) }
-  expect(clientProblem({ ...tlsOptions, clientAuth: 'RequireAnyClientCert', clientAllowedSans: [allowed] }, socket) === null).toBe(
-    isAllowed,
-  )
+  expect(
+    clientProblem({ ...tlsOptions, clientAuth: 'RequireAnyClientCert', clientAllowedSans: [allowed] }, socket) === null,
+  ).toBe(isAllowed)
 })

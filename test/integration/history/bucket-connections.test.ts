@@ -21,7 +21,10 @@ async function bucketOn(server, settings) {
   })
   return {
     sockets,
-    bucket: bucketOf(yaml, testPorts(nodeClock(), simulatedDisk(seededRng(1)), nodeHttp({ environment: {}, userAgent: 'test' }))),
+    bucket: bucketOf(
+      yaml,
+      testPorts(nodeClock(), simulatedDisk(seededRng(1)), nodeHttp({ environment: {}, userAgent: 'test' })),
+    ),
   }
 }
 

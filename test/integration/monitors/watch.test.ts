@@ -24,7 +24,11 @@ afterEach(() => {
 })
 process.on('exit', () => rmSync(directory, { recursive: true }))
 
-const monitor = (name: string, endpoint: object, more: { labels?: Record<string, string>; namespace?: string } = {}): KubernetesObject => ({
+const monitor = (
+  name: string,
+  endpoint: object,
+  more: { labels?: Record<string, string>; namespace?: string } = {},
+): KubernetesObject => ({
   metadata: { name, namespace: more.namespace ?? 'shop', labels: more.labels },
   spec: { selector: { matchLabels: { app: name } }, endpoints: [endpoint] },
 })
@@ -36,7 +40,10 @@ const rule = (name: string, expr: string): KubernetesObject => ({
 /** A clock on which every conversion uses up its slice, and other work takes 50 ms between two slices. */
 function busy(clock) {
   let spentMs = 0
-  const own = { monotonicMs: () => clock.monotonicMs() + (spentMs += 10), sleep: (ms, ...rest) => clock.sleep(ms || 50, ...rest) }
+  const own = {
+    monotonicMs: () => clock.monotonicMs() + (spentMs += 10),
+    sleep: (ms, ...rest) => clock.sleep(ms || 50, ...rest),
+  }
   return new Proxy(clock, { get: (_, name) => own[name] ?? clock[name].bind(clock) })
 }
 const fileAccess = { namespaces: [], flag: 'kubernetes.monitors.file-namespaces' }
@@ -76,7 +83,11 @@ async function world(
   await bench.clock.advance(1_000)
   const jobs = () => Object.fromEntries((handed.at(-1)?.jobs ?? []).map(({ options }) => [options.jobName, options]))
   const states = () =>
-    Object.fromEntries(monitors.status().resources.map(({ name, state, reason }) => [name, reason === '' ? state : `${state}: ${reason}`]))
+    Object.fromEntries(
+      monitors
+        .status()
+        .resources.map(({ name, state, reason }) => [name, reason === '' ? state : `${state}: ${reason}`]),
+    )
   return { bench, api, monitors, handed, jobs, states }
 }
 
@@ -105,9 +116,15 @@ it('wrong ones are named in the status and an event, and stop no others', async 
   const { bench, api, states, jobs } = await world((fill) => {
     fill.unknown.add('probes')
     fill.put('servicemonitors', monitor('web', { port: 'metrics' }))
-    fill.put('servicemonitors', monitor('odd', { port: 'metrics', relabelings: [{ sourceLabels: ['a'], regex: '(', targetLabel: 'b' }] }))
+    fill.put(
+      'servicemonitors',
+      monitor('odd', { port: 'metrics', relabelings: [{ sourceLabels: ['a'], regex: '(', targetLabel: 'b' }] }),
+    )
     fill.put('prometheusrules', rule('half', 'sum('))
-    fill.put('scrapeconfigs', { metadata: { name: 'far', namespace: 'shop' }, spec: { kumaSDConfigs: [{ server: '' }] } })
+    fill.put('scrapeconfigs', {
+      metadata: { name: 'far', namespace: 'shop' },
+      spec: { kumaSDConfigs: [{ server: '' }] },
+    })
   })
   expect(Object.keys(jobs())).toEqual(['serviceMonitor/shop/web/0'])
   expect(states()).toMatchObject({
@@ -130,14 +147,24 @@ it('certificates, keys and fields that cannot be are told before anything is scr
     const data = { ca: caCertificate, cert: clientCertificate, key: clientKey, other: serverKey, bad: 'nonsense' }
     const encoded = Object.fromEntries(Object.entries(data).map(([name, text]) => [name, btoa(text)]))
     fill.put('secrets', { metadata: { name: 'tls', namespace: 'shop' }, data: encoded })
-    const tls = (tlsConfig: object) => monitor(Object.keys(tlsConfig).join('-'), { port: 'metrics', scheme: 'https', tlsConfig })
-    fill.put('servicemonitors', tls({ ca: { secret: secret('ca') }, cert: { secret: secret('cert') }, keySecret: secret('key') }))
+    const tls = (tlsConfig: object) =>
+      monitor(Object.keys(tlsConfig).join('-'), { port: 'metrics', scheme: 'https', tlsConfig })
+    fill.put(
+      'servicemonitors',
+      tls({ ca: { secret: secret('ca') }, cert: { secret: secret('cert') }, keySecret: secret('key') }),
+    )
     fill.put('servicemonitors', tls({ cert: { secret: secret('cert') }, keySecret: secret('other') }))
     fill.put('servicemonitors', tls({ ca: { secret: secret('bad') } }))
     fill.put('servicemonitors', monitor('half-login', { port: 'metrics', basicAuth: { username: login } }))
     fill.put('podmonitors', { metadata: { name: 'nothing', namespace: 'shop' }, spec: { podMetricsEndpoints: [null] } })
-    const metricRelabelings = [{ action: 'keep' }, { action: 'replace', targetLabel: 'a-b', sourceLabels: ['x'], modulus: 3, regex: '[' }]
-    fill.put('servicemonitors', monitor('metric', { port: 'metrics', relabelings: [{ targetLabel: 'a' }], metricRelabelings }))
+    const metricRelabelings = [
+      { action: 'keep' },
+      { action: 'replace', targetLabel: 'a-b', sourceLabels: ['x'], modulus: 3, regex: '[' },
+    ]
+    fill.put(
+      'servicemonitors',
+      monitor('metric', { port: 'metrics', relabelings: [{ targetLabel: 'a' }], metricRelabelings }),
+    )
   })
   expect(states()).toEqual({
     'ca-cert-keySecret': 'used',
@@ -151,7 +178,10 @@ it('certificates, keys and fields that cannot be are told before anything is scr
 
 it('each change of a wrong resource gets an event, and its status says what became of it', async () => {
   const odd = (generation: number, regex: string): KubernetesObject => {
-    const { metadata, ...rest } = monitor('odd', { port: 'metrics', relabelings: [{ sourceLabels: ['a'], regex, targetLabel: 'b' }] })
+    const { metadata, ...rest } = monitor('odd', {
+      port: 'metrics',
+      relabelings: [{ sourceLabels: ['a'], regex, targetLabel: 'b' }],
+    })
     return { metadata: { ...metadata, generation } as KubernetesObject['metadata'], ...rest }
   }
   const { bench, api } = await world(
@@ -173,7 +203,11 @@ it('each change of a wrong resource gets an event, and its status says what beca
   }) // prettier-ignore
   await bench.clock.advance(5_000)
   expect(binding('web')).toEqual([written('True', { observedGeneration: 0 })])
-  const rejected = { reason: 'InvalidConfiguration', message: expect.stringContaining('relabelings[0].regex'), observedGeneration: 1 }
+  const rejected = {
+    reason: 'InvalidConfiguration',
+    message: expect.stringContaining('relabelings[0].regex'),
+    observedGeneration: 1,
+  }
   expect(binding('odd')).toEqual([written('False', rejected)])
   expect(api.all('events')).toHaveLength(1)
   api.put('servicemonitors', odd(2, '(')) // changed, and wrong in the same way
@@ -199,7 +233,11 @@ it('Secrets are read where they are named, and followed', async () => {
   expect(await credentials('one')).toBe('one')
   expect(await credentials('two')).toBe('two')
   expect(
-    new Set(api.requests.filter(({ url }) => url.pathname.endsWith('/secrets')).map(({ url }) => url.searchParams.get('fieldSelector'))),
+    new Set(
+      api.requests
+        .filter(({ url }) => url.pathname.endsWith('/secrets'))
+        .map(({ url }) => url.searchParams.get('fieldSelector')),
+    ),
   ).toEqual(new Set(['metadata.name=login']))
 })
 
@@ -225,11 +263,19 @@ it('takes what selectors name, and says why it leaves the others', async () => {
 })
 
 it('a Prometheus resource says which to take and how; without it there are none', async () => {
-  const { bench, api, states, jobs, monitors } = await world((fill) => fill.put('servicemonitors', monitor('web', { port: 'metrics' })), {
-    prometheus: 'monitoring/main',
-  })
+  const { bench, api, states, jobs, monitors } = await world(
+    (fill) => fill.put('servicemonitors', monitor('web', { port: 'metrics' })),
+    {
+      prometheus: 'monitoring/main',
+    },
+  )
   expect(monitors.status().problems).toMatchObject([{ message: 'monitoring/main does not exist: nothing is selected' }])
-  const spec = { serviceMonitorSelector: {}, serviceMonitorNamespaceSelector: {}, scrapeInterval: '20s', enforcedSampleLimit: 9 }
+  const spec = {
+    serviceMonitorSelector: {},
+    serviceMonitorNamespaceSelector: {},
+    scrapeInterval: '20s',
+    enforcedSampleLimit: 9,
+  }
   api.put('prometheuses', { metadata: { name: 'main', namespace: 'monitoring' }, spec })
   await bench.clock.advance(1_000)
   expect(states()).toEqual({ web: 'used' })
@@ -241,16 +287,26 @@ it('a kind that may not be read is told, and the others work', async () => {
     fill.put('servicemonitors', monitor('web', { port: 'metrics' }))
     fill.refusals.set('prometheusrules', status(403, 'prometheusrules is forbidden'))
   })
-  const { jobs, monitors, api, bench: { clock } } = await bench // prettier-ignore
+  const {
+    jobs,
+    monitors,
+    api,
+    bench: { clock },
+  } = await bench
   expect(Object.keys(jobs())).toHaveLength(1)
-  expect(monitors.status().problems).toMatchObject([{ kind: 'PrometheusRule', message: expect.stringContaining('is forbidden') }])
+  expect(monitors.status().problems).toMatchObject([
+    { kind: 'PrometheusRule', message: expect.stringContaining('is forbidden') },
+  ])
   api.refusals.clear()
   await clock.advance(10_000)
   expect(monitors.status().problems).toEqual([])
 })
 
 it('provides jobs on a busy machine while resources keep changing', async () => {
-  const pods = (i, interval) => ({ metadata: { name: `m${i}`, namespace: 'shop' }, spec: { podMetricsEndpoints: [{ interval }] } })
+  const pods = (i, interval) => ({
+    metadata: { name: `m${i}`, namespace: 'shop' },
+    spec: { podMetricsEndpoints: [{ interval }] },
+  })
   const fill = (api) => Array.from({ length: 40 }, (_, i) => api.put('podmonitors', pods(i, '1m')))
   const { bench, api, jobs } = await world(fill, {}, { isBusy: true })
   for (let i = 0; i < 100; i++) {
@@ -262,14 +318,17 @@ it('provides jobs on a busy machine while resources keep changing', async () => 
 
 it('does not convert a resource again for its own status write, and restores a status that was removed', async () => {
   let conversions = 0
-  const { bench, api, monitors } = await world((fill) => fill.put('servicemonitors', monitor('web', { port: 'metrics' })), {
-    selector: {
-      get matchLabels() {
-        conversions++
-        return {}
+  const { bench, api, monitors } = await world(
+    (fill) => fill.put('servicemonitors', monitor('web', { port: 'metrics' })),
+    {
+      selector: {
+        get matchLabels() {
+          conversions++
+          return {}
+        },
       },
     },
-  })
+  )
   const before = conversions
   await bench.clock.advance(10_000)
   expect(api.all('servicemonitors')[0].status.bindings).toHaveLength(1)
@@ -288,22 +347,32 @@ const namingFiles = [
   ['scrapeconfigs', { dockerSDConfigs: [{ host: 'unix:///a.sock' }] }, 'dockerSDConfigs[0].host'],
 ] // prettier-ignore
 it.each(namingFiles)('only listed namespaces may name files: %s %j', async (kind, spec, field) => {
-  const fill = (api) => ['shop', 'monitoring'].map((name) => api.put(kind, { metadata: { name, namespace: name }, spec }))
+  const fill = (api) =>
+    ['shop', 'monitoring'].map((name) => api.put(kind, { metadata: { name, namespace: name }, spec }))
   const restricted = await world(fill, { fileAccess: { ...fileAccess, namespaces: ['monitoring'] } })
   const refusal = expect.stringContaining(`rejected: ${field}: resources in namespace shop may not name files`)
   expect(restricted.states()).toEqual({ monitoring: 'used', shop: refusal })
   expect(Object.keys(restricted.jobs()).filter((name) => name.includes('shop'))).toEqual([])
-  for (const [namespaces, warnings] of [[[], 2], [['*'], 0]]) {
+  for (const [namespaces, warnings] of [
+    [[], 2],
+    [['*'], 0],
+  ]) {
     const { states, bench } = await world(fill, { fileAccess: { ...fileAccess, namespaces } })
     expect(states()).toEqual({ monitoring: 'used', shop: 'used' })
     expect(bench.logged.filter(({ message }) => message === 'A resource names files')).toHaveLength(warnings)
-  } // prettier-ignore
+  }
 })
 
 it('labels, parameters and empty fields are not files', async () => {
-  const spec = { params: { file: ['a'] }, staticConfigs: [{ targets: ['a:1'], labels: { log_file: '/a' } }], tlsConfig: { caFile: '' } }
+  const spec = {
+    params: { file: ['a'] },
+    staticConfigs: [{ targets: ['a:1'], labels: { log_file: '/a' } }],
+    tlsConfig: { caFile: '' },
+  }
   const fill = (api) => api.put('scrapeconfigs', { metadata: { name: 'web', namespace: 'shop' }, spec })
-  expect((await world(fill, { fileAccess: { ...fileAccess, namespaces: ['monitoring'] } })).states()).toEqual({ web: 'used' })
+  expect((await world(fill, { fileAccess: { ...fileAccess, namespaces: ['monitoring'] } })).states()).toEqual({
+    web: 'used',
+  })
 })
 
 it.each(['a in (b', 'a==b=c', 'a b', ',', 'a,'])('"%s" is no selector', (text) =>

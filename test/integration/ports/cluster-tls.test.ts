@@ -5,7 +5,13 @@ import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
 import { nodeSockets } from '../../../src/ports/node/sockets.ts'
 import { readClusterTls } from '../../../src/server/alertmanager/cluster-tls.ts'
-import { caCertificate, clientCertificate, clientKey, serverCertificate, serverKey } from '../../support/certificates.ts'
+import {
+  caCertificate,
+  clientCertificate,
+  clientKey,
+  serverCertificate,
+  serverKey,
+} from '../../support/certificates.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'promhive-peers-'))
 afterAll(() => rmSync(directory, { recursive: true }))
@@ -22,17 +28,28 @@ for (const [name, text] of Object.entries({
 it.each([
   ['client_auth_type: RequireAnyClientCert', true, true],
   ['client_auth_type: RequireAnyClientCert', false, false],
-  ['client_auth_type: RequireAndVerifyClientCert, client_ca_file: ca, client_allowed_sans: [promhive.test]', true, true],
+  [
+    'client_auth_type: RequireAndVerifyClientCert, client_ca_file: ca, client_allowed_sans: [promhive.test]',
+    true,
+    true,
+  ],
   ['client_auth_type: RequireAndVerifyClientCert, client_ca_file: ca, client_allowed_sans: [other.test]', true, false],
   ['client_auth_type: VerifyClientCertIfGiven, client_ca_file: ca', false, true],
 ])('%s, a certificate is shown: %s, it is a peer: %s', async (asked, shows, expected) => {
   const path = join(directory, 'tls.yml')
   const own = shows ? ', cert_file: cert, key_file: key' : ''
-  writeFileSync(path, `tls_server_config: { cert_file: server, key_file: serverKey, ${asked} }\ntls_client_config: { ca_file: ca${own} }`)
+  writeFileSync(
+    path,
+    `tls_server_config: { cert_file: server, key_file: serverKey, ${asked} }\ntls_client_config: { ca_file: ca${own} }`,
+  )
   const { server, client } = readClusterTls(path)
   const sockets = nodeSockets()
   let isTaken = false
-  const listener = await sockets.listen({ host: '127.0.0.1', port: 0 }, (stream) => ((isTaken = true), void stream.write(Buffer.from('hello'))), server) // prettier-ignore
+  const listener = await sockets.listen(
+    { host: '127.0.0.1', port: 0 },
+    (stream) => ((isTaken = true), void stream.write(Buffer.from('hello'))),
+    server,
+  )
   const stream = await sockets.connect({ ...listener.address, timeoutMs: 5_000, tls: client })
   const said = await stream.read().then(String, () => null)
   stream.close()

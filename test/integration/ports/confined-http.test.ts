@@ -18,7 +18,9 @@ it('checks requests, redirects, proxies and requests for tokens', async () => {
   const { http } = confinedPorts({ http: nodeHttp({ environment: {}, userAgent: 'test' }) }, new Destinations([good]))
   const post = (url, options) => {
     const client = http.client({ ...defaultHttpClientOptions, ...options })
-    return client.request({ method: 'POST', url, timeoutMs: 30_000, bodyBytesMax: 0 }).finally(() => void client.close())
+    return client
+      .request({ method: 'POST', url, timeoutMs: 30_000, bodyBytesMax: 0 })
+      .finally(() => void client.close())
   }
   const oauth2 = (options) => ({
     oauth2: { clientId: 'a', clientSecret: 'b', clientSecretFile: '', scopes: [], endpointParams: {}, ...options },

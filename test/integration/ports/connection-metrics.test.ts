@@ -18,7 +18,9 @@ it('counts connections by the name of their client, and those that fail by reaso
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const { port } = server.address() as AddressInfo
   const lookup = (host: string) =>
-    Promise.reject(Object.assign(new Error('no such host'), { syscall: 'getaddrinfo', code: 'ENOTFOUND', hostname: host }))
+    Promise.reject(
+      Object.assign(new Error('no such host'), { syscall: 'getaddrinfo', code: 'ENOTFOUND', hostname: host }),
+    )
   const http = nodeHttp({ environment: {}, userAgent: 'test', lookup, countsOf: dialMetrics(registry) })
   const ask = (client: ReturnType<typeof http.client>, url: string) =>
     client.request({ method: 'GET', url, timeoutMs: 10_000, bodyBytesMax: 0 }).catch(() => null)

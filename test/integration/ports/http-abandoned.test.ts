@@ -1,4 +1,5 @@
-// A request that was given up must not arrive later. Only a reset makes the kernel discard the bytes that are still to be sent.
+// A request that was given up must not arrive later. Only a reset makes the kernel discard the bytes that are still to
+// be sent.
 import { once } from 'node:events'
 import * as net from 'node:net'
 import { setImmediate } from 'node:timers/promises'
@@ -10,7 +11,11 @@ import { caCertificate, serverCertificate, serverKey } from '../../support/certi
 
 it.each([
   { scheme: 'http', event: 'connection', open: () => net.createServer() },
-  { scheme: 'https', event: 'secureConnection', open: () => tls.createServer({ cert: serverCertificate, key: serverKey }) },
+  {
+    scheme: 'https',
+    event: 'secureConnection',
+    open: () => tls.createServer({ cert: serverCertificate, key: serverKey }),
+  },
 ])('resets the connection of an abandoned POST by $scheme', async ({ scheme, event, open }) => {
   const server = open().listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())

@@ -118,14 +118,17 @@ describe('names', () => {
     table['A good.lan'] = records('A', '127.0.0.9')
     table['AAAA good.lan'] = records('AAAA', '0:0:0:0:0:0:0:1')
     for (let i = 0; i < 50; i++)
-      for (const type of ['A', 'AAAA']) for (const end of ['', '.lan']) table[`${type} dead${i}${end}`] = { kind: 'silence' }
+      for (const type of ['A', 'AAAA'])
+        for (const end of ['', '.lan']) table[`${type} dead${i}${end}`] = { kind: 'silence' }
     const find = lookup()
     const dead = Promise.allSettled(Array.from({ length: 50 }, (_, i) => find(`dead${i}`)))
     const started = performance.now()
     expect([...(await find('good'))].sort()).toEqual(['127.0.0.9', '::1'])
     expect(performance.now() - started).toBeLessThan(250)
     for (const one of await dead)
-      expect(one).toMatchObject({ reason: { code: 'ETIMEOUT', hostname: expect.stringMatching(/^dead\d+$/) as string } })
+      expect(one).toMatchObject({
+        reason: { code: 'ETIMEOUT', hostname: expect.stringMatching(/^dead\d+$/) as string },
+      })
   })
 
   it('asked for at once are asked once', async () => {
@@ -149,7 +152,9 @@ describe('names', () => {
     ['BOX.', ['127.0.0.3', '::1']],
     ['alias', ['127.0.0.3']],
   ])('of the hosts file: %s', async (name, found) => {
-    expect(await lookup('# comment\r\n127.0.0.3\tbox alias # box2\r\n::1 Box.\nnonsense x\n\n127.0.0.3 box')(name)).toEqual(found)
+    expect(
+      await lookup('# comment\r\n127.0.0.3\tbox alias # box2\r\n::1 Box.\nnonsense x\n\n127.0.0.3 box')(name),
+    ).toEqual(found)
   })
 
   it('that only the system knows', async () => {

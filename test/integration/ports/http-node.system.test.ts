@@ -5,16 +5,39 @@ import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http'
 import { createSecureServer } from 'node:http2'
 import { createServer as createTlsServer } from 'node:https'
-import { connect, createServer as createTcpServer, type AddressInfo, type Server as TcpServer, type Socket } from 'node:net'
+import {
+  connect,
+  createServer as createTcpServer,
+  type AddressInfo,
+  type Server as TcpServer,
+  type Socket,
+} from 'node:net'
 import { networkInterfaces, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { defaultTlsOptions, defaultHttpClientOptions, type HttpClientOptions, type OAuth2Options } from '../../../src/model/http-options.ts'
+import {
+  defaultTlsOptions,
+  defaultHttpClientOptions,
+  type HttpClientOptions,
+  type OAuth2Options,
+} from '../../../src/model/http-options.ts'
 import { nodeHttp } from '../../../src/ports/node/http/http.ts'
 import type { HttpResponse, HttpClient, HttpRequest } from '../../../src/ports/http.ts'
-import { caCertificate, clientCertificate, clientKey, serverCertificate, serverKey } from '../../support/certificates.ts'
+import {
+  caCertificate,
+  clientCertificate,
+  clientKey,
+  serverCertificate,
+  serverKey,
+} from '../../support/certificates.ts'
 import { oldTlsServer } from '../../support/net/old-tls.ts'
-import { intermediateCertificate, lowerCertificate, lowerKey, shortCertificate, shortKey } from '../../support/odd-certificates.ts'
+import {
+  intermediateCertificate,
+  lowerCertificate,
+  lowerKey,
+  shortCertificate,
+  shortKey,
+} from '../../support/odd-certificates.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'promhive-http-'))
 const ends: (() => void)[] = [() => rmSync(directory, { recursive: true })]
@@ -49,14 +72,24 @@ describe('TLS', () => {
           getPeerCertificate(): { subject?: { CN: string } }
           servername: string
         }
-        response.end(`${socket.getProtocol()} ${socket.getPeerCertificate().subject?.CN ?? 'nobody'} ${socket.servername}`)
+        response.end(
+          `${socket.getProtocol()} ${socket.getPeerCertificate().subject?.CN ?? 'nobody'} ${socket.servername}`,
+        )
       }),
     )
 
   it.each([
     ['an unknown authority', {}, /tls: failed to verify certificate: x509: certificate signed by unknown authority$/],
-    ['a certificate that is not the known one', { knownCertificate: '00:11' }, /the certificate is not the one that was expected/],
-    ['another name', { ca: caCertificate, serverName: 'other.test' }, /tls: failed to verify certificate: x509: .*other\.test/],
+    [
+      'a certificate that is not the known one',
+      { knownCertificate: '00:11' },
+      /the certificate is not the one that was expected/,
+    ],
+    [
+      'another name',
+      { ca: caCertificate, serverName: 'other.test' },
+      /tls: failed to verify certificate: x509: .*other\.test/,
+    ],
     ['too old a version', { ca: caCertificate, maxVersion: 'TLS12' }, /tls/],
     ['a CA that is none', { ca: 'nonsense' }, /unable to use specified CA cert inline/],
     ['an empty CA file', { caFile: '/dev/null' }, /unable to use specified CA cert file/],
@@ -72,7 +105,9 @@ describe('TLS', () => {
     ],
   ] as const)('refuses %s', async (what, tls, message) => {
     const port = await server(what === 'too old a version' ? { minVersion: 'TLSv1.3' } : {})
-    await expect(get(client({ tls: { ...defaultTlsOptions, ...tls } }), `https://127.0.0.1:${port}/`)).rejects.toThrow(message)
+    await expect(get(client({ tls: { ...defaultTlsOptions, ...tls } }), `https://127.0.0.1:${port}/`)).rejects.toThrow(
+      message,
+    )
   })
 
   it.each([
@@ -87,7 +122,9 @@ describe('TLS', () => {
     ['no verification', { insecureSkipVerify: true }, /^TLSv1\.3/],
     ['a version', { ca: caCertificate, minVersion: 'TLS12', maxVersion: 'TLS12' }, /^TLSv1\.2/],
   ] as const)('accepts %s', async (_, tls, seen) => {
-    expect(text(await get(client({ tls: { ...defaultTlsOptions, ...tls } }), `https://127.0.0.1:${await server()}/`))).toMatch(seen)
+    expect(
+      text(await get(client({ tls: { ...defaultTlsOptions, ...tls } }), `https://127.0.0.1:${await server()}/`)),
+    ).toMatch(seen)
   })
 
   const lower = { cert: lowerCertificate, key: lowerKey }
@@ -103,7 +140,9 @@ describe('TLS', () => {
     ['the newest version where old ones may be', {}, { ca: caCertificate, minVersion: 'TLS10' }, /^TLSv1\.3/],
   ] as const)('as Go does, accepts %s', async (_, serving, tls, seen) => {
     const port = await server(serving)
-    expect(text(await get(client({ tls: { ...defaultTlsOptions, ...tls } }), `https://127.0.0.1:${port}/`))).toMatch(seen)
+    expect(text(await get(client({ tls: { ...defaultTlsOptions, ...tls } }), `https://127.0.0.1:${port}/`))).toMatch(
+      seen,
+    )
   })
 
   it('shows a client certificate, and another one when the files change', async () => {
@@ -121,9 +160,12 @@ describe('TLS', () => {
   })
 
   it('speaks HTTP/2 where both sides can and it is enabled', async () => {
-    const h2 = createSecureServer({ cert: serverCertificate, key: serverKey, allowHTTP1: true }, (request, response) => {
-      response.end(request.httpVersion)
-    })
+    const h2 = createSecureServer(
+      { cert: serverCertificate, key: serverKey, allowHTTP1: true },
+      (request, response) => {
+        response.end(request.httpVersion)
+      },
+    )
     const port = await listen(h2 as unknown as TcpServer)
     const tls = { ...defaultTlsOptions, ca: caCertificate }
     expect(text(await get(client({ tls, enableHttp2: false }), `https://127.0.0.1:${port}/`))).toBe('1.1')
@@ -143,7 +185,9 @@ describe('proxies', () => {
   async function proxy(answer = 200): Promise<{ port: number; seen: string[] }> {
     const seen: string[] = []
     const server = createServer((request, response) => {
-      seen.push(`${request.method} ${request.url} host=${request.headers.host} auth=${request.headers['proxy-authorization']}`)
+      seen.push(
+        `${request.method} ${request.url} host=${request.headers.host} auth=${request.headers['proxy-authorization']}`,
+      )
       response.end('through the proxy')
     })
     server.on('connect', (request: IncomingMessage, socket: Socket) => {
@@ -164,7 +208,10 @@ describe('proxies', () => {
 
   it('asks for plain URLs whole', async () => {
     const { port, seen } = await proxy()
-    const answer = await get(client({ proxyUrl: `http://u:p%40@127.0.0.1:${port}` }), 'http://target.test:9100/metrics?a=b')
+    const answer = await get(
+      client({ proxyUrl: `http://u:p%40@127.0.0.1:${port}` }),
+      'http://target.test:9100/metrics?a=b',
+    )
     expect(text(answer)).toBe('through the proxy')
     expect(seen).toEqual(['GET http://target.test:9100/metrics?a=b host=target.test:9100 auth=Basic dTpwQA=='])
   })
@@ -196,9 +243,13 @@ describe('proxies', () => {
     const { port, seen } = await proxy()
     const direct = await plain((_, response) => response.end('direct'))
     const url = `http://127.0.0.1:${direct}/`
-    expect(text(await get(client({ proxyUrl: `http://127.0.0.1:${port}`, noProxy: '10.0.0.0/8,example.com' }), url))).toBe('direct')
+    expect(
+      text(await get(client({ proxyUrl: `http://127.0.0.1:${port}`, noProxy: '10.0.0.0/8,example.com' }), url)),
+    ).toBe('direct')
     const environment = { http_proxy: `127.0.0.1:${port}`, NO_PROXY: 'skipped.test' }
-    expect(text(await get(client({ proxyFromEnvironment: true }, environment), 'http://elsewhere.test/'))).toBe('through the proxy')
+    expect(text(await get(client({ proxyFromEnvironment: true }, environment), 'http://elsewhere.test/'))).toBe(
+      'through the proxy',
+    )
     expect(text(await get(client({ proxyFromEnvironment: true }, environment), url))).toBe('direct')
     expect(seen.length).toBe(1)
   })
@@ -228,14 +279,18 @@ describe('proxies', () => {
       })
     })
     const port = await listen(server)
-    expect(text(await get(client({ proxyUrl: `socks5://me:pw@127.0.0.1:${port}` }), `http://target.test:${target}/`))).toBe('by socks')
+    expect(
+      text(await get(client({ proxyUrl: `socks5://me:pw@127.0.0.1:${port}` }), `http://target.test:${target}/`)),
+    ).toBe('by socks')
     expect(seen).toEqual(['me:pw', 'target.test'])
   })
 })
 
 describe('credentials', () => {
   it('reads files when they are used', async () => {
-    const port = await plain((request, response) => response.end(`${request.headers.authorization} ${request.headers['x-key']}`))
+    const port = await plain((request, response) =>
+      response.end(`${request.headers.authorization} ${request.headers['x-key']}`),
+    )
     const password = join(directory, 'password')
     const key = join(directory, 'key')
     const own = client({
@@ -263,13 +318,26 @@ describe('credentials', () => {
       return join(directory, name)
     }
     const url = `http://127.0.0.1:${port}/`
-    await get(client({ basicAuth: { username: 'u', usernameFile: '', password: '', passwordFile: file('latin1', 'geh\xfcim\n') } }), url)
+    await get(
+      client({
+        basicAuth: { username: 'u', usernameFile: '', password: '', passwordFile: file('latin1', 'geh\xfcim\n') },
+      }),
+      url,
+    )
     // ends in a byte that is white space in Latin-1
     const token = Buffer.from('voilà').toString('latin1')
-    await get(client({ authorization: { type: 'Bearer', credentials: '', credentialsFile: file('utf8', `\t${token} \n`) } }), url)
+    await get(
+      client({ authorization: { type: 'Bearer', credentials: '', credentialsFile: file('utf8', `\t${token} \n`) } }),
+      url,
+    )
     const wide = `\xff\xfe${Buffer.from('pä\r\n', 'utf16le').toString('latin1')}`
     for (const bytes of [wide, '\xef\xbb\xbfp\xc3\xa4'])
-      await get(client({ authorization: { type: 'Bearer', credentials: '', credentialsFile: file(`marked${bytes.length}`, bytes) } }), url)
+      await get(
+        client({
+          authorization: { type: 'Bearer', credentials: '', credentialsFile: file(`marked${bytes.length}`, bytes) },
+        }),
+        url,
+      )
     await get(client(), `http://u:%e4@127.0.0.1:${port}/`)
     expect(seen).toEqual([
       `Basic ${Buffer.from('u:geh\xfcim', 'latin1').toString('base64')}`,
@@ -286,7 +354,10 @@ describe('credentials', () => {
   } // prettier-ignore
   /** A token server and a target that shows what it got. */
   async function world(
-    issue: (form: URLSearchParams, authorization: string | undefined) => { status?: number; body: string; type?: string },
+    issue: (
+      form: URLSearchParams,
+      authorization: string | undefined,
+    ) => { status?: number; body: string; type?: string },
   ) {
     const forms: URLSearchParams[] = []
     const tokens = await plain((request, response) => {
@@ -307,7 +378,13 @@ describe('credentials', () => {
     let issued = 0
     const { forms, tokenUrl, url } = await world((_, authorization) =>
       authorization === `Basic ${btoa('id:s%2F1')}`
-        ? { body: JSON.stringify({ access_token: `t${++issued}`, token_type: 'bearer', expires_in: issued === 1 ? 3600 : 5 }) }
+        ? {
+            body: JSON.stringify({
+              access_token: `t${++issued}`,
+              token_type: 'bearer',
+              expires_in: issued === 1 ? 3600 : 5,
+            }),
+          }
         : { status: 401, body: 'no' },
     )
     const own = client({ oauth2: { ...oauth, tokenUrl } })
@@ -359,9 +436,14 @@ describe('credentials', () => {
     const read = (part: string): unknown => JSON.parse(Buffer.from(part, 'base64url').toString())
     expect(read(header!)).toEqual({ alg: 'RS384', typ: 'JWT', kid: 'kid' })
     expect(read(claims!)).toMatchObject({ iss: 'id', sub: 'id', aud: tokenUrl, scope: 'a b', extra: 1 })
-    expect(verify('RSA-SHA384', Buffer.from(`${header}.${claims}`), createPublicKey(publicKey), Buffer.from(signature!, 'base64url'))).toBe(
-      true,
-    )
+    expect(
+      verify(
+        'RSA-SHA384',
+        Buffer.from(`${header}.${claims}`),
+        createPublicKey(publicKey),
+        Buffer.from(signature!, 'base64url'),
+      ),
+    ).toBe(true)
   })
 })
 
@@ -411,7 +493,9 @@ describe('connections', () => {
     ['no HTTP', 'SSH-2.0-OpenSSH\r\n', /malformed HTTP response "SSH-2\.0-OpenSSH"$/],
     ['a body without length', 'HTTP/1.0 200 OK\r\n\r\nuntil the end', null],
   ])('answer with %s', async (_, answer, message) => {
-    const port = await listen(createTcpServer((socket) => void socket.on('error', () => {}).on('data', () => socket.end(answer))))
+    const port = await listen(
+      createTcpServer((socket) => void socket.on('error', () => {}).on('data', () => socket.end(answer))),
+    )
     const asked = get(client(), `http://127.0.0.1:${port}/`)
     if (message === null) expect(text(await asked)).toBe('until the end')
     else await expect(asked).rejects.toThrow(message)
@@ -432,7 +516,9 @@ describe('connections', () => {
     const asking = client()
     const startMs = performance.now()
     const over = async (timeoutMs: number): Promise<number> => {
-      await expect(get(asking, `http://127.0.0.1:${port}/slow`, { timeoutMs })).rejects.toMatchObject({ code: 'QUERY_TIMEOUT' })
+      await expect(get(asking, `http://127.0.0.1:${port}/slow`, { timeoutMs })).rejects.toMatchObject({
+        code: 'QUERY_TIMEOUT',
+      })
       return performance.now() - startMs
     }
     const times = [900, 600, 750, 601].map((timeoutMs) => over(timeoutMs))
@@ -462,7 +548,9 @@ describe('connections', () => {
   })
 
   it('to names that do not exist', async () => {
-    await expect(get(client(), 'http://no-such-host.invalid/')).rejects.toThrow(/dial tcp: lookup no-such-host\.invalid: /)
+    await expect(get(client(), 'http://no-such-host.invalid/')).rejects.toThrow(
+      /dial tcp: lookup no-such-host\.invalid: /,
+    )
   })
 
   it('to a name, by whichever address answers', async () => {
@@ -470,7 +558,9 @@ describe('connections', () => {
     const own = client()
     const answers = await Promise.all(Array.from({ length: 6 }, () => get(own, `http://localhost:${port}/`)))
     expect(answers.map(text)).toEqual(Array.from({ length: 6 }, () => 'here'))
-    const failed = await Promise.allSettled(Array.from({ length: 8 }, (_, i) => get(own, `http://no-such-${i % 3}.invalid/`)))
+    const failed = await Promise.allSettled(
+      Array.from({ length: 8 }, (_, i) => get(own, `http://no-such-${i % 3}.invalid/`)),
+    )
     expect(failed.every((f) => f.status === 'rejected')).toBe(true)
   })
 
@@ -478,7 +568,9 @@ describe('connections', () => {
     const { gzipSync } = await import('node:zlib')
     const bomb = gzipSync(Buffer.alloc(64 << 20))
     const port = await plain((_, response) => response.writeHead(200, { 'content-encoding': 'gzip' }).end(bomb))
-    await expect(get(client(), `http://127.0.0.1:${port}/`, { bodyBytesMax: 1 << 20 })).rejects.toMatchObject({ code: 'TOO_LARGE' })
+    await expect(get(client(), `http://127.0.0.1:${port}/`, { bodyBytesMax: 1 << 20 })).rejects.toMatchObject({
+      code: 'TOO_LARGE',
+    })
   })
 })
 
@@ -533,19 +625,22 @@ describe('hosts are those that are written', () => {
     expect(asked).toEqual(['http://010.0.0.1:9100/m', '010.0.0.1:9100', 'node.1:443'])
   })
 
-  it.skipIf(networkInterfaces()['lo']?.some(({ address }) => address === '::1') !== true)('with the zone of an IPv6 address', async () => {
-    const hosts: (string | undefined)[] = []
-    const server = createServer((request, response) => {
-      hosts.push(request.headers.host)
-      response.end()
-    })
-    await new Promise<void>((resolve) => server.listen(0, '::1', resolve))
-    ends.push(() => server.close())
-    const { port } = server.address() as AddressInfo
-    const http = client()
-    await get(http, `http://[::1%lo]:${port}/`)
-    await get(http, `http://[::1%25lo]:${port}/`, { method: 'POST', body: new Uint8Array(1) })
-    expect(hosts).toEqual([`[::1]:${port}`, `[::1]:${port}`])
-    await http.close()
-  })
+  it.skipIf(networkInterfaces()['lo']?.some(({ address }) => address === '::1') !== true)(
+    'with the zone of an IPv6 address',
+    async () => {
+      const hosts: (string | undefined)[] = []
+      const server = createServer((request, response) => {
+        hosts.push(request.headers.host)
+        response.end()
+      })
+      await new Promise<void>((resolve) => server.listen(0, '::1', resolve))
+      ends.push(() => server.close())
+      const { port } = server.address() as AddressInfo
+      const http = client()
+      await get(http, `http://[::1%lo]:${port}/`)
+      await get(http, `http://[::1%25lo]:${port}/`, { method: 'POST', body: new Uint8Array(1) })
+      expect(hosts).toEqual([`[::1]:${port}`, `[::1]:${port}`])
+      await http.close()
+    },
+  )
 })

@@ -67,7 +67,11 @@ describe('answers', () => {
     ['a blank before a colon', ok + 'Set-Cookie : a=b\r\nContent-Length: 2\r\n\r\nhi', 'hi'],
     ['blanks in a name', ok + 'a b c: x\r\nContent-Length: 2\r\n\r\nhi', 'hi'],
     ['a length with a blank before its colon, which is none', ok + 'Content-Length : 1\r\n\r\nhi', 'hi'],
-    ['headers of a megabyte', ok + 'X: ' + 'x'.repeat(1 << 20) + '\r\n' + 'Y: y\r\n'.repeat(5000) + 'Content-Length: 2\r\n\r\nhi', 'hi'],
+    [
+      'headers of a megabyte',
+      ok + 'X: ' + 'x'.repeat(1 << 20) + '\r\n' + 'Y: y\r\n'.repeat(5000) + 'Content-Length: 2\r\n\r\nhi',
+      'hi',
+    ],
     ['a type twice', ok + 'Content-Type: a\r\nContent-Type: b\r\nContent-Length: 2\r\n\r\nhi', 'hi'],
     ['gzip said twice', gzipTwice, 'hi'],
     ['an encoding that is folded', ok + 'Transfer-Encoding:\r\n chunked\r\n\r\n2\r\nhi\r\n0\r\n\r\n', 'hi'],
@@ -78,7 +82,11 @@ describe('answers', () => {
       'hi',
     ],
     ['chunks', chunked + '1\r\nh\r\n1;name="v"\r\ni\r\n0\r\n\r\n', 'hi'],
-    ['chunks with leading zeros, blanks and trailers', chunked + '0002 \r\nhi\r\n0\r\nX-Trailer: 1\r\nY: 2\r\n\r\n', 'hi'],
+    [
+      'chunks with leading zeros, blanks and trailers',
+      chunked + '0002 \r\nhi\r\n0\r\nX-Trailer: 1\r\nY: 2\r\n\r\n',
+      'hi',
+    ],
     ['chunks and a length', ok + 'Content-Length: 9\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n0\r\n\r\n', 'hi'],
     ['chunks in HTTP/1.0, which has none', 'HTTP/1.0 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2', '2'],
     ['a body until the end', ok + '\r\nuntil the end', 'until the end'],
@@ -98,13 +106,21 @@ describe('answers', () => {
     ['a status that is no number', 'HTTP/1.1 abc OK\r\n\r\n', /malformed HTTP response/],
     ['a status that is none', 'HTTP/1.1 099 OK\r\n\r\n', /malformed HTTP response/],
     ['a switch of protocols', 'HTTP/1.1 101 Switching Protocols\r\n\r\n', /unexpected status 101/],
-    ['a header without a colon', ok + 'nonsense\r\n\r\n', new RegExp(transport + 'malformed MIME header line: nonsense$')],
+    [
+      'a header without a colon',
+      ok + 'nonsense\r\n\r\n',
+      new RegExp(transport + 'malformed MIME header line: nonsense$'),
+    ],
     ['a header without a name', ok + ': x\r\n\r\n', /malformed MIME header line: : x$/],
     ['a header that continues nothing', ok + ' x\r\n\r\n', /malformed MIME header line/],
     ['a header with a NUL', ok + 'a: x\0y\r\n\r\n', /malformed MIME header line/],
     ['an endless header', ok + 'X: ' + 'x'.repeat(11 << 20), /server response headers exceeded the limit$/],
     ['too many headers', ok + 'X: 1\r\n'.repeat(10_001) + '\r\n', /server response headers exceeded the limit$/],
-    ['endless interim answers', 'HTTP/1.1 100 Continue\r\n\r\n'.repeat(500_000), /server response headers exceeded the limit$/],
+    [
+      'endless interim answers',
+      'HTTP/1.1 100 Continue\r\n\r\n'.repeat(500_000),
+      /server response headers exceeded the limit$/,
+    ],
     ['a length that is no number', ok + 'Content-Length: 1x\r\n\r\n', /bad Content-Length "1x"$/],
     ['a negative length', ok + 'Content-Length: -1\r\n\r\n', /bad Content-Length "-1"$/],
     ['two lengths', ok + 'Content-Length: 1\r\nContent-Length: 2\r\n\r\n', /multiple Content-Length headers/],
@@ -119,7 +135,11 @@ describe('answers', () => {
       /too many transfer encodings: \["chunked","chunked"\]$/,
     ],
     ['an empty length', ok + 'Content-Length:\r\n\r\n', /bad Content-Length ""$/],
-    ['an unknown encoding', ok + 'Transfer-Encoding: gzip, chunked\r\n\r\n', /unsupported transfer encoding: "gzip, chunked"$/],
+    [
+      'an unknown encoding',
+      ok + 'Transfer-Encoding: gzip, chunked\r\n\r\n',
+      /unsupported transfer encoding: "gzip, chunked"$/,
+    ],
     ['a chunk size that is none', chunked + 'xyz\r\n', new RegExp(transport + 'invalid byte in chunk length$')],
     ['a chunk without a size', chunked + ';a=b\r\n', /empty hex number for chunk length$/],
     ['a chunk size beyond all numbers', chunked + 'f'.repeat(17) + '\r\n', /http chunk length too large$/],
@@ -127,9 +147,17 @@ describe('answers', () => {
     ['a chunk longer than it says', chunked + '2\r\nabc\r\n', /malformed chunked encoding$/],
     ['a chunk line that ends in LF', chunked + '2\nhi\r\n', /chunked line ends with bare LF$/],
     ['an endless chunk line', chunked + '2;' + 'x'.repeat(5000), /header line too long$/],
-    ['chunks that are mostly lines', chunked + `1;${'x'.repeat(4000)}\r\na\r\n`.repeat(10), /chunked encoding contains too much non-data$/],
+    [
+      'chunks that are mostly lines',
+      chunked + `1;${'x'.repeat(4000)}\r\na\r\n`.repeat(10),
+      /chunked encoding contains too much non-data$/,
+    ],
     ['endless trailers', chunked + '0\r\n' + 'X: 1\r\n'.repeat(20_000), /suspiciously long trailer/],
-    ['gzip that is none', ok + 'Content-Encoding: gzip\r\nContent-Length: 4\r\n\r\nnone', /gzip: incorrect header check$/],
+    [
+      'gzip that is none',
+      ok + 'Content-Encoding: gzip\r\nContent-Length: 4\r\n\r\nnone',
+      /gzip: incorrect header check$/,
+    ],
     [
       'gzip cut short',
       ok + 'Content-Encoding: gzip\r\nContent-Length: 10\r\n\r\n\x1f\x8b\x08\0\0\0\0\0\0\x03',
@@ -182,8 +210,16 @@ describe('time', () => {
   }
   const silent: [string, (socket: Socket) => void, RegExp][] = [
     ['never answers', () => {}, /^Get "[^"]+": context deadline exceeded$/],
-    ['drips its headers', drip('HTTP/1.1 200 OK\r\nX: ' + 'x'.repeat(1000)), /^Get "[^"]+": context deadline exceeded$/],
-    ['drips its body', (socket: Socket) => (socket.write('HTTP/1.1 200 OK\r\n\r\n'), drip('x')(socket)), /^context deadline exceeded$/],
+    [
+      'drips its headers',
+      drip('HTTP/1.1 200 OK\r\nX: ' + 'x'.repeat(1000)),
+      /^Get "[^"]+": context deadline exceeded$/,
+    ],
+    [
+      'drips its body',
+      (socket: Socket) => (socket.write('HTTP/1.1 200 OK\r\n\r\n'), drip('x')(socket)),
+      /^context deadline exceeded$/,
+    ],
     [
       'waits in the middle of a chunk',
       (socket: Socket) => void socket.write('HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\na'),
@@ -223,7 +259,11 @@ describe('time', () => {
 describe('connections', () => {
   const answer = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok'
   /** Three requests, one after the other; which connection and request of it each one met. */
-  const three = async (headers: string, spoil: (socket: Socket, request: number) => void = () => {}, pauseMs = 0): Promise<string[]> => {
+  const three = async (
+    headers: string,
+    spoil: (socket: Socket, request: number) => void = () => {},
+    pauseMs = 0,
+  ): Promise<string[]> => {
     const met: string[] = []
     const url = await serve((socket, connection, request) => {
       met.push(`${connection}.${request}`)
@@ -238,7 +278,8 @@ describe('connections', () => {
     return met
   }
   it('are used again', async () => expect(await three('')).toEqual(['0.0', '0.1', '0.2']))
-  it('are not where the server says so', async () => expect(await three('Connection: close\r\n')).toEqual(['0.0', '1.0', '2.0']))
+  it('are not where the server says so', async () =>
+    expect(await three('Connection: close\r\n')).toEqual(['0.0', '1.0', '2.0']))
   it('are not where the server soon ends them', async () =>
     expect(await three('Keep-Alive: timeout=1, max=5\r\n')).toEqual(['0.0', '1.0', '2.0']))
   it('are not where more came than was asked for', async () =>
@@ -249,7 +290,10 @@ describe('connections', () => {
     const met: number[] = []
     for (const headers of ['', 'Connection: Keep-Alive\r\n']) {
       const url = await serve(
-        (socket, connection) => (met.push(connection), socket.write(answer.replace('1.1', '1.0').replace('\r\n', `\r\n${headers}`))),
+        (socket, connection) => (
+          met.push(connection),
+          socket.write(answer.replace('1.1', '1.0').replace('\r\n', `\r\n${headers}`))
+        ),
       )
       const from = client()
       for (let i = 0; i < 2; i++) await get(from, url)
@@ -323,7 +367,8 @@ describe('connections', () => {
   it('many at once', async () => {
     const body = 'metric 1\n'.repeat(3000)
     const url = await serve(
-      (socket, connection) => void socket.write(`HTTP/1.1 200 OK\r\nContent-Length: ${body.length}\r\nX-C: ${connection}\r\n\r\n${body}`),
+      (socket, connection) =>
+        void socket.write(`HTTP/1.1 200 OK\r\nContent-Length: ${body.length}\r\nX-C: ${connection}\r\n\r\n${body}`),
     )
     const from = client()
     const answers = await Promise.all(Array.from({ length: 50 }, () => get(from, url)))
@@ -346,15 +391,25 @@ describe('random answers in random pieces', () => {
       for (let j = rng.chance(0.2) ? 3 : 1; j > 0; j--)
         head += `${name}:${pick(rng, ['', ' ', '  \t'])}${word(rng)}${pick(rng, ['', ' '])}\r\n`
     }
-    const body = Buffer.from(Array.from({ length: Math.floor(rng.next() ** 3 * 5000) }, () => Math.floor(rng.next() * 256)))
+    const body = Buffer.from(
+      Array.from({ length: Math.floor(rng.next() ** 3 * 5000) }, () => Math.floor(rng.next() * 256)),
+    )
     const framing = pick(rng, ['length', 'chunks', 'end'])
     if (framing === 'length')
-      return { bytes: Buffer.concat([Buffer.from(`${head}Content-Length: ${body.length}\r\n\r\n`), body]), ends: rng.chance(0.5) }
-    if (framing === 'end') return { bytes: Buffer.concat([Buffer.from(`${head}Connection: close\r\n\r\n`), body]), ends: true }
+      return {
+        bytes: Buffer.concat([Buffer.from(`${head}Content-Length: ${body.length}\r\n\r\n`), body]),
+        ends: rng.chance(0.5),
+      }
+    if (framing === 'end')
+      return { bytes: Buffer.concat([Buffer.from(`${head}Connection: close\r\n\r\n`), body]), ends: true }
     const parts = [Buffer.from(`${head}Transfer-Encoding: ${pick(rng, ['chunked', 'Chunked'])}\r\n\r\n`)]
     for (let at = 0; at < body.length;) {
       const to = Math.min(body.length, at + 1 + Math.floor(rng.next() * 900))
-      parts.push(Buffer.from(`${(to - at).toString(16)}${pick(rng, ['', ';a', ';a=b'])}\r\n`), body.subarray(at, to), Buffer.from('\r\n'))
+      parts.push(
+        Buffer.from(`${(to - at).toString(16)}${pick(rng, ['', ';a', ';a=b'])}\r\n`),
+        body.subarray(at, to),
+        Buffer.from('\r\n'),
+      )
       at = to
     }
     parts.push(Buffer.from(pick(rng, ['0\r\n\r\n', '0\r\nX-T: 1\r\n\r\n'])))

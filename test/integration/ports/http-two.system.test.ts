@@ -48,7 +48,11 @@ beforeEach(async () => {
     const far = connect(port, '127.0.0.1').setNoDelay()
     near.setNoDelay().pipe(far).pipe(near)
     quiet.push(() => (near.unpipe(far).resume(), far.unpipe(near).resume()))
-    for (const [one, other] of [[near, far], [far, near]] as const) one.on('error', () => {}).on('close', () => other.destroy()) // prettier-ignore
+    for (const [one, other] of [
+      [near, far],
+      [far, near],
+    ] as const)
+      one.on('error', () => {}).on('close', () => other.destroy())
     sockets.add(near)
     near.on('close', () => sockets.delete(near))
   })
@@ -168,7 +172,8 @@ it('a minute of silence is looked into', async () => {
 it('a large upload does not fail other requests on its connection', async () => {
   await get()
   const uploading = Promise.withResolvers<void>()
-  streams = (stream, path) => (path === '/upload' ? uploading.resolve() : (stream.respond({ ':status': 200 }), stream.end('ok')))
+  streams = (stream, path) =>
+    path === '/upload' ? uploading.resolve() : (stream.respond({ ':status': 200 }), stream.end('ok'))
   const cancel = new AbortController()
   const upload = get({ method: 'PUT', url: `${url}upload`, body: new Uint8Array(16 << 20), signal: cancel.signal })
   await uploading.promise

@@ -37,7 +37,10 @@ it.each([
   try {
     expect(await get('/good')).toBe('good '.repeat(1000))
     expect(await get('/frames')).toBe(`${'a'.repeat(200_000)}${'b'.repeat(65_536)}c`)
-    await expect(get('/broken')).rejects.toMatchObject({ code: 'UNAVAILABLE', message: expect.stringContaining(`${encoding}: `) as string })
+    await expect(get('/broken')).rejects.toMatchObject({
+      code: 'UNAVAILABLE',
+      message: expect.stringContaining(`${encoding}: `) as string,
+    })
     await expect(get('/bomb')).rejects.toMatchObject({ code: 'TOO_LARGE' })
     // Decompression ends when the buffer accepts no more, and when the request is over
     const into = new BodyBuffer()
@@ -46,7 +49,9 @@ it.each([
     await expect(get('/bomb', { bodyBytesMax: 0, into })).rejects.toMatchObject({ code: 'TOO_LARGE' })
     expect(into.length).toBeLessThan(3 << 20)
     into.accepts = (bytes) => (bytes >= 2 << 20 && cancel.abort(), true)
-    await expect(get('/bomb', { bodyBytesMax: 0, into, signal: cancel.signal })).rejects.toMatchObject({ code: 'QUERY_CANCELED' })
+    await expect(get('/bomb', { bodyBytesMax: 0, into, signal: cancel.signal })).rejects.toMatchObject({
+      code: 'QUERY_CANCELED',
+    })
     expect(into.length).toBeLessThan(3 << 20)
   } finally {
     await client.close()
@@ -55,7 +60,9 @@ it.each([
 })
 
 it('reads zstd frames with a checksum and without a size, between skippable frames', async () => {
-  const frame = zstdCompressSync('a 1\n', { params: { [constants.ZSTD_c_checksumFlag]: 1, [constants.ZSTD_c_contentSizeFlag]: 0 } })
+  const frame = zstdCompressSync('a 1\n', {
+    params: { [constants.ZSTD_c_checksumFlag]: 1, [constants.ZSTD_c_contentSizeFlag]: 0 },
+  })
   const skippable = Buffer.from('532a4d1802000000abcd', 'hex')
   const body = await decompressZstd(Buffer.concat([skippable, frame, frame, skippable]), 100, { over: null })
   expect(Buffer.from(body).toString()).toBe('a 1\na 1\n')

@@ -6,9 +6,15 @@ import { nodeKafkaProducer } from '../../../src/ports/node/kafka.ts'
 import { freePort } from '../../support/processes.ts'
 
 function producerOf(brokers: string[], timeoutMs?: number) {
-  const producer = nodeKafkaProducer({ brokers, topic: 't', clientId: 'am', acks: 'leader', compression: 'zstd', tls: null }, timeoutMs)
+  const producer = nodeKafkaProducer(
+    { brokers, topic: 't', clientId: 'am', acks: 'leader', compression: 'zstd', tls: null },
+    timeoutMs,
+  )
   onTestFinished(() => producer.close())
-  return { close: () => producer.close(), send: () => producer.send(Uint8Array.of(1), [{ timeMs: 1, value: Uint8Array.of(2) }]) }
+  return {
+    close: () => producer.close(),
+    send: () => producer.send(Uint8Array.of(1), [{ timeMs: 1, value: Uint8Array.of(2) }]),
+  }
 }
 
 async function listen(accept: (socket: Socket) => void): Promise<string> {
@@ -20,7 +26,11 @@ async function listen(accept: (socket: Socket) => void): Promise<string> {
 
 it('a broker that is down, followed by one with an invalid port', { timeout: 30_000 }, async () => {
   const { send } = producerOf([`127.0.0.1:${await freePort()}`, '127.0.0.1:99999'])
-  expect(await send()).toEqual({ kind: 'network', message: expect.stringContaining('ECONNREFUSED'), isPermanent: false })
+  expect(await send()).toEqual({
+    kind: 'network',
+    message: expect.stringContaining('ECONNREFUSED'),
+    isPermanent: false,
+  })
   expect(await producerOf(['127.0.0.1:x']).send()).toMatchObject({ message: 'no broker has a valid port: 127.0.0.1:x' })
 })
 
@@ -38,6 +48,9 @@ it('closing ends a running attempt and its connection', { timeout: 30_000 }, asy
   const sending = send()
   const closed = once(await accepted.promise, 'close')
   close()
-  expect([await sending, await send()]).toMatchObject([{ message: 'the producer is closed' }, { message: 'the producer is closed' }])
+  expect([await sending, await send()]).toMatchObject([
+    { message: 'the producer is closed' },
+    { message: 'the producer is closed' },
+  ])
   await closed
 })

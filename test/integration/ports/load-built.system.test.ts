@@ -55,7 +55,9 @@ it('takes it in a light process, though the program sets flags with its own copy
   const heapFlags = pathToFileURL(join(root, 'src/ports/node/heap-flags.js')).href
   writeFileSync(
     file,
-    built(`exports.answer=async()=>{(await import(${JSON.stringify(`${heapFlags}?copy`)})).setSmallHeapFlags();return 43};`),
+    built(
+      `exports.answer=async()=>{(await import(${JSON.stringify(`${heapFlags}?copy`)})).setSmallHeapFlags();return 43};`,
+    ),
   )
   const light = `(await import(${JSON.stringify(heapFlags)})).setLightFlags()`
   expect(run(undefined, [], light)).toBe('43')
@@ -66,7 +68,12 @@ it('takes it in a light process, though the program sets flags with its own copy
 })
 
 it.each([
-  ['used', 'const{createHash}=require("node:crypto")', 'createHash("md5").update("").digest("hex").slice(0,4)', 'd41d true'],
+  [
+    'used',
+    'const{createHash}=require("node:crypto")',
+    'createHash("md5").update("").digest("hex").slice(0,4)',
+    'd41d true',
+  ],
   ['listed', 'const c={...require("node:crypto")}', 'typeof c.createHash', 'function true'],
   ['not used', 'const c=require("node:crypto")', 'typeof c', 'object false'],
 ])('loads node:crypto only if it is %s', (_, before, value, answer) => {
@@ -83,7 +90,10 @@ it('leaves hundreds of exports in a shape that V8 need not look up for every cal
   const getters = 'for(let i=0;i<300;i++)Object.defineProperty(exports,"e"+i,{enumerable:true,get:()=>i})'
   writeFileSync(join(directory, 'many.cjs'), built(getters))
   const used = 'let sum=0;for(let i=0;i<100;i++)sum+=many.e200'
-  writeFileSync(file, built(`const many=require('./many.cjs');exports.answer=()=>{${used};return sum+' '+%HasFastProperties(many)}`))
+  writeFileSync(
+    file,
+    built(`const many=require('./many.cjs');exports.answer=()=>{${used};return sum+' '+%HasFastProperties(many)}`),
+  )
   expect(run('never', ['--allow-natives-syntax'])).toBe('20000 true')
 })
 
@@ -98,7 +108,8 @@ it('does not take the code of another source, though it is as long', () => {
 it.each(['cut', 'changed'])('does not take code that is %s', (how) => {
   run()
   const kept = readFileSync(code)
-  const damaged = how === 'cut' ? kept.subarray(0, -9) : kept.map((byte, i) => (i === kept.length >> 1 ? byte ^ 4 : byte))
+  const damaged =
+    how === 'cut' ? kept.subarray(0, -9) : kept.map((byte, i) => (i === kept.length >> 1 ? byte ^ 4 : byte))
   writeFileSync(code, damaged)
   expect(run()).toBe('41')
   expect(readFileSync(code)).not.toEqual(damaged)
@@ -114,7 +125,10 @@ it('does not take code of other flags', () => {
 it('loads a file once, its neighbours and what node has; what is not there is an error', () => {
   const loads = ['globalThis.loads=(globalThis.loads??0)+1;', `exports.join=require('node:path').join;`]
   writeFileSync(join(directory, 'y.cjs'), built(loads.join('')))
-  writeFileSync(file, built(`const y=require('./y.cjs');require('./y.cjs');exports.answer=()=>y.join('a',String(globalThis.loads));`))
+  writeFileSync(
+    file,
+    built(`const y=require('./y.cjs');require('./y.cjs');exports.answer=()=>y.join('a',String(globalThis.loads));`),
+  )
   expect(run()).toBe('a/1')
   expect(existsSync(join(directory, 'y.cjs.code'))).toBe(true)
   writeFileSync(file, built(`exports.answer=()=>{try{require('nowhere')}catch(thrown){return thrown.message}};`))

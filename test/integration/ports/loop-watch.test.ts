@@ -33,7 +33,9 @@ it('names what held up the loop, in the log and as metrics', () => {
     { work: 'timer', of: '', duration_ms: 300, cpu_ms: 153 },
   ])
   const values = Object.fromEntries(
-    watch.metrics().map(({ name, samples }) => [name, Object.fromEntries(samples.map(({ labels, value }) => [labels[1], value]))]),
+    watch
+      .metrics()
+      .map(({ name, samples }) => [name, Object.fromEntries(samples.map(({ labels, value }) => [labels[1], value]))]),
   )
   expect(values).toEqual({
     promhive_loop_held_total: { request: 2, timer: 2 },

@@ -69,7 +69,18 @@ const mail: OutgoingMail = {
   text: 'plain\n.\nü',
   html: '<b>rich</b>',
 }
-const trusting = { ca: caCertificate, caFile: '', cert: '', certFile: '', key: '', keyFile: '', serverName: 'localhost', insecureSkipVerify: false, minVersion: '', maxVersion: '' } as const // prettier-ignore
+const trusting = {
+  ca: caCertificate,
+  caFile: '',
+  cert: '',
+  certFile: '',
+  key: '',
+  keyFile: '',
+  serverName: 'localhost',
+  insecureSkipVerify: false,
+  minVersion: '',
+  maxVersion: '',
+} as const
 const login = { user: 'u', identity: '', password: 'pass', secret: '' }
 const to = (port: number, more: Partial<MailServer> = {}): MailServer => ({
   host: '127.0.0.1',
@@ -89,7 +100,11 @@ it('arrives whole, in two forms', async () => {
   const { port, mails } = await serve()
   await expect(send(to(port))).resolves.toEqual({ refused: [], deferred: [] })
   const [got] = mails
-  expect([got!.from, got!.to, got!.secure]).toEqual(['am@promhive.test', ['one@promhive.test', 'two@promhive.test'], false])
+  expect([got!.from, got!.to, got!.secure]).toEqual([
+    'am@promhive.test',
+    ['one@promhive.test', 'two@promhive.test'],
+    false,
+  ])
   const boundary = /boundary="([^"]+)"/.exec(got!.text)![1]!
   const [head = '', ...parts] = got!.text.split(`\r\n--${boundary}`)
   expect(head).toMatch(/^Subject: =\?UTF-8\?/)
@@ -117,27 +132,51 @@ it.each<[string, SMTPServerOptions, Partial<MailServer>, string[]]>([
 ])('%s', async (_, options, more, expected) => {
   const { port, mails, logins } = await serve(options)
   await send(to(port, more))
-  expect([logins, mails[0]!.secure, mails[0]!.login]).toEqual([expected, more.requireTls === true || more.implicitTls === true, expected.length > 0 ? 'u' : '']) // prettier-ignore
+  expect([logins, mails[0]!.secure, mails[0]!.login]).toEqual([
+    expected,
+    more.requireTls === true || more.implicitTls === true,
+    expected.length > 0 ? 'u' : '',
+  ])
 })
 
 it.each<[string, SMTPServerOptions, Partial<MailServer>, Partial<OutgoingMail>, string, RegExp]>([
   ['a wrong password', {}, { login: { ...login, password: 'x' } }, {}, 'UNAVAILABLE', /wrong password/],
-  ['no STARTTLS though it is required', { disabledCommands: ['STARTTLS'] }, { requireTls: true }, {}, 'UNAVAILABLE', /STARTTLS/],
+  [
+    'no STARTTLS though it is required',
+    { disabledCommands: ['STARTTLS'] },
+    { requireTls: true },
+    {},
+    'UNAVAILABLE',
+    /STARTTLS/,
+  ],
   ['PLAIN without TLS', { authMethods: ['PLAIN'] }, { host: 'localhost.', login }, {}, 'UNAVAILABLE', /unencrypted/],
-  ['a certificate nobody signed', {}, { requireTls: true, tls: { ...trusting, ca: '' } }, {}, 'UNAVAILABLE', /certificate/],
+  [
+    'a certificate nobody signed',
+    {},
+    { requireTls: true, tls: { ...trusting, ca: '' } },
+    {},
+    'UNAVAILABLE',
+    /certificate/,
+  ],
   ['a CA that is none', {}, { requireTls: true, tls: { ...trusting, ca: 'x' } }, {}, 'CONFIG_INVALID', /CA cert/],
   ['an address that is none', {}, {}, { to: 'ops' }, 'BAD_REQUEST', /'to' is no address: "ops"/],
   ['two senders', {}, {}, { from: 'a@b, c@d' }, 'BAD_REQUEST', /exactly one 'from' address/],
   ['nobody takes it', {}, {}, { to: 'nobody@x' }, 'UNAVAILABLE', /no such user/],
 ])('%s', async (_, options, more, what, code, message) => {
   const { port, mails } = await serve(options)
-  await expect(send(to(port, more), what)).rejects.toMatchObject({ code, message: expect.stringMatching(message) as string })
+  await expect(send(to(port, more), what)).rejects.toMatchObject({
+    code,
+    message: expect.stringMatching(message) as string,
+  })
   expect(mails).toEqual([])
 })
 
 it('says who was refused when others got it', async () => {
   const { port, mails } = await serve()
-  await expect(send(to(port), { to: 'a@b, nobody@x, later@x' })).resolves.toEqual({ refused: ['nobody@x'], deferred: ['later@x'] })
+  await expect(send(to(port), { to: 'a@b, nobody@x, later@x' })).resolves.toEqual({
+    refused: ['nobody@x'],
+    deferred: ['later@x'],
+  })
   expect(mails[0]!.to).toEqual(['a@b'])
 })
 
@@ -152,7 +191,8 @@ it.each([
   [451, false],
 ])('%d after the data is a refusal of the content: %s', async (responseCode, isContent) => {
   const { port } = await serve({
-    onData: (stream, _, done) => void stream.resume().on('end', () => done(Object.assign(new Error('no'), { responseCode }))),
+    onData: (stream, _, done) =>
+      void stream.resume().on('end', () => done(Object.assign(new Error('no'), { responseCode }))),
   })
   await expect(send(to(port))).rejects.toHaveProperty('detail', { isContent })
 })
@@ -173,7 +213,7 @@ it('a connection that breaks, and one that never answers, are failures; an abort
   const { port } = silent.address() as AddressInfo
   await expect(send(to(port))).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   hangsUp = false
-  await expect(mailWithin(100).send(mail, to(port), new Cancel())).rejects.toMatchObject({ code: 'UNAVAILABLE' }) // prettier-ignore
+  await expect(mailWithin(100).send(mail, to(port), new Cancel())).rejects.toMatchObject({ code: 'UNAVAILABLE' })
   const signal = new Cancel()
   const work = mailWithin(5_000).send(mail, to(port), signal)
   setTimeout(() => signal.cancel(), 50)
@@ -183,7 +223,19 @@ it('a connection that breaks, and one that never answers, are failures; an abort
 it.each([900, 901, 5_000])('keeps lines within the limit of SMTP if a word has %i characters', async (length) => {
   const { port, mails } = await serve()
   const text = `[FIRING:1] ${'https://a/?b='.padEnd(length, 'x')} end`
-  await nodeMail().send({ ...mail, headers: [['Subject', text], ['X-Own', `ü ${text}`]], text, html: text }, to(port), new Cancel()) // prettier-ignore
+  await nodeMail().send(
+    {
+      ...mail,
+      headers: [
+        ['Subject', text],
+        ['X-Own', `ü ${text}`],
+      ],
+      text,
+      html: text,
+    },
+    to(port),
+    new Cancel(),
+  )
   expect(mails[0]!.text.split('\r\n').filter((line) => line.length > 998)).toEqual([])
   const subject = /^Subject: (.*)/m.exec(mails[0]!.text.replaceAll('\r\n ', ' '))![1]!
   const decoded = (word: string): string => decodeURIComponent(word.replaceAll('_', ' ').replaceAll('=', '%'))

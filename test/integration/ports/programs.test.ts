@@ -5,7 +5,11 @@ const run = (script: string, timeoutMs: number) =>
   nodePrograms().run({ command: 'sh', args: ['-c', script], environment: { WORD: 'token' }, timeoutMs })
 
 it('returns the exit code and both outputs', async () => {
-  expect(await run('echo $WORD; echo why >&2; exit 3', 30_000)).toEqual({ exitCode: 3, output: 'token\n', errors: 'why\n' })
+  expect(await run('echo $WORD; echo why >&2; exit 3', 30_000)).toEqual({
+    exitCode: 3,
+    output: 'token\n',
+    errors: 'why\n',
+  })
 })
 
 it.each([

@@ -22,7 +22,10 @@ afterEach(async () => {
   rmSync(directory, { recursive: true })
 })
 
-const records = (...all: Extract<DnsAnswer, { kind: 'records' }>['records']): DnsAnswer => ({ kind: 'records', records: all })
+const records = (...all: Extract<DnsAnswer, { kind: 'records' }>['records']): DnsAnswer => ({
+  kind: 'records',
+  records: all,
+})
 function resolver(conf = '', timeoutMs = 200) {
   const resolvConf = join(directory, 'resolv.conf')
   writeFileSync(resolvConf, conf)
@@ -60,7 +63,12 @@ it.each<[string, DnsAnswer]>([
 ])('%s is an error with the name, soon', async (_, answer) => {
   table['A dead.example'] = table['A dead.example without EDNS'] = answer
   const started = performance.now()
-  const failed = await resolver().resolve('dead.example', 'A').then(() => null, (thrown: unknown) => thrown) // prettier-ignore
+  const failed = await resolver()
+    .resolve('dead.example', 'A')
+    .then(
+      () => null,
+      (thrown: unknown) => thrown,
+    )
   expect(failed).toBeInstanceOf(PromhiveError)
   expect(failed).toMatchObject({ code: 'DISCOVERY', detail: { name: 'dead.example', type: 'A' } })
   expect((failed as Error).message).toMatch(/^cannot resolve A records of dead\.example: /)
@@ -73,10 +81,16 @@ it.each<[string, DnsAnswer, asked: string[]]>([
   ['does not do such things', { kind: 'code', code: 4 }, Array(3).fill('A db.example')],
   ['keeps silent', { kind: 'silence' }, []],
 ])('where the first name server %s, the next one is asked', async (_, answer, askedAgain) => {
-  const second = await dnsServer((question) => (question === 'A db.example' ? records({ type: 'A', address: '192.0.2.7' }) : undefined))
+  const second = await dnsServer((question) =>
+    question === 'A db.example' ? records({ type: 'A', address: '192.0.2.7' }) : undefined,
+  )
   try {
     table['A db.example'] = table['A db.example without EDNS'] = answer
-    const both = nodeResolver({ servers: [server.address, second.address], resolvConf: '/no/such/file', timeoutMs: 600 })
+    const both = nodeResolver({
+      servers: [server.address, second.address],
+      resolvConf: '/no/such/file',
+      timeoutMs: 600,
+    })
     expect(await both.resolve('db.example', 'A')).toEqual([{ address: '192.0.2.7' }])
     expect(await hostLookup(both, '/no/such/file')('db.example')).toEqual(['192.0.2.7'])
     // one that kept silent is not waited for again at once
@@ -149,9 +163,14 @@ it.each<[string, (hasEdns: boolean, isTcp: boolean) => DnsAnswer | false]>([
     (hasEdns, isTcp) => !isTcp && (hasEdns ? { kind: 'silence' } : { kind: 'truncated', records: [] }),
   ],
 ])('resolves despite %s', async (_, fault) => {
-  const faulty = await dnsServer((_, hasEdns, isTcp) => fault(hasEdns, isTcp) || records({ type: 'A', address: '192.0.2.1' }))
+  const faulty = await dnsServer(
+    (_, hasEdns, isTcp) => fault(hasEdns, isTcp) || records({ type: 'A', address: '192.0.2.1' }),
+  )
   onTestFinished(() => faulty.close())
-  const found = await nodeResolver({ servers: [faulty.address], resolvConf: '/no/such/file', timeoutMs: 600 }).resolve('web.test', 'A')
+  const found = await nodeResolver({ servers: [faulty.address], resolvConf: '/no/such/file', timeoutMs: 600 }).resolve(
+    'web.test',
+    'A',
+  )
   expect(found).toEqual([{ address: '192.0.2.1' }])
 })
 
@@ -170,7 +189,8 @@ it('ignores responses to other questions, cut ones, and names that loop', () => 
   expect(decodeResponse(response, question)?.records).toEqual([{ target: 'n.test.' }])
   for (const other of [{ id: 8 }, { name: 'b.test' }, { type: 'A' }] as const)
     expect(decodeResponse(response, { ...question, ...other })).toBeNull()
-  for (let length = 0; length < response.length; length++) expect(decodeResponse(response.subarray(0, length), question)).toBeNull()
+  for (let length = 0; length < response.length; length++)
+    expect(decodeResponse(response.subarray(0, length), question)).toBeNull()
   response[response.length - 1] = response.length - 2
   expect(decodeResponse(response, question)).toBeNull()
 })

@@ -7,7 +7,9 @@ import { race } from '../../../src/ports/node/net/dial.ts'
 import { nodeSockets } from '../../../src/ports/node/sockets.ts'
 
 it.each(['localhost', '127.0.0.1'])('connecting to an invalid port of %s is an expected error', async (host) => {
-  await expect(nodeSockets().connect({ host, port: 99_999, timeoutMs: 30_000 })).rejects.toMatchObject({ code: 'UNAVAILABLE' })
+  await expect(nodeSockets().connect({ host, port: 99_999, timeoutMs: 30_000 })).rejects.toMatchObject({
+    code: 'UNAVAILABLE',
+  })
 })
 
 it.each([0, 99_999])('a datagram to port %i is dropped', async (port) => {

@@ -32,7 +32,13 @@ function open(workers: number): Promise<Storage> {
       exemplarsMax: 0,
       lockFile: false,
       walSegmentBytes: 128 << 20,
-      blocks: { retentionMs: 0, retentionBytes: 0, retentionPercentage: 0, maxBlockMs: 7_200_000, mergeOverlapping: true },
+      blocks: {
+        retentionMs: 0,
+        retentionBytes: 0,
+        retentionPercentage: 0,
+        maxBlockMs: 7_200_000,
+        mergeOverlapping: true,
+      },
       outOfOrderTimeWindowMs: 0,
       blockSegmentBytesMax: 512 << 20,
       staleSeriesCompactionThreshold: 0,
@@ -56,15 +62,24 @@ async function ask(backend: SeriesBackend, query: Partial<ListQuery>): Promise<u
 }
 
 async function append(storage: Storage, names: readonly string[], timeMs: number): Promise<void> {
-  const handles = Uint32Array.from(names, (name) => storage.appender.open(labelsFromObject({ __name__: name, quoted: '"\\\n', über: 'ü' })))
-  await storage.appender.append({ length: names.length, handles, values: new Float64Array(names.length), times: null, timeMs })
+  const handles = Uint32Array.from(names, (name) =>
+    storage.appender.open(labelsFromObject({ __name__: name, quoted: '"\\\n', über: 'ü' })),
+  )
+  await storage.appender.append({
+    length: names.length,
+    handles,
+    values: new Float64Array(names.length),
+    times: null,
+    timeMs,
+  })
   for (const handle of handles) storage.appender.release(handle)
 }
 
 it.each([1, 2])('lists say what there is, at once after it was written, with %i workers', async (workers) => {
   const storage = await open(workers)
   const backend = seriesBackend(shardsQueryable(storage), nodeClock())
-  const values = (query: Partial<ListQuery> = {}): Promise<unknown> => ask(backend, { kind: 'labelValues', name: '__name__', ...query })
+  const values = (query: Partial<ListQuery> = {}): Promise<unknown> =>
+    ask(backend, { kind: 'labelValues', name: '__name__', ...query })
   expect(await ask(backend, {})).toEqual([])
   expect(await values()).toEqual([])
   await append(storage, ['b', 'a'], base)
@@ -86,7 +101,12 @@ it.each([1, 2])('lists say what there is, at once after it was written, with %i 
   expect(await values({ matchers: onlyB })).toEqual(['b'])
   const b = { __name__: 'b', quoted: '"\\\n', über: 'ü' }
   expect(await ask(backend, { kind: 'series', matchers: onlyB })).toEqual([b])
-  const theirs = [b, { __name__: 'b', far: 'away' }].map((labels) => ({ labels: labelsFromObject(labels), times: new Float64Array(0), values: new Float64Array(0), histograms: null })) // prettier-ignore
+  const theirs = [b, { __name__: 'b', far: 'away' }].map((labels) => ({
+    labels: labelsFromObject(labels),
+    times: new Float64Array(0),
+    values: new Float64Array(0),
+    histograms: null,
+  }))
   const both = seriesBackend(
     withRemoteRead(shardsQueryable(storage), { isOn: true, read: async () => ({ series: [theirs], warnings: ['w'] }) }),
     nodeClock(),
@@ -101,9 +121,11 @@ it('label lists hold across blocks and ranges, and large lists go through shared
   const backend = seriesBackend(shardsQueryable(storage), nodeClock())
   await append(storage, ['old'], base + 5_000)
   // one window and a half later the first one is a block
-  for (let time = base + 7_200_000; time <= base + 4 * 7_200_000; time += 600_000) await append(storage, ['young'], time)
+  for (let time = base + 7_200_000; time <= base + 4 * 7_200_000; time += 600_000)
+    await append(storage, ['young'], time)
   const names = Array.from({ length: 3000 }, (_, i) => `metric_with_quite_a_long_name_${String(i).padStart(5, '0')}`)
-  const values = (query: Partial<ListQuery>): Promise<unknown> => ask(backend, { kind: 'labelValues', name: '__name__', ...query })
+  const values = (query: Partial<ListQuery>): Promise<unknown> =>
+    ask(backend, { kind: 'labelValues', name: '__name__', ...query })
   const young = { startMs: base + 3.5 * 7_200_000 }
   for (let i = 0; i < 2; i++) {
     expect(await values({ endMs: base + 6_000, startMs: base })).toContain('old')
@@ -121,7 +143,11 @@ it('label lists hold across blocks and ranges, and large lists go through shared
 
 it.each(['series', 'labelValues'])('merges a long list of %s in slices', async (kind) => {
   const values = Array.from({ length: 5_000 }, (_, i) => `v${(i * 7) % 3_000}`)
-  const source = { direct: () => null, series: async () => values.map((value) => ['a', value]), labelTexts: async () => values }
+  const source = {
+    direct: () => null,
+    series: async () => values.map((value) => ['a', value]),
+    labelTexts: async () => values,
+  }
   let nowMs = 0
   let pauses = 0
   const backend = seriesBackend(source, { monotonicMs: () => (nowMs += 5), sleep: async () => void pauses++ })

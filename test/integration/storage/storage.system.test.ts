@@ -39,7 +39,13 @@ function open(dataDirectory: string, workers = 1): Promise<Storage> {
       exemplarsMax: 100,
       lockFile: true,
       walSegmentBytes: 128 << 20,
-      blocks: { retentionMs: 0, retentionBytes: 0, retentionPercentage: 0, maxBlockMs: 7_200_000, mergeOverlapping: true },
+      blocks: {
+        retentionMs: 0,
+        retentionBytes: 0,
+        retentionPercentage: 0,
+        maxBlockMs: 7_200_000,
+        mergeOverlapping: true,
+      },
       outOfOrderTimeWindowMs: 0,
       blockSegmentBytesMax: 512 << 20,
       staleSeriesCompactionThreshold: 0,
@@ -47,7 +53,12 @@ function open(dataDirectory: string, workers = 1): Promise<Storage> {
     { disk: nodeDisk(), clock: nodeClock(), random: nodeRandom(), compute: nodeCompute(), logger },
   )
 }
-const everything = { matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }], startMs: -1e15, endMs: 1e15, samplesMax: 1e9 }
+const everything = {
+  matchers: [{ name: '__name__', kind: '=~' as const, value: '.+' }],
+  startMs: -1e15,
+  endMs: 1e15,
+  samplesMax: 1e9,
+}
 async function count(storage: Storage): Promise<number> {
   const answers = await storage.workers.requestAll(operations.samples, everything)
   return answers.flat().reduce((sum, { times }) => sum + times.length, 0)
@@ -58,10 +69,18 @@ describe('storage of one machine', () => {
   it.each(variants([2, 1]))('keeps what was appended over an orderly restart, with %i workers', async (workers) => {
     const path = directory()
     let storage = await open(path, workers)
-    const handles = Uint32Array.from({ length: 500 }, (_, i) => storage.appender.open(labelsFromObject({ __name__: 'm', i: String(i) })))
+    const handles = Uint32Array.from({ length: 500 }, (_, i) =>
+      storage.appender.open(labelsFromObject({ __name__: 'm', i: String(i) })),
+    )
     for (let step = 0; step < 300; step++) {
       const values = Float64Array.from(handles, (_, i) => step * i)
-      const result = await storage.appender.append({ length: 500, handles, values, times: null, timeMs: base + step * 15_000 })
+      const result = await storage.appender.append({
+        length: 500,
+        handles,
+        values,
+        times: null,
+        timeMs: base + step * 15_000,
+      })
       expect(result).toMatchObject({ appended: 500, outOfOrder: 0, pending: false })
     }
     expect(await count(storage)).toBe(150_000)
@@ -78,8 +97,20 @@ describe('storage of one machine', () => {
     const a = storage.appender.open(labelsFromObject({ __name__: 'a' }))
     const b = storage.appender.open(labelsFromObject({ __name__: 'b' }))
     const one = (handle: number, time: number, value: number) =>
-      storage.appender.append({ length: 1, handles: Uint32Array.of(handle), values: Float64Array.of(value), times: null, timeMs: time })
-    const results = await Promise.all([one(a, base, 1), one(b, base, 1), one(a, base - 5, 1), one(b, base + 1, 1), one(a, base, 2)])
+      storage.appender.append({
+        length: 1,
+        handles: Uint32Array.of(handle),
+        values: Float64Array.of(value),
+        times: null,
+        timeMs: time,
+      })
+    const results = await Promise.all([
+      one(a, base, 1),
+      one(b, base, 1),
+      one(a, base - 5, 1),
+      one(b, base + 1, 1),
+      one(a, base, 2),
+    ])
     expect(results.map(({ appended, outOfOrder, duplicate }) => [appended, outOfOrder, duplicate])).toEqual([
       [1, 0, 0],
       [1, 0, 0],
@@ -94,12 +125,20 @@ describe('storage of one machine', () => {
   it('cuts blocks when windows pass and answers across head and blocks', async () => {
     const path = directory()
     let storage = await open(path)
-    const handles = Uint32Array.from({ length: 50 }, (_, i) => storage.appender.open(labelsFromObject({ __name__: 'm', i: String(i) })))
+    const handles = Uint32Array.from({ length: 50 }, (_, i) =>
+      storage.appender.open(labelsFromObject({ __name__: 'm', i: String(i) })),
+    )
     const values = new Float64Array(50)
     const start = Math.ceil(base / 7_200_000) * 7_200_000
     let samples = 0
     for (let time = start; time < start + 8 * 3_600_000; time += 60_000) {
-      const result = await storage.appender.append({ length: 50, handles, values: values.fill(time % 1000), times: null, timeMs: time })
+      const result = await storage.appender.append({
+        length: 50,
+        handles,
+        values: values.fill(time % 1000),
+        times: null,
+        timeMs: time,
+      })
       samples += result.appended
     }
     expect(samples).toBe(8 * 60 * 50)
@@ -120,8 +159,12 @@ describe('storage of one machine', () => {
     await storage.appender.append({ length: 1, handles, values: Float64Array.of(1), times: null, timeMs: base })
     await storage.close()
     const own = join(path, 'promhive')
-    const files = () => Object.fromEntries(readdirSync(own, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile())
-      .map(({ parentPath, name }) => [join(parentPath, name), readFileSync(join(parentPath, name), 'latin1')])) // prettier-ignore
+    const files = () =>
+      Object.fromEntries(
+        readdirSync(own, { recursive: true, withFileTypes: true })
+          .filter((entry) => entry.isFile())
+          .map(({ parentPath, name }) => [join(parentPath, name), readFileSync(join(parentPath, name), 'latin1')]),
+      )
     const find = (part) => Object.keys(files()).find((name) => name.includes(part))
     // A newer file differs in more than its version, if only in the checksum
     const version = (value) => (bytes) => void bytes.fill(1, 8, 20).writeUInt32LE(value, 4)
@@ -140,7 +183,10 @@ describe('storage of one machine', () => {
       const bytes = Buffer.from(before ?? '')
       writeFileSync(file, change(bytes) ?? bytes)
       const all = files()
-      await expect(open(path)).rejects.toMatchObject({ code: 'STORAGE_NEWER', message: expect.stringContaining(message) })
+      await expect(open(path)).rejects.toMatchObject({
+        code: 'STORAGE_NEWER',
+        message: expect.stringContaining(message),
+      })
       expect(() => OwnHead.load(nodeDisk(), path, () => {})).toThrow(message)
       expect(files()).toEqual(all)
       if (before === null) rmSync(file)
@@ -180,7 +226,8 @@ describe('what was refused', () => {
       [put(a, base - 1, 1), 'out of order sample', { outOfOrder: 1 }],
       [put(a, base - 20_000_000, 1), 'out of bounds', { outOfBounds: 1 }],
     ] // prettier-ignore
-    for (const [result, firstError, counts] of rows) expect(await result).toMatchObject({ firstError, appended: 0, ...counts })
+    for (const [result, firstError, counts] of rows)
+      expect(await result).toMatchObject({ firstError, appended: 0, ...counts })
     await storage.close()
   })
 })

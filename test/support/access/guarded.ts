@@ -1,4 +1,5 @@
-// A server with an access file, an Alertmanager and a Pushgateway, alone or as a hive; and the routes of the three programs.
+// A server with an access file, an Alertmanager and a Pushgateway, alone or as a hive; and the routes of the three
+// programs.
 import { hash } from 'node:crypto'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { join } from 'node:path'
@@ -15,7 +16,9 @@ import { ServerHome } from '../server.ts'
 export const tokenOf = (name) => `secret-of-${name}`
 export const tokenLine = (name) => ({ name, sha256: hash('sha256', tokenOf(name)) })
 export const bearer = (name) => ({ Authorization: `Bearer ${tokenOf(name)}` })
-export const basic = (user, password) => ({ Authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` })
+export const basic = (user, password) => ({
+  Authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`,
+})
 export const password = 'correct horse'
 
 /** Names and numbers of nodes for `describe.each`. */
@@ -31,7 +34,16 @@ const alertmanagerConfig = JSON.stringify({
  * `prepare` gets the directory of the first node before its start.
  * Users of the web configuration: alice, bob, carol.
  */
-export async function startGuarded({ access, nodes: count = 1, workers = 1, config = '{}', files = {}, flags = [], ports = [], prepare }) {
+export async function startGuarded({
+  access,
+  nodes: count = 1,
+  workers = 1,
+  config = '{}',
+  files = {},
+  flags = [],
+  ports = [],
+  prepare,
+}) {
   const nats = count > 1 ? await startNats() : null
   const homes = []
   const nodes = []
@@ -84,7 +96,9 @@ export async function startGuarded({ access, nodes: count = 1, workers = 1, conf
           '--web.enable-remote-write-receiver',
           '--web.enable-otlp-receiver',
           '--pushgateway.web.enable-admin-api',
-          ...(nats === null ? [] : [`--cluster.nats=${nats.url}`, `--cluster.name=n${i}`, '--cluster.shards=4', '--cluster.replicas=1']),
+          ...(nats === null
+            ? []
+            : [`--cluster.nats=${nats.url}`, `--cluster.name=n${i}`, '--cluster.shards=4', '--cluster.replicas=1']),
           ...flags,
         ],
       })
@@ -92,7 +106,8 @@ export async function startGuarded({ access, nodes: count = 1, workers = 1, conf
       await start(i)
     }
     if (nats !== null) {
-      const isSettled = async () => (await nodes[0].process.api('cluster', {}, { headers: bearer('admin') })).settled || null
+      const isSettled = async () =>
+        (await nodes[0].process.api('cluster', {}, { headers: bearer('admin') })).settled || null
       await until('the hive has settled', isSettled, 120_000, 200)
     }
   } catch (thrown) {
@@ -103,7 +118,8 @@ export async function startGuarded({ access, nodes: count = 1, workers = 1, conf
     nodes,
     nats,
     /** Replaces the access file of all nodes. A text is written as it is. */
-    rewrite: (next) => homes.forEach((home) => home.write('access.yml', typeof next === 'string' ? next : accessText(next))),
+    rewrite: (next) =>
+      homes.forEach((home) => home.write('access.yml', typeof next === 'string' ? next : accessText(next))),
     async restart(i) {
       await nodes[i].process.stop()
       await start(i)
@@ -112,13 +128,18 @@ export async function startGuarded({ access, nodes: count = 1, workers = 1, conf
   }
 }
 
-/** The routes that Fastify registers for each program, with all optional ones. `url` is a path that the route matches. */
+/**
+ * The routes that Fastify registers for each program, with all optional ones. `url` is a path that the route matches.
+ */
 export async function allRoutes() {
   const routes = []
   let program = ''
   const collect = ({ fastify }) =>
     fastify.addHook('onRoute', ({ method, config, constraints }) => {
-      const url = config.path.replace(':name', 'job').replace(':id', '00000000-0000-4000-8000-000000000000').replace('*', 'job/x')
+      const url = config.path
+        .replace(':name', 'job')
+        .replace(':id', '00000000-0000-4000-8000-000000000000')
+        .replace('*', 'job/x')
       if (constraints.protocol === undefined) routes.push({ ...config, program, method, url })
     })
   subscribe('fastify.initialization', collect)

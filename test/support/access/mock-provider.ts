@@ -1,4 +1,5 @@
-// An OpenID provider on loopback whose habits a test chooses. It signs with Node's own functions, not with the library under test.
+// An OpenID provider on loopback whose habits a test chooses. It signs with Node's own functions, not with the library
+// under test.
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -10,16 +11,27 @@ export const client = { id: '12-ab.apps.test', secret: 'SECRET-a_b' }
 const encoded = (value) => Buffer.from(JSON.stringify(value)).toString('base64url')
 export const newKey = (kid) => ({ kid, ...generateKeyPairSync('ec', { namedCurve: 'P-256' }) })
 
-/** `accepts`: how the client must authenticate. `id`, `userinfo`, `access`: claims. The code of a login is its nonce. */
+/**
+ * `accepts`: how the client must authenticate. `id`, `userinfo`, `access`: claims. The code of a login is its nonce.
+ */
 export async function startMockProvider(habits = {}) {
-  const { accepts = 'client_secret_post', offers = ['client_secret_basic', 'client_secret_post'], id = {}, userinfo = {}, access } = habits
+  const {
+    accepts = 'client_secret_post',
+    offers = ['client_secret_basic', 'client_secret_post'],
+    id = {},
+    userinfo = {},
+    access,
+  } = habits
   const respond = async (request) => {
     // A request to a proxy has a whole URL.
     const { pathname } = new URL(request.url, issuer)
     provider.requests.push(request.url)
     if (provider.isDown) return [503, {}]
     if (pathname === '/keys')
-      return [200, { keys: provider.keys.map(({ kid, publicKey }) => ({ kid, ...publicKey.export({ format: 'jwk' }) })) }]
+      return [
+        200,
+        { keys: provider.keys.map(({ kid, publicKey }) => ({ kid, ...publicKey.export({ format: 'jwk' }) })) },
+      ]
     if (pathname === '/userinfo') return userinfo === null ? [500, {}] : [200, { sub: '1', ...userinfo }]
     if (pathname !== '/token') {
       const endpoints = {
@@ -27,12 +39,16 @@ export async function startMockProvider(habits = {}) {
         token_endpoint: `${issuer}/token`,
         userinfo_endpoint: `${issuer}/userinfo`,
       }
-      const methods = { token_endpoint_auth_methods_supported: offers, id_token_signing_alg_values_supported: ['ES256'] }
+      const methods = {
+        token_endpoint_auth_methods_supported: offers,
+        id_token_signing_alg_values_supported: ['ES256'],
+      }
       return [200, { issuer, jwks_uri: `${issuer}/keys`, scopes_supported: habits.scopes, ...endpoints, ...methods }]
     }
     const form = new URLSearchParams(await text(request))
     const basic = decodeURIComponent(atob(request.headers.authorization?.slice(6) ?? '')).split(':')[1]
-    if ((accepts === 'client_secret_post' ? form.get('client_secret') : basic) !== client.secret) return [401, { error: 'invalid_client' }]
+    if ((accepts === 'client_secret_post' ? form.get('client_secret') : basic) !== client.secret)
+      return [401, { error: 'invalid_client' }]
     const tokens = {
       id_token: provider.token({ nonce: form.get('code'), ...id }),
       access_token: access ? provider.token(access) : 'opaque',

@@ -21,16 +21,23 @@ export async function startProvider(port, redirectUris, users) {
   })
   const signIn = async (request, response) => {
     if (request.method === 'GET') {
-      return response.setHeader('Content-Type', 'text/html').end('<form method="post"><input name="user"><button>Continue</button></form>')
+      return response
+        .setHeader('Content-Type', 'text/html')
+        .end('<form method="post"><input name="user"><button>Continue</button></form>')
     }
     const accountId = new URLSearchParams(await text(request)).get('user')
     if (!(accountId in users)) return provider.interactionFinished(request, response, { error: 'access_denied' })
     const grant = new provider.Grant({ accountId, clientId: 'promhive' })
     grant.addOIDCScope('openid email profile groups')
-    return provider.interactionFinished(request, response, { login: { accountId }, consent: { grantId: await grant.save() } })
+    return provider.interactionFinished(request, response, {
+      login: { accountId },
+      consent: { grantId: await grant.save() },
+    })
   }
   const serve = provider.callback()
-  const server = createServer((request, response) => void (request.url.startsWith('/interaction/') ? signIn : serve)(request, response))
+  const server = createServer(
+    (request, response) => void (request.url.startsWith('/interaction/') ? signIn : serve)(request, response),
+  )
   await once(server.listen(port, '127.0.0.1'), 'listening')
   return {
     async stop() {

@@ -48,7 +48,13 @@ function requirementsOf(host: string) {
     marathon_sd_configs: { servers: [url] },
     oci_sd_configs: { region: 'r', tenancy: 't', user: 'u', fingerprint: 'f', key_file: '/k' },
     openstack_sd_configs: { ...openstack, username: 'u', password: 'p', project_name: 'p', domain_name: 'd' },
-    ovhcloud_sd_configs: { endpoint: url, application_key: 'a', application_secret: 's', consumer_key: 'c', service: 'vps' },
+    ovhcloud_sd_configs: {
+      endpoint: url,
+      application_key: 'a',
+      application_secret: 's',
+      consumer_key: 'c',
+      service: 'vps',
+    },
     puppetdb_sd_configs: { url, query: 'q' },
     scaleway_sd_configs: { role: 'instance', project_id: uuid, access_key: 'SCW00000000000000000', secret_key: uuid },
     stackit_sd_configs: [
@@ -85,7 +91,15 @@ function requirementsOf(host: string) {
       ...login,
     })),
     SWIFT: { container_name: 'c', auth_url: `${url}/v3`, username: 'u', password: 'p' },
-    OCI: { bucket: 'b', provider: 'raw', tenancy_ocid: 't', user_ocid: 'u', region: 'r', fingerprint: 'f', privatekey: 'k' },
+    OCI: {
+      bucket: 'b',
+      provider: 'raw',
+      tenancy_ocid: 't',
+      user_ocid: 'u',
+      region: 'r',
+      fingerprint: 'f',
+      privatekey: 'k',
+    },
   }
 }
 
@@ -116,10 +130,12 @@ export function secretSettings(root, rootKey: string, host: string): Setting[] {
         Array.isArray(empty) ? [value] : empty instanceof DumpMap ? { 'X-Key': value } : value,
       ])
     }
-    const urls = (path) => ['http://', '', 'ftp://'].map((scheme) => scheme + userinfoOf(name) + host + (scheme && path))
+    const urls = (path) =>
+      ['http://', '', 'ftp://'].map((scheme) => scheme + userinfoOf(name) + host + (scheme && path))
     if (key === 'storage_connection_string')
       return [{ name, values: [`BlobEndpoint=http://${host};SharedAccessSignature=sig=${markerOf(name)}`] }]
-    if (zero instanceof Secret) return [{ name, values: urlKey.test(key) ? urls(`/${markerOf(name)}`) : [markerOf(name)] }]
+    if (zero instanceof Secret)
+      return [{ name, values: urlKey.test(key) ? urls(`/${markerOf(name)}`) : [markerOf(name)] }]
     return zero === '' && urlKey.test(key) ? [{ name, values: urls('') }] : []
   }
   return walk(root, rootKey, rootKey)
@@ -132,7 +148,10 @@ export function joinedConfig(files, interval: string) {
     global: { scrape_interval: interval, evaluation_interval: interval },
     rule_files: ['rules.yml'],
     scrape_configs: all('scrape_configs', (job_name) => ({ job_name })),
-    remote_write: all('remote_write', (name) => ({ name, queue_config: { batch_send_deadline: '1s', min_backoff: '5s' } })),
+    remote_write: all('remote_write', (name) => ({
+      name,
+      queue_config: { batch_send_deadline: '1s', min_backoff: '5s' },
+    })),
     remote_read: all('remote_read', (name) => ({ name, read_recent: true })),
     alerting: { alertmanagers: files.flatMap((file) => file.alerting?.alertmanagers ?? []) },
   }

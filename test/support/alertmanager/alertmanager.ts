@@ -1,4 +1,5 @@
-// An Alertmanager behind a real socket, with its time, its silences and its notification log in memory. Receivers note what they are given.
+// An Alertmanager behind a real socket, with its time, its silences and its notification log in memory. Receivers note
+// what they are given.
 import { alertmanagerSurface } from '../../../src/api/alertmanager/alertmanager-api.ts'
 import type { ProfilesBackend } from '../../../src/api/edge/profiles.ts'
 import type { RpcLimits } from '../../../src/api/alertmanager/rpc/calls.ts'
@@ -10,7 +11,10 @@ import { lonePeer } from '../../../src/alerting/shared-state.ts'
 import { SilenceStore } from '../../../src/alerting/silences.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
-import { parseAlertmanagerConfig, type AlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
+import {
+  parseAlertmanagerConfig,
+  type AlertmanagerConfig,
+} from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { isUtf8Name } from '../../../src/model/labels.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 import { Alertmanager, type AlertmanagerOptions } from '../../../actors/alertmanager/alertmanager.ts'
@@ -147,8 +151,13 @@ export async function startAlertmanager(
     alertmanager,
     told,
     async ask(method, path, body, headers = {}) {
-      const text = body === undefined ? null : typeof body === 'string' || body instanceof Buffer ? body : JSON.stringify(body)
-      const answer = await fetch(url + path, { method, body: text, headers: { ...(text !== null && { 'content-type': 'application/json' }), ...headers } }) // prettier-ignore
+      const text =
+        body === undefined ? null : typeof body === 'string' || body instanceof Buffer ? body : JSON.stringify(body)
+      const answer = await fetch(url + path, {
+        method,
+        body: text,
+        headers: { ...(text !== null && { 'content-type': 'application/json' }), ...headers },
+      })
       const got = await answer.text()
       let json: unknown = got
       try {

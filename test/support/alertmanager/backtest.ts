@@ -23,12 +23,29 @@ export function memoryServer(configText = 'global: { evaluation_interval: 15s }'
   const storage = new MemoryStorage()
   const { config } = valid(parseConfig(configText, 'prometheus.yml', { env: () => '' }))
   const source = async (text, grid) => {
-    const options = { ...grid, lookbackMs: 300_000, defaultSubqueryStepMs: config.global.evaluationIntervalMs, features }
-    const { value } = runQuery(plan(readExpression(text, features).expr, options), storage, new Budget({ samplesMax: 50_000_000 }))
-    if (value.kind === 'matrix' || value.kind === 'samples') return matrixSeries(value).map((one) => ({ ...one, timesMs: one.times }))
-    return vectorSamplesOf(value).map(({ labels, value: number }) => ({ labels, timesMs: [grid.startMs], values: [number] }))
+    const options = {
+      ...grid,
+      lookbackMs: 300_000,
+      defaultSubqueryStepMs: config.global.evaluationIntervalMs,
+      features,
+    }
+    const { value } = runQuery(
+      plan(readExpression(text, features).expr, options),
+      storage,
+      new Budget({ samplesMax: 50_000_000 }),
+    )
+    if (value.kind === 'matrix' || value.kind === 'samples')
+      return matrixSeries(value).map((one) => ({ ...one, timesMs: one.times }))
+    return vectorSamplesOf(value).map(({ labels, value: number }) => ({
+      labels,
+      timesMs: [grid.startMs],
+      values: [number],
+    }))
   }
-  return { storage, server: { config, features, externalUrl: '', resendDelayMs: 60_000, groups: [], isHive: false, source } }
+  return {
+    storage,
+    server: { config, features, externalUrl: '', resendDelayMs: 60_000, groups: [], isHive: false, source },
+  }
 }
 
 /** A line for each sample of ALERTS that the rules of this name would have written. */

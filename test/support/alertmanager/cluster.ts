@@ -1,5 +1,5 @@
-// Alertmanagers that gossip, in virtual time: the production code over simulated sockets, disks and clocks, with a Prometheus that sends
-// them alerts and one telephone that they all ring.
+// Alertmanagers that gossip, in virtual time: the production code over simulated sockets, disks and clocks, with a
+// Prometheus that sends them alerts and one telephone that they all ring.
 import type { GossipOptions } from '../../../cluster/gossip/options.ts'
 import { openPeer, type GossipPeer } from '../../../cluster/gossip/peer.ts'
 import { NotificationMetrics } from '../../../src/alerting/notifying/notification-metrics.ts'
@@ -10,7 +10,10 @@ import type { SilenceStore } from '../../../src/alerting/silences.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { seededRng, type Rng } from '../../../src/base/rng.ts'
-import { parseAlertmanagerConfig, type AlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
+import {
+  parseAlertmanagerConfig,
+  type AlertmanagerConfig,
+} from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { labelsFromObject, labelValue } from '../../../src/model/labels.ts'
 import { momentOf } from '../../../src/model/moment.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
@@ -25,9 +28,20 @@ import { openNotifications, openSilences } from './shared-state.ts'
 
 export type AlertStatus = 'firing' | 'resolved'
 /** One ring of the telephone. */
-export type Call = Readonly<{ atMs: number; from: string; group: string; alerts: Readonly<Record<string, AlertStatus>> }>
+export type Call = Readonly<{
+  atMs: number
+  from: string
+  group: string
+  alerts: Readonly<Record<string, AlertStatus>>
+}>
 
-type Running = Readonly<{ alertmanager: Alertmanager; peer: GossipPeer; silences: SilenceStore; log: NotificationStore; end: () => void }>
+type Running = Readonly<{
+  alertmanager: Alertmanager
+  peer: GossipPeer
+  silences: SilenceStore
+  log: NotificationStore
+  end: () => void
+}>
 
 export class ClusterMember {
   readonly host: string
@@ -76,7 +90,10 @@ export class AlertmanagerCluster {
     this.#config = configOf(options.config)
     this.wire = simulatedWire(this.clock, this.rng.fork())
     this.wire.faults.delayMs = [0.2, 3]
-    this.members = Array.from({ length: options.count }, (_, i) => new ClusterMember(`10.0.0.${i + 1}`, simulatedDisk(this.rng.fork())))
+    this.members = Array.from(
+      { length: options.count },
+      (_, i) => new ClusterMember(`10.0.0.${i + 1}`, simulatedDisk(this.rng.fork())),
+    )
   }
 
   async start(member: ClusterMember): Promise<void> {
@@ -89,7 +106,14 @@ export class AlertmanagerCluster {
     const peers = this.members.map(({ host }) => `${host}:9094`)
     const peer = await openPeer(
       { ...defaultGossipOptions, ...this.#options.gossip, peers },
-      { sockets: this.wire.sockets(member.host), clock, random, logger: silentLogger, metrics, states: [silences, log, sends] },
+      {
+        sockets: this.wire.sockets(member.host),
+        clock,
+        random,
+        logger: silentLogger,
+        metrics,
+        states: [silences, log, sends],
+      },
     )
     const { mistake } = this.#options
     if (mistake === 'the log is not shared') log.broadcast = log.merge = () => {}
@@ -149,7 +173,8 @@ export class AlertmanagerCluster {
         const failed = { kind: 'failed', retry: true, reason: 'other', message: 'nobody answers' } as const
         if (this.rng.chance(phone.refused)) return failed
         const waitMs = this.limit()
-        if (waitMs !== null) return { kind: 'failed', retry: true, reason: 'rateLimited', message: 'too many calls', waitMs }
+        if (waitMs !== null)
+          return { kind: 'failed', retry: true, reason: 'rateLimited', message: 'too many calls', waitMs }
         const call = this.#callOf(member, notification)
         this.calls.push(call)
         if (!this.rng.chance(phone.lostAnswer)) return { kind: 'sent' }
@@ -176,7 +201,9 @@ export class AlertmanagerCluster {
   }
 
   /** Tells every member that runs, as a Prometheus does. */
-  post(alerts: readonly Readonly<{ labels: Readonly<Record<string, string>>; startsAtMs: number; endsAtMs: number }>[]): void {
+  post(
+    alerts: readonly Readonly<{ labels: Readonly<Record<string, string>>; startsAtMs: number; endsAtMs: number }>[],
+  ): void {
     const posted = alerts.map(({ labels, startsAtMs, endsAtMs }) => ({
       labels: labelsFromObject(labels),
       annotations: [],

@@ -1,11 +1,15 @@
-// Embedded Alertmanagers without the rest of their servers, in virtual time. test/sim/embedded-alertmanager.test.ts has whole nodes.
+// Embedded Alertmanagers without the rest of their servers, in virtual time. test/sim/embedded-alertmanager.test.ts has
+// whole nodes.
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import type { ClusterTable, NodeState } from '../../../protocols/bus/cluster-table.ts'
 import { decodePeerMessage, encodePeerMessage } from '../../../protocols/bus/peer-message.ts'
 import { silentLogger as logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { utc } from '../../../src/base/time-zone.ts'
-import { parseAlertmanagerConfig, type AlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
+import {
+  parseAlertmanagerConfig,
+  type AlertmanagerConfig,
+} from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { parseAlertmanagerFlags } from '../../../src/config/alertmanager/alertmanager-flags.ts'
 import { momentOf } from '../../../src/model/moment.ts'
 import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -39,26 +43,41 @@ const statusAndKey = ({ status, groupKey }): string => `${status} ${groupKey}`
 export const firing = ['firing {}:{}']
 export const resolved = ['resolved {}:{}']
 
-/** @param options `isEmbedded: false` starts `promhive alertmanager` without a cluster instead. `print` describes a webhook's body. */
-export async function hiveOf(count: number, { config = configOf(), isEmbedded = true, flags: moreFlags = [], print = statusAndKey } = {}) {
+/**
+ * @param options `isEmbedded: false` starts `promhive alertmanager` without a cluster instead. `print` describes a
+ * webhook's body.
+ */
+export async function hiveOf(
+  count: number,
+  { config = configOf(), isEmbedded = true, flags: moreFlags = [], print = statusAndKey } = {},
+) {
   const clock = simulatedClock(1_800_000_000_000, promisesOnly())
   const random = simulatedRandom(1)
   const network = simulatedNetwork(clock, random)
   /** A page counts when its request arrives, and the response follows after `takesMs`. */
-  const pager = { pages: [] as string[], accepts: (_from: string): unknown => true, refusal: 400, takesMs: (_from: string) => 0 }
+  const pager = {
+    pages: [] as string[],
+    accepts: (_from: string): unknown => true,
+    refusal: 400,
+    takesMs: (_from: string) => 0,
+  }
   network.serve('pager', async ({ body, from }) => {
     const isAccepted = pager.accepts(from)
     if (isAccepted) pager.pages.push(print(JSON.parse(Buffer.from(body!).toString())))
     if (pager.takesMs(from) > 0) await clock.sleep(pager.takesMs(from))
     return { status: isAccepted ? 200 : pager.refusal }
   })
-  const { flags, features } = parseAlertmanagerFlags(['--cluster.listen-address=', '--storage.path=/data', ...moreFlags], {
-    name: '',
-    version: '',
-  })
+  const { flags, features } = parseAlertmanagerFlags(
+    ['--cluster.listen-address=', '--storage.path=/data', ...moreFlags],
+    {
+      name: '',
+      version: '',
+    },
+  )
   const nodes = Array.from(
     { length: count },
-    (_, number) => ({ number, state: 'member', address: `http://n${number}:1`, disk: simulatedDisk(random) }) as TestNode,
+    (_, number) =>
+      ({ number, state: 'member', address: `http://n${number}:1`, disk: simulatedDisk(random) }) as TestNode,
   )
   const table = { nodes, revision: 1 }
   const notices = new Map<string, readonly string[]>()
@@ -80,10 +99,20 @@ export async function hiveOf(count: number, { config = configOf(), isEmbedded = 
       serve: (handler) => (node.respond = handler),
     } as GossipHive
     const receivers = { http: machine.http(network.http(`n${node.number}`)), environment: {}, localZone: utc }
-    const ports = { clock: machine.clock, disk: machine.disk, random, logger, metrics: new MetricsRegistry(), receivers }
+    const ports = {
+      clock: machine.clock,
+      disk: machine.disk,
+      random,
+      logger,
+      metrics: new MetricsRegistry(),
+      receivers,
+    }
     const host = {
       embedded: isEmbedded ? { hive } : undefined,
-      notices: { add: (text: string, details: string[]) => notices.set(text, details), remove: (text: string) => notices.delete(text) },
+      notices: {
+        add: (text: string, details: string[]) => notices.set(text, details),
+        remove: (text: string) => notices.delete(text),
+      },
     }
     Object.assign(node, await openAlertmanager(alertmanagerSettings(flags, features), config, { ...ports, ...host }))
     node.own?.rulesStarted(0)
@@ -91,7 +120,10 @@ export async function hiveOf(count: number, { config = configOf(), isEmbedded = 
   }
   for (const node of nodes) await start(node)
   await clock.advance(2_000)
-  const pagesWithin = async (seconds: number): Promise<string[]> => (await clock.advance(seconds * 1000), pager.pages.splice(0))
+  const pagesWithin = async (seconds: number): Promise<string[]> => (
+    await clock.advance(seconds * 1000),
+    pager.pages.splice(0)
+  )
   return {
     clock,
     table,

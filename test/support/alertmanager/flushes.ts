@@ -1,4 +1,5 @@
-// A pipeline whose groups the test flushes itself. All its parts are real, except for the receiver and the list of peers.
+// A pipeline whose groups the test flushes itself. All its parts are real, except for the receiver and the list of
+// peers.
 import { AlertIdentity } from '../../../src/alerting/alerts/alert.ts'
 import { Inhibitor } from '../../../src/alerting/muting/inhibition.ts'
 import { TimeIntervals } from '../../../src/alerting/muting/time-intervals.ts'
@@ -27,7 +28,10 @@ export const refused = { kind: 'failed', retry: false, reason: 'clientError', me
 /** The sum of the samples of a metric that have this suffix and, if one is given, this label value. */
 export function metricOf(registry: MetricsRegistry, name: string, { suffix = '', label = '' } = {}): number {
   const { samples } = registry.families().find((family) => family.name === name)
-  return samples.reduce((sum, one) => sum + (one.suffix === suffix && ['', ...one.labels].includes(label) ? one.value : 0), 0)
+  return samples.reduce(
+    (sum, one) => sum + (one.suffix === suffix && ['', ...one.labels].includes(label) ? one.value : 0),
+    0,
+  )
 }
 
 /** Takes its responses from the front of `rig.responses`, each after `afterMs`, and then accepts everything at once. */
@@ -46,7 +50,12 @@ function receiverOf(rig, index, sendResolved) {
   return { integration: 'webhook', index, sendResolved, send }
 }
 
-export function flushRig({ clock = simulatedClock(startMs, promisesOnly()), position = 0, sendResolved = true, ...more } = {}) {
+export function flushRig({
+  clock = simulatedClock(startMs, promisesOnly()),
+  position = 0,
+  sendResolved = true,
+  ...more
+} = {}) {
   const { intervals = new Map(), inhibitRules = [], receivers = 1, routeOptions = {}, deps = {}, options = {} } = more
   const disk = simulatedDisk(seededRng(1))
   const rig = {
@@ -73,24 +82,54 @@ export function flushRig({ clock = simulatedClock(startMs, promisesOnly()), posi
   const metrics = new NotificationMetrics(rig.registry, false)
   const integrations = Array.from({ length: receivers }, (_, index) => receiverOf(rig, index, sendResolved))
   const pipeline = new Pipeline(
-    { clock, random: { next: () => 0.3 }, logger, metrics, log, peer, peerTimeoutMs: 15_000, sends, decisions, events, ...deps },
-    { inhibitor, intervals: new TimeIntervals(intervals), silences, receivers: new Map([['team', integrations]]), routeLabels: () => [], ...options },
-  ) // prettier-ignore
+    {
+      clock,
+      random: { next: () => 0.3 },
+      logger,
+      metrics,
+      log,
+      peer,
+      peerTimeoutMs: 15_000,
+      sends,
+      decisions,
+      events,
+      ...deps,
+    },
+    {
+      inhibitor,
+      intervals: new TimeIntervals(intervals),
+      silences,
+      receivers: new Map([['team', integrations]]),
+      routeLabels: () => [],
+      ...options,
+    },
+  )
   const [child] = new Route(route({ receiver: 'team', routes: [{ ...route(), ...routeOptions }] })).routes
   const group = new AlertGroup(child, [])
 
   /** Adds or updates alerts: `+a` fires for a day, `-a` has just ended, and `?a` is held. */
   function put(alerts: string, into = group) {
     for (const [, state, name] of alerts.matchAll(/(.)(.)/g)) {
-      const identity = [...into.alerts()].find((one) => one.identity.name === name)?.identity ?? new AlertIdentity(['alertname', name])
+      const identity =
+        [...into.alerts()].find((one) => one.identity.name === name)?.identity ?? new AlertIdentity(['alertname', name])
       const endsAt = momentOf(clock.nowMs() + (state === '-' ? 0 : 86_400_000))
-      const alert = { identity, annotations: [], startsAt: momentOf(startMs), endsAt, updatedAtMs: clock.nowMs(), generatorUrl: '' }
+      const alert = {
+        identity,
+        annotations: [],
+        startsAt: momentOf(startMs),
+        endsAt,
+        updatedAtMs: clock.nowMs(),
+        generatorUrl: '',
+      }
       into.add({ ...alert, ...(state === '?' && { confirmedUntilMs: 0 }) })
       inhibitor.add(alert)
     }
   }
 
-  /** Puts these alerts, begins a flush, and lets this much time pass. The result gets the time at which the flush has ended. */
+  /**
+   * Puts these alerts, begins a flush, and lets this much time pass. The result gets the time at which the flush has
+   * ended.
+   */
   async function flush(alerts = '', forMs = 0, of = group) {
     put(alerts, of)
     const result = { endedMs: null }
@@ -108,7 +147,8 @@ export function flushRig({ clock = simulatedClock(startMs, promisesOnly()), posi
     flushOther: (name, forMs = 0) => flush(`+${name}`, forMs, new AlertGroup(child, ['alertname', name])),
     silence: (name) => silences.set(draft(clock, { matcherSets: [[equals('alertname', name)]] })),
     entry: (key = group.key) => log.lookUp(key, { groupName: 'team', integration: 'webhook', index: 0 }),
-    decided: () => decisions.ofGroup(group.key).map(({ kind, alerts }) => `${kind} ${alerts.map(({ name }) => name).join('')}`),
+    decided: () =>
+      decisions.ofGroup(group.key).map(({ kind, alerts }) => `${kind} ${alerts.map(({ name }) => name).join('')}`),
     metric: (name, filter) => metricOf(rig.registry, `alertmanager_${name}`, filter),
   })
 }

@@ -1,5 +1,5 @@
-// Three or five Alertmanagers in virtual time, with faults drawn from a seed. Whatever happens: who should hear of an alert hears of it;
-// no notification is sent twice where nothing fails, and each side of a partition notifies once;
+// Three or five Alertmanagers in virtual time, with faults drawn from a seed. Whatever happens: who should hear of an
+// alert hears of it; no notification is sent twice where nothing fails, and each side of a partition notifies once;
 // silences and logs are the same everywhere when the cluster is whole again.
 //
 //   0 s ─ start ─ 15 s ─ alerts fire, are silenced, resolve ─ 150 s ─ quiet ─▶ 340 s: judged
@@ -49,7 +49,8 @@ export async function live(seed: number, mistake: Mistake | null = null): Promis
   const { clock, members } = cluster
   const startMs = clock.nowMs()
   const between = (from: number, to: number): number => Math.round(from + rng.next() * (to - from))
-  const at = (ms: number, task: () => unknown): void => void clock.after(ms - (clock.nowMs() - startMs), () => void task())
+  const at = (ms: number, task: () => unknown): void =>
+    void clock.after(ms - (clock.nowMs() - startMs), () => void task())
   const notes: string[] = []
   const note = (text: string): void => void notes.push(`${String(clock.nowMs() - startMs).padStart(7)} ${text}`)
   const anybody = (): ClusterMember => members[rng.below(members.length)]!
@@ -91,7 +92,10 @@ export async function live(seed: number, mistake: Mistake | null = null): Promis
   for (let i = 0; i < 4; i++) {
     at(between(17_000, 170_000), async () => {
       const { running } = anybody()
-      const known = running === null ? [] : [...running.silences.all()].filter(({ matcherSets }) => matcherSets[0]![0]!.value !== 'Quiet')
+      const known =
+        running === null
+          ? []
+          : [...running.silences.all()].filter(({ matcherSets }) => matcherSets[0]![0]!.value !== 'Quiet')
       if (known.length > 0 && rng.chance(0.5)) await running!.silences.expire(known[rng.below(known.length)]!.id)
       else await running?.silences.set(draft(clock, { matcherSets: [[equals('alertname', `Other${i}`)]] }))
     })
@@ -103,7 +107,8 @@ export async function live(seed: number, mistake: Mistake | null = null): Promis
   let crashes = 0
   at(begin, () => {
     note(`begins: ${fault}`)
-    if (is('lost packets')) Object.assign(cluster.wire.faults, { lost: 0.3, twice: 0.1, reset: 0.05, delayMs: [1, 400] })
+    if (is('lost packets'))
+      Object.assign(cluster.wire.faults, { lost: 0.3, twice: 0.1, reset: 0.05, delayMs: [1, 400] })
     if (is('a cut', 'a one-way cut')) {
       const side = members.slice(0, 1 + rng.below(members.length - 1))
       note(`cut: ${side.map(({ host }) => host).join(' ')}`)
@@ -154,7 +159,10 @@ export async function live(seed: number, mistake: Mistake | null = null): Promis
     [
       ...stories.map(({ instance, fromMs, toMs }) => `${instance} fires from ${fromMs} to ${toMs}`),
       ...notes,
-      ...cluster.calls.map((call) => `${String(call.atMs - startMs).padStart(7)} ${call.from} ${JSON.stringify(call.alerts)}${cluster.unsure.includes(call) ? ' (answer lost)' : ''}`), // prettier-ignore
+      ...cluster.calls.map(
+        (call) =>
+          `${String(call.atMs - startMs).padStart(7)} ${call.from} ${JSON.stringify(call.alerts)}${cluster.unsure.includes(call) ? ' (answer lost)' : ''}`,
+      ),
     ].join('\n')
   // what goes on belongs to nobody any more
   for (const member of members) if (member.running !== null) cluster.crash(member)
@@ -177,7 +185,11 @@ function judge({ cluster, stories, startMs, fault, crashes }: Facts): string[] {
   const repeats = new Map<string, number>()
   const isCalm = fault === 'nothing' || fault === 'a power cut'
   // each side of a cut tells for itself
-  const repeatsMax = isCalm ? 0 : fault === 'a cut' || fault === 'a one-way cut' ? 1 : cluster.members.length - 1 + crashes
+  const repeatsMax = isCalm
+    ? 0
+    : fault === 'a cut' || fault === 'a one-way cut'
+      ? 1
+      : cluster.members.length - 1 + crashes
   for (const call of calls) {
     const isNews = Object.entries(call.alerts).some(([instance, status]) => isTold.get(instance) !== status)
     for (const [instance, status] of Object.entries(call.alerts)) isTold.set(instance, status)
@@ -186,7 +198,8 @@ function judge({ cluster, stories, startMs, fault, crashes }: Facts): string[] {
       const count = repeats.get(call.group)! + 1
       repeats.set(call.group, count)
       const unsure = cluster.unsure.filter(({ group }: Call) => group === call.group).length
-      if (count > repeatsMax + unsure) problems.push(`${call.from} tells again at ${call.atMs - startMs}: ${JSON.stringify(call.alerts)}`)
+      if (count > repeatsMax + unsure)
+        problems.push(`${call.from} tells again at ${call.atMs - startMs}: ${JSON.stringify(call.alerts)}`)
     }
   }
   for (const { group, instance, fromMs, toMs, isSilenced } of stories) {
@@ -196,9 +209,12 @@ function judge({ cluster, stories, startMs, fault, crashes }: Facts): string[] {
       if (last !== undefined && fault !== 'a clock that jumps') problems.push(`${instance} is silenced, and told of`)
       continue
     }
-    if (toMs > endMs && last !== 'firing') problems.push(`${instance} fires, and was last told to be ${last ?? 'nothing at all'}`)
+    if (toMs > endMs && last !== 'firing')
+      problems.push(`${instance} fires, and was last told to be ${last ?? 'nothing at all'}`)
     // where every caller was told that nobody heard it, nobody knows that there is an end to tell of
-    const isKnown = calls.some((call) => call.group === group && call.alerts[instance] === 'firing' && !cluster.unsure.includes(call))
+    const isKnown = calls.some(
+      (call) => call.group === group && call.alerts[instance] === 'firing' && !cluster.unsure.includes(call),
+    )
     if (toMs <= endMs && last === 'firing' && isKnown) problems.push(`${instance} is resolved, and nobody is told`)
     const first = calls.find((call) => call.group === group && call.alerts[instance] === 'firing')
     const soonMs = fromMs + 10_000 + (cluster.members.length - 1) * peerTimeoutMs + 30_000
@@ -211,7 +227,9 @@ function judge({ cluster, stories, startMs, fault, crashes }: Facts): string[] {
       [id, matcherSets[0]![0]!.value, startsAtMs, endsAtMs, updatedAtMs].join(' '),
     ).sort()
     const receiver = { groupName: 'telephone', integration: 'telephone', index: 0 }
-    const log = ['Down', 'Slow', 'Full', 'Quiet'].map((group) => running.log.lookUp(`{}:{alertname="${group}"}`, receiver))
+    const log = ['Down', 'Slow', 'Full', 'Quiet'].map((group) =>
+      running.log.lookUp(`{}:{alertname="${group}"}`, receiver),
+    )
     return JSON.stringify([
       running.peer.members().length,
       silences,

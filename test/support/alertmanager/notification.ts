@@ -35,7 +35,10 @@ export function notification(more: Partial<Notification> = {}): Notification {
     receiver: 'team.a',
     groupLabels: ['alertname', 'Down'],
     routeLabels: [],
-    alerts: [notifiedAlert({ labels: { instance: 'a' }, annotations: { summary: 'a < b' } }), notifiedAlert({ labels: { instance: 'b' } })],
+    alerts: [
+      notifiedAlert({ labels: { instance: 'a' }, annotations: { summary: 'a < b' } }),
+      notifiedAlert({ labels: { instance: 'b' } }),
+    ],
     reason: 'first notification',
     externalUrl: 'http://am',
     data: {},

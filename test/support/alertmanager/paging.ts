@@ -24,7 +24,11 @@ import { VirtualClock } from '../virtual-clock.ts'
 export function memoryLog(clock: VirtualClock): NotificationLog {
   const entries = new Map<string, ReturnType<NotificationLog['lookUp']>>()
   const nameOf = (groupKey: string, receiver: object): string => groupKey + JSON.stringify(receiver)
-  const write = async (notification: Parameters<NotificationLog['record']>[0], keepMs: number, sentAtMs = clock.nowMs()) => {
+  const write = async (
+    notification: Parameters<NotificationLog['record']>[0],
+    keepMs: number,
+    sentAtMs = clock.nowMs(),
+  ) => {
     const times = { sentAtMs, sentMonotonicMs: sentAtMs, expiresAtMs: clock.nowMs() + keepMs }
     entries.set(nameOf(notification.groupKey, notification.receiver), { ...notification, ...times })
   }
@@ -84,7 +88,11 @@ export type PeerOptions = Readonly<{
 }>
 
 export type TestPeer = Readonly<{
-  post: (name: string, labels?: Readonly<Record<string, string>>, times?: Readonly<{ startsIn?: number; endsIn?: number }>) => void
+  post: (
+    name: string,
+    labels?: Readonly<Record<string, string>>,
+    times?: Readonly<{ startsIn?: number; endsIn?: number }>,
+  ) => void
   dispatcher: Dispatcher
   pipeline: Pipeline
   store: AlertStore
@@ -100,7 +108,9 @@ export function peer(world: World, options: PeerOptions = {}): TestPeer {
     sendResolved: options.sendResolved ?? true,
     async send(notification) {
       const answer = answers.shift() ?? { kind: 'sent' }
-      told.push(`${(clock.nowMs() - startMs) / 1000}s ${answer.kind === 'failed' ? 'tried ' : ''}${describe(notification)}`)
+      told.push(
+        `${(clock.nowMs() - startMs) / 1000}s ${answer.kind === 'failed' ? 'tried ' : ''}${describe(notification)}`,
+      )
       return answer
     },
     close: async () => {},
@@ -154,7 +164,11 @@ export function peer(world: World, options: PeerOptions = {}): TestPeer {
         endsAt: endsIn === undefined ? null : momentOf(nowMs + endsIn * 1000),
         generatorUrl: '',
       }
-      const alert = completeAlert(posted, { nowMs, resolveTimeoutMs: 3_600_000, identityOf: (set) => store.identityOf(set) })
+      const alert = completeAlert(posted, {
+        nowMs,
+        resolveTimeoutMs: 3_600_000,
+        identityOf: (set) => store.identityOf(set),
+      })
       const stored = store.put(alert, nowMs)!
       inhibitor.add(stored)
       dispatcher.add([stored])

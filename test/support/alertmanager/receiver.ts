@@ -27,7 +27,8 @@ export function receiversOf(
   const reader = new Reader(tree, { file: 'alertmanager.yml' })
   const value = file.read(tree.root, reader, '')!
   const options = inheritReceiver(value.receiver, value.global, reader)
-  if (reader.problems.length > 0) throw new Error(reader.problems.map(({ path, message }) => `${path}: ${message}`).join('\n'))
+  if (reader.problems.length > 0)
+    throw new Error(reader.problems.map(({ path, message }) => `${path}: ${message}`).join('\n'))
   const opened = openTemplates([], parts.clock)
   if (opened.kind === 'failed') throw new Error(opened.message)
   return openReceivers(options, { ...parts, templates: opened.templates, logger: silentLogger })
@@ -36,14 +37,25 @@ export function receiversOf(
 export type ServiceAnswer = ServedResponse & { text?: string; delayMs?: number }
 export type Request = { line: string; headers: Readonly<Record<string, string>>; body: string }
 
-/** A network whose hosts all give the answers of a list, one after the other, the last one for ever. Files are those of `files`. */
-export function serviceWorld(answers: readonly ServiceAnswer[], hosts: readonly string[], files: Readonly<Record<string, string>> = {}) {
+/**
+ * A network whose hosts all give the answers of a list, one after the other, the last one for ever. Files are those of
+ * `files`.
+ */
+export function serviceWorld(
+  answers: readonly ServiceAnswer[],
+  hosts: readonly string[],
+  files: Readonly<Record<string, string>> = {},
+) {
   const clock = simulatedClock(Date.parse('2026-01-02T04:00:00Z'))
   const network = simulatedNetwork(clock, seededRng(1))
   const requests: Request[] = []
   for (const host of hosts) {
     network.serve(host, async ({ method, url, headers, body }) => {
-      requests.push({ line: `${method} ${url.href}`, headers, body: body === undefined ? '' : new TextDecoder().decode(body) })
+      requests.push({
+        line: `${method} ${url.href}`,
+        headers,
+        body: body === undefined ? '' : new TextDecoder().decode(body),
+      })
       const { text, delayMs = 0, ...answer } = answers[Math.min(requests.length, answers.length) - 1]!
       if (delayMs > 0) await clock.sleep(delayMs)
       return text === undefined ? answer : { ...answer, body: new TextEncoder().encode(text) }

@@ -24,19 +24,29 @@ const noMail: Mail = { send: () => Promise.reject(new Error('no mail here')) }
 const args = ['--cluster.listen-address=', '--storage.path=/data', '--web.external-url=http://am']
 
 /** @param entry keys of the integration, in addition to those of `services` */
-export async function serviceRig(name: ServiceName | 'email' | 'webhook', entry: object = {}, options: RigOptions = {}) {
+export async function serviceRig(
+  name: ServiceName | 'email' | 'webhook',
+  entry: object = {},
+  options: RigOptions = {},
+) {
   const clock = simulatedClock(1_800_000_000_000, promisesOnly())
   const random = simulatedRandom(1)
   const network = simulatedNetwork(clock, random)
   const [openService, usual] = name === 'email' || name === 'webhook' ? [] : services[name]
   const service = options.service ?? openService?.()
   /** `next` are sent instead of the service's responses, once each. */
-  const seen = { deliveries: [] as Delivery[], bodies: [] as string[], next: [] as ServiceAnswer[], errors: [] as string[] }
+  const seen = {
+    deliveries: [] as Delivery[],
+    bodies: [] as string[],
+    next: [] as ServiceAnswer[],
+    errors: [] as string[],
+  }
   for (const host of ['svc', 'api.pushover.net', 'events.pagerduty.com']) {
     network.serve(host, ({ method, url, body }) => {
       const request = { method, url, body: new TextDecoder().decode(body) }
       seen.bodies.push(request.body)
-      const { text = '', ...response } = seen.next.shift() ?? service!.respond(request, (delivery) => seen.deliveries.push(delivery))
+      const { text = '', ...response } =
+        seen.next.shift() ?? service!.respond(request, (delivery) => seen.deliveries.push(delivery))
       return { ...response, body: new TextEncoder().encode(text) }
     })
   }
@@ -45,7 +55,11 @@ export async function serviceRig(name: ServiceName | 'email' | 'webhook', entry:
   const { config, problems } = parseAlertmanagerConfig(JSON.stringify({ route, receivers }), '')
   if (config === null) throw new Error(JSON.stringify(problems))
   const { flags, features } = parseAlertmanagerFlags(args, { name: '', version: '' })
-  const logger = { ...silentLogger, child: () => logger, error: (_: object, message: string) => void seen.errors.push(message) }
+  const logger = {
+    ...silentLogger,
+    child: () => logger,
+    error: (_: object, message: string) => void seen.errors.push(message),
+  }
   const metrics = new MetricsRegistry()
   const ports = { http: network.http('am'), mail: options.mail ?? noMail, environment: {}, localZone: utc }
   const settings = alertmanagerSettings(flags, features)
@@ -58,8 +72,13 @@ export async function serviceRig(name: ServiceName | 'email' | 'webhook', entry:
     receivers: ports,
   })
   const post = (labels: Pairs, annotations: Pairs, lastsMs: number): Promise<unknown> => {
-    const alert = { labels: labelsFromObject({ alertname: 'Down', ...labels }), annotations: labelsFromObject(annotations) }
-    return Promise.resolve(alertmanager.post([{ ...alert, startsAt: null, endsAt: momentOf(clock.nowMs() + lastsMs), generatorUrl: '' }]))
+    const alert = {
+      labels: labelsFromObject({ alertname: 'Down', ...labels }),
+      annotations: labelsFromObject(annotations),
+    }
+    return Promise.resolve(
+      alertmanager.post([{ ...alert, startsAt: null, endsAt: momentOf(clock.nowMs() + lastsMs), generatorUrl: '' }]),
+    )
   }
   return {
     ...seen,

@@ -1,4 +1,5 @@
-// Mocks of the services that receivers call. Each applies the rules of the source that it names, and refuses what breaks them.
+// Mocks of the services that receivers call. Each applies the rules of the source that it names, and refuses what
+// breaks them.
 import type { ServiceAnswer } from './receiver.ts'
 
 export type ServiceRequest = Readonly<{ method: string; url: URL; body: string }>
@@ -23,13 +24,19 @@ export type Service = Readonly<{
 // oxlint-disable-next-line no-explicit-any
 type Json = any
 const parse = ({ body }: ServiceRequest): Json => JSON.parse(body)
-const json = (status: number, body: object): ServiceAnswer => ({ status, headers: { 'content-type': 'application/json' }, text: JSON.stringify(body) }) // prettier-ignore
-const textsOf = (value: unknown): string => (typeof value === 'object' && value !== null ? Object.values(value).map(textsOf).join('\n') : String(value ?? '')) // prettier-ignore
+const json = (status: number, body: object): ServiceAnswer => ({
+  status,
+  headers: { 'content-type': 'application/json' },
+  text: JSON.stringify(body),
+})
+const textsOf = (value: unknown): string =>
+  typeof value === 'object' && value !== null ? Object.values(value).map(textsOf).join('\n') : String(value ?? '')
 const length = (text = ''): number => Array.from(text).length
 const isBlank = (text = ''): boolean => text.trim() === ''
 const isWebUrl = (text: string | undefined): boolean => text === undefined || /^https?:\/\/\S+$/.test(text)
 /** The name of the first rule that is broken. */
-const broken = (rules: Readonly<Record<string, boolean>>): string | undefined => Object.keys(rules).find((name) => rules[name])
+const broken = (rules: Readonly<Record<string, boolean>>): string | undefined =>
+  Object.keys(rules).find((name) => rules[name])
 const outage: readonly ServiceAnswer[] = [{ status: 503 }, { status: 429 }]
 
 /** github.com/PagerDuty/developer-docs, docs/events-API-v1 and docs/events-API-v2 */
@@ -46,8 +53,13 @@ const pagerduty = (): Service => ({
       "'payload.severity' is invalid": !isV1 && !['critical', 'error', 'warning', 'info'].includes(severity),
       'an image is not served by HTTPS': (event.images ?? []).some(({ src }: Json) => !src.startsWith('https://')),
     })
-    if (error !== undefined) return json(400, { status: 'invalid event', message: 'Event object is invalid', errors: [error] })
-    deliver({ text: textsOf(event), destination: event.routing_key ?? event.service_key, incident: event.dedup_key ?? event.incident_key })
+    if (error !== undefined)
+      return json(400, { status: 'invalid event', message: 'Event object is invalid', errors: [error] })
+    deliver({
+      text: textsOf(event),
+      destination: event.routing_key ?? event.service_key,
+      incident: event.dedup_key ?? event.incident_key,
+    })
     return json(isV1 ? 200 : 202, { status: 'success' })
   },
 })
@@ -69,9 +81,14 @@ const opsgenie = (): Service => ({
       priority: !/^P[1-5]$/.test(priority),
       responders: responders.some(({ id, name, username }: Json) => isBlank(id ?? name ?? username)),
     })
-    if (error !== undefined) return json(422, { message: 'Request body is not processable.', errors: { [error]: 'is invalid' } })
+    if (error !== undefined)
+      return json(422, { message: 'Request body is not processable.', errors: { [error]: 'is invalid' } })
     const destination = responders.map(({ name }: Json) => name).join()
-    deliver({ text: textsOf(alert), destination, incident: isClose ? request.url.pathname.split('/').at(-2) : alert.alias })
+    deliver({
+      text: textsOf(alert),
+      destination,
+      incident: isClose ? request.url.pathname.split('/').at(-2) : alert.alias,
+    })
     return json(202, { result: 'Request will be processed' })
   },
 })
@@ -112,7 +129,9 @@ const jira = (): Service => ({
       priority: !['Urgent', 'Medium', 'Low'].includes(fields.priority?.name ?? 'Medium'),
       components: fields.components === undefined,
     }
-    const errors = Object.entries(rules).flatMap(([name, isBroken]) => (isBroken ? [[name, 'The field is invalid.']] : []))
+    const errors = Object.entries(rules).flatMap(([name, isBroken]) =>
+      isBroken ? [[name, 'The field is invalid.']] : [],
+    )
     if (errors.length > 0) return json(400, { errorMessages: [], errors: Object.fromEntries(errors) })
     deliver({
       text: textsOf(fields),
@@ -129,7 +148,9 @@ export const slack = (messages = new Map<string, Json>()): Service => {
   return {
     temporary: [
       ...outage,
-      ...['service_unavailable', 'fatal_error', 'request_timeout', 'ratelimited'].map((error) => json(200, { ok: false, error })),
+      ...['service_unavailable', 'fatal_error', 'request_timeout', 'ratelimited'].map((error) =>
+        json(200, { ok: false, error }),
+      ),
     ],
     respond(request, deliver) {
       const sent = parse(request)
@@ -147,7 +168,8 @@ export const slack = (messages = new Map<string, Json>()): Service => {
       // an update keeps the fields that it omits
       messages.set(ts, { ...messages.get(ts), ...sent })
       const text = textsOf(messages.get(ts))
-      const mentionsEverybody = /<!(channel|here|everyone)[>|]/.test(text) || (sent.link_names === true && /\B@(channel|here)\b/.test(text))
+      const mentionsEverybody =
+        /<!(channel|here|everyone)[>|]/.test(text) || (sent.link_names === true && /\B@(channel|here)\b/.test(text))
       deliver({ text, destination: sent.channel, mentionsEverybody })
       return json(200, { ok: true, channel: 'C1', ts })
     },
@@ -159,9 +181,14 @@ const mattermost = (): Service => ({
   temporary: outage,
   respond(request, deliver) {
     const post = parse(request)
-    if ((isBlank(post.text) && post.attachments === undefined) || !(post.type ?? 'custom_').startsWith('custom_')) return { status: 400 }
+    if ((isBlank(post.text) && post.attachments === undefined) || !(post.type ?? 'custom_').startsWith('custom_'))
+      return { status: 400 }
     const text = textsOf(post)
-    deliver({ text, destination: post.channel, mentionsEverybody: /\B@(channel|here|all)\b|<!(channel|here|all)>/i.test(text) })
+    deliver({
+      text,
+      destination: post.channel,
+      mentionsEverybody: /\B@(channel|here|all)\b|<!(channel|here|all)>/i.test(text),
+    })
     return { status: 200, text: 'ok' }
   },
 })
@@ -173,11 +200,17 @@ const rocketchat = (): Service => ({
     const message = parse(request)
     const { fields = [], title_link, image_url, thumb_url } = message.attachments?.[0] ?? {}
     const error = broken({
-      'Invalid attachment field, title and value is required': fields.some(({ title, value }: Json) => !title || !value),
+      'Invalid attachment field, title and value is required': fields.some(
+        ({ title, value }: Json) => !title || !value,
+      ),
       'Invalid href value provided': ![title_link, image_url, thumb_url].every(isWebUrl),
     })
     if (error !== undefined) return json(400, { success: false, error })
-    deliver({ text: textsOf(message), destination: message.channel, mentionsEverybody: /\B@(all|here)\b/.test(message.text ?? '') })
+    deliver({
+      text: textsOf(message),
+      destination: message.channel,
+      mentionsEverybody: /\B@(all|here)\b/.test(message.text ?? ''),
+    })
     return json(200, { success: true })
   },
 })
@@ -194,7 +227,11 @@ const discord = (): Service => ({
       username: /clyde|discord/i.test(message.username ?? ''),
     })
     if (error !== undefined) return json(400, { code: 50_035, message: 'Invalid Form Body', errors: { [error]: {} } })
-    deliver({ text: textsOf(message), destination: request.url.pathname, mentionsEverybody: /@(everyone|here)/.test(message.content) })
+    deliver({
+      text: textsOf(message),
+      destination: request.url.pathname,
+      mentionsEverybody: /@(everyone|here)/.test(message.content),
+    })
     return { status: 204 }
   },
 })
@@ -232,7 +269,9 @@ const telegram = (): Service => ({
   respond(request, deliver) {
     const { chat_id, text = '', parse_mode: mode } = parse(request)
     if (chat_id === '-1')
-      return telegramError(400, 'Bad Request: group chat was upgraded to a supergroup chat', { migrate_to_chat_id: -1001 })
+      return telegramError(400, 'Bad Request: group chat was upgraded to a supergroup chat', {
+        migrate_to_chat_id: -1001,
+      })
     const unescaped = text.replace(/\\./g, '')
     const isUnparsable =
       (mode === 'Markdown' && unescaped.split('_').length % 2 === 0) ||
@@ -268,8 +307,14 @@ const pushover = (): Service => ({
   },
 })
 
-const snsError = (code: string): ServiceAnswer => ({ status: 400, text: `<Error><Code>${code}</Code><Message>${code}</Message></Error>` })
-/** github.com/awsdocs/amazon-sns-developer-guide, fifo-message-dedup.md and sns-message-attributes.md. Ids never expire here. */
+const snsError = (code: string): ServiceAnswer => ({
+  status: 400,
+  text: `<Error><Code>${code}</Code><Message>${code}</Message></Error>`,
+})
+/**
+ * github.com/awsdocs/amazon-sns-developer-guide, fifo-message-dedup.md and sns-message-attributes.md. Ids never expire
+ * here.
+ */
 const sns = (): Service => {
   const ids = new Set<string>()
   return {
@@ -277,8 +322,11 @@ const sns = (): Service => {
     respond({ body }, deliver) {
       const form = Object.fromEntries(new URLSearchParams(body))
       const { Message, Subject = '', TopicArn = '', MessageDeduplicationId: id = '', MessageGroupId = '' } = form
-      const hasEmptyAttribute = Object.entries(form).some(([name, value]) => name.startsWith('MessageAttributes') && value === '')
-      if (isBlank(Message) || hasEmptyAttribute || length(Subject) >= 100 || /\p{Cc}/u.test(Subject)) return snsError('InvalidParameter')
+      const hasEmptyAttribute = Object.entries(form).some(
+        ([name, value]) => name.startsWith('MessageAttributes') && value === '',
+      )
+      if (isBlank(Message) || hasEmptyAttribute || length(Subject) >= 100 || /\p{Cc}/u.test(Subject))
+        return snsError('InvalidParameter')
       if (!ids.has(id)) deliver({ text: textsOf(form), destination: TopicArn, incident: MessageGroupId })
       ids.add(id)
       return { status: 200, text: '<PublishResponse/>' }
@@ -308,7 +356,11 @@ const dingtalk = (): Service => ({
     const message = parse(request)
     const text = textsOf(message[message.msgtype])
     if (text.includes('//unsafe.example')) return errcode(430_101)
-    deliver({ text, destination: `${request.url.pathname} ${message.at.atMobiles}`, mentionsEverybody: message.at.isAtAll })
+    deliver({
+      text,
+      destination: `${request.url.pathname} ${message.at.atMobiles}`,
+      mentionsEverybody: message.at.isAtAll,
+    })
     return errcode(0)
   },
 })
@@ -318,8 +370,14 @@ const googlechat = (): Service => ({
   temporary: outage,
   respond(request, deliver) {
     const { text, thread } = parse(request)
-    if (isBlank(text) || Buffer.byteLength(request.body) > 32_000) return json(400, { error: { status: 'INVALID_ARGUMENT' } })
-    deliver({ text, destination: request.url.pathname, incident: thread.threadKey, mentionsEverybody: text.includes('<users/all>') })
+    if (isBlank(text) || Buffer.byteLength(request.body) > 32_000)
+      return json(400, { error: { status: 'INVALID_ARGUMENT' } })
+    deliver({
+      text,
+      destination: request.url.pathname,
+      incident: thread.threadKey,
+      mentionsEverybody: text.includes('<users/all>'),
+    })
     return json(200, {})
   },
 })
@@ -327,13 +385,19 @@ const googlechat = (): Service => ({
 const hook = { webhook_url: 'http://svc/hook' }
 const sigv4 = { region: 'eu-west-1', access_key: 'a', secret_key: 's' }
 
-/** For each integration that uses HTTP, except webhooks: its service, and an entry of the configuration that leads there. */
+/**
+ * For each integration that uses HTTP, except webhooks: its service, and an entry of the configuration that leads
+ * there.
+ */
 export const services = {
   pagerduty: [pagerduty, { url: 'http://svc/', routing_key: 'k' }],
   opsgenie: [opsgenie, { api_url: 'http://svc/', api_key: 'k', responders: [{ name: 'ops', type: 'team' }] }],
   victorops: [victorops, { api_url: 'http://svc/', api_key: 'k', routing_key: 'r' }],
   incidentio: [incidentio, { url: 'http://svc/io', alert_source_token: 't' }],
-  jira: [jira, { api_url: 'http://svc/rest/api/2', project: 'OPS', issue_type: 'Bug', fields: { components: [{ name: 'db' }] } }],
+  jira: [
+    jira,
+    { api_url: 'http://svc/rest/api/2', project: 'OPS', issue_type: 'Bug', fields: { components: [{ name: 'db' }] } },
+  ],
   slack: [slack, { app_url: 'http://svc/chat.postMessage', app_token: 't', channel: 'ops', link_names: true }],
   mattermost: [mattermost, { ...hook, channel: 'ops' }],
   rocketchat: [rocketchat, { api_url: 'http://svc', token: 't', token_id: 'i', channel: 'ops' }],

@@ -11,7 +11,10 @@ import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 
 export const hourMs = 3_600_000
 
-export function openSilences(clock: Clock, options: Partial<SilenceOptions> & { disk?: Disk; seed?: number } = {}): SilenceStore {
+export function openSilences(
+  clock: Clock,
+  options: Partial<SilenceOptions> & { disk?: Disk; seed?: number } = {},
+): SilenceStore {
   const { disk, seed = 1, ...rest } = options
   return new SilenceStore({
     clock,

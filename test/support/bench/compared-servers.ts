@@ -1,5 +1,5 @@
-// Promhive and the programs in BENCH_PEERS, started in the same way, for benchmarks that give them the same load one after the other.
-// A peer is VictoriaMetrics if its path says so, and otherwise takes the flags of Prometheus.
+// Promhive and the programs in BENCH_PEERS, started in the same way, for benchmarks that give them the same load one
+// after the other. A peer is VictoriaMetrics if its path says so, and otherwise takes the flags of Prometheus.
 import { once } from 'node:events'
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'
@@ -63,8 +63,12 @@ export async function startCompared(
     send,
     async write(body: Uint8Array): Promise<void> {
       for (let retries = 0; ; retries++) {
-        const response = await send('/api/v1/write', body, { 'Content-Type': 'application/x-protobuf', 'Content-Encoding': 'snappy' })
-        // As a real sender, it retries after a 503. If the first request was stored after all, the second is out of order
+        const response = await send('/api/v1/write', body, {
+          'Content-Type': 'application/x-protobuf',
+          'Content-Encoding': 'snappy',
+        })
+        // As a real sender, it retries after a 503. If the first request was stored after all, the second is out of
+        // order
         if (response.status === 204 || (response.status === 400 && retries > 0)) return
         if (response.status !== 503 || retries === 30) throw new Error(`${name}: ${response.status} ${response.body}`)
         console.log(`${name}: retrying after ${response.body}`)

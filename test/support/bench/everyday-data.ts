@@ -1,6 +1,6 @@
-// The data directories of servers that are four days old: machines with the series of a real node exporter, and API servers that have
-// restarted once. Values are made up, and equal for all instances of a job. So chunks are encoded once and written as blocks, where
-// remote write would take many minutes. Only the last two hours are sent to the head.
+// The data directories of servers that are four days old: machines with the series of a real node exporter, and API
+// servers that have restarted once. Values are made up, and equal for all instances of a job. So chunks are encoded
+// once and written as blocks, where remote write would take many minutes. Only the last two hours are sent to the head.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { seededRng } from '../../../src/base/rng.ts'
 import { compareLabels, labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
@@ -24,7 +24,8 @@ const headHours = 2
 const shards = 8
 
 /** The newest end at which the blocks are aligned as compaction would align them. */
-export const newestEndMs = () => (Math.floor((Date.now() / hourMs - hours) / blockHours[0]) * blockHours[0] + hours) * hourMs
+export const newestEndMs = () =>
+  (Math.floor((Date.now() / hourMs - hours) / blockHours[0]) * blockHours[0] + hours) * hourMs
 
 export async function nodeExporterText() {
   const address = `127.0.0.1:${await freePort()}`
@@ -53,7 +54,12 @@ function* apiServerSeries(rng) {
     for (const verb of ['GET', 'LIST', 'PUT']) {
       const common = { resource: `r${resource}`, verb, scope: ['resource', 'namespace', 'cluster'][resource % 3] }
       const step = rng.chance(0.4) ? 0 : rng.below(40)
-      const series = (labels, share) => ({ labels: { ...common, ...labels }, value: 5, step: step * share, restartAt: 9_000 })
+      const series = (labels, share) => ({
+        labels: { ...common, ...labels },
+        value: 5,
+        step: step * share,
+        restartAt: 9_000,
+      })
       yield series({ __name__: 'apiserver_request_total', code: '200' }, 1)
       yield series({ __name__: 'apiserver_request_total', code: '500' }, 0.03)
       yield series({ __name__: `${duration}_count` }, 1)
@@ -111,7 +117,12 @@ export function writeBlocks(directory, jobs, endMs, isPromhive) {
     for (const [shard, series] of byShard) {
       const writer = new BlockWriter(disk, directory, ulidFrom(maxTime, `everyday ${shard}`))
       for (const { labels, samples } of series) writer.add(labels, chunksOf.get(samples))
-      writer.finish({ minTime, maxTime, compaction: newCompaction(writer.ulid), shard: isPromhive ? { shard, generation: 1 } : null })
+      writer.finish({
+        minTime,
+        maxTime,
+        compaction: newCompaction(writer.ulid),
+        shard: isPromhive ? { shard, generation: 1 } : null,
+      })
     }
     from = to
   }
@@ -131,7 +142,10 @@ export async function writeHead(server, jobs) {
   }
 }
 
-/** Lets another VictoriaMetrics encode each job's series, and imports them for each instance. 5,000 series take about a minute. */
+/**
+ * Lets another VictoriaMetrics encode each job's series, and imports them for each instance. 5,000 series take about a
+ * minute.
+ */
 export async function writeToVictoria(server, encoder, jobs) {
   const send = async (to, route, body) => {
     const response = await to.send(route, body)
@@ -160,7 +174,8 @@ export async function writeToVictoria(server, encoder, jobs) {
   await settle(encoder)
   for (const { job, instances } of jobs) {
     const native = await send(encoder, `/api/v1/export/native?${new URLSearchParams({ 'match[]': `{job="${job}"}` })}`)
-    for (const instance of instances) await send(server, `/api/v1/import/native?extra_label=instance=${instance}`, native)
+    for (const instance of instances)
+      await send(server, `/api/v1/import/native?extra_label=instance=${instance}`, native)
   }
   await settle(server)
 }

@@ -1,4 +1,5 @@
-// Serves the output of a real exporter as many targets, compressed as the exporter sent it, and over TLS if the exporter uses that.
+// Serves the output of a real exporter as many targets, compressed as the exporter sent it, and over TLS if the
+// exporter uses that.
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import http from 'node:http'
@@ -23,7 +24,9 @@ export async function startRelay({ url, token, intervalMs, usesProtobuf }) {
   const refresh = async () => {
     const [response] = await once(transport.get(url, { headers, agent: false, rejectUnauthorized: false }), 'response')
     if (response.statusCode !== 200) throw new Error(`${url}: status ${response.statusCode}`)
-    const kept = Object.entries(response.headers).filter(([name]) => name === 'content-type' || name === 'content-encoding')
+    const kept = Object.entries(response.headers).filter(
+      ([name]) => name === 'content-type' || name === 'content-encoding',
+    )
     page = { body: await buffer(response), headers: Object.fromEntries(kept) }
   }
   await refresh()

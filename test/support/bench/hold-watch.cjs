@@ -1,4 +1,5 @@
-// Preloaded into a server. At SIGUSR2, prints the most CPU time that its main thread has used between two runs of a timer, and starts again.
+// Preloaded into a server. At SIGUSR2, prints the most CPU time that its main thread has used between two runs of a
+// timer, and starts again.
 const { isMainThread } = require('node:worker_threads')
 
 function cpuMs() {
@@ -9,7 +10,8 @@ function cpuMs() {
 if (isMainThread) {
   let lastMs = cpuMs()
   let longestMs = 0
-  // A shorter interval would add noticeably to the CPU time. Several slices fit into it, so the result is an upper bound
+  // A shorter interval would add noticeably to the CPU time. Several slices fit into it, so the result is an upper
+  // bound
   setInterval(() => {
     const nowMs = cpuMs()
     longestMs = Math.max(longestMs, nowMs - lastMs)

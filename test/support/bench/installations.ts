@@ -27,7 +27,8 @@ export async function startMachines() {
   await stoppedAtEnd(new Process('prometheus-node-exporter', [`--web.listen-address=${address}`]))
   await until('the node exporter responds', () => fetch(`http://${address}`))
   const relay = await stoppedAtEnd(startRelay({ url: `http://${address}/metrics`, intervalMs }))
-  const groups = (length) => Array.from({ length }, (_, n) => ({ targets: [relay.address], labels: { instance: `machine-${n}` } }))
+  const groups = (length) =>
+    Array.from({ length }, (_, n) => ({ targets: [relay.address], labels: { instance: `machine-${n}` } }))
   return { port: address.split(':')[1], groups }
 }
 
@@ -39,9 +40,12 @@ async function startCluster(series) {
     Exporter.start(({ url }, response) => {
       const i = Number(url.slice(1))
       const turn = Math.floor(performance.now() / intervalMs)
-      const text = () => targets[i].lines.map(({ series, value, growth }) => `${series}${value + growth * turn}\n`).join('')
+      const text = () =>
+        targets[i].lines.map(({ series, value, growth }) => `${series}${value + growth * turn}\n`).join('')
       if (pages[i]?.turn !== turn) pages[i] = { turn, body: gzipSync(text()) }
-      response.writeHead(200, { 'Content-Type': 'text/plain; version=0.0.4', 'Content-Encoding': 'gzip' }).end(pages[i].body)
+      response
+        .writeHead(200, { 'Content-Type': 'text/plain; version=0.0.4', 'Content-Encoding': 'gzip' })
+        .end(pages[i].body)
     }),
   )
   const groups = targets.map(({ job, labels }, i) => ({
@@ -55,16 +59,20 @@ async function startCluster(series) {
 }
 
 /**
- * Each resolves with a function that returns the configuration of one server. `alertmanager` is the address of its Alertmanager, whose
- * file an installation that needs one writes to `directory`.
+ * Each resolves with a function that returns the configuration of one server. `alertmanager` is the address of its
+ * Alertmanager, whose file an installation that needs one writes to `directory`.
  */
 export const installations = {
-  itself: async () => ({ address }) => ({ global, scrape_configs: [ownJob(address)] }), // prettier-ignore
+  itself:
+    async () =>
+    ({ address }) => ({ global, scrape_configs: [ownJob(address)] }),
 
   '5 machines': async (machines) =>
     function ({ directory, address, alertmanager }) {
       const addresses = [`--web.listen-address=${address}`, `--alertmanager.web.listen-address=${alertmanager}`]
-      execFileSync(node, [program, 'init', directory, '--no-notifications', `--ports=${machines.port}`, ...addresses], { stdio: 'ignore' })
+      execFileSync(node, [program, 'init', directory, '--no-notifications', `--ports=${machines.port}`, ...addresses], {
+        stdio: 'ignore',
+      })
       const added = machines.groups(5).map(({ targets, labels }) => ({ targets, labels: { ...labels, job: 'node' } }))
       writeFileSync(join(directory, 'targets/machines/all.yml'), JSON.stringify(added))
       const config = parse(readFileSync(join(directory, 'prometheus.yml'), 'utf8'))
@@ -73,9 +81,15 @@ export const installations = {
 
   '80 machines': async (machines) => {
     const jobs = [{ job_name: 'node-exporter', static_configs: machines.groups(80) }, ...(await startCluster(39_000))]
-    const rules = { global: { ...global, evaluation_interval: '30s' }, rule_files: [join(root, 'charts/promhive/rules/*.yaml')] }
+    const rules = {
+      global: { ...global, evaluation_interval: '30s' },
+      rule_files: [join(root, 'charts/promhive/rules/*.yaml')],
+    }
     return () => ({ ...rules, scrape_configs: jobs })
   },
 
-  '400 machines': async (machines) => () => ({ global, scrape_configs: [{ job_name: 'node', static_configs: machines.groups(400) }] }),
+  '400 machines': async (machines) => () => ({
+    global,
+    scrape_configs: [{ job_name: 'node', static_configs: machines.groups(400) }],
+  }),
 }

@@ -1,5 +1,13 @@
-// A configuration with a job for each service, and the relabelling that the Prometheus Operator gives each. All targets are dropped.
-const copies = ['namespace', 'service_name', 'pod_name', 'pod_container_name', 'pod_node_name', 'endpoint_port_name'].map(
+// A configuration with a job for each service, and the relabelling that the Prometheus Operator gives each. All targets
+// are dropped.
+const copies = [
+  'namespace',
+  'service_name',
+  'pod_name',
+  'pod_container_name',
+  'pod_node_name',
+  'endpoint_port_name',
+].map(
   (name) => `  - source_labels:
     - __meta_kubernetes_${name}
     target_label: ${name}
@@ -42,4 +50,5 @@ ${copies.join('')}  - action: drop
     action: drop
 `
 
-export const manyJobs = (count: number): string => `scrape_configs:\n${Array.from({ length: count }, (_, n) => jobOf(n)).join('')}`
+export const manyJobs = (count: number): string =>
+  `scrape_configs:\n${Array.from({ length: count }, (_, n) => jobOf(n)).join('')}`

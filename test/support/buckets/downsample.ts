@@ -1,4 +1,5 @@
-// Downsampled chunks as Thanos' compactor writes them, for tests. Source: thanos pkg/compact/downsample/downsample.go, DownsampleRaw.
+// Downsampled chunks as Thanos' compactor writes them, for tests. Source: thanos pkg/compact/downsample/downsample.go,
+// DownsampleRaw.
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { downsampledEncoding } from '../../../src/history/downsampling/downsampled.ts'
 import type { ChunkData } from '../../../src/tsdb/chunks/encode.ts'

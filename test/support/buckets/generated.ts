@@ -1,5 +1,6 @@
-// A bucket of counters whose samples follow from a formula, so that benchmarks can check answers without trusting any reader.
-// Run as a program, it writes the bucket to a directory: node test/support/buckets/generated.ts DIRECTORY [DAYS] [SERIES] [BLOCK_HOURS]
+// A bucket of counters whose samples follow from a formula, so that benchmarks can check answers without trusting any
+// reader. Run as a program, it writes the bucket to a directory: node test/support/buckets/generated.ts DIRECTORY
+// [DAYS] [SERIES] [BLOCK_HOURS]
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { uploadBlock } from '../../../src/history/blocks/upload.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
@@ -27,7 +28,10 @@ export function generatedTimeMs(series: number, sample: number): number {
   return generatedStartMs + sample * generatedStepMs + ((Math.floor(series / 100) * 577) % generatedStepMs)
 }
 
-/** An integer counter that grows by 1 to 7 per second on average, with noise. Each eleventh series is reset about once a week. */
+/**
+ * An integer counter that grows by 1 to 7 per second on average, with noise. Each eleventh series is reset about once a
+ * week.
+ */
 export function generatedValue(series: number, sample: number): number {
   const perStep = 60 * (1 + (series % 7))
   const age = series % 11 === 0 ? (sample + series) % resetPeriod : sample
@@ -38,7 +42,11 @@ export function generatedValue(series: number, sample: number): number {
 export type GeneratedSize = Readonly<{ days: number; series: number; blockHours: number }>
 
 /** Writes raw blocks as a sidecar would upload them, with chunks of 120 samples. */
-export async function generateBucket(directory: string, { days, series, blockHours }: GeneratedSize, replica = ''): Promise<void> {
+export async function generateBucket(
+  directory: string,
+  { days, series, blockHours }: GeneratedSize,
+  replica = '',
+): Promise<void> {
   const disk = nodeDisk()
   const drafts = `${directory}.drafts`
   for (const path of [directory, drafts]) disk.makeDirectory(path)
@@ -58,7 +66,12 @@ export async function generateBucket(directory: string, { days, series, blockHou
     const compaction = { level: 1, sources: [ulid], parents: [], deletable: false, failed: false, hints: [] }
     const meta = writer.finish({ minTime, maxTime, compaction, shard: null })!
     const labels = labelsFromObject({ ...generatedExternalLabels, replica })
-    await uploadBlock(bucket, disk, `${drafts}/${ulid}`, meta, { labels, source: 'sidecar', resolutionMs: 0, nowMs: maxTime })
+    await uploadBlock(bucket, disk, `${drafts}/${ulid}`, meta, {
+      labels,
+      source: 'sidecar',
+      resolutionMs: 0,
+      nowMs: maxTime,
+    })
     disk.remove(`${drafts}/${ulid}`)
   }
   disk.remove(drafts)

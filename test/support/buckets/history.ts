@@ -45,7 +45,13 @@ export class HistoryWorld {
     as: Partial<UploadedAs> = {},
   ): Promise<BlockMeta> {
     const meta = writeBlock(this.disk, '/blocks', rows, over)
-    const uploaded = { labels: labelsFromObject(external), source: 'sidecar' as const, resolutionMs: 0, nowMs: 0, ...as }
+    const uploaded = {
+      labels: labelsFromObject(external),
+      source: 'sidecar' as const,
+      resolutionMs: 0,
+      nowMs: 0,
+      ...as,
+    }
     await uploadBlock(this.bucket, this.disk, `/blocks/${meta.ulid}`, meta, uploaded)
     return meta
   }
@@ -54,7 +60,10 @@ export class HistoryWorld {
     const listed = await new CatalogReader(this.bucket, { nowMs: () => nowMs }).read()
     const lineage = lineageOf(listed, Infinity, identity.externalLabels)
     const catalog = withSharedPast(renamed(listed, lineage), lineage, identity)
-    const reader = new HistoryReader(new Fetcher(this.bucket, new FetchedFiles(this.disk, '/fetched', 1 << 30)), identity)
+    const reader = new HistoryReader(
+      new Fetcher(this.bucket, new FetchedFiles(this.disk, '/fetched', 1 << 30)),
+      identity,
+    )
     reader.use(catalog.blocks, catalog.damaged)
     reader.deletions = catalog.deletions
     return reader
@@ -90,13 +99,20 @@ export async function readSamples(reading: Reading, given) {
 export async function readText(reader: HistoryReader, selector, scope = {}) {
   const reading = reader.begin({ ownUntilMs: 1e13, ...scope }, new Cancel())
   const { series, missing } = await readSamples(reading, selector).finally(() => reading.close())
-  const text = ({ length, times, values }: SampleColumns) => Array.from({ length }, (_, i) => `${times[i]}:${values[i]}`).join(' ')
+  const text = ({ length, times, values }: SampleColumns) =>
+    Array.from({ length }, (_, i) => `${times[i]}:${values[i]}`).join(' ')
   return { series: Object.fromEntries(Object.entries(series).map(([name, columns]) => [name, text(columns)])), missing }
 }
 
 /** The uploads of a storage to a history in /history, without a thread in between. */
 export function shippingOf(history, { disk, clock }, rangeMs: number, storageOf): Shipping {
-  const state = new HistoryState({ disk, logger: silentLogger, directory: '/history', hive: '', target: () => 'bucket' })
+  const state = new HistoryState({
+    disk,
+    logger: silentLogger,
+    directory: '/history',
+    hive: '',
+    target: () => 'bucket',
+  })
   const deps = {
     disk,
     clock,
@@ -108,5 +124,10 @@ export function shippingOf(history, { disk, clock }, rangeMs: number, storageOf)
     freeBytes: () => disk.space('/').freeBytes,
   }
   const checks = new BlockChecks({ ...deps, logger: silentLogger, check: (request) => history.check(request) })
-  return new Shipping({ ...deps, checks, storage: storageOf({ ...deps, checks }), ship: (window) => history.ship(window) })
+  return new Shipping({
+    ...deps,
+    checks,
+    storage: storageOf({ ...deps, checks }),
+    ship: (window) => history.ship(window),
+  })
 }

@@ -22,12 +22,25 @@ export interface Minio {
 }
 
 /** Sends a request as the administrator, and returns the body of the response. */
-export async function administer({ endpoint, key, secret }: Minio, method: string, path: string, body = ''): Promise<string> {
+export async function administer(
+  { endpoint, key, secret }: Minio,
+  method: string,
+  path: string,
+  body = '',
+): Promise<string> {
   const url = `http://${endpoint}${path}`
   const service = path === '/' ? 'sts' : 's3'
-  const given = service === 's3' ? { 'X-Amz-Content-Sha256': hexOf(sha256(body)) } : { 'content-type': 'application/x-www-form-urlencoded' }
+  const given =
+    service === 's3'
+      ? { 'X-Amz-Content-Sha256': hexOf(sha256(body)) }
+      : { 'content-type': 'application/x-www-form-urlencoded' }
   const credentials = { accessKey: key, secretKey: secret, sessionToken: '' }
-  const headers = signRequest({ method, url, headers: given, body }, { region: 'us-east-1', service }, credentials, Date.now())
+  const headers = signRequest(
+    { method, url, headers: given, body },
+    { region: 'us-east-1', service },
+    credentials,
+    Date.now(),
+  )
   const response = await fetch(url, { method, headers, body: body || null })
   if (!response.ok) throw new Error(await response.text())
   return response.text()
@@ -82,7 +95,10 @@ export async function startMinio({ region = '', tls = false } = {}): Promise<Min
     async () => {
       if (server.ended) throw new Error(server.log)
       const url = `${tls ? 'https' : 'http'}://127.0.0.1:${port}/minio/health/cluster`
-      return (await client.request({ method: 'GET', url, timeoutMs: 5_000, bodyBytesMax: 0 }).catch(() => null))?.status === 200
+      return (
+        (await client.request({ method: 'GET', url, timeoutMs: 5_000, bodyBytesMax: 0 }).catch(() => null))?.status ===
+        200
+      )
     },
     50_000,
   )

@@ -1,4 +1,5 @@
-// Oracle's object storage on the simulated network, as far as buckets ask for it: the namespace, pages of a list, ranges, uploads in parts.
+// Oracle's object storage on the simulated network, as far as buckets ask for it: the namespace, pages of a list,
+// ranges, uploads in parts.
 import type { HostHandler, ServedResponse } from '../../../src/ports/simulated/http.ts'
 
 const pageObjects = 10
@@ -7,7 +8,10 @@ const pageObjects = 10
 export function ociHost(bucket: string, keyId: string): HostHandler {
   const objects = new Map<string, Uint8Array>()
   const uploads = new Map<string, Uint8Array[]>()
-  const json = (value: unknown, status = 200): ServedResponse => ({ status, body: new TextEncoder().encode(JSON.stringify(value)) })
+  const json = (value: unknown, status = 200): ServedResponse => ({
+    status,
+    body: new TextEncoder().encode(JSON.stringify(value)),
+  })
   const refuse = (status: number, code: string): ServedResponse => json({ code, message: 'no' }, status)
   return ({ method, url, headers, body = new Uint8Array(0) }) => {
     if (!headers['authorization']?.includes(`keyId="${keyId}"`)) return refuse(401, 'NotAuthenticated')
@@ -41,6 +45,8 @@ export function ociHost(bucket: string, keyId: string): HostHandler {
     if (object === undefined) return refuse(404, 'ObjectNotFound')
     if (method === 'DELETE') return { status: objects.delete(key) ? 204 : 500 }
     const [, from, to] = /^bytes=(\d+)-(\d+)$/.exec(headers['range'] ?? '') ?? []
-    return from === undefined ? { status: 200, body: object } : { status: 206, body: object.slice(Number(from), Number(to) + 1) }
+    return from === undefined
+      ? { status: 200, body: object }
+      : { status: 206, body: object.slice(Number(from), Number(to) + 1) }
   }
 }

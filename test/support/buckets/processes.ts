@@ -32,7 +32,9 @@ export async function nodeOf(launcher, flags = []) {
       node.server = await home.start(...extra)
     },
     async delete(id) {
-      const response = await fetch(`${node.server.url}/api/v1/admin/tsdb/delete_series?match[]=old{id="${id}"}`, { method: 'POST' })
+      const response = await fetch(`${node.server.url}/api/v1/admin/tsdb/delete_series?match[]=old{id="${id}"}`, {
+        method: 'POST',
+      })
       expect([response.status, await response.text()]).toEqual([204, ''])
     },
     ids: async () =>

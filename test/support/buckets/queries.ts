@@ -1,4 +1,5 @@
-// Queries over a bucket and a storage in memory, through the stages that a server runs, and the same queries over plain samples.
+// Queries over a bucket and a storage in memory, through the stages that a server runs, and the same queries over plain
+// samples.
 import { HistoryQueries } from '../../../src/history/service/querying.ts'
 import { localStorage } from '../../../src/history/service/local-storage.ts'
 import { readLeaves } from '../../../src/history/service/reads.ts'
@@ -15,7 +16,16 @@ import { packLabels } from '../../../src/model/packed-labels.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
 import { staleHigh, staleLow } from '../../../src/model/staleness.ts'
 import { nodeClock } from '../../../src/ports/node/clock.ts'
-import { Budget, Evaluation, matrixSeries, plan, runLeaf, runQuery, unpackLeafResult, withoutSteps } from '../../../src/promql/engine.ts'
+import {
+  Budget,
+  Evaluation,
+  matrixSeries,
+  plan,
+  runLeaf,
+  runQuery,
+  unpackLeafResult,
+  withoutSteps,
+} from '../../../src/promql/engine.ts'
 import { promqlFeatures } from '../../../src/promql/features.ts'
 import { overlaid } from '../../../src/promql/leaf/overlay.ts'
 import { notingCoverage } from '../../../src/promql/leaf/windows.ts'
@@ -25,7 +35,10 @@ import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
 import { HistoryWorld } from './history.ts'
 
-export type Series = Readonly<{ labels: Record<string, string>; samples: readonly (readonly [number, number | Histogram | 'stale'])[] }>
+export type Series = Readonly<{
+  labels: Record<string, string>
+  samples: readonly (readonly [number, number | Histogram | 'stale'])[]
+}>
 /** For each series, its values by time. A native histogram is given by its count. */
 export type Answer = Record<string, Map<number, number>>
 export type Range = Readonly<{ startMs: number; endMs: number; stepMs: number }>
@@ -33,7 +46,13 @@ export type Range = Readonly<{ startMs: number; endMs: number; stepMs: number }>
 /** Observations of a native histogram, all in one of its buckets. */
 export function histogramOf(count: number): Histogram {
   const buckets = { positiveSpans: [{ offset: 2, length: 1 }], positiveBuckets: Float64Array.of(count) }
-  const unused = { negativeSpans: [], negativeBuckets: new Float64Array(0), customBounds: null, zeroThreshold: 0.001, zeroCount: 0 }
+  const unused = {
+    negativeSpans: [],
+    negativeBuckets: new Float64Array(0),
+    customBounds: null,
+    zeroThreshold: 0.001,
+    zeroCount: 0,
+  }
   return { isFloat: false, schema: 0, count, sum: count * 3, counterReset: counterReset.unknown, ...buckets, ...unused }
 }
 
@@ -48,7 +67,9 @@ export function outside(all: readonly Series[], startMs: number, endMs: number):
 }
 
 function where(all: readonly Series[], isKept: (time: number) => boolean): Series[] {
-  return all.map((one) => ({ ...one, samples: one.samples.filter(([time]) => isKept(time)) })).filter(({ samples }) => samples.length > 0)
+  return all
+    .map((one) => ({ ...one, samples: one.samples.filter(([time]) => isKept(time)) }))
+    .filter(({ samples }) => samples.length > 0)
 }
 
 function columnsOf({ samples }: Series, into = new SampleColumns()): SampleColumns {
@@ -71,13 +92,20 @@ function sourceOf(all: readonly Series[]) {
   return {
     select(query) {
       const found = select(all, query)
-      return { length: found.length, labels: (i) => labelsFromObject(found[i].labels), read: (i, into) => columnsOf(found[i], into) }
+      return {
+        length: found.length,
+        labels: (i) => labelsFromObject(found[i].labels),
+        read: (i, into) => columnsOf(found[i], into),
+      }
     },
   }
 }
 
 function planOf(query: string, range: Range, features = {}) {
-  const { expr, problems } = parseExpr(query, promqlFeatures(new Set(['promql-experimental-functions', 'promql-extended-range-selectors'])))
+  const { expr, problems } = parseExpr(
+    query,
+    promqlFeatures(new Set(['promql-experimental-functions', 'promql-extended-range-selectors'])),
+  )
   if (expr === null) throw new Error(problems[0].message)
   return plan(expr, { ...range, lookbackMs: 300_000, defaultSubqueryStepMs: 60_000, features })
 }
@@ -85,7 +113,12 @@ function planOf(query: string, range: Range, features = {}) {
 function answerOf(value): Answer {
   if (value.kind === 'vector') {
     const order = Int32Array.from({ length: value.vector.length }, (_, row) => row)
-    return answerOf({ kind: 'matrix', vector: value.vector, order, grid: { startMs: value.timeMs, stepMs: 1, steps: 1 } })
+    return answerOf({
+      kind: 'matrix',
+      vector: value.vector,
+      order,
+      grid: { startMs: value.timeMs, stepMs: 1, steps: 1 },
+    })
   }
   const answer: Answer = {}
   for (const { labels, times, values, histogramTimes, histograms } of matrixSeries(value)) {
@@ -101,7 +134,9 @@ export function truth(all: readonly Series[], query: string, range: Range, featu
   return answerOf(runQuery(planOf(query, range, features), sourceOf(all), new Budget({ samplesMax: 1e9 })).value)
 }
 
-/** Describes the steps that only one answer has, and the values that differ by more than a share of the expected one. */
+/**
+ * Describes the steps that only one answer has, and the values that differ by more than a share of the expected one.
+ */
 export function differences(actual: Answer, expected: Answer, tolerance = 1e-12): string[] {
   return [...new Set([...Object.keys(actual), ...Object.keys(expected)])].flatMap((name) => {
     const mine = actual[name] ?? new Map()
@@ -130,7 +165,13 @@ export class QueryWorld extends HistoryWorld {
   }
 
   /** Uploads the samples in [minTime, maxTime) as a block of a server such as 'eu a'. Returns the block's name. */
-  async upload(server: string, all: readonly Series[], minTime: number, maxTime: number, resolutionMs = 0): Promise<string> {
+  async upload(
+    server: string,
+    all: readonly Series[],
+    minTime: number,
+    maxTime: number,
+    resolutionMs = 0,
+  ): Promise<string> {
     const [cluster, replica] = server.split(' ')
     const chunksOf = (series: Series) => {
       if (resolutionMs === 0) return encodeChunks(columnsOf(series))
@@ -138,7 +179,11 @@ export class QueryWorld extends HistoryWorld {
       downsampler.addSamples(columnsOf(series))
       return downsampler.finish()
     }
-    const rows = within(all, minTime, maxTime).map((series) => ({ labels: series.labels, samples: [], chunks: chunksOf(series) }))
+    const rows = within(all, minTime, maxTime).map((series) => ({
+      labels: series.labels,
+      samples: [],
+      chunks: chunksOf(series),
+    }))
     const ulid = ulidFrom(maxTime, `${server} ${minTime} ${resolutionMs}`)
     const sources = [ulidFrom(maxTime, `${server} ${minTime}`)]
     const compaction = { level: 1, sources, deletable: false, parents: [], failed: false, hints: [] }
@@ -157,7 +202,10 @@ export class QueryWorld extends HistoryWorld {
     memory.pool.open(1, priorities.client, 0)
     const client = {
       status: history.status(),
-      call: (_, request, signal, storage) => (this.calls++, readLeaves(history, request, { storage, clock: nodeClock(), memory }, signal)),
+      call: (_, request, signal, storage) => (
+        this.calls++,
+        readLeaves(history, request, { storage, clock: nodeClock(), memory }, signal)
+      ),
     }
     const queries = new HistoryQueries({
       client,
@@ -175,13 +223,19 @@ export class QueryWorld extends HistoryWorld {
     const warnings = []
     const signal = new Reservation(memory, 1, priorities.client, () => {})
     for (const indexes of planned.stages) {
-      const stage = await queries.stage(indexes.map((i) => evaluation.leaf(i)), request) // prettier-ignore
+      const stage = await queries.stage(
+        indexes.map((i) => evaluation.leaf(i)),
+        request,
+      )
       const shards = [0, 1].map((shard) => stage.localLeaves.map((leaf) => this.#runLocally(leaf, shard, budget)))
       const past = await stage.read(shards, localStorage(this.#holders, [], null, signal), signal)
       indexes.forEach((leaf, i) => {
         const local = shards.map((results) => results[i].result)
         const overlay = past?.overlays[i]
-        evaluation.provide(leaf, overlay === undefined ? local : overlaid(local, overlay.steps, overlay.results.map(unpackLeafResult)))
+        evaluation.provide(
+          leaf,
+          overlay === undefined ? local : overlaid(local, overlay.steps, overlay.results.map(unpackLeafResult)),
+        )
       })
       hidden.push(...(past?.hidden ?? []))
       warnings.push(...(past?.lacks ?? []), ...(past?.warnings ?? []))
@@ -205,7 +259,12 @@ export class QueryWorld extends HistoryWorld {
       const found = select(this.local, request).map((series) => {
         const { times, values, histograms, length } = columnsOf(series)
         this.localSamples += length
-        return { labels: labelsFromObject(series.labels), times: times.subarray(0, length), values: values.subarray(0, length), histograms }
+        return {
+          labels: labelsFromObject(series.labels),
+          times: times.subarray(0, length),
+          values: values.subarray(0, length),
+          histograms,
+        }
       })
       return [found]
     },

@@ -1,4 +1,5 @@
-// S3 on the simulated network, as far as buckets ask for it: signed requests, pages of a list, ranges, uploads in parts.
+// S3 on the simulated network, as far as buckets ask for it: signed requests, pages of a list, ranges, uploads in
+// parts.
 import { md5 } from '../../../src/base/digests.ts'
 import type { HostHandler, ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
 
@@ -13,7 +14,8 @@ export type S3Host = Readonly<{
 
 const pageObjects = 10
 
-const xml = (name: string, inner: string): Uint8Array => new TextEncoder().encode(`<?xml version="1.0"?><${name}>${inner}</${name}>`)
+const xml = (name: string, inner: string): Uint8Array =>
+  new TextEncoder().encode(`<?xml version="1.0"?><${name}>${inner}</${name}>`)
 const escaped = (text: string): string => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;')
 
 /** @param isInHost the bucket stands before the host of a URL, not in its path. */
@@ -28,7 +30,8 @@ export function s3Host(bucket: string, accessKey = 'key', isInHost = false): S3H
   })
   const handler: HostHandler = (request) => {
     const { method, url, headers, body = new Uint8Array(0) } = request
-    const [, named, ...rest] = `${isInHost ? `/${url.hostname.split('.')[0]}` : ''}${decodeURIComponent(url.pathname)}`.split('/')
+    const [, named, ...rest] =
+      `${isInHost ? `/${url.hostname.split('.')[0]}` : ''}${decodeURIComponent(url.pathname)}`.split('/')
     const key = rest.join('/')
     requests.push(`${method} ${key}`)
     const fault = faults.answer?.(request) ?? null
@@ -42,16 +45,26 @@ export function s3Host(bucket: string, accessKey = 'key', isInHost = false): S3H
       const after = query.get(query.get('list-type') === '2' ? 'continuation-token' : 'marker') ?? ''
       const found = [...objects.keys()].filter((one) => one.startsWith(prefix) && one > after).sort()
       const page = found.slice(0, pageObjects)
-      const contents = page.map((one) => `<Contents><Key>${escaped(one)}</Key><Size>${objects.get(one)!.length}</Size></Contents>`)
+      const contents = page.map(
+        (one) => `<Contents><Key>${escaped(one)}</Key><Size>${objects.get(one)!.length}</Size></Contents>`,
+      )
       const isTruncated = found.length > page.length
-      const next = isTruncated && query.has('list-type') ? `<NextContinuationToken>${escaped(page.at(-1)!)}</NextContinuationToken>` : ''
-      return { status: 200, body: xml('ListBucketResult', `<IsTruncated>${isTruncated}</IsTruncated>${next}${contents.join('')}`) }
+      const next =
+        isTruncated && query.has('list-type')
+          ? `<NextContinuationToken>${escaped(page.at(-1)!)}</NextContinuationToken>`
+          : ''
+      return {
+        status: 200,
+        body: xml('ListBucketResult', `<IsTruncated>${isTruncated}</IsTruncated>${next}${contents.join('')}`),
+      }
     }
     if (method === 'GET') {
       const object = objects.get(key)
       if (object === undefined) return refuse(404, 'NoSuchKey')
       const [, from, to] = /^bytes=(\d+)-(\d+)$/.exec(headers['range'] ?? '') ?? []
-      return from === undefined ? { status: 200, body: object } : { status: 206, body: object.slice(Number(from), Number(to) + 1) }
+      return from === undefined
+        ? { status: 200, body: object }
+        : { status: 206, body: object.slice(Number(from), Number(to) + 1) }
     }
     if (method === 'POST' && query.has('uploads')) {
       const id = String(parts.size + 1)

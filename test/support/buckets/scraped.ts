@@ -25,7 +25,8 @@ export async function advanceTogether(systems, ms) {
   const startMs = Math.max(...systems.map(({ world }) => world.clock.nowMs()))
   const turnMs = systems[0].store.everyMs / 10
   for (let passedMs = 0; passedMs < ms + turnMs; passedMs += turnMs)
-    for (const { world } of systems) await world.clock.advance(Math.max(0, startMs + Math.min(passedMs, ms) - world.clock.nowMs()))
+    for (const { world } of systems)
+      await world.clock.advance(Math.max(0, startMs + Math.min(passedMs, ms) - world.clock.nowMs()))
 }
 
 /** Like `scrape`, for servers that run at the same time. */
@@ -50,7 +51,9 @@ export class Scraped {
 
   static server(store = newStore(), blocks = {}, startMs = 1_700_000_000_000) {
     const options = { shards: 2, workers: 2, chunkRangeMs: 2 * hour, outOfOrderTimeWindowMs: 100 * hour }
-    return new Scraped(new BucketServer(store, startMs, { ...options, blocks: { ...smallWorld.blocks, ...blocks } })).#start()
+    return new Scraped(
+      new BucketServer(store, startMs, { ...options, blocks: { ...smallWorld.blocks, ...blocks } }),
+    ).#start()
   }
 
   static hive(store = new HiveBucket(), blocks = {}) {
@@ -69,7 +72,10 @@ export class Scraped {
     return this
   }
 
-  /** Starts on the files of a backup, or on a disk. @param beside runs meanwhile, which matters for the long start of a hive. */
+  /**
+   * Starts on the files of a backup, or on a disk.
+   * @param beside runs meanwhile, which matters for the long start of a hive.
+   */
   async startOn(source, beside) {
     const { system } = this
     if (system instanceof BucketHive) await system.start(source, (ms) => advanceTogether([system, beside.system], ms))
@@ -83,7 +89,9 @@ export class Scraped {
     const { bucket, disk } = this.store
     const ports = { disk, clock: this.system.world.clock, temporary: '/tmp' }
     const lines = []
-    expect(await this.run(tool({ bucket, catalog: await this.catalog(), ports }, flags, (line) => lines.push(line)))).toBe(0)
+    expect(
+      await this.run(tool({ bucket, catalog: await this.catalog(), ports }, flags, (line) => lines.push(line))),
+    ).toBe(0)
     return lines.join('\n')
   }
 
@@ -99,10 +107,13 @@ export class Scraped {
 
   async append(timeMs = this.nowMs) {
     const { storage } = this.node
-    if (!this.#handles.has(storage)) this.#handles.set(storage, Uint32Array.from(openSeries(storage, this.names).values()))
+    if (!this.#handles.has(storage))
+      this.#handles.set(storage, Uint32Array.from(openSeries(storage, this.names).values()))
     const handles = this.#handles.get(storage)
     const { length } = this.names
-    await this.run(storage.appender.append({ length, handles, values: new Float64Array(length).fill(1), times: null, timeMs }))
+    await this.run(
+      storage.appender.append({ length, handles, values: new Float64Array(length).fill(1), times: null, timeMs }),
+    )
     this.written++
     this.times.push(timeMs)
   }
@@ -117,7 +128,13 @@ export class Scraped {
 
   /** The same without advancing the clock. */
   deleting(name) {
-    return deleteSeries({ clock: this.system.world.clock, run: (work) => work }, this.node, [equals('__name__', name)], 0, this.nowMs - 1)
+    return deleteSeries(
+      { clock: this.system.world.clock, run: (work) => work },
+      this.node,
+      [equals('__name__', name)],
+      0,
+      this.nowMs - 1,
+    )
   }
 
   async scrape(windows, onRefusal) {
@@ -139,7 +156,16 @@ export class Scraped {
 
   async countOf(range, { queries } = this.node) {
     const query = `sum(count_over_time(${range}))`
-    const input = { query, timeMs: this.nowMs, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', cost: null, origin: {} }
+    const input = {
+      query,
+      timeMs: this.nowMs,
+      timeoutMs: null,
+      limit: 0,
+      lookbackMs: null,
+      stats: 'none',
+      cost: null,
+      origin: {},
+    }
     const { data, warnings } = await this.run(
       queries.instant({ ...input, useStartTimestamps: null, bucket: { resolution: 0 } }, new Cancel()),
     )

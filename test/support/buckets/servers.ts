@@ -107,18 +107,32 @@ export class BucketServer {
     const say = (fields, message) => this.log.push(`${message} ${JSON.stringify(fields)}`)
     this.#machine = { disk, clock, isDead: false }
     if (this.hasBucket)
-      await world.run(store.open({ machine: this.#machine, storage, logger: { ...silentLogger, info: say, warn: say, error: say } }))
+      await world.run(
+        store.open({ machine: this.#machine, storage, logger: { ...silentLogger, info: say, warn: say, error: say } }),
+      )
     else noteRunWithoutBucket({ disk, dataDirectory: '/data' }, randomId(random), silentLogger)
     const history = store.histories.get(storage) ?? null
     const local = shardsQueryable(storage)
-    const service = (queryable) => new QueryService({
-      workers: storage.workers, queryable,
-      clock, logger: silentLogger, metrics: new MetricsRegistry(), promql: stableFeatures,
-      log: { isOn: false }, active: { insert: () => 0, remove: () => {} }, timeoutMs: 60_000, concurrencyMax: 1,
-      samplesMax: 5e7, lookbackMs: 300_000, evaluationIntervalMs: () => 60_000, costLimits: () => null,
-    }) // prettier-ignore
+    const service = (queryable) =>
+      new QueryService({
+        workers: storage.workers,
+        queryable,
+        clock,
+        logger: silentLogger,
+        metrics: new MetricsRegistry(),
+        promql: stableFeatures,
+        log: { isOn: false },
+        active: { insert: () => 0, remove: () => {} },
+        timeoutMs: 60_000,
+        concurrencyMax: 1,
+        samplesMax: 5e7,
+        lookbackMs: 300_000,
+        evaluationIntervalMs: () => 60_000,
+        costLimits: () => null,
+      })
     const queries = service(history === null ? local : withBucket(local, history.queries, storage.holders))
-    const maintain = () => clock.after(storage.chunkRangeMs / 4, () => void storage.maintain().catch(unlessFullOrBusy).then(maintain))
+    const maintain = () =>
+      clock.after(storage.chunkRangeMs / 4, () => void storage.maintain().catch(unlessFullOrBusy).then(maintain))
     maintain()
     this.nodes = [{ disk, storage, history, queries, localQueries: service(local) }]
   }

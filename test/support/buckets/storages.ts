@@ -1,4 +1,5 @@
-// Several single servers that share buckets, each with the samples that it must return. For test/sim/bucket-storages-model.test.ts.
+// Several single servers that share buckets, each with the samples that it must return. For
+// test/sim/bucket-storages-model.test.ts.
 import { Cancel } from '../../../src/base/cancel.ts'
 import { withPatches } from '../../../src/history/blocks/patches.ts'
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
@@ -13,7 +14,11 @@ import { BucketServer, deleteSeries } from './servers.ts'
 
 export const names = ['a', 'b', 'c']
 export const retentionMs = 6 * hour
-const options = { shards: 1, chunkRangeMs: 2 * hour, blocks: { ...smallWorld.blocks, retentionMs, maxBlockMs: 2 * hour } }
+const options = {
+  shards: 1,
+  chunkRangeMs: 2 * hour,
+  blocks: { ...smallWorld.blocks, retentionMs, maxBlockMs: 2 * hour },
+}
 
 /** Each set of labels is known by its cluster. The second label is there to be left out. */
 export const labelsOf = (cluster) => ({ cluster, env: 'prod' })
@@ -30,21 +35,32 @@ export class SharedBucket {
 
   /** What a server with these labels needs to open it. */
   storeFor(cluster) {
-    const store = Object.assign(new HiveBucket(['--delete-delay=4h'], hour / 3), { disk: this.disk, labels: labelsOf(cluster) })
-    const flags = { ...store.settings.flags, 'objstore.config': `type: FILESYSTEM\nconfig: { directory: /${this.name} }` }
+    const store = Object.assign(new HiveBucket(['--delete-delay=4h'], hour / 3), {
+      disk: this.disk,
+      labels: labelsOf(cluster),
+    })
+    const flags = {
+      ...store.settings.flags,
+      'objstore.config': `type: FILESYSTEM\nconfig: { directory: /${this.name} }`,
+    }
     return Object.assign(store, { settings: { ...store.settings, flags } })
   }
 
   /** Runs a verb of `promhive tool bucket`, and returns its exit code or its error. */
   async runTool(tool, flags, clock) {
     const catalog = await new CatalogReader(withPatches(this.bucket), clock).read()
-    return tool({ bucket: this.bucket, catalog, ports: { disk: this.disk, clock, temporary: '/tmp' } }, flags, () => {}).catch(String)
+    return tool(
+      { bucket: this.bucket, catalog, ports: { disk: this.disk, clock, temporary: '/tmp' } },
+      flags,
+      () => {},
+    ).catch(String)
   }
 
   /** The text of Promhive's own objects, by key. */
   async records() {
     const found = {}
-    for await (const page of this.bucket.list('promhive/')) for (const { key } of page) found[key] = String(await this.bucket.get(key))
+    for await (const page of this.bucket.list('promhive/'))
+      for (const { key } of page) found[key] = String(await this.bucket.get(key))
     return found
   }
 
@@ -52,15 +68,21 @@ export class SharedBucket {
   async valuesOf(storages, nowMs) {
     const { bucket } = this
     async function* list(prefix) {
-      for await (const page of bucket.list(prefix)) yield page.filter(({ key }) => !/^promhive\/(deletions|renames|claims)/.test(key))
+      for await (const page of bucket.list(prefix))
+        yield page.filter(({ key }) => !/^promhive\/(deletions|renames|claims)/.test(key))
     }
     const world = new HistoryWorld(undefined, withPatches({ name: bucket.name, list, get: bucket.get.bind(bucket) }))
-    const reader = await world.reader({ externalLabels: labelsFromObject(labelsOf('reader')), replicaLabels: [] }, nowMs)
+    const reader = await world.reader(
+      { externalLabels: labelsFromObject(labelsOf('reader')), replicaLabels: [] },
+      nowMs,
+    )
     const clusters = [...this.owners].flatMap(([cluster, owner]) => (storages.includes(owner) ? [cluster] : []))
     const { series } = await readText(reader, {
       matchers: [equals('job', 'test'), { name: 'cluster', kind: '=~', value: clusters.join('|') }],
     })
-    return new Set(Object.values(series).flatMap((text) => text.split(' ').map((sample) => Number(sample.split(':')[1]))))
+    return new Set(
+      Object.values(series).flatMap((text) => text.split(' ').map((sample) => Number(sample.split(':')[1]))),
+    )
   }
 }
 
@@ -69,7 +91,9 @@ export class ModelStorage {
   samples = new Map()
   /** Samples that it may have lost in a way that the manual describes. */
   optional = new Map()
-  /** `{ name, startMs, endMs }`, with the samples that each has `removed`, and the `buckets` that must have it by now. */
+  /**
+   * `{ name, startMs, endMs }`, with the samples that each has `removed`, and the `buckets` that must have it by now.
+   */
   deletions = []
   /** The storages of which it is a copy, nearest first. */
   ancestors = []
@@ -118,14 +142,26 @@ export class ModelStorage {
   async append(values, timeMs) {
     const { storage } = this.node
     if (!this.#handles.has(storage)) this.#handles.set(storage, Uint32Array.from(openSeries(storage, names).values()))
-    const batch = { length: names.length, handles: this.#handles.get(storage), values: Float64Array.from(values), times: null, timeMs }
+    const batch = {
+      length: names.length,
+      handles: this.#handles.get(storage),
+      values: Float64Array.from(values),
+      times: null,
+      timeMs,
+    }
     await this.system.world.run(storage.appender.append(batch))
     for (const [i, name] of names.entries()) this.samples.set(values[i], { name, timeMs })
   }
 
   /** Sends the request without advancing the clock. */
   deleting({ name, startMs, endMs }) {
-    return deleteSeries({ clock: this.clock, run: (work) => work }, this.node, [equals('__name__', name)], startMs, endMs)
+    return deleteSeries(
+      { clock: this.clock, run: (work) => work },
+      this.node,
+      [equals('__name__', name)],
+      startMs,
+      endMs,
+    )
   }
 
   /** Applies a deletion to the oracle, and returns the samples that this removes. */
@@ -140,23 +176,37 @@ export class ModelStorage {
   /** Whether other servers must know that it has deleted a sample. */
   hasDeleted(value, bucket) {
     return (
-      !this.awaitsRename && this.deletions.some(({ buckets, removed }) => buckets.has(bucket) && removed.some(([one]) => one === value))
+      !this.awaitsRename &&
+      this.deletions.some(({ buckets, removed }) => buckets.has(bucket) && removed.some(([one]) => one === value))
     )
   }
 
   /** Makes some samples optional. */
   risk(isAtRisk) {
-    for (const [value, sample] of this.samples) if (isAtRisk(value, sample) && this.samples.delete(value)) this.optional.set(value, sample)
+    for (const [value, sample] of this.samples)
+      if (isAtRisk(value, sample) && this.samples.delete(value)) this.optional.set(value, sample)
   }
 
   /** The raw samples of all servers, as `{ value, cluster }`. Its own have no cluster. */
   async read(queries = this.node.queries) {
-    const input = { query: '{job="test"}[30d]', timeMs: this.clock.nowMs(), timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none' }
+    const input = {
+      query: '{job="test"}[30d]',
+      timeMs: this.clock.nowMs(),
+      timeoutMs: null,
+      limit: 0,
+      lookbackMs: null,
+      stats: 'none',
+    }
     const { data, warnings } = await this.system.world.run(
-      queries.instant({ ...input, cost: null, origin: {}, useStartTimestamps: null, bucket: { resolution: 0 } }, new Cancel()),
+      queries.instant(
+        { ...input, cost: null, origin: {}, useStartTimestamps: null, bucket: { resolution: 0 } },
+        new Cancel(),
+      ),
     )
     const { result } = JSON.parse(Buffer.concat(data).toString())
-    const found = result.flatMap(({ metric, values }) => values.map(([, value]) => ({ value: Number(value), cluster: metric.cluster })))
+    const found = result.flatMap(({ metric, values }) =>
+      values.map(([, value]) => ({ value: Number(value), cluster: metric.cluster })),
+    )
     return { found, warnings: warnings.filter((text) => !text.includes('coarser')) }
   }
 

@@ -1,4 +1,5 @@
-// OpenStack's object storage on the simulated network, with the services that give tokens, as far as buckets ask for them.
+// OpenStack's object storage on the simulated network, with the services that give tokens, as far as buckets ask for
+// them.
 import { hexOf, md5 } from '../../../src/base/digests.ts'
 import type { HostHandler, ServedResponse } from '../../../src/ports/simulated/http.ts'
 
@@ -31,14 +32,25 @@ export function swiftHost(
   })
   const handler: HostHandler = ({ method, url, headers, body = new Uint8Array(0) }) => {
     if (url.pathname === '/v3/auth/tokens') {
-      const { auth } = JSON.parse(new TextDecoder().decode(body)) as { auth: { identity: { password: { user: { password: string } } } } }
+      const { auth } = JSON.parse(new TextDecoder().decode(body)) as {
+        auth: { identity: { password: { user: { password: string } } } }
+      }
       if (auth.identity.password.user.password !== password) return { status: 401 }
       const catalog = [{ type: 'object-store', endpoints: [{ interface: 'public', region: 'one', url: account }] }]
-      return json({ token: { expires_at: '2100-01-01T00:00:00Z', catalog } }, { status: 201, headers: { 'x-subject-token': token } })
+      return json(
+        { token: { expires_at: '2100-01-01T00:00:00Z', catalog } },
+        { status: 201, headers: { 'x-subject-token': token } },
+      )
     }
     if (url.pathname === '/v2.0/tokens') {
-      if (JSON.parse(new TextDecoder().decode(body)).auth.passwordCredentials.password !== password) return { status: 401 }
-      return json({ access: { token: { id: token }, serviceCatalog: [{ type: 'object-store', endpoints: [{ publicURL: account }] }] } })
+      if (JSON.parse(new TextDecoder().decode(body)).auth.passwordCredentials.password !== password)
+        return { status: 401 }
+      return json({
+        access: {
+          token: { id: token },
+          serviceCatalog: [{ type: 'object-store', endpoints: [{ publicURL: account }] }],
+        },
+      })
     }
     if (url.pathname === '/auth/v1.0')
       return headers['x-auth-key'] === password
@@ -54,7 +66,16 @@ export function swiftHost(
       const names = [...objects.keys()]
         .map((key) => key.slice(container.length + 1))
         .filter((name) => name.startsWith(prefix) && name > marker)
-      return json(names.sort().slice(0, pageObjects).map((name) => ({ name, bytes: (listed.get(`${container}/${name}`) ?? objects.get(`${container}/${name}`)!).length, last_modified: `${versions.get(`${container}/${name}`)}` }))) // prettier-ignore
+      return json(
+        names
+          .sort()
+          .slice(0, pageObjects)
+          .map((name) => ({
+            name,
+            bytes: (listed.get(`${container}/${name}`) ?? objects.get(`${container}/${name}`)!).length,
+            last_modified: `${versions.get(`${container}/${name}`)}`,
+          })),
+      )
     }
     const object = objects.get(path)
     if (method === 'PUT') versions.set(path, ++writes)

@@ -18,13 +18,29 @@ export interface Thanos {
 }
 
 /** @param config path of the file that names the bucket. @param directory for data of the store gateway. */
-export async function startThanos(config: string, directory: string, ...queryFlags: readonly string[]): Promise<Thanos> {
+export async function startThanos(
+  config: string,
+  directory: string,
+  ...queryFlags: readonly string[]
+): Promise<Thanos> {
   const ports = await Promise.all(Array.from({ length: 4 }, () => freePort()))
-  const [storeHttp, storeGrpc, queryHttp, queryGrpc] = ports.map((port) => `127.0.0.1:${port}`) as [string, string, string, string]
+  const [storeHttp, storeGrpc, queryHttp, queryGrpc] = ports.map((port) => `127.0.0.1:${port}`) as [
+    string,
+    string,
+    string,
+    string,
+  ]
   const start = (name: string, http: string, grpc: string, ...flags: readonly string[]): Process =>
     new Process(program, [name, `--http-address=${http}`, `--grpc-address=${grpc}`, ...flags])
   const store = start('store', storeHttp, storeGrpc, `--objstore.config-file=${config}`, `--data-dir=${directory}`)
-  const query = start('query', queryHttp, queryGrpc, `--endpoint=${storeGrpc}`, '--query.auto-downsampling', ...queryFlags)
+  const query = start(
+    'query',
+    queryHttp,
+    queryGrpc,
+    `--endpoint=${storeGrpc}`,
+    '--query.auto-downsampling',
+    ...queryFlags,
+  )
   const url = `http://${queryHttp}`
   await until(
     'thanos knows its store',

@@ -10,12 +10,16 @@ import { until } from '../processes.ts'
 export const testcontainers = () => import('testcontainers')
 export const engine = async () => (await testcontainers()).getContainerRuntimeClient()
 
-export const skipped = process.env['CONTAINERS'] === '1' ? '' : '(skipped unless CONTAINERS=1: it needs a container engine)'
+export const skipped =
+  process.env['CONTAINERS'] === '1' ? '' : '(skipped unless CONTAINERS=1: it needs a container engine)'
 export const root = join(import.meta.dirname, '../../..')
 export const revision = '0123456789abcdef0123456789abcdef01234567'
 export const buildMsMax = 900_000
 
-/** Builds a target of the Dockerfile, and returns the image's name. Without a target, PROMHIVE_IMAGE may name an existing image. */
+/**
+ * Builds a target of the Dockerfile, and returns the image's name. Without a target, PROMHIVE_IMAGE may name an
+ * existing image.
+ */
 export async function buildImage(target?: 'prometheus' | 'alertmanager' | 'pushgateway'): Promise<string> {
   const existing = process.env['PROMHIVE_IMAGE']
   if (target === undefined && existing !== undefined) return existing
@@ -47,7 +51,10 @@ export type RunOptions = Readonly<{
 }>
 
 /** Starts a container, which is removed at the end of the test. */
-export async function run(image: string, { command, entrypoint, user, volumes = {}, files = {}, isRestricted = false }: RunOptions = {}) {
+export async function run(
+  image: string,
+  { command, entrypoint, user, volumes = {}, files = {}, isRestricted = false }: RunOptions = {},
+) {
   const client = (await engine()).container
   const directory = mkdtempSync(join(tmpdir(), 'promhive-container-'))
   const binds = Object.entries(volumes).map(([path, name]) => `${name}:${path}`)
@@ -106,7 +113,12 @@ export async function existingVolume(image: string, owner: number, line: string)
   const name = await newVolume()
   const asOwner = `setpriv --reuid=${owner} --regid=${owner} --clear-groups sh -ec "$0"`
   const script = `cd /mnt && chown ${owner}:${owner} . && chmod 700 . && ${asOwner}`
-  const container = await run(image, { entrypoint: ['sh'], command: ['-c', script, line], user: '0', volumes: { '/mnt': name } })
+  const container = await run(image, {
+    entrypoint: ['sh'],
+    command: ['-c', script, line],
+    user: '0',
+    volumes: { '/mnt': name },
+  })
   if ((await container.exitCode()) !== 0) throw new Error(`cannot fill a volume: ${await container.log()}`)
   return name
 }

@@ -1,4 +1,5 @@
-// A hive in containers: the image that the Dockerfile makes, each node with a host of its own, and a network that can be cut.
+// A hive in containers: the image that the Dockerfile makes, each node with a host of its own, and a network that can
+// be cut.
 import type { StartedNetwork, StartedTestContainer } from 'testcontainers'
 import { buildImage, engine, testcontainers } from './engine.ts'
 
@@ -21,7 +22,9 @@ export class ContainerHive {
     const image = await buildImage()
     const hive = new ContainerHive(await new Network().start(), image, config)
     try {
-      const nats = new GenericContainer('nats:2-alpine').withCommand(['--jetstream', '--store_dir=/data']).withNetworkAliases('nats')
+      const nats = new GenericContainer('nats:2-alpine')
+        .withCommand(['--jetstream', '--store_dir=/data'])
+        .withNetworkAliases('nats')
       // On podman, Testcontainers waits for every port that the image exposes
       nats.withExposedPorts(4222, 6222, 8222).withWaitStrategy(Wait.forLogMessage('Server is ready'))
       hive.#running.push(await nats.withNetwork(hive.#network).start())
@@ -76,7 +79,12 @@ export class ContainerHive {
     const program = `const body = process.argv[1] ? Buffer.from(process.argv[1], 'base64') : undefined
       fetch('http://localhost:9090${path}', { ...${JSON.stringify(options)}, body, signal: AbortSignal.timeout(30_000) })
         .then(async (answer) => process.stdout.write(JSON.stringify({ status: answer.status, text: await answer.text() })), () => {})`
-    const { output } = await this.#container(node).exec(['node', '-e', program, Buffer.from(body ?? []).toString('base64')])
+    const { output } = await this.#container(node).exec([
+      'node',
+      '-e',
+      program,
+      Buffer.from(body ?? []).toString('base64'),
+    ])
     return output === '' ? undefined : (JSON.parse(output) as Answer)
   }
 
@@ -86,7 +94,9 @@ export class ContainerHive {
   }
 
   async mend(node: number): Promise<void> {
-    await (await this.#link()).connect({ Container: this.#container(node).getId(), EndpointConfig: { Aliases: [`node-${node}`] } })
+    await (
+      await this.#link()
+    ).connect({ Container: this.#container(node).getId(), EndpointConfig: { Aliases: [`node-${node}`] } })
   }
 
   /** Ends a node as a crash does. */

@@ -1,6 +1,8 @@
 // A dashboard with bar charts and sorted legends over three fixed days, and one with exemplars.
 const series = (values) =>
-  Object.entries(values).map(([name, expr]) => `label_replace(${expr}, "name", "${name}", "", "")`).join(' or ') // prettier-ignore
+  Object.entries(values)
+    .map(([name, expr]) => `label_replace(${expr}, "name", "${name}", "", "")`)
+    .join(' or ')
 const three = { expr: series({ a: 'day_of_month()', b: 'vector(30)', c: 'vector(20)' }), legendFormat: '{{name}}' }
 const inGrid = (panels) =>
   panels.map((panel, i) => ({ id: i + 1, gridPos: { x: (i % 3) * 8, y: Math.floor(i / 3) * 7, w: 8, h: 7 }, ...panel }))
@@ -15,14 +17,27 @@ export const chartsDashboard = {
     bars('Stacked', three, { stacking: 'normal' }),
     bars('Rows', { ...three, instant: true, format: 'table' }),
     bars('Horizontal', byDay, { orientation: 'horizontal' }),
-    { type: 'graph', title: 'Old series', interval: '1d', targets: [three], xaxis: { mode: 'series', values: ['total'] } },
+    {
+      type: 'graph',
+      title: 'Old series',
+      interval: '1d',
+      targets: [three],
+      xaxis: { mode: 'series', values: ['total'] },
+    },
     {
       type: 'timeseries',
       title: 'Sorted',
       targets: [three],
-      options: { legend: { displayMode: 'table', placement: 'right', calcs: ['lastNotNull'], sortBy: 'Last *', sortDesc: true } },
+      options: {
+        legend: { displayMode: 'table', placement: 'right', calcs: ['lastNotNull'], sortBy: 'Last *', sortDesc: true },
+      },
     },
-    { type: 'graph', title: 'Old sorted', targets: [three], legend: { values: true, avg: true, sort: 'avg', sortDesc: false } },
+    {
+      type: 'graph',
+      title: 'Old sorted',
+      targets: [three],
+      legend: { values: true, avg: true, sort: 'avg', sortDesc: false },
+    },
     { ...bars('By hour', { expr: 'hour() - 8' }), interval: '1h' },
   ]),
 }
@@ -34,7 +49,9 @@ export const exemplarsDashboard = {
       type: 'timeseries',
       title: 'Latency',
       targets: ['histogram_quantile(0.99, wait_bucket)', 'vector(0.1)'].map((expr) => ({ expr, exemplar: true })),
-      fieldConfig: { defaults: { unit: 's', links: [{ title: 'Trace', url: 'https://example.org/${__data.fields.trace_id}' }] } },
+      fieldConfig: {
+        defaults: { unit: 's', links: [{ title: 'Trace', url: 'https://example.org/${__data.fields.trace_id}' }] },
+      },
     },
     {
       type: 'heatmap',

@@ -1,9 +1,14 @@
-// The parts of Grafana's HTTP API that an import reads, as its documentation describes them. Pages have two hits, to exercise paging.
+// The parts of Grafana's HTTP API that an import reads, as its documentation describes them. Pages have two hits, to
+// exercise paging.
 
 export const grafanaToken = 'glsa_secret'
 
 /** Returns status and JSON. All dashboards are in the folder Teams/Shop. */
-export function grafanaResponse({ dashboards, library = {} }, path: string, authorization: string | undefined): [number, unknown] {
+export function grafanaResponse(
+  { dashboards, library = {} },
+  path: string,
+  authorization: string | undefined,
+): [number, unknown] {
   if (authorization !== `Bearer ${grafanaToken}`) return [401, { message: 'Unauthorized' }]
   const { pathname, searchParams } = new URL(path, 'http://localhost')
   const uid = decodeURIComponent(pathname.split('/').at(-1)!)
@@ -20,7 +25,8 @@ export function grafanaResponse({ dashboards, library = {} }, path: string, auth
   }
   if (pathname === '/api/prometheus/grafana/api/v1/rules')
     return [200, { status: 'success', data: { groups: [{ name: 'shop', rules: [{ name: 'Checkout is slow' }] }] } }]
-  if (pathname.startsWith('/api/library-elements/') && uid in library) return [200, { result: { uid, kind: 1, model: library[uid] } }]
+  if (pathname.startsWith('/api/library-elements/') && uid in library)
+    return [200, { result: { uid, kind: 1, model: library[uid] } }]
   const newer = dashboards.find((one) => one.uid === uid && 'elements' in one)
   if (newer !== undefined) {
     const resourcePath = `/apis/dashboard.grafana.app/v2beta1/namespaces/org-2/dashboards/${uid}`

@@ -29,14 +29,20 @@ export function drawnFrames({ one, some }: ReturnType<typeof draws>, format = on
   return refs.flatMap((ref) => {
     const disks = one([{}], [{ disk: 'data' }, { disk: 'Root fs' }])
     const name = one({}, { __name__: `used_${ref}` })
-    const metrics = [...some('a10', 'a2', 'c'), 'b'].flatMap((host) => disks.map((disk) => ({ ...name, ...disk, host })))
+    const metrics = [...some('a10', 'a2', 'c'), 'b'].flatMap((host) =>
+      disks.map((disk) => ({ ...name, ...disk, host })),
+    )
     const result = metrics.map((metric) =>
       format === 'table'
         ? { metric, value: [60, String(amount())] }
         : { metric, column: [one(null, amount()), amount(), amount(), one(null, amount())] },
     )
     const times = { kind: format === 'table' ? 'instant' : 'range', startMs: 60_000, endMs: 240_000, stepMs: 60_000 }
-    return framesOf({ query: { ref, format }, expr: 'x', legend: `${ref} {{host}}{{disk}}`, ...times }, { result }, refs.length > 1)
+    return framesOf(
+      { query: { ref, format }, expr: 'x', legend: `${ref} {{host}}{{disk}}`, ...times },
+      { result },
+      refs.length > 1,
+    )
   })
 }
 

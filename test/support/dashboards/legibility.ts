@@ -2,12 +2,15 @@
 import { expect } from 'vitest'
 
 /**
- * The faults of the text inside an element, as sentences. Text may end in an ellipsis, and may be scrolled out of view. A popup covers
- * the page on purpose, so check it and the page separately.
+ * The faults of the text inside an element, as sentences. Text may end in an ellipsis, and may be scrolled out of view.
+ * A popup covers the page on purpose, so check it and the page separately.
  */
 export const textFaults = (locator) => locator.evaluate(findFaults)
 
-/** Moves the pointer down a graph until the tooltip names the nearest line, and expects it to be legible. Returns its text. */
+/**
+ * Moves the pointer down a graph until the tooltip names the nearest line, and expects it to be legible. Returns its
+ * text.
+ */
 export async function expectLegibleTooltip(graph, tooltip, xShare = 0.5) {
   const area = graph.locator('.u-over')
   await area.scrollIntoViewIfNeeded()
@@ -67,15 +70,29 @@ function findFaults(root) {
         }
         // The elements around a popover, a dialog or a sheet neither clip nor contain it
         if (position === 'fixed' && root.contains(outer)) holder = outer
-        if (box.right <= box.left || box.bottom <= box.top || position === 'fixed' || outer.matches(':popover-open, :modal')) break
+        if (
+          box.right <= box.left ||
+          box.bottom <= box.top ||
+          position === 'fixed' ||
+          outer.matches(':popover-open, :modal')
+        )
+          break
       }
       // The cells of a row scroll out of view below its pinned last cell
       const pinned = node.parentElement.closest('tr')?.lastElementChild
-      if (pinned && !pinned.contains(node) && getComputedStyle(pinned).right === '0px' && getComputedStyle(pinned).position === 'sticky')
+      if (
+        pinned &&
+        !pinned.contains(node) &&
+        getComputedStyle(pinned).right === '0px' &&
+        getComputedStyle(pinned).position === 'sticky'
+      )
         box.right = Math.min(box.right, pinned.getBoundingClientRect().left)
       if (box.right <= box.left || box.bottom <= box.top) continue
       const frame = holder.getBoundingClientRect()
-      if (box.left < Math.max(0, frame.left) - tolerancePx || box.right > Math.min(innerWidth, frame.right) + tolerancePx)
+      if (
+        box.left < Math.max(0, frame.left) - tolerancePx ||
+        box.right > Math.min(innerWidth, frame.right) + tolerancePx
+      )
         faults.add(`${text} sticks out`)
       pieces.push({ node, text, ...box })
     }

@@ -12,13 +12,29 @@ const services = (value: number, size: number): string =>
 
 type Panel = Readonly<Record<string, unknown>>
 const steps = [{ color: 'green', value: null }, { color: 'orange', value: 60 }, { color: 'red', value: 90 }] // prettier-ignore
-const panel = (type: string, title: string, place: readonly number[], expr: string, more: Panel = {}, field: Panel = {}): Panel => ({
+const panel = (
+  type: string,
+  title: string,
+  place: readonly number[],
+  expr: string,
+  more: Panel = {},
+  field: Panel = {},
+): Panel => ({
   id: place[0]! * 100 + place[1]! + 1,
   type,
   title,
   gridPos: { x: place[0], y: place[1], w: place[2], h: place[3] },
   targets:
-    expr === '' ? [] : [{ refId: 'A', expr, legendFormat: '{{service}}', ...(type === 'table' && { format: 'table', instant: true }) }],
+    expr === ''
+      ? []
+      : [
+          {
+            refId: 'A',
+            expr,
+            legendFormat: '{{service}}',
+            ...(type === 'table' && { format: 'table', instant: true }),
+          },
+        ],
   fieldConfig: { defaults: { thresholds: { mode: 'absolute', steps }, ...field }, overrides: [] },
   options: {},
   ...more,
@@ -48,13 +64,26 @@ export const sampleDashboard = {
   refresh: '',
   annotations: {
     list: [
-      { name: 'Deploys', iconColor: 'purple', expr: 'vector(1) and vector(time() % 3600) < 60', step: '1m', textFormat: 'of the hour' },
+      {
+        name: 'Deploys',
+        iconColor: 'purple',
+        expr: 'vector(1) and vector(time() % 3600) < 60',
+        step: '1m',
+        textFormat: 'of the hour',
+      },
     ],
   },
   templating: { list: variables },
   panels: [
     panel('stat', 'Orders per minute', [0, 0, 4, 5], wave(84, 12, 'orders'), {}, { color: { mode: 'thresholds' } }),
-    panel('gauge', 'Stock', [4, 0, 4, 5], `${wave(71, 5, 'stock')} unless stock < 0`, {}, { unit: 'percent', min: 0, max: 100 }),
+    panel(
+      'gauge',
+      'Stock',
+      [4, 0, 4, 5],
+      `${wave(71, 5, 'stock')} unless stock < 0`,
+      {},
+      { unit: 'percent', min: 0, max: 100 },
+    ),
     panel('bargauge', 'Queue', [8, 0, 8, 5], services(80, 9), {}, { unit: 'short' }),
     panel('piechart', 'Payments', [16, 0, 8, 5], services(50, 1)),
     panel('timeseries', 'Requests by service', [0, 5, 12, 8], services(120, 40), {}, { unit: 'reqps', ...stacked }),
@@ -68,14 +97,18 @@ export const sampleDashboard = {
 
 const toShop = { title: 'Shop of ${__series.name}', url: '/d/shop?var-service=${__field.labels.service}' }
 const toSearch = { title: 'Search', url: 'https://example.org/?q=${__value.text}' }
-const figures = { legend: { placement: 'right', displayMode: 'table', calcs: ['min', 'max', 'mean', 'sum', 'lastNotNull'] } }
+const figures = {
+  legend: { placement: 'right', displayMode: 'table', calcs: ['min', 'max', 'mean', 'sum', 'lastNotNull'] },
+}
 
 /** Options of panels, and a variable with many values. */
 export const detailedDashboard = {
   uid: 'details',
   title: 'Details',
   time: { from: 'now-3h', to: 'now' },
-  templating: { list: [{ name: 'pod', type: 'custom', query: Array.from({ length: 4000 }, (_, i) => `pod-${i}`).join(',') }] },
+  templating: {
+    list: [{ name: 'pod', type: 'custom', query: Array.from({ length: 4000 }, (_, i) => `pod-${i}`).join(',') }],
+  },
   panels: [
     panel('stat', 'Orders of $pod', [0, 0, 4, 4], wave(84, 12, 'orders'), {}, { links: [toShop] }),
     panel(
@@ -86,7 +119,9 @@ export const detailedDashboard = {
       {},
       { unit: 'bytes', links: [toShop, toSearch], custom: { filterable: true } },
     ),
-    panel('heatmap', 'Sizes', [9, 0, 15, 7], services(120, 40), { options: { calculate: true, color: { scheme: 'Oranges' } } }),
+    panel('heatmap', 'Sizes', [9, 0, 15, 7], services(120, 40), {
+      options: { calculate: true, color: { scheme: 'Oranges' } },
+    }),
     panel(
       'timeseries',
       'Load',
@@ -115,9 +150,19 @@ export const hostileDashboard = {
         overrides: [{ matcher: { id: 'byRegexp', options: '/^(a+)+$/' }, properties: [{ id: 'unit', value: 's' }] }],
       },
     }),
-    panel('table', 'Links', [0, 8, 12, 5], wave(1, 1, markup), {}, { links: [{ title: 'x', url: 'javascript:alert("${__value.text}")' }] }),
+    panel(
+      'table',
+      'Links',
+      [0, 8, 12, 5],
+      wave(1, 1, markup),
+      {},
+      { links: [{ title: 'x', url: 'javascript:alert("${__value.text}")' }] },
+    ),
     panel('text', '', [12, 8, 12, 5], '', {
-      options: { mode: 'html', content: `<h1>Heading</h1>${markup}<a href="javascript:alert(1)">bad</a> <a href="https://example.org/">good</a><iframe src="https://example.org"></iframe><p style="position:fixed">${'$'}{x}</p>` }, // prettier-ignore
+      options: {
+        mode: 'html',
+        content: `<h1>Heading</h1>${markup}<a href="javascript:alert(1)">bad</a> <a href="https://example.org/">good</a><iframe src="https://example.org"></iframe><p style="position:fixed">${'$'}{x}</p>`,
+      },
     }),
     panel('text', '', [0, 13, 12, 4], '', {
       options: {

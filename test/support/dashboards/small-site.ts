@@ -1,4 +1,5 @@
-// A server with every page, which monitors real exporters: two machines, two sites, a Pushgateway and a program that uses prom-client.
+// A server with every page, which monitors real exporters: two machines, two sites, a Pushgateway and a program that
+// uses prom-client.
 import { join } from 'node:path'
 import { collectDefaultMetrics, Registry } from 'prom-client'
 import { Exporter } from '../exporter.ts'
@@ -7,12 +8,26 @@ import { freePort, missingPrograms, Process, until } from '../processes.ts'
 import { ServerHome } from '../server.ts'
 
 export const siteMissing =
-  natsMissing + missingPrograms('chromium', 'prometheus-node-exporter', 'prometheus-blackbox-exporter', 'prometheus-pushgateway')
+  natsMissing +
+  missingPrograms('chromium', 'prometheus-node-exporter', 'prometheus-blackbox-exporter', 'prometheus-pushgateway')
 
-const collectors = ['disable-defaults', 'cpu', 'meminfo', 'filesystem', 'stat', 'uname', 'loadavg', 'netdev', 'diskstats']
+const collectors = [
+  'disable-defaults',
+  'cpu',
+  'meminfo',
+  'filesystem',
+  'stat',
+  'uname',
+  'loadavg',
+  'netdev',
+  'diskstats',
+]
 const freeAddress = async () => `127.0.0.1:${await freePort()}`
 
-/** The second machine and the second site are down, and the program has failed once. @param ends receives what must be stopped. */
+/**
+ * The second machine and the second site are down, and the program has failed once.
+ * @param ends receives what must be stopped.
+ */
 export async function startSmallSite(ends) {
   const run = async (program, ...flags) => {
     const address = await freeAddress()
@@ -50,7 +65,11 @@ export async function startSmallSite(ends) {
   const machines = [await machine(), await machine()]
   const blackbox = await run('blackbox-exporter', `--config.file=${join(home.path, 'blackbox.yml')}`)
   const gateway = await run('pushgateway', '--persistence.file=')
-  const job = (job_name, targets, more = {}) => ({ job_name, static_configs: [{ targets, labels: { zone: 'north' } }], ...more })
+  const job = (job_name, targets, more = {}) => ({
+    job_name,
+    static_configs: [{ targets, labels: { zone: 'north' } }],
+    ...more,
+  })
   const relabel_configs = [
     ...['__param_target', 'instance'].map((target_label) => ({ source_labels: ['__address__'], target_label })),
     { target_label: '__address__', replacement: blackbox.address },
@@ -60,7 +79,10 @@ export async function startSmallSite(ends) {
     job('node', addresses),
     job('app', [app.address]),
     job('gateway', [gateway.address]),
-    job('sites', [`http://${app.address}/shop`, `http://${app.address}/blog`], { metrics_path: '/probe', relabel_configs }),
+    job('sites', [`http://${app.address}/shop`, `http://${app.address}/blog`], {
+      metrics_path: '/probe',
+      relabel_configs,
+    }),
   ]
   const global = { scrape_interval: '3s', evaluation_interval: '2s', external_labels: { site: 'test' } }
   home.write('prometheus.yml', JSON.stringify({ global, rule_files: ['rules.yml'], scrape_configs }))
@@ -76,7 +98,8 @@ export async function startSmallSite(ends) {
     ...['admin-api', 'config-api', 'dashboard-editing'].map((name) => `--web.enable-${name}`),
   )
   ends.push(() => server.stop('SIGKILL'))
-  const has = (query) => until(query, async () => (await server.api('query', { query })).result.length > 0 || null, 90_000, 500)
+  const has = (query) =>
+    until(query, async () => (await server.api('query', { query })).result.length > 0 || null, 90_000, 500)
   await has('count(sum_over_time(up[1m]) > 1) == 6')
   status = 500
   await has('ALERTS{job="app"}')

@@ -1,4 +1,5 @@
-// Ports for discovery under test: virtual time and network, a table of DNS records, the real disk and watcher, and what was logged.
+// Ports for discovery under test: virtual time and network, a table of DNS records, the real disk and watcher, and what
+// was logged.
 import type { Logger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
@@ -112,6 +113,8 @@ export function targetsOf(groups: readonly TargetGroup[]): string[] {
 /** Only the addresses. */
 export function addressesOf(groups: readonly TargetGroup[]): string[] {
   return groups
-    .flatMap(({ targets }) => targets.map((target) => [...labelPairs(target)].find(([name]) => name === '__address__')![1]))
+    .flatMap(({ targets }) =>
+      targets.map((target) => [...labelPairs(target)].find(([name]) => name === '__address__')![1]),
+    )
     .sort()
 }

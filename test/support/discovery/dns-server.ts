@@ -1,4 +1,5 @@
-// A DNS server on loopback that answers from a table, over UDP and TCP. Just enough of RFC 1035, 2782 and 3596 for the resolver's tests.
+// A DNS server on loopback that answers from a table, over UDP and TCP. Just enough of RFC 1035, 2782 and 3596 for the
+// resolver's tests.
 import { createSocket, type Socket } from 'node:dgram'
 import { createServer, type AddressInfo, type Server } from 'node:net'
 
@@ -9,7 +10,9 @@ export type DnsAnswer =
   /** Over UDP the answer is cut off; over TCP it is whole. */
   | { kind: 'truncated'; records: readonly DnsRecord[] }
 export type DnsRecord =
-  { type: 'A' | 'AAAA'; address: string } | { type: 'SRV'; target: string; port: number } | { type: 'MX' | 'NS' | 'CNAME'; target: string }
+  | { type: 'A' | 'AAAA'; address: string }
+  | { type: 'SRV'; target: string; port: number }
+  | { type: 'MX' | 'NS' | 'CNAME'; target: string }
 
 export const nxdomain: DnsAnswer = { kind: 'code', code: 3 }
 export const servfail: DnsAnswer = { kind: 'code', code: 2 }
@@ -20,7 +23,9 @@ const typeNames = new Map<number, string>(Object.entries(typeNumbers).map(([name
 export type DnsServer = Readonly<{ address: string; asked: string[]; close(): Promise<void> }>
 
 /** @param answer by `TYPE name`; what is not answered for does not exist. */
-export async function dnsServer(answer: (question: string, hasEdns: boolean, isTcp: boolean) => DnsAnswer | undefined): Promise<DnsServer> {
+export async function dnsServer(
+  answer: (question: string, hasEdns: boolean, isTcp: boolean) => DnsAnswer | undefined,
+): Promise<DnsServer> {
   const asked: string[] = []
   const reply = (query: Buffer, tcp: boolean): Buffer | null => {
     const { name, type, end } = readQuestion(query)
@@ -133,5 +138,8 @@ function encodeData(record: DnsRecord): Buffer {
 
 function encodeName(name: string): Buffer {
   const labels = name.split('.').filter((label) => label !== '')
-  return Buffer.concat([...labels.map((label) => Buffer.from(`${String.fromCharCode(label.length)}${label}`, 'latin1')), Buffer.from([0])])
+  return Buffer.concat([
+    ...labels.map((label) => Buffer.from(`${String.fromCharCode(label.length)}${label}`, 'latin1')),
+    Buffer.from([0]),
+  ])
 }

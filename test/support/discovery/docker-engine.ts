@@ -6,7 +6,8 @@ import { missingPrograms, Process, temporaryDirectory, until } from '../processe
 
 const run = promisify(execFile)
 const missing = missingPrograms('dockerd', 'docker')
-export const missingDocker = missing !== '' ? missing : process.getuid?.() === 0 ? '' : 'skipped: only root can start dockerd'
+export const missingDocker =
+  missing !== '' ? missing : process.getuid?.() === 0 ? '' : 'skipped: only root can start dockerd'
 
 /** What a container needs to run `sleep`. */
 export const programs = ['/usr', '/lib', '/lib64']

@@ -27,7 +27,10 @@ export type Example = Readonly<{
 }>
 
 const text = (body: string): ServedResponse => ({ status: 200, body: new TextEncoder().encode(body) })
-const failures: readonly (readonly [what: string, answer: (good: ServedResponse) => ServedResponse | Promise<ServedResponse>])[] = [
+const failures: readonly (readonly [
+  what: string,
+  answer: (good: ServedResponse) => ServedResponse | Promise<ServedResponse>,
+])[] = [
   ['an error', () => ({ status: 500 })],
   ['nothing', () => text('')],
   ['half a body', ({ body, ...good }) => ({ ...good, body: body!.subarray(0, body!.length / 2) })],
@@ -39,7 +42,8 @@ const failures: readonly (readonly [what: string, answer: (good: ServedResponse)
 export function checkExamples(examples: readonly Example[]): void {
   it.each(examples)('$name', checkExample)
   const promtool = process.env['PROMTOOL'] ?? ''
-  if (promtool !== '') it.each(examples.filter(isAnywhere))('$name: as promtool', (example) => checkPeer(example, promtool), 120_000)
+  if (promtool !== '')
+    it.each(examples.filter(isAnywhere))('$name: as promtool', (example) => checkPeer(example, promtool), 120_000)
 }
 
 function configured(section: string): DiscoveryConfig {
@@ -51,7 +55,15 @@ function configured(section: string): DiscoveryConfig {
   return options!
 }
 
-async function checkExample({ section, answers, headers, environment = {}, targets, asked, omitsEmptyLists }: Example): Promise<void> {
+async function checkExample({
+  section,
+  answers,
+  headers,
+  environment = {},
+  targets,
+  asked,
+  omitsEmptyLists,
+}: Example): Promise<void> {
   const bench = discoveryBench()
   const options = configured(section)
   const requests: ServedRequest[] = []

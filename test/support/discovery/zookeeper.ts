@@ -73,7 +73,15 @@ export class Zookeeper {
   /** One operation in a session of its own. @returns the error's number; 0 = none. */
   #do(operation: number, ...rest: Buffer[]): Promise<number> {
     return new Promise((resolve, reject) => {
-      const hello = Buffer.concat([int(0), Buffer.alloc(8), int(10_000), Buffer.alloc(8), int(16), Buffer.alloc(16), Buffer.of(0)])
+      const hello = Buffer.concat([
+        int(0),
+        Buffer.alloc(8),
+        int(10_000),
+        Buffer.alloc(8),
+        int(16),
+        Buffer.alloc(16),
+        Buffer.of(0),
+      ])
       const socket = connect(this.port, '127.0.0.1')
       let got = Buffer.alloc(0)
       socket.on('error', reject).on('close', () => reject(new Error('closed')))

@@ -1,7 +1,10 @@
 import type { Disk } from '../../../src/ports/disk.ts'
 import type { SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 
-/** While `isHolding`, each `writeSynced` waits until the test lets it run. Affects the files that are opened from now on. */
+/**
+ * While `isHolding`, each `writeSynced` waits until the test lets it run. Affects the files that are opened from now
+ * on.
+ */
 export function holdWrites(disk: Disk, isHolding = true) {
   const held: (() => void)[] = []
   const writes = {

@@ -3,7 +3,8 @@
 //   home, root   directories whose names are left out of paths
 //   services     names by port
 //   calls        a file to which each different call is appended, with its stack; or
-//   fail, marker calls that fail. The first thread to reach one creates the directory ‹marker›‹id›, so that it fails once
+//   fail, marker calls that fail. The first thread to reach one creates the directory ‹marker›‹id›, so that it fails
+//   once
 const fs = require('node:fs')
 const { Socket } = require('node:net')
 const { kindOfPath, systemError } = require('./system-errors.cjs')
@@ -38,7 +39,8 @@ function failure(verb, target) {
     return null
   }
   for (const call of fail) {
-    if (verb !== call.verb || kind !== call.kind || frames().slice(0, call.frames.length).join() !== call.frames.join()) continue
+    if (verb !== call.verb || kind !== call.kind || frames().slice(0, call.frames.length).join() !== call.frames.join())
+      continue
     try {
       mkdirSync(marker + call.id)
       return systemError(verb, path)

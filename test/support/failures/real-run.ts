@@ -25,14 +25,18 @@ const stepMsMax = 45_000
 export function backfilledDirectory(): ReturnType<typeof temporaryDirectory> {
   const directory = temporaryDirectory()
   writeFileSync(`${directory.path}/samples`, backfilled)
-  execFileSync(node, [program, 'tool', 'tsdb', 'create-blocks-from', 'openmetrics', 'samples', 'data'], { cwd: directory.path })
+  execFileSync(node, [program, 'tool', 'tsdb', 'create-blocks-from', 'openmetrics', 'samples', 'data'], {
+    cwd: directory.path,
+  })
   return directory
 }
 
 /** @param failing each fails once. Empty for an undisturbed run. */
 export async function runOnProcess(blocks: string, failing: readonly Place[]): Promise<Outcome> {
   const services = await startServices()
-  const [server, alertmanager, pushgateway] = (await Promise.all([0, 1, 2].map(freePort))).map((port) => `127.0.0.1:${port}`)
+  const [server, alertmanager, pushgateway] = (await Promise.all([0, 1, 2].map(freePort))).map(
+    (port) => `127.0.0.1:${port}`,
+  )
   const addresses = { server, alertmanager, pushgateway }
   const home = new ServerHome({ config: '', listen: server })
   for (const [name, text] of Object.entries(filesOf(services, home.path))) home.write(name, text)
@@ -79,7 +83,8 @@ export async function runOnProcess(blocks: string, failing: readonly Place[]): P
           await step()
           break
         } catch (thrown) {
-          if (performance.now() > dueMs) throw new Error(`after the ${life}, it does not ${name}: ${messageOf(thrown)}`, { cause: thrown })
+          if (performance.now() > dueMs)
+            throw new Error(`after the ${life}, it does not ${name}: ${messageOf(thrown)}`, { cause: thrown })
         }
       }
     }
@@ -93,7 +98,8 @@ export async function runOnProcess(blocks: string, failing: readonly Place[]): P
     if ((await child.stop('SIGTERM', stepMsMax)) === 0) log += child.log
     else await judgeEnd()
     // Spans wait for some seconds, or for the shutdown
-    if (services.received.traces === '' && !failing.some(({ call }) => call.kind === 'traces')) throw new Error('it has sent no traces')
+    if (services.received.traces === '' && !failing.some(({ call }) => call.kind === 'traces'))
+      throw new Error('it has sent no traces')
     start('restart')
     await follow('restart', kept)
   } catch (thrown) {
@@ -116,7 +122,8 @@ function placesIn(directory: string): Place[] {
       const call: Call = JSON.parse(line)
       const sources = call.frames.map(sourceOf)
       const at = placeFrame(sources)
-      // A file of code fails when it is opened. Its other calls, and those for its optional companions, would repeat that
+      // A file of code fails when it is opened. Its other calls, and those for its optional companions, would repeat
+      // that
       if (at < 0 || (call.kind.includes('.cjs') && call.verb !== 'open')) continue
       const source = sources[at]
       const isData = call.kind.startsWith('~/data')
@@ -125,7 +132,8 @@ function placesIn(directory: string): Place[] {
       const isByTarget = /^(open|list|connect)/.test(call.verb) && !/^~\/(data|bucket\/)|\.cjs\./.test(call.kind)
       const key = `${call.verb} ${isByTarget ? call.kind : ''} ${source}${suffix}`
       const name = `${call.verb} ${call.kind.slice(0, 80)} at ${source}${suffix}`
-      if (!places.has(key)) places.set(key, { name, source, life, call: { ...call, frames: call.frames.slice(0, at + 1) } })
+      if (!places.has(key))
+        places.set(key, { name, source, life, call: { ...call, frames: call.frames.slice(0, at + 1) } })
     }
   }
   return [...places.values()]

@@ -36,10 +36,14 @@ export async function startServices() {
   }).on('error', () => {})
   const servers = {
     target: createTlsServer(tls, ({ headers }, response) =>
-      response.setHeader('content-type', 'text/plain').end(headers.authorization === 'Bearer token' ? 'scraped 1\n' : ''),
+      response
+        .setHeader('content-type', 'text/plain')
+        .end(headers.authorization === 'Bearer token' ? 'scraped 1\n' : ''),
     ),
     discovery: createServer((_, response) =>
-      response.setHeader('content-type', 'application/json').end(JSON.stringify([{ targets: [`127.0.0.1:${ports.target}`] }])),
+      response
+        .setHeader('content-type', 'application/json')
+        .end(JSON.stringify([{ targets: [`127.0.0.1:${ports.target}`] }])),
     ),
     webhook: createTlsServer(tls, keeping('webhook')),
     write: createServer(keeping('write', uncompress)),

@@ -1,5 +1,5 @@
-// Runs a hive in virtual time, through everything that makes it use its disks, and judges it by the simulator's guarantees.
-// A run is a function of its seed, so the number of a disk operation identifies it.
+// Runs a hive in virtual time, through everything that makes it use its disks, and judges it by the simulator's
+// guarantees. A run is a function of its seed, so the number of a disk operation identifies it.
 import { diskError } from '../../../src/ports/node/disk.ts'
 import { liveHive } from '../../../src/simulation/hive-life.ts'
 import { honest } from '../../../src/simulation/mistakes.ts'
@@ -12,7 +12,9 @@ import { namesCause, systemError } from './system-errors.cjs'
 export type Place = Readonly<{ name: string; source: string; script: keyof typeof scripts; operation: number }>
 export type Outcome = Readonly<{ problem: string | null; places: readonly Place[] }>
 
-/** Each is short, because it runs once for each of its places. Periodic tasks repeat a failed attempt after a minute. */
+/**
+ * Each is short, because it runs once for each of its places. Periodic tasks repeat a failed attempt after a minute.
+ */
 const scripts = {
   'blocks and a crash': `start a b shards=1 blocks=20s snapshots=15s
     advance 50s; crash a; advance 1s; start a; advance 75s; expect a answers in full; expect b answers in full; advance 5s`,
@@ -54,20 +56,26 @@ export async function runInSimulator(script: Place['script'], place: Place | nul
         return verb === 'open' ? failing(result, path) : result
       }
     return new Proxy(target, {
-      get: (_, key) => (typeof target[key] !== 'function' ? target[key] : key === 'close' ? () => target.close() : wrap(key)),
+      get: (_, key) =>
+        typeof target[key] !== 'function' ? target[key] : key === 'close' ? () => target.close() : wrap(key),
     })
   }
   const store = new HiveBucket()
   store.disk = failing(store.disk)
   const openHistory = ({ machine, ...node }) => {
     const disk = failing(machine.disk)
-    return store.open({ ...node, machine: new Proxy(machine, { get: (_, key) => (key === 'disk' ? disk : machine[key]) }) })
+    return store.open({
+      ...node,
+      machine: new Proxy(machine, { get: (_, key) => (key === 'disk' ? disk : machine[key]) }),
+    })
   }
   const plan = { ...parseScript(scripts[script]), ...(script === 'a bucket' && { openHistory, retentionMs: 60_000 }) }
   // A real process would end with a stack
   const problems: string[] = []
   const others = process.listeners('unhandledRejection')
-  process.removeAllListeners('unhandledRejection').on('unhandledRejection', (thrown) => problems.push(`unhandled: ${thrown.stack}`))
+  process
+    .removeAllListeners('unhandledRejection')
+    .on('unhandledRejection', (thrown) => problems.push(`unhandled: ${thrown.stack}`))
   const { broken, events } = await liveHive(plan, { ...honest, disk: failing })
   await new Promise(setImmediate)
   process.removeAllListeners('unhandledRejection')
@@ -76,7 +84,8 @@ export async function runInSimulator(script: Place['script'], place: Place | nul
   // The log of active queries is never synced, so a crash may damage it
   const alarms = events.filter((line) => /BUG|damaged/.test(line) && !line.includes('queries.active'))
   problems.push(...broken.map(({ promise }) => promise), ...alarms)
-  if (place !== null && failedAt !== place.source) problems.push(`the run has not repeated itself: the failure was at "${failedAt}"`)
+  if (place !== null && failedAt !== place.source)
+    problems.push(`the run has not repeated itself: the failure was at "${failedAt}"`)
   const reported = events.filter((line) => namesCause.test(line))
   return {
     problem: problems.length === 0 ? null : [...problems.slice(0, 3), ...reported.slice(0, 3)].join('\n'),
@@ -84,7 +93,9 @@ export async function runInSimulator(script: Place['script'], place: Place | nul
   }
 }
 
-/** The places of all scripts, each with the first script that reaches it. Throws if an undisturbed run has a problem. */
+/**
+ * The places of all scripts, each with the first script that reaches it. Throws if an undisturbed run has a problem.
+ */
 export async function simulatedPlaces(): Promise<Place[]> {
   const all = new Map<string, Place>()
   for (const script of Object.keys(scripts)) {

@@ -15,7 +15,11 @@ import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
 import { simulatedRandom } from '../../../src/ports/simulated/random.ts'
 
 const place = '/bucket'
-const argv = [`--objstore.config=type: FILESYSTEM\nconfig: { directory: ${place} }`, '--history.compact=on', '--storage.tsdb.path=/data']
+const argv = [
+  `--objstore.config=type: FILESYSTEM\nconfig: { directory: ${place} }`,
+  '--history.compact=on',
+  '--storage.tsdb.path=/data',
+]
 const unused = () => {
   throw new Error('a bucket in a directory needs no network')
 }
@@ -72,7 +76,10 @@ export class HiveBucket {
         clock,
         logger,
         metrics: (this.metrics = new MetricsRegistry()),
-        notices: { add: (text, details) => this.notices.set(text, details), remove: (text) => this.notices.delete(text) },
+        notices: {
+          add: (text, details) => this.notices.set(text, details),
+          remove: (text) => this.notices.delete(text),
+        },
         entry: { inline },
         listEveryMs: this.everyMs,
         uploadEveryMs: this.everyMs,
@@ -102,8 +109,13 @@ export class HiveBucket {
         if (!path.startsWith(place)) return machine.disk[name](path, ...more)
         const isWrite = name === 'open' && more[0] !== 'read'
         const key = path.replace('.promhive-draft', '')
-        const right = isWrite ? (this.disk.exists(key) ? 'overwrite' : 'create') : { open: 'read', read: 'read', remove: 'delete' }[name]
-        if (right && this.refuses(right, key)) throw new PromhiveError('CONFIG_INVALID', `cannot ${right} ${key}: access is denied`)
+        const right = isWrite
+          ? this.disk.exists(key)
+            ? 'overwrite'
+            : 'create'
+          : { open: 'read', read: 'read', remove: 'delete' }[name]
+        if (right && this.refuses(right, key))
+          throw new PromhiveError('CONFIG_INVALID', `cannot ${right} ${key}: access is denied`)
         if (isWrite) this.onWrite(node, path)
         return bucket()[name](path, ...more)
       }

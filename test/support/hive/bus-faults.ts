@@ -1,5 +1,5 @@
-// Injects random faults into the simulated NATS, one after another and drawn from a seed: a disconnected node, streams without a leader, a
-// complete outage, or a full stream.
+// Injects random faults into the simulated NATS, one after another and drawn from a seed: a disconnected node, streams
+// without a leader, a complete outage, or a full stream.
 import type { Rng } from '../../../src/base/rng.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { SimulatedNats } from '../../../cluster/simulated/nats.ts'
@@ -18,7 +18,16 @@ export type Troubles = Readonly<{
 }>
 
 /** Begins immediately. @returns a function that ends the current fault and prevents further ones. */
-export function disturb({ nats, clock, rng, nodes, shards, quietMsMax, troubleMsMax, onTrouble = () => {} }: Troubles): () => void {
+export function disturb({
+  nats,
+  clock,
+  rng,
+  nodes,
+  shards,
+  quietMsMax,
+  troubleMsMax,
+  onTrouble = () => {},
+}: Troubles): () => void {
   let calm = false
   let heal = (): void => {}
 

@@ -1,5 +1,5 @@
-// Load for a hive that is moved about, and the same for a lone node beside it: targets that know when they were scraped, writers that go on
-// until a sample is acknowledged, and an Alertmanager that notes what it is told.
+// Load for a hive that is moved about, and the same for a lone node beside it: targets that know when they were
+// scraped, writers that go on until a sample is acknowledged, and an Alertmanager that notes what it is told.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Exporter } from '../exporter.ts'
 import { compressed, encodeV1 } from '../remote-write.ts'
@@ -25,7 +25,10 @@ export class Targets {
         times.push(Date.now())
         targets.times.set(target, times)
       }
-      const text = Array.from({ length: lines }, (_, line) => `load{line="${line}"} ${Number(target) * lines + line}\n`).join('')
+      const text = Array.from(
+        { length: lines },
+        (_, line) => `load{line="${line}"} ${Number(target) * lines + line}\n`,
+      ).join('')
       response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(text)
     })
     return targets
@@ -86,7 +89,12 @@ export class Writer {
   async #run(): Promise<void> {
     for (let step = 1; !this.#ended; step++) {
       const timeMs = Math.max(Date.now(), this.newestMs + 1)
-      const labels = (n: number) => [['__name__', 'written'], ['n', String(n)], ['writer', this.#name]] as const // prettier-ignore
+      const labels = (n: number) =>
+        [
+          ['__name__', 'written'],
+          ['n', String(n)],
+          ['writer', this.#name],
+        ] as const
       const samples = [[step, timeMs]] as const
       const written = Array.from({ length: this.#series }, (_, n) => ({ labels: labels(n), samples }))
       const body = new Uint8Array(compressed(encodeV1(written)))

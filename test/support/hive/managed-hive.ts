@@ -23,14 +23,22 @@ export class ManagedHive {
 
     onTestFinished(async ({ task }) => {
       await Promise.all(Object.values(this.servers).map((server) => server.stop('SIGKILL')))
-      if (task.result?.state === 'fail') for (const [name, { log }] of Object.entries(this.servers)) console.log(`${name}:\n${log}`)
-      await until('all NATS servers have ended', () => Object.keys(this.homes).every((name) => this.natsPid(name) === null))
+      if (task.result?.state === 'fail')
+        for (const [name, { log }] of Object.entries(this.servers)) console.log(`${name}:\n${log}`)
+      await until('all NATS servers have ended', () =>
+        Object.keys(this.homes).every((name) => this.natsPid(name) === null),
+      )
       for (const home of [directory, ...Object.values(this.homes)]) home.remove()
     })
   }
 
   home(name: string): ServerHome {
-    const flags = ['--web.enable-admin-api', '--web.enable-remote-write-receiver', '--storage.workers=1', ...(this.#options.flags ?? [])]
+    const flags = [
+      '--web.enable-admin-api',
+      '--web.enable-remote-write-receiver',
+      '--storage.workers=1',
+      ...(this.#options.flags ?? []),
+    ]
     return (this.homes[name] ??= new ServerHome({ config: '', launcher, ...this.#options, flags }))
   }
 
@@ -61,7 +69,8 @@ export class ManagedHive {
     const check = async (): Promise<string[]> => {
       const all = await Promise.all(names.map((name) => this.status(name)))
       const unsettled = all.filter(({ settled, cutOff }) => !settled || cutOff)
-      if (unsettled.length > 0) throw new Error(unsettled.map((one) => `${one.node}: ${one.underWay.join(', ')}`).join('; '))
+      if (unsettled.length > 0)
+        throw new Error(unsettled.map((one) => `${one.node}: ${one.underWay.join(', ')}`).join('; '))
       return all[0].managedNats!.nodes.toSorted()
     }
     return until('the hive has settled', check, waitMs, 500)
@@ -75,7 +84,9 @@ export class ManagedHive {
   /** Returns whether the sample was acknowledged. */
   async write(name: string): Promise<boolean> {
     const timeMs = Date.now()
-    const status = await write(this.servers[name], [{ labels: [['__name__', 'written']], samples: [[1, timeMs]] }]).catch(() => 0)
+    const status = await write(this.servers[name], [
+      { labels: [['__name__', 'written']], samples: [[1, timeMs]] },
+    ]).catch(() => 0)
     if (status === 204) this.#acknowledged.push(timeMs)
     return status === 204
   }

@@ -21,7 +21,10 @@ export class MeasuredNodes {
   #idleCpu: number[] = []
   #idleMegabytes: number[] = []
 
-  /** Starts the nodes without any work, each with one storage worker. `LAUNCHER` names the program of another built checkout. */
+  /**
+   * Starts the nodes without any work, each with one storage worker. `LAUNCHER` names the program of another built
+   * checkout.
+   */
   async start(count: number): Promise<void> {
     this.#discovered = temporaryDirectory()
     const nats = (this.#nats = count > 1 ? await startNats() : null)
@@ -32,7 +35,8 @@ export class MeasuredNodes {
       this.#homes.push(new ServerHome({ config: 'global: {}', listen, flags, launcher: process.env['LAUNCHER'] }))
       this.nodes.push(await this.#homes[i].start())
     }
-    if (nats !== null) await until('the hive has settled', async () => (await this.nodes[0].api('cluster')).settled, 240_000, 500)
+    if (nats !== null)
+      await until('the hive has settled', async () => (await this.nodes[0].api('cluster')).settled, 240_000, 500)
     // A node that has just started or received replicas is not idle yet
     await sleep(20_000)
     const before = this.#cpu()
@@ -46,7 +50,10 @@ export class MeasuredNodes {
     return this.#discovered.path
   }
 
-  /** Adds targets by file discovery, to all nodes at once. With a reload, the first node would scrape them all for a while. */
+  /**
+   * Adds targets by file discovery, to all nodes at once. With a reload, the first node would scrape them all for a
+   * while.
+   */
   discover(files: readonly string[]): void {
     for (const [i, text] of files.entries()) writeFileSync(join(this.discovered, `${i}.next`), text)
     for (const i of files.keys()) renameSync(join(this.discovered, `${i}.next`), join(this.discovered, `${i}.json`))
@@ -100,7 +107,8 @@ export class MeasuredNodes {
 
   #threads(): Map<string, number> {
     const all = new Map<string, number>()
-    for (const { process } of this.nodes) for (const [name, used] of cpuByThread(process.pid)) all.set(name, (all.get(name) ?? 0) + used)
+    for (const { process } of this.nodes)
+      for (const [name, used] of cpuByThread(process.pid)) all.set(name, (all.get(name) ?? 0) + used)
     return all
   }
 }

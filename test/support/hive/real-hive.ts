@@ -1,4 +1,5 @@
-// A hive of real processes with two storage workers each, which ends with the test. LAUNCHER selects the program of another checkout.
+// A hive of real processes with two storage workers each, which ends with the test. LAUNCHER selects the program of
+// another checkout.
 import { execFileSync } from 'node:child_process'
 import { rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -39,7 +40,11 @@ export async function write({ url }: Server, series): Promise<number> {
   return response.status
 }
 
-export async function realHive(hiveFlags: readonly string[], common: Partial<ServerOptions> = {}, { hasDefaultStorage = false } = {}) {
+export async function realHive(
+  hiveFlags: readonly string[],
+  common: Partial<ServerOptions> = {},
+  { hasDefaultStorage = false } = {},
+) {
   const nats = await startNats()
   const homes: Record<string, ServerHome> = {}
   const servers: Record<string, Server> = {}
@@ -66,7 +71,8 @@ export async function realHive(hiveFlags: readonly string[], common: Partial<Ser
         flags,
       }))
     },
-    start: async (name: string, options?: Partial<ServerOptions>) => (servers[name] = await (await hive.prepare(name, options)).start()),
+    start: async (name: string, options?: Partial<ServerOptions>) =>
+      (servers[name] = await (await hive.prepare(name, options)).start()),
     status: () => servers.a.api('cluster'),
     settled: () => until('the hive has settled', async () => (await hive.status()).settled, waitMs, 250),
     async tool(...words: string[]) {

@@ -1,4 +1,5 @@
-// Preloaded into a server: shifts the wall clock of each thread by the milliseconds in the file CLOCK_SHIFT_FILE, which a test may change.
+// Preloaded into a server: shifts the wall clock of each thread by the milliseconds in the file CLOCK_SHIFT_FILE, which
+// a test may change.
 const { readFileSync } = require('node:fs')
 
 const realNow = Date.now

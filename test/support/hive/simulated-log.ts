@@ -1,5 +1,5 @@
-// A log with random faults, drawn from a seed: appends that are stored but reported as ambiguous, appends that are refused, and slow ones.
-// The simulated disk below the embedded log adds torn writes and lost syncs.
+// A log with random faults, drawn from a seed: appends that are stored but reported as ambiguous, appends that are
+// refused, and slow ones. The simulated disk below the embedded log adds torn writes and lost syncs.
 import type { Rng } from '../../../src/base/rng.ts'
 import type { Clock } from '../../../src/ports/clock.ts'
 import type { Log } from '../../../cluster/ports.ts'
@@ -25,7 +25,9 @@ export function simulatedLog(inner: Log, clock: Clock, rng: Rng, faults: Readonl
       if (rng.chance(faults.full)) return { kind: 'full', why: 'simulated: full' }
       if (rng.chance(faults.lostRequest)) return { kind: 'ambiguous', why: 'simulated: request lost' }
       const outcome = await inner.append(shard, record, id)
-      return outcome.kind === 'ok' && rng.chance(faults.lostReply) ? { kind: 'ambiguous', why: 'simulated: reply lost' } : outcome
+      return outcome.kind === 'ok' && rng.chance(faults.lostReply)
+        ? { kind: 'ambiguous', why: 'simulated: reply lost' }
+        : outcome
     },
     read: (shard, from) => inner.read(shard, from),
     follow: (...follower) => inner.follow(...follower),

@@ -18,7 +18,11 @@ export function numberSet(...initial: number[]) {
 }
 
 export function memoryHive(count: number) {
-  const nodes = Array.from({ length: count }, (_, i) => ({ number: i + 1, state: 'member', address: `http://n${i + 1}` }))
+  const nodes = Array.from({ length: count }, (_, i) => ({
+    number: i + 1,
+    state: 'member',
+    address: `http://n${i + 1}`,
+  }))
   const handlers = new Map()
   const unreachable = new Set<number>()
   const requests: string[] = []

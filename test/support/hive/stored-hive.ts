@@ -1,5 +1,5 @@
-// A simulated hive beside a plain Map of what it should contain. Samples are dated in the past, so that seconds of virtual time give many
-// blocks.
+// A simulated hive beside a plain Map of what it should contain. Samples are dated in the past, so that seconds of
+// virtual time give many blocks.
 import { Gaps } from '../../../src/storage/shared/gaps.ts'
 import { operations } from '../../../src/storage/shared/operations.ts'
 import { repairOperations } from '../../../src/storage/shared/repair-operations.ts'
@@ -31,7 +31,13 @@ export class StoredHive {
 
   constructor(seed: number, { shards = 2, storage = {}, ...options } = {}) {
     const small = { workers: 2, headResidentBytes: 512, headSegmentBytes: 256, ...storage }
-    this.world = new HiveWorld(seededRng(seed), { shards, chunkRangeMs: windowMs, work: 'writes', storage: small, ...options })
+    this.world = new HiveWorld(seededRng(seed), {
+      shards,
+      chunkRangeMs: windowMs,
+      work: 'writes',
+      storage: small,
+      ...options,
+    })
     calm(this.world)
     this.startMs = this.nextMs = (Math.floor(this.world.clock.nowMs() / windowMs) - 300) * windowMs
   }
@@ -61,9 +67,15 @@ export class StoredHive {
       table.nodes.every(({ state }) => state !== 'draining') &&
       table.rows.every(({ learning, verified }) => learning.length === 0 && verified === undefined)
     for (let seconds = 0, quiet = 0; quiet < 2; seconds++) {
-      if (seconds > 200) throw new Error(`the hive does not settle: ${JSON.stringify([this.losses, world.nodes[0].membership.table.rows])}`)
+      if (seconds > 200)
+        throw new Error(
+          `the hive does not settle: ${JSON.stringify([this.losses, world.nodes[0].membership.table.rows])}`,
+        )
       await this.wait(1)
-      quiet = world.nodes.length === world.names.length && world.nodes.every(isSettled) && this.losses.length === 0 ? quiet + 1 : 0
+      quiet =
+        world.nodes.length === world.names.length && world.nodes.every(isSettled) && this.losses.length === 0
+          ? quiet + 1
+          : 0
     }
   }
 
@@ -71,7 +83,9 @@ export class StoredHive {
   async write(windows: number, { storage: { appender } } = this.world.nodes[0]) {
     const handles = ids.map((id) => appender.open(['__name__', 'm', 'id', id]))
     for (let third = 0; third < 3 * windows; third++, this.nextMs += windowMs / 3) {
-      const rows = ids.flatMap((id) => Array.from({ length: windowMs / 3 / stepMs }, (_, i) => [id, this.nextMs + i * stepMs]))
+      const rows = ids.flatMap((id) =>
+        Array.from({ length: windowMs / 3 / stepMs }, (_, i) => [id, this.nextMs + i * stepMs]),
+      )
       const appended = appender.append({
         length: rows.length,
         handles: Uint32Array.from(rows, ([id]) => handles[id]),
@@ -80,12 +94,18 @@ export class StoredHive {
         timeMs: 0,
       })
       const result = await this.world.run(appended).catch(() => null)
-      for (const row of rows) this.samples.set(row.join(), result?.appended === rows.length && !result.pending ? 'stored' : 'maybe')
+      for (const row of rows)
+        this.samples.set(row.join(), result?.appended === rows.length && !result.pending ? 'stored' : 'maybe')
     }
     for (const handle of handles) appender.release(handle)
   }
 
-  async delete(id: string, startMs = 0, endMs = this.nextMs - 1, { name, storage, member, history } = this.world.nodes[0]) {
+  async delete(
+    id: string,
+    startMs = 0,
+    endMs = this.nextMs - 1,
+    { name, storage, member, history } = this.world.nodes[0],
+  ) {
     const ports = { disk: this.world.disk(name), clock: this.world.clock, random: this.#random, dataDirectory: '/data' }
     const admin = new Admin({ ...storage, ...ports, history, repair: member.repair, onDeleted() {} })
     const applied = admin.deleteSeries([[named, { name: 'id', kind: '=', value: id }]], startMs, endMs)
@@ -101,7 +121,10 @@ export class StoredHive {
   /** Writes a foreign block with a window that is older than all samples so far. Returns its path. */
   backfill(name: string, window = ++this.#backfills) {
     const times = Array.from({ length: windowMs / stepMs }, (_, i) => this.startMs - window * windowMs + i * stepMs)
-    const rows = ids.map((id) => ({ labels: { __name__: 'm', id }, samples: times.map((timeMs) => [timeMs, valueOf(id, timeMs)]) }))
+    const rows = ids.map((id) => ({
+      labels: { __name__: 'm', id },
+      samples: times.map((timeMs) => [timeMs, valueOf(id, timeMs)]),
+    }))
     for (const id of ids) for (const timeMs of times) this.samples.set(`${id},${timeMs}`, 'stored')
     return `/data/${writeBlock(this.world.disk(name), '/data', rows, { ulid: ulidFrom(times[0], 'backfill') }).ulid}`
   }
@@ -111,7 +134,8 @@ export class StoredHive {
   }
 
   async scrub() {
-    for (const { storage } of this.world.nodes) await this.world.run(storage.workers.requestAll(repairOperations.scrub, { shard: null }))
+    for (const { storage } of this.world.nodes)
+      await this.world.run(storage.workers.requestAll(repairOperations.scrub, { shard: null }))
   }
 
   /** Paths of a shard's blocks, oldest first. */
@@ -133,7 +157,9 @@ export class StoredHive {
   async read(name = this.world.nodes[0].name, startMs = 0) {
     const gaps = new Gaps({ startMs })
     const { holders } = this.world.node(name).storage
-    const found = await this.world.run(holders.requestAll(operations.samples, { ...everything, startMs }, undefined, gaps))
+    const found = await this.world.run(
+      holders.requestAll(operations.samples, { ...everything, startMs }, undefined, gaps),
+    )
     return { ...this.#compare(found.flat(), startMs), warnings: gaps.warnings() }
   }
 
@@ -145,7 +171,11 @@ export class StoredHive {
       const found = []
       for (const [shard, { ready }] of nodes[0].membership.table.rows.entries()) {
         const { workers } = nodes.find(({ membership }) => membership.number === ready.at(index)).storage
-        found.push(...(await this.world.run(workers.requestAbout([shard], operations.samples, { ...everything, startMs }))).flat())
+        found.push(
+          ...(
+            await this.world.run(workers.requestAbout([shard], operations.samples, { ...everything, startMs }))
+          ).flat(),
+        )
       }
       results.push({ ...this.#compare(found, startMs), count: found.reduce((sum, { times }) => sum + times.length, 0) })
     }

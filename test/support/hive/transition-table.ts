@@ -4,7 +4,9 @@ import { transition } from 'xstate'
 /** A row for each state and a column for each of the named events. A dot means that the state stays. */
 export function transitionTable(machine, events) {
   const rows = Object.keys(machine.states).map((value) => {
-    const next = Object.values(events).map((event) => transition(machine, machine.resolveState({ value }), event)[0].value)
+    const next = Object.values(events).map(
+      (event) => transition(machine, machine.resolveState({ value }), event)[0].value,
+    )
     return [value, ...next.map((state) => (state === value ? '.' : state))]
   })
   const all = [['', ...Object.keys(events)], ...rows]

@@ -2,7 +2,8 @@ import { every } from '../../../src/ports/clock.ts'
 
 /** For tests of nodes without a storage: lists a node's replicas as verified whenever the planner asks for that. */
 export function verifyOnRequest(node, clock) {
-  const step = (row) => (row.verified?.includes(node.number) === false ? { ...row, verified: [...row.verified, node.number] } : null)
+  const step = (row) =>
+    row.verified?.includes(node.number) === false ? { ...row, verified: [...row.verified, node.number] } : null
   let isBusy = false
   const verify = async () => {
     if (isBusy) return

@@ -13,7 +13,14 @@ import { LogStatus } from '../../../src/replication/writing/log-status.ts'
 import { ReceivedRecords } from '../../../src/replication/writing/received-records.ts'
 import { OpenSeries } from '../../../src/storage/main/open-series.ts'
 
-export async function openHiveLog({ log, clock, publisher = 1, shards = 1, logger = silentLogger, disk = simulatedDisk(seededRng(1)) }) {
+export async function openHiveLog({
+  log,
+  clock,
+  publisher = 1,
+  shards = 1,
+  logger = silentLogger,
+  disk = simulatedDisk(seededRng(1)),
+}) {
   /** Tests set these to make writes to the spool, or to the file of its series, slow or fail. */
   const faults = { spoolMs: 0, seriesMs: 0, isFull: false }
   const open = async (directory, delay) => {
@@ -32,7 +39,16 @@ export async function openHiveLog({ log, clock, publisher = 1, shards = 1, logge
   await series.load([...logStarts.keys()], logger)
   const received = new ReceivedRecords({ disk, directory: '/received', clock, logger })
   const spool = { log: spoolLog, bytes: () => 0, bytesMax: 1e9, show: async () => {} }
-  const hiveLog = new HiveLog({ log, status: new LogStatus(log, clock), logStarts, spool, series, received, clock, logger })
+  const hiveLog = new HiveLog({
+    log,
+    status: new LogStatus(log, clock),
+    logStarts,
+    spool,
+    series,
+    received,
+    clock,
+    logger,
+  })
   const openSeries = []
   const announcer = {
     publisher,
@@ -45,7 +61,10 @@ export async function openHiveLog({ log, clock, publisher = 1, shards = 1, logge
   return { hiveLog, announcer, received, spoolLog, faults, disk }
 }
 
-/** `records` has what the current log of each shard has accepted. `outcomes` are the responses to the next appends, instead of `ok`. */
+/**
+ * `records` has what the current log of each shard has accepted. `outcomes` are the responses to the next appends,
+ * instead of `ok`.
+ */
 export function controlledNats(clock) {
   const nats = {
     recordBytesMax: 1_000,
@@ -71,7 +90,11 @@ export function controlledNats(clock) {
 }
 
 /** A writer whose records are numbered from 1 on. A record's last byte is its number. */
-export async function numberedWriter({ clock = simulatedClock(1.7e12), nats = controlledNats(clock), ...options } = {}) {
+export async function numberedWriter({
+  clock = simulatedClock(1.7e12),
+  nats = controlledNats(clock),
+  ...options
+} = {}) {
   const node = await openHiveLog({ log: nats, clock, ...options })
   const { hiveLog, announcer } = node
   let sequence = 0

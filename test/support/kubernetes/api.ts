@@ -1,11 +1,16 @@
-// A small Kubernetes API server on the simulated network: lists in pages, watches with bookmarks, versions that it forgets,
-// connections that break.
+// A small Kubernetes API server on the simulated network: lists in pages, watches with bookmarks, versions that it
+// forgets, connections that break.
 import { parseSelector } from '../../../src/monitors/selector-text.ts'
 import { selects } from '../../../src/monitors/selector.ts'
 import type { ServedResponse, ServedRequest } from '../../../src/ports/simulated/http.ts'
 
 export type KubernetesObject = {
-  metadata: { name: string; namespace?: string; labels?: Readonly<Record<string, string>> | undefined; resourceVersion?: string }
+  metadata: {
+    name: string
+    namespace?: string
+    labels?: Readonly<Record<string, string>> | undefined
+    resourceVersion?: string
+  }
   [field: string]: unknown
 }
 type Stored = { kind: string; version: number; object: KubernetesObject }
@@ -73,7 +78,9 @@ export class KubernetesApi {
     const patched = /\/namespaces\/([^/]+)\/([a-z]+)\/([^/]+)\/status$/.exec(request.url.pathname)
     if (request.method === 'PATCH' && patched !== null) return this.#apply(patched.slice(1).join('/'), request.body)
     if (this.refusal !== null) return this.refusal
-    const match = /^\/(?:api\/v1|apis\/[^/]+\/v1[a-z0-9]*)\/(?:namespaces\/([^/]+)\/)?([a-z]+)$/.exec(request.url.pathname)
+    const match = /^\/(?:api\/v1|apis\/[^/]+\/v1[a-z0-9]*)\/(?:namespaces\/([^/]+)\/)?([a-z]+)$/.exec(
+      request.url.pathname,
+    )
     if (match === null) return status(404, 'the server could not find the requested resource')
     const [, namespace = '', kind] = match
     if (request.method === 'POST') return this.#create(namespace, kind!, request.body)
@@ -90,18 +97,30 @@ export class KubernetesApi {
       (fields === '' ||
         fields.split(',').every((field) => {
           const [path, value] = field.split('=')
-          return path!.split('.').reduce<unknown>((at, part) => (at as Record<string, unknown> | undefined)?.[part], object) === value
+          return (
+            path!
+              .split('.')
+              .reduce<unknown>((at, part) => (at as Record<string, unknown> | undefined)?.[part], object) === value
+          )
         }))
     // as a server whose storage cannot do that: clients go on with a list and a watch
     if (searchParams.get('sendInitialEvents') === 'true') {
-      const object = { kind: 'Status', status: 'Failure', reason: 'InternalError', code: 500, message: 'RequestWatchProgress is disabled' }
+      const object = {
+        kind: 'Status',
+        status: 'Failure',
+        reason: 'InternalError',
+        code: 500,
+        message: 'RequestWatchProgress is disabled',
+      }
       return json(200, { type: 'ERROR', object })
     }
     if (searchParams.get('watch') === 'true') {
       const from = Number(searchParams.get('resourceVersion'))
       return { status: 200, stream: this.#stream(kind!, from, wanted) }
     }
-    const all = [...this.#objects.values()].filter((one) => one.kind === kind && wanted(one.object)).map(({ object }) => object)
+    const all = [...this.#objects.values()]
+      .filter((one) => one.kind === kind && wanted(one.object))
+      .map(({ object }) => object)
     const at = Number(searchParams.get('continue') ?? 0)
     const end = at + Math.min(Number(searchParams.get('limit') ?? Infinity), this.#pageMax)
     const metadata = { resourceVersion: String(this.#version), ...(end < all.length && { continue: String(end) }) }
@@ -142,10 +161,19 @@ export class KubernetesApi {
     for (const watch of this.#watches) watch.wake()
   }
 
-  async *#stream(kind: string, from: number, wanted: (object: KubernetesObject) => boolean): AsyncGenerator<Uint8Array> {
+  async *#stream(
+    kind: string,
+    from: number,
+    wanted: (object: KubernetesObject) => boolean,
+  ): AsyncGenerator<Uint8Array> {
     const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
     if (from < this.#forgotten) {
-      const object = { kind: 'Status', code: 410, reason: 'Expired', message: `too old resource version: ${from} (${this.#forgotten})` }
+      const object = {
+        kind: 'Status',
+        code: 410,
+        reason: 'Expired',
+        message: `too old resource version: ${from} (${this.#forgotten})`,
+      }
       yield bytes(`${JSON.stringify({ type: 'ERROR', object })}\n`)
       return
     }
@@ -164,7 +192,9 @@ export class KubernetesApi {
           yield line.subarray(7)
         }
         if (news.length > 0)
-          yield bytes(`${JSON.stringify({ type: 'BOOKMARK', object: { metadata: { resourceVersion: String(seen) } } })}\n`)
+          yield bytes(
+            `${JSON.stringify({ type: 'BOOKMARK', object: { metadata: { resourceVersion: String(seen) } } })}\n`,
+          )
         else await new Promise<void>((resolve) => (watch.wake = resolve))
       }
     } finally {
@@ -174,7 +204,11 @@ export class KubernetesApi {
 }
 
 function json(code: number, value: unknown): ServedResponse {
-  return { status: code, headers: { 'Content-Type': 'application/json' }, body: new TextEncoder().encode(`${JSON.stringify(value)}\n`) }
+  return {
+    status: code,
+    headers: { 'Content-Type': 'application/json' },
+    body: new TextEncoder().encode(`${JSON.stringify(value)}\n`),
+  }
 }
 
 export function status(code: number, message: string): ServedResponse {

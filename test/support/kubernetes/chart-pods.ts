@@ -1,5 +1,5 @@
-// Runs the pods of rendered StatefulSets as processes. Arguments and files are the rendered ones, except that mounted directories become
-// temporary ones, the pods' addresses become ports of loopback, and the API server is a mock.
+// Runs the pods of rendered StatefulSets as processes. Arguments and files are the rendered ones, except that mounted
+// directories become temporary ones, the pods' addresses become ports of loopback, and the API server is a mock.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { get as getHttp } from 'node:http'
@@ -14,7 +14,9 @@ import { node, program } from '../server.ts'
 const nats = process.env['NATS_SERVER'] ?? 'nats-server'
 /** Debian's nats-server is older than the chart's image, and does not know sync_interval. */
 const forInstalledNats = (config) =>
-  /v2\.9\./.test(execFileSync(nats, ['--version'], { encoding: 'utf8' })) ? config.replace(/sync_interval.*/, '') : config
+  /v2\.9\./.test(execFileSync(nats, ['--version'], { encoding: 'utf8' }))
+    ? config.replace(/sync_interval.*/, '')
+    : config
 
 /** Resolves when the readiness probes of all pods succeed. */
 export async function startPods(objects, api = new KubernetesApi()) {
@@ -60,8 +62,14 @@ export async function startPods(objects, api = new KubernetesApi()) {
     const env = { POD_NAME: pod.name, KUBERNETES_SERVICE_HOST: '' }
     if (name === 'nats') return new Process(nats, args.map(local), env)
     const reader = name === 'alertmanager' ? 'configs' : 'monitors'
-    const access = args.some((arg) => arg.startsWith('--kubernetes.')) ? [`--kubernetes.${reader}.kubeconfig-file=${kubeconfig}`] : []
-    return new Process(node, [program, ...args.map(local), `--web.listen-address=${pod.addresses.get('http')}`, ...access], env)
+    const access = args.some((arg) => arg.startsWith('--kubernetes.'))
+      ? [`--kubernetes.${reader}.kubeconfig-file=${kubeconfig}`]
+      : []
+    return new Process(
+      node,
+      [program, ...args.map(local), `--web.listen-address=${pod.addresses.get('http')}`, ...access],
+      env,
+    )
   }
   const ready = async (pod) => {
     pod.process = start(pod)
@@ -70,7 +78,10 @@ export async function startPods(objects, api = new KubernetesApi()) {
     /** A GET of a path below the pod's route prefix. */
     pod.get = (route, auth) => request(probe.replace('/-/ready', route), auth)
     const isOver = async () => pod.process.ended || (await request(probe)).status === 200
-    const failure = await until(`${pod.name} is ready`, isOver, 120_000, 100).then(() => (pod.process.ended ? `${pod.name} has ended` : ''), String) // prettier-ignore
+    const failure = await until(`${pod.name} is ready`, isOver, 120_000, 100).then(
+      () => (pod.process.ended ? `${pod.name} has ended` : ''),
+      String,
+    )
     if (failure !== '') throw new Error(`${failure}\n${pod.process.log}`)
   }
   const stop = async () => {
@@ -92,7 +103,9 @@ export async function startPods(objects, api = new KubernetesApi()) {
 
 function filesOf(volume, objects) {
   return (volume?.projected?.sources ?? [volume ?? {}]).flatMap(({ configMap, secret }) => {
-    const source = configMap ? named(objects, 'ConfigMap', configMap.name) : secret && named(objects, 'Secret', secret.secretName)
+    const source = configMap
+      ? named(objects, 'ConfigMap', configMap.name)
+      : secret && named(objects, 'Secret', secret.secretName)
     return Object.entries(source?.data ?? source?.stringData ?? {})
   })
 }
@@ -103,7 +116,9 @@ function request(url, auth) {
     const options = { auth, rejectUnauthorized: false, agent: false, signal: AbortSignal.timeout(20_000) }
     const get = url.startsWith('https') ? getHttps : getHttp
     get(url, options, (response) => {
-      response.toArray().then((chunks) => resolve({ status: response.statusCode, text: Buffer.concat(chunks).toString() }), reject)
+      response
+        .toArray()
+        .then((chunks) => resolve({ status: response.statusCode, text: Buffer.concat(chunks).toString() }), reject)
     }).on('error', reject)
   })
 }

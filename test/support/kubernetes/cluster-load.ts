@@ -1,4 +1,5 @@
-// The made-up cluster of cluster-metrics.ts as a load for benchmarks: its series for remote write, and the queries of its dashboards.
+// The made-up cluster of cluster-metrics.ts as a load for benchmarks: its series for remote write, and the queries of
+// its dashboards.
 import { readFileSync } from 'node:fs'
 import { dashboardVariables, type ClusterTarget } from './cluster-metrics.ts'
 

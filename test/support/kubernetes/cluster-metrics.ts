@@ -1,5 +1,6 @@
-// The metrics of a made-up Kubernetes cluster of any size, with the names and labels that kube-prometheus' rules and dashboards read.
-// A machine has about 5,600 series: its 30 pods in cAdvisor and kube-state-metrics, their applications, the kubelet and the node exporter.
+// The metrics of a made-up Kubernetes cluster of any size, with the names and labels that kube-prometheus' rules and
+// dashboards read. A machine has about 5,600 series: its 30 pods in cAdvisor and kube-state-metrics, their
+// applications, the kubelet and the node exporter.
 
 type Labels = Readonly<Record<string, string | number>>
 /** `growth` is added to `value` at each scrape. */
@@ -20,7 +21,11 @@ class Page {
   add(names: string, labels: Labels = {}, value = 1, growth = 1 + (this.lines.length % 7)): void {
     const pairs = Object.entries(labels).map(([name, text]) => `${name}="${text}"`)
     for (const name of words(names))
-      this.lines.push({ series: `${name}{${pairs.join()}} `, value, growth: /_(total|count|sum|bucket)$/.test(name) ? growth : 0 })
+      this.lines.push({
+        series: `${name}{${pairs.join()}} `,
+        value,
+        growth: /_(total|count|sum|bucket)$/.test(name) ? growth : 0,
+      })
   }
 
   histogram(name: string, labels: Labels = {}): void {
@@ -54,14 +59,26 @@ function cadvisor(page: Page, { namespace, pod, uid }: Pod): void {
   const id = `/kubepods.slice/kubepods-burstable.slice/pod${uid}.slice`
   for (const container of ['main', 'proxy', '']) {
     const own =
-      container === '' ? { id } : { container, id: `${id}/${container}.scope`, image: `${container}:1.2`, name: `${container}-${uid}` }
+      container === ''
+        ? { id }
+        : { container, id: `${id}/${container}.scope`, image: `${container}:1.2`, name: `${container}-${uid}` }
     const labels = { namespace, pod, ...own }
     const prefixed = (prefix: string, names: string): string => names.replace(/\S+/g, `container_${prefix}$&`)
-    page.add(prefixed('memory_', 'working_set_bytes rss cache swap usage_bytes max_usage_bytes kernel_usage failcnt'), labels, 2 ** 27)
-    page.add(prefixed('', 'cpu_usage_seconds_total oom_events_total last_seen processes threads sockets start_time_seconds'), labels)
+    page.add(
+      prefixed('memory_', 'working_set_bytes rss cache swap usage_bytes max_usage_bytes kernel_usage failcnt'),
+      labels,
+      2 ** 27,
+    )
+    page.add(
+      prefixed('', 'cpu_usage_seconds_total oom_events_total last_seen processes threads sockets start_time_seconds'),
+      labels,
+    )
     page.add('container_cpu_cfs_periods_total', labels, 0, 100)
     page.add('container_cpu_cfs_throttled_periods_total', labels, 0, 1)
-    page.add(prefixed('fs_', 'reads_total writes_total reads_bytes_total writes_bytes_total'), { ...labels, device: '/dev/nvme0n1' })
+    page.add(prefixed('fs_', 'reads_total writes_total reads_bytes_total writes_bytes_total'), {
+      ...labels,
+      device: '/dev/nvme0n1',
+    })
   }
   for (const way of ['receive', 'transmit'])
     for (const what of words('bytes packets packets_dropped errors'))
@@ -71,22 +88,51 @@ function cadvisor(page: Page, { namespace, pod, uid }: Pod): void {
 function podState(page: Page, { namespace, pod, uid, replicaset, machine }: Pod): void {
   const labels = { namespace, pod, uid }
   const node = `node-${machine}`
-  page.add('kube_pod_info', { ...labels, node, created_by_kind: 'ReplicaSet', created_by_name: replicaset, host_network: 'false' })
-  page.add('kube_pod_owner', { ...labels, owner_kind: 'ReplicaSet', owner_name: replicaset, owner_is_controller: 'true' })
+  page.add('kube_pod_info', {
+    ...labels,
+    node,
+    created_by_kind: 'ReplicaSet',
+    created_by_name: replicaset,
+    host_network: 'false',
+  })
+  page.add('kube_pod_owner', {
+    ...labels,
+    owner_kind: 'ReplicaSet',
+    owner_name: replicaset,
+    owner_is_controller: 'true',
+  })
   page.add('kube_pod_created kube_pod_start_time kube_pod_restart_policy', labels)
   page.states('kube_pod_status_phase', labels, 'phase', 'Running Pending Succeeded Failed Unknown')
-  for (const name of ['ready', 'scheduled']) page.states(`kube_pod_status_${name}`, labels, 'condition', 'true false unknown')
+  for (const name of ['ready', 'scheduled'])
+    page.states(`kube_pod_status_${name}`, labels, 'condition', 'true false unknown')
   for (const container of ['main', 'proxy']) {
-    page.add(words('info status_ready status_running status_restarts_total').map((name) => `kube_pod_container_${name}`).join(' '), { ...labels, container }, 1, 0) // prettier-ignore
+    page.add(
+      words('info status_ready status_running status_restarts_total')
+        .map((name) => `kube_pod_container_${name}`)
+        .join(' '),
+      { ...labels, container },
+      1,
+      0,
+    )
     for (const resource of ['cpu', 'memory'])
-      page.add('kube_pod_container_resource_requests kube_pod_container_resource_limits', { ...labels, container, node, resource }, 0.1)
+      page.add(
+        'kube_pod_container_resource_requests kube_pod_container_resource_limits',
+        { ...labels, container, node, resource },
+        0.1,
+      )
   }
 }
 
 function deploymentState(page: Page, { namespace, deployment, replicaset }: Pod): void {
-  const names = 'spec_replicas status_replicas_available status_replicas_updated status_observed_generation metadata_generation'
+  const names =
+    'spec_replicas status_replicas_available status_replicas_updated status_observed_generation metadata_generation'
   page.add(names.replace(/\S+/g, 'kube_deployment_$&'), { namespace, deployment }, podsOfDeployment)
-  page.states('kube_deployment_status_condition', { namespace, deployment, condition: 'Progressing' }, 'status', 'true false unknown')
+  page.states(
+    'kube_deployment_status_condition',
+    { namespace, deployment, condition: 'Progressing' },
+    'status',
+    'true false unknown',
+  )
   page.add('kube_replicaset_owner', { namespace, replicaset, owner_kind: 'Deployment', owner_name: deployment })
 }
 
@@ -101,12 +147,17 @@ function nodeExporter(page: Page, node: string): void {
   page.add('node_uname_info', { nodename: node, sysname: 'Linux' })
   page.add('node_exporter_build_info node_load1 node_load5 node_load15 node_timex_sync_status node_vmstat_pgmajfault')
   page.add('MemTotal MemAvailable MemFree Buffers Cached Slab'.replace(/\S+/g, 'node_memory_$&_bytes'), {}, 2 ** 36)
-  for (const cpu of upTo(16)) for (const mode of words('idle iowait irq nice softirq steal system user')) page.add('node_cpu_seconds_total', { cpu, mode }) // prettier-ignore
+  for (const cpu of upTo(16))
+    for (const mode of words('idle iowait irq nice softirq steal system user'))
+      page.add('node_cpu_seconds_total', { cpu, mode })
   for (const i of upTo(4)) {
     const mount = { device: `/dev/nvme${i}n1`, fstype: 'ext4', mountpoint: `/data/${i}` }
     page.add('size_bytes avail_bytes files files_free'.replace(/\S+/g, 'node_filesystem_$&'), mount, 2 ** 38)
     page.add('node_filesystem_readonly', mount, 0)
-    page.add('read_bytes written_bytes io_time_seconds io_time_weighted_seconds'.replace(/\S+/g, 'node_disk_$&_total'), { device: `nvme${i}n1` }) // prettier-ignore
+    page.add(
+      'read_bytes written_bytes io_time_seconds io_time_weighted_seconds'.replace(/\S+/g, 'node_disk_$&_total'),
+      { device: `nvme${i}n1` },
+    )
     for (const way of ['receive', 'transmit']) {
       page.add(`node_network_${way}_bytes_total node_network_${way}_packets_total`, { device: `eth${i}` })
       page.add(`node_network_${way}_errs_total node_network_${way}_drop_total`, { device: `eth${i}` }, 0, 0)
@@ -118,10 +169,12 @@ function nodeExporter(page: Page, node: string): void {
 function kubelet(page: Page, node: string): void {
   page.add('kubelet_node_name', { node })
   page.add('kubelet_running_pods kubelet_running_containers', {}, podsOfMachine)
-  for (const name of words('pleg_relist_interval pod_start_duration pleg_relist_duration')) page.histogram(`kubelet_${name}_seconds`)
+  for (const name of words('pleg_relist_interval pod_start_duration pleg_relist_duration'))
+    page.histogram(`kubelet_${name}_seconds`)
   for (const operation_type of words('create update sync list status remove')) {
     page.add('kubelet_runtime_operations_total kubelet_runtime_operations_errors_total', { operation_type })
-    for (const name of words('runtime_operations pod_worker cgroup_manager')) page.histogram(`kubelet_${name}_duration_seconds`, { operation_type }) // prettier-ignore
+    for (const name of words('runtime_operations pod_worker cgroup_manager'))
+      page.histogram(`kubelet_${name}_duration_seconds`, { operation_type })
   }
   for (const verb of words('GET POST PATCH')) page.histogram('rest_client_request_duration_seconds', { verb })
 }
@@ -129,7 +182,12 @@ function kubelet(page: Page, node: string): void {
 function apiServer(page: Page, resources: number): void {
   for (const i of upTo(resources)) {
     for (const verb of words('GET LIST POST PUT DELETE')) {
-      const labels = { verb, resource: `resource-${i}`, scope: verb === 'LIST' ? 'namespace' : 'resource', version: 'v1' }
+      const labels = {
+        verb,
+        resource: `resource-${i}`,
+        scope: verb === 'LIST' ? 'namespace' : 'resource',
+        version: 'v1',
+      }
       page.add('apiserver_request_total', { ...labels, code: 200 })
       page.add('apiserver_request_total', { ...labels, code: 500 }, 0, 0)
       page.histogram('apiserver_request_sli_duration_seconds', labels)
@@ -155,9 +213,13 @@ export function clusterTargets(series: number): ClusterTarget[] {
     const node = `node-${machine}`
     const exporter = { ...own[0], namespace: 'monitoring', pod: `node-exporter-${machine}` }
     const ofKubelet = { instance: `${node}:10250`, node, service: 'kubelet', endpoint: 'https-metrics' }
-    add('kubelet', { ...ofKubelet, metrics_path: '/metrics/cadvisor' }, (page) => own.forEach((pod) => cadvisor(page, pod)))
+    add('kubelet', { ...ofKubelet, metrics_path: '/metrics/cadvisor' }, (page) =>
+      own.forEach((pod) => cadvisor(page, pod)),
+    )
     add('kubelet', { ...ofKubelet, metrics_path: '/metrics' }, (page) => kubelet(page, node))
-    add('node-exporter', { instance: node, namespace: 'monitoring', pod: exporter.pod }, (page) => nodeExporter(page, node))
+    add('node-exporter', { instance: node, namespace: 'monitoring', pod: exporter.pod }, (page) =>
+      nodeExporter(page, node),
+    )
     // As a DaemonSet, which is how kube-state-metrics is sharded in large clusters
     add('kube-state-metrics', { instance: `${node}:8443` }, (page) => {
       machineState(page, node)
@@ -170,7 +232,8 @@ export function clusterTargets(series: number): ClusterTarget[] {
   add('kube-state-metrics', { instance: 'cluster:8443' }, (page) => {
     for (let i = 0; i < pods.length; i += podsOfDeployment) deploymentState(page, pods[i])
   })
-  for (const i of upTo(3)) add('apiserver', { instance: `control-${i}:6443` }, (page) => apiServer(page, Math.ceil(machines / 2)))
+  for (const i of upTo(3))
+    add('apiserver', { instance: `control-${i}:6443` }, (page) => apiServer(page, Math.ceil(machines / 2)))
   return targets
 }
 

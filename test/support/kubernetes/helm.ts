@@ -13,7 +13,10 @@ export const helm = process.env['HELM'] ?? 'helm'
 export const helmMissing = missingPrograms(helm)
 export const chartDirectory = join(root, 'charts/promhive')
 
-/** The objects of a release `promhive` in the namespace `monitoring`. @param values an object, or the text of a values file. */
+/**
+ * The objects of a release `promhive` in the namespace `monitoring`.
+ * @param values an object, or the text of a values file.
+ */
 export function render(values, { chart = chartDirectory, flags = [] } = {}) {
   const input = typeof values === 'string' ? values : JSON.stringify(values)
   const args = ['template', 'promhive', chart, '--namespace', 'monitoring', '--values', '-', ...flags]
@@ -28,14 +31,20 @@ export function render(values, { chart = chartDirectory, flags = [] } = {}) {
  */
 export async function includeWithCluster(template, values, chart, installed?) {
   // Helm would look up the kind of each object, so this copy of the chart has only one
-  cpSync(chartDirectory, chart, { recursive: true, filter: (path) => !/(templates\/.*\.(yaml|txt)|\.json|\/crds)$/.test(path) })
+  cpSync(chartDirectory, chart, {
+    recursive: true,
+    filter: (path) => !/(templates\/.*\.(yaml|txt)|\.json|\/crds)$/.test(path),
+  })
   const object = `{ apiVersion: v1, kind: ConfigMap, metadata: { name: a }, data: { result: '{{ include "${template}" . }}' } }`
   writeFileSync(join(chart, 'templates/result.yaml'), `# The result\n${object}`)
   const resources = [{ kind: 'ConfigMap', name: 'configmaps', namespaced: true }]
   const bodies = {
     '/version': { major: '1', minor: '33', gitVersion: 'v1.33.0' },
     '/api': { kind: 'APIVersions', versions: ['v1'] },
-    '/apis': { kind: 'APIGroupList', groups: [{ name: 'apps', versions: [{ groupVersion: 'apps/v1', version: 'v1' }] }] },
+    '/apis': {
+      kind: 'APIGroupList',
+      groups: [{ name: 'apps', versions: [{ groupVersion: 'apps/v1', version: 'v1' }] }],
+    },
     '/apis/apps/v1': {
       kind: 'APIResourceList',
       groupVersion: 'apps/v1',
@@ -57,7 +66,11 @@ export async function includeWithCluster(template, values, chart, installed?) {
   const [valuesFile, kubeconfig] = ['values.json', 'kubeconfig'].map((name) => join(chart, name))
   writeFileSync(valuesFile, JSON.stringify(values))
   writeFileSync(kubeconfig, '', { mode: 0o600 })
-  const cluster = ['--dry-run=server', `--kubeconfig=${kubeconfig}`, `--kube-apiserver=http://127.0.0.1:${server.address().port}`]
+  const cluster = [
+    '--dry-run=server',
+    `--kubeconfig=${kubeconfig}`,
+    `--kube-apiserver=http://127.0.0.1:${server.address().port}`,
+  ]
   const args = [
     'template',
     'promhive',

@@ -13,7 +13,10 @@ export async function serveKubernetes(api: Pick<KubernetesApi, 'handler'>): Prom
     const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, String(value)]))
     const url = new URL(request.url ?? '/', 'http://api')
     const method = request.method as 'GET' | 'POST'
-    await answer(response, api.handler({ method, url, headers, body: pieces.length === 0 ? undefined : Buffer.concat(pieces), from: '' }))
+    await answer(
+      response,
+      api.handler({ method, url, headers, body: pieces.length === 0 ? undefined : Buffer.concat(pieces), from: '' }),
+    )
   }
   const server = createServer((request, response) => void serve(request, response))
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))

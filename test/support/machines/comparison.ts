@@ -11,7 +11,13 @@ import type { Site } from './site.ts'
 import { heartbeat, type Outage } from './workload.ts'
 
 export type Times = Readonly<{ hiveMs: number; pairMs: number }>
-export type Row = Readonly<{ page: Times; resolution: Times; heartbeatGap: Times; recoveryMs: number; problems: readonly string[] }>
+export type Row = Readonly<{
+  page: Times
+  resolution: Times
+  heartbeatGap: Times
+  recoveryMs: number
+  problems: readonly string[]
+}>
 /** A notification that is due. */
 type Change = Readonly<{ alert: string; status: Status; sinceMs: number }>
 
@@ -52,8 +58,12 @@ export async function compareDuring(site: Site, event: MachineEvent): Promise<Ro
   problems.push(...(await recover(site, startMs)))
 
   const endMs = Date.now()
-  const heartbeatGap = { hiveMs: hive.longestHeartbeatGapMs(startMs, endMs), pairMs: pair.longestHeartbeatGapMs(startMs, endMs) }
-  if (heartbeatGap.hiveMs > heartbeatGap.pairMs + laterMsMax) problems.push(`no heartbeat for ${seconds(heartbeatGap.hiveMs)}`)
+  const heartbeatGap = {
+    hiveMs: hive.longestHeartbeatGapMs(startMs, endMs),
+    pairMs: pair.longestHeartbeatGapMs(startMs, endMs),
+  }
+  if (heartbeatGap.hiveMs > heartbeatGap.pairMs + laterMsMax)
+    problems.push(`no heartbeat for ${seconds(heartbeatGap.hiveMs)}`)
   if (!blindsAServer) problems.push(...checkFalsePages(site, startMs))
   return { page, resolution, heartbeatGap, recoveryMs: endMs - repairMs, problems }
 }
@@ -93,10 +103,16 @@ async function recover(site: Site, startMs: number): Promise<string[]> {
 
   // A node that has just returned may yet send what it believed during the event
   await sleep(quietMs)
-  return [...(await remaining(() => checkSamples(site, startMs), 30_000)), ...(await remaining(() => checkHive(site), recoveryMsMax))]
+  return [
+    ...(await remaining(() => checkSamples(site, startMs), 30_000)),
+    ...(await remaining(() => checkHive(site), recoveryMsMax)),
+  ]
 }
 
-const checkHive = async (site: Site): Promise<string[]> => [...(await checkSettled(site.machines)), ...checkPager(site, site.pagers.hive)]
+const checkHive = async (site: Site): Promise<string[]> => [
+  ...(await checkSettled(site.machines)),
+  ...checkPager(site, site.pagers.hive),
+]
 
 function setOutage(site: Site, outage: Outage, status: Status): Change[] {
   site.note(`the ${outage} outage ${status === 'firing' ? 'begins' : 'ends'}`)
@@ -109,7 +125,8 @@ const delayMs = (pager: Pager, { alert, status, sinceMs }: Change): number => pa
 
 /** Waits for the pair, and then until the hive has sent what the pair has. */
 async function waitFor({ pagers: { hive, pair } }: Site, changes: readonly Change[], hiveMsMax: number): Promise<void> {
-  const unsent = (pager: Pager): string[] => changes.filter((change) => delayMs(pager, change) === Infinity).map(({ alert }) => alert)
+  const unsent = (pager: Pager): string[] =>
+    changes.filter((change) => delayMs(pager, change) === Infinity).map(({ alert }) => alert)
   await remaining(() => unsent(pair), pairMsMax)
   await remaining(() => unsent(hive).filter((alert) => !unsent(pair).includes(alert)), hiveMsMax)
 }
@@ -121,10 +138,14 @@ function slowest({ pagers: { hive, pair } }: Site, changes: readonly Change[]): 
 
 function checkDelays({ pagers: { hive, pair } }: Site, changes: readonly Change[], laterMsMax: number): string[] {
   const late = changes.filter((change) => delayMs(hive, change) > delayMs(pair, change) + laterMsMax)
-  return late.map((one) => `${one.alert} ${one.status}: hive ${seconds(delayMs(hive, one))}, pair ${seconds(delayMs(pair, one))}`)
+  return late.map(
+    (one) => `${one.alert} ${one.status}: hive ${seconds(delayMs(hive, one))}, pair ${seconds(delayMs(pair, one))}`,
+  )
 }
 
-/** Finds resolutions of alerts that have never ended, and pages without an outage, unless the pair has sent them too. */
+/**
+ * Finds resolutions of alerts that have never ended, and pages without an outage, unless the pair has sent them too.
+ */
 function checkFalsePages(site: Site, startMs: number): string[] {
   const lasting = [heartbeat, ...site.alertsOf('lasting')]
   const passing = [...site.alertsOf('earlier'), ...site.alertsOf('new')]

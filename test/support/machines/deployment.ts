@@ -8,7 +8,10 @@ import type { Machine } from './machine.ts'
 export const ports = { node: 9090, natsMonitor: 8222, prometheus: 9190, alertmanager: 9193, gossip: 9194 }
 
 export type Deployment = Readonly<{
-  /** Starts the service `node` on each machine, and whatever it needs. `serve` gives a node's command without flags of a hive. */
+  /**
+   * Starts the service `node` on each machine, and whatever it needs. `serve` gives a node's command without flags of a
+   * hive.
+   */
   install(machines: readonly Machine[], serve: (machine: Machine) => readonly string[]): Promise<void>
   /** Restarts all NATS servers with empty storage. */
   wipeNats(machines: readonly Machine[]): Promise<void>
@@ -74,7 +77,8 @@ export const withManagedNats: Deployment = {
     await Promise.all(machines.map((machine) => machine.boot()))
   },
 
-  // The operator does nothing. NATS' leaders report a missing server only after some time, so one good status proves little
+  // The operator does nothing. NATS' leaders report a missing server only after some time, so one good status proves
+  // little
   async afterFullDisk(machine) {
     let goodPolls = 0
     const isRedundant = async (): Promise<boolean> => {
@@ -103,7 +107,10 @@ function startNats(machine: Machine, servers: readonly Machine[]): void {
 }
 
 /** A real Prometheus and Alertmanager on each machine. */
-export function installPair(machines: readonly Machine[], files: Readonly<{ prometheus: string; alertmanager: string }>): void {
+export function installPair(
+  machines: readonly Machine[],
+  files: Readonly<{ prometheus: string; alertmanager: string }>,
+): void {
   for (const machine of machines) {
     machine.start('prometheus', [
       process.env['PROMETHEUS'] ?? 'prometheus',

@@ -16,7 +16,9 @@ export type MachineEvent = Readonly<{
   buildUpMs?: number
   /** A server cannot see some samples, so that a pair, too, can send false pages and resolutions. */
   blindsAServer?: boolean
-  /** The pair then forgets its earlier alerts. The hive ends them after its warm-up, which only the recovery waits for. */
+  /**
+   * The pair then forgets its earlier alerts. The hive ends them after its warm-up, which only the recovery waits for.
+   */
   restartsAll?: boolean
 }>
 
@@ -117,7 +119,9 @@ export const bothSidesRecord: MachineEvent = {
 
     const haveDiverged = async (): Promise<boolean> => {
       const query = `${recordedSeries} and timestamp(${recordedSeries}) > ${sinceSeconds + 10}`
-      const sides = await Promise.all([first, second].map(async (machine) => values(await machine.url(ports.node), query)))
+      const sides = await Promise.all(
+        [first, second].map(async (machine) => values(await machine.url(ports.node), query)),
+      )
       return new Set(sides.flat()).size === 2
     }
     await until('the sides have recorded different values', haveDiverged, 90_000, 2_000)

@@ -1,4 +1,5 @@
-// Machines on one switch, in network namespaces. Each network is private, so that all can use the same addresses and ports.
+// Machines on one switch, in network namespaces. Each network is private, so that all can use the same addresses and
+// ports.
 //
 //   m1 10.0.0.1 ──┐
 //   m2 10.0.0.2 ──┼── switch ── servers of the test, such as targets and pagers: 10.0.0.101, …
@@ -16,7 +17,8 @@ export function machinesMissing(): string {
   const missing = missingPrograms('ip', 'nft', 'unshare', 'nsenter', 'setpriv')
   if (missing !== '') return missing
 
-  const trial = 'ip link add name lan type bridge; ip link add type veth; nft add table ip faults; mount -t tmpfs none "$0"'
+  const trial =
+    'ip link add name lan type bridge; ip link add type veth; nft add table ip faults; mount -t tmpfs none "$0"'
   const { status, stderr } = spawnSync('unshare', ['--map-root-user', '--net', '--mount', 'sh', '-ec', trial, tmpdir()])
   return status === 0 ? '' : `skipped: no network namespaces (${String(stderr).trim()})`
 }

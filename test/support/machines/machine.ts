@@ -1,4 +1,5 @@
-// A machine with its own address, host name and disk. Its faults hit every process on it, also the children of its services.
+// A machine with its own address, host name and disk. Its faults hit every process on it, also the children of its
+// services.
 import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { slowDisk } from '../../../src/cli/chaos/slow-disk.ts'
@@ -93,7 +94,10 @@ export class Machine {
     await child.ended
   }
 
-  /** Peers are not told that their connections have ended. Unlike in a real power cut, the disk keeps writes that were not synced. */
+  /**
+   * Peers are not told that their connections have ended. Unlike in a real power cut, the disk keeps writes that were
+   * not synced.
+   */
   async die(): Promise<Repair> {
     await this.unplug()
     await this.#killAll()
@@ -114,7 +118,8 @@ export class Machine {
 
   /** Drops all packets from these addresses. */
   async block(addresses: readonly string[]): Promise<Repair> {
-    const change = (verb: string): Promise<void> => this.#namespace.shell(`nft '${verb} element ip faults blocked { ${addresses.join()} }'`)
+    const change = (verb: string): Promise<void> =>
+      this.#namespace.shell(`nft '${verb} element ip faults blocked { ${addresses.join()} }'`)
     await change('add')
     return () => change('delete')
   }

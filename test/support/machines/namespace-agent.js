@@ -1,4 +1,5 @@
-// Keeps a namespace alive, and exchanges listening sockets with the test. A socket stays in the namespace in which it was opened.
+// Keeps a namespace alive, and exchanges listening sockets with the test. A socket stays in the namespace in which it
+// was opened.
 import { connect, createServer } from 'node:net'
 
 function forward(caller, port) {

@@ -1,4 +1,5 @@
-// A network and mount namespace, which the test uses from outside. It needs no root, and has no route to the host's network.
+// A network and mount namespace, which the test uses from outside. It needs no root, and has no route to the host's
+// network.
 import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync, readlinkSync } from 'node:fs'

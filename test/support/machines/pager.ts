@@ -45,7 +45,10 @@ export class Pager {
     return this.pages.filter(({ alert, status }) => alert === heartbeat && status === 'firing').map(({ atMs }) => atMs)
   }
 
-  /** The time before the very first heartbeat does not count: Prometheus drops alerts until it has discovered its Alertmanagers. */
+  /**
+   * The time before the very first heartbeat does not count: Prometheus drops alerts until it has discovered its
+   * Alertmanagers.
+   */
   longestHeartbeatGapMs(startMs: number, endMs: number): number {
     const times = [...this.heartbeatsMs(), endMs].map((atMs) => Math.max(atMs, startMs))
     return Math.max(0, ...times.slice(1).map((atMs, i) => atMs - times[i]))

@@ -33,26 +33,39 @@ export async function checkSettled(machines: readonly Machine[]): Promise<string
 /** The real alerts are firing, and no others. */
 export function checkPager(site: Site, pager: Pager): string[] {
   const real = site.realAlerts()
-  return Array.from(real.symmetricDifference(pager.firing()), (alert) => `${alert} is ${real.has(alert) ? 'not' : 'still'} firing`)
+  return Array.from(
+    real.symmetricDifference(pager.firing()),
+    (alert) => `${alert} is ${real.has(alert) ? 'not' : 'still'} firing`,
+  )
 }
 
-/** All nodes have the same samples, among them the acknowledged ones. A node with all shards responds from its own replicas. */
-export async function checkSamples({ machines, sender }: Pick<Site, 'machines' | 'sender'>, startMs: number): Promise<string[]> {
+/**
+ * All nodes have the same samples, among them the acknowledged ones. A node with all shards responds from its own
+ * replicas.
+ */
+export async function checkSamples(
+  { machines, sender }: Pick<Site, 'machines' | 'sender'>,
+  startMs: number,
+): Promise<string[]> {
   const endMs = Date.now() - inFlightMs
   const query = `{__name__=~".+"}[${endMs - startMs}ms] @ ${endMs / 1000}`
   const responses = await Promise.all(machines.map(async (machine) => samples(await machine.url(ports.node), query)))
   const problems: string[] = []
 
-  const stored = responses.map((all) => new Set(all.flatMap(({ metric, values }) => values.map((one) => JSON.stringify([metric, one])))))
+  const stored = responses.map(
+    (all) => new Set(all.flatMap(({ metric, values }) => values.map((one) => JSON.stringify([metric, one])))),
+  )
   const union = stored.reduce((all, one) => all.union(one))
   if (union.size === 0) problems.push('no node has a sample')
   for (const [i, { name }] of machines.entries()) {
     const missing = [...union.difference(stored[i])]
-    if (missing.length > 0) problems.push(`${name} lacks ${missing.length} samples of other nodes, such as ${missing[0]}`)
+    if (missing.length > 0)
+      problems.push(`${name} lacks ${missing.length} samples of other nodes, such as ${missing[0]}`)
   }
 
   const pushed = new Map(responses[0].find(({ metric }) => metric['__name__'] === 'pushed_errors')?.values)
   const lost = sender?.acknowledged.filter((timeMs) => timeMs > startMs && timeMs <= endMs && !pushed.has(timeMs)) ?? []
-  if (lost.length > 0) problems.push(`${lost.length} acknowledged writes are lost, the first at ${new Date(lost[0]).toISOString()}`)
+  if (lost.length > 0)
+    problems.push(`${lost.length} acknowledged writes are lost, the first at ${new Date(lost[0]).toISOString()}`)
   return problems
 }

@@ -1,4 +1,5 @@
-// Reports the outages by remote write: to one node of the hive, and to both servers of the pair, as far as it reaches them.
+// Reports the outages by remote write: to one node of the hive, and to both servers of the pair, as far as it reaches
+// them.
 import { compressed, encodeV1, type WireSeries } from '../remote-write.ts'
 import { ports } from './deployment.ts'
 import type { Machine } from './machine.ts'
@@ -31,7 +32,8 @@ export class Sender {
       samples: [[Number(this.#targets.outages.has(outage)), timeMs]],
     }))
     const body = compressed(encodeV1(series))
-    for (const machine of this.reaches) if (machine.service('prometheus') !== undefined) void write(machine, ports.prometheus, body)
+    for (const machine of this.reaches)
+      if (machine.service('prometheus') !== undefined) void write(machine, ports.prometheus, body)
 
     // Concurrent requests could overtake each other
     if (this.#isWaitingForHive) return

@@ -90,7 +90,9 @@ export class Site {
     this.#write('rules.yml', ruleFile(hasSender))
 
     const pair = this.machines.slice(0, 2)
-    const alertmanagers = [{ static_configs: [{ targets: pair.map(({ address }) => `${address}:${ports.alertmanager}`) }] }]
+    const alertmanagers = [
+      { static_configs: [{ targets: pair.map(({ address }) => `${address}:${ports.alertmanager}`) }] },
+    ]
     installPair(pair, {
       prometheus: this.#write('pair.yml', { ...common, alerting: { alertmanagers } }),
       alertmanager: this.#write('pair-routes.yml', alertmanagerFile(await lan.serve(pagers.pair.listener))),

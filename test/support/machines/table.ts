@@ -7,7 +7,8 @@ import { Site, type SiteOptions } from './site.ts'
 
 export type Shape = SiteOptions & Readonly<{ name: string }>
 
-export const sitesMissing = (): string => missingPrograms('nats-server', 'prometheus', 'prometheus-alertmanager') || machinesMissing()
+export const sitesMissing = (): string =>
+  missingPrograms('nats-server', 'prometheus', 'prometheus-alertmanager') || machinesMissing()
 
 /** ROWS is a regular expression for names such as `2 machines, 1 shard: m1 dies`. */
 export function selected(shape: Shape, events: readonly MachineEvent[]): MachineEvent[] {
@@ -15,10 +16,23 @@ export function selected(shape: Shape, events: readonly MachineEvent[]): Machine
   return events.filter((event) => pattern.test(`${shape.name}: ${event.name}`))
 }
 
-const titles = ['hive', 'event', 'last page (pair)', 'last resolution (pair)', 'heartbeat gap (pair)', 'recovery', 'result']
+const titles = [
+  'hive',
+  'event',
+  'last page (pair)',
+  'last resolution (pair)',
+  'heartbeat gap (pair)',
+  'recovery',
+  'result',
+]
 const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`
 const beside = ({ hiveMs, pairMs }: Times): string => `${seconds(hiveMs)} (${seconds(pairMs)})`
-const figures = (row: Row): string[] => [beside(row.page), beside(row.resolution), beside(row.heartbeatGap), seconds(row.recoveryMs)]
+const figures = (row: Row): string[] => [
+  beside(row.page),
+  beside(row.resolution),
+  beside(row.heartbeatGap),
+  seconds(row.recoveryMs),
+]
 
 export class Table {
   readonly #lines: string[] = []

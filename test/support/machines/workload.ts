@@ -9,7 +9,8 @@ export const heartbeat = 'Heartbeat'
 /** Its value differs between the sides of a partition, because each scrape raises it. */
 export const recordedSeries = 'job:requests:sum'
 
-// There are enough of both kinds for every node to have some. Applications report errors, and hosts go down in a new outage
+// There are enough of both kinds for every node to have some. Applications report errors, and hosts go down in a new
+// outage
 const applications = Array.from({ length: 6 }, (_, i) => `app-${i}`)
 const hosts = Array.from({ length: 6 }, (_, i) => `host-${i}`)
 

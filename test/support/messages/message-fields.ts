@@ -1,9 +1,10 @@
-// Lists the fields of all messages between nodes, by walking their declared types with the compiler. A line has the route, the name on the
-// wire, the path of a value, and one type that the value may have:
+// Lists the fields of all messages between nodes, by walking their declared types with the compiler. A line has the
+// route, the name on the wire, the path of a value, and one type that the value may have:
 //
 //   nats hive.beat message.disk?.replicas[][1] number
 //
-// `?` marks an optional field, `[]` the items of a list, `[1]` a position in a tuple, and `{kind=raw}` a member of a union.
+// `?` marks an optional field, `[]` the items of a list, `[1]` a position in a tuple, and `{kind=raw}` a member of a
+// union.
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { API, SymbolFlags, TypeFlags } from 'typescript/unstable/sync'
@@ -38,19 +39,25 @@ export function messageFields() {
 }
 
 /**
- * @param file exports `messages`, whose type has groups of messages, and the parts of each message. The tsconfig.json beside it lists it.
+ * @param file exports `messages`, whose type has groups of messages, and the parts of each message. The tsconfig.json
+ * beside it lists it.
  * @param nameOf by group: returns the start of a message's lines, or false if it never leaves its node.
  */
 export function fieldsOf(file, nameOf) {
   const api = new API({ cwd: import.meta.dirname })
   try {
     const [{ checker, program }] = api.updateSnapshot({ openProject: join(file, '../tsconfig.json') }).getProjects()
-    const messages = checker.getMemberInModuleExports(checker.getSymbolAtLocation(program.getSourceFile(file)), 'messages')
+    const messages = checker.getMemberInModuleExports(
+      checker.getSymbolAtLocation(program.getSourceFile(file)),
+      'messages',
+    )
     const walker = new TypeWalker(checker)
     return walker.fieldsOf(checker.getTypeOfSymbol(messages)).flatMap((group) =>
       walker.fieldsOf(group.type).flatMap((message) => {
         const start = nameOf[group.name](message.name)
-        return start ? walker.fieldsOf(message.type).flatMap(({ name, type }) => walker.lines(type, `${start} ${name}`, [])) : []
+        return start
+          ? walker.fieldsOf(message.type).flatMap(({ name, type }) => walker.lines(type, `${start} ${name}`, []))
+          : []
       }),
     )
   } finally {
@@ -70,7 +77,11 @@ class TypeWalker {
     if (!this.#fields.has(type)) {
       const symbols = this.#checker.getPropertiesOfType(type)
       const types = symbols.length === 0 ? [] : this.#checker.getTypeOfSymbol(symbols)
-      const fields = symbols.map(({ name, flags }, i) => ({ name, type: types[i], isOptional: (flags & SymbolFlags.Optional) !== 0 }))
+      const fields = symbols.map(({ name, flags }, i) => ({
+        name,
+        type: types[i],
+        isOptional: (flags & SymbolFlags.Optional) !== 0,
+      }))
       this.#fields.set(type, fields)
     }
     return this.#fields.get(type)
@@ -104,7 +115,9 @@ class TypeWalker {
   #tagOf(member, union) {
     const isObject = (type) => type.isObjectType() || type.isIntersectionType()
     if (!isObject(member) || union.getTypes().filter(isObject).length < 2) return ''
-    const tags = this.fieldsOf(member).filter(({ name, type }) => ['kind', 'step'].includes(name) && type.isStringLiteralType())
+    const tags = this.fieldsOf(member).filter(
+      ({ name, type }) => ['kind', 'step'].includes(name) && type.isStringLiteralType(),
+    )
     return tags.map(({ name, type }) => `{${name}=${type.value}}`).join('')
   }
 }

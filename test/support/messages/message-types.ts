@@ -6,7 +6,11 @@ import type { documentSubjects, subjects } from '../../../protocols/bus/subjects
 import type { Operation, operations } from '../../../src/storage/shared/operations.ts'
 import type { repairOperations } from '../../../src/storage/shared/repair-operations.ts'
 
-type TypesOf<Subject> = Subject extends { types: infer Types } ? Types : Subject extends (...to: never) => infer S ? TypesOf<S> : never
+type TypesOf<Subject> = Subject extends { types: infer Types }
+  ? Types
+  : Subject extends (...to: never) => infer S
+    ? TypesOf<S>
+    : never
 type BySubject<Table> = { [Key in keyof Table]: TypesOf<Table[Key]> }
 type AllOperations = typeof operations & typeof repairOperations
 type Responses = Omit<PeerResponses, keyof OlderResponses> & OlderResponses
@@ -14,9 +18,19 @@ type Responses = Omit<PeerResponses, keyof OlderResponses> & OlderResponses
 export declare const messages: {
   subjects: BySubject<typeof subjects>
   documents: BySubject<ReturnType<typeof documentSubjects>>
-  channels: { [Key in keyof typeof channels]: (typeof channels)[Key] extends Channel<infer Q, infer A> ? { request: Q; piece: A } : never }
-  operations: { [Key in keyof AllOperations]: AllOperations[Key] extends Operation<infer Q, infer A> ? { request: Q; response: A } : never }
-  peers: { [Kind in PeerRequest['kind']]: { request: Extract<PeerRequest, { kind: Kind }>; response: Responses[Kind] } } & {
+  channels: {
+    [Key in keyof typeof channels]: (typeof channels)[Key] extends Channel<infer Q, infer A>
+      ? { request: Q; piece: A }
+      : never
+  }
+  operations: {
+    [Key in keyof AllOperations]: AllOperations[Key] extends Operation<infer Q, infer A>
+      ? { request: Q; response: A }
+      : never
+  }
+  peers: {
+    [Kind in PeerRequest['kind']]: { request: Extract<PeerRequest, { kind: Kind }>; response: Responses[Kind] }
+  } & {
     failure: { response: PeerFailure }
   }
 }

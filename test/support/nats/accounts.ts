@@ -46,7 +46,13 @@ export function natsAccounts(): NatsAccounts {
     ].join('\n'),
     credentials(expiresAtMs) {
       const user = nkeys.createUser()
-      const jwt = token(account, user, 'node', { type: 'user', subs: -1, data: -1, payload: -1, pub: {}, sub: {} }, expiresAtMs)
+      const jwt = token(
+        account,
+        user,
+        'node',
+        { type: 'user', subs: -1, data: -1, payload: -1, pub: {}, sub: {} },
+        expiresAtMs,
+      )
       return [
         '-----BEGIN NATS USER JWT-----',
         jwt,

@@ -11,7 +11,11 @@ let processes = 0
 /** A name nobody has used. */
 export const newHive = (): string => `t${process.pid}-${++hives}`
 
-export function natsOptions(servers: Pick<NatsServers, 'addresses'>, hive: string, more: Partial<NatsOptions> = {}): NatsOptions {
+export function natsOptions(
+  servers: Pick<NatsServers, 'addresses'>,
+  hive: string,
+  more: Partial<NatsOptions> = {},
+): NatsOptions {
   return {
     servers: servers.addresses,
     hive,
@@ -28,7 +32,12 @@ export function natsOptions(servers: Pick<NatsServers, 'addresses'>, hive: strin
 }
 
 /** A connection with the streams of a hive: by default, of one that has no id in its names. */
-export async function natsNode(servers: Pick<NatsServers, 'addresses'>, hive: string, more: Partial<NatsOptions> = {}, scope = '') {
+export async function natsNode(
+  servers: Pick<NatsServers, 'addresses'>,
+  hive: string,
+  more: Partial<NatsOptions> = {},
+  scope = '',
+) {
   const nats = await openNatsHive(natsOptions(servers, hive, more), `p${process.pid}x${++processes}`)
   return { ...nats, ...(await nats.streamsOf(scope)) }
 }

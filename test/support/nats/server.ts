@@ -1,5 +1,5 @@
-// Real nats-servers for tests: one, or a cluster, on free ports of loopback, with their stores in a temporary directory.
-// NATS_SERVER=… names another program than the one on PATH.
+// Real nats-servers for tests: one, or a cluster, on free ports of loopback, with their stores in a temporary
+// directory. NATS_SERVER=… names another program than the one on PATH.
 import { writeFileSync } from 'node:fs'
 import { cpuOf } from '../usage.ts'
 import { freePort, missingPrograms, Process, temporaryDirectory, until } from '../processes.ts'
@@ -61,9 +61,13 @@ export async function startNats({
       [
         `server_name: n${server}`,
         `listen: "127.0.0.1:${ports[server]}"`,
-        ...(jetstream ? [`jetstream { store_dir: "${directory.path}/${server}", max_mem: 64MB, max_file: 4GB${sync} }`] : []),
+        ...(jetstream
+          ? [`jetstream { store_dir: "${directory.path}/${server}", max_mem: 64MB, max_file: 4GB${sync} }`]
+          : []),
         ...(servers > 1
-          ? [`cluster { name: test, listen: "127.0.0.1:${ports[servers + server]}", routes: [${routes.map((r) => `"${r}"`).join(', ')}] }`]
+          ? [
+              `cluster { name: test, listen: "127.0.0.1:${ports[servers + server]}", routes: [${routes.map((r) => `"${r}"`).join(', ')}] }`,
+            ]
           : []),
         config,
       ].join('\n'),

@@ -1,4 +1,5 @@
-// Addresses, certificates and credential files as people have them, and a server that notes which clients have accepted it.
+// Addresses, certificates and credential files as people have them, and a server that notes which clients have accepted
+// it.
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -50,7 +51,11 @@ export const rows: readonly Row[] = [
   { what: 'a renewed authority before the former', ca: 'ca+former' },
   { what: 'a renewed authority that the certificate identifies', served: 'identified', ca: 'former+ca' },
   { what: 'a damaged certificate before the authority', ca: 'damaged' },
-  { what: 'an authority that is commented out', ca: 'commented', error: /unknown authority|unable to get local issuer/ },
+  {
+    what: 'an authority that is commented out',
+    ca: 'commented',
+    error: /unknown authority|unable to get local issuer/,
+  },
   { what: 'a CA file with text and CRLF', ca: 'crlf' },
   { what: 'a CA file with a byte-order mark', ca: 'marked', go: 'unreadable' },
   { what: 'a CA file in UTF-16', ca: 'wide', go: 'unreadable' },
@@ -68,7 +73,9 @@ export function writeCertificates(directory: string): void {
     '[req]\ndistinguished_name=d\n[d]\n[ca]\ndefault_ca=c\n[c]\ndatabase=index\nnew_certs_dir=.\nrand_serial=yes\ndefault_md=sha256\npolicy=p\ncopy_extensions=copy\n[p]\ncommonName=supplied\n',
   )
   const request = (name: string, subject: string, more: string) =>
-    openssl(`req -config plain.cnf -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -keyout ${name}.key -subj /CN=${subject} ${more}`)
+    openssl(
+      `req -config plain.cnf -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -keyout ${name}.key -subj /CN=${subject} ${more}`,
+    )
   const make = (name: string, subject: string, more: string) => request(name, subject, `-x509 -out ${name}.crt ${more}`)
   const authority = '-addext basicConstraints=critical,CA:true -addext subjectKeyIdentifier=hash'
   const names = '-addext subjectAltName=DNS:localhost,DNS:*.lan,IP:127.0.0.1,IP:::1'
@@ -137,7 +144,8 @@ export async function serveRow(directory: string, row: Row, { plain = [], secure
   )
   await once(server.listen(0, host.endsWith(':1]') ? '::1' : '127.0.0.1'), 'listening')
   onTestFinished(() => void server.close())
-  const [certFile, keyFile] = client === undefined ? ['', ''] : [`${directory}/${client}.crt`, `${directory}/${client}.key`]
+  const [certFile, keyFile] =
+    client === undefined ? ['', ''] : [`${directory}/${client}.crt`, `${directory}/${client}.key`]
   return {
     seen,
     address: `${host}:${(server.address() as AddressInfo).port}`,

@@ -1,6 +1,16 @@
-// An HTTPS server like that of an old device: TLS 1.2 without secure renegotiation (RFC 5746). OpenSSL and Go cannot leave that extension
-// out, so this is written by hand, for the one suite ECDHE-ECDSA-AES128-GCM-SHA256. Sources: RFC 5246, 5288 and 8422.
-import { createCipheriv, createDecipheriv, createECDH, createHash, createHmac, randomBytes, sign, X509Certificate } from 'node:crypto'
+// An HTTPS server like that of an old device: TLS 1.2 without secure renegotiation (RFC 5746). OpenSSL and Go cannot
+// leave that extension out, so this is written by hand, for the one suite ECDHE-ECDSA-AES128-GCM-SHA256. Sources: RFC
+// 5246, 5288 and 8422.
+import {
+  createCipheriv,
+  createDecipheriv,
+  createECDH,
+  createHash,
+  createHmac,
+  randomBytes,
+  sign,
+  X509Certificate,
+} from 'node:crypto'
 import { createServer } from 'node:net'
 import { serverCertificate, serverKey } from '../certificates.ts'
 
@@ -14,7 +24,10 @@ const number = (value, size) => Buffer.from(value.toString(16).padStart(2 * size
 const sized = (size, data) => bytes(number(data.length, size), data)
 
 function prf(secret, label, seed, length) {
-  const mac = (...parts) => createHmac('sha256', secret).update(bytes(...parts)).digest() // prettier-ignore
+  const mac = (...parts) =>
+    createHmac('sha256', secret)
+      .update(bytes(...parts))
+      .digest()
   const first = mac(label, seed)
   return bytes(mac(first, label, seed), mac(mac(first), label, seed)).subarray(0, length)
 }
@@ -46,7 +59,10 @@ async function shakeHands(socket) {
   const parameters = bytes([3, 0, 23], sized(1, exchange.generateKeys()))
   say(message.serverHello, bytes(version, serverRandom, [0], [0xc0, 0x2b], [0]))
   say(message.certificate, sized(3, sized(3, new X509Certificate(serverCertificate).raw)))
-  say(message.keyExchange, bytes(parameters, [4, 3], sized(2, sign('sha256', bytes(clientRandom, serverRandom, parameters), serverKey))))
+  say(
+    message.keyExchange,
+    bytes(parameters, [4, 3], sized(2, sign('sha256', bytes(clientRandom, serverRandom, parameters), serverKey))),
+  )
   say(message.helloDone, bytes())
 
   const shared = exchange.computeSecret(noted((await next()).body).subarray(5))
@@ -62,8 +78,14 @@ async function shakeHands(socket) {
   }
   const receive = async () => {
     const { type, body } = await next()
-    const cipher = createDecipheriv('aes-128-gcm', keys.subarray(0, 16), bytes(keys.subarray(32, 36), body.subarray(0, 8)))
-    cipher.setAAD(bytes(number(received++, 8), [type], version, number(body.length - 24, 2))).setAuthTag(body.subarray(-16))
+    const cipher = createDecipheriv(
+      'aes-128-gcm',
+      keys.subarray(0, 16),
+      bytes(keys.subarray(32, 36), body.subarray(0, 8)),
+    )
+    cipher
+      .setAAD(bytes(number(received++, 8), [type], version, number(body.length - 24, 2)))
+      .setAuthTag(body.subarray(-16))
     return { type, body: bytes(cipher.update(body.subarray(8, -16)), cipher.final()) }
   }
   // The client's ChangeCipherSpec and Finished
@@ -82,7 +104,10 @@ export function oldTlsServer({ renegotiates = false } = {}) {
     if (renegotiates) {
       send(record.handshake, bytes([message.helloRequest, 0, 0, 0]))
       const { type, body } = await receive()
-      server.emit('reaction', type === record.alert && body[1] === noRenegotiation ? 'no_renegotiation' : `a record of type ${type}`)
+      server.emit(
+        'reaction',
+        type === record.alert && body[1] === noRenegotiation ? 'no_renegotiation' : `a record of type ${type}`,
+      )
     }
     send(record.data, bytes('HTTP/1.1 200 OK\r\nContent-Length: 3\r\nConnection: close\r\n\r\nold'))
   }

@@ -15,7 +15,9 @@ export async function exchange(url: string, { pieces, halfCloses = false }: RawR
   const socket = connect({ host: '127.0.0.1', port: Number(new URL(url).port), noDelay: true })
   const closed = new Promise((resolve, reject) => {
     socket.once('close', resolve)
-    socket.once('timeout', () => reject(new Error(`${url} does not close the connection after ${JSON.stringify(pieces)}`)))
+    socket.once('timeout', () =>
+      reject(new Error(`${url} does not close the connection after ${JSON.stringify(pieces)}`)),
+    )
   })
   let received = ''
   socket.setEncoding('utf8').on('data', (text) => (received += text))

@@ -9,9 +9,15 @@ export const list = (count, item) => Array.from({ length: count }, (_, i) => ite
 export const jsonType = { 'content-type': 'application/json' }
 export const protobufType = { 'content-type': 'application/x-protobuf' }
 export const form = (path, fields) => ({ path, body: new URLSearchParams(fields) })
-const json = (path, value) => ({ path, headers: jsonType, body: typeof value === 'string' ? value : JSON.stringify(value) })
+const json = (path, value) => ({
+  path,
+  headers: jsonType,
+  body: typeof value === 'string' ? value : JSON.stringify(value),
+})
 const tree = (count, leaf, from = 0) =>
-  count === 1 ? leaf(from) : `(${tree(count >> 1, leaf, from)}+${tree(count - (count >> 1), leaf, from + (count >> 1))})`
+  count === 1
+    ? leaf(from)
+    : `(${tree(count >> 1, leaf, from)}+${tree(count - (count >> 1), leaf, from + (count >> 1))})`
 
 const push = (round, body, headers = {}) => ({ to: 'pushgateway', path: `/metrics/job/j${round}`, body, headers })
 export const alerts = (value) => ({ to: 'alertmanager', ...json('/api/v2/alerts', value) })
@@ -27,9 +33,18 @@ export const dashboard = (round, panels) => ({
   body: JSON.stringify({ uid: `d${round}`, title: 't', panels }),
 })
 const series = (count, round) =>
-  list(count, (i) => ({ labels: [['__name__', 'm'], ['i', `${round}-${i}`]], samples: [[1, Date.now()]] })) // prettier-ignore
-const samples = (count, round) => [{ labels: [['__name__', `s${round}`]], samples: list(count, (i) => [0, Date.now() - count + i]) }]
-const otlp = (dataPoints) => JSON.stringify({ resourceMetrics: [{ scopeMetrics: [{ metrics: [{ name: 'm', gauge: { dataPoints } }] }] }] })
+  list(count, (i) => ({
+    labels: [
+      ['__name__', 'm'],
+      ['i', `${round}-${i}`],
+    ],
+    samples: [[1, Date.now()]],
+  }))
+const samples = (count, round) => [
+  { labels: [['__name__', `s${round}`]], samples: list(count, (i) => [0, Date.now() - count + i]) },
+]
+const otlp = (dataPoints) =>
+  JSON.stringify({ resourceMetrics: [{ scopeMetrics: [{ metrics: [{ name: 'm', gauge: { dataPoints } }] }] }] })
 const points = (count, round) =>
   list(count, (i) => ({
     timeUnixNano: `${Date.now()}000000`,
@@ -39,8 +54,10 @@ const points = (count, round) =>
 
 export function readRequest(queries, matchers, pattern) {
   const out = new ProtoWriter(1 << 16)
-  const matcher = (text) => out.message(3, () => (out.int64(1, 2), out.data(2, Buffer.from('a')), out.data(3, Buffer.from(text))))
-  for (let query = 0; query < queries; query++) out.message(1, () => list(matchers, (i) => matcher(pattern(query * matchers + i))))
+  const matcher = (text) =>
+    out.message(3, () => (out.int64(1, 2), out.data(2, Buffer.from('a')), out.data(3, Buffer.from(text))))
+  for (let query = 0; query < queries; query++)
+    out.message(1, () => list(matchers, (i) => matcher(pattern(query * matchers + i))))
   return { path: '/api/v1/read', body: compressed(out.written()) }
 }
 
@@ -48,12 +65,17 @@ const formType = { 'content-type': 'application/x-www-form-urlencoded' }
 
 /**
  * @param tooMany a size that a memory limit of 256 MiB cannot hold.
- * @param make `(size, round) => { to, method, path, headers, body }`. Requests of different rounds keep different things.
+ * @param make `(size, round) => { to, method, path, headers, body }`. Requests of different rounds keep different
+ * things.
  */
 const costly = (tooMany, make) => ({ tooMany, make })
 
 export const costlyRequests = {
-  'form of brackets': costly(200_000, (n) => ({ path: '/api/v1/query', headers: formType, body: `query=${'('.repeat(n)}` })),
+  'form of brackets': costly(200_000, (n) => ({
+    path: '/api/v1/query',
+    headers: formType,
+    body: `query=${'('.repeat(n)}`,
+  })),
   'stream of a remote procedure': costly(200_000, (n) => {
     const frame = Buffer.alloc(5 + n, ' ')
     frame.writeUIntBE(n, 0, 5)
@@ -66,11 +88,15 @@ export const costlyRequests = {
   }),
   'push of series': costly(80_000, (n, round) => push(round, list(n, (i) => `job_items{id="${i}"} ${i}\n`).join(''))),
   'push of families': costly(60_000, (n, round) => push(round, list(n, (i) => `m${i} 1\n`).join(''))),
-  'push of labels': costly(400_000, (n, round) => push(round, list(n / 20, (i) => `m{${list(20, (k) => `l${k}="${i}"`)}} 1\n`).join(''))),
+  'push of labels': costly(400_000, (n, round) =>
+    push(round, list(n / 20, (i) => `m{${list(20, (k) => `l${k}="${i}"`)}} 1\n`).join('')),
+  ),
   'push of buckets': costly(80_000, (n, round) =>
     push(round, `# TYPE h histogram\n${list(n, (i) => `h_bucket{i="${i >> 4}",le="${i & 15}"} 1\n`).join('')}`),
   ),
-  'push of a text': costly(8_000_000, (n, round) => push(round, gzipSync(`m{a="${'x'.repeat(n)}"} 1\n`), { 'content-encoding': 'gzip' })),
+  'push of a text': costly(8_000_000, (n, round) =>
+    push(round, gzipSync(`m{a="${'x'.repeat(n)}"} 1\n`), { 'content-encoding': 'gzip' }),
+  ),
   'push with a long path': costly(2_000, (n, round) =>
     push(`${round}${list(200, (i) => `/l${i}/value`).join('')}`, list(n, (i) => `m${i} 1\n`).join('')),
   ),
@@ -81,21 +107,35 @@ export const costlyRequests = {
     })
   }),
   alerts: costly(60_000, (n, round) => alerts(list(n, (i) => ({ labels: { alertname: `a${round}`, i: `${i}` } })))),
-  'alert with labels': costly(200_000, (n, round) => alerts([{ labels: Object.fromEntries(list(n, (i) => [`l${i}`, `${round}`])) }])),
-  'alert with a text': costly(8_000_000, (n, round) => alerts([{ labels: { a: `${round}` }, annotations: { a: `${'x'.repeat(n)}€` } }])),
+  'alert with labels': costly(200_000, (n, round) =>
+    alerts([{ labels: Object.fromEntries(list(n, (i) => [`l${i}`, `${round}`])) }]),
+  ),
+  'alert with a text': costly(8_000_000, (n, round) =>
+    alerts([{ labels: { a: `${round}` }, annotations: { a: `${'x'.repeat(n)}€` } }]),
+  ),
   'empty objects as alerts': costly(200_000, (n) => alerts(`[${'{},'.repeat(n)}{}]`)),
   'brackets as alerts': costly(400_000, (n) => alerts('['.repeat(n) + ']'.repeat(n))),
-  'silence with matchers': costly(50_000, (n) => silence(list(n, (i) => ({ name: `l${i}`, value: 'v', isRegex: false })))),
-  'silence with patterns': costly(4_000, (n, round) => silence(list(n, (i) => ({ name: 'l', value: `a+${round}-${i}`, isRegex: true })))),
-  'silence with repetitions': costly(80, (n, round) => silence([{ name: 'l', value: `${round}${'a{1000}'.repeat(n)}`, isRegex: true }])),
-  'silence with a comment': costly(8_000_000, (n) => silence([{ name: 'l', value: 'v', isRegex: false }], 'x'.repeat(n))),
+  'silence with matchers': costly(50_000, (n) =>
+    silence(list(n, (i) => ({ name: `l${i}`, value: 'v', isRegex: false }))),
+  ),
+  'silence with patterns': costly(4_000, (n, round) =>
+    silence(list(n, (i) => ({ name: 'l', value: `a+${round}-${i}`, isRegex: true }))),
+  ),
+  'silence with repetitions': costly(80, (n, round) =>
+    silence([{ name: 'l', value: `${round}${'a{1000}'.repeat(n)}`, isRegex: true }]),
+  ),
+  'silence with a comment': costly(8_000_000, (n) =>
+    silence([{ name: 'l', value: 'v', isRegex: false }], 'x'.repeat(n)),
+  ),
   'rule group': costly(6_000, (n, round) =>
     group(round, list(n, (i) => `- record: r${i}\n  expr: sum by (job) (rate(m{i="${i}"}[5m]))\n`).join('')),
   ),
   'rule group of brackets': costly(65_000, (n, round) => group(round, `  [${'[],'.repeat(n)}]`)),
   'rule group of nested brackets': costly(40_000, (n, round) => group(round, `  ${'['.repeat(n)}${']'.repeat(n)}`)),
   'rule group of scalars': costly(40_000, (n, round) => group(round, '- a\n'.repeat(n))),
-  'rule with a long expression': costly(12_000, (n, round) => group(round, `- record: r\n  expr: ${tree(n, (i) => `m${i}`)}`)),
+  'rule with a long expression': costly(12_000, (n, round) =>
+    group(round, `- record: r\n  expr: ${tree(n, (i) => `m${i}`)}`),
+  ),
   'rule with a template': costly(20_000, (n, round) =>
     group(round, `- alert: a\n  expr: m\n  annotations:\n    a: "${'{{.Value}}'.repeat(n)}"`),
   ),
@@ -106,7 +146,9 @@ export const costlyRequests = {
     path: '/mimir/api/v1/alerts',
     body: `alertmanager_config: "route: [${'[],'.repeat(n)}]"`,
   })),
-  'backtest of brackets': costly(30_000, (n) => form('/api/promhive/backtest', { start: '1', rules: `groups: [${'[],'.repeat(n)}]` })),
+  'backtest of brackets': costly(30_000, (n) =>
+    form('/api/promhive/backtest', { start: '1', rules: `groups: [${'[],'.repeat(n)}]` }),
+  ),
   dashboard: costly(20_000, (n, round) =>
     dashboard(
       round,
@@ -120,7 +162,10 @@ export const costlyRequests = {
     ),
   ),
   draft: costly(40_000, (n) =>
-    json('/api/promhive/dashboard/draft', { text: `{"panels":[${'{},'.repeat(n)}{}]}`, edits: [{ kind: 'dashboard', title: 't' }] }),
+    json('/api/promhive/dashboard/draft', {
+      text: `{"panels":[${'{},'.repeat(n)}{}]}`,
+      edits: [{ kind: 'dashboard', title: 't' }],
+    }),
   ),
   'form of separators': costly(3_400_000, (n) => ({
     path: '/api/v1/query',
@@ -145,7 +190,9 @@ export const costlyRequests = {
   'query of alternatives': costly(120_000, (n) =>
     form('/api/v1/query', { query: `m{a=~"${list(n, (i) => `host-${i}\\\\.lan`).join('|')}"}` }),
   ),
-  'query of combinations': costly(150_000, (n) => form('/api/v1/query', { query: `m{a=~"[0-9][0-9][0-9]${'a'.repeat(n)}"}` })),
+  'query of combinations': costly(150_000, (n) =>
+    form('/api/v1/query', { query: `m{a=~"[0-9][0-9][0-9]${'a'.repeat(n)}"}` }),
+  ),
   'syntax tree': costly(20_000, (n) => form('/api/v1/parse_query', { query: tree(n, () => 'm') })),
   'parts of a query': costly(20_000, (n) => form('/api/promhive/query_parts', { query: tree(n, () => 'm') })),
   'selectors of series': costly(100, (n) =>
@@ -176,7 +223,11 @@ export const costlyRequests = {
   'OTLP in protobuf': costly(350_000, (n, round) => ({
     path: '/api/v1/otlp/v1/metrics',
     headers: { ...protobufType, 'content-encoding': 'gzip' },
-    body: gzipSync(Buffer.concat(Array(Math.ceil(n / 1_000)).fill(protobufOfJson(Buffer.from(otlp(points(Math.min(n, 1_000), round))))))),
+    body: gzipSync(
+      Buffer.concat(
+        Array(Math.ceil(n / 1_000)).fill(protobufOfJson(Buffer.from(otlp(points(Math.min(n, 1_000), round))))),
+      ),
+    ),
   })),
   'remote procedure': costly(60_000, (n) => ({
     to: 'alertmanager',

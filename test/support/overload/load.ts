@@ -1,4 +1,5 @@
-// The load of test/bench/overload.test.ts: series without end, and clients that send the heaviest requests again and again.
+// The load of test/bench/overload.test.ts: series without end, and clients that send the heaviest requests again and
+// again.
 import { request } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { compressed, encodeV1 } from '../remote-write.ts'
@@ -12,11 +13,15 @@ export class Tally extends Map<string, number> {
     this.set(key, (this.get(key) ?? 0) + 1)
   }
   override toString(): string {
-    return Array.from(this, ([key, count]) => `${count} × ${key}`).sort().join(', ') // prettier-ignore
+    return Array.from(this, ([key, count]) => `${count} × ${key}`)
+      .sort()
+      .join(', ')
   }
 }
 
-/** Sends a request and discards the body of a success. The status is 0 if the connection failed or the body was cut off. */
+/**
+ * Sends a request and discards the body of a success. The status is 0 if the connection failed or the body was cut off.
+ */
 function send(url: string, signal: AbortSignal, body?: Uint8Array): Promise<{ status: number; text: string }> {
   const headers = body === undefined ? {} : { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' }
   return new Promise((resolve) => {
@@ -43,7 +48,11 @@ export async function sendNewSeries(
       labels: [['__name__', 'session_seconds'], ['job', 'sender'], ['region', `r${i % 4}`], ['session_id', `s${batch}-${i}`]] as const,
       samples: [[i, Date.now()] as const],
     })) // prettier-ignore
-    const { status, text } = await send(`${urls[batch % urls.length]}/api/v1/write`, signal, compressed(encodeV1(series)))
+    const { status, text } = await send(
+      `${urls[batch % urls.length]}/api/v1/write`,
+      signal,
+      compressed(encodeV1(series)),
+    )
     if (!signal.aborted) tally.count(String(status))
     if (status >= 300) messages.set(status, text)
     await next
@@ -55,7 +64,8 @@ const range = (query: string, steps: number) => (): string => {
   const end = Math.floor(Date.now() / 1000)
   return `/api/v1/query_range?${new URLSearchParams({ query, start: `${end - 120}`, end: `${end}`, step: (120 / steps).toFixed(3) })}`
 }
-const plain = (path: string, name: string, value: string) => (): string => `${path}?${new URLSearchParams({ [name]: value })}`
+const plain = (path: string, name: string, value: string) => (): string =>
+  `${path}?${new URLSearchParams({ [name]: value })}`
 
 /** Some of these can never fit, and others fit only a few at a time. */
 const heaviest = [
@@ -76,7 +86,11 @@ const heaviest = [
 ]
 
 /** The panels of an ordinary dashboard. */
-export const ordinary = [range('steady', 240), range('sum by (job) (rate(steady[1m]))', 240), plain('/api/v1/query', 'query', 'up')]
+export const ordinary = [
+  range('steady', 240),
+  range('sum by (job) (rate(steady[1m]))', 240),
+  plain('/api/v1/query', 'query', 'up'),
+]
 
 export const alertLists = [() => '/api/v1/alerts', () => '/api/v1/rules']
 

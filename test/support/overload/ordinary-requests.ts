@@ -2,12 +2,31 @@
 import { gzipSync } from 'node:zlib'
 import { protobufOfJson } from '../../../protocols/otlp/json.ts'
 import { compressed, encodeV1 } from '../remote-write.ts'
-import { alerts, costlyRequests, dashboard, form, group, jsonType, list, protobufType, readRequest, silence } from './bodies.ts'
+import {
+  alerts,
+  costlyRequests,
+  dashboard,
+  form,
+  group,
+  jsonType,
+  list,
+  protobufType,
+  readRequest,
+  silence,
+} from './bodies.ts'
 
 const pod = (i) => `checkout-api-7d9f8b6c5d-${(i * 7919 + 36 ** 4).toString(36)}`
 const host = (i) => `10.0.${i >> 8}.${i & 255}:9100`
-const podLabels = (i) => ({ cluster: 'prod-eu-1', container: 'api', instance: host(i), job: 'kubelet', namespace: 'shop', pod: pod(i) })
-const attributes = (i) => Object.entries(podLabels(i)).map(([key, stringValue]) => ({ key: `k8s.${key}.name`, value: { stringValue } }))
+const podLabels = (i) => ({
+  cluster: 'prod-eu-1',
+  container: 'api',
+  instance: host(i),
+  job: 'kubelet',
+  namespace: 'shop',
+  pod: pod(i),
+})
+const attributes = (i) =>
+  Object.entries(podLabels(i)).map(([key, stringValue]) => ({ key: `k8s.${key}.name`, value: { stringValue } }))
 const sdkBounds = [0, 5, 10, 25, 50, 75, 100, 250, 500, 750, 1000, 2500, 5000, 7500, 10000]
 
 /** The Collector's batch processor sends 8,192 points, and its exporter compresses them. */
@@ -18,7 +37,11 @@ function collectorBatch(encode, headers, pointsPerResource, histogramsEvery) {
     const buckets = { count: '16', sum: 1.5, bucketCounts: Array(16).fill('1'), explicitBounds: sdkBounds }
     const description = 'The time that the server took to respond, by route.'
     return i % histogramsEvery === 0
-      ? { name: 'http.duration', description, histogram: { aggregationTemporality: 2, dataPoints: [{ ...point, ...buckets }] } }
+      ? {
+          name: 'http.duration',
+          description,
+          histogram: { aggregationTemporality: 2, dataPoints: [{ ...point, ...buckets }] },
+        }
       : { name: `http.active${i % 50}`, description, gauge: { dataPoints: [{ ...point, asDouble: 1 }] } }
   }
   const resourceMetrics = list(8_192 / pointsPerResource, (r) => ({
@@ -33,18 +56,31 @@ function collectorBatch(encode, headers, pointsPerResource, histogramsEvery) {
 function containerSeries(count) {
   const id = (i) => `/kubepods.slice/kubepods-burstable.slice/${'0'.repeat(150)}${i}.scope`
   const labelsOf = (i) =>
-    Object.entries({ __name__: 'container_cpu', id: id(i), image: 'i'.repeat(90), name: 'f'.repeat(64), ...podLabels(i) })
-  const all = list(count, (i) => ({ labels: labelsOf(i).sort(([a], [b]) => (a < b ? -1 : 1)), samples: [[1, Date.now()]] }))
+    Object.entries({
+      __name__: 'container_cpu',
+      id: id(i),
+      image: 'i'.repeat(90),
+      name: 'f'.repeat(64),
+      ...podLabels(i),
+    })
+  const all = list(count, (i) => ({
+    labels: labelsOf(i).sort(([a], [b]) => (a < b ? -1 : 1)),
+    samples: [[1, Date.now()]],
+  }))
   return { path: '/api/v1/write', headers: protobufType, body: compressed(encodeV1(all)) }
 }
 
 /** Grafana writes all values of a variable into each selector that uses it. */
 const variable = (count, value) => `(${list(count, (i) => value(i).replaceAll('.', '\\\\.')).join('|')})`
-const panelQuery = (pattern) => form('/api/v1/query', { query: `sum(rate(a{l=~"${pattern}"}[5m])) / sum(b{l=~"${pattern}"})` })
+const panelQuery = (pattern) =>
+  form('/api/v1/query', { query: `sum(rate(a{l=~"${pattern}"}[5m])) / sum(b{l=~"${pattern}"})` })
 
 const podAlert = (i) => ({
   labels: { alertname: 'KubePodCrashLooping', severity: 'warning', ...podLabels(i) },
-  annotations: { description: `Pod shop/${pod(i)} (api) is waiting (reason: "CrashLoopBackOff").`, runbook_url: 'https://example.org/a' },
+  annotations: {
+    description: `Pod shop/${pod(i)} (api) is waiting (reason: "CrashLoopBackOff").`,
+    runbook_url: 'https://example.org/a',
+  },
   startsAt: new Date().toISOString(),
   endsAt: new Date(Date.now() + 240_000).toISOString(),
   generatorURL: `http://prometheus:9090/graph?g0.expr=${'max_over_time%28'.repeat(10)}`,
@@ -57,7 +93,10 @@ const panel = (id) => ({
   type: 'timeseries',
   gridPos: { x: 0, y: id * 8, w: 24, h: 8 },
   fieldConfig: {
-    overrides: list(8, (i) => ({ matcher: { id: 'byName', options: `s${i}` }, properties: [{ id: 'color', value: { mode: 'fixed' } }] })),
+    overrides: list(8, (i) => ({
+      matcher: { id: 'byName', options: `s${i}` },
+      properties: [{ id: 'color', value: { mode: 'fixed' } }],
+    })),
   },
   targets: list(4, (i) => ({
     refId: `${i}`,
@@ -84,7 +123,9 @@ export const ordinaryRequests = {
     'a panel with a variable of 15,000 hosts': usual(() => panelQuery(variable(15_000, host))),
     'a variable of 5,000 pods before a wildcard': usual(() => panelQuery(`${variable(5_000, pod)}-.*`)),
     'a variable of 1,500 pods within a pattern': usual(() => panelQuery(`${variable(1_500, pod)}(:[0-9]+)?`), 6),
-    'series of a variable of 15,000 hosts': usual(() => form('/api/v1/series', { 'match[]': `m{l=~"${variable(15_000, host)}"}` })),
+    'series of a variable of 15,000 hosts': usual(() =>
+      form('/api/v1/series', { 'match[]': `m{l=~"${variable(15_000, host)}"}` }),
+    ),
     'remote read of a variable of 15,000 pods': usual(() => readRequest(1, 1, () => variable(15_000, pod))),
   },
   pushes: {
@@ -96,7 +137,9 @@ export const ordinaryRequests = {
   'alerts and documents': {
     'batches of alerts from Prometheus': usual(() => alerts(list(256, podAlert)), 20),
     '5,000 alerts in one request, as from vmalert': usual(() => alerts(list(5_000, podAlert))),
-    'a silence for 2,000 hosts': usual(() => silence([{ name: 'instance', value: list(2_000, host).join('|'), isRegex: true }])),
+    'a silence for 2,000 hosts': usual(() =>
+      silence([{ name: 'instance', value: list(2_000, host).join('|'), isRegex: true }]),
+    ),
     'a group of 500 alerting rules': usual(() => group(0, list(500, alertingRule).join(''))),
     'a dashboard of 300 panels': usual(() => dashboard(0, list(300, panel))),
   },

@@ -1,5 +1,5 @@
-// Kills a process when its resident memory exceeds a limit, as a container's limit would. Pages of mapped files do not count, because the
-// kernel can drop them. Needs Linux.
+// Kills a process when its resident memory exceeds a limit, as a container's limit would. Pages of mapped files do not
+// count, because the kernel can drop them. Needs Linux.
 import { readFileSync } from 'node:fs'
 import type { Process } from '../processes.ts'
 

@@ -27,7 +27,9 @@ export class Deadlines {
     return this.#allowances.filter(({ kind }) => kinds.includes(kind))
   }
 
-  /** When results may be unknown or late: until one round after a move, and until two rounds and the range after a gap. */
+  /**
+   * When results may be unknown or late: until one round after a move, and until two rounds and the range after a gap.
+   */
   get #blind(): Span[] {
     const { roundMs, rangeMs } = this.#model
     return this.spans('gap', 'move').map(({ kind, fromMs, toMs }) => ({
@@ -38,7 +40,10 @@ export class Deadlines {
 
   /** When a change at `atMs` is in a result: after `lagMs`, or at the end of the blind spans that begin before then. */
   seenBy(atMs: number, lagMs: number): number {
-    return this.#blind.reduce((ms, { fromMs, toMs }) => (fromMs <= ms ? Math.max(ms, toMs + latencyMs) : ms), atMs + lagMs + latencyMs)
+    return this.#blind.reduce(
+      (ms, { fromMs, toMs }) => (fromMs <= ms ? Math.max(ms, toMs + latencyMs) : ms),
+      atMs + lagMs + latencyMs,
+    )
   }
 
   /** Whether a result at this time may lack samples. */
@@ -47,7 +52,10 @@ export class Deadlines {
     return this.spans('gap').some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs + roundMs + rangeMs)
   }
 
-  /** When `needMs` have been counted from `atMs` on. Blind spans do not count, nor does the interval that each of them cuts short. */
+  /**
+   * When `needMs` have been counted from `atMs` on. Blind spans do not count, nor does the interval that each of them
+   * cuts short.
+   */
   countedBy(atMs: number, needMs: number): number {
     let ms = atMs
     let leftMs = needMs
@@ -63,23 +71,33 @@ export class Deadlines {
   /** When the pager knows of a change at `atMs`: after one group interval in which notifications need not wait. */
   notifiedBy(atMs: number): number {
     const flushMs = this.#plan.groupIntervalMs + latencyMs
-    return this.spans('mute').reduce((ms, { fromMs, toMs }) => (fromMs <= ms ? Math.max(ms, toMs + flushMs) : ms), atMs + flushMs)
+    return this.spans('mute').reduce(
+      (ms, { fromMs, toMs }) => (fromMs <= ms ? Math.max(ms, toMs + flushMs) : ms),
+      atMs + flushMs,
+    )
   }
 
-  /** The most that a span can count towards `for`: its time with a running server, and one interval for each change of slots. */
+  /**
+   * The most that a span can count towards `for`: its time with a running server, and one interval for each change of
+   * slots.
+   */
   countableMs(span: Span): number {
     const downMs = this.spans('down').reduce((sum, down) => sum + overlapMs(down, span), 0)
-    const changes = this.spans('gap', 'move').filter(({ fromMs, toMs }) => fromMs <= span.toMs && toMs >= span.fromMs).length
+    const changes = this.spans('gap', 'move').filter(
+      ({ fromMs, toMs }) => fromMs <= span.toMs && toMs >= span.fromMs,
+    ).length
     return span.toMs - span.fromMs - downMs + changes * this.#plan.intervalMs
   }
 
   /**
-   * Whether a host that fails at this time may not have been scraped since a gap or move began. As in Prometheus, its series then get no
-   * staleness markers, and their last samples are from before the gap.
+   * Whether a host that fails at this time may not have been scraped since a gap or move began. As in Prometheus, its
+   * series then get no staleness markers, and their last samples are from before the gap.
    */
   isUnscraped(atMs: number): boolean {
     const { intervalMs } = this.#plan
-    return this.spans('gap', 'move').some(({ fromMs, toMs }) => fromMs - intervalMs - latencyMs <= atMs && atMs <= toMs + intervalMs)
+    return this.spans('gap', 'move').some(
+      ({ fromMs, toMs }) => fromMs - intervalMs - latencyMs <= atMs && atMs <= toMs + intervalMs,
+    )
   }
 
   /** Whether no server ran at any moment of the span. */
@@ -92,11 +110,17 @@ export class Deadlines {
     return this.spans('down').filter(({ fromMs, toMs }) => toMs - fromMs > outageToleranceMs)
   }
 
-  /** When a separate Alertmanager may let an alert expire. The alert was last sent up to a resend delay and an interval before a gap. */
+  /**
+   * When a separate Alertmanager may let an alert expire. The alert was last sent up to a resend delay and an interval
+   * before a gap.
+   */
   get expiries(): Span[] {
     if (!this.#plan.isSeparate) return []
     const validMs = 3 * resendDelayMs - this.#plan.intervalMs
-    const silences = this.spans('down', 'crippled').map(({ fromMs, toMs }) => ({ fromMs: fromMs + validMs, toMs: this.seenBy(toMs, 0) }))
+    const silences = this.spans('down', 'crippled').map(({ fromMs, toMs }) => ({
+      fromMs: fromMs + validMs,
+      toMs: this.seenBy(toMs, 0),
+    }))
     const skips = this.spans('skipped').map(({ fromMs }) => ({ fromMs, toMs: this.seenBy(fromMs, 0) }))
     return [...silences.filter(({ fromMs, toMs }) => fromMs < toMs), ...skips]
   }

@@ -22,7 +22,9 @@ export type PagingEvent = Span & {
  * - `crippled`: too few nodes run to do the work, and the heartbeat has to show that.
  * - `skipped`: the wall clock skips ten minutes, which a separate Alertmanager takes for time without a sender.
  */
-export type Allowance = Span & { kind: 'down' | 'gap' | 'move' | 'mute' | 'abrupt' | 'forgotten' | 'crippled' | 'skipped' }
+export type Allowance = Span & {
+  kind: 'down' | 'gap' | 'move' | 'mute' | 'abrupt' | 'forgotten' | 'crippled' | 'skipped'
+}
 
 export type Stage = { site: Site; edit: (what: keyof Edits) => void; slowPagerMs: number }
 type Shape = { isHive: boolean; isSeparate: boolean; intervalMs: number }
@@ -56,7 +58,10 @@ const electionMs = 9_000
 const peerTimeoutMs = 15_000
 /** The longest pause between two attempts to notify, which is also the least time after which a flush is given up. */
 export const retryMs = 10_000
-/** The longer step exceeds the lookback of queries. The shorter one, if it goes back, always lands among earlier samples. */
+/**
+ * The longer step exceeds the lookback of queries. The shorter one, if it goes back, always lands among earlier
+ * samples.
+ */
 const stepsMs = [600_000, 100_000]
 /** The age of the copy when its server is stopped. */
 const copyAgeMs = 60_000
@@ -73,20 +78,32 @@ export function downtime({ fromMs, toMs }: Span, { isHive }: Pick<Shape, 'isHive
   ]
 }
 
-/** One node of a hive is away. If another is still catching up, some shards may have no replica until this one returns. */
+/**
+ * One node of a hive is away. If another is still catching up, some shards may have no replica until this one returns.
+ */
 function absence({ fromMs, toMs, isSecond }: PagingEvent): Allowance[] {
   const backMs = toMs + discoveryMs + takeoverMs
   if (isSecond) return [span('gap', fromMs, backMs), span('mute', fromMs, toMs + peerTimeoutMs)]
-  return [span('gap', fromMs, fromMs + takeoverMs), span('mute', fromMs, fromMs + peerTimeoutMs), span('move', toMs, backMs)]
+  return [
+    span('gap', fromMs, fromMs + takeoverMs),
+    span('mute', fromMs, fromMs + peerTimeoutMs),
+    span('move', toMs, backMs),
+  ]
 }
 
 const killed = (event: PagingEvent, shape: Shape) => [...downtime(event, shape), span('abrupt', event.fromMs)]
 const lost = (event: PagingEvent) => [...absence(event), span('abrupt', event.fromMs)]
 
-/** Only the takeover is excused, however long the machines stay dead. A survivor that is still recovering may have no in-sync replica. */
+/**
+ * Only the takeover is excused, however long the machines stay dead. A survivor that is still recovering may have no
+ * in-sync replica.
+ */
 function survival(event: PagingEvent): Allowance[] {
   const { fromMs, toMs, isSecond } = event
-  return [...lost(event), isSecond ? span('crippled', fromMs, toMs) : span('gap', fromMs, fromMs + electionMs + takeoverMs)]
+  return [
+    ...lost(event),
+    isSecond ? span('crippled', fromMs, toMs) : span('gap', fromMs, fromMs + electionMs + takeoverMs),
+  ]
 }
 
 /** Kills nodes with their Alertmanagers and NATS servers. NATS runs on the first of two machines, or on all three. */
@@ -106,7 +123,9 @@ function killMachines(site: Site, names: string[]) {
 }
 
 function stop({ world }: Site, names: string[]) {
-  const stopped = Promise.all(names.map((name) => world.stopNode(name).then((wasRunning) => wasRunning || world.crash(name))))
+  const stopped = Promise.all(
+    names.map((name) => world.stopNode(name).then((wasRunning) => wasRunning || world.crash(name))),
+  )
   return (start: () => void) => void stopped.then(start)
 }
 
@@ -158,7 +177,8 @@ const editRules = (what: keyof Edits): EventKind => ({
   overlaps: true,
   begin: ({ edit }) => edit(what),
   // The slots of a group follow from its file and name
-  allowances: ({ fromMs }, { isHive }) => (what === 'annotations' ? [] : [span('move', fromMs, fromMs + (isHive ? takeoverMs : 0))]),
+  allowances: ({ fromMs }, { isHive }) =>
+    what === 'annotations' ? [] : [span('move', fromMs, fromMs + (isHive ? takeoverMs : 0))],
 })
 
 export const eventKinds = {
@@ -167,7 +187,13 @@ export const eventKinds = {
   'all are down for a minute': { seconds: [35, 90], begin: stopAll, allowances: downtime },
   'all are down for a day': { seconds: [60, 60], insertedMs: 86_400_000, begin: killAll, allowances: killed },
   'the server freezes': { only: 'lone', seconds: [10, 90], begin: freeze, allowances: killed },
-  'the server freezes for two hours': { only: 'lone', seconds: [60, 60], insertedMs: 7_200_000, begin: freeze, allowances: killed },
+  'the server freezes for two hours': {
+    only: 'lone',
+    seconds: [60, 60],
+    insertedMs: 7_200_000,
+    begin: freeze,
+    allowances: killed,
+  },
   'the server gets an old disk': {
     only: 'lone',
     seconds: [70, 120],
@@ -187,7 +213,12 @@ export const eventKinds = {
     },
     allowances: absence,
   },
-  'a node is killed': { only: 'hive', seconds: [1, 90], begin: ({ site }, node) => (site.kill([node]), () => site.start([node])), allowances: lost }, // prettier-ignore
+  'a node is killed': {
+    only: 'hive',
+    seconds: [1, 90],
+    begin: ({ site }, node) => (site.kill([node]), () => site.start([node])),
+    allowances: lost,
+  },
   'a node freezes': { only: 'hive', seconds: [10, 150], begin: freeze, allowances: lost },
   'a node gets an old disk': {
     only: 'hive',
@@ -291,7 +322,8 @@ export const eventKinds = {
       site.world.machine(node).skewMs = 2_000
       return () => void (site.world.machine(node).skewMs = 0)
     },
-    // Any separate Alertmanager takes an end in its future for a renewal, and so needs the next resend to resolve the alert
+    // Any separate Alertmanager takes an end in its future for a renewal, and so needs the next resend to resolve the
+    // alert
     allowances: ({ fromMs, toMs }, { isSeparate, intervalMs }) => [
       span('move', fromMs),
       span('move', toMs),

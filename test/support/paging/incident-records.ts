@@ -4,7 +4,13 @@ import { encodeFrame, type IncidentRecord, type RecordedEvent } from '../../../p
 import { labelsFromObject } from '../../../src/model/labels.ts'
 
 export function pageEvent(atMs: number, changes: object = {}): RecordedEvent {
-  const fields = { receiver: 'pager', integration: 'webhook[0]', status: 'firing', outcome: 'sent', reason: 'first notification' } as const
+  const fields = {
+    receiver: 'pager',
+    integration: 'webhook[0]',
+    status: 'firing',
+    outcome: 'sent',
+    reason: 'first notification',
+  } as const
   return { kind: 'notified', atMs, ...fields, error: '', alerts: 1, group: 1, ...changes }
 }
 
@@ -21,7 +27,11 @@ export function incidentRecord(
     source: 'posted',
     tenant: labels['team'] ?? '',
     firedMs: startMs,
-    status: { version: Number(endMs !== null), ruleKey: '', end: endMs === null ? null : { reason: 'resolved', atMs: endMs } },
+    status: {
+      version: Number(endMs !== null),
+      ruleKey: '',
+      end: endMs === null ? null : { reason: 'resolved', atMs: endMs },
+    },
     details: { rank: 0, annotations: [], generatorUrl: '', rule: null },
     addedLabels: [],
     events: [],

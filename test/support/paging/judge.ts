@@ -26,7 +26,10 @@ export function judge(plan: PagingPlan, observed: Observed): Verdict {
     ...judges.flatMap((one) => one.problems()),
     ...judgeHeartbeat(plan, observed),
   ]
-  return { problems: problems.sort((a, b) => a.atMs - b.atMs), demanded: judges.reduce((sum, one) => sum + one.demanded, 0) }
+  return {
+    problems: problems.sort((a, b) => a.atMs - b.atMs),
+    demanded: judges.reduce((sum, one) => sum + one.demanded, 0),
+  }
 }
 
 class AlertJudge {
@@ -75,7 +78,9 @@ class AlertJudge {
   #firedBy(fromMs: number): number {
     const { riseMs, forMs, absence } = this.model
     // After a step back, the last sample is at the end of the time that comes again
-    const isSetBack = this.#plan.events.some((event) => event.kind === 'the clock is set back' && event.fromMs <= fromMs + riseMs[1])
+    const isSetBack = this.#plan.events.some(
+      (event) => event.kind === 'the clock is set back' && event.fromMs <= fromMs + riseMs[1],
+    )
     const staleAfterMs = lookbackMs + (isSetBack ? this.#deadlines.seenBy(fromMs, riseMs[1]) - fromMs - riseMs[1] : 0)
     const lagMs = riseMs[1] + (absence === 'marker' && this.#deadlines.isUnscraped(fromMs) ? staleAfterMs : 0)
     const firedMs = this.#deadlines.countedBy(this.#deadlines.seenBy(fromMs, lagMs), forMs)
@@ -108,8 +113,11 @@ class AlertJudge {
   }
 
   #judgeDuplicate({ atMs, status, from }: Page, first: Page): void {
-    // While the pager refuses, all peers retry, as in Alertmanager. Two attempts can then cross before either is in the notification log
-    const areRetrying = this.#plan.events.some(({ kind, toMs }) => kind === 'the pager refuses' && toMs <= atMs && atMs <= toMs + retryMs)
+    // While the pager refuses, all peers retry, as in Alertmanager. Two attempts can then cross before either is in the
+    // notification log
+    const areRetrying = this.#plan.events.some(
+      ({ kind, toMs }) => kind === 'the pager refuses' && toMs <= atMs && atMs <= toMs + retryMs,
+    )
     if (areRetrying && from !== first.from && atMs - first.atMs < crossingMs) return
     const isSlow = this.#plan.events.some(
       ({ kind, fromMs, toMs }) => kind === 'the pager is slow' && fromMs <= first.atMs && first.atMs <= toMs,
@@ -118,16 +126,25 @@ class AlertJudge {
     const recordedMs = first.atMs + latencyMs + (isSlow ? this.#plan.slowPagerMs : 0)
     const cuts = isSlow ? this.#deadlines.spans('abrupt', 'gap') : this.#deadlines.spans('abrupt')
     if (cuts.some(({ fromMs }) => first.atMs - latencyMs <= fromMs && fromMs <= recordedMs)) return
-    if (this.#deadlines.spans('forgotten').some(({ fromMs, toMs }) => fromMs <= recordedMs && first.atMs < toMs && toMs <= atMs)) return
+    if (
+      this.#deadlines
+        .spans('forgotten')
+        .some(({ fromMs, toMs }) => fromMs <= recordedMs && first.atMs < toMs && toMs <= atMs)
+    )
+      return
     this.#report(atMs, `duplicate: already ${status} at ${seconds(first.atMs)}`)
   }
 
-  /** As in Prometheus, a gap can cause a page: plain queries have had the alert from a result with that gap on, for the whole `for`. */
+  /**
+   * As in Prometheus, a gap can cause a page: plain queries have had the alert from a result with that gap on, for the
+   * whole `for`.
+   */
   #isCausedByGap(pagedMs: number): boolean {
     let sinceMs: number | null = null
     for (const { atMs, isPresent } of this.#results.filter((one) => one.atMs <= pagedMs)) {
       sinceMs = isPresent ? (sinceMs ?? (this.#deadlines.seesGap(atMs) ? atMs : null)) : null
-      const isDue = sinceMs !== null && this.#deadlines.countableMs({ fromMs: sinceMs, toMs: atMs }) >= this.model.forMs - latencyMs
+      const isDue =
+        sinceMs !== null && this.#deadlines.countableMs({ fromMs: sinceMs, toMs: atMs }) >= this.model.forMs - latencyMs
       if (isDue && pagedMs <= this.#deadlines.notifiedBy(atMs)) return true
     }
     return false
@@ -137,7 +154,9 @@ class AlertJudge {
     if (this.model.firesInGaps && this.#isCausedByGap(atMs)) return
     const { riseMs, fallMs, forMs, rangeMs, absence } = this.model
     const deadlines = this.#deadlines
-    const current = this.#outages.filter((one) => one.fromMs <= atMs && atMs <= deadlines.notifiedBy(this.#endedBy(one)))
+    const current = this.#outages.filter(
+      (one) => one.fromMs <= atMs && atMs <= deadlines.notifiedBy(this.#endedBy(one)),
+    )
     // After an expiry, a page needs an alert that is still present, not just one that is held
     const expiredMs = this.#expiryBefore(atMs)
     const observable = current.filter(
@@ -146,11 +165,15 @@ class AlertJudge {
     if (observable.length === 0) return this.#report(atMs, 'false page: no outage explains it')
     const countedMs = (outage: Span) =>
       deadlines.countableMs({
-        fromMs: this.#mergedFrom(outage) + (absence === 'range' && deadlines.isUnscraped(outage.fromMs) ? 0 : riseMs[0]),
+        fromMs:
+          this.#mergedFrom(outage) + (absence === 'range' && deadlines.isUnscraped(outage.fromMs) ? 0 : riseMs[0]),
         toMs: Math.min(atMs, deadlines.seenBy(outage.toMs, fallMs[1])),
       })
     if (observable.every((outage) => countedMs(outage) < forMs - latencyMs))
-      this.#report(atMs, `early page: the outage from ${during(observable.at(-1))} has not been observed for ${seconds(forMs)} s`)
+      this.#report(
+        atMs,
+        `early page: the outage from ${during(observable.at(-1))} has not been observed for ${seconds(forMs)} s`,
+      )
   }
 
   #isExpiry({ atMs, status }: Page): boolean {
@@ -181,7 +204,10 @@ class AlertJudge {
     if (!isOfPrevious) this.#report(atMs, `false resolution: the outage lasts from ${during(last)}`)
   }
 
-  /** From its deadline to its end, an outage must be open at the pager. After an expiry or a late resolution, there is a new deadline. */
+  /**
+   * From its deadline to its end, an outage must be open at the pager. After an expiry or a late resolution, there is a
+   * new deadline.
+   */
   #demandPage(outage: Span): void {
     const deadlines = this.#deadlines
     const lastMs = Math.min(outage.toMs + this.model.fallMs[0], this.#plan.endMs)
@@ -189,27 +215,45 @@ class AlertJudge {
     const dueMs = deadlines.notifiedBy(firedMs)
     if (dueMs > lastMs || this.#isHiddenByOldDisk(outage)) return
     this.demanded++
-    const hasExpired = (atMs: number) => deadlines.expiries.some(({ fromMs, toMs }) => fromMs <= atMs && atMs < this.#pagedAgainBy(toMs))
-    const checks = [dueMs, ...deadlines.expiries.map(({ toMs }) => this.#pagedAgainBy(toMs)).filter((ms) => dueMs < ms && ms <= lastMs)]
+    const hasExpired = (atMs: number) =>
+      deadlines.expiries.some(({ fromMs, toMs }) => fromMs <= atMs && atMs < this.#pagedAgainBy(toMs))
+    const checks = [
+      dueMs,
+      ...deadlines.expiries.map(({ toMs }) => this.#pagedAgainBy(toMs)).filter((ms) => dueMs < ms && ms <= lastMs),
+    ]
     for (const atMs of checks.filter((ms) => !hasExpired(ms) && !this.#isOpenAt(ms))) {
-      const late = this.#pages.find((page) => page.status === 'firing' && page.atMs > atMs && page.atMs < this.#endedBy(outage))
-      this.#report(atMs, `${late ? `late page, at ${seconds(late.atMs)}` : 'lost page'}: the outage lasts from ${during(outage)}`)
+      const late = this.#pages.find(
+        (page) => page.status === 'firing' && page.atMs > atMs && page.atMs < this.#endedBy(outage),
+      )
+      this.#report(
+        atMs,
+        `${late ? `late page, at ${seconds(late.atMs)}` : 'lost page'}: the outage lasts from ${during(outage)}`,
+      )
     }
     const isSettled = lastMs === this.#plan.endMs && deadlines.seenBy(lastMs - latencyMs, 0) <= lastMs
     if (isSettled && !this.#isListed) this.#report(lastMs, 'ALERTS lacks the alert')
   }
 
-  /** An alert that has expired is sent with the first result that has it. After a reset, its `for` must pass again first. */
+  /**
+   * An alert that has expired is sent with the first result that has it. After a reset, its `for` must pass again
+   * first.
+   */
   #pagedAgainBy(atMs: number): number {
     const isReset = this.#deadlines.resets.some(({ toMs }) => this.#deadlines.seenBy(toMs, 0) === atMs)
     return this.#deadlines.notifiedBy(isReset ? this.#deadlines.countedBy(atMs, this.model.forMs) : atMs)
   }
 
-  /** The copy has paged for an earlier outage, and finds the alert still present. It cannot know that a resolution was sent in between. */
+  /**
+   * The copy has paged for an earlier outage, and finds the alert still present. It cannot know that a resolution was
+   * sent in between.
+   */
   #isHiddenByOldDisk(outage: Span): boolean {
     return this.#deadlines
       .spans('forgotten')
-      .some(({ fromMs, toMs }) => this.#isOpenAt(fromMs) && fromMs < outage.fromMs && outage.fromMs < this.#deadlines.seenBy(toMs, 0))
+      .some(
+        ({ fromMs, toMs }) =>
+          this.#isOpenAt(fromMs) && fromMs < outage.fromMs && outage.fromMs < this.#deadlines.seenBy(toMs, 0),
+      )
   }
 
   #demandResolution(outage: Span, next: Span | undefined): void {
@@ -217,14 +261,19 @@ class AlertJudge {
     const dueMs = deadlines.notifiedBy(this.#endedBy(outage))
     if (dueMs > Math.min(this.#plan.endMs, (next?.fromMs ?? Infinity) + this.model.riseMs[0])) return
     // Samples from before a step back stay, and queries see them when their time has come
-    const isSetBack = this.#plan.events.some(({ kind, fromMs }) => kind === 'the clock is set back' && fromMs >= outage.fromMs)
+    const isSetBack = this.#plan.events.some(
+      ({ kind, fromMs }) => kind === 'the clock is set back' && fromMs >= outage.fromMs,
+    )
     if ((next?.fromMs ?? Infinity) > this.#plan.endMs && this.#isListed && !isSetBack)
       this.#report(this.#plan.endMs, 'ALERTS still has the alert')
     if (!this.#isOpenAt(dueMs)) return
     // An old disk cannot resolve a page that it does not know of, unless the alert fires again
     const openedMs = this.#pages.findLast(({ atMs }) => atMs <= dueMs).atMs
-    if (deadlines.spans('forgotten').some(({ fromMs, toMs }) => fromMs - latencyMs <= openedMs && openedMs < toMs)) return
-    const late = this.#pages.find(({ atMs, status }) => status === 'resolved' && atMs > dueMs && atMs < (next?.toMs ?? Infinity))
+    if (deadlines.spans('forgotten').some(({ fromMs, toMs }) => fromMs - latencyMs <= openedMs && openedMs < toMs))
+      return
+    const late = this.#pages.find(
+      ({ atMs, status }) => status === 'resolved' && atMs > dueMs && atMs < (next?.toMs ?? Infinity),
+    )
     this.#report(
       dueMs,
       `${late ? `late resolution, at ${seconds(late.atMs)}` : 'lost resolution'}: the outage lasted from ${during(outage)}`,
@@ -242,20 +291,23 @@ function judgeHeartbeat(plan: PagingPlan, { heartbeatsMs, pages }: Observed): Pr
     const flushMs = lastMs + heartbeatRepeatMs + plan.groupIntervalMs
     const seenMs = deadlines.seenBy(flushMs, 0)
     const dueMs = deadlines.notifiedBy(seenMs > flushMs + latencyMs ? seenMs : lastMs + heartbeatRepeatMs + latencyMs)
-    if (dueMs < (heartbeatsMs[i] ?? plan.endMs)) report(dueMs, `missing heartbeat: the last one came at ${seconds(lastMs)}`)
+    if (dueMs < (heartbeatsMs[i] ?? plan.endMs))
+      report(dueMs, `missing heartbeat: the last one came at ${seconds(lastMs)}`)
   }
   const stoppedAfterMs = 4 * resendDelayMs + plan.groupIntervalMs + latencyMs
   for (const { kind, fromMs, toMs } of deadlines.spans('down', 'crippled')) {
     const lateMs = heartbeatsMs.findLast((atMs) => fromMs + stoppedAfterMs < atMs && atMs < toMs)
     if (lateMs === undefined) continue
     if (kind === 'down') report(lateMs, 'false heartbeat: no server runs')
-    // An outage that began after the others died, and that an undisturbed server would have paged long before this heartbeat
+    // An outage that began after the others died, and that an undisturbed server would have paged long before this
+    // heartbeat
     const isMissed = ({ alert, cause, riseMs, forMs }: AlertModel) =>
       plan.outages[cause].some(
         (outage) =>
           fromMs < outage.fromMs &&
           outage.fromMs + riseMs[1] + forMs + plan.groupIntervalMs + resendDelayMs < Math.min(outage.toMs, lateMs) &&
-          pages.findLast((page) => page.alert === alert && page.atMs < Math.min(outage.toMs, lateMs))?.status !== 'firing',
+          pages.findLast((page) => page.alert === alert && page.atMs < Math.min(outage.toMs, lateMs))?.status !==
+            'firing',
       )
     const missed = modelsOf(plan.intervalMs).find(isMissed)
     if (kind === 'crippled' && missed !== undefined) report(lateMs, `false heartbeat: ${missed.alert} has not paged`)

@@ -45,7 +45,8 @@ export function planOf(seed: number): PagingPlan {
   // Long absences are inserted last, so that hosts change as often around them as at other times
   const insertions = events.map(({ kind, toMs }) => ({ atMs: toMs - 5_000, byMs: eventKinds[kind]['insertedMs'] ?? 0 }))
   const shift = (ms: number) => insertions.reduce((sum, { atMs, byMs }) => sum + (atMs < ms ? byMs : 0), ms)
-  const shifted = <T extends Span>(spans: T[]) => spans.map((one) => ({ ...one, fromMs: shift(one.fromMs), toMs: shift(one.toMs) }))
+  const shifted = <T extends Span>(spans: T[]) =>
+    spans.map((one) => ({ ...one, fromMs: shift(one.fromMs), toMs: shift(one.toMs) }))
   for (const cause of causes) outages[cause] = shifted(outages[cause])
   return {
     seed,
@@ -75,7 +76,13 @@ function drawEvents(rng: Rng, kinds: string[]): PagingEvent[] {
   const draw = (among: string[], fromMs: number, isSecond: boolean) => {
     const kind = oneOf(rng, among)
     const [least, most] = eventKinds[kind].seconds
-    return { kind, fromMs, toMs: fromMs + between(rng, least * 1000, most * 1000), pick: rng.below(12), isSecond } as PagingEvent
+    return {
+      kind,
+      fromMs,
+      toMs: fromMs + between(rng, least * 1000, most * 1000),
+      pick: rng.below(12),
+      isSecond,
+    } as PagingEvent
   }
   const events: PagingEvent[] = []
   let isSecond = false
@@ -94,12 +101,21 @@ function drawEvents(rng: Rng, kinds: string[]): PagingEvent[] {
 }
 
 function drawOutages(rng: Rng, intervalMs: number, groupIntervalMs: number, endMs: number): Outages {
-  const lengthMs = () => between(rng, ...oneOf<[number, number]>(rng, [[25_000, 40_000], [60_000, 150_000], [200_000, 450_000]])) // prettier-ignore
+  const lengthMs = () =>
+    between(
+      rng,
+      ...oneOf<[number, number]>(rng, [
+        [25_000, 40_000],
+        [60_000, 150_000],
+        [200_000, 450_000],
+      ]),
+    )
   const outages = Object.fromEntries(causes.map((cause) => [cause, []])) as Outages
   for (const cause of causes.filter((one) => one !== 'd2 full')) {
     // An undisturbed server resolves each outage before the next one begins
     const models = modelsOf(intervalMs).filter((model) => model.cause === cause)
-    const apartMs = Math.max(...models.map(({ fallMs, keepFiringForMs }) => fallMs[1] + keepFiringForMs)) + 2 * groupIntervalMs
+    const apartMs =
+      Math.max(...models.map(({ fallMs, keepFiringForMs }) => fallMs[1] + keepFiringForMs)) + 2 * groupIntervalMs
     for (let fromMs = firstOutageMs + rng.below(120_000); fromMs < endMs;) {
       const toMs = fromMs + lengthMs()
       outages[cause].push({ fromMs, toMs })
@@ -107,6 +123,8 @@ function drawOutages(rng: Rng, intervalMs: number, groupIntervalMs: number, endM
     }
   }
   // The third disk is full whenever the first is not, so the rule is often at its limit of two, and never above it
-  outages['d2 full'] = outages['d0 full'].slice(1).map(({ fromMs }, i) => ({ fromMs: outages['d0 full'][i].toMs, toMs: fromMs }))
+  outages['d2 full'] = outages['d0 full']
+    .slice(1)
+    .map(({ fromMs }, i) => ({ fromMs: outages['d0 full'][i].toMs, toMs: fromMs }))
   return outages
 }

@@ -1,4 +1,5 @@
-// Compares the record of incidents on each server of the paging simulation with what the pager has received, and with the other servers.
+// Compares the record of incidents on each server of the paging simulation with what the pager has received, and with
+// the other servers.
 import { incidentStates, type Incident } from '../../../protocols/http/incidents.ts'
 import { eventKinds } from './events.ts'
 import type { Observed } from './judge.ts'
@@ -14,25 +15,43 @@ const inFlightMs = 1_000
 export async function recordsOf({ world, names }: Site): Promise<Map<string, Incident[]>> {
   const everything = { startMs: -Infinity, endMs: Infinity, selectors: [], receiver: '', states: incidentStates }
   const recordOf = async (name: string): Promise<[string, Incident[]]> => {
-    const reader = await world.server(name).incidents.reader({ scope: null, samples: { select: async () => [], gapMs: 0 } })
+    const reader = await world
+      .server(name)
+      .incidents.reader({ scope: null, samples: { select: async () => [], gapMs: 0 } })
     const { incidents } = await reader.list(everything, 1_000, '')
-    return [name, await Promise.all(incidents.filter(({ labels }) => labels.unrouted === undefined).map(({ id }) => reader.get(id)))]
+    return [
+      name,
+      await Promise.all(
+        incidents.filter(({ labels }) => labels.unrouted === undefined).map(({ id }) => reader.get(id)),
+      ),
+    ]
   }
   return new Map(await world.run(Promise.all(names.filter((name) => world.server(name) !== null).map(recordOf))))
 }
 
 /** @param nowMs the wall time at which the records were read. */
-export function recordProblems(plan: PagingPlan, observed: Observed, records: ReadonlyMap<string, Incident[]>, nowMs: number): Problem[] {
+export function recordProblems(
+  plan: PagingPlan,
+  observed: Observed,
+  records: ReadonlyMap<string, Incident[]>,
+  nowMs: number,
+): Problem[] {
   const problems: Problem[] = []
   const isRecent = ({ timeline }: Incident) => timeline.some(({ atMs }) => Math.abs(nowMs - atMs) < inFlightMs)
-  const changing = new Set([...records.values()].flat().filter(isRecent).map(({ id }) => id)) // prettier-ignore
+  const changing = new Set(
+    [...records.values()]
+      .flat()
+      .filter(isRecent)
+      .map(({ id }) => id),
+  )
   const [first] = records.values()
   // After the clock was set back, ALERTS shows the samples from before, and the last of them for one more lookback
   const allowances = plan.events.flatMap((event) => eventKinds[event.kind].allowances(event, plan))
   const shownMs = plan.events.some(({ kind }) => kind === 'the clock is set back') ? 300_000 : 0
   const hasSamples = !allowances.some(({ kind, toMs }) => kind === 'gap' && toMs + shownMs >= plan.endMs)
   for (const [node, incidents] of records) {
-    const report = (alert: string, text: string, atMs = plan.endMs) => problems.push({ atMs, alert, text: `record of ${node}: ${text}` })
+    const report = (alert: string, text: string, atMs = plan.endMs) =>
+      problems.push({ atMs, alert, text: `record of ${node}: ${text}` })
     for (const [one, other] of [
       [incidents, first],
       [first, incidents],
@@ -49,7 +68,8 @@ export function recordProblems(plan: PagingPlan, observed: Observed, records: Re
         report(alert, `${count} incidents are firing, unlike ALERTS`)
     }
     if (!plan.isSeparate) compareNotifications(plan, observed.pages, incidents, report)
-    else if (incidents.some(({ receivers }) => receivers.length > 0)) report('none', 'has notifications of a separate Alertmanager')
+    else if (incidents.some(({ receivers }) => receivers.length > 0))
+      report('none', 'has notifications of a separate Alertmanager')
   }
   return problems
 }
@@ -58,7 +78,9 @@ function compareNotifications(plan: PagingPlan, pages: readonly Page[], incident
   const unmatched = new Set(
     incidents.flatMap((incident) =>
       incident.timeline.flatMap((event) =>
-        event.kind === 'notified' && event.receiver === 'pager' && event.outcome === 'sent' ? [{ ...event, incident }] : [],
+        event.kind === 'notified' && event.receiver === 'pager' && event.outcome === 'sent'
+          ? [{ ...event, incident }]
+          : [],
       ),
     ),
   )
@@ -72,7 +94,10 @@ function compareNotifications(plan: PagingPlan, pages: readonly Page[], incident
         ? atMs >= fromMs - delayMs && atMs <= toMs
         : kind === 'abrupt' && atMs <= fromMs && fromMs <= atMs + delayMs + inFlightMs,
     ) ||
-    (delayMs > 0 && plan.events.some(({ kind, fromMs }) => kind !== 'the pager is slow' && atMs <= fromMs && fromMs <= atMs + delayMs))
+    (delayMs > 0 &&
+      plan.events.some(
+        ({ kind, fromMs }) => kind !== 'the pager is slow' && atMs <= fromMs && fromMs <= atMs + delayMs,
+      ))
   const opened = new Map<string, Incident>()
   for (const page of pages) {
     const { alert, status, atMs } = page
@@ -83,15 +108,20 @@ function compareNotifications(plan: PagingPlan, pages: readonly Page[], incident
     if (event === undefined) continue
     unmatched.delete(event)
     const { incident } = event
-    if (status === 'resolved' && opened.has(alert) && incident.state !== 'resolved') report(alert, `${incident.id} is not resolved`, atMs)
-    if (status === 'resolved' && !hasClockStep && page.endsAtMs !== incident.endMs) report(alert, `${incident.id} has another end`, atMs)
+    if (status === 'resolved' && opened.has(alert) && incident.state !== 'resolved')
+      report(alert, `${incident.id} is not resolved`, atMs)
+    if (status === 'resolved' && !hasClockStep && page.endsAtMs !== incident.endMs)
+      report(alert, `${incident.id} has another end`, atMs)
     if (status === 'firing' && !opened.has(alert) && !hasClockStep && page.startsAtMs !== incident.firedMs)
       report(alert, `${incident.id} fired at another time`, atMs)
     if (status === 'firing') opened.set(alert, incident)
     else opened.delete(alert)
   }
   for (const { incident, status, atMs } of unmatched) {
-    const isLate = pages.some((page) => page.alert === alertOf(incident.labels) && page.status === status && mayBeUnknown(page))
-    if (!isLate) report(alertOf(incident.labels), `has a notification that it is ${status} at ${atMs}, which the pager lacks`)
+    const isLate = pages.some(
+      (page) => page.alert === alertOf(incident.labels) && page.status === status && mayBeUnknown(page),
+    )
+    if (!isLate)
+      report(alertOf(incident.labels), `has a notification that it is ${status} at ${atMs}, which the pager lacks`)
   }
 }

@@ -1,5 +1,5 @@
-// Checks at every slot that each series of a complete result is a pending or firing alert. The reference is a plain instant query through
-// the API's entry point, which begins just before the rule's own query.
+// Checks at every slot that each series of a complete result is a pending or firing alert. The reference is a plain
+// instant query through the API's entry point, which begins just before the rule's own query.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { Cancel } from '../../../src/base/cancel.ts'
 import { labelsToObject } from '../../../src/model/labels.ts'
@@ -13,14 +13,21 @@ import { alertOf, instantQuery, type Site } from './site.ts'
 /** The alerts in one complete result of a rule, named as in a Page. */
 export type Result = { atMs: number; rule: string; alerts: string[] }
 
-/** Which slots exist follows from the plan, not from the server: none in a downtime, or in a time that a clock skips or repeats. */
+/**
+ * Which slots exist follows from the plan, not from the server: none in a downtime, or in a time that a clock skips or
+ * repeats.
+ */
 function slotTest(site: Site, plan: PagingPlan): (slotMs: number) => boolean {
   const { world } = site
   const { clock } = world
-  const downtimes = [{ fromMs: -Infinity, toMs: 0 }, ...new Deadlines(plan, { roundMs: 0, rangeMs: 0 }).spans('down', 'crippled')]
+  const downtimes = [
+    { fromMs: -Infinity, toMs: 0 },
+    ...new Deadlines(plan, { roundMs: 0, rangeMs: 0 }).spans('down', 'crippled'),
+  ]
   let steppedMs = -Infinity
   for (const { fromMs } of plan.events.filter(({ kind }) => kind.startsWith('the clock is set')))
-    for (const atMs of [fromMs - 1, fromMs + 1]) clock.after(atMs, () => (steppedMs = Math.max(steppedMs, clock.nowMs() + latencyMs)))
+    for (const atMs of [fromMs - 1, fromMs + 1])
+      clock.after(atMs, () => (steppedMs = Math.max(steppedMs, clock.nowMs() + latencyMs)))
   return (slotMs) => {
     const dueMs = site.nowMs - (clock.nowMs() - slotMs)
     const isOfWrongClock =
@@ -30,12 +37,16 @@ function slotTest(site: Site, plan: PagingPlan): (slotMs: number) => boolean {
   }
 }
 
-/** The series of all these responses; null unless they are complete. Several rules of a group may have the same expression. */
+/**
+ * The series of all these responses; null unless they are complete. Several rules of a group may have the same
+ * expression.
+ */
 function commonSeries(responses): Record<string, string>[] | null {
   const isComplete = (one) => one !== null && !one.warnings.some((text) => text.startsWith('partial response'))
   if (responses.length === 0 || !responses.every(isComplete)) return null
   const sets = responses.map(
-    ({ data }) => new Set(JSON.parse(Buffer.concat(data).toString()).result.map(({ metric }) => JSON.stringify(metric))),
+    ({ data }) =>
+      new Set(JSON.parse(Buffer.concat(data).toString()).result.map(({ metric }) => JSON.stringify(metric))),
   )
   return [...sets.reduce((common, set) => common.intersection(set))].map((text) => JSON.parse(text))
 }
@@ -67,7 +78,11 @@ export function watchResults(site: Site, plan: PagingPlan) {
     const alerts = rule.alerts.map(({ labels }) => labelsToObject(labels))
     const text = `hidden series: the slot at ${slotMs} has it, but the rule is "${rule.health}" without its alert. ${rule.lastError}`
     for (const metric of series)
-      if (!alerts.some((labels) => Object.keys(metric).every((name) => replaced.has(name) || labels[name] === metric[name])))
+      if (
+        !alerts.some((labels) =>
+          Object.keys(metric).every((name) => replaced.has(name) || labels[name] === metric[name]),
+        )
+      )
         problems.push({ atMs, alert: nameOf(metric), text })
   }
 
@@ -85,7 +100,8 @@ export function watchResults(site: Site, plan: PagingPlan) {
     const responses = new Map(alerting().map(({ query }) => [query, []]))
     const isSlot = exists(slotMs)
     await evaluation.run(responses, proceed)
-    // A group that moves may leave its slot to the next owner, or that may repeat a slot. The first whole evaluation counts
+    // A group that moves may leave its slot to the next owner, or that may repeat a slot. The first whole evaluation
+    // counts
     if (!isSlot || !exists(slotMs) || stopped.has(group) || slotMs <= newestSlotsMs.get(group.key)) return
     newestSlotsMs.set(group.key, slotMs)
     for (const rule of alerting()) void compare(rule, responses.get(rule.query), slotMs)

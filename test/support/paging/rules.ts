@@ -1,11 +1,22 @@
-// The hosts and rules of the paging simulation, and a model of each alert: how it follows its cause on an undisturbed server.
-// The model shares no code with the server. Its delays are ranges, because it does not know the slots of scrapes and evaluations.
+// The hosts and rules of the paging simulation, and a model of each alert: how it follows its cause on an undisturbed
+// server. The model shares no code with the server. Its delays are ranges, because it does not know the slots of
+// scrapes and evaluations.
 import { heartbeatRule, type RuleFiles } from './site.ts'
 
 /** Half-open, in monotonic time. */
 export type Span = { fromMs: number; toMs: number }
 /** What can be wrong with the hosts. */
-export const causes = ['h0 down', 'h1 down', 'prod broken', 'stage broken', 'stalled', 'erring', 'd0 full', 'd1 full', 'd2 full'] as const
+export const causes = [
+  'h0 down',
+  'h1 down',
+  'prod broken',
+  'stage broken',
+  'stalled',
+  'erring',
+  'd0 full',
+  'd1 full',
+  'd2 full',
+] as const
 export type Outages = Record<(typeof causes)[number], Span[]>
 
 export type AlertModel = {
@@ -34,12 +45,14 @@ const slowOf = (intervalMs: number) => 3 * intervalMs
 
 export function hostsOf(outages: Outages, nowMs: () => number) {
   const is = (cause) => Number(outages[cause].some(({ fromMs, toMs }) => fromMs <= nowMs() && nowMs() < toMs))
-  const spentMs = (cause) => outages[cause].reduce((sum, { fromMs, toMs }) => sum + Math.max(0, Math.min(toMs, nowMs()) - fromMs), 0)
+  const spentMs = (cause) =>
+    outages[cause].reduce((sum, { fromMs, toMs }) => sum + Math.max(0, Math.min(toMs, nowMs()) - fromMs), 0)
   return {
     h0: () => (is('h0 down') ? null : 'alive 1'),
     h1: () => (is('h1 down') ? null : 'alive 1'),
     h2: () => ['prod', 'stage'].map((env) => `broken{env="${env}"} ${is(`${env} broken`)}`).join('\n'),
-    h3: () => `requests ${Math.floor((nowMs() - spentMs('stalled')) / tickMs)}\nerrors ${Math.floor(spentMs('erring') / tickMs)}`,
+    h3: () =>
+      `requests ${Math.floor((nowMs() - spentMs('stalled')) / tickMs)}\nerrors ${Math.floor(spentMs('erring') / tickMs)}`,
     h4: () => ['d0', 'd1', 'd2'].map((disk) => `full{disk="${disk}"} ${is(`${disk} full`)}`).join('\n'),
   }
 }
@@ -56,7 +69,9 @@ export function rulesOf(intervalMs: number, edits: Edits): RuleFiles {
   // Both folders have the same names of files, groups, records and alerts
   const ofEnvironment = (env: string) => [
     group('quick', [{ record: 'env:broken', expr: `broken{env="${env}"}` }]),
-    group('slow', [{ record: 'env:broken:max', expr: `max by (env) (env:broken{env="${env}"})` }], { interval: `${slowOf(intervalMs)}ms` }),
+    group('slow', [{ record: 'env:broken:max', expr: `max by (env) (env:broken{env="${env}"})` }], {
+      interval: `${slowOf(intervalMs)}ms`,
+    }),
     group('alerts', [{ alert: 'Broken', expr: `env:broken:max{env="${env}"} == 1`, for: times(2), annotations }]),
   ]
   return {
@@ -89,7 +104,8 @@ export function modelsOf(intervalMs: number): AlertModel[] {
   const chainMs = roundMs + intervalMs + slowOf(intervalMs)
   const direct = { riseMs: [0, roundMs], fallMs: [0, roundMs], forMs: 0, keepFiringForMs: 0, roundMs, rangeMs: 0 }
   const chained = { ...direct, riseMs: [0, chainMs], fallMs: [0, chainMs], roundMs: chainMs, forMs: 2 * intervalMs }
-  // A range shows one kind of change with the next sample, and the other when the last sample from before it has left the range
+  // A range shows one kind of change with the next sample, and the other when the last sample from before it has left
+  // the range
   const entersMs = [0, roundMs + tickMs]
   const leavesMs = [rangeMs - intervalMs - tickMs, rangeMs + intervalMs]
   const firesInGaps = true
@@ -100,9 +116,26 @@ export function modelsOf(intervalMs: number): AlertModel[] {
     { ...direct, alert: 'LongDown h1', cause: 'h1 down', forMs: 8 * intervalMs },
     { ...direct, alert: 'Sticky prod h2', cause: 'prod broken', keepFiringForMs: 3 * intervalMs },
     { ...direct, alert: 'Gone h0', cause: 'h0 down', forMs: 3 * intervalMs, absence: 'marker', firesInGaps },
-    { ...direct, alert: 'Silent h1', cause: 'h1 down', riseMs: leavesMs, rangeMs, forMs: 2 * intervalMs, absence: 'range', firesInGaps },
+    {
+      ...direct,
+      alert: 'Silent h1',
+      cause: 'h1 down',
+      riseMs: leavesMs,
+      rangeMs,
+      forMs: 2 * intervalMs,
+      absence: 'range',
+      firesInGaps,
+    },
     { ...direct, alert: 'Stalled h3', cause: 'stalled', riseMs: leavesMs, fallMs: entersMs, rangeMs, firesInGaps },
-    { ...direct, alert: 'Erring h3', cause: 'erring', riseMs: entersMs, fallMs: leavesMs, rangeMs, forMs: 2 * intervalMs },
+    {
+      ...direct,
+      alert: 'Erring h3',
+      cause: 'erring',
+      riseMs: entersMs,
+      fallMs: leavesMs,
+      rangeMs,
+      forMs: 2 * intervalMs,
+    },
     ...['prod', 'stage'].map((env) => ({ ...chained, alert: `Broken ${env}`, cause: `${env} broken` })),
     ...['d0', 'd1', 'd2'].map((disk) => ({ ...direct, alert: `Full ${disk} h4`, cause: `${disk} full` })),
   ] as AlertModel[]

@@ -9,14 +9,26 @@ import { shippedRules } from './shipped-rules.ts'
 import { hostsOf, modelsOf, rulesOf } from './rules.ts'
 import { alertOf, Site } from './site.ts'
 
-export type PagingRun = Verdict & { plan: PagingPlan; observed: Observed; records: Map<string, Incident[]>; readMs: number; log: string[] }
+export type PagingRun = Verdict & {
+  plan: PagingPlan
+  observed: Observed
+  records: Map<string, Incident[]>
+  readMs: number
+  log: string[]
+}
 
 export async function run(plan: PagingPlan): Promise<PagingRun> {
   const edits = { annotations: 0, files: 0, groups: 0 }
   const { groups, jobs } = shippedRules(plan.seed, () => site.nowMs)
   const rules = () => ({ ...rulesOf(plan.intervalMs, edits), '/shipped.yml': groups })
   const replicas = plan.names?.length ?? 2
-  const site: Site = new Site({ ...plan, world: { replicas }, hosts: hostsOf(plan.outages, () => site.nowMs), jobs, rules: rules() })
+  const site: Site = new Site({
+    ...plan,
+    world: { replicas },
+    hosts: hostsOf(plan.outages, () => site.nowMs),
+    jobs,
+    rules: rules(),
+  })
   const { world, pages, heartbeatsMs } = site
   const stage: Stage = {
     site,
@@ -71,8 +83,11 @@ export function timeline({ plan, problems, observed: { pages }, log }: PagingRun
       .filter((line) => (hasLog ? !line.includes(' pager: ') : / event| serves| exits| cannot start/.test(line)))
       .map((line): [number, string] => [Number.parseFloat(line) * 1000, line.trim().replace(/^\S+ /, '')]),
     ...[...causes].flatMap((cause) =>
-      plan.outages[cause].flatMap(({ fromMs, toMs }): [number, string][] => [[fromMs, `  host: ${cause}`], [toMs, `  host: no longer ${cause}`]]),
-    ), // prettier-ignore
+      plan.outages[cause].flatMap(({ fromMs, toMs }): [number, string][] => [
+        [fromMs, `  host: ${cause}`],
+        [toMs, `  host: no longer ${cause}`],
+      ]),
+    ),
     ...pages
       .filter(({ alert }) => isShown(alert))
       .map(({ atMs, alert, status, from }): [number, string] => [atMs, `    pager: ${alert} ${status}, from ${from}`]),

@@ -25,7 +25,8 @@ export function recordingsOf(rules) {
 
 /** A series that the selector matches, unless it has a complicated pattern. */
 function seriesOf({ name, matchers }): string {
-  const valueOf = ({ kind, value }) => ({ '=': value, '=~': value.replace(/\|.*|[()*+?]/g, '').replaceAll('.', '0') })[kind] ?? 'other'
+  const valueOf = ({ kind, value }) =>
+    ({ '=': value, '=~': value.replace(/\|.*|[()*+?]/g, '').replaceAll('.', '0') })[kind] ?? 'other'
   const labels = new Map(matchers.filter((one) => one.name !== '__name__').map((one) => [one.name, valueOf(one)]))
   return `${name}{${Array.from(labels, ([label, value]) => `${label}=${JSON.stringify(value)}`)
     .sort()
@@ -38,7 +39,9 @@ export function shippedRules(seed: number, nowMs: () => number): { groups: objec
   const chartAlerts = chartRules.filter(({ alert }) => alert !== undefined)
   const alerts = [...new Set([chartAlerts, chartAlerts, chartAlerts, initRules].map(oneOf))]
   const recordings = recordingsOf(alerts)
-  const selectors = [...alerts, ...recordings].flatMap(selectorsIn).filter(({ name }) => /^(?!ALERTS$|up$)\w+$/.test(name))
+  const selectors = [...alerts, ...recordings]
+    .flatMap(selectorsIn)
+    .filter(({ name }) => /^(?!ALERTS$|up$)\w+$/.test(name))
   const lines = Array.from(new Set(selectors.map(seriesOf)), (series) => {
     const periodMs = 60_000 + rng.below(120_000)
     const levels = [0, 1, oneOf([0, 0.5, 100, 1e9])]
@@ -55,7 +58,10 @@ export function shippedRules(seed: number, nowMs: () => number): { groups: objec
       { name: 'alerts', labels: unroutedLabels, rules: alerts },
     ],
     jobs: {
-      shipped: { interval: oneOf(['15s', '15s', '30s', '1m', '2m']), expose: () => lines.map((line) => line()).join('\n') },
+      shipped: {
+        interval: oneOf(['15s', '15s', '30s', '1m', '2m']),
+        expose: () => lines.map((line) => line()).join('\n'),
+      },
       unrelated: { interval: oneOf(['15s', '1m', '5m', '1h']), expose: () => 'pages_total 1' },
     },
   }

@@ -1,5 +1,5 @@
-// An installation in virtual time as its operator sees it: a lone server or a hive, with default flags, its files, and a pager.
-// Tests that use it judge only what reaches the pager and what queries return.
+// An installation in virtual time as its operator sees it: a lone server or a hive, with default flags, its files, and
+// a pager. Tests that use it judge only what reaches the pager and what queries return.
 import { Cancel } from '../../../src/base/cancel.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { alertmanagerConfigurationOf, configurationOf } from '../../../src/simulation/configuration.ts'
@@ -113,14 +113,22 @@ export class Site {
       isEmbedded: !isSeparate,
       configuration: (version) => this.#configurations[version],
       alertmanagerConfiguration: (host) =>
-        alertmanagerConfigurationOf(alertmanagerText(groupIntervalMs), [`--web.external-url=http://${host}`, '--cluster.listen-address=']),
+        alertmanagerConfigurationOf(alertmanagerText(groupIntervalMs), [
+          `--web.external-url=http://${host}`,
+          '--cluster.listen-address=',
+        ]),
       ...options.world,
     }))
     calm(world)
-    for (const [host, expose] of [...Object.entries(hosts), ...Object.entries(options.jobs ?? {}).map(([name, job]) => [name, job.expose])])
+    for (const [host, expose] of [
+      ...Object.entries(hosts),
+      ...Object.entries(options.jobs ?? {}).map(([name, job]) => [name, job.expose]),
+    ])
       world.network.serve(host, () => {
         const text = expose()
-        return text === null ? { status: 503 } : { status: 200, headers: { 'content-type': 'text/plain' }, body: Buffer.from(`${text}\n`) }
+        return text === null
+          ? { status: 503 }
+          : { status: 200, headers: { 'content-type': 'text/plain' }, body: Buffer.from(`${text}\n`) }
       })
     world.network.serve('pager', ({ body, from }) => this.#page(JSON.parse(Buffer.from(body).toString()).alerts, from))
     world.network.serve('watchdog', () => (this.heartbeatsMs.push(this.nowMs), { status: 200 }))
@@ -145,10 +153,15 @@ export class Site {
           static_configs: [{ targets: [`${name}:80`] }],
         })),
       ],
-      ...(isSeparate && { alerting: { alertmanagers: [{ static_configs: [{ targets: [`${separateAlertmanager}:9093`] }] }] } }),
+      ...(isSeparate && {
+        alerting: { alertmanagers: [{ static_configs: [{ targets: [`${separateAlertmanager}:9093`] }] }] },
+      }),
     }
     const files = Object.fromEntries(Object.entries(rules).map(([path, groups]) => [path, JSON.stringify({ groups })]))
-    return configurationOf({ ...files, '/prometheus.yml': JSON.stringify(main) }, isHive ? ['--cluster.nats=nats://simulated'] : [])
+    return configurationOf(
+      { ...files, '/prometheus.yml': JSON.stringify(main) },
+      isHive ? ['--cluster.nats=nats://simulated'] : [],
+    )
   }
 
   async #page(alerts, from: string) {

@@ -6,7 +6,9 @@ import type { SimpleSample, SimpleSeries } from './simple.ts'
 export const dataStartMs = 1_700_000_000_000
 export const dataMinutes = 60
 
-/** Counters, gauges and constant info series over an hour: gaps, resets, staleness marks, NaN, labels that some lack. */
+/**
+ * Counters, gauges and constant info series over an hour: gaps, resets, staleness marks, NaN, labels that some lack.
+ */
 export function randomSeries(rng: Rng): SimpleSeries[] {
   const out: SimpleSeries[] = []
   const add = (labels: Record<string, string>, next: (before: number) => number): void => {
@@ -30,27 +32,77 @@ export function randomSeries(rng: Rng): SimpleSeries[] {
     for (const instance of ['a', 'b', 'c']) {
       if (rng.chance(0.1)) continue
       const env: Record<string, string> = rng.chance(0.7) ? { env: rng.chance(0.5) ? 'prod' : 'dev' } : {}
-      add({ __name__: 'requests_total', job, instance, ...env }, (before) => (rng.chance(0.03) ? rng.below(5) : before + rng.next() * 20))
+      add({ __name__: 'requests_total', job, instance, ...env }, (before) =>
+        rng.chance(0.03) ? rng.below(5) : before + rng.next() * 20,
+      )
       // NaN in one series only: of two of them topk may choose either
       const nanChance = job === 'api' && instance === 'a' ? 0.05 : 0
       add({ __name__: 'memory', job, instance, ...env }, () => (rng.chance(nanChance) ? NaN : rng.next() * 200 - 100))
       if (instance === 'a')
-        add({ __name__: 'limits', job, zone: rng.chance(0.5) ? 'x' : 'y' }, (before) => (rng.chance(0.1) ? rng.next() * 50 : before))
+        add({ __name__: 'limits', job, zone: rng.chance(0.5) ? 'x' : 'y' }, (before) =>
+          rng.chance(0.1) ? rng.next() * 50 : before,
+        )
     }
   }
   return out
 }
 
 const metrics = ['requests_total', 'memory', 'limits'] as const
-const matchers = ['', '', '', '{job="api"}', '{job!="db"}', '{instance=~"a|b"}', '{env=""}', '{env!~"p.*"}', '{job=~".+",instance!="c"}', '{nope="x"}'] // prettier-ignore
+const matchers = [
+  '',
+  '',
+  '',
+  '{job="api"}',
+  '{job!="db"}',
+  '{instance=~"a|b"}',
+  '{env=""}',
+  '{env!~"p.*"}',
+  '{job=~".+",instance!="c"}',
+  '{nope="x"}',
+]
 const durations = ['1m', '2m', '5m', '7m30s', '20m'] as const
 const instantFunctions = ['abs', 'ln', 'sqrt', 'sgn', 'cos', 'atan', 'deg'] as const // prettier-ignore
 const dateFunctions = ['hour', 'minute', 'day_of_week', 'day_of_month', 'month', 'year'] as const
-const rangeFunctions = ['rate', 'increase', 'delta', 'irate', 'idelta', 'changes', 'resets', 'sum_over_time', 'avg_over_time', 'min_over_time', 'max_over_time', 'count_over_time', 'last_over_time', 'first_over_time', 'present_over_time', 'stddev_over_time', 'stdvar_over_time', 'mad_over_time', 'deriv', 'absent_over_time'] // prettier-ignore
+const rangeFunctions = [
+  'rate',
+  'increase',
+  'delta',
+  'irate',
+  'idelta',
+  'changes',
+  'resets',
+  'sum_over_time',
+  'avg_over_time',
+  'min_over_time',
+  'max_over_time',
+  'count_over_time',
+  'last_over_time',
+  'first_over_time',
+  'present_over_time',
+  'stddev_over_time',
+  'stdvar_over_time',
+  'mad_over_time',
+  'deriv',
+  'absent_over_time',
+]
 const aggregates = ['sum', 'avg', 'min', 'max', 'count', 'group', 'stddev', 'stdvar'] as const
 // what jumps where its argument hardly moves is asked of plain selectors only, so that rounding does not decide a case
 const jumpyFunctions = ['ceil', 'floor', 'exp', 'round'] as const
-const smoothRangeFunctions = ['delta', 'avg_over_time', 'sum_over_time', 'min_over_time', 'max_over_time', 'count_over_time', 'last_over_time', 'first_over_time', 'present_over_time', 'stddev_over_time', 'mad_over_time', 'deriv', 'absent_over_time'] as const // prettier-ignore
+const smoothRangeFunctions = [
+  'delta',
+  'avg_over_time',
+  'sum_over_time',
+  'min_over_time',
+  'max_over_time',
+  'count_over_time',
+  'last_over_time',
+  'first_over_time',
+  'present_over_time',
+  'stddev_over_time',
+  'mad_over_time',
+  'deriv',
+  'absent_over_time',
+] as const
 const arithmetic = ['+', '-', '*', '/', 'atan2'] as const
 const allArithmetic = [...arithmetic, '%', '^'] as const
 const comparisons = ['==', '!=', '<', '<=', '>', '>='] as const
@@ -98,7 +150,8 @@ class QueryMaker {
     if (depth <= 1 || this.rng.chance(0.5))
       return this.pick(['0', '1', '2.5', '-3', '10', '1e3', 'Inf', `(time() - ${this.startS})`, 'pi()'])
     if (this.rng.chance(0.3)) return `scalar(${this.vector(depth - 1)})`
-    if (this.rng.chance(0.3)) return `(${this.scalar(depth - 1)} ${this.pick(comparisons)} bool ${this.scalar(depth - 1)})`
+    if (this.rng.chance(0.3))
+      return `(${this.scalar(depth - 1)} ${this.pick(comparisons)} bool ${this.scalar(depth - 1)})`
     return `(${this.scalar(depth - 1)} ${this.pick(arithmetic)} ${this.scalar(depth - 1)})`
   }
 
@@ -127,7 +180,8 @@ class QueryMaker {
       case 6:
         return `${this.pick(aggregates)} ${this.grouping(['by', 'by', 'without'])} (${inner()})`
       case 7:
-        if (this.rng.chance(0.5)) return `${this.pick(['topk', 'bottomk'])} ${this.grouping(['by'])} (${this.pick(['1', '2', '5'])}, memory${this.pick(matchers)})` // prettier-ignore
+        if (this.rng.chance(0.5))
+          return `${this.pick(['topk', 'bottomk'])} ${this.grouping(['by'])} (${this.pick(['1', '2', '5'])}, memory${this.pick(matchers)})`
         return this.rng.chance(0.5)
           ? `quantile ${this.grouping(['by', 'without'])} (${this.pick(['0.5', '0.25', '1'])}, ${inner()})`
           : `count_values ${this.grouping(['by'])} ("v", round(memory${this.pick(matchers)}))`
@@ -167,7 +221,15 @@ class QueryMaker {
   /** Vector with vector: sides that often have partners. */
   matched(depth: number): string {
     const op = this.rng.chance(0.6) ? this.pick(arithmetic) : `${this.pick(comparisons)}${this.pick(['', ' bool'])}`
-    const fill = this.pick(['', '', '', ' fill (0)', ' fill_left (-1)', ' fill_right (2.5)', ' fill_left (1) fill_right (3)'])
+    const fill = this.pick([
+      '',
+      '',
+      '',
+      ' fill (0)',
+      ' fill_left (-1)',
+      ' fill_right (2.5)',
+      ' fill_left (1) fill_right (3)',
+    ])
     switch (this.rng.below(5)) {
       case 0:
         return `(${this.vector(depth - 1)}) ${op} ${this.grouping(['on', 'ignoring'])}${fill} (${this.vector(depth - 1)})`

@@ -1,8 +1,17 @@
-// Random rules that read each other in both directions, write the same series, and sometimes fail. Their input is `load`, whose values are
-// small integers, so that sums do not depend on the order of series.
-export const loadSeries = Array.from({ length: 120 }, (_, i) => ({ __name__: 'load', pod: `p${i}`, team: `t${i % 2}`, zone: `z${i % 3}` }))
+// Random rules that read each other in both directions, write the same series, and sometimes fail. Their input is
+// `load`, whose values are small integers, so that sums do not depend on the order of series.
+export const loadSeries = Array.from({ length: 120 }, (_, i) => ({
+  __name__: 'load',
+  pod: `p${i}`,
+  team: `t${i % 2}`,
+  zone: `z${i % 3}`,
+}))
 
-/** Rules as in a file. @param more further expressions to choose from. @param hasConflicts whether rules may write the same series. */
+/**
+ * Rules as in a file.
+ * @param more further expressions to choose from.
+ * @param hasConflicts whether rules may write the same series.
+ */
 export function generatedRules(rng, { prefix = 'r', more = [], hasConflicts = true } = {}) {
   const pick = (list) => list[rng.below(list.length)]
   const length = 14
@@ -27,7 +36,9 @@ export function generatedRules(rng, { prefix = 'r', more = [], hasConflicts = tr
         ])
   return Array.from({ length }, (_, i) => {
     const name = hasConflicts && rng.chance(0.3) ? other() : `${prefix}${i}`
-    const annotations = { seen: rng.chance(0.3) ? `{{ query "sum(${other()}) or vector(0)" | first | value }}` : '{{ $value }}' }
+    const annotations = {
+      seen: rng.chance(0.3) ? `{{ query "sum(${other()}) or vector(0)" | first | value }}` : '{{ $value }}',
+    }
     return { ...(rng.chance(0.25) ? { alert: name, annotations } : { record: name }), expr: exprOf() }
   })
 }

@@ -23,7 +23,11 @@ export function randomHistograms(rng: Rng): HistogramSeries[] {
         let counts = Array.from({ length: buckets }, () => rng.below(5))
         let zeros = rng.below(3)
         const histograms: WireHistogramFields[] = []
-        for (let timeMs = dataStartMs + rng.below(15_000); timeMs < dataStartMs + dataMinutes * 60_000; timeMs += 15_000) {
+        for (
+          let timeMs = dataStartMs + rng.below(15_000);
+          timeMs < dataStartMs + dataMinutes * 60_000;
+          timeMs += 15_000
+        ) {
           if (rng.chance(0.05)) continue
           const isNew = kind === 'gauge' || rng.chance(0.02)
           counts = counts.map((count) => (isNew ? 0 : count) + rng.below(6))
@@ -44,16 +48,39 @@ export function randomHistograms(rng: Rng): HistogramSeries[] {
         }
         // a label of their own: Prometheus lets a float and a histogram of equal labels be one series at one time,
         // which no series of samples is
-        out.push({ labels: [['__name__', name], ['instance', instance], ['job', job], ['unit', 's']], histograms }) // prettier-ignore
+        out.push({
+          labels: [
+            ['__name__', name],
+            ['instance', instance],
+            ['job', job],
+            ['unit', 's'],
+          ],
+          histograms,
+        })
       }
     }
   }
   return out
 }
 
-const names = ['latency', 'latency', 'sizes', 'classic', '{__name__=~"latency|sizes"}', '{__name__=~"latency|memory"}'] as const
+const names = [
+  'latency',
+  'latency',
+  'sizes',
+  'classic',
+  '{__name__=~"latency|sizes"}',
+  '{__name__=~"latency|memory"}',
+] as const
 const ranges = ['1m', '2m', '5m', '17m'] as const
-const overTime = ['sum_over_time', 'avg_over_time', 'count_over_time', 'last_over_time', 'present_over_time', 'changes', 'resets'] as const
+const overTime = [
+  'sum_over_time',
+  'avg_over_time',
+  'count_over_time',
+  'last_over_time',
+  'present_over_time',
+  'changes',
+  'resets',
+] as const
 const rates = ['rate', 'increase', 'delta', 'irate', 'idelta'] as const
 const scalars = ['histogram_count', 'histogram_sum', 'histogram_avg', 'histogram_stddev', 'histogram_stdvar'] as const
 
@@ -79,7 +106,8 @@ export function randomHistogramQuery(rng: Rng): string {
       case 5:
         return `(${histogram(depth - 1)}) ${pick(['+', '-', '==', '!=', 'and', 'or', 'unless', '*'])} ${pick(['on (job, instance)', 'ignoring (env, unit)'])} (${histogram(depth - 1)})`
       case 6:
-        // a division by zero gives histograms of custom buckets a zero bucket, over which Prometheus stumbles when it prints them
+        // a division by zero gives histograms of custom buckets a zero bucket, over which Prometheus stumbles when it
+        // prints them
         return `(${histogram(depth - 1)}) ${pick(['* 2', '* 0.5', '* -1', '* 0', '/ 2', '/ -1'])}`
       default:
         return `-(${histogram(depth - 1)})`

@@ -4,7 +4,10 @@ import { Evaluation, packLeafResult, runLeaf, unpackLeafResult } from '../../../
 import { queryValueSteps } from '../../../src/promql/result-json.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 
-/** What a coordinator does with shards: each source has its own series, and leaf results are packed as for another thread. */
+/**
+ * What a coordinator does with shards: each source has its own series, and leaf results are packed as for another
+ * thread.
+ */
 export function runQuerySharded(plan, sources, budget) {
   const evaluation = new Evaluation(plan, budget)
   for (const stage of plan.stages)

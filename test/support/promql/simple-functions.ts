@@ -159,7 +159,8 @@ function extrapolated(func: 'rate' | 'increase' | 'delta', { samples, fromMs, to
   const isCounter = func !== 'delta'
   let grown = last.value - first.value
   if (isCounter) {
-    for (let i = 1; i < samples.length; i++) if (samples[i]!.value < samples[i - 1]!.value) grown += samples[i - 1]!.value
+    for (let i = 1; i < samples.length; i++)
+      if (samples[i]!.value < samples[i - 1]!.value) grown += samples[i - 1]!.value
   }
   const sampled = (last.timeMs - first.timeMs) / 1000
   const average = sampled / (samples.length - 1)
@@ -176,7 +177,8 @@ function extrapolated(func: 'rate' | 'increase' | 'delta', { samples, fromMs, to
 /** Least squares; x in seconds from interceptMs. */
 function regression({ samples }: Window, interceptMs: number): { slope: number; intercept: number } {
   const ys = samples.map(({ value }) => value)
-  if (ys.every((y) => y === ys[0])) return Math.abs(ys[0]!) === Infinity ? { slope: NaN, intercept: NaN } : { slope: 0, intercept: ys[0]! }
+  if (ys.every((y) => y === ys[0]))
+    return Math.abs(ys[0]!) === Infinity ? { slope: NaN, intercept: NaN } : { slope: 0, intercept: ys[0]! }
   const xs = samples.map(({ timeMs }) => (timeMs - interceptMs) / 1000)
   const meanX = mean(xs)
   const meanY = mean(ys)
@@ -196,10 +198,19 @@ function smoothed(values: readonly number[], smoothing: number, trend: number): 
   return level
 }
 
-export function labelReplace(element: Element, target: string, replacement: string, source: string, pattern: string): Element {
+export function labelReplace(
+  element: Element,
+  target: string,
+  replacement: string,
+  source: string,
+  pattern: string,
+): Element {
   const found = new RegExp(`^(?:${pattern})$`, 's').exec(element.labels[source] ?? '')
   if (found === null) return element
-  const value = replacement.replace(/\$(?:(\d+)|\{(\d+)\})/g, (_, short?: string, long?: string) => found[Number(short ?? long)] ?? '')
+  const value = replacement.replace(
+    /\$(?:(\d+)|\{(\d+)\})/g,
+    (_, short?: string, long?: string) => found[Number(short ?? long)] ?? '',
+  )
   return { ...element, labels: withValue(element.labels, target, value) }
 }
 

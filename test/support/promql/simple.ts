@@ -1,6 +1,6 @@
-// A second, deliberately simple PromQL: every step by itself, every sample an object, nothing shared with the engine but the parser.
-// It is slow and short, so that it can be seen to be right; the differential test compares the engine with it.
-// Floats only: test/unit/promql/differential.system.test.ts says why.
+// A second, deliberately simple PromQL: every step by itself, every sample an object, nothing shared with the engine
+// but the parser. It is slow and short, so that it can be seen to be right; the differential test compares the engine
+// with it. Floats only: test/unit/promql/differential.system.test.ts says why.
 
 import type {
   Aggregate,
@@ -27,7 +27,12 @@ export type SimpleQuery = Readonly<{
 }>
 
 export type Element = Readonly<{ labels: Readonly<Record<string, string>>; value: number; timeMs?: number }>
-export type Window = Readonly<{ labels: Readonly<Record<string, string>>; samples: readonly SimpleSample[]; fromMs: number; toMs: number }>
+export type Window = Readonly<{
+  labels: Readonly<Record<string, string>>
+  samples: readonly SimpleSample[]
+  fromMs: number
+  toMs: number
+}>
 export type Value =
   | Readonly<{ kind: 'scalar'; value: number }>
   | Readonly<{ kind: 'string'; value: string }>
@@ -41,7 +46,11 @@ export class SimpleError extends Error {}
 export type SimpleResult = Map<string, [timeMs: number, value: number][]>
 
 export function labelKey(labels: Readonly<Record<string, string>>): string {
-  return JSON.stringify(Object.entries(labels).filter(([, value]) => value !== '').sort(([a], [b]) => (a < b ? -1 : 1))) // prettier-ignore
+  return JSON.stringify(
+    Object.entries(labels)
+      .filter(([, value]) => value !== '')
+      .sort(([a], [b]) => (a < b ? -1 : 1)),
+  )
 }
 
 /** @throws SimpleError where the query fails. */
@@ -58,7 +67,8 @@ export function evaluateSimply(data: readonly SimpleSeries[], expr: Expr, query:
     if (value.kind === 'scalar') put({}, timeMs, value.value)
     else if (value.kind === 'vector') for (const element of value.elements) put(element.labels, timeMs, element.value)
     else if (value.kind === 'matrix') {
-      for (const { labels, samples } of value.windows) for (const sample of samples) put(labels, sample.timeMs, sample.value)
+      for (const { labels, samples } of value.windows)
+        for (const sample of samples) put(labels, sample.timeMs, sample.value)
     }
   }
   return result
@@ -107,7 +117,14 @@ class Step {
 
   /** The time a selector looks at: `@` or the step's own, minus the offset. */
   reference(at: AtModifier | null, offset: DurationExpr | null): number {
-    const base = at === null ? this.timeMs : at.kind === 'time' ? at.timeMs : at.kind === 'start' ? this.query.startMs : this.last()
+    const base =
+      at === null
+        ? this.timeMs
+        : at.kind === 'time'
+          ? at.timeMs
+          : at.kind === 'start'
+            ? this.query.startMs
+            : this.last()
     return base - constantMs(offset)
   }
 
@@ -130,7 +147,9 @@ class Step {
     return this.matching(selector).flatMap(({ labels, samples }) => {
       const seen = samples.filter(({ timeMs }) => timeMs > reference - this.query.lookbackMs && timeMs <= reference)
       const sample = seen.at(-1)
-      return sample === undefined || sample.stale === true ? [] : [{ labels, value: sample.value, timeMs: sample.timeMs }]
+      return sample === undefined || sample.stale === true
+        ? []
+        : [{ labels, value: sample.value, timeMs: sample.timeMs }]
     })
   }
 
@@ -190,7 +209,12 @@ class Step {
         let inner = args[0]!
         while (inner.kind === 'paren') inner = inner.expr
         const elements = inner.kind === 'selector' ? this.select(inner) : vector(0)
-        return unique(elements.map(({ labels, timeMs }) => ({ labels: withoutName(labels), value: (timeMs !== undefined && inner.kind === 'selector' ? timeMs : this.timeMs) / 1000 }))) // prettier-ignore
+        return unique(
+          elements.map(({ labels, timeMs }) => ({
+            labels: withoutName(labels),
+            value: (timeMs !== undefined && inner.kind === 'selector' ? timeMs : this.timeMs) / 1000,
+          })),
+        )
       }
       case 'absent':
         return { kind: 'vector', elements: vector(0).length > 0 ? [] : [{ labels: absentLabels(args[0]!), value: 1 }] }
@@ -205,21 +229,41 @@ class Step {
         const low = func === 'clamp_max' ? -Infinity : this.scalarOf(args[1]!)
         const high = func === 'clamp_min' ? Infinity : this.scalarOf(args[func === 'clamp' ? 2 : 1]!)
         if (high < low) return { kind: 'vector', elements: [] }
-        return unique(vector(0).map(({ labels, value }) => ({ labels: withoutName(labels), value: Math.max(low, Math.min(high, value)) })))
+        return unique(
+          vector(0).map(({ labels, value }) => ({
+            labels: withoutName(labels),
+            value: Math.max(low, Math.min(high, value)),
+          })),
+        )
       }
       case 'round': {
         const inverse = 1 / (args.length > 1 ? this.scalarOf(args[1]!) : 1)
-        return unique(vector(0).map(({ labels, value }) => ({ labels: withoutName(labels), value: Math.floor(value * inverse + 0.5) / inverse }))) // prettier-ignore
+        return unique(
+          vector(0).map(({ labels, value }) => ({
+            labels: withoutName(labels),
+            value: Math.floor(value * inverse + 0.5) / inverse,
+          })),
+        )
       }
       case 'label_replace':
         return unique(vector(0).map((element) => labelReplace(element, text(1), text(2), text(3), text(4))))
       case 'label_join':
-        return unique(vector(0).map((element) => labelJoin(element, text(1), text(2), args.slice(3).map((_, i) => text(i + 3))))) // prettier-ignore
+        return unique(
+          vector(0).map((element) =>
+            labelJoin(
+              element,
+              text(1),
+              text(2),
+              args.slice(3).map((_, i) => text(i + 3)),
+            ),
+          ),
+        )
       default:
         break
     }
     const plain = plainFunctions[func]
-    if (plain !== undefined) return unique(times().map(({ labels, value }) => ({ labels: withoutName(labels), value: plain(value) })))
+    if (plain !== undefined)
+      return unique(times().map(({ labels, value }) => ({ labels: withoutName(labels), value: plain(value) })))
     return this.windowCall(func, args)
   }
 
@@ -231,7 +275,8 @@ class Step {
     const params = args.filter((_, i) => i !== at).map((param) => this.scalarOf(param))
     const elements = matrix.windows.flatMap((window) => {
       const value = overTime(func, window, params, this.timeMs)
-      const labels = func === 'last_over_time' || func === 'first_over_time' ? window.labels : withoutName(window.labels)
+      const labels =
+        func === 'last_over_time' || func === 'first_over_time' ? window.labels : withoutName(window.labels)
       return value === null ? [] : [{ labels, value }]
     })
     return unique(elements)
@@ -253,8 +298,12 @@ class Step {
       const count = Math.trunc(this.scalarOf(param!))
       const sign = op === 'topk' ? -1 : 1
       // NaN is the last choice of both
-      const rank = (a: Element, b: Element): number => (a.value !== a.value ? 1 : b.value !== b.value ? -1 : sign * (a.value - b.value))
-      return { kind: 'vector', elements: count < 1 ? [] : all.flatMap(({ elements }) => elements.toSorted(rank).slice(0, count)) }
+      const rank = (a: Element, b: Element): number =>
+        a.value !== a.value ? 1 : b.value !== b.value ? -1 : sign * (a.value - b.value)
+      return {
+        kind: 'vector',
+        elements: count < 1 ? [] : all.flatMap(({ elements }) => elements.toSorted(rank).slice(0, count)),
+      }
     }
     if (op === 'count_values') {
       const label = this.evaluate(param!)
@@ -282,7 +331,8 @@ class Step {
   binary(expr: Binary): Value {
     const left = this.evaluate(expr.left)
     const right = this.evaluate(expr.right)
-    if (left.kind === 'scalar' && right.kind === 'scalar') return { kind: 'scalar', value: operate(expr.op, left.value, right.value) }
+    if (left.kind === 'scalar' && right.kind === 'scalar')
+      return { kind: 'scalar', value: operate(expr.op, left.value, right.value) }
     if (left.kind === 'scalar' || right.kind === 'scalar') return vectorWithScalar(expr, left, right)
     return vectorWithVector(expr, vectorOf(left), vectorOf(right))
   }
@@ -378,11 +428,17 @@ function vectorWithScalar({ op, returnBool }: Binary, left: Value, right: Value)
   return unique(out)
 }
 
-function vectorWithVector({ op, returnBool, matching }: Binary, left: readonly Element[], right: readonly Element[]): Value {
+function vectorWithVector(
+  { op, returnBool, matching }: Binary,
+  left: readonly Element[],
+  right: readonly Element[],
+): Value {
   const { cardinality, labels: names, on, include, fillLeft, fillRight } = matching!
   const matched = (labels: Readonly<Record<string, string>>): Record<string, string> =>
     Object.fromEntries(
-      Object.entries(labels).filter(([name]) => (on ? names.includes(name) : name !== '__name__' && !names.includes(name))),
+      Object.entries(labels).filter(([name]) =>
+        on ? names.includes(name) : name !== '__name__' && !names.includes(name),
+      ),
     )
   const signature = ({ labels }: Element): string => labelKey(matched(labels))
   if (op === 'and' || op === 'unless') {
@@ -393,7 +449,8 @@ function vectorWithVector({ op, returnBool, matching }: Binary, left: readonly E
     const there = new Set(left.map(signature))
     return unique([...left, ...right.filter((element) => !there.has(signature(element)))])
   }
-  if (fillLeft === null && fillRight === null && (left.length === 0 || right.length === 0)) return { kind: 'vector', elements: [] }
+  if (fillLeft === null && fillRight === null && (left.length === 0 || right.length === 0))
+    return { kind: 'vector', elements: [] }
   const swapped = cardinality === 'one-to-many'
   const [many, one] = swapped ? [right, left] : [left, right]
   const [fillMany, fillOne] = swapped ? [fillRight, fillLeft] : [fillLeft, fillRight]

@@ -1,5 +1,5 @@
-// Runs a promqltest script on a real storage. Each query must give the result, warnings and error that it gives on samples in memory, which
-// test/conformance/promql.test.ts compares with the script's expectations.
+// Runs a promqltest script on a real storage. Each query must give the result, warnings and error that it gives on
+// samples in memory, which test/conformance/promql.test.ts compares with the script's expectations.
 import { ActiveQueries } from '../../../src/query/active-queries.ts'
 import { QueryLog } from '../../../src/query/query-log.ts'
 import { QueryService } from '../../../src/query/query-service.ts'
@@ -21,7 +21,12 @@ import { encodeQueryValue } from './query-results.ts'
 import { shardsQueryable } from '../../../src/query/shards-queryable.ts'
 
 /** A storage that has the samples. `run` advances its virtual clock until a promise settles. */
-export type Loaded = Readonly<{ storage: Storage; clock: Clock; run: <T>(promise: Promise<T>) => Promise<T>; end: () => unknown }>
+export type Loaded = Readonly<{
+  storage: Storage
+  clock: Clock
+  run: <T>(promise: Promise<T>) => Promise<T>
+  end: () => unknown
+}>
 export type Write = (storage: Storage) => Promise<void>
 
 /** Keeps the samples as the script gives them: when they are read, histograms have other hints. */
@@ -60,7 +65,12 @@ class RecordingStorage extends MemoryStorage {
 
 /** @param open makes a new storage and calls `write`. @returns the number of queries, and the differences. */
 export async function runStored(text: string, options: RunnerOptions, open: (write: Write) => Promise<Loaded>) {
-  const promql = { ...allFeatures, delayedNameRemoval: options.delayedNameRemoval, useStartTimestamps: true, typeAndUnitLabels: false }
+  const promql = {
+    ...allFeatures,
+    delayedNameRemoval: options.delayedNameRemoval,
+    useStartTimestamps: true,
+    typeAndUnitLabels: false,
+  }
   const failures: string[] = []
   let queries = 0
   let memory = new RecordingStorage()
@@ -93,7 +103,10 @@ async function outcome(isOrdered: boolean, query) {
   try {
     const { data, warnings, infos } = await query()
     const parsed = JSON.parse(Buffer.concat(data).toString())
-    const numbers = numbersOf({ status: 'success', data: parsed }).set('annotations', [...warnings, ...infos].sort(compareText))
+    const numbers = numbersOf({ status: 'success', data: parsed }).set(
+      'annotations',
+      [...warnings, ...infos].sort(compareText),
+    )
     return isOrdered
       ? numbers.set(
           'order',
@@ -109,12 +122,25 @@ function inMemory({ expr: text, isRange, startMs, endMs, stepMs }: EvalCommand, 
   const { expr } = parseExpr(text, allFeatures)
   if (expr === null) throw Object.assign(new Error(text), { code: 'PROMQL_PARSE' })
   const range = isRange ? { startMs, endMs, stepMs } : { startMs, endMs: startMs, stepMs: 0 }
-  const { value, annotations } = runQuery(plan(expr, { ...options, ...range, features }), memory, new Budget({ samplesMax: Infinity }))
+  const { value, annotations } = runQuery(
+    plan(expr, { ...options, ...range, features }),
+    memory,
+    new Budget({ samplesMax: Infinity }),
+  )
   return { data: [encodeQueryValue(value)], ...annotations.print(text) }
 }
 
 function inStorage({ expr: query, isRange, startMs, endMs, stepMs }: EvalCommand, service: QueryService) {
-  const input = { query, timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', useStartTimestamps: null, cost: null, origin: {} }
+  const input = {
+    query,
+    timeoutMs: null,
+    limit: 0,
+    lookbackMs: null,
+    stats: 'none',
+    useStartTimestamps: null,
+    cost: null,
+    origin: {},
+  }
   if (isRange) return service.range({ ...input, startMs, endMs, stepMs, asColumns: false }, new Cancel())
   return service.instant({ ...input, timeMs: startMs }, new Cancel())
 }

@@ -2,13 +2,27 @@
 
 import fc from 'fast-check'
 import type { Matcher } from '../../../src/model/matcher.ts'
-import type { AggregateOp, AtModifier, BinaryOp, DurationExpr, Expr, VectorMatching, VectorSelector } from '../../../src/promql/ast.ts'
+import type {
+  AggregateOp,
+  AtModifier,
+  BinaryOp,
+  DurationExpr,
+  Expr,
+  VectorMatching,
+  VectorSelector,
+} from '../../../src/promql/ast.ts'
 import { functionSignatures, type FunctionSignature } from '../../../src/promql/functions/signatures.ts'
 
 const span = { from: 0, to: 0 }
-const text = fc.oneof(fc.constantFrom('', 'a', 'b c', '"', "'", '\\', '\n', 'é', '😀', '\x00', '$1', '\udcff'), fc.string({ maxLength: 6 }))
+const text = fc.oneof(
+  fc.constantFrom('', 'a', 'b c', '"', "'", '\\', '\n', 'é', '😀', '\x00', '$1', '\udcff'),
+  fc.string({ maxLength: 6 }),
+)
 const wellFormed = text.filter((value) => value.isWellFormed() && !value.includes('\ufffd'))
-const labelName = fc.oneof(fc.constantFrom('a', 'job', 'le', 'by', 'sum', 'on', '__name__x', 'a.b', 'é', '1a', 'a:b'), wellFormed.filter((value) => value !== '' && value !== '__name__')) // prettier-ignore
+const labelName = fc.oneof(
+  fc.constantFrom('a', 'job', 'le', 'by', 'sum', 'on', '__name__x', 'a.b', 'é', '1a', 'a:b'),
+  wellFormed.filter((value) => value !== '' && value !== '__name__'),
+)
 const metric = fc.constantFrom('foo', 'a:b', 'sum', 'by', 'start', 'step', 'fill', 'offset', 'up', 'anchored')
 
 const matcher = fc.oneof(
@@ -29,7 +43,9 @@ const ms = fc.oneof(
 const durationTerm: fc.Memo<DurationExpr> = fc.memo((depth) => {
   const constant = fc.oneof(
     ms.map((value): DurationExpr => ({ kind: 'constant', span, ms: value, seconds: value / 1000, isDuration: true })),
-    fc.integer({ min: 1, max: 100 }).map((s): DurationExpr => ({ kind: 'constant', span, ms: s * 1000, seconds: s, isDuration: false })),
+    fc
+      .integer({ min: 1, max: 100 })
+      .map((s): DurationExpr => ({ kind: 'constant', span, ms: s * 1000, seconds: s, isDuration: false })),
   )
   const call = fc.constantFrom<DurationExpr>({ kind: 'step', span }, { kind: 'range', span })
   if (depth <= 1) return fc.oneof(constant, call)
@@ -39,7 +55,9 @@ const durationTerm: fc.Memo<DurationExpr> = fc.memo((depth) => {
   return fc.oneof(
     constant,
     call,
-    fc.tuple(op, operand, operand).map(([o, left, right]): DurationExpr => ({ kind: 'binary', span, op: o, left, right })),
+    fc
+      .tuple(op, operand, operand)
+      .map(([o, left, right]): DurationExpr => ({ kind: 'binary', span, op: o, left, right })),
     fc.tuple(inner, inner).map(([left, right]): DurationExpr => ({ kind: 'minOf', span, left, right })),
     fc.tuple(inner, inner).map(([left, right]): DurationExpr => ({ kind: 'maxOf', span, left, right })),
     inner.map((value): DurationExpr => (value.kind === 'paren' ? value : { kind: 'paren', span, inner: value })),
@@ -55,11 +73,19 @@ function asOperand(term: DurationExpr): DurationExpr {
 const duration = fc.oneof(
   {
     weight: 3,
-    arbitrary: ms.map((value): DurationExpr => ({ kind: 'constant', span, ms: value, seconds: value / 1000, isDuration: true })),
+    arbitrary: ms.map((value): DurationExpr => ({
+      kind: 'constant',
+      span,
+      ms: value,
+      seconds: value / 1000,
+      isDuration: true,
+    })),
   },
   {
     weight: 1,
-    arbitrary: durationTerm(3).map((term) => (term.kind === 'constant' ? { ...term, seconds: term.ms / 1000, isDuration: true } : term)),
+    arbitrary: durationTerm(3).map((term) =>
+      term.kind === 'constant' ? { ...term, seconds: term.ms / 1000, isDuration: true } : term,
+    ),
   },
 )
 /** Offsets: signs on constants, parentheses around sums. */
@@ -113,8 +139,8 @@ const functionsTo = (type: string): FunctionSignature[] =>
   [...functionSignatures.values()].filter(({ returnType, name }) => returnType === type && name !== 'info')
 
 /**
- * Operands are put in parentheses, so that precedence is not what is tested here; also those that end in `offset (…)`, because an operator
- * behind that would belong to the offset.
+ * Operands are put in parentheses, so that precedence is not what is tested here; also those that end in `offset (…)`,
+ * because an operator behind that would belong to the offset.
  */
 function operandOf(expr: Expr): Expr {
   const timed = expr.kind === 'matrix' ? expr.selector : expr
@@ -125,7 +151,9 @@ function operandOf(expr: Expr): Expr {
 
 function callOf(signature: FunctionSignature, depth: number): fc.Arbitrary<Expr> {
   const types = signature.variadic === 0 ? signature.argTypes : signature.argTypes.slice(0, -1)
-  return fc.tuple(...types.map((type) => exprOf(type, depth - 1))).map((args): Expr => ({ kind: 'call', span, func: signature.name, args }))
+  return fc
+    .tuple(...types.map((type) => exprOf(type, depth - 1)))
+    .map((args): Expr => ({ kind: 'call', span, func: signature.name, args }))
 }
 
 const fill = fc.constantFrom(null, null, 0, -1.5, Infinity)
@@ -146,7 +174,14 @@ const matching: fc.Arbitrary<VectorMatching> = fc
     fillLeft,
     fillRight,
   }))
-const noMatching: VectorMatching = { cardinality: 'many-to-many', labels: [], on: false, include: [], fillLeft: null, fillRight: null }
+const noMatching: VectorMatching = {
+  cardinality: 'many-to-many',
+  labels: [],
+  on: false,
+  include: [],
+  fillLeft: null,
+  fillRight: null,
+}
 
 function vector(depth: number): fc.Arbitrary<Expr> {
   if (depth <= 1) return selector
@@ -158,12 +193,52 @@ function vector(depth: number): fc.Arbitrary<Expr> {
     selector,
     inner.map((expr): Expr => ({ kind: 'paren', span, expr })),
     operand.map((expr): Expr => ({ kind: 'unary', span, op: '-', expr })),
-    fc.tuple(fc.constantFrom(...aggregates), inner, grouping).map(([op, expr, [labels, without]]): Expr => ({ kind: 'aggregate', span, op, param: null, expr, grouping: labels, without })), // prettier-ignore
-    fc.tuple(fc.constantFrom(...scalarAggregates), scalarOperand, inner, grouping).map(([op, param, expr, [labels, without]]): Expr => ({ kind: 'aggregate', span, op, param, expr, grouping: labels, without })), // prettier-ignore
+    fc.tuple(fc.constantFrom(...aggregates), inner, grouping).map(([op, expr, [labels, without]]): Expr => ({
+      kind: 'aggregate',
+      span,
+      op,
+      param: null,
+      expr,
+      grouping: labels,
+      without,
+    })),
+    fc
+      .tuple(fc.constantFrom(...scalarAggregates), scalarOperand, inner, grouping)
+      .map(([op, param, expr, [labels, without]]): Expr => ({
+        kind: 'aggregate',
+        span,
+        op,
+        param,
+        expr,
+        grouping: labels,
+        without,
+      })),
     fc.tuple(fc.constantFrom(...functionsTo('vector'))).chain(([signature]) => callOf(signature, depth)),
-    fc.tuple(fc.constantFrom(...arithmetic, ...comparisons), operand, operand, matching).map(([op, left, right, m]): Expr => ({ kind: 'binary', span, op, left, right, returnBool: false, matching: m })), // prettier-ignore
-    fc.tuple(fc.constantFrom(...comparisons), operand, scalarOperand, fc.boolean()).map(([op, left, right, returnBool]): Expr => ({ kind: 'binary', span, op, left, right, returnBool, matching: null })), // prettier-ignore
-    fc.tuple(fc.constantFrom('and' as const, 'or' as const, 'unless' as const), operand, operand, matching).map(([op, left, right, m]): Expr => ({ kind: 'binary', span, op, left, right, returnBool: false, matching: { ...noMatching, labels: m.labels, on: m.on } })), // prettier-ignore
+    fc
+      .tuple(fc.constantFrom(...arithmetic, ...comparisons), operand, operand, matching)
+      .map(([op, left, right, m]): Expr => ({ kind: 'binary', span, op, left, right, returnBool: false, matching: m })),
+    fc
+      .tuple(fc.constantFrom(...comparisons), operand, scalarOperand, fc.boolean())
+      .map(([op, left, right, returnBool]): Expr => ({
+        kind: 'binary',
+        span,
+        op,
+        left,
+        right,
+        returnBool,
+        matching: null,
+      })),
+    fc
+      .tuple(fc.constantFrom('and' as const, 'or' as const, 'unless' as const), operand, operand, matching)
+      .map(([op, left, right, m]): Expr => ({
+        kind: 'binary',
+        span,
+        op,
+        left,
+        right,
+        returnBool: false,
+        matching: { ...noMatching, labels: m.labels, on: m.on },
+      })),
   )
 }
 
@@ -173,8 +248,12 @@ function scalar(depth: number): fc.Arbitrary<Expr> {
   return fc.oneof(
     number,
     fc.tuple(fc.constantFrom(...functionsTo('scalar'))).chain(([signature]) => callOf(signature, depth)),
-    fc.tuple(fc.constantFrom(...arithmetic), operand, operand).map(([op, left, right]): Expr => ({ kind: 'binary', span, op, left, right, returnBool: false, matching: null })), // prettier-ignore
-    fc.tuple(fc.constantFrom(...comparisons), operand, operand).map(([op, left, right]): Expr => ({ kind: 'binary', span, op, left, right, returnBool: true, matching: null })), // prettier-ignore
+    fc
+      .tuple(fc.constantFrom(...arithmetic), operand, operand)
+      .map(([op, left, right]): Expr => ({ kind: 'binary', span, op, left, right, returnBool: false, matching: null })),
+    fc
+      .tuple(fc.constantFrom(...comparisons), operand, operand)
+      .map(([op, left, right]): Expr => ({ kind: 'binary', span, op, left, right, returnBool: true, matching: null })),
   )
 }
 
@@ -183,7 +262,15 @@ function matrix(depth: number): fc.Arbitrary<Expr> {
   if (depth <= 1) return range
   const subquery = fc
     .tuple(vector(depth - 1), duration, fc.oneof(fc.constant(null), duration), offset, at)
-    .map(([expr, r, step, offsetValue, atValue]): Expr => ({ kind: 'subquery', span, expr: operandOf(expr), range: r, step, offset: offsetValue, at: atValue })) // prettier-ignore
+    .map(([expr, r, step, offsetValue, atValue]): Expr => ({
+      kind: 'subquery',
+      span,
+      expr: operandOf(expr),
+      range: r,
+      step,
+      offset: offsetValue,
+      at: atValue,
+    }))
   return fc.oneof(range, subquery)
 }
 
@@ -208,7 +295,8 @@ export function withoutSpans(expr: Expr): unknown {
   return JSON.parse(
     JSON.stringify(expr, (key, value: unknown) => {
       if (key === 'span') return undefined
-      if (key === 'matchers') return (value as Matcher[]).map(({ name, kind, value: text }) => [name, kind, text].join('\x01')).sort()
+      if (key === 'matchers')
+        return (value as Matcher[]).map(({ name, kind, value: text }) => [name, kind, text].join('\x01')).sort()
       return typeof value === 'number' && !Number.isFinite(value) ? String(value) : value
     }),
   ) as unknown

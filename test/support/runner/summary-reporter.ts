@@ -7,18 +7,24 @@ const noteOf = (test: TestCase): string => test.result().note ?? ''
 function reasonOf(test: TestCase): string {
   const text = `${test.fullName} ${noteOf(test)}`
   if (/not installed/.test(text)) return 'need a program that is not installed'
-  if (/CONFORMANCE|conformance/.test(`${text} ${test.module.relativeModuleId}`)) return "need upstream's data or a service"
+  if (/CONFORMANCE|conformance/.test(`${text} ${test.module.relativeModuleId}`))
+    return "need upstream's data or a service"
   return 'are long variants, or need another setting'
 }
 
 function printSkipped(skipped: readonly TestCase[]): void {
   if (process.env['SKIPPED'] === '1')
-    for (const test of skipped) console.log(`skipped  ${test.module.relativeModuleId} > ${test.fullName} ${noteOf(test)}`)
+    for (const test of skipped)
+      console.log(`skipped  ${test.module.relativeModuleId} > ${test.fullName} ${noteOf(test)}`)
   for (const [reason, tests] of Map.groupBy(skipped, reasonOf)) {
     const programs = new Set(
-      tests.flatMap((test) => /skipped: ([^:()]+) not installed/.exec(test.fullName + noteOf(test))?.[1].split(', ') ?? []),
+      tests.flatMap(
+        (test) => /skipped: ([^:()]+) not installed/.exec(test.fullName + noteOf(test))?.[1].split(', ') ?? [],
+      ),
     )
-    console.log(`skipped  ${tests.length} that ${reason}${programs.size > 0 ? `: ${[...programs].join(', ')}` : ''} (SKIPPED=1 lists them)`)
+    console.log(
+      `skipped  ${tests.length} that ${reason}${programs.size > 0 ? `: ${[...programs].join(', ')}` : ''} (SKIPPED=1 lists them)`,
+    )
   }
 }
 
@@ -26,12 +32,21 @@ function printSkipped(skipped: readonly TestCase[]): void {
 export default class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly unknown[]): void {
     const tests = modules.flatMap((module) => [...module.children.allTests()])
-    const { passed = [], failed = [], skipped = [], pending = [] } = Object.groupBy(tests, (test) => test.result().state)
+    const {
+      passed = [],
+      failed = [],
+      skipped = [],
+      pending = [],
+    } = Object.groupBy(tests, (test) => test.result().state)
     // A failed `beforeAll` or `afterAll` is an error of its file or suite, whose tests count as skipped or passed
-    const broken = modules.flatMap((module) => [module, ...module.children.allSuites()]).filter((suite) => suite.errors().length > 0)
+    const broken = modules
+      .flatMap((module) => [module, ...module.children.allSuites()])
+      .filter((suite) => suite.errors().length > 0)
     printSkipped(skipped)
     if (process.argv.includes('--project=quick')) {
-      const others = [...filesByTier()].filter(([tier]) => tier !== 'quick').map(([tier, files]) => `test:${tier} (${files.length})`)
+      const others = [...filesByTier()]
+        .filter(([tier]) => tier !== 'quick')
+        .map(([tier, files]) => `test:${tier} (${files.length})`)
       console.log(`not run  the files of ${others.join(', ')}`)
     }
     console.log(

@@ -1,4 +1,5 @@
-// Takes the pictures of the README and the manual: `npm run pictures`. It runs site.ts until there are enough samples for the graphs.
+// Takes the pictures of the README and the manual: `npm run pictures`. It runs site.ts until there are enough samples
+// for the graphs.
 //
 //   MINUTES  how long the exporters are scraped first (60)          SITE  the URL of a site.ts that has run that long already
 import { join } from 'node:path'
@@ -35,7 +36,12 @@ async function damagedHive(): Promise<string> {
   }
   await until('the hive has settled', async () => (await nodes[0].api('cluster')).settled || null, 300_000, 500)
   await nodes[2].stop('SIGKILL')
-  await until('the node is missed', async () => (await data(nodes[0].url, 'promhive/alert_counts')).nodesSilent || null, 60_000, 500)
+  await until(
+    'the node is missed',
+    async () => (await data(nodes[0].url, 'promhive/alert_counts')).nodesSilent || null,
+    60_000,
+    500,
+  )
   return nodes[0].url
 }
 
@@ -44,7 +50,12 @@ const data = async (server: string, path: string) => (await (await fetch(`${serv
 const url = SITE ?? (await scrapedSite())
 const browser = ends.adopt(await startBrowser('--font-render-hinting=none'), (one) => one.close())
 
-async function take(name: string, address: string, colorScheme: 'light' | 'dark', prepare = async (_page) => {}): Promise<void> {
+async function take(
+  name: string,
+  address: string,
+  colorScheme: 'light' | 'dark',
+  prepare = async (_page) => {},
+): Promise<void> {
   const page = await browser.newPage({ viewport: { width: 1440, height: 900 }, colorScheme })
   await page.goto(new URL(address, url).href, { waitUntil: 'networkidle' })
   await prepare(page)
@@ -64,6 +75,8 @@ const query = new URLSearchParams({
 await take('overview', `overview?${range}`, 'light')
 await take('dashboard', `dashboard?uid=promhive-machine&${range}`, 'dark')
 await take('incident', `incident?id=${incident.id}`, 'light')
-await take('query', `query?${query.toString()}`, 'dark', (page) => page.getByRole('button', { name: 'Time range' }).click())
+await take('query', `query?${query.toString()}`, 'dark', (page) =>
+  page.getByRole('button', { name: 'Time range' }).click(),
+)
 await take('explore', `explore?job=shop&${range}`, 'light')
 await take('hive', `${await damagedHive()}/cluster`, 'light')

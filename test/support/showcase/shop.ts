@@ -1,4 +1,5 @@
-// A small web shop with customers, instrumented with promhive/client. It does real work, so its metrics are measured and not made up.
+// A small web shop with customers, instrumented with promhive/client. It does real work, so its metrics are measured
+// and not made up.
 import { pbkdf2 } from 'node:crypto'
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -14,12 +15,17 @@ export class Shop {
 
   constructor(port: number) {
     const registry = new Registry()
-    const requests = registry.counter({ name: 'http_requests', help: 'Requests served, by route and status.', labels: ['route', 'code'] })
+    const requests = registry.counter({
+      name: 'http_requests',
+      help: 'Requests served, by route and status.',
+      labels: ['route', 'code'],
+    })
     const duration = registry.histogram({ name: 'http_request_duration_seconds', help: 'Time to serve a request.' })
     const inFlight = registry.gauge({ name: 'http_requests_in_flight', help: 'Requests that are being served.' })
     const orders = registry.counter({ name: 'shop_orders', help: 'Orders that were paid.' })
     const respond = async (url: string, response: ServerResponse) => {
-      if (url === '/metrics') return response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(await registry.text())
+      if (url === '/metrics')
+        return response.setHeader('Content-Type', 'text/plain; version=0.0.4').end(await registry.text())
       inFlight.inc()
       const stop = duration.startTimer()
       const code = await this.#serve(url)
@@ -46,7 +52,9 @@ export class Shop {
   }
 }
 
-/** Sends requests to the shops until `signal` is aborted. The number of customers drifts between one and six a second. */
+/**
+ * Sends requests to the shops until `signal` is aborted. The number of customers drifts between one and six a second.
+ */
 export async function visit(urls: readonly string[], signal: AbortSignal): Promise<void> {
   const anyOf = (list: readonly string[]): string => list[Math.floor(Math.random() * list.length)]!
   let perSecond = 3

@@ -1,5 +1,5 @@
-// A small installation with real exporters, set up by `promhive init` and `promhive add` as the manual says. Everything is on loopback.
-// Its directory can be used again, so that the samples of several runs add up.
+// A small installation with real exporters, set up by `promhive init` and `promhive add` as the manual says. Everything
+// is on loopback. Its directory can be used again, so that the samples of several runs add up.
 //
 //   node test/support/showcase/site.ts DIRECTORY [PORT]     runs it until it is interrupted
 import { execFile } from 'node:child_process'
@@ -36,24 +36,46 @@ const shopRules = `groups:
           summary: 'A tenth of the requests to {{ $labels.instance }} take over {{ $value | humanizeDuration }}'
 `
 
-/** Offsets from the server's port. They are fixed, because a directory that is used again has the addresses in its files. */
-const offsets = { alertmanager: 1, webhook: 2, blackbox: 3, 'web-1': 4, 'web-2': 5, 'db-1': 6, 'shop-1': 7, 'shop-2': 8, backup: 9 }
+/**
+ * Offsets from the server's port. They are fixed, because a directory that is used again has the addresses in its
+ * files.
+ */
+const offsets = {
+  alertmanager: 1,
+  webhook: 2,
+  blackbox: 3,
+  'web-1': 4,
+  'web-2': 5,
+  'db-1': 6,
+  'shop-1': 7,
+  'shop-2': 8,
+  backup: 9,
+}
 
 export async function startSite(directory: string, port: number) {
   const at = (name: keyof typeof offsets): string => `127.0.0.1:${port + offsets[name]}`
   const url = `http://127.0.0.1:${port}`
   const machines = ['web-1', 'web-2', 'db-1'] as const
-  const processes = machines.map((name) => new Process('prometheus-node-exporter', [`--web.listen-address=${at(name)}`]))
+  const processes = machines.map(
+    (name) => new Process('prometheus-node-exporter', [`--web.listen-address=${at(name)}`]),
+  )
   const shops = [new Shop(port + offsets['shop-1']), new Shop(port + offsets['shop-2'])]
   const webhook = createServer((request, response) => request.resume().on('end', () => response.end()))
   webhook.listen(port + offsets.webhook, '127.0.0.1')
   for (const name of machines) await until(`${name} responds`, () => fetch(`http://${at(name)}/metrics`), 60_000)
 
   const promhive = (...parameters: string[]) => promisify(execFile)(node, [program, ...parameters])
-  const listening = [`--web.listen-address=127.0.0.1:${port}`, `--alertmanager.web.listen-address=${at('alertmanager')}`]
+  const listening = [
+    `--web.listen-address=127.0.0.1:${port}`,
+    `--alertmanager.web.listen-address=${at('alertmanager')}`,
+  ]
   const file = (name: string): string => join(directory, name)
   if (!existsSync(file('prometheus.yml'))) {
-    const answers = [`--webhook=http://${at('webhook')}/`, `--blackbox=${at('blackbox')}`, `--ports=${port + offsets['web-1']}`]
+    const answers = [
+      `--webhook=http://${at('webhook')}/`,
+      `--blackbox=${at('blackbox')}`,
+      `--ports=${port + offsets['web-1']}`,
+    ]
     await promhive('init', directory, '--yes', '--no-test', ...answers, ...listening)
     // The machines are added below, with names
     const config = parse(readFileSync(file('prometheus.yml'), 'utf8'))
@@ -68,7 +90,10 @@ export async function startSite(directory: string, port: number) {
     await add(`http://${at('shop-1')}/`, '--name=shop.example.org')
     await add(`http://${at('shop-2')}/cart`, '--name=pay.example.org')
     writeFileSync(file('rules/shop.yml'), shopRules)
-    const receivers = ['team', 'pager'].map((name) => ({ name, webhook_configs: [{ url: `http://${at('webhook')}/` }] }))
+    const receivers = ['team', 'pager'].map((name) => ({
+      name,
+      webhook_configs: [{ url: `http://${at('webhook')}/` }],
+    }))
     const routes = [{ matchers: ['severity=critical'], receiver: 'pager' }]
     const route = { receiver: 'team', group_by: ['alertname'], group_wait: '10s', group_interval: '1m', routes }
     writeFileSync(file('alertmanager.yml'), stringify({ route, receivers }))

@@ -2,7 +2,10 @@
 import { seededRng } from '../../../src/base/rng.ts'
 import type { SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
 
-/** Copies of a disk after the two worst crashes. Both lose all unsynced bytes; the first loses all unsynced names, the second none. */
+/**
+ * Copies of a disk after the two worst crashes. Both lose all unsynced bytes; the first loses all unsynced names, the
+ * second none.
+ */
 export function afterCrashes(disk: SimulatedDisk): SimulatedDisk[] {
   return [() => 0, (count) => count - 1].map((below) => {
     const copy = disk.copy({ ...seededRng(1), below, chance: () => false })

@@ -1,5 +1,10 @@
 // A storage worker with one shard, whose records, steps of background jobs and crashes a test orders one by one.
-import { cancelSlots, type FromWorker, type ToWorker, type WorkerRecord } from '../../../src/storage/shared/worker-protocol.ts'
+import {
+  cancelSlots,
+  type FromWorker,
+  type ToWorker,
+  type WorkerRecord,
+} from '../../../src/storage/shared/worker-protocol.ts'
 import type { SeriesColumns } from '../../../src/storage/shared/operations.ts'
 import { startWorker } from '../../../actors/storage-shard/worker.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
@@ -36,8 +41,21 @@ export class DrivenWorker {
     const shared = { cancelFlags: new SharedArrayBuffer(cancelSlots * 4), labelStamps: new SharedArrayBuffer(4) }
     const timing = { sliceMs: 0, chunkRangeMs: 1000, snapshotEveryMs: 1e6, snapshotTailUs: 1e9 }
     startWorker(
-      { send: (message) => this.#hear(message as FromWorker), onMessage: (handler) => void (this.send = handler), take: () => undefined },
-      { ...smallWorld, ...shared, ...timing, worker: 0, dataDirectory: '/data', shards: [0], shardsTotal: 1, residentBytesMax: 1 << 20 },
+      {
+        send: (message) => this.#hear(message as FromWorker),
+        onMessage: (handler) => void (this.send = handler),
+        take: () => undefined,
+      },
+      {
+        ...smallWorld,
+        ...shared,
+        ...timing,
+        worker: 0,
+        dataDirectory: '/data',
+        shards: [0],
+        shardsTotal: 1,
+        residentBytesMax: 1 << 20,
+      },
       { disk: this.disk, clock: this.#clock, random: simulatedRandom(1) },
     )
   }
@@ -80,7 +98,9 @@ export class DrivenWorker {
   }
 
   delete(ref: number, startMs: number, endMs: number): void {
-    this.append((builder) => builder.addDeletion({ matchers: [{ name: '__name__', kind: '=', value: `s${ref}` }], startMs, endMs }))
+    this.append((builder) =>
+      builder.addDeletion({ matchers: [{ name: '__name__', kind: '=', value: `s${ref}` }], startMs, endMs }),
+    )
     for (let timeMs = startMs; timeMs <= endMs; timeMs++) this.wanted.delete(`s${ref} ${ref} at ${timeMs}`)
   }
 
@@ -105,13 +125,16 @@ export class DrivenWorker {
   stored(): Set<string> {
     this.request('samples', everything)
     const { body } = this.response as Readonly<{ body: SeriesColumns[] }>
-    const lines = body.flatMap(({ labels, times, values }) => Array.from(times, (timeMs, i) => `${labels[1]} ${values[i]} at ${timeMs}`))
+    const lines = body.flatMap(({ labels, times, values }) =>
+      Array.from(times, (timeMs, i) => `${labels[1]} ${values[i]} at ${timeMs}`),
+    )
     return new Set(lines.filter((line) => !line.includes('NaN')))
   }
 
   #hear(message: FromWorker): void {
     if (message.kind === 'opened') this.#applied = message.applied
     if (message.kind === 'answer' || message.kind === 'failure') this.response = message
-    if (message.kind === 'log' && message.level === 'error') this.errors.push(`${message.message} ${JSON.stringify(message.fields)}`)
+    if (message.kind === 'log' && message.level === 'error')
+      this.errors.push(`${message.message} ${JSON.stringify(message.fields)}`)
   }
 }

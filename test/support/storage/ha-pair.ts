@@ -1,23 +1,38 @@
-// What the two servers of an HA pair send when they scrape one target: each at its own offset, with scrapes that take some time, and with
-// queues that flush at intervals. All series of the target are counters whose value is the time at which it was read.
+// What the two servers of an HA pair send when they scrape one target: each at its own offset, with scrapes that take
+// some time, and with queues that flush at intervals. All series of the target are counters whose value is the time at
+// which it was read.
 import type { Rng } from '../../../src/base/rng.ts'
 
 export type Fault = Readonly<{
   replica: number
-  /** `down`: scrapes nothing. `held`: sends its backlog afterwards. `blind`: cannot reach the target, and sends staleness markers. */
+  /**
+   * `down`: scrapes nothing. `held`: sends its backlog afterwards. `blind`: cannot reach the target, and sends
+   * staleness markers.
+   */
   kind: 'down' | 'held' | 'blind'
   fromMs: number
   toMs: number
 }>
 /** `value` is null for a staleness marker. */
-export type SentSample = Readonly<{ atMs: number; replica: number; series: number; timeMs: number; value: number | null }>
+export type SentSample = Readonly<{
+  atMs: number
+  replica: number
+  series: number
+  timeMs: number
+  value: number | null
+}>
 
 /** The samples of replicas 1 and 2 in [0, endMs), in the order of their arrival. */
-export function pairSamples(rng: Rng, { stepMs, endMs, series, faults = [] as readonly Fault[], flushMs = 5_000 }): SentSample[] {
+export function pairSamples(
+  rng: Rng,
+  { stepMs, endMs, series, faults = [] as readonly Fault[], flushMs = 5_000 },
+): SentSample[] {
   const out: SentSample[] = []
   for (const replica of [1, 2]) {
     const during = (kind: Fault['kind'], timeMs: number) =>
-      faults.find((fault) => fault.replica === replica && fault.kind === kind && fault.fromMs <= timeMs && timeMs < fault.toMs)
+      faults.find(
+        (fault) => fault.replica === replica && fault.kind === kind && fault.fromMs <= timeMs && timeMs < fault.toMs,
+      )
     const queues = Array.from({ length: series }, () => ({ offsetMs: rng.below(flushMs), lastMs: 0 }))
     let hasEnded = true
     for (let timeMs = rng.below(stepMs); timeMs < endMs; timeMs += stepMs) {
@@ -30,7 +45,10 @@ export function pairSamples(rng: Rng, { stepMs, endMs, series, faults = [] as re
       // a backlog is sent twenty times as fast as it has grown
       const readyMs = held === undefined ? readMs : held.toMs + (readMs - held.fromMs) / 20
       queues.forEach((queue, i) => {
-        queue.lastMs = Math.max(queue.lastMs, Math.ceil((readyMs - queue.offsetMs) / flushMs) * flushMs + queue.offsetMs)
+        queue.lastMs = Math.max(
+          queue.lastMs,
+          Math.ceil((readyMs - queue.offsetMs) / flushMs) * flushMs + queue.offsetMs,
+        )
         out.push({ atMs: queue.lastMs, replica, series: i, timeMs, value: isBlind ? null : readMs })
       })
     }

@@ -22,16 +22,25 @@ const staleWorld = { ...crashWorld, staleSeriesCompactionThreshold: 0.2 }
 const roundsOfLife = { inOrder: 26, late: 18 } as const
 const names = ['a', 'bb', 'ccc']
 const isLong = process.env['LONG'] === '1'
-/** Without LONG=1, a life crashes before every 23rd operation. The number is odd, because writes and syncs alternate. */
+/**
+ * Without LONG=1, a life crashes before every 23rd operation. The number is odd, because writes and syncs alternate.
+ */
 const shortStride = 23
 /** Crash points of each test file. */
 export const crashPointsMin = isLong ? 50_000 : 70
 
 /** Appends, with windows that pass, snapshots, deletions and maintenance. Ends early where the machine stops. */
-export async function live(world: StorageWorld, storage: Storage, model: StorageModel, rng: Rng, rounds: number): Promise<void> {
+export async function live(
+  world: StorageWorld,
+  storage: Storage,
+  model: StorageModel,
+  rng: Rng,
+  rounds: number,
+): Promise<void> {
   const handles = openSeries(storage, names)
   for (let round = 0; round < rounds; round++) {
-    if (world.options.scaling !== undefined && rng.chance(0.4)) void resize(world, storage, 1 + rng.below(world.options.workers))
+    if (world.options.scaling !== undefined && rng.chance(0.4))
+      void resize(world, storage, 1 + rng.below(world.options.workers))
     if (!(await model.append(world, storage, handles, world.clock.nowMs()))) return
     if (world.options.outOfOrderTimeWindowMs > 0) {
       for (let n = rng.below(3); n > 0; n--) {
@@ -41,7 +50,8 @@ export async function live(world: StorageWorld, storage: Storage, model: Storage
       }
     }
     if (world.options.staleSeriesCompactionThreshold > 0) await endAndReturn(world, storage, model, handles, rng)
-    if (rng.chance(0.05)) await world.run(storage.workers.requestAll(operations.cleanTombstones, null)).catch(() => null)
+    if (rng.chance(0.05))
+      await world.run(storage.workers.requestAll(operations.cleanTombstones, null)).catch(() => null)
     // in the middle of a compaction, often
     const maintaining = rng.chance(0.3) ? storage.maintain().catch(() => null) : null
     if (rng.chance(0.2)) {
@@ -56,7 +66,8 @@ export async function live(world: StorageWorld, storage: Storage, model: Storage
 }
 
 /**
- * A series ends, or one that has ended is there again; what is older than its end is taken only where the storage has forgotten the end.
+ * A series ends, or one that has ended is there again; what is older than its end is taken only where the storage has
+ * forgotten the end.
  */
 async function endAndReturn(
   world: StorageWorld,
@@ -92,7 +103,12 @@ async function leftParents(world: StorageWorld, storage: Storage): Promise<strin
   return metas.map(({ ulid }) => ulid).filter((ulid) => parents.has(ulid))
 }
 
-export async function verify(world: StorageWorld, storage: Storage, model: StorageModel, context: string): Promise<void> {
+export async function verify(
+  world: StorageWorld,
+  storage: Storage,
+  model: StorageModel,
+  context: string,
+): Promise<void> {
   const found = (await world.run(readAll(storage)))!
   expect(model.differences(found), context).toEqual([])
   expect(world.errors, context).toEqual([])
@@ -150,14 +166,17 @@ const counted = {
 } as const
 export type Workload = Record<keyof typeof workload | keyof typeof counted | 'deletions' | 'crash points', number>
 export const noWorkload = (): Workload =>
-  Object.fromEntries(['crash points', 'deletions', ...Object.keys(workload), ...Object.keys(counted)].map((name) => [name, 0])) as Workload
+  Object.fromEntries(
+    ['crash points', 'deletions', ...Object.keys(workload), ...Object.keys(counted)].map((name) => [name, 0]),
+  ) as Workload
 
 type LifeOptions = Readonly<{ rounds?: number; shards?: number; stride?: number; workers?: number }>
 
 /**
  * One life, and a crash before each of its operations on the disk: their number, and what was going on.
- * Every fifth storage has two shards, whose log is cut when both have their snapshots; a crash of the others costs half as much.
- * With a `stride` of 5, only every fifth operation is a crash point. With `workers`, their number changes at random, up to that.
+ * Every fifth storage has two shards, whose log is cut when both have their snapshots; a crash of the others costs half
+ * as much. With a `stride` of 5, only every fifth operation is a crash point. With `workers`, their number changes at
+ * random, up to that.
  */
 export async function crashEverywhere(
   seed: number,
@@ -183,7 +202,8 @@ export async function crashEverywhere(
     const operation = disk.operations
     if (operation % stride === seed % stride)
       points.push({ disk: disk.copy(luck.fork()), model: model.copy(), nowMs: world.clock.nowMs(), operation })
-    for (const [name, [wanted, paths]] of Object.entries(workload)) if (kind === wanted && paths.test(path)) done[name as keyof Workload]++
+    for (const [name, [wanted, paths]] of Object.entries(workload))
+      if (kind === wanted && paths.test(path)) done[name as keyof Workload]++
   }
   const storage = (await world.open())!
   await live(world, storage, model, seededRng(seed), rounds)
@@ -206,8 +226,8 @@ export async function crashEverywhere(
 }
 
 /**
- * The lives of a test file, a test each, and one over all of them: so many crash points, and nothing of the workload missing.
- * The sum over the files is what a run of the tests promises.
+ * The lives of a test file, a test each, and one over all of them: so many crash points, and nothing of the workload
+ * missing. The sum over the files is what a run of the tests promises.
  */
 export function livesAndCrashes(name: string, seeds: readonly number[], atLeast: Partial<Workload>): void {
   const total = noWorkload()
@@ -219,7 +239,11 @@ export function livesAndCrashes(name: string, seeds: readonly number[], atLeast:
   })
   it(`${name}: crash points and what was going on`, ({ skip }) => {
     if (lives < seeds.length) skip('not all seeds have run')
-    console.log(Object.entries(total).map(([key, count]) => `${count} ${key}`).join(', ')) // prettier-ignore
+    console.log(
+      Object.entries(total)
+        .map(([key, count]) => `${count} ${key}`)
+        .join(', '),
+    )
     const missing = Object.entries(atLeast).filter(([key, least]) => total[key as keyof Workload] < least)
     expect(missing, JSON.stringify(total)).toEqual([])
   })

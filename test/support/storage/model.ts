@@ -66,7 +66,12 @@ export class StorageModel {
   }
 
   /** Appends one sample to each series; true where it was acknowledged. Handles are of this life of the storage. */
-  async append(world: StorageWorld, storage: Storage, handles: ReadonlyMap<string, number>, timeMs: number): Promise<boolean> {
+  async append(
+    world: StorageWorld,
+    storage: Storage,
+    handles: ReadonlyMap<string, number>,
+    timeMs: number,
+  ): Promise<boolean> {
     const names = [...handles.keys()]
     for (const name of names) if (!this.#of(name).has(timeMs)) this.#of(name).set(timeMs, 'sent')
     const batch = {
@@ -87,7 +92,12 @@ export class StorageModel {
   }
 
   /** Appends one sample at a time nothing else has, or nothing; it may be refused as too old. */
-  async appendLate(world: StorageWorld, storage: Storage, [name, handle]: readonly [string, number], timeMs: number): Promise<void> {
+  async appendLate(
+    world: StorageWorld,
+    storage: Storage,
+    [name, handle]: readonly [string, number],
+    timeMs: number,
+  ): Promise<void> {
     if (this.#of(name).has(timeMs)) return
     this.#of(name).set(timeMs, 'sent')
     const batch = {
@@ -112,7 +122,12 @@ export class StorageModel {
   }
 
   /** Ends a series with a staleness marker; its handle is released. */
-  async end(world: StorageWorld, storage: Storage, [name, handle]: readonly [string, number], timeMs: number): Promise<void> {
+  async end(
+    world: StorageWorld,
+    storage: Storage,
+    [name, handle]: readonly [string, number],
+    timeMs: number,
+  ): Promise<void> {
     this.ends.add(`${name}/${timeMs}`)
     const values = new Float64Array(1)
     // by bits: the marker must not pass through a number
@@ -142,28 +157,35 @@ export class StorageModel {
    * Differences between what is and what must be, in words.
    * @param earlier the model when it was begun to read: what came after that need not be there.
    */
-  differences(found: ReadonlyMap<string, ReadonlyMap<number, number>>, sinceMs = -Infinity, earlier: StorageModel = this): string[] {
+  differences(
+    found: ReadonlyMap<string, ReadonlyMap<number, number>>,
+    sinceMs = -Infinity,
+    earlier: StorageModel = this,
+  ): string[] {
     const out: string[] = []
     for (const [name, samples] of found) {
       const sent = this.series.get(name)
       for (const [time, value] of samples) {
         if (Number.isNaN(value) && this.ends.has(`${name}/${time}`)) continue
         const state = sent?.get(time)
-        if (state === undefined) out.push(`${name} at ${time}: ${this.#refusals.has(`${name}/${time}`) ? 'was refused' : 'invented'}`)
+        if (state === undefined)
+          out.push(`${name} at ${time}: ${this.#refusals.has(`${name}/${time}`) ? 'was refused' : 'invented'}`)
         else if (state === 'deleted') out.push(`${name} at ${time}: was deleted`)
         else if (value !== StorageModel.value(name, time)) out.push(`${name} at ${time}: ${value}`)
       }
     }
     for (const [name, sent] of this.series) {
       for (const [time, state] of sent) {
-        if (state === 'kept' && time >= sinceMs && found.get(name)?.has(time) !== true) out.push(`${name} at ${time}: lost`)
+        if (state === 'kept' && time >= sinceMs && found.get(name)?.has(time) !== true)
+          out.push(`${name} at ${time}: lost`)
       }
     }
     for (const { name, times } of this.#unconfirmed) {
       const wasThere = (time: number): boolean => (earlier.series.get(name)?.get(time) ?? 'sent') !== 'sent'
       const open = times.filter((time) => this.series.get(name)!.get(time) === 'maybeDeleted' && wasThere(time))
       const there = open.filter((time) => found.get(name)?.has(time) === true)
-      if (there.length > 0 && there.length < open.length) out.push(`${name}: ${there.length} of ${open.length} survive a deletion`)
+      if (there.length > 0 && there.length < open.length)
+        out.push(`${name}: ${there.length} of ${open.length} survive a deletion`)
     }
     return out
   }

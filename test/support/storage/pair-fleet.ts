@@ -1,5 +1,5 @@
-// What the two servers of an HA pair send of a fleet of pods. Each has its own scrape offsets, and divides its series among queues that
-// flush at different times. Pods come and go, and change their version.
+// What the two servers of an HA pair send of a fleet of pods. Each has its own scrape offsets, and divides its series
+// among queues that flush at different times. Pods come and go, and change their version.
 import type { Rng } from '../../../src/base/rng.ts'
 import { staleNaN } from '../../../src/model/staleness.ts'
 import { compressed, encodeV1, withStaleMarkers } from '../remote-write.ts'
@@ -13,7 +13,10 @@ export type FleetRequest = Readonly<{ atMs: number; replica: number; samples: Fl
 export const steadyPods = ['p0', 'p1']
 const flushMs = 5_000
 
-/** The requests of replicas 1 and 2, in the order of their arrival. `read_ms` and the native histogram `latency` count milliseconds. */
+/**
+ * The requests of replicas 1 and 2, in the order of their arrival. `read_ms` and the native histogram `latency` count
+ * milliseconds.
+ */
 export function fleetRequests(rng: Rng, { stepMs, endMs, queues, faults = [] as readonly Fault[] }): FleetRequest[] {
   const pods = Array.from({ length: 6 }, (_, i) => {
     const fromMs = i < steadyPods.length ? -Infinity : endMs / 3 + rng.below(endMs / 3)
@@ -49,7 +52,8 @@ export function fleetRequests(rng: Rng, { stepMs, endMs, queues, faults = [] as 
         if (during('blind', timeMs)) current = { [`up ${pod}`]: 0 }
         if (timeMs < fromMs || timeMs >= toMs) current = {}
         if (during('down', timeMs)) current = previous = {}
-        for (const series of Object.keys({ ...previous, ...current })) send({ series, timeMs, value: current[series] ?? null }, readMs)
+        for (const series of Object.keys({ ...previous, ...current }))
+          send({ series, timeMs, value: current[series] ?? null }, readMs)
         previous = current
       }
     }
@@ -61,7 +65,13 @@ export function fleetRequests(rng: Rng, { stepMs, endMs, queues, faults = [] as 
 export function fleetBody({ replica, samples }: FleetRequest, startMs: number, more = {}): Uint8Array {
   const all = samples.map(({ series, timeMs, value }) => {
     const [name, instance, version] = series.split(' ')
-    const labels = Object.entries({ __name__: name, __replica__: `r${replica}`, instance, ...(version && { version }), ...more })
+    const labels = Object.entries({
+      __name__: name,
+      __replica__: `r${replica}`,
+      instance,
+      ...(version && { version }),
+      ...more,
+    })
     if (name !== 'latency' || value === null) return { labels, samples: [[value ?? staleNaN, startMs + timeMs]] }
     return { labels, histograms: [{ timeMs: startMs + timeMs, countInt: value, zeroCountInt: value, sum: value }] }
   })
@@ -83,7 +93,9 @@ export function fleetSamples(stored, startMs: number): FleetSample[] {
 
 /** The times in a range at which a pod has no version, or more than one, for longer than a millisecond. */
 export function miscounts(samples: readonly FleetSample[], pod: string, fromMs: number, toMs: number): string[] {
-  const infos = samples.filter(({ series }) => series.startsWith(`pod_info ${pod} `)).sort((a, b) => a.timeMs - b.timeMs)
+  const infos = samples
+    .filter(({ series }) => series.startsWith(`pod_info ${pod} `))
+    .sort((a, b) => a.timeMs - b.timeMs)
   const live = new Set<string>()
   const found = []
   for (const [i, { series, timeMs, value }] of infos.entries()) {

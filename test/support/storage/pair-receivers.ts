@@ -24,13 +24,21 @@ const options = {
 }
 /** Small, so that the journal is compacted often. */
 const segmentBytes = 4 << 10
-export const everything = { matchers: [{ name: '__name__', kind: '!=', value: '' }], startMs: 0, endMs: 2e12, samplesMax: 1e6 }
+export const everything = {
+  matchers: [{ name: '__name__', kind: '!=', value: '' }],
+  startMs: 0,
+  endMs: 2e12,
+  samplesMax: 1e6,
+}
 
 /**
- * Plays requests, and events `{ atMs, restart: 'crash' | 'stop' | 'election' }` or `{ atMs, act }`. By default, requests go to any node and
- * must get 204. The storage is read `settleMs` after the last event.
+ * Plays requests, and events `{ atMs, restart: 'crash' | 'stop' | 'election' }` or `{ atMs, act }`. By default,
+ * requests go to any node and must get 204. The storage is read `settleMs` after the last event.
  */
-export async function stored(events, { nodes = 1, rng = seededRng(1), settleMs = 190_000, ...more } = {}): Promise<FleetSample[]> {
+export async function stored(
+  events,
+  { nodes = 1, rng = seededRng(1), settleMs = 190_000, ...more } = {},
+): Promise<FleetSample[]> {
   const world = new StorageWorld(simulatedDisk(rng.fork()), startMs, options)
   let storage, appender, receivers, elect
   const start = async () => {
@@ -38,12 +46,20 @@ export async function stored(events, { nodes = 1, rng = seededRng(1), settleMs =
     storage = await world.open()
     const { clock } = world
     elect = pairElections(clock, null)
-    const replicas = { labels: ['__replica__'], isSupported: () => true, isElecting: () => true, elect: (claims) => elect(claims), clock }
+    const replicas = {
+      labels: ['__replica__'],
+      isSupported: () => true,
+      isElecting: () => true,
+      elect: (claims) => elect(claims),
+      clock,
+    }
     appender = storage.appender.receiving()
     const shared = { appender, nowMs: () => clock.nowMs(), logger, seed: 1, replicas, ...more }
     receivers = Array.from({ length: nodes }, () => new WriteReceiver({ ...shared, metrics: new MetricsRegistry() }))
     for (const [i, one] of receivers.entries())
-      await world.run(openPairLog(`/node${i}`, { disk: world.disk, clock, logger }, segmentBytes).then((log) => one.resume(log)))
+      await world.run(
+        openPairLog(`/node${i}`, { disk: world.disk, clock, logger }, segmentBytes).then((log) => one.resume(log)),
+      )
   }
   await start()
   for (const event of events.toSorted((a, b) => a.atMs - b.atMs)) {
@@ -57,7 +73,8 @@ export async function stored(events, { nodes = 1, rng = seededRng(1), settleMs =
       expect(await world.run(receiving)).toMatchObject(event.outcome ?? { status: 204, message: '' })
       continue
     }
-    if (event.restart === 'stop') await world.run(Promise.all(receivers.map((one) => one.close())).then(() => storage.close()))
+    if (event.restart === 'stop')
+      await world.run(Promise.all(receivers.map((one) => one.close())).then(() => storage.close()))
     world.crash()
     await start()
   }

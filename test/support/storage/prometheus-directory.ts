@@ -1,5 +1,5 @@
-// The head of a Prometheus on a disk, written by the test writers, with what is known of it: which record has which sample,
-// and where that record ends.
+// The head of a Prometheus on a disk, written by the test writers, with what is known of it: which record has which
+// sample, and where that record ends.
 //
 //   checkpoint.2   samples 60–89, after wal/3: –119, wal/4: –139, wal/5: –159        chunks_head   samples 0–119, three files; late ones in the third
 //   wbl            late samples, in part those of the late chunk                       wal/4         a series more, a deletion, fragments of a long record
@@ -41,8 +41,14 @@ export class PrometheusDirectory {
     this.#startMs = startMs
     this.endMs = startMs + 160 * stepMs
     const snappy = (bytes: Uint8Array): { bytes: Uint8Array; flag: number } => ({ bytes: encodeSnappy(bytes), flag: 8 })
-    const zstd = (bytes: Uint8Array): { bytes: Uint8Array; flag: number } => ({ bytes: new Uint8Array(zstdCompressSync(bytes)), flag: 16 })
-    const fillers: [number, Labels][] = Array.from({ length: 700 }, (_, i) => [100 + i, ['__name__', `filler_${i}`, 'x', 'y'.repeat(40)]])
+    const zstd = (bytes: Uint8Array): { bytes: Uint8Array; flag: number } => ({
+      bytes: new Uint8Array(zstdCompressSync(bytes)),
+      flag: 16,
+    })
+    const fillers: [number, Labels][] = Array.from({ length: 700 }, (_, i) => [
+      100 + i,
+      ['__name__', `filler_${i}`, 'x', 'y'.repeat(40)],
+    ])
     const long: Said = { bytes: seriesRecord(fillers), series: fillers.map(([ref]) => ref) }
     const deleted = { ref: 3, startMs: this.#at(100), endMs: this.#at(110) }
     const checkpoint = 'wal/checkpoint.00000002'
@@ -52,7 +58,13 @@ export class PrometheusDirectory {
     this.#log(`${checkpoint}/00000001`, this.#range(80, 90), snappy)
     this.#log('wal/00000003', this.#range(90, 120), zstd)
     const deletion: Said = { bytes: deletionRecord(deleted.ref, deleted.startMs, deleted.endMs), deleted }
-    this.#log('wal/00000004', [...this.#range(120, 130), long, this.#series('dddd'), deletion, ...this.#range(130, 140, { ...refs })])
+    this.#log('wal/00000004', [
+      ...this.#range(120, 130),
+      long,
+      this.#series('dddd'),
+      deletion,
+      ...this.#range(130, 140, { ...refs }),
+    ])
     // it went, and came back under another number
     const again: Said = { bytes: seriesRecord([[7, ['__name__', 'bb', 'job', 'test']]]), series: [7] }
     this.#log('wal/00000005', [again, ...this.#range(140, 160, { ...refs, bb: 7 })], snappy)
@@ -62,8 +74,16 @@ export class PrometheusDirectory {
       snappy,
     )
     this.#log('wbl/00000001', [this.#late('bb', 0, 10), this.#late('bb', 10, 20)])
-    this.#chunks('chunks_head/000001', ['a', 'bb', 'ccc'].map((name) => this.#chunk(name, 0, 40)), 0) // prettier-ignore
-    this.#chunks('chunks_head/000002', ['a', 'bb', 'ccc'].map((name) => this.#chunk(name, 40, 80)), 0) // prettier-ignore
+    this.#chunks(
+      'chunks_head/000001',
+      ['a', 'bb', 'ccc'].map((name) => this.#chunk(name, 0, 40)),
+      0,
+    )
+    this.#chunks(
+      'chunks_head/000002',
+      ['a', 'bb', 'ccc'].map((name) => this.#chunk(name, 40, 80)),
+      0,
+    )
     const last = ['a', 'bb', 'ccc'].map((name) => this.#chunk(name, 80, 120))
     this.#chunks('chunks_head/000003', [last[0]!, this.#chunk('a', 0, 20, 5_000), ...last.slice(1)], 3_000)
   }
@@ -91,7 +111,11 @@ export class PrometheusDirectory {
     const bytes = this.files.get(path)!.slice()
     const content = Math.max(...this.#parts.filter((part) => part.path === path).map((part) => part.end))
     const at = rng.below(rng.chance(0.8) ? content : bytes.length)
-    if (isCut) return { bytes: bytes.slice(0, at), damage: { path, at, isCut, what: `${path} cut from ${bytes.length} to ${at} bytes` } }
+    if (isCut)
+      return {
+        bytes: bytes.slice(0, at),
+        damage: { path, at, isCut, what: `${path} cut from ${bytes.length} to ${at} bytes` },
+      }
     const bit = 1 << rng.below(8)
     bytes[at]! ^= bit
     return { bytes, damage: { path, at, isCut, what: `${path}: bit ${bit} of byte ${at} of ${bytes.length}` } }
@@ -105,7 +129,10 @@ export class PrometheusDirectory {
     if (!isCut) return false
     if (path.includes('checkpoint')) return at % pageBytes === 0
     const first = path.startsWith('chunks_head') ? 8 : 0
-    const end = Math.max(first, ...this.#parts.filter((part) => part.path === path && part.end <= at).map((part) => part.end))
+    const end = Math.max(
+      first,
+      ...this.#parts.filter((part) => part.path === path && part.end <= at).map((part) => part.end),
+    )
     if (at === end) return true
     // fill of a page, or room for more chunks
     if (at > end)
@@ -120,8 +147,9 @@ export class PrometheusDirectory {
   }
 
   /**
-   * What is wrong in what was found: samples nobody wrote, other values, deleted ones that are back though the record of the deletion can
-   * be read, and lost ones though they stand before the damage: there, the log is read up to it, and chunks and late samples whole.
+   * What is wrong in what was found: samples nobody wrote, other values, deleted ones that are back though the record
+   * of the deletion can be read, and lost ones though they stand before the damage: there, the log is read up to it,
+   * and chunks and late samples whole.
    * @returns also how many samples the damage took.
    */
   differences(found: Found, damage: Damage | null): { wrong: string[]; lost: number } {
@@ -140,7 +168,11 @@ export class PrometheusDirectory {
       }
     }
     for (const sample of must) if (!there.has(sample)) wrong.push(`${sample}: lost`)
-    return { wrong, lost: [...all].filter((sample) => !there.has(sample)).length + [...there].filter((sample) => !all.has(sample)).length }
+    return {
+      wrong,
+      lost:
+        [...all].filter((sample) => !there.has(sample)).length + [...there].filter((sample) => !all.has(sample)).length,
+    }
   }
 
   #known(damage: Damage | null): { must: Set<string>; may: Set<string>; deleted: Set<string> } {
@@ -154,7 +186,8 @@ export class PrometheusDirectory {
     const readable = this.#parts.filter(isReadable)
     const series = new Set(readable.flatMap((part) => part.series))
     type Deletions = readonly NonNullable<Part['deleted']>[]
-    const deletions = (parts: readonly Part[]): Deletions => parts.flatMap((part) => (part.deleted === null ? [] : [part.deleted]))
+    const deletions = (parts: readonly Part[]): Deletions =>
+      parts.flatMap((part) => (part.deleted === null ? [] : [part.deleted]))
     const samples = (parts: readonly Part[]): Part['samples'] => parts.flatMap((part) => part.samples)
     const isDeleted =
       (by: Deletions) =>
@@ -164,9 +197,12 @@ export class PrometheusDirectory {
     // as in Prometheus, the log gives what is behind the last chunk: it repeats what is in chunks
     const ends = new Map<number, number>()
     for (const { path, samples: list } of readable)
-      if (path.startsWith('chunks_head')) for (const { ref, timeMs } of list) ends.set(ref, Math.max(timeMs, ends.get(ref) ?? 0))
+      if (path.startsWith('chunks_head'))
+        for (const { ref, timeMs } of list) ends.set(ref, Math.max(timeMs, ends.get(ref) ?? 0))
     const isBehind = ({ ref, timeMs }: Part['samples'][number]): boolean => timeMs > (ends.get(ref) ?? 0)
-    const given = readable.flatMap((part) => (part.path.startsWith('wal') ? part.samples.filter(isBehind) : part.samples))
+    const given = readable.flatMap((part) =>
+      part.path.startsWith('wal') ? part.samples.filter(isBehind) : part.samples,
+    )
     const known = given.filter(({ ref }) => series.has(ref))
     return {
       // behind a record that is skipped as unknown, the deletion still counts
@@ -193,12 +229,18 @@ export class PrometheusDirectory {
   }
 
   #late(name: string, from: number, to: number): Said {
-    return this.#samples([[name, refs[name]!]], Array.from({ length: to - from }, (_, k) => this.#at(from + k) + 5_000)) // prettier-ignore
+    return this.#samples(
+      [[name, refs[name]!]],
+      Array.from({ length: to - from }, (_, k) => this.#at(from + k) + 5_000),
+    )
   }
 
   #samples(of: readonly (readonly [name: string, ref: number])[], times: readonly number[]): Said {
     const samples = times.flatMap((timeMs) => of.map(([name, ref]) => ({ name, ref, timeMs })))
-    return { bytes: samplesRecord(samples.map(({ name, ref, timeMs }) => [ref, timeMs, StorageModel.value(name, timeMs)])), samples }
+    return {
+      bytes: samplesRecord(samples.map(({ name, ref, timeMs }) => [ref, timeMs, StorageModel.value(name, timeMs)])),
+      samples,
+    }
   }
 
   #chunk(name: string, from: number, to: number, lateMs = 0): FullChunk {
@@ -206,23 +248,41 @@ export class PrometheusDirectory {
     const [chunk] = xorChunks(times.map((timeMs) => [timeMs, StorageModel.value(name, timeMs)]))
     const ref = refs[name]!
     const encoding = chunk!.encoding | (lateMs > 0 ? 0x80 : 0)
-    return { chunk: { ref, ...chunk!, encoding }, said: { bytes: chunk!.bytes, samples: times.map((timeMs) => ({ name, ref, timeMs })) } }
+    return {
+      chunk: { ref, ...chunk!, encoding },
+      said: { bytes: chunk!.bytes, samples: times.map((timeMs) => ({ name, ref, timeMs })) },
+    }
   }
 
   #log(path: string, records: readonly Said[], pack?: Parameters<typeof logSegment>[1]): void {
-    const bytes = logSegment(records.map((record) => record.bytes), pack) // prettier-ignore
+    const bytes = logSegment(
+      records.map((record) => record.bytes),
+      pack,
+    )
     // one that was closed ends with its page
     const isLast = path === 'wal/00000005' || path === 'wbl/00000001'
     const whole = new Uint8Array(isLast ? bytes.length : Math.ceil(bytes.length / pageBytes) * pageBytes)
     whole.set(bytes)
     this.files.set(path, whole)
-    this.#note(path, records, (n) => logSegment(records.slice(0, n).map((record) => record.bytes), pack).length) // prettier-ignore
+    this.#note(
+      path,
+      records,
+      (n) =>
+        logSegment(
+          records.slice(0, n).map((record) => record.bytes),
+          pack,
+        ).length,
+    )
   }
 
   #chunks(path: string, chunks: readonly FullChunk[], zeros: number): void {
     const list = chunks.map(({ chunk }) => chunk)
     this.files.set(path, headChunksFile(list, zeros))
-    this.#note(path, chunks.map(({ said }) => said), (n) => headChunksFile(list.slice(0, n)).length) // prettier-ignore
+    this.#note(
+      path,
+      chunks.map(({ said }) => said),
+      (n) => headChunksFile(list.slice(0, n)).length,
+    )
   }
 
   #note(path: string, said: readonly Said[], endOf: (count: number) => number): void {

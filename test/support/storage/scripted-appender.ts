@@ -10,7 +10,10 @@ export function scriptedAppender(options: Partial<AppenderOptions> = {}) {
   const clock = simulatedClock(1e9, afterPromises)
   /** Every attempt to append a record. */
   const sent = []
-  /** The next responses of the log: outcomes, or promises of them. Without one, or for `undefined`, the log stores the record. */
+  /**
+   * The next responses of the log: outcomes, or promises of them. Without one, or for `undefined`, the log stores the
+   * record.
+   */
   const responses = []
   const ends = []
   const log = {
@@ -19,7 +22,14 @@ export function scriptedAppender(options: Partial<AppenderOptions> = {}) {
       return (await responses.shift()) ?? { kind: 'ok', offset: (ends[shard] = (ends[shard] ?? 0) + 1) }
     },
   }
-  const settings = { shards: 1, publisher: 1, lingerMs: 100, appliedWaitMs: 2_000, outstandingBytesMax: 1 << 30, receivedBytesMax: 0 }
+  const settings = {
+    shards: 1,
+    publisher: 1,
+    lingerMs: 100,
+    appliedWaitMs: 2_000,
+    outstandingBytesMax: 1 << 30,
+    receivedBytesMax: 0,
+  }
   const appender = new LogAppender({ log, clock, ...settings, ...options })
   const open = (name: string) => appender.open(labelsFromObject({ name }))
   const handle = open('first')

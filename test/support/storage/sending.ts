@@ -1,4 +1,5 @@
-// Remote write from a log in memory, which a shard applies, to a receiver that records what it accepts, in virtual time.
+// Remote write from a log in memory, which a shard applies, to a receiver that records what it accepts, in virtual
+// time.
 import { RemoteWrite } from '../../../src/remote-write/manager.ts'
 import { countsLength } from '../../../src/storage/shared/counts.ts'
 import { DecisionJournal } from '../../../src/storage/worker/ingest/decision-journal.ts'
@@ -28,23 +29,50 @@ export function sending(more = {}, { isAgent = false, windowMs = 0 } = {}) {
   const records = []
   const received = new RecordingAppender()
   const accepted = ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request']
-  const receiver = new WriteReceiver({ appender: received, accepted, metrics: new MetricsRegistry(), nowMs: () => clock.nowMs(), logger, seed: 1 }) // prettier-ignore
+  const receiver = new WriteReceiver({
+    appender: received,
+    accepted,
+    metrics: new MetricsRegistry(),
+    nowMs: () => clock.nowMs(),
+    logger,
+    seed: 1,
+  })
   const network = simulatedNetwork(clock, seededRng(1))
   const metrics = new MetricsRegistry()
   const log = {
-    endsAtOpen: [0], bytes: 0, segment: 0, first: () => 1, end: () => records.length, keepFrom: async () => {},
-    async *read(_, from) { yield* records.slice(from - 1) },
-  } // prettier-ignore
+    endsAtOpen: [0],
+    bytes: 0,
+    segment: 0,
+    first: () => 1,
+    end: () => records.length,
+    keepFrom: async () => {},
+    async *read(_, from) {
+      yield* records.slice(from - 1)
+    },
+  }
   const disk = simulatedDisk(seededRng(1))
-  const head = new Head(new ChunkStore(disk, () => '', Infinity), { samplesPerChunk: 120, chunkRangeMs: 7_200_000, forgetsChunks: isAgent })
+  const head = new Head(new ChunkStore(disk, () => '', Infinity), {
+    samplesPerChunk: 120,
+    chunkRangeMs: 7_200_000,
+    forgetsChunks: isAgent,
+  })
   const shard = new Shard(0, head, new ExemplarRing(10), logger)
   shard.decisions = new DecisionJournal(disk, '/shard', logger)
   const remote = new RemoteWrite({
-    log, announced: async () => ({ offset: 0, publishers: [] }), metadata: async () => [{ family: 'm', type: 'gauge' }], clock, logger,
-    dataDirectory: '/data', disk, http: network.http('sender'), metrics, userAgent: 'test', flushDeadlineMs: 1000,
+    log,
+    announced: async () => ({ offset: 0, publishers: [] }),
+    metadata: async () => [{ family: 'm', type: 'gauge' }],
+    clock,
+    logger,
+    dataDirectory: '/data',
+    disk,
+    http: network.http('sender'),
+    metrics,
+    userAgent: 'test',
+    flushDeadlineMs: 1000,
     decisions: async (_, from) => shard.decisions.read(from, shard.applied),
     ...more,
-  }) // prettier-ignore
+  })
   const builder = new WriteBatchBuilder()
   builder.announce(0, labelBytes(['__name__', 'm']))
   const world = {
@@ -74,26 +102,42 @@ export function sending(more = {}, { isAgent = false, windowMs = 0 } = {}) {
       await clock.advance(10_000)
     },
     /** The values that the receiver has accepted for the series whose labels contain `text`. */
-    values: (text = '') => received.samples.filter((line) => line.includes(text)).map((line) => Number(/\} (\S+)/.exec(line)[1])),
+    values: (text = '') =>
+      received.samples.filter((line) => line.includes(text)).map((line) => Number(/\} (\S+)/.exec(line)[1])),
     stop: () => Promise.all([remote.stop(), clock.advance(2_000)]),
   }
   network.serve('receiver', async ({ headers, body }) => {
     if (world.isDown(headers)) return { status: 503 }
     world.requests++
     if (world.refused !== null && Buffer.from(unsnappy(body, 1 << 24)).includes(world.refused)) return { status: 400 }
-    const { status, written } = await receiver.receive(receiver.accept(headers['content-type'], headers['content-encoding']), body)
+    const { status, written } = await receiver.receive(
+      receiver.accept(headers['content-type'], headers['content-encoding']),
+      body,
+    )
     return { status, headers: { 'x-prometheus-remote-write-samples-written': String(written?.samples ?? 0) } }
   })
   return world
 }
 
-/** A store of positions in which the endpoint of `url` has this progress. `notes` collects its progress before each request. */
+/**
+ * A store of positions in which the endpoint of `url` has this progress. `notes` collects its progress before each
+ * request.
+ */
 export function resumed(done, to = done) {
   const rows = (all) => all.map((row) => Float64Array.from(row))
   const notes = []
   return {
-    notes, read: () => new Map([[url, { done: rows(done), sending: rows(to) }]]), note: (_key, positions) => void notes.push(positions),
-    write: async (all) => all, forget() {}, bases: () => [], readBase: (_shard, offset) => ({ offset, publishers: [] }),
-    writeBase: async () => {}, baseTakenMs: () => 0, removeBase() {}, clear() {}, close() {},
-  } // prettier-ignore
+    notes,
+    read: () => new Map([[url, { done: rows(done), sending: rows(to) }]]),
+    note: (_key, positions) => void notes.push(positions),
+    write: async (all) => all,
+    forget() {},
+    bases: () => [],
+    readBase: (_shard, offset) => ({ offset, publishers: [] }),
+    writeBase: async () => {},
+    baseTakenMs: () => 0,
+    removeBase() {},
+    clear() {},
+    close() {},
+  }
 }

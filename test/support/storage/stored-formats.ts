@@ -21,7 +21,12 @@ import { encodeLabels } from '../../../src/model/label-bytes.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { openLayout, writeLayout } from '../../../src/data-directory/layout.ts'
-import { layoutVersion, neededVersion, placesVersion, takeoverVersion } from '../../../src/data-directory/newer-formats.ts'
+import {
+  layoutVersion,
+  neededVersion,
+  placesVersion,
+  takeoverVersion,
+} from '../../../src/data-directory/newer-formats.ts'
 import { encodeMeta, newCompaction, noStats } from '../../../src/tsdb/block/meta.ts'
 import { blockUlid } from '../../../src/tsdb/block/ulid.ts'
 import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
@@ -35,7 +40,10 @@ import { storedRecords } from './stored-records.ts'
 const startMs = 1_700_000_000_000
 const digest = (bytes) => createHash('sha256').update(bytes).digest('hex').slice(0, 16)
 
-/** A record with every part: series, floats, start times, a late sample, a histogram, an exemplar, a deletion and a released ref. */
+/**
+ * A record with every part: series, floats, start times, a late sample, a histogram, an exemplar, a deletion and a
+ * released ref.
+ */
 function writeBatch() {
   const builder = new WriteBatchBuilder()
   for (let ref = 0; ref < 3; ref++) {
@@ -43,11 +51,17 @@ function writeBatch() {
     encodeLabels(['__name__', 'm', 'i', `${ref}`], labels)
     builder.announce(ref, labels.written(), startMs * 1000 + ref)
   }
-  for (let step = 0; step < 30; step++) for (const ref of [0, 1]) builder.add(ref, startMs + step * 15_000, ref + step / 3)
+  for (let step = 0; step < 30; step++)
+    for (const ref of [0, 1]) builder.add(ref, startMs + step * 15_000, ref + step / 3)
   builder.startedAt(startMs - 1)
   builder.add(0, startMs + 1, 7)
   const buckets = { count: 3, sum: 4.5, positiveSpans: [{ offset: 1, length: 2 }], positiveBuckets: [1, 2] }
-  builder.addHistogram({ ref: 2, timeMs: startMs, startTimeMs: 0, histogram: { ...staleHistogram, isFloat: true, ...buckets } })
+  builder.addHistogram({
+    ref: 2,
+    timeMs: startMs,
+    startTimeMs: 0,
+    histogram: { ...staleHistogram, isFloat: true, ...buckets },
+  })
   builder.addExemplar({ ref: 0, labels: ['trace_id', 'a'], value: 1.5, timeMs: startMs, hasTime: true })
   builder.addDeletion({ matchers: [{ name: 'i', kind: '=', value: '1' }], startMs, endMs: startMs + 15_000 })
   builder.release(1)
@@ -64,7 +78,12 @@ async function writeFiles(disk, record) {
   await log.close()
 
   const chunks = new ChunkStore(disk, (shard) => `${shardDirectory('/data', shard)}/chunks`, 1 << 20)
-  const shard = new Shard(0, new Head(chunks, { samplesPerChunk: 10, chunkRangeMs: 7_200_000 }), new ExemplarRing(4), logger)
+  const shard = new Shard(
+    0,
+    new Head(chunks, { samplesPerChunk: 10, chunkRangeMs: 7_200_000 }),
+    new ExemplarRing(4),
+    logger,
+  )
   shard.apply(1, 1, 1, record, new Float64Array(countsLength), [])
   // Not compressed, because the output of Zstandard may differ between versions of Node
   finishSteps(writeSnapshot(disk, '/data', { ...shard.state(), packs: false }))
@@ -73,7 +92,15 @@ async function writeFiles(disk, record) {
   manifests.open(0)
   manifests.addLoss(0, { id: 'a', startMs, endMs: startMs, cause: 'b' })
   const clock = simulatedClock(startMs)
-  new BlockDeletions({ disk, clock, dataDirectory: '/data', log: logger, blocks, manifests, hasCutsAhead: () => false }).apply(0, 1, [], 0)
+  new BlockDeletions({
+    disk,
+    clock,
+    dataDirectory: '/data',
+    log: logger,
+    blocks,
+    manifests,
+    hasCutsAhead: () => false,
+  }).apply(0, 1, [], 0)
 
   const places = new PositionsFile(disk, '/data', logger)
   await places.write(endpoints)
@@ -91,11 +118,20 @@ export async function storedFormats() {
   const disk = simulatedDisk(seededRng(1))
   const record = writeBatch()
   await writeFiles(disk, record)
-  const filesBelow = (path) => (disk.stat(path).isDirectory ? disk.list(path).flatMap((name) => filesBelow(`${path}/${name}`)) : [path])
+  const filesBelow = (path) =>
+    disk.stat(path).isDirectory ? disk.list(path).flatMap((name) => filesBelow(`${path}/${name}`)) : [path]
   // layout.json names the needed release, which is no part of its format
-  const contentOf = (path) => (path.endsWith('layout.json') ? utf8Text(disk.read(path)).replace(neededVersion, '') : disk.read(path))
+  const contentOf = (path) =>
+    path.endsWith('layout.json') ? utf8Text(disk.read(path)).replace(neededVersion, '') : disk.read(path)
   const ulid = blockUlid(0, 0, 7_200_000, 'head', 0)
-  const meta = { ulid, minTime: 0, maxTime: 7_200_000, stats: noStats, compaction: newCompaction(ulid), shard: { shard: 0, generation: 1 } }
+  const meta = {
+    ulid,
+    minTime: 0,
+    maxTime: 7_200_000,
+    stats: noStats,
+    compaction: newCompaction(ulid),
+    shard: { shard: 0, generation: 1 },
+  }
   return {
     numbers: {
       layout: layoutVersion,
@@ -111,7 +147,9 @@ export async function storedFormats() {
       'remote write positions on NATS': digest(encodeSent({ owner: 1, endpoints })),
       'meta.json': digest(encodeMeta(meta)),
       ...Object.fromEntries(Object.entries(await storedRecords()).map(([name, bytes]) => [name, digest(bytes)])),
-      ...Object.fromEntries(filesBelow('/data/promhive').map((path) => [path.slice('/data/'.length), digest(contentOf(path))])),
+      ...Object.fromEntries(
+        filesBelow('/data/promhive').map((path) => [path.slice('/data/'.length), digest(contentOf(path))]),
+      ),
     },
   }
 }

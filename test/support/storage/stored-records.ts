@@ -9,7 +9,13 @@ const labels = ['alertname', 'Down']
 const annotations = ['summary', 'größer']
 
 function ruleRecords() {
-  const times = { activeAtMs: atMs, beganAtMs: atMs - 1, seenAtMs: atMs + 2, firedAtMs: atMs + 1, lastSentAtMs: atMs + 2 }
+  const times = {
+    activeAtMs: atMs,
+    beganAtMs: atMs - 1,
+    seenAtMs: atMs + 2,
+    firedAtMs: atMs + 1,
+    lastSentAtMs: atMs + 2,
+  }
   const alert = {
     state: 'firing',
     labels,
@@ -20,16 +26,37 @@ function ruleRecords() {
     validUntilMs: null,
     keepFiringSinceMs: null,
   }
-  const body = packRecord({ slotMs: atMs, refreshMs: 60_000, lackedMs: 0, alerts: [alert], series: Float64Array.of(1, 2) })
+  const body = packRecord({
+    slotMs: atMs,
+    refreshMs: 60_000,
+    lackedMs: 0,
+    alerts: [alert],
+    series: Float64Array.of(1, 2),
+  })
   return [
     encodeEntry({ kind: 'record', identity: 'a', place: 'b', exprHash: 1, id: 2, version: 3, body }),
-    encodeEntry({ kind: 'uptime', periods: [[atMs, atMs + 9]], repeated: [[atMs, atMs + 1]], receivedMs: atMs, isWorking: true }),
+    encodeEntry({
+      kind: 'uptime',
+      periods: [[atMs, atMs + 9]],
+      repeated: [[atMs, atMs + 1]],
+      receivedMs: atMs,
+      isWorking: true,
+    }),
   ]
 }
 
 function incidents() {
   const silence = { silenceId: 's', name: 'ann', note: 'on it', untilMs: atMs + 9, updatedMs: atMs, named: labels }
-  const sent = { receiver: 'team', integration: 'slack[0]', status: 'firing', outcome: 'sent', reason: 'r', error: '', alerts: 1, group: 2 }
+  const sent = {
+    receiver: 'team',
+    integration: 'slack[0]',
+    status: 'firing',
+    outcome: 'sent',
+    reason: 'r',
+    error: '',
+    alerts: 1,
+    group: 2,
+  }
   const events = [
     { kind: 'notified', ...sent },
     { kind: 'silenced', ...silence },
@@ -44,12 +71,20 @@ function incidents() {
     tenant: 'shop',
     firedMs: atMs + 1,
     status: { version: 3, ruleKey: 'k', end: { reason: 'resolved', atMs: atMs + 9 } },
-    details: { rank: 2, annotations, generatorUrl: 'u', rule: { expr: 'up == 0', forMs: 1, group: 'g', file: 'f', value: '0' } },
+    details: {
+      rank: 2,
+      annotations,
+      generatorUrl: 'u',
+      rule: { expr: 'up == 0', forMs: 1, group: 'g', file: 'f', value: '0' },
+    },
     addedLabels: ['cluster', 'eu'],
     events: events.map((event, i) => ({ atMs: atMs + i, ...event })),
     isShortened: false,
   }
-  return [encodeFrame({ kind: 'incident', record }), encodeFrame({ kind: 'bounds', beganMs: atMs, floors: [['g', atMs]] })]
+  return [
+    encodeFrame({ kind: 'incident', record }),
+    encodeFrame({ kind: 'bounds', beganMs: atMs, floors: [['g', atMs]] }),
+  ]
 }
 
 /** Its key and its content. */

@@ -55,7 +55,8 @@ export const segmentPath = (number: number): string => `/wal/0000000${number}.lo
 /** Eight bytes, so the record takes 72 in its file. */
 export const bodyOf = (sequence: number): Buffer => Buffer.from(`body ${sequence}`.padEnd(8))
 
-export const append = (log: EmbeddedLog, sequence: number, shard = 0) => log.append(shard, bodyOf(sequence), { publisher: 1, sequence })
+export const append = (log: EmbeddedLog, sequence: number, shard = 0) =>
+  log.append(shard, bodyOf(sequence), { publisher: 1, sequence })
 
 /** Appends the records 1 to `count`, each in a commit of its own. */
 export async function filledLog(count: number, options: Partial<EmbeddedLogOptions> = {}) {

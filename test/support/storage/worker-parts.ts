@@ -1,4 +1,5 @@
-// The parts of a storage worker that load shards, apply records and deletions, and write snapshots, without the worker's state machines.
+// The parts of a storage worker that load shards, apply records and deletions, and write snapshots, without the
+// worker's state machines.
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { ByteWriter } from '../../../src/base/bytes.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -35,7 +36,13 @@ export function startParts(disk = simulatedDisk(seededRng(1)), given = {}) {
   const log = { ...silentLogger, warn: note, error: note }
   const dataDirectory = '/data'
   const setup = { dataDirectory, shards: ids, shardsTotal }
-  const chunks = new ChunkStore(disk, (id) => `${shardDirectory(dataDirectory, id)}/chunks`, residentBytes, undefined, 128)
+  const chunks = new ChunkStore(
+    disk,
+    (id) => `${shardDirectory(dataDirectory, id)}/chunks`,
+    residentBytes,
+    undefined,
+    128,
+  )
   const head = new Head(chunks, { samplesPerChunk: 4, chunkRangeMs: windowMs })
   const exemplars = new ExemplarRing(exemplarsMax)
   const shards = new Map()
@@ -43,8 +50,26 @@ export function startParts(disk = simulatedDisk(seededRng(1)), given = {}) {
   const manifests = new Manifests({ disk, setup, log, onLosses: () => {} })
   const schedule = new SnapshotSchedule(clock, { tailUs: 1_000, quietMs: 1_000 }, (id) => requested.push(id))
   const blocks = { of: () => [], foreign: () => [], hide: () => {} }
-  const deletions = new BlockDeletions({ clock, log, blocks, manifests, hasCutsAhead: () => false, ...deletionDependencies })
-  const snapshots = new WorkerSnapshots({ disk, dataDirectory, clock, jobs, chunks, deletions, manifests, schedule, log, send })
+  const deletions = new BlockDeletions({
+    clock,
+    log,
+    blocks,
+    manifests,
+    hasCutsAhead: () => false,
+    ...deletionDependencies,
+  })
+  const snapshots = new WorkerSnapshots({
+    disk,
+    dataDirectory,
+    clock,
+    jobs,
+    chunks,
+    deletions,
+    manifests,
+    schedule,
+    log,
+    send,
+  })
   const loader = new ShardLoader({ disk, setup, log, head, exemplars, shards, manifests, schedule, send })
   loader.loadFirst()
   for (const { id, applied } of shards.values()) snapshots.opened(id, applied)
@@ -54,11 +79,21 @@ export function startParts(disk = simulatedDisk(seededRng(1)), given = {}) {
 
 /** @param given `names` are announced with their indexes as refs; `samples` are `[ref, timeMs, value = 1]`. */
 export function recordOf(given = {}): Uint8Array {
-  const { names = [], samples = [], exemplars = [], released = [], deletions = [], appendedMs = 1e7, lateMs = 0, limits = null } = given
+  const {
+    names = [],
+    samples = [],
+    exemplars = [],
+    released = [],
+    deletions = [],
+    appendedMs = 1e7,
+    lateMs = 0,
+    limits = null,
+  } = given
   const builder = new WriteBatchBuilder()
   names.forEach((name, ref) => builder.announce(ref, typeof name === 'string' ? labelBytes(['__name__', name]) : name))
   for (const [ref, timeMs, value = 1] of samples) builder.add(ref, timeMs, value)
-  for (const [ref, timeMs] of exemplars) builder.addExemplar({ ref, labels: ['trace', 't'], value: 1, timeMs, hasTime: true })
+  for (const [ref, timeMs] of exemplars)
+    builder.addExemplar({ ref, labels: ['trace', 't'], value: 1, timeMs, hasTime: true })
   for (const ref of released) builder.release(ref)
   for (const deletion of deletions) builder.addDeletion(deletion)
   if (given.cutsStaleSeries) builder.cutStaleSeries()
@@ -76,7 +111,12 @@ export function applyNext(shard, record, publisher = 1) {
   return { counts, refusals, isAllStored }
 }
 
-export const deletionOf = (name, startMs, endMs, more = {}) => ({ matchers: [equals('__name__', name)], startMs, endMs, ...more })
+export const deletionOf = (name, startMs, endMs, more = {}) => ({
+  matchers: [equals('__name__', name)],
+  startMs,
+  endMs,
+  ...more,
+})
 
 /** The times of a shard's samples in the head, by the name of their series. */
 export function timesOf(shard): Record<string, number[]> {

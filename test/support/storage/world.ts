@@ -1,4 +1,5 @@
-// The storage of one machine on a simulated disk and a virtual clock: opened, stopped at any operation of the disk, opened again.
+// The storage of one machine on a simulated disk and a virtual clock: opened, stopped at any operation of the disk,
+// opened again.
 import { silentLogger, type Logger } from '../../../src/base/logger.ts'
 import { startWorker } from '../../../actors/storage-shard/worker.ts'
 import type { WorkerSetup } from '../../../src/storage/shared/worker-protocol.ts'
@@ -12,7 +13,9 @@ import type { SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
 
 export { smallWorld, type WorldOptions } from '../../../src/simulation/small-storage.ts'
 
-/** Changes the number of workers of a storage that has `scaling`. Resolves with null, or with the reason why it has not. */
+/**
+ * Changes the number of workers of a storage that has `scaling`. Resolves with null, or with the reason why it has not.
+ */
 export function resize({ clock }: StorageWorld, { workers, appender }: Storage, count: number): Promise<string | null> {
   const isolation = async () => ({ isolation: [appender.hidden()] })
   return resizeWorkers(count, { workers, appender, clock, isolation }).catch(String)

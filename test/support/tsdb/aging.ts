@@ -24,7 +24,10 @@ function encodedLabels(labels) {
   return Buffer.from(out.written()).toString('latin1')
 }
 
-/** The samples of a series, with room for their values at byte 3 of each. Times of this century all have the same length. */
+/**
+ * The samples of a series, with room for their values at byte 3 of each. Times of this century all have the same
+ * length.
+ */
 function sampleTemplate(times) {
   const out = new ByteWriter()
   for (const timeMs of times) {
@@ -58,7 +61,10 @@ export class AgingTarget {
     this.#offsetMs = 1 + this.#rng.below(intervalMs - 1)
   }
 
-  /** Sets the series: `{ labels, next(value, rng), value? }`. Those that are gone get staleness markers in the next request. */
+  /**
+   * Sets the series: `{ labels, next(value, rng), value? }`. Those that are gone get staleness markers in the next
+   * request.
+   */
   expose(all) {
     const before = this.#series
     this.#series = new Map()
@@ -71,7 +77,9 @@ export class AgingTarget {
   }
 
   request(startMs, lengthMs = sliceMs) {
-    const template = sampleTemplate(Array.from({ length: lengthMs / intervalMs }, (_, i) => startMs + this.#offsetMs + i * intervalMs))
+    const template = sampleTemplate(
+      Array.from({ length: lengthMs / intervalMs }, (_, i) => startMs + this.#offsetMs + i * intervalMs),
+    )
     const add = ({ encoded }, samples) => {
       message.u8(0x0a)
       message.uvarint(encoded.length + samples.length)

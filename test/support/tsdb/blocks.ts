@@ -33,7 +33,9 @@ export function xorChunks(samples: readonly Sample[], perChunk = 120): ChunkData
 export function writeBlock(disk: Disk, parent: string, rows: readonly Row[], over: Partial<BlockMeta> = {}): BlockMeta {
   const ulid = over.ulid ?? ulidFrom(1_700_000_000_000, JSON.stringify([rows.length, over]))
   const writer = new BlockWriter(disk, parent, ulid)
-  const sorted = rows.map((row) => ({ ...row, labels: labelsFromObject(row.labels) })).sort((a, b) => compareLabels(a.labels, b.labels))
+  const sorted = rows
+    .map((row) => ({ ...row, labels: labelsFromObject(row.labels) }))
+    .sort((a, b) => compareLabels(a.labels, b.labels))
   for (const { labels, samples, perChunk, chunks } of sorted) writer.add(labels, chunks ?? xorChunks(samples, perChunk))
   const times = rows.flatMap((row) => row.samples.map(([time]) => time))
   return writer.finish({
@@ -50,7 +52,10 @@ export function readAll(set: SeriesSet): Record<string, Sample[]> {
   const columns = new SampleColumns()
   for (let i = 0; i < set.length; i++) {
     set.read(i, columns)
-    out[printLabels(set.labels(i))] = Array.from({ length: columns.length }, (_, k) => [columns.times[k]!, columns.values[k]!])
+    out[printLabels(set.labels(i))] = Array.from({ length: columns.length }, (_, k) => [
+      columns.times[k]!,
+      columns.values[k]!,
+    ])
   }
   return out
 }

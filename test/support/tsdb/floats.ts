@@ -43,7 +43,10 @@ export const samplesArbitrary = fc.tuple(
   fc.array(fc.tuple(timeSteps, doubleBits, fc.boolean()), { maxLength: 150 }),
 )
 
-export function columnsOf([start, steps]: [number, [number, [number, number], boolean][]]): { times: Float64Array; bits: Uint32Array } {
+export function columnsOf([start, steps]: [number, [number, [number, number], boolean][]]): {
+  times: Float64Array
+  bits: Uint32Array
+} {
   const times = new Float64Array(steps.length)
   const bits = new Uint32Array(steps.length * 2)
   let time = start
@@ -54,6 +57,7 @@ export function columnsOf([start, steps]: [number, [number, [number, number], bo
     bits[i * 2 + 1] = repeat && i > 0 ? bits[i * 2 - 1]! : high
   })
   // the quiet form of the marker is written as the marker
-  for (let i = 0; i < steps.length; i++) if (bits[i * 2] === staleLow && bits[i * 2 + 1] === 0x7ff80000) bits[i * 2 + 1] = staleHigh
+  for (let i = 0; i < steps.length; i++)
+    if (bits[i * 2] === staleLow && bits[i * 2 + 1] === 0x7ff80000) bits[i * 2 + 1] = staleHigh
   return { times, bits }
 }

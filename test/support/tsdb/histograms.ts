@@ -5,8 +5,14 @@ import { staleNaN } from '../../../src/model/staleness.ts'
 import { bucketIndices } from '../../../src/tsdb/chunks/histogram-layout.ts'
 
 const spans = fc
-  .array(fc.record({ offset: fc.integer({ min: 1, max: 4 }), length: fc.integer({ min: 0, max: 3 }) }), { maxLength: 3 })
-  .chain((list) => fc.integer({ min: -5, max: 5 }).map((offset): Span[] => list.map((span, i) => (i === 0 ? { ...span, offset } : span))))
+  .array(fc.record({ offset: fc.integer({ min: 1, max: 4 }), length: fc.integer({ min: 0, max: 3 }) }), {
+    maxLength: 3,
+  })
+  .chain((list) =>
+    fc
+      .integer({ min: -5, max: 5 })
+      .map((offset): Span[] => list.map((span, i) => (i === 0 ? { ...span, offset } : span))),
+  )
 
 function total(spansOf: readonly Span[]): number {
   return spansOf.reduce((sum, span) => sum + span.length, 0)
@@ -16,7 +22,14 @@ function total(spansOf: readonly Span[]): number {
 export function histogramArbitrary(isFloat: boolean): fc.Arbitrary<Histogram> {
   const bucket = isFloat ? fc.double({ min: 0, max: 100, noNaN: true }) : fc.oneof(fc.nat(3), fc.nat(2 ** 40))
   return fc
-    .tuple(spans, spans, fc.constantFrom(0, 1, 2, -4, 8, customBucketsSchema), fc.constantFrom(0, 2 ** -128, 1e-3), fc.double(), fc.nat(20))
+    .tuple(
+      spans,
+      spans,
+      fc.constantFrom(0, 1, 2, -4, 8, customBucketsSchema),
+      fc.constantFrom(0, 2 ** -128, 1e-3),
+      fc.double(),
+      fc.nat(20),
+    )
     .chain(([anySpans, negativeSpans, schema, zeroThreshold, sum, kind]) => {
       const custom = schema === customBucketsSchema
       // three bounds make four buckets, the last one up to +Inf
@@ -43,19 +56,28 @@ export function histogramArbitrary(isFloat: boolean): fc.Arbitrary<Histogram> {
             positiveBuckets: Float64Array.from(stale ? [] : positive),
             negativeBuckets: Float64Array.from(stale ? [] : negative),
             customBounds: custom && !stale ? Float64Array.from(bounds) : null,
-            counterReset: kind === 19 && !stale ? counterReset.reset : kind >= 15 && !stale ? counterReset.gauge : counterReset.unknown,
+            counterReset:
+              kind === 19 && !stale
+                ? counterReset.reset
+                : kind >= 15 && !stale
+                  ? counterReset.gauge
+                  : counterReset.unknown,
           }
         })
     })
 }
 
-/** A run as a real counter gives it: buckets grow, new ones appear, now and then everything restarts, changes shape or ends. */
+/**
+ * A run as a real counter gives it: buckets grow, new ones appear, now and then everything restarts, changes shape or
+ * ends.
+ */
 export function histogramRunArbitrary(isFloat: boolean): fc.Arbitrary<Histogram[]> {
   return fc.array(fc.tuple(histogramArbitrary(isFloat), fc.nat(9)), { minLength: 1, maxLength: 40 }).map((steps) => {
     const run: Histogram[] = []
     for (const [histogram, dice] of steps) {
       const before = run.at(-1)
-      if (before === undefined || dice === 0 || Number.isNaN(before.sum) || Number.isNaN(histogram.sum)) run.push(histogram)
+      if (before === undefined || dice === 0 || Number.isNaN(before.sum) || Number.isNaN(histogram.sum))
+        run.push(histogram)
       else
         run.push(
           dice < 5
@@ -77,7 +99,8 @@ function grown(before: Histogram, more: Histogram): Histogram {
   if ((before.schema === customBucketsSchema) !== (more.schema === customBucketsSchema)) return before
   const positive = added(before.positiveSpans, before.positiveBuckets, more.positiveSpans, more.positiveBuckets)
   const negative = before.schema === customBucketsSchema ? before : null
-  const negatives = negative ?? added(before.negativeSpans, before.negativeBuckets, more.negativeSpans, more.negativeBuckets)
+  const negatives =
+    negative ?? added(before.negativeSpans, before.negativeBuckets, more.negativeSpans, more.negativeBuckets)
   const out = { ...before, positiveSpans: positive.spans, positiveBuckets: positive.buckets, sum: more.sum }
   if ('spans' in negatives) Object.assign(out, { negativeSpans: negatives.spans, negativeBuckets: negatives.buckets })
   return { ...out, count: [...out.positiveBuckets, ...out.negativeBuckets, out.zeroCount].reduce((a, b) => a + b, 0) }

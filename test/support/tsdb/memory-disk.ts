@@ -55,7 +55,8 @@ export class MemoryDisk implements Disk {
   }
   remove(path: string): void {
     for (const known of this.files.keys()) if (known === path || known.startsWith(`${path}/`)) this.files.delete(known)
-    for (const known of this.directories) if (known === path || known.startsWith(`${path}/`)) this.directories.delete(known)
+    for (const known of this.directories)
+      if (known === path || known.startsWith(`${path}/`)) this.directories.delete(known)
   }
   syncDirectory(): void {}
   async syncNames(): Promise<void> {}

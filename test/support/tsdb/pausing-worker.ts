@@ -1,4 +1,5 @@
-// The data of a small storage worker: two blocks, a head and a head of hints. Its queries pause wherever a real one could.
+// The data of a small storage worker: two blocks, a head and a head of hints. Its queries pause wherever a real one
+// could.
 import { finishSteps } from '../../../src/base/steps.ts'
 import { JsonBytes } from '../../../src/model/json-bytes.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
@@ -28,12 +29,16 @@ const pods: readonly LabelSet[] = [
 const endedPod = { __name__: 'load', zone: 'a', pod: 'web-4' }
 const hintedPod = { __name__: 'load', zone: 'a', pod: 'web-5' }
 
-const valueOf = (labels: LabelSet, timeMs: number): number => timeMs / 1000 + 100 * (Number(labels['pod']!.slice(4)) || 0)
+const valueOf = (labels: LabelSet, timeMs: number): number =>
+  timeMs / 1000 + 100 * (Number(labels['pod']!.slice(4)) || 0)
 
 /** Blocks are written once, and copied to each worker's disk. */
 function blockOf(series: readonly LabelSet[], times: readonly number[]) {
   const disk = new MemoryDisk()
-  const rows = series.map((labels) => ({ labels, samples: times.map((time) => [time, valueOf(labels, time)] as const) }))
+  const rows = series.map((labels) => ({
+    labels,
+    samples: times.map((time) => [time, valueOf(labels, time)] as const),
+  }))
   const { ulid } = writeBlock(disk, '/data', rows, { minTime: times[0]!, maxTime: times.at(-1)! + 1 })
   return { files: disk.files, path: `/data/${ulid}` }
 }
@@ -122,7 +127,10 @@ export class PausingWorker {
   }
 
   #newHead(directory: string): Head {
-    return new Head(new ChunkStore(this.#disk, () => directory, Infinity, undefined, 4096), { samplesPerChunk: 2, chunkRangeMs: 40_000 })
+    return new Head(new ChunkStore(this.#disk, () => directory, Infinity, undefined, 4096), {
+      samplesPerChunk: 2,
+      chunkRangeMs: 40_000,
+    })
   }
 
   #open({ files, path }: ReturnType<typeof blockOf>): BlockReader {

@@ -73,7 +73,8 @@ export function samplesRecord(samples: readonly LogSample[], newer = false): Uin
     putU64(out, firstTime)
   }
   samples.forEach(([ref, time, value, start = 0], i) => {
-    const [refBefore, , , startBefore = 0] = i === 0 || !newer ? ([newer ? 0 : firstRef, 0, 0, 0] as LogSample) : samples[i - 1]!
+    const [refBefore, , , startBefore = 0] =
+      i === 0 || !newer ? ([newer ? 0 : firstRef, 0, 0, 0] as LogSample) : samples[i - 1]!
     out.varint(ref - refBefore)
     out.varint(newer && i === 0 ? time : time - firstTime)
     if (newer) {

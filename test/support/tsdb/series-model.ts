@@ -32,7 +32,9 @@ export function flatHistogram(buckets: number, each: number, more: Partial<Histo
 }
 
 export function sampleText(value: number | Histogram): string {
-  return typeof value === 'number' ? String(value) : `{${value.count} ${value.sum} ${value.positiveBuckets.reduce((sum, n) => sum + n, 0)}}`
+  return typeof value === 'number'
+    ? String(value)
+    : `{${value.count} ${value.sum} ${value.positiveBuckets.reduce((sum, n) => sum + n, 0)}}`
 }
 
 export function samplesText({ length, times, values, histograms }: SampleColumns): string {
@@ -43,13 +45,17 @@ export function samplesText({ length, times, values, histograms }: SampleColumns
 
 /** Like `toEqual` for long lists: quick, and shows only the first difference. */
 export function expectSameLines(got: readonly string[], wanted: readonly string[], what = ''): void {
-  const at = got.length < wanted.length ? wanted.findIndex((line, i) => line !== got[i]) : got.findIndex((line, i) => line !== wanted[i])
+  const at =
+    got.length < wanted.length
+      ? wanted.findIndex((line, i) => line !== got[i])
+      : got.findIndex((line, i) => line !== wanted[i])
   if (at >= 0) expect(got[at], `${what}: line ${at} of ${got.length}, ${wanted.length} wanted`).toBe(wanted[at])
 }
 
 function passes({ name, kind, value }: Matcher): (series: ModelSeries) => boolean {
   const pattern = kind.endsWith('~') ? new RegExp(`^(?:${value})$`, 's') : null
-  return ({ labels }) => (pattern?.test(labelValue(labels, name)) ?? labelValue(labels, name) === value) !== kind.startsWith('!')
+  return ({ labels }) =>
+    (pattern?.test(labelValue(labels, name)) ?? labelValue(labels, name) === value) !== kind.startsWith('!')
 }
 
 /** Compares the samples that a selector finds in a source with those of the model. */
@@ -65,7 +71,8 @@ export function expectSelection(
   for (const series of model) {
     if (!tests.every((test) => test(series))) continue
     const times = [...series.samples.keys()].filter((time) => time >= startMs && time <= endMs).sort((a, b) => a - b)
-    if (times.length > 0) wanted.push(series.labels.join() + times.map((time) => ` ${time}=${series.samples.get(time)}`).join(''))
+    if (times.length > 0)
+      wanted.push(series.labels.join() + times.map((time) => ` ${time}=${series.samples.get(time)}`).join(''))
   }
   const set = source.select({ matchers, startMs, endMs })
   const columns = new SampleColumns()
@@ -77,11 +84,27 @@ export function expectSelection(
   expectSameLines(got.sort(), wanted.sort(), JSON.stringify([matchers, startMs, endMs]).slice(0, 300))
 }
 
-/** The labels of series number `n`. Their posting lists have one series, a few, a tenth, a half, and all; a few values are long. */
+/**
+ * The labels of series number `n`. Their posting lists have one series, a few, a tenth, a half, and all; a few values
+ * are long.
+ */
 export function numberedLabels(n: number): Labels {
   const long = n % 97 === 0 ? ['long', `${n}`.padEnd([127, 128, 300, 5000][n % 4]!, 'é')] : []
   const optional = n % 3 === 0 ? [`opt${n % 2}`, 'x'] : []
-  return ['__name__', `m${n % 2}`, 'all', 'yes', 'few', `f${n >> 2}`, 'id', `i${n}`, ...long, ...optional, 'tenth', `t${n % 10}`]
+  return [
+    '__name__',
+    `m${n % 2}`,
+    'all',
+    'yes',
+    'few',
+    `f${n >> 2}`,
+    'id',
+    `i${n}`,
+    ...long,
+    ...optional,
+    'tenth',
+    `t${n % 10}`,
+  ]
 }
 
 /** One to three matchers of any kind for the labels of series up to number `count`. */

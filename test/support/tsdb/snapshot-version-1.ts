@@ -3,7 +3,13 @@ import { ByteWriter } from '../../../src/base/bytes.ts'
 import { crc32c } from '../../../src/base/crc32c.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
 import type { Head } from '../../../src/tsdb/head/head.ts'
-import { snapshotCodec, snapshotMagic, type LateSnapshot, type ShardState, type SnapshotMeta } from '../../../src/tsdb/head/snapshot.ts'
+import {
+  snapshotCodec,
+  snapshotMagic,
+  type LateSnapshot,
+  type ShardState,
+  type SnapshotMeta,
+} from '../../../src/tsdb/head/snapshot.ts'
 
 /** The file's bytes. Segments of the chunk store are saved first, so that what the snapshot names is on disk. */
 export function encodeSnapshotVersion1(head: Head, state: ShardState): Uint8Array {
@@ -40,7 +46,8 @@ export function encodeSnapshotVersion1(head: Head, state: ShardState): Uint8Arra
     }
     if (xor.counts[series]! > 0) open.raw(head.openChunk(series))
     const histogram = head.openHistogram(series)
-    if (histogram !== undefined) histograms.push({ series: local, isFloat: histogram.isFloat, bytes: histogram.bytes() })
+    if (histogram !== undefined)
+      histograms.push({ series: local, isFloat: histogram.isFloat, bytes: histogram.bytes() })
     entries.length = 0
     for (let link = head.newestChunk[series]!; link !== 0; link = head.chunks.previous[link - 1]!) {
       // chunks whose segment was lost to damage end here
@@ -60,7 +67,8 @@ export function encodeSnapshotVersion1(head: Head, state: ShardState): Uint8Arra
     for (let link = newest; link !== 0; link = head.chunks.previous[link - 1]!) {
       const place = head.chunks.places[link - 1]!
       const segment = segmentOf.get(place >>> 16)
-      if (segment !== undefined) chunks.unshift(head.chunks.minTimes[link - 1]!, head.chunks.spans[link - 1]!, segment, place & 0xffff)
+      if (segment !== undefined)
+        chunks.unshift(head.chunks.minTimes[link - 1]!, head.chunks.spans[link - 1]!, segment, place & 0xffff)
     }
     outOfOrder.push({ ...late, series: localOf[late.series]! - 1, chunks })
   }

@@ -1,5 +1,5 @@
-// Weeks of blocks with the series of a small cluster, sampled every 30 s: counters, histogram buckets, gauges, and 40 % constant series.
-// A tenth of the pods are replaced from one block to the next.
+// Weeks of blocks with the series of a small cluster, sampled every 30 s: counters, histogram buckets, gauges, and 40 %
+// constant series. A tenth of the pods are replaced from one block to the next.
 import { seededRng } from '../../../src/base/rng.ts'
 import { compareLabels, labelsFromObject } from '../../../src/model/labels.ts'
 import { SampleColumns } from '../../../src/model/samples.ts'
@@ -40,7 +40,8 @@ export function* seriesOf(node, block) {
     yield series('kube_pod_info', constant, { ...pod, node: `node-${node}` })
     for (let k = 0; k < 9; k++) yield series(`kube_pod_status_${k}`, constant, pod)
     if (i < 16)
-      for (const [k, le] of bounds.entries()) yield series('http_request_duration_seconds_bucket', requests(2 + k * k), { ...pod, le })
+      for (const [k, le] of bounds.entries())
+        yield series('http_request_duration_seconds_bucket', requests(2 + k * k), { ...pod, le })
   }
 }
 
@@ -58,7 +59,8 @@ export function writeWeeks(directory, { nodes, blocks, endMs }) {
     for (const { labels, next } of all.sort((a, b) => compareLabels(a.labels, b.labels))) {
       let value = lastValues.get(labels.join()) ?? 0
       samples.clear()
-      for (let time = minTime + 1000; time < minTime + blockMs; time += stepMs) samples.push(time, (value = next(value, rng)))
+      for (let time = minTime + 1000; time < minTime + blockMs; time += stepMs)
+        samples.push(time, (value = next(value, rng)))
       lastValues.set(labels.join(), value)
       writer.add(labels, encodeChunks(samples))
     }

@@ -13,7 +13,8 @@ export type Program = Readonly<{
   calls: readonly (Call & Readonly<{ shows?: string }>)[]
 }>
 
-const paths = (prefix: string, names: string, query?: string) => names.split(/\s+/).map((name) => ({ path: prefix + name, query }))
+const paths = (prefix: string, names: string, query?: string) =>
+  names.split(/\s+/).map((name) => ({ path: prefix + name, query }))
 const commonRoutes = [{ path: '/' }, ...paths('/', 'metrics -/healthy -/ready -/reload -/quit unknown')]
 const commonCalls = [
   { method: 'GET', path: '/-/healthy' },
@@ -26,13 +27,20 @@ const server: Program = {
   command: 'serve',
   upstream: referenceProgram,
   config: {},
-  flags: (directory) => [`--config.file=${directory}/config.yml`, `--storage.tsdb.path=${directory}/data`, '--web.enable-admin-api'],
+  flags: (directory) => [
+    `--config.file=${directory}/config.yml`,
+    `--storage.tsdb.path=${directory}/data`,
+    '--web.enable-admin-api',
+  ],
   routes: [
     ...commonRoutes,
     ...paths('/', 'version federate consoles/x debug/pprof/cmdline'),
     ...paths('/api/v1/', 'query query_range query_exemplars format_query parse_query', 'query=up&start=1&end=2&step=1'),
     ...paths('/api/v1/', 'series labels label/job/values admin/tsdb/delete_series', 'match[]=up'),
-    ...paths('/api/v1/', 'targets targets/metadata scrape_pools metadata rules alerts alertmanagers notifications features'),
+    ...paths(
+      '/api/v1/',
+      'targets targets/metadata scrape_pools metadata rules alerts alertmanagers notifications features',
+    ),
     ...paths('/api/v1/', 'read write otlp/v1/metrics admin/tsdb/clean_tombstones admin/tsdb/snapshot'),
     ...paths('/api/v1/status/', 'config flags runtimeinfo buildinfo tsdb tsdb/blocks walreplay'),
   ],
@@ -40,7 +48,13 @@ const server: Program = {
     ...commonCalls,
     { method: 'GET', path: '/api/v1/query', query: 'query=absent(x{city="北京à"})', shows: '"北京à"' },
     { method: 'GET', path: '/api/v1/query', query: 'query=absent(x{a=`^|\\<#>`})', shows: '"result":[{' },
-    { method: 'POST', path: '/api/v1/query', type: 'application/x-www-form-urlencoded', body: 'query=6*7', shows: '"42"' },
+    {
+      method: 'POST',
+      path: '/api/v1/query',
+      type: 'application/x-www-form-urlencoded',
+      body: 'query=6*7',
+      shows: '"42"',
+    },
   ],
 }
 
@@ -69,7 +83,11 @@ export const alertmanager: Program = {
     inhibit_rules: [{ source_matchers: ['severity=critical'], target_matchers: ['severity=warning'] }],
     receivers: [{ name: 'base' }, { name: 'a' }, { name: 'b' }],
   },
-  flags: (directory) => [`--config.file=${directory}/config.yml`, `--storage.path=${directory}/data`, '--cluster.listen-address='],
+  flags: (directory) => [
+    `--config.file=${directory}/config.yml`,
+    `--storage.path=${directory}/data`,
+    '--cluster.listen-address=',
+  ],
   routes: [
     ...commonRoutes,
     alerts,

@@ -1,7 +1,14 @@
 // The ways in which clients write one request: spellings of its path, and habits on the wire.
 import type { RawRequest } from '../../support/net/raw-http.ts'
 
-export type Call = Readonly<{ method: string; path: string; query?: string; type?: string; body?: string; headers?: readonly string[] }>
+export type Call = Readonly<{
+  method: string
+  path: string
+  query?: string
+  type?: string
+  body?: string
+  headers?: readonly string[]
+}>
 
 export const methods = ['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'PATCH', 'OPTIONS']
 
@@ -17,7 +24,12 @@ export const spellings: Record<string, (path: string) => string> = {
 }
 
 export function textOf({ method, path, query, type, body = '', headers = [] }: Call): string {
-  const lines = [`${method} ${path}${query === undefined ? '' : `?${query}`} HTTP/1.1`, 'Host: localhost', 'Connection: close', ...headers]
+  const lines = [
+    `${method} ${path}${query === undefined ? '' : `?${query}`} HTTP/1.1`,
+    'Host: localhost',
+    'Connection: close',
+    ...headers,
+  ]
   if (type !== undefined) lines.push(`Content-Type: ${type}`)
   if (body !== '') lines.push(`Content-Length: ${Buffer.byteLength(body)}`)
   return `${lines.join('\r\n')}\r\n\r\n${body}`
@@ -26,7 +38,8 @@ export function textOf({ method, path, query, type, body = '', headers = [] }: C
 const whole = (text: string): RawRequest => ({ pieces: [text] })
 const withLf = (call: Call): string => textOf(call).replaceAll('\r\n', '\n')
 const version10 = (call: Call): string => textOf(call).replace('1.1\r\nHost: localhost\r\nConnection: close', '1.0')
-const withHeaders = (call: Call, ...headers: string[]): string => textOf({ ...call, headers: [...(call.headers ?? []), ...headers] })
+const withHeaders = (call: Call, ...headers: string[]): string =>
+  textOf({ ...call, headers: [...(call.headers ?? []), ...headers] })
 
 function chunked({ body = '', ...call }: Call): string {
   const chunk = body === '' ? '' : `${Buffer.byteLength(body).toString(16)}\r\n${body}\r\n`
@@ -42,15 +55,20 @@ export const habits: Record<string, (call: Call) => RawRequest> = {
   'a newline from echo': (call) => whole(`${version10(call)}\n`),
   'text after the request': (call) => whole(`${version10(call)}quit\n`),
   'half-close': (call) => ({ pieces: [version10(call)], halfCloses: true }),
-  'half-close with keep-alive': (call) => ({ pieces: [textOf(call).replace('Connection: close\r\n', '')], halfCloses: true }),
+  'half-close with keep-alive': (call) => ({
+    pieces: [textOf(call).replace('Connection: close\r\n', '')],
+    halfCloses: true,
+  }),
   'half-close with LF alone': (call) => ({ pieces: [withLf(call)], halfCloses: true }),
   "half-close of BusyBox' wget": (call) => ({ pieces: [withHeaders(call, 'User-Agent: Wget')], halfCloses: true }),
   chunked: (call) => whole(chunked(call)),
   '100-continue': (call) => whole(withHeaders(call, 'Expect: 100-continue')),
-  'an offer of HTTP/2': (call) => whole(withHeaders(call, 'Connection: Upgrade, HTTP2-Settings', 'Upgrade: h2c', 'HTTP2-Settings: ')),
+  'an offer of HTTP/2': (call) =>
+    whole(withHeaders(call, 'Connection: Upgrade, HTTP2-Settings', 'Upgrade: h2c', 'HTTP2-Settings: ')),
   'a charset as encoding': (call) => whole(withHeaders(call, 'Content-Encoding: UTF-8')),
   'a charset in the type': (call) => whole(textOf({ ...call, type: `${call.type ?? 'text/plain'};charset=UTF-8` })),
-  'a second type': (call) => whole(textOf(call).replace('\r\n\r\n', '\r\nContent-Type: application/x-www-form-urlencoded\r\n\r\n')),
+  'a second type': (call) =>
+    whole(textOf(call).replace('\r\n\r\n', '\r\nContent-Type: application/x-www-form-urlencoded\r\n\r\n')),
   'a repeated length': (call) => whole(textOf(call).replace(/Content-Length.*\r\n/, '$&$&')),
   'letters in a header': (call) => whole(withHeaders(call, 'User-Agent: Büro')),
   'an empty host': (call) => whole(textOf(call).replace('Host: localhost', 'Host:')),

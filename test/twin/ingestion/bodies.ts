@@ -17,18 +17,29 @@ const pairs = (labels): string[] => Object.entries(labels).map(([name, value]) =
 export function bodyOf(families: readonly ProtoFamily[], format: Format): Buffer {
   if (format === 'protobuf') return Buffer.from(encodeFamilies(families))
   const isOpen = format === 'openmetrics'
-  return Buffer.from([...families.flatMap((family) => familyLines(family, isOpen)), ...(isOpen ? ['# EOF'] : []), ''].join('\n'))
+  return Buffer.from(
+    [...families.flatMap((family) => familyLines(family, isOpen)), ...(isOpen ? ['# EOF'] : []), ''].join('\n'),
+  )
 }
 
 function familyLines({ name, help, unit, type, metrics }: ProtoFamily, isOpen: boolean): string[] {
   const family = isOpen && type === protoTypes.counter ? name.replace(/_total$/, '') : name
   const typeName = ['counter', 'gauge', 'summary', isOpen ? 'unknown' : 'untyped', 'histogram'][type]
-  const lines = [`# HELP ${family} ${help}`, `# TYPE ${family} ${typeName}`, ...(isOpen && unit ? [`# UNIT ${family} ${unit}`] : [])]
+  const lines = [
+    `# HELP ${family} ${help}`,
+    `# TYPE ${family} ${typeName}`,
+    ...(isOpen && unit ? [`# UNIT ${family} ${unit}`] : []),
+  ]
   const time = (ms?: number): string => (ms === undefined ? '' : ` ${isOpen ? ms / 1000 : ms}`)
   for (const metric of metrics) {
     const add = (series: string, value: number, more = {}, exemplar?): void => {
-      const tail = isOpen && exemplar ? ` # {${pairs(exemplar.labels).join()}} ${number(exemplar.value)}${time(exemplar.timeMs)}` : ''
-      lines.push(`${series}{${pairs({ ...metric.labels, ...more }).join()}} ${number(value)}${time(metric.timeMs)}${tail}`)
+      const tail =
+        isOpen && exemplar
+          ? ` # {${pairs(exemplar.labels).join()}} ${number(exemplar.value)}${time(exemplar.timeMs)}`
+          : ''
+      lines.push(
+        `${series}{${pairs({ ...metric.labels, ...more }).join()}} ${number(value)}${time(metric.timeMs)}${tail}`,
+      )
     }
     const { summary, histogram, startMs } = metric
     for (const [quantile, value] of summary?.quantiles ?? []) add(name, value, { quantile: number(quantile) })

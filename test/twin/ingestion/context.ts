@@ -1,4 +1,5 @@
-// What an excuse knows about a difference. The value under test is not part of it, so an excuse can only predict that value.
+// What an excuse knows about a difference. The value under test is not part of it, so an excuse can only predict that
+// value.
 import type { Settings } from './draws.ts'
 import { lastStep, type Fact, type Prediction } from './facts.ts'
 import type { Job } from './jobs.ts'
@@ -32,5 +33,6 @@ export const has = (c: Context, feature: string): boolean => c.settings.features
 export const mainView = (c: Context): string => (c.settings.isAgent ? 'forwarded' : 'stored')
 export const isSample = (c: Context): boolean => c.view === mainView(c)
 export const isExemplar = (c: Context): boolean => c.view === `${mainView(c)} exemplars`
-export const timeOf = ({ at, baseMs }: Context): number => (at.startsWith('@epoch+') ? Number(at.slice(7)) : baseMs + Number(at.slice(1)))
+export const timeOf = ({ at, baseMs }: Context): number =>
+  at.startsWith('@epoch+') ? Number(at.slice(7)) : baseMs + Number(at.slice(1))
 export const stepOf = ({ at }: Context): number => (at.startsWith('#') ? Number(at.slice(1)) : lastStep)

@@ -1,4 +1,5 @@
-// The processes of one run: Prometheus or Promhive, a Pushgateway of the same make, and a real Prometheus that receives remote write.
+// The processes of one run: Prometheus or Promhive, a Pushgateway of the same make, and a real Prometheus that receives
+// remote write.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startNats } from '../../support/nats/server.ts'
@@ -46,18 +47,28 @@ export class Deployment {
     this.pushgateway = `127.0.0.1:${await freePort()}`
     if (isReference) {
       if (!isAgent)
-        this.#processes.push(new Process('prometheus-pushgateway', [`--web.listen-address=${this.pushgateway}`, '--persistence.file=']))
+        this.#processes.push(
+          new Process('prometheus-pushgateway', [`--web.listen-address=${this.pushgateway}`, '--persistence.file=']),
+        )
       this.nodes.push(await this.#serve([...prometheus, ...flags], 'server', isAgent))
     } else {
       if (this.#make === 'hive') this.#nats = await startNats()
       if (!isAgent) flags.push(`--storage.workers=${1 + (seed % 2)}`)
       for (const name of times(this.#nats === null ? 1 : 3, (i) => `node-${i}`)) {
-        const own = this.#nats === null ? [] : [`--cluster.nats=${this.#nats.url}`, `--cluster.name=${name}`, '--cluster.shards=4']
+        const own =
+          this.#nats === null
+            ? []
+            : [`--cluster.nats=${this.#nats.url}`, `--cluster.name=${name}`, '--cluster.shards=4']
         if (this.nodes.length === 0 && !isAgent) own.push(`--pushgateway.web.listen-address=${this.pushgateway}`)
         this.nodes.push(await this.#serve([...promhive, ...flags, ...own], 'server', isAgent))
       }
     }
-    if (!isAgent) await until('the Pushgateway is ready', async () => (await fetch(`http://${this.pushgateway}/-/ready`)).ok, waitMs)
+    if (!isAgent)
+      await until(
+        'the Pushgateway is ready',
+        async () => (await fetch(`http://${this.pushgateway}/-/ready`)).ok,
+        waitMs,
+      )
     for (const server of this.#nats === null ? [] : this.nodes) {
       const isSettled = ({ settled, nodes }): boolean => settled && nodes.length === this.nodes.length
       await until('the hive has settled', async () => isSettled(await server.api('cluster')), waitMs, 250)
@@ -89,12 +100,16 @@ export class Deployment {
       url: `${this.receiver.url}/api/v1/write`,
       send_exemplars: true,
       send_native_histograms: true,
-      // A receiver notices a conflict of two samples only if they are in different requests. A Prometheus agent sends such conflicts
+      // A receiver notices a conflict of two samples only if they are in different requests. A Prometheus agent sends
+      // such conflicts
       queue_config: { max_samples_per_send: isAgent ? 2000 : 60, max_shards: 1, batch_send_deadline: '500ms' },
       ...(forwarding === 2 && { protobuf_message: 'io.prometheus.write.v2.Request' }),
     }
     this.#write('server', {
-      global: { scrape_interval: `${intervalMs}ms`, ...((isVersion3 || !this.isReference) && { scrape_native_histograms: true }) },
+      global: {
+        scrape_interval: `${intervalMs}ms`,
+        ...((isVersion3 || !this.isReference) && { scrape_native_histograms: true }),
+      },
       ...windowOf(windowMinutes),
       ...(isVersion3 && { otlp }),
       remote_write: [remote],

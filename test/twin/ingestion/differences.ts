@@ -9,16 +9,26 @@ import type { Observed } from './run.ts'
 import { ScrapeModel } from './scrapes.ts'
 
 /** A missing value is ''. `predicted` has the values that excuses would have accepted. */
-export type Difference = Omit<Fact, 'value'> & Readonly<{ expected: string; actual: string; predicted: readonly string[] }>
+export type Difference = Omit<Fact, 'value'> &
+  Readonly<{ expected: string; actual: string; predicted: readonly string[] }>
 
-/** A series counts once for all views. The metadata of a family, the status of a target and a part of the responses count as one each. */
-const seriesOf = ({ job, view, subject }: Omit<Fact, 'value'>): string => `${job} ${view === 'metadata' ? subject.split(' ')[0] : subject}`
+/**
+ * A series counts once for all views. The metadata of a family, the status of a target and a part of the responses
+ * count as one each.
+ */
+const seriesOf = ({ job, view, subject }: Omit<Fact, 'value'>): string =>
+  `${job} ${view === 'metadata' ? subject.split(' ')[0] : subject}`
 
 export function compare(reference: Observed, subject: Observed, settings: Settings) {
   const differences: Difference[] = []
   // Numbers of facts, by view or by reason
   const [equal, excused, unjudged]: Record<string, number>[] = [{}, {}, {}]
-  const series = { all: new Set<string>(), excused: new Set<string>(), unjudged: new Set<string>(), delayed: new Set<string>() }
+  const series = {
+    all: new Set<string>(),
+    excused: new Set<string>(),
+    unjudged: new Set<string>(),
+    delayed: new Set<string>(),
+  }
   const wanted = expectedFacts(reference, subject, settings)
   const contextOf = contexts(reference, subject, settings, wanted)
   for (const [key, { value: _, ...fact }] of new Map([...wanted, ...subject.facts])) {
@@ -33,7 +43,9 @@ export function compare(reference: Observed, subject: Observed, settings: Settin
       const open = predictions.filter(({ value }) => value === unpredictable || (value === someValue && actual !== ''))
       const [accepting, counts, kind] = met.length > 0 ? [met, excused, 'excused'] : [open, unjudged, 'unjudged']
       for (const { reason } of accepting) counts[reason] = (counts[reason] ?? 0) + 1
-      const predicted = [...new Set(predictions.flatMap(({ value }) => (value === false ? [] : (value.description ?? value))))]
+      const predicted = [
+        ...new Set(predictions.flatMap(({ value }) => (value === false ? [] : (value.description ?? value)))),
+      ]
       if (accepting.length > 0) series[kind].add(seriesOf(fact))
       else differences.push({ ...fact, expected, actual, predicted })
     }
@@ -75,7 +87,10 @@ function contexts(reference: Observed, subject: Observed, settings: Settings, wa
   }
 }
 
-/** A receiver must hold what its sender has stored. Only for an agent, which stores nothing, the reference's receiver is the measure. */
+/**
+ * A receiver must hold what its sender has stored. Only for an agent, which stores nothing, the reference's receiver is
+ * the measure.
+ */
 function expectedFacts(reference: Observed, subject: Observed, { isAgent }: Settings): Map<string, Fact> {
   if (isAgent) return reference.facts
   const stored = subject.facts.values().filter(({ view }) => view.startsWith('stored'))

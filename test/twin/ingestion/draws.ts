@@ -38,7 +38,8 @@ export class Draws {
   some = <T>(most: number, make: (index: number) => T): T[] => times(1 + this.below(most), make)
   /** For ticks from −50 to 99, a time after the start of the servers: Prometheus forwards no older samples. */
   pastMs = (tick: number): number => this.baseMs + (tick - 100) * tickMs
-  value = (): number => (this.chance(0.8) ? this.below(100) : this.pick(NaN, Infinity, -Infinity, -1.5, 1e308, 5e-324, 2 ** 53, 0.1))
+  value = (): number =>
+    this.chance(0.8) ? this.below(100) : this.pick(NaN, Infinity, -Infinity, -1.5, 1e308, 5e-324, 2 ** 53, 0.1)
   text = (): string => this.pick('x', 'y', 'a b', 'é😀', 'q"\\\n', ',=}#', 'long'.repeat(10))
 
   shuffled<T>(list: readonly T[]): T[] {
@@ -46,9 +47,18 @@ export class Draws {
     return list.map(() => left.splice(this.below(left.length), 1)[0])
   }
 
-  /** Older than the head accepts, around the epoch, or too far ahead. Prometheus 2.42 has no upper bound for remote write. */
+  /**
+   * Older than the head accepts, around the epoch, or too far ahead. Prometheus 2.42 has no upper bound for remote
+   * write.
+   */
   oddTimeMs(): number {
-    return this.pick(this.baseMs - 120 * minute, this.baseMs - 45 * minute, 1, -1000, ...ifVersion3(this.baseMs + 60 * minute))
+    return this.pick(
+      this.baseMs - 120 * minute,
+      this.baseMs - 45 * minute,
+      1,
+      -1000,
+      ...ifVersion3(this.baseMs + 60 * minute),
+    )
   }
 
   /** A valid native histogram, which mostly grows with `level`. */
@@ -57,7 +67,14 @@ export class Draws {
     const zeroCount = this.pick(1, 1, 1, 0)
     const negative = this.chance(0.15) ? [2] : []
     const count = [...counts, ...negative].reduce((a, b) => a + b, zeroCount)
-    return { schema: this.pick(3, 3, 3, 3, 0, 8, -4), offset: this.pick(0, 0, 0, -3, 5), counts, negative, zeroCount, count }
+    return {
+      schema: this.pick(3, 3, 3, 3, 0, 8, -4),
+      offset: this.pick(0, 0, 0, -3, 5),
+      counts,
+      negative,
+      zeroCount,
+      count,
+    }
   }
 }
 
@@ -78,12 +95,19 @@ export function drawSettings(seed: number, given: Pick<Settings, 'jobs' | 'seque
     seed,
     ...given,
     isVersion3,
-    features: ['exemplar-storage', ...[...optional, 'extra-scrape-metrics'].filter(() => chance(0.45)).flatMap((one) => one.split(','))],
+    features: [
+      'exemplar-storage',
+      ...[...optional, 'extra-scrape-metrics'].filter(() => chance(0.45)).flatMap((one) => one.split(',')),
+    ],
     // With a window, Prometheus 2.42 and its agent put the markers of a reload between the samples
     windowMinutes: isVersion3 && !given.isAgent ? [0, 30, 180][seed % 3] : 0,
     forwarding: pick(1, ...ifVersion3(2)),
     otlp: {
-      translation_strategy: pick('UnderscoreEscapingWithSuffixes', 'NoUTF8EscapingWithSuffixes', 'UnderscoreEscapingWithoutSuffixes'),
+      translation_strategy: pick(
+        'UnderscoreEscapingWithSuffixes',
+        'NoUTF8EscapingWithSuffixes',
+        'UnderscoreEscapingWithoutSuffixes',
+      ),
       promote_resource_attributes: pick([], ['host.name']),
       keep_identifying_resource_attributes: chance(0.5),
       convert_histograms_to_nhcb: chance(0.5),

@@ -146,7 +146,11 @@ const scrapeRows: Row[] = [
 const series = { labels: Object.entries({ __name__: 'w0', job: 'write', text: 'x' }), startTimeMs: 0, exemplars: [] }
 const float = (value: number, ms: number, more = {}) => ({ ...series, samples: [[value, baseMs + ms]], ...more })
 const wire = { sum: 9, schema: 3, countInt: 5, zeroCountInt: 0, positiveSpans: [[0, 1]], positiveDeltas: [5] }
-const written = (ms: number, more = {}, own = {}) => ({ ...series, histograms: [{ ...wire, timeMs: baseMs + ms, ...own }], ...more })
+const written = (ms: number, more = {}, own = {}) => ({
+  ...series,
+  histograms: [{ ...wire, timeMs: baseMs + ms, ...own }],
+  ...more,
+})
 const withExemplar = { exemplars: [{ labels: [['trace', 't']], value: 5 }] }
 const nanos = (ms: number): string => `${baseMs + ms}000000`
 const point = (ms: number, startMs: number, more = {}) => ({

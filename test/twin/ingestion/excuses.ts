@@ -1,5 +1,5 @@
-// The differences from Prometheus that are accepted, each with its reason. An excuse does not see Promhive's value, but predicts it.
-// Each has a row in ../ingestion-excuses.test.ts.
+// The differences from Prometheus that are accepted, each with its reason. An excuse does not see Promhive's value, but
+// predicts it. Each has a row in ../ingestion-excuses.test.ts.
 import { has, isExemplar, isSample, stepOf, timeOf, type Context } from './context.ts'
 import { minute, printTime, reloadStep, someValue, unpredictable, type Prediction } from './facts.ts'
 import { scrapeExcuses } from './scrape-excuses.ts'
@@ -11,15 +11,20 @@ type Excuse = (c: Context) => Prediction | false
 /** The model of a scraped job describes one Promhive that has scraped the target from the start. */
 function modelled(c: Context): Prediction | false {
   // Two runs of Prometheus differ only in the moment of the reload, and in the number of repeated scrapes
-  if (c.isReference) return (c.at === `#${reloadStep}` || c.view === 'metadata' || c.predicted() === someValue) && unpredictable
-  const dependsOnCache = c.subject.startsWith('m') ? has(c, 'st-synthesis') || has(c, 'type-and-unit-labels') : c.subject.includes('added')
+  if (c.isReference)
+    return (c.at === `#${reloadStep}` || c.view === 'metadata' || c.predicted() === someValue) && unpredictable
+  const dependsOnCache = c.subject.startsWith('m')
+    ? has(c, 'st-synthesis') || has(c, 'type-and-unit-labels')
+    : c.subject.includes('added')
   return c.hasMoved && (dependsOnCache || c.view === 'metadata') ? unpredictable : c.predicted()
 }
 
 const isWritten = (c: Context): boolean => /^(write|otlp)/.test(c.job)
 /** What all requests write for the series at hand. */
 const writtenOf = (c: Context): Point[] =>
-  isWritten(c) ? pointsOf(c.requests, c.settings).filter(({ metric }) => metric === metricOf(c.subject.split('{')[0])) : []
+  isWritten(c)
+    ? pointsOf(c.requests, c.settings).filter(({ metric }) => metric === metricOf(c.subject.split('{')[0]))
+    : []
 const writtenNow = (c: Context): Point[] => writtenOf(c).filter(({ timeMs }) => timeMs === timeOf(c))
 const startedNow = (c: Context): Point[] =>
   has(c, 'created-timestamp-zero-ingestion') && !c.job.startsWith('write1')
@@ -28,7 +33,10 @@ const startedNow = (c: Context): Point[] =>
 const isForwarded = (c: Context, point: Point): boolean => c.settings.forwarding === 2 || !point.hasCustomBuckets
 
 /** The samples and start zeros that are written for the time at hand. */
-const candidatesOf = (c: Context): Prediction[] => [...writtenNow(c).map(({ value }) => value), ...startedNow(c).map(({ zero }) => zero)]
+const candidatesOf = (c: Context): Prediction[] => [
+  ...writtenNow(c).map(({ value }) => value),
+  ...startedNow(c).map(({ zero }) => zero),
+]
 
 /** The exemplar that was written for the time at hand, if Prometheus has lost it. */
 const lostExemplar = (c: Context): string | false =>
@@ -41,7 +49,10 @@ const followsHistogram = (c: Context): boolean =>
     .findLast(({ at, value }) => timeOf({ ...c, at }) < timeOf(c) && value !== 'stale')
     ?.value.startsWith('{') === true
 
-/** The value of `push_time_seconds` or `push_failure_time_seconds`, had the texts with negative timestamps not been pushed. */
+/**
+ * The value of `push_time_seconds` or `push_failure_time_seconds`, had the texts with negative timestamps not been
+ * pushed.
+ */
 function pushTimeWithoutNegatives(c: Context): string | false {
   const group = (path: string): string => `${/instance(?:\/|=")([abc])/.exec(path)?.[1]} ${/L3Zhcg|\/var/.test(path)}`
   let statuses = new Set<string>()
@@ -54,28 +65,46 @@ function pushTimeWithoutNegatives(c: Context): string | false {
     } else if (/ -1000$/m.test(String(body))) isAffected = true
     else statuses.add(c.theirs({ view: 'response', subject: 'status', at: `#${step}` }))
   }
-  return isAffected && (statuses.size === 0 ? '' : String(statuses.has(c.subject.startsWith('push_failure') ? '400' : '200')))
+  return (
+    isAffected &&
+    (statuses.size === 0 ? '' : String(statuses.has(c.subject.startsWith('push_failure') ? '400' : '200')))
+  )
 }
 
 const requestExcuses: Record<string, Excuse> = {
   // Faults and accidents of Prometheus
   // Source: prometheus tsdb/head_append_v2.go (bestEffortAppendSTZeroSample sees only committed samples)
   'Prometheus stores the start zero of a third data point late, if the series began with the second': (c) => {
-    if (!c.job.startsWith('otlp') || !isSample(c) || c.expected !== '0' || (c.settings.windowMinutes === 0 && !c.settings.isAgent))
+    if (
+      !c.job.startsWith('otlp') ||
+      !isSample(c) ||
+      c.expected !== '0' ||
+      (c.settings.windowMinutes === 0 && !c.settings.isAgent)
+    )
       return false
     const isStored = ({ timeMs }: Point): boolean => c.theirs({ at: printTime(timeMs, c.baseMs) }) !== ''
     const isLate = ([first, second, third]: Point[]): boolean =>
       third?.startMs === timeOf(c) && second.startMs !== third.startMs && !isStored(first) && isStored(second)
     return [...Map.groupBy(writtenOf(c), ({ step }) => step).values()].some(isLate) && ''
   },
-  'Prometheus finds no series for an exemplar of remote write 1 before its first histogram, or with an empty label': (c) =>
-    c.job.startsWith('write1') && (writtenNow(c).some(({ isHistogram }) => isHistogram) || !c.subject.includes('text')) && lostExemplar(c),
+  'Prometheus finds no series for an exemplar of remote write 1 before its first histogram, or with an empty label': (
+    c,
+  ) =>
+    c.job.startsWith('write1') &&
+    (writtenNow(c).some(({ isHistogram }) => isHistogram) || !c.subject.includes('text')) &&
+    lostExemplar(c),
   'a Prometheus agent finds no series for any exemplar of remote write 1': (c) =>
     c.settings.isAgent && c.job.startsWith('write1') && lostExemplar(c),
-  'in remote write 2, a Prometheus agent sends written exemplars without a sample, which its own receiver refuses': (c) =>
-    c.settings.isAgent && c.settings.forwarding === 2 && lostExemplar(c),
+  'in remote write 2, a Prometheus agent sends written exemplars without a sample, which its own receiver refuses': (
+    c,
+  ) => c.settings.isAgent && c.settings.forwarding === 2 && lostExemplar(c),
   'Prometheus loses the marker of a histogram if the same request continues with a float': (c) =>
-    c.job.startsWith('write') && isSample(c) && c.expected === '' && candidatesOf(c).includes('stale') && followsHistogram(c) && 'stale',
+    c.job.startsWith('write') &&
+    isSample(c) &&
+    c.expected === '' &&
+    candidatesOf(c).includes('stale') &&
+    followsHistogram(c) &&
+    'stale',
   'as a receiver, Prometheus loses the marker of a histogram in the same way': (c) =>
     c.job.startsWith('write') && c.view === 'forwarded' && c.expected === 'stale' && followsHistogram(c) && '',
   'a Prometheus agent forwards no written sample that is older than its own start': (c) =>
@@ -106,7 +135,8 @@ const requestExcuses: Record<string, Excuse> = {
   },
 
   // Intended in Promhive
-  // Source: prometheus storage/remote/otlptranslator/prometheusremotewrite/histograms.go (a marker keeps its buckets), tsdb/agent/db.go
+  // Source: prometheus storage/remote/otlptranslator/prometheusremotewrite/histograms.go (a marker keeps its buckets),
+  // tsdb/agent/db.go
   'a repeated OTLP marker is no conflict, nor is a repeated number for an agent': (c) => {
     if (!c.job.startsWith('otlp') || c.view !== 'response' || c.expected !== '400') return false
     const points = pointsOf(c.requests, c.settings).filter(({ metric }) => metric === '0')
@@ -131,7 +161,8 @@ const requestExcuses: Record<string, Excuse> = {
     c.view === 'pushed' && c.subject.startsWith('push_') && pushTimeWithoutNegatives(c),
 }
 
-const within = (table, excuseOf): [string, Excuse][] => Object.entries(table).map(([reason, one]) => [reason, excuseOf(one)])
+const within = (table, excuseOf): [string, Excuse][] =>
+  Object.entries(table).map(([reason, one]) => [reason, excuseOf(one)])
 
 export const excuses: Record<string, Excuse> = Object.fromEntries([
   ...within(scrapeExcuses, (applies) => (c) => c.steps !== undefined && applies(c) && modelled(c)),

@@ -1,4 +1,5 @@
-// The terms in which two runs are compared. Unlike the generators, this file does not run the reference to learn its version.
+// The terms in which two runs are compared. Unlike the generators, this file does not run the reference to learn its
+// version.
 
 /** `at` is `#‹step›` for a scrape or request, and `@‹ms after the start of the run›` for a drawn timestamp. */
 export type Fact = Readonly<{ job: string; view: string; subject: string; at: string; value: string }>
@@ -19,7 +20,10 @@ export type Prediction = string | typeof unpredictable | typeof someValue
 export const reloadStep = 7
 export const lastStep = 12
 
-/** Stands for a staleness marker until a request is encoded, because an array of numbers does not always keep the bits of a NaN. */
+/**
+ * Stands for a staleness marker until a request is encoded, because an array of numbers does not always keep the bits
+ * of a NaN.
+ */
 export const marker = -999.999
 
 export const minute = 60_000

@@ -11,14 +11,18 @@ import { isVersion3 } from '../reference.ts'
 import { decoded } from '../requests.ts'
 import { times } from './facts.ts'
 
-export type Held = Readonly<{ labels: Readonly<Record<string, string>>; points: readonly (readonly [timeMs: number, value: string])[] }>
+export type Held = Readonly<{
+  labels: Readonly<Record<string, string>>
+  points: readonly (readonly [timeMs: number, value: string])[]
+}>
 
 const selector = '{job!="fence", __name__!=""}'
 const range = { startMs: -(2 ** 42), endMs: 2 ** 42 }
 
 export async function samplesOf({ url }: Server): Promise<Held[]> {
   const request = encodeReadRequest([{ ...range, matchers: parseMetricSelector(selector).matchers, stepMs: 0 }])
-  // Without its last field, the accepted types of responses, the request asks for samples. In 2.42, those have no histograms
+  // Without its last field, the accepted types of responses, the request asks for samples. In 2.42, those have no
+  // histograms
   const body = isVersion3 ? encodeSnappy(unsnappy(request, 1 << 20).subarray(0, -4)) : request
   const response = await fetch(`${url}/api/v1/read`, {
     method: 'POST',
@@ -27,17 +31,25 @@ export async function samplesOf({ url }: Server): Promise<Held[]> {
   })
   if (!response.ok) throw new Error(await response.text())
   const bytes = await response.bytes()
-  const all = isVersion3 ? decodeReadResponse(bytes, 1 << 30)[0] : decodeFrames(bytes, 1, 1 << 30)[0].map((one) => decoded(one, range))
+  const all = isVersion3
+    ? decodeReadResponse(bytes, 1 << 30)[0]
+    : decodeFrames(bytes, 1, 1 << 30)[0].map((one) => decoded(one, range))
   return all.map((series) => ({
     labels: labelsToObject(series.labels),
-    points: Array.from(series.times, (timeMs, i) => [timeMs, printValue(series.values[i], series.histograms?.[i] ?? null)]),
+    points: Array.from(series.times, (timeMs, i) => [
+      timeMs,
+      printValue(series.values[i], series.histograms?.[i] ?? null),
+    ]),
   }))
 }
 
 export async function exemplarsOf(server: Server): Promise<Held[]> {
   return (await server.api('query_exemplars', { query: selector })).map(({ seriesLabels, exemplars }) => ({
     labels: seriesLabels,
-    points: exemplars.map(({ labels, value, timestamp }) => [Math.round(timestamp * 1000), `${value}${JSON.stringify(labels)}`]),
+    points: exemplars.map(({ labels, value, timestamp }) => [
+      Math.round(timestamp * 1000),
+      `${value}${JSON.stringify(labels)}`,
+    ]),
   }))
 }
 
@@ -52,7 +64,9 @@ function printValue(value: number, histogram: Histogram | null): string {
       return times(length, (i) => end - length + i)
     })
     // Chunks add empty buckets, so that their histograms have the same layout
-    return indexes.flatMap((index, i) => (histogram[`${side}Buckets`][i] === 0 ? [] : `${index}:${histogram[`${side}Buckets`][i]}`))
+    return indexes.flatMap((index, i) =>
+      histogram[`${side}Buckets`][i] === 0 ? [] : `${index}:${histogram[`${side}Buckets`][i]}`,
+    )
   })
   return `{${[count, sum, schema, zeroCount, zeroThreshold.toPrecision(2), customBounds ?? '', ...sides].join(';')}}`
 }

@@ -43,7 +43,9 @@ const optionValues = {
 }
 
 function drawOptions({ chance, pick }: Draws, probability: number): object {
-  return Object.fromEntries(Object.entries(optionValues).flatMap(([name, all]) => (chance(probability) ? [[name, pick(...all)]] : [])))
+  return Object.fromEntries(
+    Object.entries(optionValues).flatMap(([name, all]) => (chance(probability) ? [[name, pick(...all)]] : [])),
+  )
 }
 
 export function drawJob(draws: Draws, name: string): Job {
@@ -51,8 +53,11 @@ export function drawJob(draws: Draws, name: string): Job {
   const before = drawOptions(draws, 0.2)
   const after = { ...before, ...drawOptions(draws, pick(0, 0.15, 0.3)) }
   // A job has only some of the oddities, so that an excuse for one of them leaves the others to be judged
-  const odds = Object.fromEntries(['format', 'fault', 'type', 'order', 'repeat', 'time'].map((odd) => [odd, chance(0.3) ? 0.25 : 0]))
-  // Prometheus gives a converted histogram the timestamp of the line after it, and applies the bucket limit to samples that it refuses
+  const odds = Object.fromEntries(
+    ['format', 'fault', 'type', 'order', 'repeat', 'time'].map((odd) => [odd, chance(0.3) ? 0.25 : 0]),
+  )
+  // Prometheus gives a converted histogram the timestamp of the line after it, and applies the bucket limit to samples
+  // that it refuses
   if (after.convert_classic_histograms_to_nhcb || after.native_histogram_bucket_limit) odds.time = 0
   // Prometheus restarts a synthesis that exceeds a limit, so that its target is up every other time
   for (const options of draws.has('st-synthesis') ? [before, after] : []) {
@@ -74,12 +79,15 @@ export function drawJob(draws: Draws, name: string): Job {
     const ordered = chance(odds.order) ? draws.shuffled(families) : families
     const exposed = ordered.map((family) => family.next(step)).filter(({ metrics }) => metrics.length > 0)
     const fault = step === 0 ? 'empty' : chance(odds.fault) ? pick('status', 'empty', 'broken') : ''
-    const body = Buffer.concat(fault === 'empty' ? [] : [bodyOf(exposed, format), Buffer.from(fault === 'broken' ? 'broken{\n' : '')])
+    const body = Buffer.concat(
+      fault === 'empty' ? [] : [bodyOf(exposed, format), Buffer.from(fault === 'broken' ? 'broken{\n' : '')],
+    )
     // Prometheus 2.42 wants `# EOF` even in an empty response
     const contentType = contentTypes[body.length === 0 && !isVersion3 ? 'text' : format]
     return { format, families: fault === '' || fault === 'broken' ? exposed : [], fault, contentType, body }
   })
-  // Against its manual, Prometheus also refuses a body of exactly the limit. Source: prometheus scrape/scrape.go (readResponse)
+  // Against its manual, Prometheus also refuses a body of exactly the limit. Source: prometheus scrape/scrape.go
+  // (readResponse)
   for (const options of [before, after])
     while (steps.some(({ body }) => options.body_size_limit === `${body.length}B`))
       options.body_size_limit = `${parseInt(options.body_size_limit) + 1}B`
@@ -124,7 +132,9 @@ export class Family {
       help: pick('Some help.', 'Some help.', 'Other help, é.'),
       ...(this.#name.endsWith('_seconds') && { unit: 'seconds' }),
       type: protoTypes[this.#kind] ?? protoTypes.histogram,
-      metrics: (chance(this.#odds.order) ? this.#draws.shuffled(present) : present).map((series) => this.#metric(series, step)),
+      metrics: (chance(this.#odds.order) ? this.#draws.shuffled(present) : present).map((series) =>
+        this.#metric(series, step),
+      ),
     }
   }
 
@@ -137,7 +147,9 @@ export class Family {
       series.startMs &&= draws.pastMs(step - pick(0.5, 0.5, 2.5, 0, -1))
     }
     const { level, startMs } = series
-    const labels = chance(this.#odds.order) ? Object.fromEntries(Object.entries(series.labels).reverse()) : series.labels
+    const labels = chance(this.#odds.order)
+      ? Object.fromEntries(Object.entries(series.labels).reverse())
+      : series.labels
     // How often a repeated step is scraped must not matter
     const isRepeated = step === reloadStep || step === lastStep
     const common = { labels, timeMs: series.hasTimes && !isRepeated ? this.#time(step) : undefined }
@@ -157,7 +169,10 @@ export class Family {
     if (this.#kind === 'summary')
       return { ...common, startMs, summary: { count: level, sum, quantiles: bounds.map((q) => [q, draws.value()]) } }
     const { schema, offset, counts, negative, zeroCount, count } = draws.buckets(level)
-    const buckets = [...bounds.map((upperBound) => ({ upperBound, count: level })), { upperBound: Infinity, count, exemplar }]
+    const buckets = [
+      ...bounds.map((upperBound) => ({ upperBound, count: level })),
+      { upperBound: Infinity, count, exemplar },
+    ]
     const native = this.#kind === 'native' && {
       schema,
       zeroCount,
@@ -173,7 +188,8 @@ export class Family {
     const { chance, pick, pastMs, baseMs, settings } = this.#draws
     if (chance(0.7)) return pastMs(step)
     // Prometheus fails a whole scrape for one sample that is older than its out-of-order window
-    const odd = settings.windowMinutes === 0 ? this.#draws.oddTimeMs() : baseMs + pick(10 - settings.windowMinutes, 60) * minute
+    const odd =
+      settings.windowMinutes === 0 ? this.#draws.oddTimeMs() : baseMs + pick(10 - settings.windowMinutes, 60) * minute
     return pick(pastMs(step - 1), pastMs(step - 2.25), odd, odd, undefined)
   }
 }

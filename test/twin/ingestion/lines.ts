@@ -1,4 +1,5 @@
-// The samples that a response stands for under the options of its job, and the series that they go to. Part of the model in scrapes.ts.
+// The samples that a response stands for under the options of its job, and the series that they go to. Part of the
+// model in scrapes.ts.
 import { createHash } from 'node:crypto'
 import { protoTypes, type ProtoExemplar, type ProtoHistogram } from '../../support/metric-family.ts'
 import type { Settings } from './draws.ts'
@@ -43,8 +44,12 @@ export function linesOf(step: Step, options, settings: Settings): Line[] {
     families[i].metrics.flatMap((metric, k, metrics) => {
       const { summary, histogram, timeMs } = metric
       // In OpenMetrics, a start time is a line of its own, and the last one of a repeated series counts
-      const { startMs } = format === 'openmetrics' ? metrics.findLast(({ labels }) => labels.id === metric.labels.id) : metric
-      const described = settings.features.includes('type-and-unit-labels') && { __type__: type === 'unknown' ? '' : type, __unit__: unit }
+      const { startMs } =
+        format === 'openmetrics' ? metrics.findLast(({ labels }) => labels.id === metric.labels.id) : metric
+      const described = settings.features.includes('type-and-unit-labels') && {
+        __type__: type === 'unknown' ? '' : type,
+        __unit__: unit,
+      }
       const line = (name: string, value: Line['value'], more = {}, exemplar?: ProtoExemplar): Line => {
         const exposed = { __name__: name, ...metric.labels, ...more }
         const labels = { ...exposed, ...described }
@@ -68,9 +73,12 @@ export function linesOf(step: Step, options, settings: Settings): Line[] {
       const totals = ['count', 'sum'].map((part) => line(`${name}_${part}`, (summary ?? histogram)[part]))
       const parts =
         summary?.quantiles.map(([quantile, value]) => line(name, value, { quantile: printBound(quantile) })) ??
-        histogram.buckets.map(({ upperBound, count, exemplar }) => line(`${name}_bucket`, count, { le: printBound(upperBound) }, exemplar))
+        histogram.buckets.map(({ upperBound, count, exemplar }) =>
+          line(`${name}_bucket`, count, { le: printBound(upperBound) }, exemplar),
+        )
       const classic = format === 'protobuf' ? [...totals, ...parts] : [...parts, ...totals]
-      const isNative = format === 'protobuf' && histogram?.schema !== undefined && options.scrape_native_histograms !== false
+      const isNative =
+        format === 'protobuf' && histogram?.schema !== undefined && options.scrape_native_histograms !== false
       if (summary || !(isNative || options.convert_classic_histograms_to_nhcb)) return [...classic, ...created]
       const kept = options.always_scrape_classic_histograms ? classic : []
       const whole = (value: string | null, { buckets }: ProtoHistogram): Line =>
@@ -80,13 +88,18 @@ export function linesOf(step: Step, options, settings: Settings): Line[] {
       const isJoined = (other): boolean => format !== 'protobuf' && !hasCreated && other?.labels.id === metric.labels.id
       if (isJoined(metrics[k + 1])) return kept
       const converted = isJoined(metrics[k - 1]) ? joined(metrics[k - 1].histogram, histogram) : histogram
-      return [...kept, ...(converted === null ? [] : [whole(printConverted(converted, options), converted)]), ...created]
+      return [
+        ...kept,
+        ...(converted === null ? [] : [whole(printConverted(converted, options), converted)]),
+        ...created,
+      ]
     }),
   )
 }
 
 const byName = (pairs: [string, string][]): [string, string][] => pairs.sort(([a], [b]) => (a < b ? -1 : 1))
-const printBound = (bound: number): string => (bound === Infinity ? '+Inf' : Number.isInteger(bound) ? bound.toFixed(1) : String(bound))
+const printBound = (bound: number): string =>
+  bound === Infinity ? '+Inf' : Number.isInteger(bound) ? bound.toFixed(1) : String(bound)
 const printBuckets = (buckets: Iterable<[number, number]>): string =>
   [...buckets].flatMap(([index, count]) => (count === 0 ? [] : `${index}:${count}`)).join()
 
@@ -127,12 +140,15 @@ function printNative(histogram: ProtoHistogram, options): string | null {
 /** The labels of a line's series, without `job`; null if relabelling drops it. */
 export function storedLabels({ labels: exposed }: Line, options): Labels | null {
   let labels: Labels = { instance: 'target', ...exposed }
-  if (exposed.instance && !options.honor_labels) labels = { ...labels, instance: 'target', exported_instance: exposed.instance }
+  if (exposed.instance && !options.honor_labels)
+    labels = { ...labels, instance: 'target', exported_instance: exposed.instance }
   for (const { action, source_labels: [source] = [], regex, ...rule } of options.metric_relabel_configs ?? []) {
     const matches = (text: string): boolean => new RegExp(`^(?:${regex})$`).test(text)
     if ((action === 'drop' && matches(labels[source])) || (action === 'keep' && !matches(labels[source]))) return null
     if (action === 'hashmod')
-      labels[rule.target_label] = String(createHash('md5').update(labels[source]).digest().readBigUInt64BE(8) % BigInt(rule.modulus))
+      labels[rule.target_label] = String(
+        createHash('md5').update(labels[source]).digest().readBigUInt64BE(8) % BigInt(rule.modulus),
+      )
     for (const name of Object.keys(labels).filter(matches)) {
       if (action === 'labeldrop') delete labels[name]
       if (action === 'labelmap') labels[rule.replacement.replace('$1', name)] = labels[name]

@@ -1,7 +1,7 @@
 // Draws sequences of remote writes, OTLP requests and pushes. Each sequence has its own `job` label.
 //
-// Prometheus drops a whole request of remote write 1 or OTLP for one refused sample, and Promhive only that sample (docs/http-api.md).
-// So there, a sample that may be refused is alone in its request.
+// Prometheus drops a whole request of remote write 1 or OTLP for one refused sample, and Promhive only that sample
+// (docs/http-api.md). So there, a sample that may be refused is alone in its request.
 import { attributes, cumulative, delta, nanos, requestOf } from '../../support/otlp.ts'
 import { compressed, encodeV1, encodeV2 } from '../../support/remote-write.ts'
 import { isVersion3 } from '../reference.ts'
@@ -11,7 +11,13 @@ import { marker, tickMs, times } from './facts.ts'
 import { Family } from './jobs.ts'
 
 /** `content` is what the body says, for reports and excuses. */
-export type Request = Readonly<{ method: string; path: string; headers: Record<string, string>; body?: Uint8Array; content: unknown }>
+export type Request = Readonly<{
+  method: string
+  path: string
+  headers: Record<string, string>
+  body?: Uint8Array
+  content: unknown
+}>
 export type Sequence = Readonly<{ name: string; requests: readonly Request[] }>
 
 export const sequenceLength = 8
@@ -19,7 +25,8 @@ export const sequenceLength = 8
 function withStaleMarkers(message: Uint8Array): Uint8Array {
   const bytes = Buffer.from(message)
   const wanted = Buffer.from(Float64Array.of(marker).buffer)
-  for (let at = bytes.indexOf(wanted); at >= 0; at = bytes.indexOf(wanted, at)) bytes.writeBigUInt64LE(0x7ff0000000000002n, at)
+  for (let at = bytes.indexOf(wanted); at >= 0; at = bytes.indexOf(wanted, at))
+    bytes.writeBigUInt64LE(0x7ff0000000000002n, at)
   return bytes
 }
 
@@ -35,7 +42,10 @@ export function drawSequences(draws: Draws): Sequence[] {
   )
 }
 
-/** The times of a series' samples in a request, in order, each with a start time. Regular ones are newer than all earlier ones. */
+/**
+ * The times of a series' samples in a request, in order, each with a start time. Regular ones are newer than all
+ * earlier ones.
+ */
 function drawTimes(draws: Draws, step: number, isOdd: boolean, most: number) {
   const { pick, pastMs } = draws
   const firstMs = isOdd ? pick(pastMs(step * 10 - 10), pastMs(step * 10 - 22.5), draws.oddTimeMs()) : pastMs(step * 10)
@@ -45,14 +55,21 @@ function drawTimes(draws: Draws, step: number, isOdd: boolean, most: number) {
     const timeMs = firstMs + i * 2 * tickMs
     // Prometheus stores the start zero of a sample that is too far ahead, after which the present is out of bounds
     if (timeMs > draws.baseMs) return { timeMs, startMs: 0 }
-    return { timeMs, startMs: Math.max(0, i === 0 ? startMs : pick(0, startMs, startMs, timeMs - 1, timeMs, timeMs + 1)) }
+    return {
+      timeMs,
+      startMs: Math.max(0, i === 0 ? startMs : pick(0, startMs, startMs, timeMs - 1, timeMs, timeMs + 1)),
+    }
   })
 }
 
 function writes(draws: Draws, job: string, version: 1 | 2): Request[] {
   const { chance, pick } = draws
   const all = times(3, (i) => ({
-    labels: Object.entries({ __name__: pick(`w${i}`, ...ifVersion3(`w.${i}`)), job, text: pick(draws.text(), draws.text(), '') }),
+    labels: Object.entries({
+      __name__: pick(`w${i}`, ...ifVersion3(`w.${i}`)),
+      job,
+      text: pick(draws.text(), draws.text(), ''),
+    }),
     metadata: { type: draws.below(8), help: draws.text(), unit: pick('', 'seconds') },
     // Prometheus 2.42 stores the floats of a request before its histograms
     histogramShare: pick(0, 0, ...ifVersion3(0.5), 1),
@@ -73,7 +90,15 @@ function writes(draws: Draws, job: string, version: 1 | 2): Request[] {
           metadata,
           startTimeMs: startMs,
           ...(isHistogram
-            ? { histograms: [{ timeMs, startTimeMs: version === 2 ? startMs : 0, ...wireHistogram(draws, step, isOdd && startMs === 0) }] }
+            ? {
+                histograms: [
+                  {
+                    timeMs,
+                    startTimeMs: version === 2 ? startMs : 0,
+                    ...wireHistogram(draws, step, isOdd && startMs === 0),
+                  },
+                ],
+              }
             : { samples: [[chance(0.1) ? marker : draws.value(), timeMs]] }),
           exemplars:
             !isOdd && chance(0.3)
@@ -110,10 +135,19 @@ function otlpRequests(draws: Draws, job: string): Request[] {
   const all = times(3, (i) => ({
     name: pick(`o${i}`, `o${i}.request.time`, `o${i}_total`, `${i}o--é`, `o${i}_seconds`),
     unit: pick('', 's', 'By', '1', '{packet}', 'm/s', '%'),
-    kind: i === 0 ? pick('gauge', 'sum', 'exponentialHistogram') : pick('gauge', 'sum', 'histogram', 'exponentialHistogram', 'summary'),
+    kind:
+      i === 0
+        ? pick('gauge', 'sum', 'exponentialHistogram')
+        : pick('gauge', 'sum', 'histogram', 'exponentialHistogram', 'summary'),
     isMonotonic: chance(0.7),
     aggregationTemporality: draws.has('otlp-native-delta-ingestion') ? pick(cumulative, delta) : cumulative,
-    labels: pick({}, { 'a.b': draws.text(), a_b: 'other' }, { '1st': 1.5, _x: true }, { list: [1, 'a'], map: { k: 1 } }, { empty: '' }),
+    labels: pick(
+      {},
+      { 'a.b': draws.text(), a_b: 'other' },
+      { '1st': 1.5, _x: true },
+      { list: [1, 'a'], map: { k: 1 } },
+      { empty: '' },
+    ),
   }))
   const identity = { 'service.name': job, ...pick({}, { 'service.instance.id': draws.text() }) }
   // Further attributes add `target_info` to each request, so its odd sample would not be alone
@@ -142,7 +176,13 @@ function otlpRequests(draws: Draws, job: string): Request[] {
       return { name, unit, description: 'Some help.', [kind]: { ...rest, dataPoints } }
     })
     const body = requestOf({ ...identity, ...(hasInfo && { 'host.name': 'h', 'os.type': 'linux' }) }, content)
-    return { method: 'POST', path: '/api/v1/otlp/v1/metrics', headers: { 'Content-Type': 'application/json' }, body, content }
+    return {
+      method: 'POST',
+      path: '/api/v1/otlp/v1/metrics',
+      headers: { 'Content-Type': 'application/json' },
+      body,
+      content,
+    }
   })
 }
 
@@ -153,7 +193,8 @@ function pointValues(draws: Draws, kind: string, level: number) {
     return pick({ asDouble: double }, { asDouble: double }, { asInt: pick('7', '-1', '9223372036854775807') })
   const { schema, offset, counts, negative, zeroCount, count } = draws.buckets(level)
   const sum = pick(double, double, undefined)
-  if (kind === 'summary') return { count, sum, quantileValues: [0, 0.5, 1].map((quantile) => ({ quantile, value: double })) }
+  if (kind === 'summary')
+    return { count, sum, quantileValues: [0, 0.5, 1].map((quantile) => ({ quantile, value: double })) }
   if (kind === 'histogram')
     return {
       count: counts.reduce((a, b) => a + b),
@@ -173,7 +214,10 @@ function pointValues(draws: Draws, kind: string, level: number) {
 
 function pushes(draws: Draws, job: string): Request[] {
   const { chance, pick } = draws
-  const families = times(2, (i) => new Family(draws, `${job.replace('-', '')}_${i}`, { type: 0.15, order: 0.2, repeat: 0.05, time: 0.02 }))
+  const families = times(
+    2,
+    (i) => new Family(draws, `${job.replace('-', '')}_${i}`, { type: 0.15, order: 0.2, repeat: 0.05, time: 0.02 }),
+  )
   return times(sequenceLength, (step) => {
     const path = `/metrics/job/${job}${pick('', '/instance/a', '/instance/b', '/path@base64/L3Zhcg', '/instance/c/path@base64/=')}`
     if (chance(0.15)) return { method: 'DELETE', path, headers: {}, content: [] }
@@ -181,6 +225,12 @@ function pushes(draws: Draws, job: string): Request[] {
     const content = families
       .map((family) => ({ ...family.next(step), help: 'Some help.' }))
       .filter(({ metrics }) => metrics.length > 0 && chance(0.8))
-    return { method: pick('POST', 'PUT'), path, headers: { 'Content-Type': contentTypes[format] }, body: bodyOf(content, format), content }
+    return {
+      method: pick('POST', 'PUT'),
+      path,
+      headers: { 'Content-Type': contentTypes[format] },
+      body: bodyOf(content, format),
+      content,
+    }
   })
 }

@@ -1,4 +1,5 @@
-// Takes one deployment through the cases of a seed, and notes what a user could see, in terms that do not depend on timing.
+// Takes one deployment through the cases of a seed, and notes what a user could see, in terms that do not depend on
+// timing.
 //
 //   failing scrapes ─▶ steps up to the reload step ─▶ reload ─▶ steps up to the last ─▶ requests ─▶ fence ─▶ read everything
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -20,7 +21,8 @@ export type Observed = Readonly<{
   /** Jobs that the machine has delayed so much that they cannot be judged. */
   delayed: Set<string>
   /**
-   * Jobs whose target a hive has moved to another node, for balance or because its key has changed. Its scrape cache starts empty there.
+   * Jobs whose target a hive has moved to another node, for balance or because its key has changed. Its scrape cache
+   * starts empty there.
    */
   moved: Set<string>
   log: string
@@ -124,13 +126,19 @@ class Run {
   /** Waits until the receiver has everything that was written so far. */
   async #fence(): Promise<void> {
     const query = `count(fence == ${++this.#targets.fence})`
-    await until('the receiver has the fence', async () => (await this.#deployment.receiver.value(query)) === fenceSeries, 60_000, 250)
+    await until(
+      'the receiver has the fence',
+      async () => (await this.#deployment.receiver.value(query)) === fenceSeries,
+      60_000,
+      250,
+    )
   }
 
   /** The values of a repeated step are joined, without repetitions. */
   #note(fact: Fact): void {
     const values = this.#facts.get(keyOf(fact))?.value.split(' → ') ?? []
-    if (values.at(-1) !== fact.value) this.#facts.set(keyOf(fact), { ...fact, value: [...values, fact.value].join(' → ') })
+    if (values.at(-1) !== fact.value)
+      this.#facts.set(keyOf(fact), { ...fact, value: [...values, fact.value].join(' → ') })
   }
 
   async #send({ name: job, requests }: Sequence, step: number): Promise<void> {
@@ -143,15 +151,27 @@ class Run {
     const fact = { job, view: 'response', at: `#${step}` }
     this.#note({ ...fact, subject: 'status', value: String(response.status) })
     for (const subject of job.startsWith('write2') ? ['samples', 'histograms', 'exemplars'] : [])
-      this.#note({ ...fact, subject, value: String(response.headers.get(`X-Prometheus-Remote-Write-${subject}-Written`)) })
+      this.#note({
+        ...fact,
+        subject,
+        value: String(response.headers.get(`X-Prometheus-Remote-Write-${subject}-Written`)),
+      })
   }
 
   async #notePushed(step: number): Promise<void> {
     const url = `http://${this.#deployment.pushgateway}/metrics`
     // A deletion is acknowledged before it is done, but a push waits for it
     await (await fetch(`${url}/job/fence`, { method: 'PUT' })).arrayBuffer()
-    for (const [, subject, job, value] of (await (await fetch(url)).text()).matchAll(/^(push.*job="(push-\d+)".*) (\S+)$/gm))
-      this.#note({ job, view: 'pushed', subject, at: `#${step}`, value: subject.startsWith('push_') ? String(value !== '0') : value })
+    for (const [, subject, job, value] of (await (await fetch(url)).text()).matchAll(
+      /^(push.*job="(push-\d+)".*) (\S+)$/gm,
+    ))
+      this.#note({
+        job,
+        view: 'pushed',
+        subject,
+        at: `#${step}`,
+        value: subject.startsWith('push_') ? String(value !== '0') : value,
+      })
   }
 
   /** Never called right after a reload, so a target that a reload moves away and back does not count as moved. */
@@ -179,7 +199,10 @@ class Run {
 
   async #noteHoldings(): Promise<void> {
     const { nodes, receiver } = this.#deployment
-    const servers: Record<string, Server> = { ...(!this.#draws.settings.isAgent && { stored: nodes.at(-1) }), forwarded: receiver }
+    const servers: Record<string, Server> = {
+      ...(!this.#draws.settings.isAgent && { stored: nodes.at(-1) }),
+      forwarded: receiver,
+    }
     const durations = new Map<string, string>()
     for (const [view, server] of Object.entries(servers)) {
       const samples = await samplesOf(server)
@@ -190,12 +213,16 @@ class Run {
     }
   }
 
-  /** With an out-of-order window, a slot that a new owner scrapes again late is stored twice, and a query may return either sample. */
+  /**
+   * With an out-of-order window, a slot that a new owner scrapes again late is stored twice, and a query may return
+   * either sample.
+   */
   #findRepeatedScrapes(samples: readonly Held[], durations: Map<string, string>): void {
     for (const { labels, points } of samples.filter((one) => one.labels.__name__ === 'scrape_duration_seconds'))
       for (const [timeMs, value] of points) {
         const key = `${labels.job} ${timeMs}`
-        if ((durations.get(key) ?? value) !== value && this.#owners.get(labels.job)?.size > 1) this.#delayed.add(labels.job)
+        if ((durations.get(key) ?? value) !== value && this.#owners.get(labels.job)?.size > 1)
+          this.#delayed.add(labels.job)
         durations.set(key, value)
       }
   }
@@ -208,7 +235,8 @@ class Run {
       const ups = pointsOf('up')
       const durations = new Map(pointsOf('scrape_duration_seconds'))
       const first = ups.findIndex(([, value]) => value === '1')
-      const hasTimedOut = ([timeMs, value]): boolean => value === '0' && Number(durations.get(timeMs)) * 1000 > 0.9 * this.#intervalMs
+      const hasTimedOut = ([timeMs, value]): boolean =>
+        value === '0' && Number(durations.get(timeMs)) * 1000 > 0.9 * this.#intervalMs
       // After a reload, all series end if the successor of a target scrapes late. Promhive keeps its targets
       const isEnded = ([, value]): boolean => value === 'stale' && this.#deployment.isReference
       const judged = ups.filter(([timeMs]) => timeMs >= this.#judged.startMs && timeMs <= this.#judged.endMs)

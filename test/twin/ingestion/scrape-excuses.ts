@@ -1,5 +1,5 @@
-// Where Prometheus is no measure for a scraped job, and why. Promhive must then have the value that the model in scrapes.ts computes.
-// A condition is about the input of the series and step at hand.
+// Where Prometheus is no measure for a scraped job, and why. Promhive must then have the value that the model in
+// scrapes.ts computes. A condition is about the input of the series and step at hand.
 import { isDeepStrictEqual } from 'node:util'
 import { protoTypes } from '../../support/metric-family.ts'
 import { has, isExemplar, isSample, mainView, stepOf, timeOf, type Context } from './context.ts'
@@ -7,24 +7,30 @@ import { minute, reloadStep, tickMs, times } from './facts.ts'
 
 const isExposed = (c: Context): boolean => c.view.startsWith(mainView(c)) && c.subject.startsWith('m')
 const isAddedCount = (c: Context): boolean => isSample(c) && c.subject.startsWith('scrape_series_added')
-const withoutMarkers = (values: string): string => [...new Set(values.split(' → '))].filter((value) => value !== 'stale').join()
+const withoutMarkers = (values: string): string =>
+  [...new Set(values.split(' → '))].filter((value) => value !== 'stale').join()
 const isMarker = (c: Context): boolean => isSample(c) && withoutMarkers(c.expected) === withoutMarkers(c.model())
-const nowOrBefore = (c: Context, holds: (c: Context, step: number) => boolean): boolean => holds(c, stepOf(c)) || holds(c, stepOf(c) - 1)
-const soFar = (c: Context, holds: (c: Context, step: number) => boolean): boolean => times(stepOf(c) + 1, (i) => holds(c, i)).includes(true)
+const nowOrBefore = (c: Context, holds: (c: Context, step: number) => boolean): boolean =>
+  holds(c, stepOf(c)) || holds(c, stepOf(c) - 1)
+const soFar = (c: Context, holds: (c: Context, step: number) => boolean): boolean =>
+  times(stepOf(c) + 1, (i) => holds(c, i)).includes(true)
 const changedOptions = ({ options: [before, after] }: Context): string[] =>
   Object.keys(after).filter((name) => !isDeepStrictEqual(before[name], after[name]))
 const isMerging = (c: Context): boolean => JSON.stringify(c.options).includes('id|text')
 const hasOption = (c: Context, name: string): boolean => c.options.some((options) => options[name])
 
 const tracksTimes = (c: Context): boolean => hasOption(c, 'track_timestamps_staleness') || has(c, 'st-synthesis')
-const upAt = (c: Context, step: number): string => c.theirs({ view: mainView(c), subject: 'up{"instance":"target"}', at: `#${step}` })
+const upAt = (c: Context, step: number): string =>
+  c.theirs({ view: mainView(c), subject: 'up{"instance":"target"}', at: `#${step}` })
 
 /** What a step exposes for the series at hand, or for all if that is a report series. */
 function metricsAt({ steps, subject }: Context, step: number) {
   const family = /^m\d/.exec(subject)?.[0] ?? ''
   const id = /"id":"(\d)"/.exec(subject)?.[1]
   return (steps[step]?.families ?? [])
-    .flatMap(({ name, type, metrics }) => metrics.map((metric) => ({ ...metric, type, series: name.slice(0, 2) + metric.labels.id })))
+    .flatMap(({ name, type, metrics }) =>
+      metrics.map((metric) => ({ ...metric, type, series: name.slice(0, 2) + metric.labels.id })),
+    )
     .filter(({ series, labels }) => series.startsWith(family) && (id ?? labels.id) === labels.id)
 }
 
@@ -38,14 +44,18 @@ function isUntimely(c: Context, step: number): boolean {
     if (i < all.length - metricsAt(c, step).length || timeMs === undefined) return false
     // Each classic bucket is a series, and can end alone
     const bounds = histogram?.buckets.map(({ upperBound }) => upperBound) ?? []
-    const hasBound = (other, bound): boolean => bound === null || other.histogram?.buckets.some(({ upperBound }) => upperBound === bound)
+    const hasBound = (other, bound): boolean =>
+      bound === null || other.histogram?.buckets.some(({ upperBound }) => upperBound === bound)
     const isStored = (at: number, bound): boolean =>
       upAt(c, at) === '1' && metricsAt(c, at).some((other) => other.series === series && hasBound(other, bound))
-    const hasEnded = (bound): boolean => times(step, (at) => isStored(at - 1, bound) && !isStored(at, bound)).includes(true)
+    const hasEnded = (bound): boolean =>
+      times(step, (at) => isStored(at - 1, bound) && !isStored(at, bound)).includes(true)
     // A marker has the time of a scrape, which is after all drawn ones
     if (tracksTimes(c) && [null, ...bounds].some(hasEnded)) return true
     const isNewer = (other): boolean => (isMerging(c) || other.series === series) && !(other.timeMs < timeMs)
-    return Math.abs(timeMs - c.baseMs) > minute || c.options[0].honor_timestamps === false || all.slice(0, i).some(isNewer)
+    return (
+      Math.abs(timeMs - c.baseMs) > minute || c.options[0].honor_timestamps === false || all.slice(0, i).some(isNewer)
+    )
   })
 }
 
@@ -61,11 +71,15 @@ function changesType(c: Context): boolean {
   return all.some((one) => all.some(({ series, type }) => series === one.series && type !== one.type))
 }
 
-const switchesFormat = ({ steps }: Context, step: number): boolean => step > 1 && steps[step].format !== steps[step - 1].format
-const isReloaded = (c: Context, step: number): boolean => step === reloadStep && changedOptions(c).some((name) => name !== 'sample_limit')
+const switchesFormat = ({ steps }: Context, step: number): boolean =>
+  step > 1 && steps[step].format !== steps[step - 1].format
+const isReloaded = (c: Context, step: number): boolean =>
+  step === reloadStep && changedOptions(c).some((name) => name !== 'sample_limit')
 /** Prometheus 2.42 caches a protobuf series by its labels in the order of the response. */
 const reordersProtobuf = (c: Context, step: number): boolean =>
-  !c.settings.isVersion3 && c.steps[step].format === 'protobuf' && metricsAt(c, step).some(({ labels }) => Object.keys(labels)[0] !== 'id')
+  !c.settings.isVersion3 &&
+  c.steps[step].format === 'protobuf' &&
+  metricsAt(c, step).some(({ labels }) => Object.keys(labels)[0] !== 'id')
 /** Whether only one of the servers may remember the line of a series after this step. */
 const cachesDiffer = (c: Context, step: number): boolean =>
   c.hasMoved || [failsMidway, isUntimely, switchesFormat, isReloaded, reordersProtobuf].some((holds) => holds(c, step))
@@ -86,10 +100,14 @@ function cachesStillDiffer(c: Context): boolean {
 const isMisplacedStart = (c: Context, step: number): boolean =>
   metricsAt(c, step).some(({ startMs, timeMs }) => Math.abs(startMs - timeOf(c)) <= 1 && timeMs <= startMs)
 
-/** Whether the exemplar at hand has the time of a step, its own or that of a sample. OpenMetrics may lose a millisecond. */
+/**
+ * Whether the exemplar at hand has the time of a step, its own or that of a sample. OpenMetrics may lose a millisecond.
+ */
 const isOfStep = (c: Context, step: number): boolean =>
   c.at === `#${step}` ||
-  [c.baseMs + (step - 100) * tickMs, ...metricsAt(c, step).map(({ timeMs }) => timeMs)].some((ms) => Math.abs(ms - timeOf(c)) <= 1)
+  [c.baseMs + (step - 100) * tickMs, ...metricsAt(c, step).map(({ timeMs }) => timeMs)].some(
+    (ms) => Math.abs(ms - timeOf(c)) <= 1,
+  )
 const hasUntimedExemplar = ({ exemplar }): boolean => exemplar !== undefined && !exemplar.timeMs
 
 const isZero = (c: Context): boolean => [c.expected, c.model()].some((value) => /^(0$|\{0;0;)/.test(value))
@@ -100,7 +118,8 @@ const converts = (c: Context): boolean => hasOption(c, 'convert_classic_histogra
 const isOnlyTheirs = (c: Context): boolean => isExposed(c) && c.model() === ''
 const isOnlyOurs = (c: Context): boolean => isExposed(c) && c.expected === ''
 
-const usesTimeTwice = (c: Context): boolean => JSON.stringify(c.steps.map((_, i) => metricsAt(c, i))).split(String(timeOf(c))).length > 2
+const usesTimeTwice = (c: Context): boolean =>
+  JSON.stringify(c.steps.map((_, i) => metricsAt(c, i))).split(String(timeOf(c))).length > 2
 
 /** Whether only one of the servers has a marker for this series in some step. */
 const endsDifferently = (c: Context, subject = c.subject): boolean =>
@@ -111,8 +130,9 @@ const endsDifferently = (c: Context, subject = c.subject): boolean =>
 
 export const scrapeExcuses: Record<string, (c: Context) => boolean> = {
   // Faults and accidents of Prometheus
-  'Prometheus counts the lines before the error of a failed scrape as seen, so it ends their series late or never': (c) =>
-    isExposed(c) && isMarker(c) && nowOrBefore(c, failsMidway),
+  'Prometheus counts the lines before the error of a failed scrape as seen, so it ends their series late or never': (
+    c,
+  ) => isExposed(c) && isMarker(c) && nowOrBefore(c, failsMidway),
   'a marker that only one server has written makes later timestamps out of order there': (c) =>
     isDrawnTime(c) && (isOnlyTheirs(c) || isOnlyOurs(c)) && endsDifferently(c),
   'Prometheus loses exemplars of converted histograms, and of all but the first native one in a family': (c) =>
@@ -127,7 +147,8 @@ export const scrapeExcuses: Record<string, (c: Context) => boolean> = {
     c.expected !== '' &&
     soFar(c, (_, step) =>
       metricsAt(c, step).some(
-        ({ timeMs }, i, all) => Math.abs(timeMs - timeOf(c)) <= 1 && all.slice(0, i).some((one) => !(one.timeMs <= timeMs)),
+        ({ timeMs }, i, all) =>
+          Math.abs(timeMs - timeOf(c)) <= 1 && all.slice(0, i).some((one) => !(one.timeMs <= timeMs)),
       ),
     ),
   'Prometheus applies new histogram options a moment after the other options': (c) =>
@@ -139,16 +160,26 @@ export const scrapeExcuses: Record<string, (c: Context) => boolean> = {
     has(c, 'st-synthesis') && c.settings.windowMinutes > 0 && isOnlyOurs(c) && isDrawnTime(c) && soFar(c, isUntimely),
   'a Prometheus agent forwards no scraped sample that is older than its own start': (c) =>
     c.settings.isAgent && isOnlyOurs(c) && isDrawnTime(c) && timeOf(c) < c.baseMs - minute,
-  'in remote write 2, a Prometheus agent sends scraped exemplars without a sample, which its own receiver refuses': (c) =>
-    c.settings.isAgent && c.settings.forwarding === 2 && isOnlyOurs(c) && isExemplar(c),
+  'in remote write 2, a Prometheus agent sends scraped exemplars without a sample, which its own receiver refuses': (
+    c,
+  ) => c.settings.isAgent && c.settings.forwarding === 2 && isOnlyOurs(c) && isExemplar(c),
   'with st-synthesis, Prometheus does not end a series whose only samples had too long an exemplar': (c) =>
-    has(c, 'st-synthesis') && isExposed(c) && isMarker(c) && JSON.stringify(metricsAt(c, stepOf(c) - 1)).includes('x'.repeat(124)),
+    has(c, 'st-synthesis') &&
+    isExposed(c) &&
+    isMarker(c) &&
+    JSON.stringify(metricsAt(c, stepOf(c) - 1)).includes('x'.repeat(124)),
   // Source: prometheus scrape/scrape_append_v2.go (updateRef is skipped after any error)
-  'with st-synthesis, Prometheus does not end a series whose only sample had an exemplar that was out of order': (c) => {
+  'with st-synthesis, Prometheus does not end a series whose only sample had an exemplar that was out of order': (
+    c,
+  ) => {
     if (!has(c, 'st-synthesis') || !isOnlyOurs(c) || !isMarker(c)) return false
-    const exemplars = metricsAt(c, stepOf(c) - 1).map(({ exemplar, histogram }) => exemplar ?? histogram?.buckets.at(-1).exemplar)
+    const exemplars = metricsAt(c, stepOf(c) - 1).map(
+      ({ exemplar, histogram }) => exemplar ?? histogram?.buckets.at(-1).exemplar,
+    )
     const hasNewer = soFar(c, (_, step) => c.theirs({ view: `${c.view} exemplars`, at: `#${step}` }) !== '')
-    return hasNewer && exemplars.some((one) => one?.timeMs) && withoutMarkers(c.theirs({ at: `#${stepOf(c) - 2}` })) === ''
+    return (
+      hasNewer && exemplars.some((one) => one?.timeMs) && withoutMarkers(c.theirs({ at: `#${stepOf(c) - 2}` })) === ''
+    )
   },
   'a Prometheus agent sends exemplars that are out of order': (c) =>
     c.settings.isAgent &&
@@ -178,15 +209,23 @@ export const scrapeExcuses: Record<string, (c: Context) => boolean> = {
     isOnlyTheirs(c) &&
     nowOrBefore(c, (_, step) => isRepeated(c, step) && metricsAt(c, step).some(({ timeMs }) => timeMs !== undefined)),
   'Prometheus 2.42 reads no unit from protobuf': (c) =>
-    !c.settings.isVersion3 && c.view === 'metadata' && c.subject.endsWith('unit') && c.steps[stepOf(c)].format === 'protobuf',
+    !c.settings.isVersion3 &&
+    c.view === 'metadata' &&
+    c.subject.endsWith('unit') &&
+    c.steps[stepOf(c)].format === 'protobuf',
   'Prometheus 2.42 keeps exemplars of native histograms that have no time': (c) =>
     !c.settings.isVersion3 &&
     isOnlyTheirs(c) &&
     isExemplar(c) &&
     isOfWholeHistogram(c) &&
-    c.steps.some((_, i) => isOfStep(c, i) && metricsAt(c, i).some(({ histogram }) => histogram?.buckets.some(hasUntimedExemplar))),
+    c.steps.some(
+      (_, i) => isOfStep(c, i) && metricsAt(c, i).some(({ histogram }) => histogram?.buckets.some(hasUntimedExemplar)),
+    ),
   'Prometheus 2.42 keeps the exemplar of a repeated line': (c) =>
-    !c.settings.isVersion3 && isOnlyTheirs(c) && isExemplar(c) && c.steps.some((_, i) => isOfStep(c, i) && isRepeated(c, i)),
+    !c.settings.isVersion3 &&
+    isOnlyTheirs(c) &&
+    isExemplar(c) &&
+    c.steps.some((_, i) => isOfStep(c, i) && isRepeated(c, i)),
 
   // Intended in Promhive
   'a dropped metric has no metadata': (c) =>
@@ -205,7 +244,12 @@ export const scrapeExcuses: Record<string, (c: Context) => boolean> = {
   'Prometheus does not count a new line whose timestamp is before a marker that only Prometheus has written': (c) =>
     isAddedCount(c) &&
     parseInt(c.model()) > parseInt(c.expected) &&
-    c.subjects().some((subject) => metricsAt({ ...c, subject }, stepOf(c)).some(({ timeMs }) => timeMs) && endsDifferently(c, subject)),
+    c
+      .subjects()
+      .some(
+        (subject) =>
+          metricsAt({ ...c, subject }, stepOf(c)).some(({ timeMs }) => timeMs) && endsDifferently(c, subject),
+      ),
   // Source: prometheus scrape/scrape_append_v2.go (trackStaleness needs sampleAdded)
   'Prometheus does not end a series again after it has refused the sample that followed a marker': (c) =>
     isOnlyOurs(c) &&
@@ -218,14 +262,16 @@ export const scrapeExcuses: Record<string, (c: Context) => boolean> = {
     const step = stepOf(c) - Number(c.expected === 'stale')
     // Relabelling may merge other lines into the series, so the line and its repetition need not be the first two
     const lines = Map.groupBy(metricsAt(c, step), ({ series }) => series).values()
-    const repeats = ([first, second]): boolean => first.timeMs !== undefined && second !== undefined && second.timeMs === undefined
+    const repeats = ([first, second]): boolean =>
+      first.timeMs !== undefined && second !== undefined && second.timeMs === undefined
     return lines.some(repeats) && isUntimely(c, step)
   },
   'Promhive keeps the exemplar of a refused sample, which may make a later one out of order': (c) =>
     isExposed(c) && isExemplar(c) && (soFar(c, isUntimely) || soFar(c, isRepeated)),
   // Receivers of remote write 2 refuse an exemplar without a sample
   'the exemplar of a refused sample is not forwarded': (c) =>
-    c.view === 'forwarded exemplars' && c.steps.some((_, i) => isOfStep(c, i) && (isRepeated(c, i) || isUntimely(c, i))),
+    c.view === 'forwarded exemplars' &&
+    c.steps.some((_, i) => isOfStep(c, i) && (isRepeated(c, i) || isUntimely(c, i))),
   'of a series that OpenMetrics exposes twice, the last start time counts': (c) =>
     isExposed(c) && isDrawnTime(c) && isZero(c) && soFar(c, isRepeated),
   'a syntax error in OpenMetrics is found before the samples of its family are counted': (c) =>
@@ -233,14 +279,18 @@ export const scrapeExcuses: Record<string, (c: Context) => boolean> = {
     c.subject.startsWith('scrape_samples_') &&
     c.steps[stepOf(c)].fault === 'broken' &&
     c.steps[stepOf(c)].format === 'openmetrics',
-  'scrape_series_added counts the misses of a cache': (c) => isAddedCount(c) && (cachesStillDiffer(c) || (converts(c) && changesType(c))),
+  'scrape_series_added counts the misses of a cache': (c) =>
+    isAddedCount(c) && (cachesStillDiffer(c) || (converts(c) && changesType(c))),
   'a cached line keeps its first type and unit': (c) =>
     has(c, 'type-and-unit-labels') &&
     isExposed(c) &&
     soFar(c, cachesDiffer) &&
     new Set(c.steps.flatMap(({ format }, i) => metricsAt(c, i).map(({ type }) => format + type))).size > 1,
   'st-synthesis counts from the sample at which a line entered the cache': (c) =>
-    has(c, 'st-synthesis') && isExposed(c) && soFar(c, isCumulative) && (soFar(c, cachesDiffer) || soFar(c, isRepeated) || changesType(c)),
+    has(c, 'st-synthesis') &&
+    isExposed(c) &&
+    soFar(c, isCumulative) &&
+    (soFar(c, cachesDiffer) || soFar(c, isRepeated) || changesType(c)),
   'the zero at the base of a synthesis is written by the next scrape, if it finds the line in the cache': (c) =>
     has(c, 'st-synthesis') &&
     has(c, 'created-timestamp-zero-ingestion') &&

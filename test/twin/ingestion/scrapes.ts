@@ -1,9 +1,19 @@
-// A model that computes from a job's input what Promhive is to store, where an excuse says that Prometheus is no measure.
-// It uses no code of Promhive, and nothing that a run has observed.
+// A model that computes from a job's input what Promhive is to store, where an excuse says that Prometheus is no
+// measure. It uses no code of Promhive, and nothing that a run has observed.
 //
 //   response ─▶ lines (lines.ts) ─▶ cache: new series, markers, synthesis ─▶ storage: order of samples and exemplars ─▶ facts
 import type { Settings } from './draws.ts'
-import { lastStep, minute, printTime, reloadStep, someValue, times, unpredictable, type Fact, type Prediction } from './facts.ts'
+import {
+  lastStep,
+  minute,
+  printTime,
+  reloadStep,
+  someValue,
+  times,
+  unpredictable,
+  type Fact,
+  type Prediction,
+} from './facts.ts'
 import type { Job, Step } from './jobs.ts'
 import { linesOf, metadataOf, readsStarts, storedLabels, type Line } from './lines.ts'
 
@@ -37,7 +47,13 @@ const newCache = (rules: string): Cache => ({
 })
 
 const reports = '{"instance":"target"}'
-const cacheOptions = ['honor_labels', 'track_timestamps_staleness', 'label_limit', 'label_value_length_limit', 'metric_relabel_configs']
+const cacheOptions = [
+  'honor_labels',
+  'track_timestamps_staleness',
+  'label_limit',
+  'label_value_length_limit',
+  'metric_relabel_configs',
+]
 const histogramOptions = [
   'always_scrape_classic_histograms',
   'convert_classic_histograms_to_nhcb',
@@ -51,8 +67,14 @@ export class ScrapeModel {
   readonly #baseMs: number
   readonly #facts = new Map<string, Prediction[]>()
   readonly #newest = new Map<string, Sample>()
-  readonly #newestExemplars = new Map<string, Readonly<{ text: string; value: number; timeMs: number; hasTime: boolean }>>()
-  /** Lines of which the current scrape forwards a sample, and whether that is certain. Exemplars are sent only with a sample. */
+  readonly #newestExemplars = new Map<
+    string,
+    Readonly<{ text: string; value: number; timeMs: number; hasTime: boolean }>
+  >()
+  /**
+   * Lines of which the current scrape forwards a sample, and whether that is certain. Exemplars are sent only with a
+   * sample.
+   */
   readonly #sent = new Map<Entry, boolean>()
   #cache = newCache('')
   #kind = 'layout'
@@ -94,7 +116,11 @@ export class ScrapeModel {
     if (isRead) this.#kind = this.#kindFor(step, options)
     const names = [...cacheOptions, ...(this.#kind === 'layout' ? [] : histogramOptions)]
     const defaultsToTrue = ['honor_timestamps', ...(this.#kind === 'layout' ? [] : ['scrape_native_histograms'])]
-    const rules = JSON.stringify([this.#kind, names.map((name) => options[name] || 0), defaultsToTrue.map((name) => options[name] ?? true)])
+    const rules = JSON.stringify([
+      this.#kind,
+      names.map((name) => options[name] || 0),
+      defaultsToTrue.map((name) => options[name] ?? true),
+    ])
     if (rules !== this.#cache.rules) this.#cache = newCache(rules)
 
     const counts = { scrape_samples_scraped: 0, scrape_samples_post_metric_relabeling: 0, scrape_series_added: 0 }
@@ -108,7 +134,8 @@ export class ScrapeModel {
     const continued = samples.filter(({ timeMs }) => timeMs === this.#nowMs || options.track_timestamps_staleness)
     for (const entry of this.#live.difference(live)) {
       const { subject } = entry
-      if (!continued.some((one) => one.subject === subject)) this.#append({ subject, timeMs: this.#nowMs, value: 'stale', entry })
+      if (!continued.some((one) => one.subject === subject))
+        this.#append({ subject, timeMs: this.#nowMs, value: 'stale', entry })
     }
     for (const sample of samples) this.#appendExemplar(sample)
     this.#live = live
@@ -116,7 +143,8 @@ export class ScrapeModel {
 
   #kindFor({ format }: Step, options): string {
     if (format === 'protobuf') return format
-    const needsFamilies = options.convert_classic_histograms_to_nhcb || this.#has('type-and-unit-labels') || this.#has('st-synthesis')
+    const needsFamilies =
+      options.convert_classic_histograms_to_nhcb || this.#has('type-and-unit-labels') || this.#has('st-synthesis')
     return needsFamilies || (format === 'openmetrics' && readsStarts(this.#settings)) ? 'keyed' : 'layout'
   }
 
@@ -176,8 +204,10 @@ export class ScrapeModel {
       if (!this.#has('created-timestamp-zero-ingestion')) continue
       // The model does not detect resets of histograms, each of which moves a synthesized start
       const zero = value === someValue ? unpredictable : zeroLike(line.value)
-      if (startMs < timeMs && startMs !== entry.startMs) read.zeros.push({ subject, timeMs: startMs, value: zero, line })
-      if (value === someValue && line.timeMs !== undefined) read.zeros.push({ subject, timeMs: timeMs - 1, value: zero, line })
+      if (startMs < timeMs && startMs !== entry.startMs)
+        read.zeros.push({ subject, timeMs: startMs, value: zero, line })
+      if (value === someValue && line.timeMs !== undefined)
+        read.zeros.push({ subject, timeMs: timeMs - 1, value: zero, line })
     }
     hasFailed ||= taken > limit
     this.#describe(described, hasFailed)
@@ -192,7 +222,11 @@ export class ScrapeModel {
   #open(line: Line, options): Entry | null {
     const labels = storedLabels(line, options)
     const values = labels === null ? [] : [...Object.values(labels), this.#job.name]
-    if (values.length > options.label_limit || values.some((one) => Buffer.byteLength(one) > options.label_value_length_limit)) return null
+    if (
+      values.length > options.label_limit ||
+      values.some((one) => Buffer.byteLength(one) > options.label_value_length_limit)
+    )
+      return null
     const { names } = this.#cache
     names.set(line.labels.__name__, labels !== null || names.get(line.labels.__name__) === true)
     const { __name__: name, ...others } = labels ?? {}
@@ -207,7 +241,8 @@ export class ScrapeModel {
       return null
     }
     const { synthesis } = entry
-    if (synthesis === undefined) return String(labels.__name__.endsWith('_created') ? Number(value) - this.#baseMs / 1000 : value)
+    if (synthesis === undefined)
+      return String(labels.__name__.endsWith('_created') ? Number(value) - this.#baseMs / 1000 : value)
     if (typeof value !== 'number') return someValue
     if (value < synthesis.last) Object.assign(synthesis, { startMs: timeMs - 1, origin: 0 })
     synthesis.last = value
@@ -257,10 +292,16 @@ export class ScrapeModel {
   #appendExemplar({ subject, entry, line: { exemplar }, timeMs: sampleMs }: Sample): void {
     if (exemplar === undefined || Object.entries(exemplar.labels).flat().join('').length > 128) return
     const { value, timeMs = sampleMs } = exemplar
-    const one = { text: `${value}${JSON.stringify(exemplar.labels)}`, value, timeMs, hasTime: exemplar.timeMs !== undefined }
+    const one = {
+      text: `${value}${JSON.stringify(exemplar.labels)}`,
+      value,
+      timeMs,
+      hasTime: exemplar.timeMs !== undefined,
+    }
     const newest = this.#newestExemplars.get(subject)
     if (newest?.text === one.text && (newest.timeMs === timeMs || (!newest.hasTime && !one.hasTime))) return
-    // A shard creates a series before it decides on the first sample, so the exemplar of a refused first sample is kept too
+    // A shard creates a series before it decides on the first sample, so the exemplar of a refused first sample is kept
+    // too
     if (timeMs < newest?.timeMs - this.#settings.windowMinutes * minute) return
     if (timeMs === newest?.timeMs && value < newest.value) return
     if (!(timeMs < newest?.timeMs)) this.#newestExemplars.set(subject, one)

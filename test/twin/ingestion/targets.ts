@@ -1,4 +1,5 @@
-// Serves the drawn jobs. The n-th request for a job gets its n-th step, but no step beyond `limit`: that one is repeated.
+// Serves the drawn jobs. The n-th request for a job gets its n-th step, but no step beyond `limit`: that one is
+// repeated.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { until } from '../../support/processes.ts'
@@ -40,7 +41,10 @@ export class Targets {
     return `127.0.0.1:${this.#server.address().port}`
   }
 
-  /** Waits until each job has requested this step `count` more times. A request proves that the previous scrape has ended. */
+  /**
+   * Waits until each job has requested this step `count` more times. A request proves that the previous scrape has
+   * ended.
+   */
   async serve(step: number, count: number): Promise<void> {
     this.#limit = step
     const all = Array.from(this.served.values(), (served) => ({ served, least: served.length + count }))

@@ -24,7 +24,9 @@ export const metricOf = (name = ''): string => /\d/.exec(name)?.[0] ?? ''
 /** The points of remote writes or OTLP requests, without those whose labels are invalid. */
 export function pointsOf(requests: readonly Request[], settings: Settings): Point[] {
   return requests.flatMap(({ content }, step) =>
-    content.flatMap((one) => (one.labels ? remotePoints(one) : otlpPoints(one, settings))).map((point) => ({ ...point, step })),
+    content
+      .flatMap((one) => (one.labels ? remotePoints(one) : otlpPoints(one, settings)))
+      .map((point) => ({ ...point, step })),
   )
 }
 
@@ -39,7 +41,12 @@ function remotePoints({ labels, samples, histograms: [histogram] = [], startTime
     exemplar: trace?.length < 124 ? exemplar.value + JSON.stringify({ trace }) : undefined,
   }
   if (samples)
-    return samples.map(([value, timeMs]) => ({ ...common, timeMs, value: value === marker ? 'stale' : String(value), zero: '0' }))
+    return samples.map(([value, timeMs]) => ({
+      ...common,
+      timeMs,
+      value: value === marker ? 'stale' : String(value),
+      zero: '0',
+    }))
   const { timeMs, sum, schema, customValues = '', positiveSpans, positiveDeltas } = histogram
   let level = 0
   const counts = histogram.positiveCounts ?? positiveDeltas.map((delta) => (level += delta))
@@ -56,7 +63,9 @@ function otlpPoints({ name, gauge, sum, summary, histogram, exponentialHistogram
   return (gauge ?? sum ?? summary ?? histogram ?? exponentialHistogram).dataPoints.map((point) => {
     const [exemplar] = point.exemplars
     const ids = exemplar && { ...(exemplar.spanId && { span_id: exemplar.spanId }), trace_id: exemplar.traceId }
-    const layout = hasCustomBuckets ? `-53;0;0.0;${point.explicitBounds}` : exponentialHistogram && `${point.scale};0;1.0e-128;`
+    const layout = hasCustomBuckets
+      ? `-53;0;0.0;${point.explicitBounds}`
+      : exponentialHistogram && `${point.scale};0;1.0e-128;`
     const number = gauge || sum ? String(Number(point.asDouble ?? point.asInt)) : someValue
     return {
       metric: metricOf(name),
@@ -82,7 +91,8 @@ export function repetitionsIn(points: readonly Point[], step: number, baseMs: nu
   let count = 0
   for (const point of points.filter(({ timeMs }) => timeMs < baseMs)) {
     const before = newest.get(point.metric)
-    if (point.step === step && !point.isHistogram && point.timeMs === before?.timeMs && point.value === before.value) count++
+    if (point.step === step && !point.isHistogram && point.timeMs === before?.timeMs && point.value === before.value)
+      count++
     if (!(point.timeMs <= before?.timeMs)) newest.set(point.metric, point)
   }
   return count

@@ -41,7 +41,13 @@ export class AlertmanagerApi {
 
   async silence(instance: string): Promise<void> {
     const matchers = [{ name: 'instance', value: instance, isRegex: false }]
-    await this.request('v2/silences', 'POST', { matchers, startsAt: inHours(0), endsAt: inHours(2), createdBy: 'test', comment: instance })
+    await this.request('v2/silences', 'POST', {
+      matchers,
+      startsAt: inHours(0),
+      endsAt: inHours(2),
+      createdBy: 'test',
+      comment: instance,
+    })
   }
 
   async expireSilences(): Promise<void> {

@@ -1,4 +1,5 @@
-// Promhive with its embedded Alertmanager, as one server or as a hive. Nodes differ only in their names, ports and directories.
+// Promhive with its embedded Alertmanager, as one server or as a hive. Nodes differ only in their names, ports and
+// directories.
 import { startNats, type NatsServers } from '../../support/nats/server.ts'
 import { freePort, until } from '../../support/processes.ts'
 import { ServerHome, type Server } from '../../support/server.ts'
@@ -7,7 +8,13 @@ import { AlertmanagerApi } from './alertmanager-api.ts'
 
 export const waitMs = 120_000
 
-export type Node = Readonly<{ name: string; home: ServerHome; alertmanager: AlertmanagerApi; flags: string[]; runs: Server[] }>
+export type Node = Readonly<{
+  name: string
+  home: ServerHome
+  alertmanager: AlertmanagerApi
+  flags: string[]
+  runs: Server[]
+}>
 export const serverOf = (node: Node): Server => node.runs.at(-1)
 
 export class Installation {
@@ -30,7 +37,9 @@ export class Installation {
   }
 
   get log(): string {
-    return this.nodes.flatMap(({ name, alertmanager, runs }) => runs.map(({ log }) => `---- ${name} ${alertmanager.url}\n${log}`)).join('')
+    return this.nodes
+      .flatMap(({ name, alertmanager, runs }) => runs.map(({ log }) => `---- ${name} ${alertmanager.url}\n${log}`))
+      .join('')
   }
 
   /** The running nodes in turn, as behind a load balancer. */
@@ -53,8 +62,12 @@ export class Installation {
     const name = `node-${this.nodes.length + 1}`
     const home = new ServerHome({ config: '', listen: `127.0.0.1:${await freePort()}`, flags: this.#flags })
     const port = await freePort()
-    const flags = [`--alertmanager.config.file=${home.path}/alertmanager.yml`, `--alertmanager.web.listen-address=127.0.0.1:${port}`]
-    if (this.nats !== null) flags.push(`--cluster.nats=${this.nats.url}`, `--cluster.name=${name}`, '--cluster.shards=2')
+    const flags = [
+      `--alertmanager.config.file=${home.path}/alertmanager.yml`,
+      `--alertmanager.web.listen-address=127.0.0.1:${port}`,
+    ]
+    if (this.nats !== null)
+      flags.push(`--cluster.nats=${this.nats.url}`, `--cluster.name=${name}`, '--cluster.shards=2')
     const node = { name, home, alertmanager: new AlertmanagerApi(port), flags, runs: [] }
     this.nodes.push(node)
     return node
@@ -67,7 +80,8 @@ export class Installation {
       node.runs.push(await node.home.start(...node.flags))
     }
     // If one start fails, the others must finish, so that `close` finds their processes
-    for (const result of await Promise.allSettled(nodes.map(startOne))) if (result.status === 'rejected') throw result.reason
+    for (const result of await Promise.allSettled(nodes.map(startOne)))
+      if (result.status === 'rejected') throw result.reason
     if (this.nats === null) return
     for (const node of this.running)
       await until('the hive has settled', async () => (await serverOf(node).api('cluster')).settled, waitMs, 500)
@@ -75,7 +89,8 @@ export class Installation {
 
   async stop(nodes: readonly Node[], signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     const codes = await Promise.all(nodes.map((node) => serverOf(node).stop(signal, waitMs)))
-    if (signal === 'SIGTERM' && codes.some((code) => code !== 0)) throw new Error(`the servers ended with ${codes.join()}`)
+    if (signal === 'SIGTERM' && codes.some((code) => code !== 0))
+      throw new Error(`the servers ended with ${codes.join()}`)
   }
 
   async reload(): Promise<void> {
@@ -97,7 +112,8 @@ export class Installation {
   /** Waits until each Alertmanager has as many peers as there are running nodes. */
   async untilClustered(): Promise<void> {
     for (const { name, alertmanager } of this.running) {
-      const hasPeers = async (): Promise<boolean> => (await alertmanager.request('v2/status')).cluster.peers.length === this.running.length
+      const hasPeers = async (): Promise<boolean> =>
+        (await alertmanager.request('v2/status')).cluster.peers.length === this.running.length
       await until(`${name} lists ${this.running.length} peers`, hasPeers, waitMs, 500)
     }
   }

@@ -9,7 +9,13 @@ export type Incident = { receiver: string; groupKey: string; alert: string; isOp
  * `sender` is the external URL of the Alertmanager. A duplicate neither opens nor closes an incident.
  * `alerts` has a text with the receiver, the labels and the status of each.
  */
-export type Notification = Readonly<{ sender: string; status: string; isDuplicate: boolean; line: string; alerts: readonly string[] }>
+export type Notification = Readonly<{
+  sender: string
+  status: string
+  isDuplicate: boolean
+  line: string
+  alerts: readonly string[]
+}>
 
 export const printLabels = (labels: Labels): string =>
   Object.entries(labels)
@@ -51,7 +57,10 @@ export class Pager {
     return this.notifications.map(({ line }) => `${line}\n`).join('')
   }
 
-  /** The nodes of a 0.3.0 hive each notified of their own part of a group. The first message with the whole group is then news. */
+  /**
+   * The nodes of a 0.3.0 hive each notified of their own part of a group. The first message with the whole group is
+   * then news.
+   */
   expectCompletions(): void {
     this.#mayComplete = new Set(this.#incomplete)
   }
@@ -65,7 +74,9 @@ export class Pager {
     let isDuplicate = !this.#mayComplete.delete(group)
     for (const { labels, status } of alerts) {
       const alert = printLabels(labels)
-      const open = this.open.find((one) => one.receiver === receiver && one.groupKey === groupKey && one.alert === alert)
+      const open = this.open.find(
+        (one) => one.receiver === receiver && one.groupKey === groupKey && one.alert === alert,
+      )
       if ((status === 'firing') === (open !== undefined)) continue
       isDuplicate = false
       if (open === undefined) this.incidents.push({ receiver, groupKey, alert, isOpen: true })

@@ -1,5 +1,6 @@
-// Compares what Promhive and the reference have sent to their pagers. After each round of changes it waits until the reference
-// has notified of them, and then until Promhive has. So a notification may be late, but not missing, wrong or repeated.
+// Compares what Promhive and the reference have sent to their pagers. After each round of changes it waits until the
+// reference has notified of them, and then until Promhive has. So a notification may be late, but not missing, wrong or
+// repeated.
 import { until } from '../../support/processes.ts'
 import type { Server } from '../../support/server.ts'
 import type { AlertmanagerApi } from './alertmanager-api.ts'
@@ -28,7 +29,10 @@ export class Twin {
 
   /** The running node that has notified last. Its loss matters most. */
   get notifier(): Node {
-    return this.pager.notifications.map((one) => this.installation.senderOf(one)).findLast(Boolean) ?? this.installation.next()
+    return (
+      this.pager.notifications.map((one) => this.installation.senderOf(one)).findLast(Boolean) ??
+      this.installation.next()
+    )
   }
 
   /** Hosts fail and recover now. Users make their requests in `compare`, because all servers may be down until then. */
@@ -43,20 +47,26 @@ export class Twin {
     await this.#untilReferenceHasNotified()
     await this.#untilEqual('incidents', () => [this.#print(pager.incidents), this.#print(reference.pager.incidents)])
     for (const node of installation.running) {
-      await this.#untilEqual(`Alertmanager of ${node.name}`, () => Promise.all([node.alertmanager, reference.alertmanager].map(stateOf)))
+      await this.#untilEqual(`Alertmanager of ${node.name}`, () =>
+        Promise.all([node.alertmanager, reference.alertmanager].map(stateOf)),
+      )
       // Without NATS, a node lists only the rules that it evaluates
       if (isNatsDown) continue
-      await this.#untilEqual(`rules of ${node.name}`, () => Promise.all([serverOf(node), reference.server].map(firingAlertsOf)))
+      await this.#untilEqual(`rules of ${node.name}`, () =>
+        Promise.all([serverOf(node), reference.server].map(firingAlertsOf)),
+      )
     }
     this.#expectEqual(this.#print(pager.incidents), this.#print(reference.pager.incidents))
     const duplicates = pager.notifications.slice(this.#judged).filter(({ isDuplicate }) => isDuplicate)
     this.#judged = pager.notifications.length
-    if (duplicates.length > 0 && !allowsDuplicates) throw new Error(`duplicates:\n${duplicates.map(({ line }) => line).join('\n')}`)
+    if (duplicates.length > 0 && !allowsDuplicates)
+      throw new Error(`duplicates:\n${duplicates.map(({ line }) => line).join('\n')}`)
   }
 
   /**
-   * The record of incidents must be the same on all nodes, and list what the pager has received. A node that is killed cannot record the
-   * notification that it is sending, which another then repeats, so consecutive equal notifications of an alert count as one.
+   * The record of incidents must be the same on all nodes, and list what the pager has received. A node that is killed
+   * cannot record the notification that it is sending, which another then repeats, so consecutive equal notifications
+   * of an alert count as one.
    */
   async compareRecords(): Promise<void> {
     const changesOf = (lines: readonly string[]): string[] =>
@@ -69,7 +79,10 @@ export class Twin {
       const sent = (await recordOf(first)).flatMap(({ labels, addedLabels, timeline }) =>
         timeline
           .filter(({ outcome }) => outcome === 'sent')
-          .map(({ atMs, receiver, status }) => ({ atMs, line: `${receiver} ${printLabels({ ...labels, ...addedLabels })} ${status}` })),
+          .map(({ atMs, receiver, status }) => ({
+            atMs,
+            line: `${receiver} ${printLabels({ ...labels, ...addedLabels })} ${status}`,
+          })),
       )
       const recorded = sent.sort((a, b) => a.atMs - b.atMs).map(({ line }) => line)
       return [changesOf(recorded), changesOf(this.pager.notifications.flatMap(({ alerts }) => alerts))]
@@ -78,17 +91,22 @@ export class Twin {
       const paged = (await recordOf(first)).flatMap(({ labels, addedLabels, receivers }) =>
         receivers.map((receiver) => ({ name: `${receiver} ${printLabels({ ...labels, ...addedLabels })}` })),
       )
-      const numbered = (all) => [...Map.groupBy(all, ({ name }) => name)].map(([name, same]) => `${name}: ${same.length}`)
+      const numbered = (all) =>
+        [...Map.groupBy(all, ({ name }) => name)].map(([name, same]) => `${name}: ${same.length}`)
       return [numbered(paged), numbered(this.pager.incidents.map((one) => ({ name: withoutKey(one) })))]
     })
     for (const other of others)
       await this.#untilEqual('records', async () => (await Promise.all([other, first].map(recordOf))).map(printed))
   }
 
-  /** Release 0.3.0 makes mistakes of its own, so it only has to open the incidents that the new version must continue. */
+  /**
+   * Release 0.3.0 makes mistakes of its own, so it only has to open the incidents that the new version must continue.
+   */
   async untilReleaseHasNotified(): Promise<void> {
     await this.#untilReferenceHasNotified()
-    await this.#untilEqual('incidents of the release', () => [this.pager, this.reference.pager].map(({ open }) => open.map(withoutKey)))
+    await this.#untilEqual('incidents of the release', () =>
+      [this.pager, this.reference.pager].map(({ open }) => open.map(withoutKey)),
+    )
   }
 
   /** Call this when the last process of release 0.3.0 has ended. */
@@ -117,14 +135,17 @@ export class Twin {
     ])
     await this.#untilEqual('incidents of the reference', async () => {
       const active = (await alertmanager.alerts()).filter(({ status }) => status.state !== 'suppressed')
-      const due = active.flatMap(({ labels, receivers }) => receivers.map(({ name }) => ({ receiver: name, alert: printLabels(labels) })))
+      const due = active.flatMap(({ labels, receivers }) =>
+        receivers.map(({ name }) => ({ receiver: name, alert: printLabels(labels) })),
+      )
       return [pager.open.map(withoutKey), due.map(withoutKey)]
     })
   }
 
   /** A line for each incident. Those of the same alert and key are numbered. */
   #print(incidents: readonly Incident[]): string[] {
-    // Release 0.3.0 did not anchor `match_re` in keys. The pager still requires that its incidents are resolved under its keys
+    // Release 0.3.0 did not anchor `match_re` in keys. The pager still requires that its incidents are resolved under
+    // its keys
     const keyOf = (one: Incident): string =>
       this.#openedByRelease.has(one) ? one.groupKey.replace('"shop|bank"', () => '"^(?:shop|bank)$"') : one.groupKey
     return [...Map.groupBy(incidents, (one) => `${withoutKey(one)} ${keyOf(one)}`)].flatMap(([name, same]) =>
@@ -167,5 +188,7 @@ async function recordOf({ url }: Server) {
 }
 
 async function firingAlertsOf(server: Server): Promise<string[]> {
-  return (await server.api('alerts')).alerts.filter(({ state }) => state === 'firing').map(({ labels }) => printLabels(labels))
+  return (await server.api('alerts')).alerts
+    .filter(({ state }) => state === 'firing')
+    .map(({ labels }) => printLabels(labels))
 }

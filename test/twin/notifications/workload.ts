@@ -1,7 +1,7 @@
 // Hosts that fail and recover, the rules and routes that watch them, and what users post to the Alertmanager.
 //
-// The changes of one round are independent of each other, so the incidents do not depend on the order in which a server sees them.
-// For example, a silence is set one round before its host fails.
+// The changes of one round are independent of each other, so the incidents do not depend on the order in which a server
+// sees them. For example, a silence is set one round before its host fails.
 import type { Rng } from '../../../src/base/rng.ts'
 import { Exporter } from '../../support/exporter.ts'
 import type { Files } from '../shapes.ts'
@@ -10,7 +10,10 @@ import type { Labels } from './pager.ts'
 
 /** Alerts expire after four of these, which must be enough for an evaluation on a busy machine. */
 export const resendSeconds = 10
-/** Its `for` is longer than an Alertmanager keeps an alert that is not sent again, so it resolves if a start makes it pending. */
+/**
+ * Its `for` is longer than an Alertmanager keeps an alert that is not sent again, so it resolves if a start makes it
+ * pending.
+ */
 export const longAlert = 'LongOutage'
 const longForSeconds = 4 * resendSeconds + 8
 
@@ -36,10 +39,20 @@ export class Workload {
     this.#groupBy = [['team'], ['instance'], ['job']][rng.below(3)]
     // Both hosts that fail in turn have an alert on the route with `match_re`
     this.#rules = hosts.flatMap((instance) => [
-      { alertname: 'Down', instance, team: ['even', 'odd'].includes(instance) ? 'shop' : teams[rng.below(4)], forSeconds: 0 },
+      {
+        alertname: 'Down',
+        instance,
+        team: ['even', 'odd'].includes(instance) ? 'shop' : teams[rng.below(4)],
+        forSeconds: 0,
+      },
       { alertname: 'StillDown', instance, team: teams[rng.below(4)], forSeconds: 2 * rng.below(2) },
     ])
-    this.#rules.push({ alertname: longAlert, instance: 'always-down', team: teams[rng.below(4)], forSeconds: longForSeconds })
+    this.#rules.push({
+      alertname: longAlert,
+      instance: 'always-down',
+      team: teams[rng.below(4)],
+      forSeconds: longForSeconds,
+    })
   }
 
   static async start(rng: Rng): Promise<Workload> {
@@ -47,7 +60,11 @@ export class Workload {
     const down = workload.#down
     workload.#exporter = await Exporter.start(({ url }, response) => {
       response.writeHead(down.has(url.slice(1)) ? 503 : 200, { 'Content-Type': 'text/plain; version=0.0.4' })
-      response.end(url === '/metrics' ? hosts.map((host) => `outage{host="${host}"} ${Number(down.has(host))}\n`).join('') : 'load 1\n')
+      response.end(
+        url === '/metrics'
+          ? hosts.map((host) => `outage{host="${host}"} ${Number(down.has(host))}\n`).join('')
+          : 'load 1\n',
+      )
     })
     return workload
   }
@@ -98,7 +115,12 @@ export class Workload {
 
   /** Adds a group whose alert fires as soon as it is loaded. */
   addRule(): void {
-    this.#rules.push({ alertname: `Added${this.#rules.length}`, instance: 'always-down', team: teams[this.#rng.below(4)], forSeconds: 0 })
+    this.#rules.push({
+      alertname: `Added${this.#rules.length}`,
+      instance: 'always-down',
+      team: teams[this.#rng.below(4)],
+      forSeconds: 0,
+    })
   }
 
   /** @param alertmanagers addresses for the `alerting` section. */
@@ -107,11 +129,16 @@ export class Workload {
     const prometheus = {
       global: { scrape_interval: '2s', evaluation_interval: '3s' },
       rule_files: ['rules.yml'],
-      ...(alertmanagers.length > 0 && { alerting: { alertmanagers: [{ static_configs: [{ targets: alertmanagers }] }] } }),
+      ...(alertmanagers.length > 0 && {
+        alerting: { alertmanagers: [{ static_configs: [{ targets: alertmanagers }] }] },
+      }),
       scrape_configs: [
         {
           job_name: 'hosts',
-          static_configs: hosts.map((instance) => ({ targets, labels: { instance, __metrics_path__: `/${instance}` } })),
+          static_configs: hosts.map((instance) => ({
+            targets,
+            labels: { instance, __metrics_path__: `/${instance}` },
+          })),
         },
         { job_name: 'outages', static_configs: [{ targets }] },
       ],
@@ -119,15 +146,27 @@ export class Workload {
     const groups = this.#rules.map(({ alertname, instance, team, forSeconds }) => {
       // Without the second condition, a scrape that times out on a busy machine would be an outage for one of the twins
       const expr = `up{instance="${instance}"} == 0 and on () last_over_time(outage{host="${instance}"}[1h]) == 1`
-      return { name: `${alertname} ${instance}`, rules: [{ alert: alertname, expr, for: `${forSeconds}s`, labels: { team } }] }
+      return {
+        name: `${alertname} ${instance}`,
+        rules: [{ alert: alertname, expr, for: `${forSeconds}s`, labels: { team } }],
+      }
     })
     const routes = [
       { receiver: 'sales', match_re: { team: 'shop|bank' }, group_by: ['alertname', 'instance'], continue: true },
       { receiver: 'online', matchers: ['team=~"web|shop"'], group_by: this.#groupBy },
     ]
     const alertmanager = {
-      route: { receiver: 'default', group_by: ['alertname'], group_wait: '1s', group_interval: '2s', repeat_interval: '12h', routes },
-      inhibit_rules: [{ source_matchers: ['instance="switch"'], target_matchers: ['instance="behind-switch"'], equal: ['alertname'] }],
+      route: {
+        receiver: 'default',
+        group_by: ['alertname'],
+        group_wait: '1s',
+        group_interval: '2s',
+        repeat_interval: '12h',
+        routes,
+      },
+      inhibit_rules: [
+        { source_matchers: ['instance="switch"'], target_matchers: ['instance="behind-switch"'], equal: ['alertname'] },
+      ],
       receivers: ['default', 'sales', 'online'].map((name) => ({ name, webhook_configs: [{ url: pagerUrl }] })),
     }
     return {

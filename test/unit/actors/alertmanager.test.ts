@@ -36,7 +36,14 @@ const durable = () => ({ save: vi.fn(async () => {}), sweepUntilMs: () => 0, onS
 function start(options = {}, deps = {}) {
   const clock = simulatedClock(startMs)
   const metrics = new MetricsRegistry()
-  const rig = { clock, calls: [], lines: [], callMs: 0, label: '', metrics: () => metricValues(metrics, 'alertmanager_') }
+  const rig = {
+    clock,
+    calls: [],
+    lines: [],
+    callMs: 0,
+    label: '',
+    metrics: () => metricValues(metrics, 'alertmanager_'),
+  }
   const call = (text) => clock.sleep(rig.callMs).then(() => (rig.calls.push(text), { kind: 'sent' }))
   const receiverOf = (name) => ({
     integration: 'webhook',
@@ -75,13 +82,24 @@ function start(options = {}, deps = {}) {
     },
   )
   manager.apply(plain)
-  return Object.assign(rig, { manager, stored: (name) => [...manager.store.all()].find(({ identity }) => identity.name === name) })
+  return Object.assign(rig, {
+    manager,
+    stored: (name) => [...manager.store.all()].find(({ identity }) => identity.name === name),
+  })
 }
 
 it.each(['post', 'postInSlices'])('%s stores valid alerts, and names or logs the others', async (method) => {
   const { manager, lines, metrics } = start({ alertsPerNameMax: 1, alertsBytesMax: 2 ** 20 })
   const huge = posted(`H${'x'.repeat(200)}`, { generatorUrl: 'x'.repeat(2 ** 20) })
-  expect(await manager[method]([posted('A'), posted('A', { team: 'b' }), posted('B', { labels: [] }), huge, posted('C', ended)])).toEqual([
+  expect(
+    await manager[method]([
+      posted('A'),
+      posted('A', { team: 'b' }),
+      posted('B', { labels: [] }),
+      huge,
+      posted('C', ended),
+    ]),
+  ).toEqual([
     'at least one label pair required',
     `cannot store 1 new alerts such as "H${'x'.repeat(99)}": the 2 known ones fill the limit of 1 MiB (--alerts.max-memory)`,
   ])
@@ -96,19 +114,23 @@ it.each(['post', 'postInSlices'])('%s stores valid alerts, and names or logs the
   })
 })
 
-it.each(['post', 'postInSlices'])('%s saves only new versions, and records only new alerts as events', async (method) => {
-  const durability = durable()
-  const events = { apply: vi.fn(), record: vi.fn() }
-  const { manager } = start({}, { durability, events })
-  const origin = { rule: 'r', seenAtMs: startMs }
-  manager.post([posted('first of its group')])
-  for (const mock of [durability.save, events.record]) mock.mockClear()
-  for (const more of [{}, {}, { annotations: ['a', 'b'] }, ended]) await manager[method]([posted('A', { origin, ...more })])
-  expect(durability.save.mock.calls.map(([alerts]) => alerts.length)).toEqual([1, 0, 1, 0])
-  expect(events.record.mock.calls.filter((call) => /alert_?created/i.test(JSON.stringify(call)))).toHaveLength(1)
-  manager.apply(plain, '')
-  expect(events.apply).toHaveBeenCalledOnce()
-})
+it.each(['post', 'postInSlices'])(
+  '%s saves only new versions, and records only new alerts as events',
+  async (method) => {
+    const durability = durable()
+    const events = { apply: vi.fn(), record: vi.fn() }
+    const { manager } = start({}, { durability, events })
+    const origin = { rule: 'r', seenAtMs: startMs }
+    manager.post([posted('first of its group')])
+    for (const mock of [durability.save, events.record]) mock.mockClear()
+    for (const more of [{}, {}, { annotations: ['a', 'b'] }, ended])
+      await manager[method]([posted('A', { origin, ...more })])
+    expect(durability.save.mock.calls.map(([alerts]) => alerts.length)).toEqual([1, 0, 1, 0])
+    expect(events.record.mock.calls.filter((call) => /alert_?created/i.test(JSON.stringify(call)))).toHaveLength(1)
+    manager.apply(plain, '')
+    expect(events.apply).toHaveBeenCalledOnce()
+  },
+)
 
 it('acknowledges a request only when its alerts are durable', async () => {
   const { manager } = start({}, { durability: { save: () => Promise.reject(new Error('disk full')) } })
@@ -136,7 +158,10 @@ it.each([
   own.manager.post([posted('A', before), posted('B')])
   other.manager.post([posted('A', next), posted('B', { team: 'b' })])
   expect(own.manager.replace(other.manager.retained())).toEqual([other.stored('A')])
-  expect(await own.metrics()).toMatchObject({ alerts_limited_total: 1, dispatcher_alert_processing_duration_seconds_count: 2 + routed })
+  expect(await own.metrics()).toMatchObject({
+    alerts_limited_total: 1,
+    dispatcher_alert_processing_duration_seconds_count: 2 + routed,
+  })
 })
 
 it('notifies nobody before the start delay, and loses no alert in a step of the clock', async () => {

@@ -5,7 +5,8 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 it('tells a clock that is wrong from heartbeats that were held back', async () => {
   const clock = simulatedClock(1_000_000)
   const clocks = new ClockCheck(clock, 1)
-  const heartbeat = (lateMs: number, skewMs = 0): void => clocks.hear({ number: 2, trustedMs: 0, wallMs: clock.nowMs() - lateMs + skewMs })
+  const heartbeat = (lateMs: number, skewMs = 0): void =>
+    clocks.hear({ number: 2, trustedMs: 0, wallMs: clock.nowMs() - lateMs + skewMs })
   for (let i = 0; i < 40; i++) {
     heartbeat(5)
     await clock.advance(1000)
@@ -27,10 +28,14 @@ it('tells a clock that is wrong from heartbeats that were held back', async () =
 it('knows that its own clock is wrong when two others agree', async () => {
   const clock = simulatedClock(1_000_000)
   let setMs = 0
-  const clocks = new ClockCheck({ ...clock, nowMs: () => clock.nowMs() + setMs, monotonicMs: () => clock.monotonicMs() }, 1)
+  const clocks = new ClockCheck(
+    { ...clock, nowMs: () => clock.nowMs() + setMs, monotonicMs: () => clock.monotonicMs() },
+    1,
+  )
   const hear = async (...numbers: readonly number[]): Promise<boolean> => {
     for (let i = 0; i < 6; i++) {
-      for (const number of [1, ...numbers]) clocks.hear({ number, trustedMs: 0, wallMs: clock.nowMs() + (number === 1 ? setMs : 0) })
+      for (const number of [1, ...numbers])
+        clocks.hear({ number, trustedMs: 0, wallMs: clock.nowMs() + (number === 1 ? setMs : 0) })
       await clock.advance(1000)
     }
     return clocks.problem !== null
@@ -51,7 +56,8 @@ it('knows that its own clock is wrong when two others agree', async () => {
 function hiveOfClocks(count: number) {
   const clock = simulatedClock(1e12)
   const shiftsMs = Array(count).fill(0)
-  const start = (node) => new ClockCheck({ nowMs: () => clock.nowMs() + shiftsMs[node], monotonicMs: () => clock.monotonicMs() }, node)
+  const start = (node) =>
+    new ClockCheck({ nowMs: () => clock.nowMs() + shiftsMs[node], monotonicMs: () => clock.monotonicMs() }, node)
   const nodes = shiftsMs.map((_, node) => start(node))
   const run = async (seconds, live = nodes, delayMs = 0) => {
     for (let i = 0; i < seconds; i++) {

@@ -10,7 +10,11 @@ import { memoryHive, numberSet } from '../../support/hive/state-peers.ts'
 import { metricValues } from '../../support/observed.ts'
 
 function start({ clock, hives }, index, more = {}) {
-  const alerts = Object.assign(numberSet(), { renew: vi.fn(), endExpired: vi.fn(), close: vi.fn(() => clock.sleep(100)) })
+  const alerts = Object.assign(numberSet(), {
+    renew: vi.fn(),
+    endExpired: vi.fn(),
+    close: vi.fn(() => clock.sleep(100)),
+  })
   const notices = { add: vi.fn(), remove: vi.fn() }
   const ports = { clock, random: simulatedRandom(index), logger: silentLogger, metrics: new MetricsRegistry(), notices }
   const peer = new EmbeddedPeer({ gossip: lonePeer, hive: hives[index] ?? null, lacksAlerts: false, ...ports, ...more })
@@ -71,14 +75,17 @@ it('waits 15 seconds for an unreachable node, after the start and after one stal
 it.each([
   { stallMs: 5_000, expectedMs: 0 },
   { stallMs: 61_000, expectedMs: 15_000 },
-])('waits $expectedMs ms for a node that was unreachable before a stall of $stallMs ms', async ({ stallMs, expectedMs }) => {
-  const world = memoryHive(2)
-  world.unreachable.add(2)
-  const { waitMs } = start(world, 0)
-  await waitMs()
-  suspend(world.clock, stallMs)
-  expect(await waitMs()).toBe(expectedMs)
-})
+])(
+  'waits $expectedMs ms for a node that was unreachable before a stall of $stallMs ms',
+  async ({ stallMs, expectedMs }) => {
+    const world = memoryHive(2)
+    world.unreachable.add(2)
+    const { waitMs } = start(world, 0)
+    await waitMs()
+    suspend(world.clock, stallMs)
+    expect(await waitMs()).toBe(expectedMs)
+  },
+)
 
 it('fetches the state of the others after a stall', async () => {
   const world = memoryHive(2)
@@ -118,7 +125,9 @@ it.each([
   ['take whole turns if an outside peer lacks their alerts', [{ name: 'z', address: 'z' }], [0, 1, 2, 3, 4]],
 ])('peers %s', async (_, outside, turns) => {
   const world = memoryHive(5)
-  const peers = world.hives.map((_, i) => start(world, i, { gossip: { ...lonePeer, name: `p${i}`, members: () => outside } }).peer)
+  const peers = world.hives.map(
+    (_, i) => start(world, i, { gossip: { ...lonePeer, name: `p${i}`, members: () => outside } }).peer,
+  )
   await world.clock.advance(1_000)
   expect(peers.map((peer) => peer.turns())).toEqual(turns)
 })

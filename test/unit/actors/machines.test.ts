@@ -1,5 +1,5 @@
-// The transitions that machines draw in their comments. A path has states and, between them, what happens: an event, `done` for the end of
-// the work under way, or milliseconds that pass.
+// The transitions that machines draw in their comments. A path has states and, between them, what happens: an event,
+// `done` for the end of the work under way, or milliseconds that pass.
 import { expect, it } from 'vitest'
 import { createActor } from 'xstate'
 import { sendLoop } from '../../../actors/notifier/machine.ts'
@@ -91,7 +91,15 @@ it.each([
     missed: () => world.call('missed'),
     stop: () => world.call('stop'),
   }
-  const input = { work, intervalMs: 1000, phaseMs: 0, nowMs: () => world.clock.nowMs(), before: null, takenOverMs: null, isShared: false }
+  const input = {
+    work,
+    intervalMs: 1000,
+    phaseMs: 0,
+    nowMs: () => world.clock.nowMs(),
+    before: null,
+    takenOverMs: null,
+    isShared: false,
+  }
   expect(await walk(ruleGroup, input, path, world)).toBe(path)
   expect(world.calls.join(' ')).toBe(calls)
 })
@@ -106,7 +114,15 @@ it('a rule group of another node begins behind the last slot that was written', 
       return 997_000
     },
   }
-  const input = { work, intervalMs: 1000, phaseMs: 0, nowMs: () => world.clock.nowMs(), before: null, takenOverMs: 999_500, isShared: true }
+  const input = {
+    work,
+    intervalMs: 1000,
+    phaseMs: 0,
+    nowMs: () => world.clock.nowMs(),
+    before: null,
+    takenOverMs: 999_500,
+    isShared: true,
+  }
   const path = 'lookingBack 0 lookingAgain 1000 evaluating done waiting 0 evaluating'
   expect(await walk(ruleGroup, input, path, world)).toBe(path)
   expect(world.calls).toEqual(['evaluate 998000', 'evaluate 999000'])
@@ -118,7 +134,9 @@ it.each([
   [true, 'scraping sync scraping', 'recover sync'],
 ])('a scrape pool, started again: %s: %s', async (isRestart, path, calls) => {
   const world = rig()
-  const pool = Object.fromEntries(['sync', 'reload', 'dissolve', 'recover'].map((name) => [name, () => world.call(name)]))
+  const pool = Object.fromEntries(
+    ['sync', 'reload', 'dissolve', 'recover'].map((name) => [name, () => world.call(name)]),
+  )
   expect(await walk(scrapePool, { pool, groups: () => undefined, isRestart }, path, world)).toBe(path)
   expect(world.calls.join(' ')).toBe(calls)
 })

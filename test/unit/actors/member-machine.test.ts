@@ -1,4 +1,5 @@
-// The complete transition table of a member's life cycle, as in docs/internals/replication.md. A dot means that the state stays.
+// The complete transition table of a member's life cycle, as in docs/internals/replication.md. A dot means that the
+// state stays.
 import { expect, it } from 'vitest'
 import { memberMachine } from '../../../actors/membership/member-machine.ts'
 import { transitionTable } from '../../support/hive/transition-table.ts'
@@ -17,5 +18,9 @@ displaced   .         .        .         .     .           .`)
 
 it('takes writes only between admission and fencing', () => {
   const states = Object.keys(memberMachine.states)
-  expect(states.filter((value) => memberMachine.resolveState({ value }).hasTag('admitted'))).toEqual(['active', 'draining', 'left'])
+  expect(states.filter((value) => memberMachine.resolveState({ value }).hasTag('admitted'))).toEqual([
+    'active',
+    'draining',
+    'left',
+  ])
 })

@@ -5,8 +5,19 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 
-const parts = () => ({ disk: new MemoryDisk(), clock: simulatedClock(1_000_010), dataDirectory: '/data', logger: silentLogger })
-const order = (orderedMs, forMs, one = 'u', of = 'job') => ({ kind: 'target', of, one, untilMs: orderedMs + forMs, orderedMs })
+const parts = () => ({
+  disk: new MemoryDisk(),
+  clock: simulatedClock(1_000_010),
+  dataDirectory: '/data',
+  logger: silentLogger,
+})
+const order = (orderedMs, forMs, one = 'u', of = 'job') => ({
+  kind: 'target',
+  of,
+  one,
+  untilMs: orderedMs + forMs,
+  orderedMs,
+})
 
 it.each([
   // orders in the order of their arrival; until when the target is paused

@@ -31,7 +31,12 @@ describe('query log', () => {
         stepMs: 1500,
         error: 'query timed out in expression evaluation',
         origin: { ruleGroup: { file: '/etc/r.yml', name: 'g' } },
-        samples: { total: 3, read: 2, peak: 1, perStep: { total: Float64Array.of(1, 0, 2), read: Float64Array.of(1, 0, 1) } },
+        samples: {
+          total: 3,
+          read: 2,
+          peak: 1,
+          perStep: { total: Float64Array.of(1, 0, 2), read: Float64Array.of(1, 0, 1) },
+        },
       },
       '{"time":"2026-01-02T03:04:05.5Z","level":"INFO","source":"query-log.ts","msg":"promql query logged","params":{"end":"2026-01-02T03:04:08.000Z","query":"up < \\"a\\"","start":"2026-01-02T03:04:05.000Z","step":1},"error":"query timed out in expression evaluation","stats":{"timings":{"evalTotalTime":0.007,"resultSortTime":0.004,"queryPreparationTime":0.001,"innerEvalTime":0.002,"execQueueTime":0.0005,"execTotalTime":0.0075},"samples":{"totalQueryableSamplesPerStep":[[1767323045,1],[1767323046.5,0],[1767323048,2]],"totalQueryableSamples":3,"samplesReadPerStep":[[1767323045,1],[1767323046.5,0],[1767323048,1]],"samplesRead":2,"peakSamples":1}},"spanID":"0000000000000000","traceID":"00000000000000000000000000000000","ruleGroup":{"file":"/etc/r.yml","name":"g"}}',
     ],
@@ -76,7 +81,8 @@ describe('query log', () => {
     }
     const log = new QueryLog({ clock, logger, metrics, open })
     const shown = async (name: string): Promise<number | undefined> =>
-      (await metrics.gather()).find((family) => family.name === `prometheus_engine_query_log_${name}`)?.samples[0]?.value
+      (await metrics.gather()).find((family) => family.name === `prometheus_engine_query_log_${name}`)?.samples[0]
+        ?.value
     expect(await shown('enabled')).toBe(0)
     await log.use(log.open('/a'))
     expect(await shown('enabled')).toBe(1)
@@ -102,7 +108,8 @@ describe('active queries', () => {
     const { logger, said } = keepingLogger()
     return { active: new ActiveQueries('/data', slots, { disk, clock: simulatedClock(5_000), logger }), said }
   }
-  const fileText = (disk: MemoryDisk): string => new TextDecoder().decode(disk.read('/data/queries.active')).replaceAll('\0', '')
+  const fileText = (disk: MemoryDisk): string =>
+    new TextDecoder().decode(disk.read('/data/queries.active')).replaceAll('\0', '')
 
   it('stand in slots of 1000 bytes behind a bracket', () => {
     const disk = new MemoryDisk()
@@ -126,7 +133,11 @@ describe('active queries', () => {
     ['quotes and lines', 'a{b="c"}\n\\', 'a{b="c"}\n\\'],
     ['what is too long', long, long.slice(0, 1000 - 1 - 30)],
     ['quotes at the cut', '"'.repeat(3000), '"'.repeat(Math.floor((1000 - 1 - 30) / 2))],
-    ['characters of several bytes at the cut', '\u{1f600}'.repeat(400), '\u{1f600}'.repeat(Math.floor((1000 - 1 - 30) / 4))],
+    [
+      'characters of several bytes at the cut',
+      '\u{1f600}'.repeat(400),
+      '\u{1f600}'.repeat(Math.floor((1000 - 1 - 30) / 4)),
+    ],
     ['control characters', '\u0001'.repeat(400), '\u0001'.repeat(Math.floor((1000 - 1 - 30) / 6))],
     ['half a pair', '\ud800', '\ud800'],
   ]
@@ -177,10 +188,13 @@ describe('active queries', () => {
       const warnings = said.filter(([message]) => message.startsWith('The log of active queries is damaged'))
       for (const [, fields] of warnings) expect(fields['file']).toBe('/data/queries.active')
       told += warnings.length
-      const listed = said.flatMap(([, fields]) => (fields['queries'] === undefined ? [] : [fields['queries'] as string]))
+      const listed = said.flatMap(([, fields]) =>
+        fields['queries'] === undefined ? [] : [fields['queries'] as string],
+      )
       expect(said.length).toBe(warnings.length + listed.length)
       const entries = listed.flatMap((list) => JSON.parse(list) as { query: string; timestamp_sec: number }[])
-      for (const entry of entries) expect(entry).toEqual({ query: expect.any(String), timestamp_sec: expect.any(Number) })
+      for (const entry of entries)
+        expect(entry).toEqual({ query: expect.any(String), timestamp_sec: expect.any(Number) })
       // a letter that became another letter is nobody's to see; all others are as they were, or said to be missing
       const changed = entries.filter(({ query, timestamp_sec: seconds }) => !queries.includes(query) || seconds !== 5)
       expect(changed.length).toBeLessThan(2)
@@ -195,7 +209,9 @@ describe('active queries', () => {
   it('a torn entry is no query', () => {
     const disk = new MemoryDisk()
     disk.write('/data/queries.active', utf8Bytes('[{"query":"a'))
-    expect(rig(disk).said.map(([, fields]) => fields)).toEqual([{ file: '/data/queries.active', err: '1 of its entries cannot be read' }])
+    expect(rig(disk).said.map(([, fields]) => fields)).toEqual([
+      { file: '/data/queries.active', err: '1 of its entries cannot be read' },
+    ])
   })
 
   it('a file that cannot be read stops no start', () => {

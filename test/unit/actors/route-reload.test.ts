@@ -13,7 +13,10 @@ it('a shortened group_interval applies to existing groups', async () => {
   await before.dispatcher.stop(1_000)
   after.post('Down', { host: 'b' })
   await world.clock.advance(600_000)
-  expect(world.told).toEqual(['30s firing Down (first notification)', '330s firing Down, firing Down{host=b} (new alerts added)'])
+  expect(world.told).toEqual([
+    '30s firing Down (first notification)',
+    '330s firing Down, firing Down{host=b} (new alerts added)',
+  ])
 })
 
 it('a shortened group_wait applies to groups that are waiting', async () => {
@@ -27,7 +30,9 @@ it('a shortened group_wait applies to groups that are waiting', async () => {
   expect(world.told).toEqual(['30s firing Down (first notification)'])
 })
 
-/** Reloads at 100s and 200s with these settings. A second alert joins after that. Returns the times of notifications. */
+/**
+ * Reloads at 100s and 200s with these settings. A second alert joins after that. Returns the times of notifications.
+ */
 async function timesWith(setting: 'groupWaitMs' | 'groupIntervalMs', seconds: readonly number[]): Promise<string[]> {
   const world = paging()
   const [first, ...later] = seconds.map((value) => route({ ...team, [setting]: value * 1000 }))
@@ -71,5 +76,8 @@ it('a shortened group_interval applies to a group that continues its schedule af
   await before.dispatcher.stop(1_000)
   after.post('Down', { host: 'b' })
   await world.clock.advance(600_000)
-  expect(world.told).toEqual(['30s firing Down (first notification)', '330s firing Down, firing Down{host=b} (new alerts added)'])
+  expect(world.told).toEqual([
+    '30s firing Down (first notification)',
+    '330s firing Down, firing Down{host=b} (new alerts added)',
+  ])
 })

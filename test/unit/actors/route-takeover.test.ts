@@ -29,5 +29,8 @@ it.each([
   await world.clock.advance(10_000)
   current.post('Down', { host: 'b' })
   await world.clock.advance(600_000)
-  expect(world.told).toEqual(['30s firing Down (first notification)', '330s firing Down, firing Down{host=b} (new alerts added)'])
+  expect(world.told).toEqual([
+    '30s firing Down (first notification)',
+    '330s firing Down, firing Down{host=b} (new alerts added)',
+  ])
 })

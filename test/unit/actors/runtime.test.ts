@@ -64,7 +64,10 @@ describe('actor runtime', () => {
     actor.send({ type: 'work' })
     expect([add(), add(), add(), add()]).toEqual([true, true, true, false])
     expect([actor.waitingMessages, actor.snapshot()!.context.count]).toEqual([3, 11])
-    expect([await value('promhive_actor_messages_total'), await value('promhive_actor_messages_refused_total')]).toEqual([2, 1])
+    expect([
+      await value('promhive_actor_messages_total'),
+      await value('promhive_actor_messages_refused_total'),
+    ]).toEqual([2, 1])
     finishWork()
     await clock.settle()
     expect([actor.waitingMessages, actor.snapshot()!.context.count]).toEqual([0, 14])
@@ -128,14 +131,23 @@ describe('actor runtime', () => {
   it('stops in reverse order of start, one kind after the other', async () => {
     const { clock, runtime, actor } = await world()
     const order: string[] = []
-    const watch = (handle: { id: string; ended: Promise<void> }): void => void handle.ended.then(() => order.push(handle.id))
+    const watch = (handle: { id: string; ended: Promise<void> }): void =>
+      void handle.ended.then(() => order.push(handle.id))
     watch(actor)
     for (const [id, kind] of [
       ['store/1', 'store'],
       ['store/2', 'store'],
       ['web', 'web'],
     ] as const)
-      watch(runtime.start({ id, kind, machine: counter, input: () => ({ start: 0, works: async () => {} }), stopEvent: { type: 'stop' } }))
+      watch(
+        runtime.start({
+          id,
+          kind,
+          machine: counter,
+          input: () => ({ start: 0, works: async () => {} }),
+          stopEvent: { type: 'stop' },
+        }),
+      )
     await clock.settle()
     const before = clock.monotonicMs()
     const stopped = runtime.stop(10_000)

@@ -51,7 +51,10 @@ describe('any actor', () => {
       stop: '.over',
     },
     initial: 'here',
-    states: { here: {}, over: { type: 'final', entry: ({ context }) => void context.said.push(`over at ${context.count}`) } },
+    states: {
+      here: {},
+      over: { type: 'final', entry: ({ context }) => void context.said.push(`over at ${context.count}`) },
+    },
   })
   function rig(finishes = false) {
     const clock = simulatedClock()
@@ -146,7 +149,9 @@ describe('targets and pools', () => {
     })
     void manager.applyConfig([{ ...defaultScrapeOptions, jobName: 'j', intervalMs, timeoutMs: 500 }])
     const health = (): Record<string, string> =>
-      Object.fromEntries(manager.activeTargets().map((target) => [target.scrapeUrl, `${target.health} ${target.lastError}`]))
+      Object.fromEntries(
+        manager.activeTargets().map((target) => [target.scrapeUrl, `${target.health} ${target.lastError}`]),
+      )
     const count = (url: string): number => asked.filter((each) => each === url).length
     return { clock, appender, metrics, failures, broken, manager, health, count }
   }
@@ -189,7 +194,10 @@ describe('targets and pools', () => {
     await clock.advance(60 * intervalMs)
     expect(count(a)).toBe(before)
     const running = (await metrics.gather()).find(({ name }) => name === 'promhive_actors')!
-    expect(running.samples.map(({ labels, value }) => [labels[1], value])).toEqual([['scrape-pool', 1], ['target', 1]]) // prettier-ignore
+    expect(running.samples.map(({ labels, value }) => [labels[1], value])).toEqual([
+      ['scrape-pool', 1],
+      ['target', 1],
+    ])
   })
 
   it('a pool that throws starts again with what discovery says then; its targets are scraped meanwhile', async () => {
@@ -265,11 +273,18 @@ describe('rule groups', () => {
       return rule.alerts.map(({ state: at, activeAtMs }) => `${at} for ${clock.nowMs() - activeAtMs}`).join()
     }
     const value = async (name: string): Promise<unknown> =>
-      (await metrics.gather()).find((family) => family.name === name)!.samples.map((sample) => `${sample.labels[1]} ${sample.value}`)
+      (await metrics.gather())
+        .find((family) => family.name === name)!
+        .samples.map((sample) => `${sample.labels[1]} ${sample.value}`)
     return { clock, metrics, failures, state, manager, alert, value }
   }
   async function apply({ manager, clock }: ReturnType<typeof rig>): Promise<void> {
-    const applied = manager.apply({ groups: [group('g'), group('h')], intervalMs: 10_000, queryOffsetMs: 0, externalLabels: [] })
+    const applied = manager.apply({
+      groups: [group('g'), group('h')],
+      intervalMs: 10_000,
+      queryOffsetMs: 0,
+      externalLabels: [],
+    })
     await clock.settle()
     await applied
     manager.start()

@@ -131,7 +131,10 @@ describe('machine', () => {
       scrape: async () => (say('scrape'), clock.sleep(100)),
       end: async (timeMs: number) => say(`end ${timeMs - 10_000}`),
     }
-    const actor = createActor(target, { clock: xstateClock(clock), input: { ...slots, work, timers: new SlotTimers(clock) } })
+    const actor = createActor(target, {
+      clock: xstateClock(clock),
+      input: { ...slots, work, timers: new SlotTimers(clock) },
+    })
     actor.subscribe({ complete: () => say('released') })
     actor.start()
     return { clock, said, actor }

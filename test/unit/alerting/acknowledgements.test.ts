@@ -61,11 +61,15 @@ async function open({ count = 1, flags = [], isEmbedded = true, routes = [], hoo
     acknowledge(name, minutes = 1_440, alertmanager = at()) {
       const alert = alertmanager.store.get(new AlertIdentity(labelsOf(name)))
       return settled(
-        alertmanager.silences.set(acknowledgementDraft(alert, { name: 'ann', note: '', endsAtMs: clock.nowMs() + minutes * minuteMs })),
+        alertmanager.silences.set(
+          acknowledgementDraft(alert, { name: 'ann', note: '', endsAtMs: clock.nowMs() + minutes * minuteMs }),
+        ),
       )
     },
-    silence: (name, more) => settled(at().silences.set(draft(clock, { matcherSets: [[equals('host', name)]], ...more }))),
-    active: () => nodes.filter((node) => !down.has(node)).map(({ alertmanager }) => alertmanager.silences.count().active),
+    silence: (name, more) =>
+      settled(at().silences.set(draft(clock, { matcherSets: [[equals('host', name)]], ...more }))),
+    active: () =>
+      nodes.filter((node) => !down.has(node)).map(({ alertmanager }) => alertmanager.silences.count().active),
     crash: (node) => (hive.crash(node), down.add(node)),
     start: (node) => (down.delete(node), hive.start(node)),
   }
@@ -97,17 +101,20 @@ describe.each([
     expect(await world.pages(2)).toEqual(['firing: a'])
   })
 
-  it.each([true, false])('pages once for an outage that follows between two flushes, if acknowledged: %s', async (isAcknowledged) => {
-    const world = await open({ ...options, routes: [{ continue: true }, { receiver: 'boss', group_interval: '3m' }] })
-    world.fire('a')
-    await world.pages(2)
-    if (isAcknowledged) await world.acknowledge('a')
-    await world.clock.advance(50_000)
-    world.resolve('a')
-    await world.clock.advance(5_000)
-    world.fire('a')
-    expect((await world.pages(6)).sort()).toEqual(isAcknowledged ? ['boss firing: a', 'firing: a'] : [])
-  })
+  it.each([true, false])(
+    'pages once for an outage that follows between two flushes, if acknowledged: %s',
+    async (isAcknowledged) => {
+      const world = await open({ ...options, routes: [{ continue: true }, { receiver: 'boss', group_interval: '3m' }] })
+      world.fire('a')
+      await world.pages(2)
+      if (isAcknowledged) await world.acknowledge('a')
+      await world.clock.advance(50_000)
+      world.resolve('a')
+      await world.clock.advance(5_000)
+      world.fire('a')
+      expect((await world.pages(6)).sort()).toEqual(isAcknowledged ? ['boss firing: a', 'firing: a'] : [])
+    },
+  )
 
   it('pages for other alerts of the group, and does not resolve the group before the acknowledged alert', async () => {
     const world = await acknowledged(options)
@@ -156,7 +163,10 @@ describe('an acknowledgement', () => {
   })
 
   it('keeps the group open and is resolved, although the alert is also inhibited and silenced', async () => {
-    const world = await acknowledged({ more: { inhibit_rules: [{ source_matchers: ['host=c'], target_matchers: ['host=a'] }] } }, 'b')
+    const world = await acknowledged(
+      { more: { inhibit_rules: [{ source_matchers: ['host=c'], target_matchers: ['host=a'] }] } },
+      'b',
+    )
     await world.silence('a')
     await world.silence('c')
     world.fire('c')
@@ -168,7 +178,10 @@ describe('an acknowledgement', () => {
 
   it.each(['inhibited', 'silenced'])('is resolved on a slower route too, although the alert is %s', async (kind) => {
     const routes = [{ continue: true }, { receiver: 'boss', group_interval: '5m' }]
-    const world = await open({ routes, more: { inhibit_rules: [{ source_matchers: ['host=c'], target_matchers: ['host=a'] }] } })
+    const world = await open({
+      routes,
+      more: { inhibit_rules: [{ source_matchers: ['host=c'], target_matchers: ['host=a'] }] },
+    })
     world.fire('a')
     await world.pages(1)
     await world.acknowledge('a')
@@ -179,7 +192,9 @@ describe('an acknowledgement', () => {
   })
 
   it('sends nothing while a time interval mutes the route', async () => {
-    const more = { time_intervals: [{ name: 'later', time_intervals: [{ times: [{ start_time: '08:05', end_time: '09:00' }] }] }] }
+    const more = {
+      time_intervals: [{ name: 'later', time_intervals: [{ times: [{ start_time: '08:05', end_time: '09:00' }] }] }],
+    }
     const world = await acknowledged({ routes: [{ mute_time_intervals: ['later'] }], more })
     await world.pages(4)
     world.resolve('a')
@@ -187,7 +202,9 @@ describe('an acknowledgement', () => {
   })
 
   it('sends the resolution after a time interval that has muted the route for longer than the log keeps an entry', async () => {
-    const more = { time_intervals: [{ name: 'later', time_intervals: [{ times: [{ start_time: '08:05', end_time: '09:30' }] }] }] }
+    const more = {
+      time_intervals: [{ name: 'later', time_intervals: [{ times: [{ start_time: '08:05', end_time: '09:30' }] }] }],
+    }
     const world = await acknowledged({ routes: [{ mute_time_intervals: ['later'] }], more })
     expect(await world.pages(95)).toEqual([])
     world.resolve('a')
@@ -268,7 +285,9 @@ describe('the acknowledged incident', () => {
     const { clock, post } = world
     const startMs = clock.nowMs()
     const pages = (minutes, ...offsets) =>
-      world.pagesWhile(minutes, () => offsets.forEach((offsetMs, i) => post('a', startMs - offsetMs, clock.nowMs() + 4 * minuteMs + i)))
+      world.pagesWhile(minutes, () =>
+        offsets.forEach((offsetMs, i) => post('a', startMs - offsetMs, clock.nowMs() + 4 * minuteMs + i)),
+      )
     post('a', startMs - 20_000, startMs + minuteMs)
     await pages(2, 0, 20_000)
     await world.acknowledge('a')
@@ -282,17 +301,21 @@ describe('the acknowledged incident', () => {
     expect([await world.pages(6), await world.pages(3)]).toEqual([[], ['firing: a']])
   })
 
-  it.each([null, 4 * minuteMs])('of a sender without starts lasts until that cannot be heard; lifetime: %s', async (lifetimeMs) => {
-    const world = await open()
-    const pages = (minutes) => world.pagesWhile(minutes, () => world.post('a', null, lifetimeMs && world.clock.nowMs() + lifetimeMs))
-    await pages(2)
-    await world.acknowledge('a')
-    expect(await pages(12)).toEqual([])
-    world.crash(world.nodes[0])
-    await world.clock.advance(10 * minuteMs)
-    await world.start(world.nodes[0])
-    expect(await pages(3)).toEqual(['firing: a'])
-  })
+  it.each([null, 4 * minuteMs])(
+    'of a sender without starts lasts until that cannot be heard; lifetime: %s',
+    async (lifetimeMs) => {
+      const world = await open()
+      const pages = (minutes) =>
+        world.pagesWhile(minutes, () => world.post('a', null, lifetimeMs && world.clock.nowMs() + lifetimeMs))
+      await pages(2)
+      await world.acknowledge('a')
+      expect(await pages(12)).toEqual([])
+      world.crash(world.nodes[0])
+      await world.clock.advance(10 * minuteMs)
+      await world.start(world.nodes[0])
+      expect(await pages(3)).toEqual(['firing: a'])
+    },
+  )
 
   it('does not pass its start on to the next one after the clock was set back', async () => {
     const world = await open()
@@ -316,7 +339,8 @@ describe('the acknowledged incident', () => {
   }
 
   it.each([
-    // at 1000, after an acknowledgement at 200: the recorded start, the alert's start and end; whether it is muted and the silence expired
+    // at 1000, after an acknowledgement at 200: the recorded start, the alert's start and end; whether it is muted and
+    // the silence expired
     [100, 100, 2_000, true, false],
     [100, 90, 2_000, true, false],
     [100, 150, 2_000, false, false],
@@ -333,9 +357,17 @@ describe('the acknowledged incident', () => {
   it('is recognized by comment and matchers together', () => {
     const silence = silenceOf(100, 'mine')
     const [matchers] = silence.matcherSets
-    expect(acknowledgementOf(silence)).toMatchObject({ silenceId: 's', name: 'ann', note: 'mine', firingSinceMs: 100, endsAtMs: 9_999 })
+    expect(acknowledgementOf(silence)).toMatchObject({
+      silenceId: 's',
+      name: 'ann',
+      note: 'mine',
+      firingSinceMs: 100,
+      endsAtMs: 9_999,
+    })
     // A tenant's scope may add a matcher
-    expect(acknowledgementOf({ ...silence, matcherSets: [[...matchers, { name: 'env', kind: '!=', value: 'x' }]] })).not.toBeNull()
+    expect(
+      acknowledgementOf({ ...silence, matcherSets: [[...matchers, { name: 'env', kind: '!=', value: 'x' }]] }),
+    ).not.toBeNull()
     for (const edit of [
       { comment: 'ACK! This alert was acknowledged using karma' },
       { comment: silence.comment.replace('1970-01', '1970-13') },
@@ -387,8 +419,15 @@ describe.each([[[]], [['--silences.send-resolved']]])('with the flags %j, the en
 it('the flag does not follow an alert that is only inhibited', () => {
   const alert = { identity: new AlertIdentity(labelsOf('a')), endsAt: momentOf(1) }
   const group = { alerts: () => [alert], route: { activeTimeIntervals: [] } }
-  const muting = { inhibitor: { inhibitionOf: () => ({}) }, intervals: { holding: () => [] }, silences: { matching: () => [] } }
-  expect(snapshotOf(group, { ...muting, sendsSilencedResolved: true }, 2, 2)).toMatchObject({ followed: [], inhibited: [{}] })
+  const muting = {
+    inhibitor: { inhibitionOf: () => ({}) },
+    intervals: { holding: () => [] },
+    silences: { matching: () => [] },
+  }
+  expect(snapshotOf(group, { ...muting, sendsSilencedResolved: true }, 2, 2)).toMatchObject({
+    followed: [],
+    inhibited: [{}],
+  })
 })
 
 it.each([

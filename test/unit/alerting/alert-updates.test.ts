@@ -1,7 +1,15 @@
-// How updates of an alert are merged, ordered and limited. Alerts last from 100 to 200 and were updated at 150 by default.
+// How updates of an alert are merged, ordered and limited. Alerts last from 100 to 200 and were updated at 150 by
+// default.
 import { describe, expect, it } from 'vitest'
 import { AlertStore } from '../../../src/alerting/alerts/alert-store.ts'
-import { AlertIdentity, compareAlerts, confirmedUntilMs, isHeld, latestStartMs, mergeAlert } from '../../../src/alerting/alerts/alert.ts'
+import {
+  AlertIdentity,
+  compareAlerts,
+  confirmedUntilMs,
+  isHeld,
+  latestStartMs,
+  mergeAlert,
+} from '../../../src/alerting/alerts/alert.ts'
 import { afterClockStep, ClockSteps } from '../../../src/alerting/alerts/clock-steps.ts'
 import { isNewer, maySweep, nextVersion } from '../../../src/alerting/alerts/versions.ts'
 import { xxhash64 } from '../../../src/base/xxhash64.ts'
@@ -26,7 +34,9 @@ it.each([
   ['€', 5_000],
 ])('hashes the label value %j × %i as UTF-8', (text, times) => {
   const labels = ['a', text.repeat(times), 'b', 'c']
-  expect(new AlertIdentity(labels).hash).toBe(xxhash64(Buffer.concat(labels.flatMap((one) => [Buffer.from(one), Buffer.of(0xff)]))))
+  expect(new AlertIdentity(labels).hash).toBe(
+    xxhash64(Buffer.concat(labels.flatMap((one) => [Buffer.from(one), Buffer.of(0xff)]))),
+  )
 })
 
 it('orders alerts by job, instance, number of labels, names and values', () => {
@@ -101,7 +111,12 @@ describe('versions', () => {
     ['a rule that ends a posted alert', {}, { ...seen(130), end: 140 }, { version: 151 }],
     ["a post that ends a rule's alert", seen(160), { end: 140 }, { version: 160, confirmedUntilMs: 140 }],
     ['a new evaluation', seen(150), { ...seen(155), end: 300 }, { version: 155, confirmedUntilMs: 295, ...seen(155) }],
-    ['an extension without an evaluation', seen(150), { ...seen(150), end: 300 }, { version: 151, confirmedUntilMs: 200 }],
+    [
+      'an extension without an evaluation',
+      seen(150),
+      { ...seen(150), end: 300 },
+      { version: 151, confirmedUntilMs: 200 },
+    ],
     ['an older evaluation', seen(150), seen(140), { version: 150, ...seen(150) }],
     ['a resolution by the rule', seen(150), { ...seen(150), end: 155 }, { version: 155 }],
     ['a resolution after a wrong clock', seen(161), { ...seen(150), end: 155 }, { version: 155 }],
@@ -155,8 +170,16 @@ describe('steps of the clock', () => {
     [{ updatedAtMs: 200 }, -1000, [-800, -800]],
   ])('%j keeps its state after a step of %i ms', (given, stepMs, [start, end]) => {
     const alert = alertOf(given)
-    const moved = { updatedAtMs: alert.updatedAtMs + stepMs, confirmedUntilMs: alert.endsAt.ms + stepMs, endsByTimeout: true }
-    expect(afterClockStep(alert, stepMs, 160 + stepMs)).toMatchObject({ ...moved, startsAt: { ms: start }, endsAt: { ms: end } })
+    const moved = {
+      updatedAtMs: alert.updatedAtMs + stepMs,
+      confirmedUntilMs: alert.endsAt.ms + stepMs,
+      endsByTimeout: true,
+    }
+    expect(afterClockStep(alert, stepMs, 160 + stepMs)).toMatchObject({
+      ...moved,
+      startsAt: { ms: start },
+      endsAt: { ms: end },
+    })
   })
 
   it('an alert that stays resolved does not change', () => {
@@ -177,7 +200,9 @@ describe('limits of the store', () => {
     [{ generatorUrl: 'ÿÿ' }, 2],
     [{ annotations: ['a', 'b€'] }, 69],
   ])('%j takes %i more bytes', (given, bytes) => {
-    const counts = [0, 1].map((lacking) => fill(new AlertStore({ perNameMax: 0, bytesMax: 2 * (alertBytes + bytes) - lacking }), given))
+    const counts = [0, 1].map((lacking) =>
+      fill(new AlertStore({ perNameMax: 0, bytesMax: 2 * (alertBytes + bytes) - lacking }), given),
+    )
     expect(counts).toEqual([2, 1])
   })
 

@@ -24,7 +24,8 @@ it('is known by the hashes Alertmanager gives it', () => {
   const one = new AlertIdentity(labelsFromObject({ alertname: 'Down', 'ünicode 🙂': 'Σ' }))
   // by the definition, with whole numbers of any size
   let hash = 0xcbf29ce484222325n
-  for (const byte of Buffer.from('alertname\xffDown\xff', 'latin1')) hash = ((hash ^ BigInt(byte)) * 0x100000001b3n) & 0xffffffffffffffffn
+  for (const byte of Buffer.from('alertname\xffDown\xff', 'latin1'))
+    hash = ((hash ^ BigInt(byte)) * 0x100000001b3n) & 0xffffffffffffffffn
   for (const byte of [...Buffer.from('ünicode 🙂'), 255, ...Buffer.from('Σ'), 255]) {
     hash = ((hash ^ BigInt(byte)) * 0x100000001b3n) & 0xffffffffffffffffn
   }
@@ -47,9 +48,15 @@ it.each([
 it('lacks nothing when it is stored, and is refused where it makes no sense', () => {
   const complete = (labels: Labels, startsAt: number | null, endsAt: number | null): Alert =>
     completeAlert(
-      { labels, annotations: [], generatorUrl: '', startsAt: startsAt === null ? null : momentOf(startsAt), endsAt: endsAt === null ? null : momentOf(endsAt) },
+      {
+        labels,
+        annotations: [],
+        generatorUrl: '',
+        startsAt: startsAt === null ? null : momentOf(startsAt),
+        endsAt: endsAt === null ? null : momentOf(endsAt),
+      },
       { nowMs: 1000, resolveTimeoutMs: 500, identityOf: (set) => new AlertIdentity(set) },
-    ) // prettier-ignore
+    )
   const times = ({ startsAt, endsAt, endsByTimeout }: Alert): unknown[] => [startsAt.ms, endsAt.ms, endsByTimeout]
   expect(times(complete(['a', 'b'], null, null))).toEqual([1000, 1500, true])
   expect(times(complete(['a', 'b'], null, 800))).toEqual([800, 800, false])
@@ -57,7 +64,9 @@ it('lacks nothing when it is stored, and is refused where it makes no sense', ()
   expect(checkAlert(complete([], null, null), 'fallback')).toBe('at least one label pair required')
   expect(checkAlert(complete(['Σ', 'b'], null, null), 'fallback')).toBeNull()
   expect(checkAlert(complete(['Σ', 'b'], null, null), 'classic')).toBe('invalid label set: invalid name "Σ"')
-  expect(checkAlert(complete(['a', '\ud800'], null, null), 'fallback')).toBe('invalid label set: invalid value "\\ufffd"')
+  expect(checkAlert(complete(['a', '\ud800'], null, null), 'fallback')).toBe(
+    'invalid label set: invalid value "\\ufffd"',
+  )
 })
 
 it('a limit holds for each name; resolved alerts make room', () => {
@@ -81,12 +90,18 @@ it('a limit holds for each name; resolved alerts make room', () => {
 it('when their memory is full, alerts of a common name are refused first, and known ones never', () => {
   const store = new AlertStore({ perNameMax: 0, bytesMax: 1 << 20 })
   const put = (name, n, end = 10, now = 0, annotations = []) =>
-    store.put(alert(0, end, { identity: store.identityOf(labelsFromObject({ alertname: name, n: `${n}` })), annotations }), now * minute)
+    store.put(
+      alert(0, end, { identity: store.identityOf(labelsFromObject({ alertname: name, n: `${n}` })), annotations }),
+      now * minute,
+    )
   const fill = (nameOf) => Array.from({ length: 1000 }, (_, n) => put(nameOf(n), n)).indexOf('memory')
   expect(fill(() => 'Runaway')).toBeGreaterThan(400)
   expect(fill((n) => `Rare${n}`)).toBeGreaterThan(40)
   expect(store.size).toBeLessThan(512)
-  expect(put('Runaway', 0, 20, 1, ['summary', 'x'.repeat(10_000)])).toMatchObject({ endsAt: { ms: 20 * minute }, annotations: [] })
+  expect(put('Runaway', 0, 20, 1, ['summary', 'x'.repeat(10_000)])).toMatchObject({
+    endsAt: { ms: 20 * minute },
+    annotations: [],
+  })
   // Resolved alerts make room before their regular sweep
   expect(put('Runaway', 'late', 30, 11)).toHaveProperty('identity')
   expect(store.size).toBe(2)
@@ -103,14 +118,27 @@ it.each([
 })
 
 it('alerts of any size are encoded without harm to each other', () => {
-  const alerts = [10, 900_000, 1_100_000, 10, 4_000_000, 1_100_000, 10].map((n) => alert(0, 10, { annotations: ['a', '€'.padEnd(n)] }))
+  const alerts = [10, 900_000, 1_100_000, 10, 4_000_000, 1_100_000, 10].map((n) =>
+    alert(0, 10, { annotations: ['a', '€'.padEnd(n)] }),
+  )
   const decoded = []
-  splitDelimited(encodeAlerts(alerts), ({ message }) => decoded.push(decodeAlert(message, (labels) => new AlertIdentity(labels))))
+  splitDelimited(encodeAlerts(alerts), ({ message }) =>
+    decoded.push(decodeAlert(message, (labels) => new AlertIdentity(labels))),
+  )
   expect(decoded.map(({ annotations }) => annotations)).toEqual(alerts.map(({ annotations }) => annotations))
 })
 
 it('are told by job, by instance, then by their labels', () => {
-  const sets = [{ z: '1' }, { a: '2', b: '1' }, { instance: '1' }, { job: 'b' }, { job: 'a', instance: '2' }, { job: 'a', instance: '1' }, { a: '1', c: '1' }, { a: '1', b: '2' }] // prettier-ignore
+  const sets = [
+    { z: '1' },
+    { a: '2', b: '1' },
+    { instance: '1' },
+    { job: 'b' },
+    { job: 'a', instance: '2' },
+    { job: 'a', instance: '1' },
+    { a: '1', c: '1' },
+    { a: '1', b: '2' },
+  ]
   const sorted = sets
     .map((labels) => alert(0, 1, { identity: new AlertIdentity(labelsFromObject(labels as never)) }))
     .sort(compareAlerts)

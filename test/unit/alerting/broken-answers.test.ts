@@ -29,7 +29,8 @@ const parts = {
   mail: { send: () => Promise.reject(new Error('no mail here')) },
   files: { read: () => new Uint8Array() },
 }
-const send = (receiver: object): Promise<object> => receiversOf(receiver, {}, parts)[0]!.send(notification(), new Cancel())
+const send = (receiver: object): Promise<object> =>
+  receiversOf(receiver, {}, parts)[0]!.send(notification(), new Cancel())
 const webhook = (url: string): object => ({ webhook_configs: [{ url, timeout: '300ms' }] })
 const ok = 'HTTP/1.1 200 OK\r\n'
 
@@ -38,7 +39,9 @@ it.each([
   ['chunks without an end', `${ok}Transfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n`],
   ['gzip that is none', `${ok}Content-Encoding: gzip\r\nContent-Length: 4\r\n\r\nnone`],
   ['more than anybody reads', `${ok}Content-Length: 99999999999\r\n\r\n`],
-])('a webhook that says 200 and %s has it', async (_, said) => expect(await send(webhook(await serve(said)))).toEqual({ kind: 'sent' }))
+])('a webhook that says 200 and %s has it', async (_, said) =>
+  expect(await send(webhook(await serve(said)))).toEqual({ kind: 'sent' }),
+)
 
 it('so has one that never ends its answer', async () => {
   expect(await send(webhook(await serve(`${ok}Content-Length: 10\r\n\r\nhi`, false)))).toEqual({ kind: 'sent' })

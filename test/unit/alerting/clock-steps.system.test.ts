@@ -113,7 +113,15 @@ it('a step back neither suspends a silence nor revives one that was expired', as
   const { clock, nodes, post, pagesWithin } = await hiveOf(1, { config, isEmbedded: false })
   const { silences } = nodes[0].alertmanager
   const matcherSets = [[{ name: 'alertname', kind: '=', value: 'Down' }]]
-  const draft = { id: '', matcherSets, createdBy: 'a', comment: 'b', annotations: {}, startsAtMs: null, endsAtMs: clock.nowMs() + dayMs }
+  const draft = {
+    id: '',
+    matcherSets,
+    createdBy: 'a',
+    comment: 'b',
+    annotations: {},
+    startsAtMs: null,
+    endsAtMs: clock.nowMs() + dayMs,
+  }
   const created = silences.set(draft)
   await pagesWithin(60)
   post(nodes[0], 86_400)

@@ -25,7 +25,9 @@ it('keeps what was decided, goes on with it, and passes over a file that makes n
 
   const second = open()
   second.decisions.note('g', 'sent', 5, [down('a'), down('b')], 'first', 'team/webhook[0]')
-  expect(second.decisions.ofGroup('g')).toMatchObject([{ kind: 'sent', atMs: 1, lastAtMs: 5, times: 2, receiver: 'team/webhook[0]' }])
+  expect(second.decisions.ofGroup('g')).toMatchObject([
+    { kind: 'sent', atMs: 1, lastAtMs: 5, times: 2, receiver: 'team/webhook[0]' },
+  ])
   expect(second.decisions.ofGroup('g')[0].alerts.map(({ fingerprint }) => fingerprint)).toEqual([
     down('a').fingerprint,
     down('b').fingerprint,
@@ -48,12 +50,16 @@ it.each([
   expect(decodeDecisions(encodeDecisions(decisions)).map(([group]) => group)).toEqual(saved)
 })
 
-it.each(['silenced', 'inhibited'])('alerts that stay %s for different reasons do not displace older decisions', (kind) => {
-  const decisions = new Decisions()
-  decisions.note('g', 'sent', 0, [down('a'), down('b')])
-  for (let flush = 1; flush <= 40; flush++) for (const name of ['a', 'b']) decisions.note('g', kind, flush, [down(name)], name)
-  expect(decisions.ofGroup('g')).toMatchObject([{ kind: 'sent' }, { why: 'a', times: 40 }, { why: 'b', times: 40 }])
-})
+it.each(['silenced', 'inhibited'])(
+  'alerts that stay %s for different reasons do not displace older decisions',
+  (kind) => {
+    const decisions = new Decisions()
+    decisions.note('g', 'sent', 0, [down('a'), down('b')])
+    for (let flush = 1; flush <= 40; flush++)
+      for (const name of ['a', 'b']) decisions.note('g', kind, flush, [down(name)], name)
+    expect(decisions.ofGroup('g')).toMatchObject([{ kind: 'sent' }, { why: 'a', times: 40 }, { why: 'b', times: 40 }])
+  },
+)
 
 it('an inhibition that returns after another one is a new decision', () => {
   const decisions = new Decisions()
@@ -66,7 +72,10 @@ it('saves each alert once at every interval, also after a failure, until it is c
   const clock = new VirtualClock()
   const decisions = new Decisions()
   const warnings = []
-  const file = new DecisionsFile({ disk, path: '/f', clock, logger: { warn: (fields) => warnings.push(fields) }, everyMs: 10 }, decisions)
+  const file = new DecisionsFile(
+    { disk, path: '/f', clock, logger: { warn: (fields) => warnings.push(fields) }, everyMs: 10 },
+    decisions,
+  )
   for (const group of ['g', 'h']) decisions.note(group, 'sent', 1, [down('a')])
   for (disk.failing of [() => 'broken', null]) await clock.advance(10)
   expect([JSON.parse(Buffer.from(disk.read('/f')).toString()).alerts, warnings.length]).toEqual([[down('a').labels], 1])

@@ -19,17 +19,23 @@ const plainDecision = expect.stringMatching(/^sent: first notification, as plain
 
 function fallbacks({ metrics }: Rig): Record<string, number> {
   const family = metrics.families().find(({ name }) => name === 'promhive_alertmanager_notification_fallbacks_total')!
-  return Object.fromEntries(family.samples.filter(({ value }) => value > 0).map(({ labels, value }) => [labels.join(' '), value]))
+  return Object.fromEntries(
+    family.samples.filter(({ value }) => value > 0).map(({ labels, value }) => [labels.join(' '), value]),
+  )
 }
 
-it('every integration has a mock', () => expect([...names, 'email', 'webhook'].sort()).toEqual(integrationNames.toSorted()))
+it('every integration has a mock', () =>
+  expect([...names, 'email', 'webhook'].sort()).toEqual(integrationNames.toSorted()))
 
 it.each(names)('%s: a temporary refusal is retried before the next flush, with the full message', async (name) => {
   for (const refusal of services[name][0]().temporary) {
     const rig = await serviceRig(name)
     rig.next.push(refusal)
     await rig.fire(web1, {}, 10)
-    expect(rig.decisions().slice(1), JSON.stringify(refusal)).toEqual([expect.stringMatching(/^failed/), 'sent: first notification'])
+    expect(rig.decisions().slice(1), JSON.stringify(refusal)).toEqual([
+      expect.stringMatching(/^failed/),
+      'sent: first notification',
+    ])
     expect([rig.deliveries.length, fallbacks(rig)]).toEqual([1, {}])
   }
 })
@@ -39,7 +45,8 @@ describe('the plain form', () => {
   const huge = { dump: 'x'.repeat(600_000) }
   const status = (status: number, text = '') => [{ status, text }]
 
-  // A row without a broken rule has a scripted refusal, because we know of no content that passes our limits and is refused
+  // A row without a broken rule has a scripted refusal, because we know of no content that passes our limits and is
+  // refused
   const refused: [ServiceName, entry: object, annotations?: Record<string, string>, scripted?: ReturnType<typeof status>][] = [
     ['pagerduty', { description: missing }],
     ['pagerduty', { images: [{ src: 'http://grafana/panel.png' }] }],
@@ -71,36 +78,53 @@ describe('the plain form', () => {
 
   it('is tested for every service', () => expect(new Set(refused.map(([name]) => name))).toEqual(new Set(names)))
 
-  it.each(refused)('%s gets it once, in the place of a refused message (row %#)', async (name, entry, annotations = {}, scripted = []) => {
-    const usual = await serviceRig(name)
-    const rig = await serviceRig(name, entry)
-    rig.next.push(...scripted)
-    await usual.fire(web1)
-    await rig.fire(web1, annotations, 200)
-    const [{ destination, incident }] = usual.deliveries as [Rig['deliveries'][0]]
-    expect(rig.deliveries).toEqual([expect.objectContaining({ destination, ...(incident !== undefined && { incident }) })])
-    // incident.io makes the text and the link from the alerts itself
-    const parts = name === 'incidentio' ? ['firing', 'Down', 'web1', 'http://am'] : ['[FIRING:1]', 'alertname=Down', 'instance=web1', link]
-    for (const part of parts) expect(rig.deliveries[0]!.text).toContain(part)
-    expect(rig.decisions()).toContainEqual(plainDecision)
-    expect(fallbacks(rig)).toEqual({ [`integration ${name} reason refused`]: 1 })
-    expect(rig.errors).toEqual(['The full notification could not be sent; plain text was sent instead'])
-  })
+  it.each(refused)(
+    '%s gets it once, in the place of a refused message (row %#)',
+    async (name, entry, annotations = {}, scripted = []) => {
+      const usual = await serviceRig(name)
+      const rig = await serviceRig(name, entry)
+      rig.next.push(...scripted)
+      await usual.fire(web1)
+      await rig.fire(web1, annotations, 200)
+      const [{ destination, incident }] = usual.deliveries as [Rig['deliveries'][0]]
+      expect(rig.deliveries).toEqual([
+        expect.objectContaining({ destination, ...(incident !== undefined && { incident }) }),
+      ])
+      // incident.io makes the text and the link from the alerts itself
+      const parts =
+        name === 'incidentio'
+          ? ['firing', 'Down', 'web1', 'http://am']
+          : ['[FIRING:1]', 'alertname=Down', 'instance=web1', link]
+      for (const part of parts) expect(rig.deliveries[0]!.text).toContain(part)
+      expect(rig.decisions()).toContainEqual(plainDecision)
+      expect(fallbacks(rig)).toEqual({ [`integration ${name} reason refused`]: 1 })
+      expect(rig.errors).toEqual(['The full notification could not be sent; plain text was sent instead'])
+    },
+  )
 
   it.each(names)('%s accepts it for a large group with long labels and control characters', async (name) => {
-    const labels = Object.fromEntries(Array.from({ length: 60 }, (_, i) => [`a${i}`, `<b>_\n\u0000😀${'ü'.repeat(300)}`]))
+    const labels = Object.fromEntries(
+      Array.from({ length: 60 }, (_, i) => [`a${i}`, `<b>_\n\u0000😀${'ü'.repeat(300)}`]),
+    )
     const alerts = Array.from({ length: 30 }, (_, i) => notifiedAlert({ labels: { ...labels, instance: `web${i}` } }))
     const [open, entry] = services[name]
     const good = { status: 200, text: '{"access_token":"t","issues":[]}' }
     const refusal = { status: 400, text: '' }
-    const first = { jira: [good, refusal, good], wechat: [good, { status: 200, text: '{"errcode":45002}' }] }[name as string] ?? [refusal]
+    const first = { jira: [good, refusal, good], wechat: [good, { status: 200, text: '{"errcode":45002}' }] }[
+      name as string
+    ] ?? [refusal]
     const { clock, requests, parts } = serviceWorld([...first, good], ['svc', 'api.pushover.net'])
-    await settled(clock, receiversOf({ [`${name}_configs`]: [entry] }, {}, parts)[0]!.send(notification({ alerts }), new Cancel()))
+    await settled(
+      clock,
+      receiversOf({ [`${name}_configs`]: [entry] }, {}, parts)[0]!.send(notification({ alerts }), new Cancel()),
+    )
     expect(requests).toHaveLength(first.length + 1)
     const { line, body } = requests.at(-1)!
     const texts: string[] = []
     open().respond({ method: 'POST', url: new URL(line.split(' ')[1]!), body }, ({ text }) => texts.push(text))
-    expect(texts).toEqual([expect.stringMatching(name === 'incidentio' ? /firing.*Down/s : /FIRING:30.*Down.*http:\/\/am\/#\/alerts/s)])
+    expect(texts).toEqual([
+      expect.stringMatching(name === 'incidentio' ? /firing.*Down/s : /FIRING:30.*Down.*http:\/\/am\/#\/alerts/s),
+    ])
   })
 
   it('resolves the incident that it has opened', async () => {
@@ -108,7 +132,10 @@ describe('the plain form', () => {
     await rig.fire(web1)
     await rig.resolve(web1)
     const [opened, closed] = rig.deliveries
-    expect([opened!.text, closed!.text]).toEqual([expect.stringMatching(/trigger.*critical/s), expect.stringContaining('resolve\n')])
+    expect([opened!.text, closed!.text]).toEqual([
+      expect.stringMatching(/trigger.*critical/s),
+      expect.stringContaining('resolve\n'),
+    ])
     expect(closed!.incident).toBe(opened!.incident)
   })
 
@@ -139,7 +166,10 @@ describe('the plain form', () => {
   it('goes nowhere if the template of the destination fails', async () => {
     const rig = await serviceRig('slack', { channel: mistake })
     await rig.fire()
-    expect([rig.bodies, rig.decisions().at(-1)]).toEqual([[], expect.stringMatching(/^failed: cannot execute template/)])
+    expect([rig.bodies, rig.decisions().at(-1)]).toEqual([
+      [],
+      expect.stringMatching(/^failed: cannot execute template/),
+    ])
   })
 
   it.each<[ServiceName | 'webhook', object, ReturnType<typeof status>]>([
@@ -176,31 +206,47 @@ it.each([
 ])('PagerDuty gets the full event for the severity %j, with %s', async (severity, sent) => {
   const rig = await serviceRig('pagerduty', { severity: '{{ .CommonLabels.severity }}' })
   await rig.fire({ severity })
-  expect(rig.bodies.map((body) => JSON.parse(body).payload)).toMatchObject([{ severity: sent, custom_details: { num_firing: 1 } }])
+  expect(rig.bodies.map((body) => JSON.parse(body).payload)).toMatchObject([
+    { severity: sent, custom_details: { num_firing: 1 } },
+  ])
 })
 
 it('Jira never gets an issue without its security level', async () => {
   const rig = await serviceRig('jira', { fields: { security: { name: 'Staff' }, team: 'db' } })
-  rig.next.push({ status: 200, text: '{}' }, { status: 400, text: '{"errors":{"security":"invalid","team":"invalid"}}' })
+  rig.next.push(
+    { status: 200, text: '{}' },
+    { status: 400, text: '{"errors":{"security":"invalid","team":"invalid"}}' },
+  )
   await rig.fire({}, {}, 5)
-  expect(Object.keys(JSON.parse(rig.bodies[3]!).fields)).toEqual(['description', 'issuetype', 'labels', 'project', 'security', 'summary'])
+  expect(Object.keys(JSON.parse(rig.bodies[3]!).fields)).toEqual([
+    'description',
+    'issuetype',
+    'labels',
+    'project',
+    'security',
+    'summary',
+  ])
 })
 
 it('Jira gets a summary of one line', async () => {
   const rig = await serviceRig('jira')
   await rig.fire({ error: 'exit status 1\r\nsee the log' })
-  expect([rig.deliveries[0]!.text, fallbacks(rig)]).toEqual([expect.stringContaining('[FIRING:1] Down (exit status 1 see the log)'), {}])
+  expect([rig.deliveries[0]!.text, fallbacks(rig)]).toEqual([
+    expect.stringContaining('[FIRING:1] Down (exit status 1 see the log)'),
+    {},
+  ])
 })
 
-it.each([{ parse_mode: 'Markdown' }, { parse_mode: 'MarkdownV2' }, { message: '<br>{{ template "telegram.default.message" . }}' }])(
-  'Telegram gets the whole text without formatting if it refuses the markup: %j',
-  async (entry) => {
-    const rig = await serviceRig('telegram', entry)
-    await rig.fire({ job: 'node_exporter' }, { summary: 'a < b' })
-    expect(rig.deliveries).toMatchObject([{ text: expect.stringMatching(/job = node_exporter.*summary = a < b/s) }])
-    expect([rig.bodies.length, fallbacks(rig)]).toEqual([2, { 'integration telegram reason refused': 1 }])
-  },
-)
+it.each([
+  { parse_mode: 'Markdown' },
+  { parse_mode: 'MarkdownV2' },
+  { message: '<br>{{ template "telegram.default.message" . }}' },
+])('Telegram gets the whole text without formatting if it refuses the markup: %j', async (entry) => {
+  const rig = await serviceRig('telegram', entry)
+  await rig.fire({ job: 'node_exporter' }, { summary: 'a < b' })
+  expect(rig.deliveries).toMatchObject([{ text: expect.stringMatching(/job = node_exporter.*summary = a < b/s) }])
+  expect([rig.bodies.length, fallbacks(rig)]).toEqual([2, { 'integration telegram reason refused': 1 }])
+})
 
 it('Telegram: a group that has become a supergroup is still notified', async () => {
   const rig = await serviceRig('telegram', { chat_id: -1 })
@@ -209,16 +255,21 @@ it('Telegram: a group that has become a supergroup is still notified', async () 
 })
 
 describe('Slack', () => {
-  it.each(['update_message', 'post_updates_to_thread'])('with %s, a deleted message is replaced, and the new one followed', async (key) => {
-    const messages = new Map()
-    const rig = await serviceRig('slack', { [key]: true }, { service: slack(messages) })
-    await rig.fire(web1)
-    messages.clear()
-    await rig.fire({ instance: 'db1' })
-    await rig.fire({ instance: 'db2' })
-    const targets = rig.bodies.map((body) => JSON.parse(body)).map(({ channel, ts, thread_ts }) => ts ?? thread_ts ?? channel)
-    expect([targets, rig.deliveries.length]).toEqual([['ops', '1.0', 'ops', '2.0'], 3])
-  })
+  it.each(['update_message', 'post_updates_to_thread'])(
+    'with %s, a deleted message is replaced, and the new one followed',
+    async (key) => {
+      const messages = new Map()
+      const rig = await serviceRig('slack', { [key]: true }, { service: slack(messages) })
+      await rig.fire(web1)
+      messages.clear()
+      await rig.fire({ instance: 'db1' })
+      await rig.fire({ instance: 'db2' })
+      const targets = rig.bodies
+        .map((body) => JSON.parse(body))
+        .map(({ channel, ts, thread_ts }) => ts ?? thread_ts ?? channel)
+      expect([targets, rig.deliveries.length]).toEqual([['ops', '1.0', 'ops', '2.0'], 3])
+    },
+  )
 
   it('an update leaves nothing of a message in the other form', async () => {
     const rig = await serviceRig('slack', { update_message: true, pretext: '{{ .CommonAnnotations.dump }}' })
@@ -227,7 +278,10 @@ describe('Slack', () => {
     await rig.fire({ instance: 'db1' }, { dump: 'x'.repeat(200_000) })
     await rig.fire({ instance: 'db2' })
     const counts = rig.deliveries.map(({ text }) => [...new Set(text.match(/FIRING:\d/g))])
-    expect([counts, fallbacks(rig)]).toEqual([[['FIRING:1'], ['FIRING:2'], ['FIRING:3']], { 'integration slack reason refused': 1 }])
+    expect([counts, fallbacks(rig)]).toEqual([
+      [['FIRING:1'], ['FIRING:2'], ['FIRING:3']],
+      { 'integration slack reason refused': 1 },
+    ])
   })
 })
 
@@ -266,7 +320,9 @@ describe('markup in labels', () => {
     ['webex', 'message', list],
     ['googlechat', 'message', '{{ template "googlechat.default.message" . }}'],
   ])('%s: nobody is mentioned by default templates, or by plain text', async (name, key, template) => {
-    const rigs = await Promise.all([template, '{{ .Nothing }}', template].map((text) => serviceRig(name, { [key]: text })))
+    const rigs = await Promise.all(
+      [template, '{{ .Nothing }}', template].map((text) => serviceRig(name, { [key]: text })),
+    )
     rigs[2]!.next.push({ status: 400 })
     for (const rig of rigs) {
       await rig.fire({ path, '@all': 'name' })
@@ -280,7 +336,10 @@ describe('markup in labels', () => {
     await own.fire({ notify: '<!here>' })
     expect(own.deliveries).toMatchObject([{ mentionsEverybody: true }])
     const rig = await serviceRig('mattermost')
-    await rig.fire({ owner: 'ops@all.example', query: 'a*b <c> @allison' }, { summary: '**down**, @channel [wiki](http://wiki)' })
+    await rig.fire(
+      { owner: 'ops@all.example', query: 'a*b <c> @allison' },
+      { summary: '**down**, @channel [wiki](http://wiki)' },
+    )
     for (const part of ['ops@all.example', 'a*b <c> @allison', '**down**, @channel [wiki](http://wiki)'])
       expect(rig.deliveries[0]!.text).toContain(part)
   })
@@ -292,10 +351,17 @@ describe('markup in labels', () => {
     expect(rig.deliveries[0]!.text).toContain('summary = [wiki|http://wiki]')
   })
 
-  const value = '<https://example.org|Runbook> [Runbook](https://example.org) *a* node_exporter a < b http://kibana/?_g=*'
+  const value =
+    '<https://example.org|Runbook> [Runbook](https://example.org) *a* node_exporter a < b http://kibana/?_g=*'
   it.each<[ServiceName, string]>([
-    ['googlechat', '<·https://example.org|Runbook> [Runbook](https://example.org) ·*·a·*· node_exporter a < b http://kibana/?_g=*'],
-    ['dingtalk', '\\<https://example.org|Runbook> \\[Runbook\\](https://example.org) \\*a\\* node_exporter a < b http://kibana/?_g=*'],
+    [
+      'googlechat',
+      '<·https://example.org|Runbook> [Runbook](https://example.org) ·*·a·*· node_exporter a < b http://kibana/?_g=*',
+    ],
+    [
+      'dingtalk',
+      '\\<https://example.org|Runbook> \\[Runbook\\](https://example.org) \\*a\\* node_exporter a < b http://kibana/?_g=*',
+    ],
   ])('%s shows labels and annotations as text', async (name, expected) => {
     const rig = await serviceRig(name)
     await rig.fire({ path: value }, { summary: value })
@@ -329,24 +395,36 @@ describe('mail', () => {
           4: deferred = [],
           5: refused = [],
         } = Object.groupBy(one.to.split(', '), (to) => Math.floor(rcpt(to) / 100))
-        if (accepted.length === 0) throw new PromhiveError('UNAVAILABLE', 'no recipients', { recipients: { refused, deferred } })
+        if (accepted.length === 0)
+          throw new PromhiveError('UNAVAILABLE', 'no recipients', { recipients: { refused, deferred } })
         if (data(one) !== 250) throw new PromhiveError('UNAVAILABLE', 'Message failed', { isContent: data(one) >= 500 })
         mails.push(one)
-        got.push(...accepted.map((to) => `${to} ${/FIRING:\d|RESOLVED/.exec(Object.fromEntries(one.headers)['Subject']!)![0]}`))
+        got.push(
+          ...accepted.map(
+            (to) => `${to} ${/FIRING:\d|RESOLVED/.exec(Object.fromEntries(one.headers)['Subject']!)![0]}`,
+          ),
+        )
         return { refused, deferred }
       },
     }
-    const rig = await serviceRig('email', { smarthost: 'mail:25', from: 'am@x', to: 'archive@x, oncall@x', ...entry }, { mail, route })
+    const rig = await serviceRig(
+      'email',
+      { smarthost: 'mail:25', from: 'am@x', to: 'archive@x, oncall@x', ...entry },
+      { mail, route },
+    )
     return { ...rig, got, mails }
   }
 
-  it.each([1, 12])('a recipient that is deferred %d times gets the mail, and the other one gets it once', async (times) => {
-    const rig = await mailRig((to) => (to === 'oncall@x' && times-- > 0 ? 451 : 250))
-    await rig.fire({}, {}, 300)
-    expect(rig.got).toEqual(['archive@x FIRING:1', 'oncall@x FIRING:1'])
-    expect(rig.mails[1]!.headers).toContainEqual(['To', 'archive@x, oncall@x'])
-    expect(rig.decisions()).toContain('failed: the mail server has deferred oncall@x')
-  })
+  it.each([1, 12])(
+    'a recipient that is deferred %d times gets the mail, and the other one gets it once',
+    async (times) => {
+      const rig = await mailRig((to) => (to === 'oncall@x' && times-- > 0 ? 451 : 250))
+      await rig.fire({}, {}, 300)
+      expect(rig.got).toEqual(['archive@x FIRING:1', 'oncall@x FIRING:1'])
+      expect(rig.mails[1]!.headers).toContainEqual(['To', 'archive@x, oncall@x'])
+      expect(rig.decisions()).toContain('failed: the mail server has deferred oncall@x')
+    },
+  )
 
   it.each([[[550]], [[451, 550]]])('the replies %j are final', async (replies) => {
     const rig = await mailRig((to) => (to === 'oncall@x' ? (replies.shift() ?? 250) : 250))
@@ -405,14 +483,17 @@ describe('mail', () => {
 it.each([
   [1, 'sent', 'first notification, as plain text'],
   [2, 'failed', ''],
-])('after %d refusals, only those who may see all alerts get the error in the decision "%s"', async (length, kind, shown) => {
-  const rig = await serviceRig('googlechat')
-  rig.next.push(...Array.from({ length }, () => ({ status: 400, text: 'invalid text: zebra' })))
-  await rig.fire({ team: 'shop' }, {}, 0)
-  await rig.fire({ team: 'bank', customer: 'zebra' }, {}, 5)
-  const seenBy = (teams: string): string[] =>
-    [...scopedDecisions(rig.allDecisions(), new Scope([{ name: 'team', kind: '=~', value: teams }]))].flatMap(([, decisions]) =>
-      decisions.flatMap((decision) => (decision.kind === kind ? decision.why : [])),
-    )
-  expect([seenBy('shop'), seenBy('shop|bank')]).toEqual([[shown], [expect.stringContaining('zebra')]])
-})
+])(
+  'after %d refusals, only those who may see all alerts get the error in the decision "%s"',
+  async (length, kind, shown) => {
+    const rig = await serviceRig('googlechat')
+    rig.next.push(...Array.from({ length }, () => ({ status: 400, text: 'invalid text: zebra' })))
+    await rig.fire({ team: 'shop' }, {}, 0)
+    await rig.fire({ team: 'bank', customer: 'zebra' }, {}, 5)
+    const seenBy = (teams: string): string[] =>
+      [...scopedDecisions(rig.allDecisions(), new Scope([{ name: 'team', kind: '=~', value: teams }]))].flatMap(
+        ([, decisions]) => decisions.flatMap((decision) => (decision.kind === kind ? decision.why : [])),
+      )
+    expect([seenBy('shop'), seenBy('shop|bank')]).toEqual([[shown], [expect.stringContaining('zebra')]])
+  },
+)

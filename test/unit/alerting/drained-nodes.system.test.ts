@@ -12,7 +12,10 @@ async function frozen() {
   const { respond } = node
   node.machine.pause()
   delete node.respond
-  node.staleTable = { revision: table.revision, nodes: nodes.map(({ number, state, address }) => ({ number, state, address })) }
+  node.staleTable = {
+    revision: table.revision,
+    nodes: nodes.map(({ number, state, address }) => ({ number, state, address })),
+  }
   const setState = (state) => ((node.state = state), table.revision++)
   setState('left')
   send(nodes[1], 0)
@@ -21,18 +24,21 @@ async function frozen() {
   return { ...hive, node, setState, wake, sizes: () => nodes.map(({ alertmanager }) => alertmanager.store.size) }
 }
 
-it.each(['learns it from the table', 'has no NATS'])('a frozen node that was drained and %s revives nothing', async (how) => {
-  const { nodes, node, setState, wake, sizes, send, pager, pagesWithin } = await frozen()
-  if (how !== 'has no NATS') delete node.staleTable
-  wake()
-  expect([await pagesWithin(100), sizes()]).toEqual([[], [0, 0, 0]])
-  delete node.staleTable
-  setState('member')
-  expect([await pagesWithin(400), sizes()]).toEqual([[], [0, 0, 0]])
-  pager.accepts = (from) => from === 'n0'
-  send(nodes[1])
-  expect(await pagesWithin(5)).toEqual(firing)
-})
+it.each(['learns it from the table', 'has no NATS'])(
+  'a frozen node that was drained and %s revives nothing',
+  async (how) => {
+    const { nodes, node, setState, wake, sizes, send, pager, pagesWithin } = await frozen()
+    if (how !== 'has no NATS') delete node.staleTable
+    wake()
+    expect([await pagesWithin(100), sizes()]).toEqual([[], [0, 0, 0]])
+    delete node.staleTable
+    setState('member')
+    expect([await pagesWithin(400), sizes()]).toEqual([[], [0, 0, 0]])
+    pager.accepts = (from) => from === 'n0'
+    send(nodes[1])
+    expect(await pagesWithin(5)).toEqual(firing)
+  },
+)
 
 it('a node that has learned of its drain from a peer does not find the alerts on its disk again', async () => {
   const { node, setState, wake, sizes, crash, start, pagesWithin } = await frozen()
@@ -56,7 +62,8 @@ it('a node that is restored while it runs has the alerts of the others, and none
     if (state === 'left') post(nodes[0], 3_600, 'Stray')
     expect(await pagesWithin(100)).toEqual([])
   }
-  for (const { alertmanager } of nodes) expect([...alertmanager.store.all()].map(({ identity }) => identity.name)).toEqual(['Down'])
+  for (const { alertmanager } of nodes)
+    expect([...alertmanager.store.all()].map(({ identity }) => identity.name)).toEqual(['Down'])
 })
 
 it.each(['request', 'response'])('ignores the state in a %s of a node that has left', async (where) => {

@@ -28,7 +28,11 @@ function open(disk = simulatedDisk(seededRng(1))) {
   const clock = new VirtualClock(1_000)
   const stored = new Map()
   const holder = {
-    store: { all: () => stored.values(), get: ({ key }) => stored.get(key), identityOf: (labels) => new AlertIdentity(labels) },
+    store: {
+      all: () => stored.values(),
+      get: ({ key }) => stored.get(key),
+      identityOf: (labels) => new AlertIdentity(labels),
+    },
     nowMs: () => clock.nowMs(),
     retained: () => stored.values(),
     replace: (some) => (some.forEach((alert) => stored.set(alert.identity.key, alert)), some),

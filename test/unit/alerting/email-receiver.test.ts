@@ -6,7 +6,12 @@ import type { MailServer, OutgoingMail } from '../../../src/ports/mail.ts'
 import { notification } from '../../support/alertmanager/notification.ts'
 import { receiversOf, serviceWorld } from '../../support/alertmanager/receiver.ts'
 
-const global = { smtp_smarthost: 'mail:465', smtp_from: 'am@x', smtp_auth_username: 'u', smtp_auth_password_file: '/pass' }
+const global = {
+  smtp_smarthost: 'mail:465',
+  smtp_from: 'am@x',
+  smtp_auth_username: 'u',
+  smtp_auth_password_file: '/pass',
+}
 
 async function send(options: object, told: Partial<Notification> = {}, failure: PromhiveError | null = null) {
   const sent: { mail: OutgoingMail; server: MailServer }[] = []

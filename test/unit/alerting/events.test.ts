@@ -38,7 +38,9 @@ const kindOf = (line: string): string => Object.keys((JSON.parse(line) as { data
 
 it('opens its outputs when a shortage has passed', async () => {
   const { clock } = paging()
-  const { events, files } = recorder(clock, undefined, [Object.assign(new Error('too many open files'), { code: 'EMFILE' })])
+  const { events, files } = recorder(clock, undefined, [
+    Object.assign(new Error('too many open files'), { code: 'EMFILE' }),
+  ])
   events.apply({ ...noEventOutputs, files: [{ name: '', path: 'events' }] })
   expect(files).toHaveLength(0)
   await clock.advance(10_000)
@@ -91,7 +93,11 @@ it('tells of silences, and of alerts they keep quiet', async () => {
   await world.clock.advance(31_000)
   expect(printed.map(kindOf)).toEqual(['silenceCreated', 'silenceUpdated', 'alertGrouped', 'silenceMutedAlert'])
   expect(JSON.parse(printed[3]!)).toMatchObject({
-    data: { silenceMutedAlert: { silence: { id, comment: 'longer', matchers: [{ type: 'TYPE_EQUAL', rendered: 'alertname="Down"' }] } } },
+    data: {
+      silenceMutedAlert: {
+        silence: { id, comment: 'longer', matchers: [{ type: 'TYPE_EQUAL', rendered: 'alertname="Down"' }] },
+      },
+    },
   })
   await store.close()
 })
@@ -110,7 +116,15 @@ it('follows a file that is moved away, in order', async () => {
   expect(files.map((lines) => lines.map(kindOf))).toEqual([['one'], ['two', 'three', 'four']])
 })
 
-it.each<[what: string, batch: WebhookOutputOptions['batch'], answers: readonly ServiceAnswer[], bodies: readonly string[], lost: number]>([
+it.each<
+  [
+    what: string,
+    batch: WebhookOutputOptions['batch'],
+    answers: readonly ServiceAnswer[],
+    bodies: readonly string[],
+    lost: number,
+  ]
+>([
   ['each by itself', null, [{ status: 200 }], ['a', 'b', 'c'], 0],
   ['again where it fails', null, [{ status: 500 }, { status: 204 }], ['a', 'a', 'b', 'c'], 0],
   ['not for ever', null, [{ status: 500 }], ['a', 'a', 'b', 'b', 'c', 'c'], 3],
@@ -135,7 +149,9 @@ it.each<[what: string, batch: WebhookOutputOptions['batch'], answers: readonly S
   const nameIn = (event: object): string => kindOf(JSON.stringify(event))
   expect(said.map((body) => (Array.isArray(body) ? `[${body.map(nameIn).join(' ')}]` : nameIn(body)))).toEqual(bodies)
   const drops = metrics.families().find(({ name }) => name === 'alertmanager_event_output_drops_total')!
-  expect(drops.samples.map(({ labels, value }) => [labels[1], value])).toEqual(lost === 0 ? [] : [['webhook:audit', lost]])
+  expect(drops.samples.map(({ labels, value }) => [labels[1], value])).toEqual(
+    lost === 0 ? [] : [['webhook:audit', lost]],
+  )
 })
 
 it.each([
@@ -146,7 +162,10 @@ it.each([
   const { events } = recorder(clock, parts.http)
   const batch = { eventsMax: 10, bytesMax: 4_000, waitMs: 100 }
   const sending = { timeoutMs: 1_000, workers: 1, attemptsMax: 1, retryMs: 1, batch }
-  events.apply({ ...noEventOutputs, webhooks: [{ name: '', url: 'http://svc/', http: defaultHttpClientOptions, ...sending }] })
+  events.apply({
+    ...noEventOutputs,
+    webhooks: [{ name: '', url: 'http://svc/', http: defaultHttpClientOptions, ...sending }],
+  })
   for (let i = 0; i < 2; i++) events.record({ note: character.repeat(1_000) })
   await clock.advance(2_000)
   expect(requests).toHaveLength(count)
@@ -155,8 +174,17 @@ it.each([
 it('a batch may be larger than the usual queue', async () => {
   const { clock, requests, parts } = serviceWorld([{ status: 200 }], ['svc'])
   const { events } = recorder(clock, parts.http)
-  const sending = { timeoutMs: 1_000, workers: 1, attemptsMax: 1, retryMs: 1, batch: { eventsMax: 1_030, bytesMax: 1 << 20, waitMs: 100 } }
-  events.apply({ ...noEventOutputs, webhooks: [{ name: '', url: 'http://svc/', http: defaultHttpClientOptions, ...sending }] })
+  const sending = {
+    timeoutMs: 1_000,
+    workers: 1,
+    attemptsMax: 1,
+    retryMs: 1,
+    batch: { eventsMax: 1_030, bytesMax: 1 << 20, waitMs: 100 },
+  }
+  events.apply({
+    ...noEventOutputs,
+    webhooks: [{ name: '', url: 'http://svc/', http: defaultHttpClientOptions, ...sending }],
+  })
   for (let i = 0; i < 1_040; i++) events.record({ note: {} })
   await clock.advance(2_000)
   expect(requests.map(({ body }) => JSON.parse(body).length)).toEqual([1_030, 10])
@@ -166,7 +194,16 @@ it.each([0, 1])('peer %i reports a silenced alert once per flush', async (positi
   const world = paging()
   const { events, printed } = recorder(world.clock)
   events.apply({ ...noEventOutputs, stdouts: [''] })
-  const silence = { id: 's', matcherSets: [], startsAtMs: 0, endsAtMs: 2e12, updatedAtMs: 0, createdBy: '', comment: '', annotations: {} }
+  const silence = {
+    id: 's',
+    matcherSets: [],
+    startsAtMs: 0,
+    endsAtMs: 2e12,
+    updatedAtMs: 0,
+    createdBy: '',
+    comment: '',
+    annotations: {},
+  }
   const { post } = peer(world, { events, position, silences: (labels) => (labels.includes('b') ? [] : [silence]) })
   for (const host of ['a', 'b']) post('Down', { host })
   await world.clock.advance(60_000)
@@ -176,9 +213,24 @@ it.each([0, 1])('peer %i reports a silenced alert once per flush', async (positi
 it('counts unnamed webhooks on one host separately, without showing their paths', () => {
   const { clock, parts } = serviceWorld([{ status: 200 }], ['a', 'b'])
   const { events, metrics } = recorder(clock, parts.http)
-  const common = { name: '', http: defaultHttpClientOptions, timeoutMs: 1000, workers: 1, attemptsMax: 1, retryMs: 50, batch: null }
-  events.apply({ ...noEventOutputs, webhooks: ['http://a/x', 'http://b/x', 'http://me:pw@a/y'].map((url) => ({ ...common, url })) })
+  const common = {
+    name: '',
+    http: defaultHttpClientOptions,
+    timeoutMs: 1000,
+    workers: 1,
+    attemptsMax: 1,
+    retryMs: 50,
+    batch: null,
+  }
+  events.apply({
+    ...noEventOutputs,
+    webhooks: ['http://a/x', 'http://b/x', 'http://me:pw@a/y'].map((url) => ({ ...common, url })),
+  })
   events.record({ one: {} })
   const { samples } = metrics.families().find(({ name }) => name === 'alertmanager_events_recorded_total')!
-  expect(samples.map(({ labels }) => labels[3]).sort()).toEqual(['webhook:http://a', 'webhook:http://a#2', 'webhook:http://b'])
+  expect(samples.map(({ labels }) => labels[3]).sort()).toEqual([
+    'webhook:http://a',
+    'webhook:http://a#2',
+    'webhook:http://b',
+  ])
 })

@@ -20,7 +20,10 @@ it.each(['send', 'post'])('a heartbeat stops while its sender (%s) cannot be rea
   await pagesWithin(200)
   // Longer than the notification log keeps an entry
   expect(await pagesWithin(2_400)).toEqual([])
-  expect(nodes[0].alertmanager.decisions.ofGroup('{}:{}').at(-1)).toMatchObject({ kind: 'held', why: expect.stringMatching(/confirms/) })
+  expect(nodes[0].alertmanager.decisions.ofGroup('{}:{}').at(-1)).toMatchObject({
+    kind: 'held',
+    why: expect.stringMatching(/confirms/),
+  })
   for (const node of nodes.slice(1)) await start(node)
   expect(await pagesWithin(100)).toEqual([])
   expect(await pagesWhile(2, () => hive[how](nodes[2], 240))).toHaveLength(2)
@@ -66,18 +69,24 @@ it.each(['send', 'post'])('a restart does not repeat an alert (%s) that release 
   expect(await pagesWhile(1, () => hive[how](nodes[0], 240))).toEqual(firing)
 })
 
-it.each([1, 3])('an alert that fired in an old backup of %d nodes is resolved, and pages when it fires again', async (count) => {
-  const { nodes, send, crash, start, pagesWithin, pagesWhile } = await hiveOf(count)
-  expect(await pagesWhile(2, () => send(nodes[0]))).toEqual(firing)
-  const backup = ['/data/alerts', '/data/nflog'].map((path) => [path, Buffer.concat(nodes.map(({ disk }) => disk.read(path)))])
-  for (const days of [0.1, 30]) {
-    for (const node of nodes) crash(node)
-    await pagesWithin(days * 86_400)
-    for (const { disk } of nodes) for (const [path, bytes] of backup) disk.write(path, bytes)
-    for (const node of nodes) await start(node)
-    expect(await pagesWithin(100)).toEqual([])
-    send(nodes.at(-1), 0)
-    expect(await pagesWithin(120)).toEqual(resolved)
+it.each([1, 3])(
+  'an alert that fired in an old backup of %d nodes is resolved, and pages when it fires again',
+  async (count) => {
+    const { nodes, send, crash, start, pagesWithin, pagesWhile } = await hiveOf(count)
     expect(await pagesWhile(2, () => send(nodes[0]))).toEqual(firing)
-  }
-})
+    const backup = ['/data/alerts', '/data/nflog'].map((path) => [
+      path,
+      Buffer.concat(nodes.map(({ disk }) => disk.read(path))),
+    ])
+    for (const days of [0.1, 30]) {
+      for (const node of nodes) crash(node)
+      await pagesWithin(days * 86_400)
+      for (const { disk } of nodes) for (const [path, bytes] of backup) disk.write(path, bytes)
+      for (const node of nodes) await start(node)
+      expect(await pagesWithin(100)).toEqual([])
+      send(nodes.at(-1), 0)
+      expect(await pagesWithin(120)).toEqual(resolved)
+      expect(await pagesWhile(2, () => send(nodes[0]))).toEqual(firing)
+    }
+  },
+)

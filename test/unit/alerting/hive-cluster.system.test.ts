@@ -159,7 +159,9 @@ it('keeps the latest time at which a rule has seen an alert', async () => {
   const nowMs = nodes[0].machine.clock.nowMs()
   for (const [i, seenAtMs] of [nowMs, nowMs - 60_000].entries()) {
     const origin = { rule: 'r', labels, activeAtMs: 1, seenAtMs }
-    nodes[i].own.take([{ labels, annotations: [], startsAtMs: 1, endsAtMs: nowMs + 60_000 + i, generatorUrl: '', origin }])
+    nodes[i].own.take([
+      { labels, annotations: [], startsAtMs: 1, endsAtMs: nowMs + 60_000 + i, generatorUrl: '', origin },
+    ])
     await pagesWithin(1)
   }
   for (const { own } of nodes) expect(own.firing('r')).toMatchObject([{ seenAtMs: nowMs }])

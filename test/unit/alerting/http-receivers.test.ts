@@ -7,7 +7,14 @@ import { receiversOf, serviceWorld, settled } from '../../support/alertmanager/r
 import type { Request, ServiceAnswer } from '../../support/alertmanager/receiver.ts'
 
 type More = { told?: Partial<Notification>; global?: object; files?: Record<string, string> }
-const hosts = ['svc', 'api.pushover.net', 'events.pagerduty.com', 'slack.com', 'sns.eu-west-1.amazonaws.com', 'sts.eu-west-1.amazonaws.com']
+const hosts = [
+  'svc',
+  'api.pushover.net',
+  'events.pagerduty.com',
+  'slack.com',
+  'sns.eu-west-1.amazonaws.com',
+  'sts.eu-west-1.amazonaws.com',
+]
 
 async function send(
   receiver: object,
@@ -28,7 +35,11 @@ const good = {
 const resolved = { alerts: [notifiedAlert({ status: 'resolved', endsAt: '2026-01-02T03:10:00Z' })] }
 const sigv4 = { region: 'eu-west-1', access_key: 'a', secret_key: 's' }
 const receivers: Record<string, object> = {
-  webhook: { url: 'http://svc/{{ .Status }}', max_alerts: 1, http_config: { basic_auth: { username: 'u', password: 'p' } } },
+  webhook: {
+    url: 'http://svc/{{ .Status }}',
+    max_alerts: 1,
+    http_config: { basic_auth: { username: 'u', password: 'p' } },
+  },
   pagerduty: {
     routing_key: '{{ "k" }}',
     url: 'http://svc/pd',
@@ -79,7 +90,12 @@ const receivers: Record<string, object> = {
     message_text: '{{ .Status }}',
     actions: [{ text: 'x', msg: 'y' }],
   },
-  mattermost: { webhook_url: 'http://svc/mm', channel: 'c', priority: { priority: 'Urgent', requested_ack: true }, props: { card: 'x' } },
+  mattermost: {
+    webhook_url: 'http://svc/mm',
+    channel: 'c',
+    priority: { priority: 'Urgent', requested_ack: true },
+    props: { card: 'x' },
+  },
   incidentio: { url: 'http://svc/io', alert_source_token: 't', metadata: { team: '{{ .Receiver }}' } },
   dingtalk: { webhook_url: 'http://svc/ding?access_token=x', secret: 's', at_mobiles: ['1'] },
   googlechat: { webhook_url: 'http://svc/gc?key=k' },
@@ -94,7 +110,9 @@ it('every integration sends what its service takes', async () => {
       expect(result, name).toEqual({ kind: 'sent' })
       out += `# ${name}: ${told === resolved ? 'resolved' : 'firing'}\n`
       for (const { line, headers, body } of requests) {
-        const shown = Object.entries(headers).filter(([header]) => header !== 'user-agent' && header !== 'accept-encoding')
+        const shown = Object.entries(headers).filter(
+          ([header]) => header !== 'user-agent' && header !== 'accept-encoding',
+        )
         out += `${line}\n${shown.map(([header, value]) => `${header}: ${value}\n`).join('')}${body.endsWith('\n') || body === '' ? body : `${body}\n`}\n`
       }
     }
@@ -153,7 +171,9 @@ it('a payload of the user keeps its types', async () => {
     day: '2026-01-02',
   }
   const { requests } = await send({ webhook_configs: [{ url: 'http://svc/', payload }] }, [good])
-  expect(requests[0]!.body).toBe('{"count":2,"day":"2026-01-02","firing":"Down","list":[[],{"deep":true}],"text":{"x":null}}\n')
+  expect(requests[0]!.body).toBe(
+    '{"count":2,"day":"2026-01-02","firing":"Down","list":[[],{"deep":true}],"text":{"x":null}}\n',
+  )
 })
 
 it.each([
@@ -177,11 +197,14 @@ it.each([
 
 it('a mistake in a text does not cost the page', async () => {
   const { result, requests } = await send(
-    { slack_configs: [{ api_url: 'http://svc/', channel: 'c', text: '{{ template "nothing" . }}', color: '{{ .X }}' }] },
+    {
+      slack_configs: [{ api_url: 'http://svc/', channel: 'c', text: '{{ template "nothing" . }}', color: '{{ .X }}' }],
+    },
     [good],
   )
   expect(result).toMatchObject({ kind: 'sent', fallback: { reason: 'templateError' } })
-  const [{ text, color }] = (JSON.parse(requests[0]!.body) as { attachments: [{ text: string; color?: string }] }).attachments
+  const [{ text, color }] = (JSON.parse(requests[0]!.body) as { attachments: [{ text: string; color?: string }] })
+    .attachments
   expect(color).toBeUndefined()
   expect(text).toBe(`[FIRING:2] alertname=Down
 firing: alertname=Down, instance=a
@@ -193,9 +216,15 @@ This is plain text because the template of the message has a mistake: template: 
 })
 
 it("a mistake in a webhook's payload becomes text without a link", async () => {
-  const { result, requests } = await send({ webhook_configs: [{ url: 'http://svc/', payload: ['{{ .X }}'] }] }, [good], { told: resolved })
+  const { result, requests } = await send(
+    { webhook_configs: [{ url: 'http://svc/', payload: ['{{ .X }}'] }] },
+    [good],
+    { told: resolved },
+  )
   expect(result).toEqual({ kind: 'sent' })
-  expect(requests[0]!.body).toContain('"[RESOLVED] alertname=Down\\nresolved: alertname=Down\\n\\nThis is plain text because')
+  expect(requests[0]!.body).toContain(
+    '"[RESOLVED] alertname=Down\\nresolved: alertname=Down\\n\\nThis is plain text because',
+  )
 })
 
 it('Slack changes the message it sent before', async () => {
@@ -203,7 +232,10 @@ it('Slack changes the message it sent before', async () => {
   const global = { slack_app_token: 'tok' }
   const first = await send(options, [{ ...good, text: '{"ok":true,"channel":"C1","ts":"1.2"}' }], { global })
   expect(first.result).toEqual({ kind: 'sent', data: { threadTs: '1.2', channelId: 'C1' } })
-  expect(first.requests[0]).toMatchObject({ line: 'POST https://slack.com/api/chat.postMessage', headers: { authorization: 'Bearer tok' } })
+  expect(first.requests[0]).toMatchObject({
+    line: 'POST https://slack.com/api/chat.postMessage',
+    headers: { authorization: 'Bearer tok' },
+  })
   const second = await send(options, [good], { global, told: { data: { threadTs: '1.2', channelId: 'C1' } } })
   expect(second.requests[0]!.line).toBe('POST https://slack.com/api/chat.update')
   expect(JSON.parse(second.requests[0]!.body)).toMatchObject({ channel: 'C1', ts: '1.2' })
@@ -239,7 +271,10 @@ it.each([
   ['x'.repeat(4_097), false],
   [`<a href="${'x'.repeat(33_000)}">link</a>`, false],
 ])('Telegram counts what people see: %.20s… is sent as it is: %s', async (message, whole) => {
-  const { requests } = await send({ telegram_configs: [{ api_url: 'http://svc', bot_token: 'b', chat_id: 1, message }] }, [good])
+  const { requests } = await send(
+    { telegram_configs: [{ api_url: 'http://svc', bot_token: 'b', chat_id: 1, message }] },
+    [good],
+  )
   expect((JSON.parse(requests[0]!.body) as { text: string }).text === message).toBe(whole)
 })
 
@@ -292,7 +327,13 @@ it('WeChat: a token is kept until it has expired', async () => {
     { retry: true, message: 'expired' },
     { kind: 'sent' },
   ])
-  expect(requests.map(({ line }) => line.split(/[/?]/)[3])).toEqual(['gettoken', 'message', 'message', 'gettoken', 'message'])
+  expect(requests.map(({ line }) => line.split(/[/?]/)[3])).toEqual([
+    'gettoken',
+    'message',
+    'message',
+    'gettoken',
+    'message',
+  ])
 })
 
 const session = (key: string): string =>
@@ -301,7 +342,8 @@ const assumed = `<AssumeRoleResponse><AssumeRoleResult>${session('R')}</AssumeRo
 const identified = `<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult>${session('W')}</AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`
 const awsFiles = {
   '/token': 'jwt',
-  '/h/.aws/credentials': '[a]\naws_access_key_id=X\naws_secret_access_key=y\n[b]\naws_access_key_id = P\naws_secret_access_key = q=\n',
+  '/h/.aws/credentials':
+    '[a]\naws_access_key_id=X\naws_secret_access_key=y\n[b]\naws_access_key_id = P\naws_secret_access_key = q=\n',
 }
 
 /** Who the requests are signed by, in AWS' own order of looking. */
@@ -315,7 +357,13 @@ it.each<[string, object, Record<string, string>, string, string[]]>([
     ['sts E', 'sns R', 'sns R'],
   ],
   ['a profile', { profile: 'b' }, { HOME: '/h' }, '', ['sns P', 'sns P']],
-  ['the role of a pod', {}, { AWS_WEB_IDENTITY_TOKEN_FILE: '/token', AWS_ROLE_ARN: 'arn:pod' }, identified, ['sts -', 'sns W', 'sns W']],
+  [
+    'the role of a pod',
+    {},
+    { AWS_WEB_IDENTITY_TOKEN_FILE: '/token', AWS_ROLE_ARN: 'arn:pod' },
+    identified,
+    ['sts -', 'sns W', 'sns W'],
+  ],
   [
     'the role of a container',
     {},
@@ -324,10 +372,15 @@ it.each<[string, object, Record<string, string>, string, string[]]>([
     ['svc -', 'sns C', 'sns C'],
   ],
 ])('SNS: %s', async (_, own, environment, login, expected) => {
-  const { clock, requests, parts } = serviceWorld([login === '' ? good : { status: 200, text: login }, good], hosts, awsFiles)
+  const { clock, requests, parts } = serviceWorld(
+    [login === '' ? good : { status: 200, text: login }, good],
+    hosts,
+    awsFiles,
+  )
   const sigv4 = { region: 'eu-west-1', ...own }
   const [one] = receiversOf({ sns_configs: [{ phone_number: '+1', sigv4 }] }, {}, { ...parts, environment })
-  for (let i = 0; i < 2; i++) expect(await settled(clock, one!.send(notification(), new Cancel()))).toEqual({ kind: 'sent' })
+  for (let i = 0; i < 2; i++)
+    expect(await settled(clock, one!.send(notification(), new Cancel()))).toEqual({ kind: 'sent' })
   const signer = ({ line, headers }: Request): string =>
     `${/\/\/(\w+)/.exec(line)![1]!} ${/=(\w)\//.exec(headers['authorization'] ?? '=-/')?.[1] ?? '-'}`
   expect(requests.map(signer)).toEqual(expected)
@@ -335,13 +388,20 @@ it.each<[string, object, Record<string, string>, string, string[]]>([
 
 it('SNS: a profile that is not there', async () => {
   const { clock, parts } = serviceWorld([good], hosts, awsFiles)
-  const [one] = receiversOf({ sns_configs: [{ phone_number: '+1', sigv4: { region: 'eu-west-1', profile: 'd' } }] }, {}, parts)
+  const [one] = receiversOf(
+    { sns_configs: [{ phone_number: '+1', sigv4: { region: 'eu-west-1', profile: 'd' } }] },
+    {},
+    parts,
+  )
   expect(await settled(clock, one!.send(notification(), new Cancel()))).toMatchObject({
     message: 'cannot log in to AWS: failed to get shared config profile, d',
   })
 })
 
 it('VictorOps: the whole routing key is part of the path', async () => {
-  const { requests } = await send({ victorops_configs: [{ api_key: 'k', api_url: 'http://svc/', routing_key: '#ops?' }] }, [good])
+  const { requests } = await send(
+    { victorops_configs: [{ api_key: 'k', api_url: 'http://svc/', routing_key: '#ops?' }] },
+    [good],
+  )
   expect(requests[0]!.line).toContain('/k/%23ops%3F')
 })

@@ -7,7 +7,17 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import type { KafkaFailure, KafkaProducer } from '../../../src/ports/kafka.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
-const options: KafkaOutputOptions = { name: 'k', brokers: ['seed:9092'], topic: 'events', clientId: 'am', format: 'json', acks: 'leader', compression: 'none', bufferSize: 4, tls: null } // prettier-ignore
+const options: KafkaOutputOptions = {
+  name: 'k',
+  brokers: ['seed:9092'],
+  topic: 'events',
+  clientId: 'am',
+  format: 'json',
+  acks: 'leader',
+  compression: 'none',
+  bufferSize: 4,
+  tls: null,
+}
 const down: KafkaFailure = { kind: 'network', message: 'connection refused', isPermanent: false }
 const refused: KafkaFailure = { kind: 'broker', message: 'too large', isPermanent: true }
 
@@ -15,7 +25,8 @@ function world(result: (attempt: number) => KafkaFailure | null) {
   const clock = simulatedClock(1e12)
   const [batches, lost, retries]: [string[], string[], string[]] = [[], [], []]
   const producer: KafkaProducer = {
-    send: async (key, records) => result(batches.push(`${utf8Text(key)}: ${records.map(({ value }) => utf8Text(value)).join()}`)),
+    send: async (key, records) =>
+      result(batches.push(`${utf8Text(key)}: ${records.map(({ value }) => utf8Text(value)).join()}`)),
     close: () => {},
   }
   const dependencies = { clock, logger: silentLogger, instance: 'am', openKafka: () => producer }

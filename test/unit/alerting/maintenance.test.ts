@@ -17,9 +17,17 @@ it.each([
   const steps = []
   const note = (name) => () => void steps.push(`${clock.nowMs()} ${name}`)
   const slowly = (name) => clock.sleep(10).then(note(name))
-  const file = { compact: () => slowly('rewrite').then(() => Promise.reject(new Error('full'))), close: () => slowly('close') }
+  const file = {
+    compact: () => slowly('rewrite').then(() => Promise.reject(new Error('full'))),
+    close: () => slowly('close'),
+  }
   const metrics = stateMetrics(new MetricsRegistry(), 'state', 'state')
-  const maintenance = new Maintenance({ clock, logger: silentLogger, maintenanceMs: 100 }, metrics, file, note('collect'))
+  const maintenance = new Maintenance(
+    { clock, logger: silentLogger, maintenanceMs: 100 },
+    metrics,
+    file,
+    note('collect'),
+  )
   await clock.advance(closedMs)
   await Promise.all([maintenance.close().then(note('done')), clock.advance(1_000)])
   expect(steps).toEqual(expected)

@@ -1,5 +1,11 @@
 import { expect, it } from 'vitest'
-import { printMatchers, readMatcher, readMatchers, sortMatchers, type MatcherMode } from '../../../src/alerting/matching/matchers.ts'
+import {
+  printMatchers,
+  readMatcher,
+  readMatchers,
+  sortMatchers,
+  type MatcherMode,
+} from '../../../src/alerting/matching/matchers.ts'
 
 /** Text, then what it means in each mode: printed, or the problem behind a !. A single entry holds for all. */
 const rows: readonly (readonly [string, Partial<Record<MatcherMode, string>> | string])[] = [
@@ -11,7 +17,14 @@ const rows: readonly (readonly [string, Partial<Record<MatcherMode, string>> | s
   ['a="x,y\\"z"', '{a="x,y\\"z"}'],
   ['a=""', '{a=""}'],
   ['a=', { classic: '{a=""}', 'utf8-strict': '!end of input: expected label value', fallback: '{a=""}' }],
-  ['a=x y', { classic: '{a="x y"}', 'utf8-strict': '!4:5: unexpected y: expected a comma or close brace', fallback: '{a="x y"}' }],
+  [
+    'a=x y',
+    {
+      classic: '{a="x y"}',
+      'utf8-strict': '!4:5: unexpected y: expected a comma or close brace',
+      fallback: '{a="x y"}',
+    },
+  ],
   ['Σ="x y"', { classic: '!bad matcher format: Σ="x y"', 'utf8-strict': '{Σ="x y"}', fallback: '{Σ="x y"}' }],
   ['"a b"=c', { classic: '!bad matcher format: "a b"=c', 'utf8-strict': '{"a b"="c"}', fallback: '{"a b"="c"}' }],
   ['a="\\d"', { classic: '{a="\\\\d"}', 'utf8-strict': '!2:6: "\\d": invalid input', fallback: '{a="\\\\d"}' }],
@@ -20,14 +33,23 @@ const rows: readonly (readonly [string, Partial<Record<MatcherMode, string>> | s
   ['a=~"("', '!error parsing regexp: missing closing ): `(`'],
   ['{a=b', { classic: '{a="b"}', 'utf8-strict': '!0:4: end of input: expected close brace', fallback: '{a="b"}' }],
   ['a', { classic: '!bad matcher format: a', 'utf8-strict': "!end of input: expected an operator such as '=', '!=', '=~' or '!~'", fallback: '!bad matcher format: a' }], // prettier-ignore
-  ['a!b', { classic: '!bad matcher format: a!b', 'utf8-strict': "!1:2: !: expected one of '=~'", fallback: '!bad matcher format: a!b' }],
+  [
+    'a!b',
+    {
+      classic: '!bad matcher format: a!b',
+      'utf8-strict': "!1:2: !: expected one of '=~'",
+      fallback: '!bad matcher format: a!b',
+    },
+  ],
   ['a="b', { classic: '!matcher value contains unescaped double quote: "b', 'utf8-strict': '!2:4: "b: missing end "', fallback: '!matcher value contains unescaped double quote: "b' }], // prettier-ignore
 ]
 
 it.each(rows)('%s', (text, expected) => {
   for (const mode of ['classic', 'utf8-strict', 'fallback'] as const) {
     const { matchers, problem } = readMatchers(text, mode)
-    expect(matchers === null ? `!${problem}` : printMatchers(matchers), mode).toBe(typeof expected === 'string' ? expected : expected[mode])
+    expect(matchers === null ? `!${problem}` : printMatchers(matchers), mode).toBe(
+      typeof expected === 'string' ? expected : expected[mode],
+    )
   }
 })
 
@@ -46,5 +68,7 @@ it('a filter is one matcher, without braces', () => {
 })
 
 it('sorts by name, value and kind, as group keys need it', () => {
-  expect(printMatchers(sortMatchers(readMatchers('b=1,a!=2,a=2,a=~1', 'fallback').matchers!))).toBe('{a=~"1",a="2",a!="2",b="1"}')
+  expect(printMatchers(sortMatchers(readMatchers('b=1,a!=2,a=2,a=~1', 'fallback').matchers!))).toBe(
+    '{a=~"1",a="2",a!="2",b="1"}',
+  )
 })

@@ -39,7 +39,10 @@ it.each([
 })
 
 it.each([false, true])('counts alerts, each once in its highest state; with optional labels: %s', async (hasLabels) => {
-  const [a, b, c, d, resolved] = [2, 2, 2, 2, 1].map((ms, i) => ({ identity: new AlertIdentity(['i', String(i)]), endsAt: { ms } }))
+  const [a, b, c, d, resolved] = [2, 2, 2, 2, 1].map((ms, i) => ({
+    identity: new AlertIdentity(['i', String(i)]),
+    endsAt: { ms },
+  }))
   const groups = [[a, c], [b]].map(([muted, ...others]) => {
     const group = new AlertGroup({ key: '{}', legacyKey: '{}' }, [])
     for (const alert of [a, b, ...others]) group.add(alert)
@@ -83,12 +86,18 @@ it.each([false, true])('counts alerts, each once in its highest state; with opti
 it('shows the latest problem of a state file, until it is over', async () => {
   const registry = new MetricsRegistry()
   const shown = ['another notice']
-  const report = storageProblems(registry, { add: (text) => shown.push(text), remove: (text) => shown.splice(shown.indexOf(text), 1) })(
-    'silences',
-  )
+  const report = storageProblems(registry, {
+    add: (text) => shown.push(text),
+    remove: (text) => shown.splice(shown.indexOf(text), 1),
+  })('silences')
   for (const problem of ['disk full', 'read-only', null]) {
     report(problem)
-    expect(shown).toEqual(['another notice', ...(problem === null ? [] : [expect.stringMatching(`^Silences .*: ${problem}$`)])])
-    expect(await metricValues(registry, prefix)).toEqual({ 'promhive_storage_failing silences': problem === null ? 0 : 1 })
+    expect(shown).toEqual([
+      'another notice',
+      ...(problem === null ? [] : [expect.stringMatching(`^Silences .*: ${problem}$`)]),
+    ])
+    expect(await metricValues(registry, prefix)).toEqual({
+      'promhive_storage_failing silences': problem === null ? 0 : 1,
+    })
   }
 })

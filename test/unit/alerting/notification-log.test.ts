@@ -109,5 +109,6 @@ it('an entry of a clock that was a year ahead does not hold back later notificat
   await here.record(notification('g', [2n]), hourMs)
   there.merge(here.encode(), false)
   here.merge(future, false)
-  for (const log of [here, there]) expect(log.lookUp('g', receiver)).toMatchObject({ firing: BigUint64Array.of(2n), sentAtMs: 1e12 })
+  for (const log of [here, there])
+    expect(log.lookUp('g', receiver)).toMatchObject({ firing: BigUint64Array.of(2n), sentAtMs: 1e12 })
 })

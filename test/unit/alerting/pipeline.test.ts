@@ -76,7 +76,10 @@ it('records no arrival for a resolved alert that its sender repeats, and a new o
   }
   post('Down')
   const arrivals = decisions.ofGroup('{}:{alertname="Down"}').filter(({ kind }) => kind === 'joined')
-  expect(arrivals.map(({ atMs, times }) => `${(atMs - firstMs) / 60_000} min, ${times} time`)).toEqual(['0 min, 1 time', '16 min, 1 time'])
+  expect(arrivals.map(({ atMs, times }) => `${(atMs - firstMs) / 60_000} min, ${times} time`)).toEqual([
+    '0 min, 1 time',
+    '16 min, 1 time',
+  ])
 })
 
 it('send_resolved: false hears nothing of the end, and of the next beginning again', async () => {
@@ -127,7 +130,16 @@ it('inhibited and silenced alerts are left out, and told of when nothing keeps t
   ])
   const world = paging()
   let silences: readonly Silence[] = [
-    { id: 's1', matcherSets: [], startsAtMs: 0, endsAtMs: 2e12, updatedAtMs: 0, createdBy: '', comment: '', annotations: {} },
+    {
+      id: 's1',
+      matcherSets: [],
+      startsAtMs: 0,
+      endsAtMs: 2e12,
+      updatedAtMs: 0,
+      createdBy: '',
+      comment: '',
+      annotations: {},
+    },
   ]
   const all = route({ receiver: 'team' })
   const { post, decisions } = peer(world, { route: all, inhibitor, silences: () => silences })
@@ -143,7 +155,9 @@ it('inhibited and silenced alerts are left out, and told of when nothing keeps t
     '330s firing B{role=source,zone=x} (first notification)',
     '630s firing A{role=target,zone=x}, resolved B{role=source,zone=x} (new alerts added)',
   ])
-  const why = decisions.ofGroup('{}:{}').map(({ kind, alerts, why: text }) => `${kind} ${alerts.map(({ name }) => name).join()} ${text}`)
+  const why = decisions
+    .ofGroup('{}:{}')
+    .map(({ kind, alerts, why: text }) => `${kind} ${alerts.map(({ name }) => name).join()} ${text}`)
   expect(why.filter((line) => !line.startsWith('joined'))).toEqual([
     expect.stringMatching(/^inhibited A [0-9a-f]{16}$/),
     'silenced B s1',
@@ -155,7 +169,16 @@ it('inhibited and silenced alerts are left out, and told of when nothing keeps t
 it.each([true, false])('the notification log names muted alerts: %s', async (mutedInLog) => {
   const before = paging()
   const world = { ...before, log: openNotifications(before.clock) }
-  const silence = { id: 's1', matcherSets: [], startsAtMs: 0, endsAtMs: 2e12, updatedAtMs: 0, createdBy: '', comment: '', annotations: {} }
+  const silence = {
+    id: 's1',
+    matcherSets: [],
+    startsAtMs: 0,
+    endsAtMs: 2e12,
+    updatedAtMs: 0,
+    createdBy: '',
+    comment: '',
+    annotations: {},
+  }
   let quiet = ['A', 'B']
   const silences = (labels: Labels) => (quiet.includes(labelValue(labels, 'alertname')) ? [silence] : [])
   const { post } = peer(world, { route: route({ receiver: 'team' }), silences, mutedInLog })
@@ -181,7 +204,11 @@ it('of three peers the first notifies, the others find it in the log', async () 
   for (const { post } of peers) post('Down')
   await world.clock.advance(200_000)
   expect(world.told).toEqual(['30s firing Down (first notification)'])
-  expect(peers[2]!.decisions.ofGroup('{}:{alertname="Down"}').map(({ kind }) => kind)).toEqual(['joined', 'waiting', 'deduplicated'])
+  expect(peers[2]!.decisions.ofGroup('{}:{alertname="Down"}').map(({ kind }) => kind)).toEqual([
+    'joined',
+    'waiting',
+    'deduplicated',
+  ])
 })
 
 it('an alert that only the last peer knows is told of when its turn comes', async () => {
@@ -213,7 +240,10 @@ it('a reload keeps the time of groups that stay, and what is being sent is not s
   await world.clock.advance(100_000)
   expect(world.told).toHaveLength(1)
   await world.clock.advance(200_000)
-  expect(world.told).toEqual(['30s firing Down (first notification)', '330s firing Down, firing Down{host=b} (new alerts added)'])
+  expect(world.told).toEqual([
+    '30s firing Down (first notification)',
+    '330s firing Down, firing Down{host=b} (new alerts added)',
+  ])
   expect(after.dispatcher.all()).toHaveLength(1)
 })
 
@@ -228,7 +258,10 @@ it('after a restart a group goes on in its old rhythm, which the log tells', asy
   after.post('Down', {}, { startsIn: -100 })
   after.post('Down', { host: 'b' })
   await world.clock.advance(600_000)
-  expect(world.told).toEqual(['30s firing Down (first notification)', '330s firing Down, firing Down{host=b} (new alerts added)'])
+  expect(world.told).toEqual([
+    '30s firing Down (first notification)',
+    '330s firing Down, firing Down{host=b} (new alerts added)',
+  ])
 })
 
 it('an alert that was resolved while it was kept quiet is news when it fires again', async () => {
@@ -258,7 +291,11 @@ it.each([true, false])(
     id: 's1', matcherSets: [], startsAtMs: 0, endsAtMs: 2e12, updatedAtMs: 0, createdBy: '', comment: '', annotations: {},
   } // prettier-ignore
     const silences = (labels: Labels): Silence[] => (isQuiet && labels.includes('b') ? [silence] : [])
-    const { post } = peer(world, { silences, sendResolved, route: route({ receiver: 'team', repeatIntervalMs: 1_000_000 }) })
+    const { post } = peer(world, {
+      silences,
+      sendResolved,
+      route: route({ receiver: 'team', repeatIntervalMs: 1_000_000 }),
+    })
     post('Down', { host: 'a' }, { endsIn: 10_000 })
     post('Down', { host: 'b' })
     await world.clock.advance(60_000)
@@ -317,7 +354,11 @@ it('a group that the hour kept quiet is told of when that is over, and every gro
 
 it.each([
   ['group_interval is more than twice repeat_interval', 15, { groupIntervalMs: 10_000, repeatIntervalMs: 2_000 }],
-  ['groups are looked at less often than the log is tidied', 7_300, { groupIntervalMs: 7_200_000, repeatIntervalMs: 60_000 }],
+  [
+    'groups are looked at less often than the log is tidied',
+    7_300,
+    { groupIntervalMs: 7_200_000, repeatIntervalMs: 60_000 },
+  ],
   ['repeat_interval exceeds the retention', 431_900, { groupIntervalMs: 300_000, repeatIntervalMs: 864_000_000 }],
 ])('the end of an alert is told where %s', async (_, lastsSeconds, intervals) => {
   const world = paging()
@@ -358,5 +399,8 @@ it('a resolved alert stays in its group until its end has been delivered', async
   peer(world).post('Down', {}, { endsIn: 100 })
   world.answers.push({ kind: 'sent' }, { kind: 'failed', retry: false, reason: 'clientError', message: 'refused' })
   await world.clock.advance(1_000_000)
-  expect(world.told.slice(1)).toEqual(['330s tried resolved Down (all alerts resolved)', '630s resolved Down (all alerts resolved)'])
+  expect(world.told.slice(1)).toEqual([
+    '330s tried resolved Down (all alerts resolved)',
+    '630s resolved Down (all alerts resolved)',
+  ])
 })

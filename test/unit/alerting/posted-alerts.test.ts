@@ -7,7 +7,10 @@ import { momentOf } from '../../../src/model/moment.ts'
 import { startAlertmanager } from '../../support/alertmanager/alertmanager.ts'
 
 async function start(routes = '[]', options = {}) {
-  const rig = await startAlertmanager(`{route: {receiver: a, routes: ${routes}}, receivers: [{name: a}, {name: b}]}`, options)
+  const rig = await startAlertmanager(
+    `{route: {receiver: a, routes: ${routes}}, receivers: [{name: a}, {name: b}]}`,
+    options,
+  )
   onTestFinished(() => rig.close())
   return rig
 }
@@ -15,7 +18,13 @@ async function start(routes = '[]', options = {}) {
 it.each(['post', 'postInSlices'])('alerts that %s resolves during a large request stay resolved', async (method) => {
   const { alertmanager, clock, told } = await start()
   const startsAt = momentOf(clock.nowMs())
-  const alert = (i, endsAt = null) => ({ labels: ['i', String(i)], annotations: [], startsAt, endsAt, generatorUrl: '' })
+  const alert = (i, endsAt = null) => ({
+    labels: ['i', String(i)],
+    annotations: [],
+    startsAt,
+    endsAt,
+    generatorUrl: '',
+  })
   const firing = Array.from({ length: 1_001 }, (_, i) => alert(i))
   alertmanager.post(firing)
   await clock.advance(60_000)
@@ -24,7 +33,10 @@ it.each(['post', 'postInSlices'])('alerts that %s resolves during a large reques
   await alertmanager[method]([0, 1_000].map((i) => alert(i, momentOf(clock.nowMs()))))
   await clock.advance(280_000)
   expect(await large).toEqual([])
-  expect(told.at(-1).alerts.flatMap(({ status, labels }) => (status === 'resolved' ? [labels[1]] : []))).toEqual(['0', '1000'])
+  expect(told.at(-1).alerts.flatMap(({ status, labels }) => (status === 'resolved' ? [labels[1]] : []))).toEqual([
+    '0',
+    '1000',
+  ])
   expect([...alertmanager.alerts()]).toHaveLength(999)
 })
 
@@ -36,7 +48,10 @@ it('a small request does not overtake one that is still being decoded, also afte
   const { handler } = alertRoutes(backend, slowClock).find(({ methods }) => methods.includes('POST'))
   const headers = { 'content-type': 'application/json' }
   const post = (body) =>
-    handler({ raw: Object.assign(Readable.from([Buffer.from(JSON.stringify(body))]), { headers }), memory: new RequestMemory() })
+    handler({
+      raw: Object.assign(Readable.from([Buffer.from(JSON.stringify(body))]), { headers }),
+      memory: new RequestMemory(),
+    })
   const alert = { labels: { a: 'b' } }
   await Promise.allSettled([post([alert, alert, alert]), post([{}]), post([alert])])
   expect(sizes).toEqual([3, 1])
@@ -58,5 +73,7 @@ it('groups of two routes with the same key share their series in the metrics', a
   const { ask } = await start('[{receiver: a, continue: true}, {receiver: b}]', { groupKeysInMetrics: true })
   await ask('POST', '/api/v2/alerts', [{ labels: { a: 'b' } }])
   const { body } = await ask('GET', '/metrics')
-  expect(body.match(/^alertmanager_alerts\{.*unprocessed.*/gm)).toEqual(['alertmanager_alerts{group_key="{}/{}:{}",state="unprocessed"} 1'])
+  expect(body.match(/^alertmanager_alerts\{.*unprocessed.*/gm)).toEqual([
+    'alertmanager_alerts{group_key="{}/{}:{}",state="unprocessed"} 1',
+  ])
 })

@@ -9,7 +9,8 @@ import { effectiveRouting, isSavedRoute, mixingRoutes } from '../../../src/alert
 import { tenantsKey } from '../../../src/alerting/silence-tenants.ts'
 import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
 
-const matchersOf = (text) => Array.from(text.matchAll(/(\w+)([=!~]+)(\S*)/g), ([, name, kind, value]) => ({ name, kind, value }))
+const matchersOf = (text) =>
+  Array.from(text.matchAll(/(\w+)([=!~]+)(\S*)/g), ([, name, kind, value]) => ({ name, kind, value }))
 const compiled = (text) => matchersOf(text).map(compileAlertMatcher)
 const routes = [{ matchers: ['team="a"'], routes: [{}] }, { matchers: ['team!="a"', 'job="b"'] }, { group_by: ['...'] }]
 const { config } = parseAlertmanagerConfig(
@@ -24,7 +25,9 @@ it.each([
   [null, '', true, 'job job job job all', 0],
 ])('routes of %j with the label %j, separated: %s, group by %s', (owner, label, separatesGroups, groupings, mixing) => {
   const { tree } = effectiveRouting(config, owner, { label, separatesGroups })
-  expect(Array.from(tree.all(), ({ groupBy }) => (groupBy === 'all' ? groupBy : [...groupBy].join())).join(' ')).toBe(groupings)
+  expect(Array.from(tree.all(), ({ groupBy }) => (groupBy === 'all' ? groupBy : [...groupBy].join())).join(' ')).toBe(
+    groupings,
+  )
   expect([mixingRoutes(tree, label).length, isSavedRoute(tree)]).toEqual([mixing, owner !== null])
 })
 
@@ -68,7 +71,9 @@ it.each([
   [['team=a', 'job=x'], ''],
   [['team!=a'], ''],
   [['team=~('], ''],
-])('a silence with %j counts for the tenants %j', (sets, key) => expect(tenantsKey(sets.map(matchersOf), 'team')).toBe(key))
+])('a silence with %j counts for the tenants %j', (sets, key) =>
+  expect(tenantsKey(sets.map(matchersOf), 'team')).toBe(key),
+)
 
 it("an outline has no addresses, and cannot be made from a tenant's view", () => {
   const printed = 'receivers: [{name: r, webhook_configs: [{url: secret, send_resolved: true}]}]'

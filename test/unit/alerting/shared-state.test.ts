@@ -3,7 +3,12 @@ import { lonePeer, silenceState } from '../../../src/alerting/shared-state.ts'
 
 it('a silence is active from its start up to its end', () => {
   const silence = { startsAtMs: 10, endsAtMs: 20 }
-  expect([9, 10, 19, 20].map((nowMs) => silenceState(silence, nowMs))).toEqual(['pending', 'active', 'active', 'expired'])
+  expect([9, 10, 19, 20].map((nowMs) => silenceState(silence, nowMs))).toEqual([
+    'pending',
+    'active',
+    'active',
+    'expired',
+  ])
 })
 
 it('without a cluster a peer is the first and never waits', async () => {

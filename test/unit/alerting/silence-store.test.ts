@@ -74,7 +74,10 @@ it.each([
 it('an alert is tested against few of 3,000 acknowledgements with its name', () => {
   const index = new SilenceIndex()
   for (let n = 0; n < 3_000; n++)
-    index.put({ id: `${n}`, matcherSets: [[equals('alertname', 'Down'), equals('instance', `m${n}`), equals('job', 'node')]] })
+    index.put({
+      id: `${n}`,
+      matcherSets: [[equals('alertname', 'Down'), equals('instance', `m${n}`), equals('job', 'node')]],
+    })
 
   for (const n of [0, 1_500, 2_999]) {
     const tested = vi.fn()
@@ -89,7 +92,9 @@ it.each([
 ])('a silence from hour %d that is ended early begins at %d, and listeners hear of it', async (from, begins) => {
   const { clock, store, set } = start()
   const heard = []
-  const stop = store.onChange(({ startsAtMs, endsAtMs, updatedAtMs }) => heard.push([startsAtMs, endsAtMs, updatedAtMs]))
+  const stop = store.onChange(({ startsAtMs, endsAtMs, updatedAtMs }) =>
+    heard.push([startsAtMs, endsAtMs, updatedAtMs]),
+  )
   const own = await set({ startsAtMs: at(from), endsAtMs: at(3) })
   await clock.advance(hourMs / 2)
   await Promise.all([store.expire(own), store.expire(own)])
@@ -105,7 +110,8 @@ it.each([
 ])('%s is exact', async (option, message) => {
   const fields = { annotations: { a: '1', b: '2' }, matcherSets: [matchersOf('a=~"x.+y"')] }
   const bytes = silenceBytes(versionOf(fields))
-  const limit = option === 'silenceBytesMax' ? bytes : 2_100 + 5 * bytes + 2 * keptPatternBytes(fields.matcherSets[0][0])
+  const limit =
+    option === 'silenceBytesMax' ? bytes : 2_100 + 5 * bytes + 2 * keptPatternBytes(fields.matcherSets[0][0])
   await expect(start({ [option]: limit }).set(fields)).resolves.toHaveLength(36)
   await expect(start({ [option]: limit - 1 }).set(fields)).rejects.toThrow(message)
 })

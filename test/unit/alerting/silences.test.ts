@@ -50,7 +50,9 @@ it('it is changed in place where no past is rewritten, else replaced', async () 
   const again = await silences.set({ ...longer, id, startsAtMs: startMs })
   expect([again === id, silences.get(id)!.endsAtMs]).toEqual([false, startMs + 60_000])
   const later = await silences.set(draft(clock, { startsAtMs: startMs + hourMs, endsAtMs: startMs + 2 * hourMs }))
-  expect(await silences.set(draft(clock, { id: later, startsAtMs: startMs + hourMs / 2, endsAtMs: startMs + hourMs }))).toBe(later)
+  expect(
+    await silences.set(draft(clock, { id: later, startsAtMs: startMs + hourMs / 2, endsAtMs: startMs + hourMs })),
+  ).toBe(later)
   expect(silences.count()).toEqual({ active: 2, pending: 1, expired: 1 })
   await silences.expire(later)
   expect(silences.get(later)).toMatchObject({ startsAtMs: startMs + 60_000, endsAtMs: startMs + 60_000 })
@@ -59,17 +61,27 @@ it('it is changed in place where no past is rewritten, else replaced', async () 
 it('refuses in Alertmanager’s words', async () => {
   const clock = simulatedClock(startMs)
   const silences = openSilences(clock, { silencesMax: 1, silenceBytesMax: 300 })
-  const matcher = (name: string, kind: Matcher['kind'], value: string): { matcherSets: Matcher[][] } => ({ matcherSets: [[{ name, kind, value }]] }) // prettier-ignore
+  const matcher = (name: string, kind: Matcher['kind'], value: string): { matcherSets: Matcher[][] } => ({
+    matcherSets: [[{ name, kind, value }]],
+  })
   const refused = async (more: Parameters<typeof draft>[1]): Promise<string> =>
     silences.set(draft(clock, more)).then(
       () => 'taken',
       ({ code, message }: { code: string; message: string }) => `${code}: ${message}`,
     )
   expect(await refused({ matcherSets: [] })).toBe('BAD_REQUEST: invalid silence: at least one matcher set required')
-  expect(await refused(matcher('', '=', 'a'))).toBe('BAD_REQUEST: invalid silence: invalid label matcher 0 in set 0: invalid label name ""')
-  expect(await refused(matcher('a', '=~', '('))).toMatch(/invalid regular expression "\(": error parsing regexp: missing closing \)/)
-  expect(await refused(matcher('a', '=~', 'x?'))).toBe('BAD_REQUEST: invalid silence: matcher set 0: at least one matcher must not match the empty string') // prettier-ignore
-  expect(await refused({ endsAtMs: startMs - 1 })).toBe('BAD_REQUEST: invalid silence: end time must not be before start time')
+  expect(await refused(matcher('', '=', 'a'))).toBe(
+    'BAD_REQUEST: invalid silence: invalid label matcher 0 in set 0: invalid label name ""',
+  )
+  expect(await refused(matcher('a', '=~', '('))).toMatch(
+    /invalid regular expression "\(": error parsing regexp: missing closing \)/,
+  )
+  expect(await refused(matcher('a', '=~', 'x?'))).toBe(
+    'BAD_REQUEST: invalid silence: matcher set 0: at least one matcher must not match the empty string',
+  )
+  expect(await refused({ endsAtMs: startMs - 1 })).toBe(
+    'BAD_REQUEST: invalid silence: end time must not be before start time',
+  )
   expect(await refused({ comment: 'x'.repeat(300) })).toMatch(
     /^BAD_REQUEST: silence exceeded maximum size: \d+ bytes \(limit: 300 bytes\)$/,
   )
@@ -78,14 +90,19 @@ it('refuses in Alertmanager’s words', async () => {
   expect(both).toEqual(['taken', 'BAD_REQUEST: exceeded maximum number of silences: 1 (limit: 1)'])
 })
 
-it.runIf(isLong)('refuses a silence that would make all of them too large, but lets the others be shortened', async () => {
-  const clock = simulatedClock(startMs)
-  const silences = openSilences(clock)
-  const id = await silences.set(draft(clock, { comment: 'x'.repeat((64 << 20) - 2_000) }))
-  await silences.set(draft(clock))
-  await expect(silences.set(draft(clock, { comment: 'x'.repeat(2_000) }))).rejects.toThrow('exceeded their maximum total size')
-  expect(await silences.set(draft(clock, { id, comment: 'short' }))).toBe(id)
-})
+it.runIf(isLong)(
+  'refuses a silence that would make all of them too large, but lets the others be shortened',
+  async () => {
+    const clock = simulatedClock(startMs)
+    const silences = openSilences(clock)
+    const id = await silences.set(draft(clock, { comment: 'x'.repeat((64 << 20) - 2_000) }))
+    await silences.set(draft(clock))
+    await expect(silences.set(draft(clock, { comment: 'x'.repeat(2_000) }))).rejects.toThrow(
+      'exceeded their maximum total size',
+    )
+    expect(await silences.set(draft(clock, { id, comment: 'short' }))).toBe(id)
+  },
+)
 
 it.runIf(isLong)('keeps the last part of that size for tenants with few silences', async () => {
   const clock = simulatedClock(startMs)
@@ -107,25 +124,40 @@ it('finds what a plain walk over all silences finds', async () => {
   for (let i = 0; i < 200; i++) {
     const set = (): Matcher[] =>
       Array.from({ length: 1 + rng.below(3) }, () => ({ name: pick(['x', 'y', 'z']), kind: pick(['=', '!=', '=~', '!~'] as const), value: pick([...values, 'a|b', 'a.*', '.+']) })) // prettier-ignore
-    const id = await silences.set(draft(clock, { matcherSets: rng.chance(0.2) ? [set(), set()] : [set()] })).catch(() => '')
+    const id = await silences
+      .set(draft(clock, { matcherSets: rng.chance(0.2) ? [set(), set()] : [set()] }))
+      .catch(() => '')
     if (id !== '' && rng.chance(0.3)) await silences.expire(id)
   }
   const anchored = (pattern: string): RegExp => new RegExp(`^(?:${pattern})$`)
-  const passes = { '=': (v: string, p: string) => v === p, '!=': (v: string, p: string) => v !== p, '=~': (v: string, p: string) => anchored(p).test(v), '!~': (v: string, p: string) => !anchored(p).test(v) } // prettier-ignore
+  const passes = {
+    '=': (v: string, p: string) => v === p,
+    '!=': (v: string, p: string) => v !== p,
+    '=~': (v: string, p: string) => anchored(p).test(v),
+    '!~': (v: string, p: string) => !anchored(p).test(v),
+  }
   for (let i = 0; i < 100; i++) {
     const labels: Record<string, string> = {}
     for (const name of ['x', 'y', 'z']) if (rng.chance(0.7)) labels[name] = pick(values)
     const expected = [...silences.all()]
       .filter(({ endsAtMs }) => endsAtMs > clock.nowMs())
-      .filter(({ matcherSets }) => matcherSets.some((set) => set.every(({ name, kind, value }) => passes[kind](labels[name] ?? '', value))))
+      .filter(({ matcherSets }) =>
+        matcherSets.some((set) => set.every(({ name, kind, value }) => passes[kind](labels[name] ?? '', value))),
+      )
     const found = silences.matching(labelsFromObject(labels)).map(({ id }) => id)
-    expect(found.toSorted((a, b) => (a < b ? -1 : 1))).toEqual(expected.map(({ id }) => id).sort((a, b) => (a < b ? -1 : 1)))
+    expect(found.toSorted((a, b) => (a < b ? -1 : 1))).toEqual(
+      expected.map(({ id }) => id).sort((a, b) => (a < b ? -1 : 1)),
+    )
   }
 })
 
 it('of two versions the newer wins on every peer, in any order', async () => {
   const clock = simulatedClock(startMs)
-  const [a, b, c] = [1, 2, 3].map((seed) => openSilences(clock, { seed })) as [ReturnType<typeof openSilences>, ReturnType<typeof openSilences>, ReturnType<typeof openSilences>] // prettier-ignore
+  const [a, b, c] = [1, 2, 3].map((seed) => openSilences(clock, { seed })) as [
+    ReturnType<typeof openSilences>,
+    ReturnType<typeof openSilences>,
+    ReturnType<typeof openSilences>,
+  ]
   const said: Uint8Array[] = []
   a.broadcast = (data) => void said.push(data)
   const id = await a.set(draft(clock))
@@ -167,7 +199,10 @@ it('every acknowledged change outlives a crash, at whatever operation', async ()
     const changes = async (seed: number): Promise<void> => {
       // the store continues in memory when the disk stops, but a machine that has stopped acknowledges nothing
       let isStopped = false
-      const silences = openSilences(clock, { seed, file: { disk, path: '/data/silences', onProblem: () => (isStopped = true) } })
+      const silences = openSilences(clock, {
+        seed,
+        file: { disk, path: '/data/silences', onProblem: () => (isStopped = true) },
+      })
       for (let i = 0; i < 6; i++) {
         const id = await silences.set(draft(clock))
         if (isStopped) return
@@ -182,7 +217,8 @@ it('every acknowledged change outlives a crash, at whatever operation', async ()
     await changes(1)
     disk.crash()
     const after = openSilences(clock, { disk, seed: 1000 + at })
-    for (const [id, endsAtMs] of known) expect(after.get(id)?.endsAtMs, `stop at ${at}`).toBeGreaterThanOrEqual(endsAtMs)
+    for (const [id, endsAtMs] of known)
+      expect(after.get(id)?.endsAtMs, `stop at ${at}`).toBeGreaterThanOrEqual(endsAtMs)
     await after.close()
     const again = openSilences(clock, { disk })
     expect([...again.all()], `stop at ${at}`).toEqual([...after.all()])
@@ -215,7 +251,10 @@ it.each([-1000, 0])('a silence of 4 MiB and %i bytes survives a restart, and so 
   const clock = simulatedClock(startMs)
   const disk = simulatedDisk(seededRng(1))
   const silences = openSilences(clock, { disk })
-  const ids = [await silences.set(draft(clock, { comment: 'x'.repeat((4 << 20) + more) })), await silences.set(draft(clock))]
+  const ids = [
+    await silences.set(draft(clock, { comment: 'x'.repeat((4 << 20) + more) })),
+    await silences.set(draft(clock)),
+  ]
   expect(Array.from(openSilences(clock, { disk }).all(), ({ id }) => id)).toEqual(ids)
 })
 

@@ -10,7 +10,13 @@ const good = {
   text: '{"ok":true,"success":true,"errcode":0,"access_token":"t"}',
 }
 const alertsOf = (count, padding = 20, status = 'firing') =>
-  Array.from({ length: count }, (_, i) => notifiedAlert({ status, labels: { instance: `host-${i}.` }, annotations: { note: `${i} <ü😀${'x'.repeat(padding)}` } })) // prettier-ignore
+  Array.from({ length: count }, (_, i) =>
+    notifiedAlert({
+      status,
+      labels: { instance: `host-${i}.` },
+      annotations: { note: `${i} <ü😀${'x'.repeat(padding)}` },
+    }),
+  )
 
 async function send(name, options, alerts, responses = [good]) {
   const { clock, requests, parts } = serviceWorld(responses, ['svc', 'api.pushover.net'])
@@ -66,7 +72,11 @@ it.each([
 }) // prettier-ignore
 
 it('incident.io gets the alerts that fit, and the number of the others', async () => {
-  const { sent, body } = await send('incidentio', { url: 'http://svc/', alert_source_token: 't', max_alerts: 110 }, alertsOf(120, 6000))
+  const { sent, body } = await send(
+    'incidentio',
+    { url: 'http://svc/', alert_source_token: 't', max_alerts: 110 },
+    alertsOf(120, 6000),
+  )
   expect(bytes(body)).toBeLessThanOrEqual(512 << 10)
   expect(bytes(body)).toBeGreaterThan(500 << 10)
   expect(sent.alerts.length + sent.truncatedAlerts).toBe(120)
@@ -74,7 +84,10 @@ it('incident.io gets the alerts that fit, and the number of the others', async (
 
 it('firing alerts come first, and counts and common labels are those of the whole group', async () => {
   const message = `{{ template "__subject" . }} {{ len .Alerts }} {{ range slice .Alerts 0 50 }}{{ .Status }} {{ .Annotations.note }}{{ end }}`
-  const { sent } = await send('telegram', { ...telegram, message }, [...alertsOf(3, 3000, 'resolved'), ...alertsOf(117, 3000)])
+  const { sent } = await send('telegram', { ...telegram, message }, [
+    ...alertsOf(3, 3000, 'resolved'),
+    ...alertsOf(117, 3000),
+  ])
   expect(sent.text).toMatch(/^\[FIRING:117\] Down {2}120 firing 0 &lt;ü😀x{3000}\n\nand 119 more alerts$/u)
 })
 
@@ -82,12 +95,15 @@ it.each([
   ['HTML', '{{ range .Alerts }}<b>{{ .Annotations.note }}</b>{{ end }}', 'HTML', /^(&lt;)+…\n\nand 1 more alert$/],
   ['Markdown', '{{ range .Alerts }}*{{ .Annotations.note }}*{{ end }}', undefined, /^\*<+…\n\nand 1 more alert$/],
   ['HTML', '<b>{{ .CommonAnnotations.note }}</b>', 'HTML', /^(&lt;)+…$/],
-])('a single alert that is too long is cut without broken markup: %s %s', async (parse_mode, message, sentMode, text) => {
-  const alert = notifiedAlert({ annotations: { note: '<'.repeat(5000) } })
-  const { sent } = await send('telegram', { ...telegram, parse_mode, message }, [alert, alert])
-  expect(sent.text).toMatch(text)
-  expect([sent.parse_mode, characters(sent.text.replaceAll('&lt;', '<'))]).toEqual([sentMode, 4096])
-})
+])(
+  'a single alert that is too long is cut without broken markup: %s %s',
+  async (parse_mode, message, sentMode, text) => {
+    const alert = notifiedAlert({ annotations: { note: '<'.repeat(5000) } })
+    const { sent } = await send('telegram', { ...telegram, parse_mode, message }, [alert, alert])
+    expect(sent.text).toMatch(text)
+    expect([sent.parse_mode, characters(sent.text.replaceAll('&lt;', '<'))]).toEqual([sentMode, 4096])
+  },
+)
 
 it('the plain text for a broken template fits too, and still names the mistake', async () => {
   const { sent } = await send('telegram', { ...telegram, message: '{{ .Nothing }}' }, alertsOf(120, 1000))
@@ -95,7 +111,11 @@ it('the plain text for a broken template fits too, and still names the mistake',
 })
 
 it('a group beyond the output limit of templates is no mistake of the template', async () => {
-  const { sent } = await send('victorops', { api_key: 'k', api_url: 'http://svc/', routing_key: 'r' }, alertsOf(500, 9000))
+  const { sent } = await send(
+    'victorops',
+    { api_key: 'k', api_url: 'http://svc/', routing_key: 'r' },
+    alertsOf(500, 9000),
+  )
   expect([listed(sent.state_message), omitted(sent.state_message)]).toEqual([2, 498])
 })
 
@@ -104,7 +124,12 @@ it("a description in Jira's document format stays a document", async () => {
   const description = `{"type":"doc","version":1,"content":[{{ range $i, $a := .Alerts }}{{ if $i }},{{ end }}${paragraph}{{ end }}]}`
   const { sent } = await send('jira', { ...jira, api_url: 'http://svc/rest/api/3', description }, alertsOf(120, 10_000))
   const texts = sent.fields.description.content.map(({ content }) => content[0].text.slice(0, 19))
-  expect(texts).toEqual([expect.stringMatching(/^0 /), expect.stringMatching(/^1 /), expect.stringMatching(/^2 /), 'and 117 more alerts'])
+  expect(texts).toEqual([
+    expect.stringMatching(/^0 /),
+    expect.stringMatching(/^1 /),
+    expect.stringMatching(/^2 /),
+    'and 117 more alerts',
+  ])
 })
 
 it('SNS gets a subject of one line and fewer than 100 characters', async () => {
@@ -113,7 +138,8 @@ it('SNS gets a subject of one line and fewer than 100 characters', async () => {
 })
 
 const teamsError = (error) => ({ status: 200, text: `Webhook message delivery failed with error: ${error}` })
-const teamsStatus = (status) => teamsError(`Microsoft Teams endpoint returned HTTP error ${status} with ContextId tcid=1`)
+const teamsStatus = (status) =>
+  teamsError(`Microsoft Teams endpoint returned HTTP error ${status} with ContextId tcid=1`)
 
 it.each([
   ['msteams', hook, teamsStatus(413), { retry: false, reason: 'clientError', message: expect.stringContaining('413') }],
@@ -146,10 +172,25 @@ it.each([
   ['googlechat', hook, 32_000, ({ body }) => bytes(body)],
   ['msteams', { ...hook, title: longTitle, summary: longTitle }, 28_000, ({ body }) => bytes(body)],
   ['msteamsv2', { ...hook, title: longTitle }, 28_000, ({ body }) => bytes(body)],
-  ['rocketchat', { api_url: 'http://svc', token: 't', token_id: 'i', message_text: list }, 5000, ({ sent }) => sent.text.length],
+  [
+    'rocketchat',
+    { api_url: 'http://svc', token: 't', token_id: 'i', message_text: list },
+    5000,
+    ({ sent }) => sent.text.length,
+  ],
   ['jira', { ...jira, api_url: 'http://svc/rest/api/2' }, 32_767, ({ sent }) => sent.fields.description.length],
-  ['jira', { ...jira, api_url: 'http://svc/rest/api/3' }, 32_767, ({ sent }) => JSON.stringify(sent.fields.description).length],
-  ['jira', { ...jira, api_url: 'http://svc/rest/api/2', summary: '😀'.repeat(200) }, 255, ({ sent }) => sent.fields.summary.length],
+  [
+    'jira',
+    { ...jira, api_url: 'http://svc/rest/api/3' },
+    32_767,
+    ({ sent }) => JSON.stringify(sent.fields.description).length,
+  ],
+  [
+    'jira',
+    { ...jira, api_url: 'http://svc/rest/api/2', summary: '😀'.repeat(200) },
+    255,
+    ({ sent }) => sent.fields.summary.length,
+  ],
 ])('%s keeps its limit with escaped characters, emoji and long titles (row %#)', async (name, options, max, sizeOf) => {
   const alerts = Array.from({ length: 200 }, (_, i) => notifiedAlert({ annotations: { note: i + escaped } }))
   const size = sizeOf(await send(name, options, alerts))
@@ -157,10 +198,14 @@ it.each([
   expect(size).toBeGreaterThan(max * 0.9)
 })
 
-it.each(['Markdown', 'MarkdownV2'])('Telegram does not get the plain text for a broken template as %s', async (parse_mode) => {
-  const modeOf = async (message) => (await send('telegram', { ...telegram, parse_mode, message }, alertsOf(1))).sent.parse_mode
-  expect([await modeOf('{{ .Status }}'), await modeOf('{{ .Nothing }}')]).toEqual([parse_mode, undefined])
-})
+it.each(['Markdown', 'MarkdownV2'])(
+  'Telegram does not get the plain text for a broken template as %s',
+  async (parse_mode) => {
+    const modeOf = async (message) =>
+      (await send('telegram', { ...telegram, parse_mode, message }, alertsOf(1))).sent.parse_mode
+    expect([await modeOf('{{ .Status }}'), await modeOf('{{ .Nothing }}')]).toEqual([parse_mode, undefined])
+  },
+)
 
 it('PagerDuty gets its required fields although their templates are broken', async () => {
   const broken = { severity: '{{ .Nothing }}', source: '{{ .Nothing }}' }
@@ -169,6 +214,8 @@ it('PagerDuty gets its required fields although their templates are broken', asy
 })
 
 it("an outage of WeChat's token service is retried, and not reported as a wrong secret", async () => {
-  const { result } = await send('wechat', { api_url: 'http://svc/', api_secret: 's', corp_id: 'c' }, alertsOf(1), [{ status: 502 }])
+  const { result } = await send('wechat', { api_url: 'http://svc/', api_secret: 's', corp_id: 'c' }, alertsOf(1), [
+    { status: 502 },
+  ])
   expect(result).toMatchObject({ retry: true, reason: 'serverError' })
 })

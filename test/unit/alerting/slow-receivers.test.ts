@@ -13,7 +13,9 @@ async function slowHive(takesMs, groupInterval = '5m') {
 it.each([20, 40])('a receiver that takes %d seconds gets each notification once', async (seconds) => {
   const { nodes, post, pagesWithin } = await slowHive(() => seconds * 1000)
   expect(await pagesWithin(200)).toEqual(firing)
-  expect(nodes[1].alertmanager.decisions.ofGroup('{}:{}').map(({ why }) => why)).toContain('another peer is still sending')
+  expect(nodes[1].alertmanager.decisions.ofGroup('{}:{}').map(({ why }) => why)).toContain(
+    'another peer is still sending',
+  )
   post(nodes[1], 0)
   expect(await pagesWithin(600)).toEqual(resolved)
 })

@@ -6,7 +6,11 @@ it("AWS' own client takes TLS and proxies of http_config, and the authorities of
   const authorization = { type: 'Bearer', credentials: 'x', credentialsFile: '' }
   const http = { ...defaultHttpClientOptions, followRedirects: false, authorization, proxyUrl: 'http://proxy' }
   const client = (use_aws_http_client: boolean, bundle?: string, more: object = {}) =>
-    snsClient({ use_aws_http_client } as Parameters<typeof snsClient>[0], { ...http, ...more }, { AWS_CA_BUNDLE: bundle })
+    snsClient(
+      { use_aws_http_client } as Parameters<typeof snsClient>[0],
+      { ...http, ...more },
+      { AWS_CA_BUNDLE: bundle },
+    )
   expect(client(false)).toEqual(http)
   const own = { ...defaultHttpClientOptions, proxyUrl: 'http://proxy' }
   expect(client(true)).toEqual(own)

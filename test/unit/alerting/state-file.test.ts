@@ -4,7 +4,13 @@ import { seededRng } from '../../../src/base/rng.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'
-import { draft, hourMs, notification, openNotifications, openSilences } from '../../support/alertmanager/shared-state.ts'
+import {
+  draft,
+  hourMs,
+  notification,
+  openNotifications,
+  openSilences,
+} from '../../support/alertmanager/shared-state.ts'
 
 const down = labelsFromObject({ alertname: 'Down' })
 const ids = (silences) => silences.map(({ id }) => id).sort()

@@ -25,7 +25,8 @@ const receiving = (integrations, more = {}) => ({
   ...more,
 })
 const hook = (url, options = {}) => ({ webhook_configs: [{ url, ...options }] })
-const documentOf = (config, files = {}) => JSON.stringify({ alertmanager_config: JSON.stringify(config, null, 1), template_files: files })
+const documentOf = (config, files = {}) =>
+  JSON.stringify({ alertmanager_config: JSON.stringify(config, null, 1), template_files: files })
 const inhibiting = (...source) => ({
   inhibit_rules: [{ source_matchers: ['alertname=Down', ...source], target_matchers: ['alertname=Slow'] }],
 })
@@ -41,15 +42,28 @@ async function open({ file = receiving({}), flags = [], separatesGroups = true }
   for (const host of ['hooks.test', 'internal.test']) {
     network.serve(host, ({ url, headers, body }) => {
       requests.push({ to: url.host + url.pathname, headers, ...JSON.parse(Buffer.from(body)) })
-      return url.search === '' ? { status: 200 } : { status: 307, headers: { location: `http://${url.search.slice(1)}/moved` } }
+      return url.search === ''
+        ? { status: 200 }
+        : { status: 307, headers: { location: `http://${url.search.slice(1)}/moved` } }
     })
   }
   const destinations = new Destinations(['http://hooks.test', 'smtp://mail.test'])
-  const parsed = parseAlertmanagerFlags(['--cluster.listen-address=', '--storage.path=/data', ...flags], { name: '', version: '' })
+  const parsed = parseAlertmanagerFlags(['--cluster.listen-address=', '--storage.path=/data', ...flags], {
+    name: '',
+    version: '',
+  })
   const tenancy = { label: 'team', separatesGroups }
   const mail = { send: async (_, server) => (mails.push(server), { refused: [], deferred: [] }) }
   const receivers = { http: network.http('am'), mail, files: disk, environment: {}, localZone: utc, destinations }
-  const ports = { clock, random, disk, logger, metrics: new MetricsRegistry(), receivers, tenancy: () => ({ ...tenancy }) }
+  const ports = {
+    clock,
+    random,
+    disk,
+    logger,
+    metrics: new MetricsRegistry(),
+    receivers,
+    tenancy: () => ({ ...tenancy }),
+  }
   const { config } = parseAlertmanagerConfig(JSON.stringify(file), '')
   const { alertmanager } = await openAlertmanager(alertmanagerSettings(parsed.flags, parsed.features), config, ports)
   const store = new DocumentStore(openFolder('alertmanager', '/data', ports), null)
@@ -73,7 +87,13 @@ async function open({ file = receiving({}), flags = [], separatesGroups = true }
       alertmanager.post(
         names.map((name) => {
           const [team, alertname, id = ''] = name.split('/')
-          return { labels: labelsFromObject({ team, alertname, id }), annotations: [], startsAt: null, endsAt: null, generatorUrl: '' }
+          return {
+            labels: labelsFromObject({ team, alertname, id }),
+            annotations: [],
+            startsAt: null,
+            endsAt: null,
+            generatorUrl: '',
+          }
         }),
       )
       await clock.advance(5_000)
@@ -83,7 +103,9 @@ async function open({ file = receiving({}), flags = [], separatesGroups = true }
         .sort()
     },
     failures: () =>
-      [...alertmanager.decisions.groups()].flatMap(([, all]) => all.flatMap(({ kind, why }) => (kind === 'failed' ? why : []))),
+      [...alertmanager.decisions.groups()].flatMap(([, all]) =>
+        all.flatMap(({ kind, why }) => (kind === 'failed' ? why : [])),
+      ),
   }
 }
 
@@ -110,7 +132,8 @@ describe('the configuration file', () => {
 })
 
 describe('limits', () => {
-  const countOf = (alertmanager, team) => [...alertmanager.alerts()].filter(({ identity }) => identity.labels.includes(team)).length
+  const countOf = (alertmanager, team) =>
+    [...alertmanager.alerts()].filter(({ identity }) => identity.labels.includes(team)).length
   const silence = (...teams) => ({
     id: '',
     matcherSets: [teams.map((one) => matcherOfValues('team', one))],
@@ -153,7 +176,10 @@ describe('limits', () => {
 describe('saved configurations', () => {
   it("get only their owner's alerts, besides the file, and none of its credentials", async () => {
     const global = { http_config: { authorization: { credentials: 'secret' } } }
-    const { save, fire, requests } = await open({ file: receiving(hook('http://internal.test'), { global }), separatesGroups: false })
+    const { save, fire, requests } = await open({
+      file: receiving(hook('http://internal.test'), { global }),
+      separatesGroups: false,
+    })
     await save('shop', receiving(hook('http://hooks.test/shop')))
     await save('bank', receiving(hook('http://hooks.test/bank'), inhibiting()))
     await save('', receiving(hook('http://hooks.test/all')))
@@ -187,13 +213,16 @@ describe('saved configurations', () => {
     await save('shop', config, { 'a.tmpl': '{{ define "t" }}one{{ end }}' })
     await save('bank', { ...config, global: { resolve_timeout: '1m' } }, { 'a.tmpl': '{{ define "t" }}two{{ end }}' })
     expect(await fire('shop/A', 'bank/A')).toEqual(['hooks.test/one shop/A', 'hooks.test/two bank/A'])
-    expect(Array.from(alertmanager.alerts(), ({ startsAt, endsAt }) => endsAt.ms - startsAt.ms)).toEqual([300_000, 60_000])
+    expect(Array.from(alertmanager.alerts(), ({ startsAt, endsAt }) => endsAt.ms - startsAt.ms)).toEqual([
+      300_000, 60_000,
+    ])
     await expect(save('shop', config, { 'a.tmpl': '\n{{ end }}' })).rejects.toThrow(/template_files: .*a.tmpl:2/)
   })
 
   const withHttp = (options) => receiving(hook('http://hooks.test', { http_config: options }))
   const mailing = (smarthost) => ({ email_configs: [{ to: 'a@b.test', from: 'a@b.test', smarthost }] })
-  const routes = (count) => receiving({}, { route: { receiver: 'r', routes: Array.from({ length: count - 1 }, () => ({})) } })
+  const routes = (count) =>
+    receiving({}, { route: { receiver: 'r', routes: Array.from({ length: count - 1 }, () => ({})) } })
   it.each([
     [
       receiving(hook('http://internal.test/secret')),
@@ -203,8 +232,14 @@ describe('saved configurations', () => {
     [receiving(mailing('internal.test:25')), /smtp:..internal.test:25 is not allowed/],
     [withHttp({ proxy_url: 'http://internal.test' }), /proxy_url: the destination/],
     [withHttp({ oauth2: { client_id: 'a', token_url: 'http://internal.test' } }), /token_url: the destination/],
-    [withHttp({ oauth2: { client_id: 'a', token_url: 'http://hooks.test', proxy_from_environment: true } }), /cannot use the environment/],
-    [receiving(hook('http://hooks.test'), { global: { http_config: { proxy_from_environment: true } } }), /cannot use the environment/],
+    [
+      withHttp({ oauth2: { client_id: 'a', token_url: 'http://hooks.test', proxy_from_environment: true } }),
+      /cannot use the environment/,
+    ],
+    [
+      receiving(hook('http://hooks.test'), { global: { http_config: { proxy_from_environment: true } } }),
+      /cannot use the environment/,
+    ],
     [withHttp({ proxy_url: 'http://hooks.test', proxy_connect_header: { 'a\nb': ['c'] } }), /invalid name of a header/],
     [withHttp({ bearer_token_file: 'a' }), /cannot name files/],
     [withHttp({ tls_config: { ca_file: 'a' } }), /cannot name files/],
@@ -246,7 +281,11 @@ describe('saved configurations', () => {
     const { save, receive, fire, shown, saved } = await open()
     await save('shop', receiving(hook('http://hooks.test')))
     await receive('shop', withHttp({ bearer_token_file: 'a' }))
-    expect([await fire('shop/A'), shown.size, saved.describe('shop', '').problems.length]).toEqual([['hooks.test/ shop/A'], 1, 1])
+    expect([await fire('shop/A'), shown.size, saved.describe('shop', '').problems.length]).toEqual([
+      ['hooks.test/ shop/A'],
+      1,
+      1,
+    ])
     await save('shop', null)
     expect(shown.size).toBe(0)
   })

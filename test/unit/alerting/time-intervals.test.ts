@@ -41,7 +41,14 @@ it('names which of several hold', () => {
 })
 
 it('knows the names of time zones, as Go does', () => {
-  expect(['', 'UTC', 'Local', 'America/New_York', 'Mars/Olympus', '+01:00'].map(isLocation)).toEqual([true, true, true, true, false, false])
+  expect(['', 'UTC', 'Local', 'America/New_York', 'Mars/Olympus', '+01:00'].map(isLocation)).toEqual([
+    true,
+    true,
+    true,
+    true,
+    false,
+    false,
+  ])
 })
 
 it('finds the end of a mute, looks at each minute once, and a day ahead at most', () => {
@@ -50,7 +57,11 @@ it('finds the end of a mute, looks at each minute once, and a day ahead at most'
   const ends = (endMs: number) => muteEnds((_, atMs) => (looks++, atMs < endMs))
   const route = {} as Parameters<ReturnType<typeof muteEnds>>[0]
   const soon = ends(5 * minute)
-  expect([soon(route, 10, 5 * minute), soon(route, 20, 6 * minute), soon(route, 30, 6 * minute)]).toEqual([null, 5 * minute, 5 * minute])
+  expect([soon(route, 10, 5 * minute), soon(route, 20, 6 * minute), soon(route, 30, 6 * minute)]).toEqual([
+    null,
+    5 * minute,
+    5 * minute,
+  ])
   expect(looks).toBe(5)
   expect(ends(Infinity)(route, 10, 3 * 1440 * minute)).toBe(1440 * minute + 10)
   expect(ends(Infinity)(route, 10, 60 * minute)).toBeNull()
@@ -66,5 +77,10 @@ it.each([
   ['daysOfMonth', -1, -1, '2026-07-31', '2026-08-01'],
 ])('%s %i to %i begin on %s and end before %s', (field, begin, end, from, until) => {
   const times = [from, until].flatMap((day) => [Date.parse(day) - 1, Date.parse(day)])
-  expect(times.map((atMs) => isInside({ ...always, [field]: [{ begin, end }] }, atMs))).toEqual([false, true, true, false])
+  expect(times.map((atMs) => isInside({ ...always, [field]: [{ begin, end }] }, atMs))).toEqual([
+    false,
+    true,
+    true,
+    false,
+  ])
 })

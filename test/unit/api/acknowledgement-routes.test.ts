@@ -29,7 +29,12 @@ afterEach(() => rig.close())
 
 it('makes one silence for a day, however often it is requested, and withdraws only that', async () => {
   const first = await rig.ask('POST', path, { name: 'ann', note: '<b>mine</b>', alertStartsAt: startsAt })
-  expect(first.body).toEqual({ silenceID: expect.any(String), name: 'ann', note: '<b>mine</b>', endsAt: '2026-01-03T03:04:05.000Z' })
+  expect(first.body).toEqual({
+    silenceID: expect.any(String),
+    name: 'ann',
+    note: '<b>mine</b>',
+    endsAt: '2026-01-03T03:04:05.000Z',
+  })
   expect((await rig.ask('POST', path, { name: 'bob', duration: '1h' })).body).toEqual(first.body)
   const [silence, ...others] = (await rig.ask('GET', '/api/v2/silences')).body
   expect(others).toEqual([])
@@ -61,7 +66,9 @@ it.each([
 it('acknowledges neither by GET nor an alert that is unknown or resolved', async () => {
   expect((await rig.ask('GET', `${path}?name=ann`)).status).toBe(405)
   expect((await rig.ask('POST', path.replace(fingerprint, '0'), { name: 'ann' })).status).toBe(404)
-  await rig.ask('POST', '/api/v2/alerts', [{ labels: { alertname: 'Down', team: 'shop' }, startsAt, endsAt: '2026-01-02T03:01:00Z' }])
+  await rig.ask('POST', '/api/v2/alerts', [
+    { labels: { alertname: 'Down', team: 'shop' }, startsAt, endsAt: '2026-01-02T03:01:00Z' },
+  ])
   expect((await rig.ask('POST', path, { name: 'ann' })).status).toBe(404)
   expect(await states()).toEqual([])
 })
@@ -85,7 +92,11 @@ it('amtool acknowledges all alerts that match, and withdraws that', async () => 
   const lines: string[] = []
   const io = { print: (line) => lines.push(line) }
   const server = { url: rig.url, httpConfigFile: '', timeoutMs: 10_000, checksVersion: false, isVerbose: false }
-  const session = { io, mode: 'fallback', client: () => connect(server, nodeHttp({ environment: {}, userAgent: 'test' }), io) }
+  const session = {
+    io,
+    mode: 'fallback',
+    client: () => connect(server, nodeHttp({ environment: {}, userAgent: 'test' }), io),
+  }
   const run = (words, flags) =>
     acknowledge(words, { author: 'ann', comment: '', duration: '2h', withdraw: false, ...flags }, false, session)
   await expect(run([])).rejects.toThrow('no matchers')

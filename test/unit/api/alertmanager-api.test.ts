@@ -29,7 +29,9 @@ afterAll(() => rig.close())
 
 const names = async (path: string): Promise<unknown> => {
   const { body } = await rig.ask('GET', path)
-  return Array.isArray(body) ? body.map(({ labels }: { labels: { alertname: string } }) => labels.alertname).sort() : body
+  return Array.isArray(body)
+    ? body.map(({ labels }: { labels: { alertname: string } }) => labels.alertname).sort()
+    : body
 }
 
 it('alerts: every member, in the zone and to the digits the API has', async () => {
@@ -90,12 +92,30 @@ it.each([
   ['POST', '/api/v2/alerts', [{}], 422, { code: 602, message: '0.labels in body is required' }],
   ['POST', '/api/v2/alerts', [{ labels: { a: 1 } }], 400, { code: 400 }],
   ['POST', '/api/v2/alerts', [{ labels: { a: 'b' }, startsAt: 'soon' }], 422, { code: 601 }],
-  ['POST', '/api/v2/alerts', [{ labels: {} }, { labels: { alertname: 'Late' } }], 400, 'at least one label pair required'],
-  ['GET', '/api/v2/silence/abc', undefined, 422, { code: 601, message: 'silenceID in path must be of type uuid: "abc"' }],
+  [
+    'POST',
+    '/api/v2/alerts',
+    [{ labels: {} }, { labels: { alertname: 'Late' } }],
+    400,
+    'at least one label pair required',
+  ],
+  [
+    'GET',
+    '/api/v2/silence/abc',
+    undefined,
+    422,
+    { code: 601, message: 'silenceID in path must be of type uuid: "abc"' },
+  ],
   ['GET', '/api/v2/silence/12345678-1234-4234-8234-123456789012', undefined, 404, ''],
   ['POST', '/api/v2/silences', {}, 422, { code: 602, message: 'comment in body is required' }],
   ['GET', '/api/v2/nothing', undefined, 404, { code: 404, message: 'path /api/v2/nothing was not found' }],
-  ['DELETE', '/api/v2/alerts', undefined, 405, { code: 405, message: 'method DELETE is not allowed, but [GET,POST] are' }],
+  [
+    'DELETE',
+    '/api/v2/alerts',
+    undefined,
+    405,
+    { code: 405, message: 'method DELETE is not allowed, but [GET,POST] are' },
+  ],
   ['GET', '/api/v1/alerts', undefined, 410, { status: 'deprecated' }],
 ])('%s %s %j: %i', async (method, path, body, status, expected) => {
   const answer = await rig.ask(method, path, body)
@@ -130,12 +150,16 @@ it('a silence holds at once, and says so in the words of the API', async () => {
 it('explains why somebody was told, and why not', async () => {
   const explain = async (query: string): Promise<string[]> => {
     const { body } = await rig.ask('GET', `/api/promhive/decisions?${query}`)
-    const { groups } = body as { groups: { group: string; decisions: { decision: string; why?: string; receiver?: string }[] }[] }
+    const { groups } = body as {
+      groups: { group: string; decisions: { decision: string; why?: string; receiver?: string }[] }[]
+    }
     return groups.flatMap(({ group, decisions }) =>
       decisions.map((one) => `${group} ${one.decision} ${one.receiver ?? ''} ${one.why ?? ''}`),
     )
   }
-  expect(await explain('filter=alertname%3DCrit')).toContain('{}/{team="a"}:{alertname="Crit"} sent a/webhook[0] first notification')
+  expect(await explain('filter=alertname%3DCrit')).toContain(
+    '{}/{team="a"}:{alertname="Crit"} sent a/webhook[0] first notification',
+  )
   expect(await explain('filter=alertname%3DWarn')).toContainEqual(expect.stringMatching(/inhibited {2}[0-9a-f]{16}$/))
   expect(await explain(`group=${encodeURIComponent('{}/{muted="yes"}:{alertname="Quiet"}')}`)).toContain(
     '{}/{muted="yes"}:{alertname="Quiet"} muted  always',
@@ -146,8 +170,12 @@ it('explains why somebody was told, and why not', async () => {
 it('has a history of all groups, the newest first', async () => {
   const history = async (query: string): Promise<string[]> => {
     const { body } = await rig.ask('GET', `/api/promhive/history?${query}`)
-    const { decisions } = body as { decisions: { decision: string; receiver?: string; alerts: { labels: { alertname: string } }[] }[] }
-    return decisions.map((one) => `${one.decision} ${one.receiver ?? ''} ${one.alerts.map(({ labels }) => labels.alertname).join()}`)
+    const { decisions } = body as {
+      decisions: { decision: string; receiver?: string; alerts: { labels: { alertname: string } }[] }[]
+    }
+    return decisions.map(
+      (one) => `${one.decision} ${one.receiver ?? ''} ${one.alerts.map(({ labels }) => labels.alertname).join()}`,
+    )
   }
   expect((await history('decision=sent')).sort()).toEqual(['sent a/webhook[0] Crit', 'sent b/webhook[0] Crit'])
   expect(await history('decision=sent&search=B%2FWEB+crit')).toEqual(['sent b/webhook[0] Crit'])
@@ -171,7 +199,11 @@ it.each<[string, string, number, string | null, number]>([
   ['.*', 'https://elsewhere.test', 204, 'https://elsewhere.test', 200],
 ])('--web.cors.origin=%s and a page of %s', async (allowed, origin, preflight, expected, posted) => {
   const own = await startAlertmanager(config, {}, allowed)
-  const asks = { origin, 'access-control-request-method': 'POST', 'access-control-request-headers': 'authorization,content-type' }
+  const asks = {
+    origin,
+    'access-control-request-method': 'POST',
+    'access-control-request-headers': 'authorization,content-type',
+  }
   const asked = await own.ask('OPTIONS', '/api/v2/silences', undefined, asks)
   expect([asked.status, asked.headers.get('access-control-allow-origin')]).toEqual([preflight, expected])
   if (preflight === 204) expect(asked.headers.get('access-control-allow-headers')).toBe('authorization,content-type')
@@ -195,7 +227,11 @@ it('takes JSON as senders write it', async () => {
   expect((await rig.ask('GET', '/api/v2/alerts?filter=alertname%3D~%22Latin%7CMarked%7CHalf%22')).body).toMatchObject([
     { labels: { alertname: 'Half', a: '\ufffd' } },
     { labels: { alertname: 'Marked' } },
-    { labels: { alertname: 'Latin', a: 'gr\ufffdn' }, annotations: { text: '\ufffdber' }, startsAt: '2026-01-02T03:00:00.000Z' },
+    {
+      labels: { alertname: 'Latin', a: 'gr\ufffdn' },
+      annotations: { text: '\ufffdber' },
+      startsAt: '2026-01-02T03:00:00.000Z',
+    },
   ])
 })
 
@@ -209,7 +245,10 @@ it('thousands of alerts in one request: others have their turn, all are in their
     generatorUrl: '',
   })
   let isDone = false
-  const posting = bulk.alertmanager.postInSlices([...Array.from({ length: 2_500 }, (_, i) => alert(i)), { ...alert(0), labels: [] }])
+  const posting = bulk.alertmanager.postInSlices([
+    ...Array.from({ length: 2_500 }, (_, i) => alert(i)),
+    { ...alert(0), labels: [] },
+  ])
   void posting.then(() => (isDone = true))
   await Promise.resolve()
   expect(isDone).toBe(false)
@@ -233,9 +272,12 @@ it('thousands of alerts in one request: others have their turn, all are in their
 
 it('counts alerts and their groups under the names that rules and dashboards know', async () => {
   const { body } = await rig.ask('GET', '/metrics')
-  const valueOf = (name: string): number => Number(new RegExp(`^${name.replace(/[{}"]/g, '\\$&')} (\\S+)$`, 'm').exec(body as string)?.[1])
+  const valueOf = (name: string): number =>
+    Number(new RegExp(`^${name.replace(/[{}"]/g, '\\$&')} (\\S+)$`, 'm').exec(body as string)?.[1])
   expect(valueOf('alertmanager_alerts{state="active"}')).toBeGreaterThan(0)
-  const received = ['firing', 'resolved'].map((status) => valueOf(`alertmanager_alerts_received_total{status="${status}",version="v2"}`))
+  const received = ['firing', 'resolved'].map((status) =>
+    valueOf(`alertmanager_alerts_received_total{status="${status}",version="v2"}`),
+  )
   const taken = received[0]! + received[1]! - valueOf('alertmanager_alerts_invalid_total{version="v2"}')
   expect(valueOf('alertmanager_alerts_subscriber_channel_writes_total{subscriber="dispatcher"}')).toBe(taken)
   expect(valueOf('alertmanager_dispatcher_aggregation_group_limit_reached_total')).toBe(0)
@@ -268,12 +310,14 @@ receivers: [{name: base}, {name: dot}, {name: old-syntax}, {name: negated}, {nam
   })
   await own.clock.advance(1_000)
   const found = async (filter: string) =>
-    (await own.ask('GET', `/api/v2/alerts?filter=${encodeURIComponent(filter)}`)).body.map(({ labels, receivers, status }) => [
-      labels.alertname,
-      receivers.map(({ name }) => name).join(),
-      status.silencedBy.length,
-      status.inhibitedBy.length,
-    ])
+    (await own.ask('GET', `/api/v2/alerts?filter=${encodeURIComponent(filter)}`)).body.map(
+      ({ labels, receivers, status }) => [
+        labels.alertname,
+        receivers.map(({ name }) => name).join(),
+        status.silencedBy.length,
+        status.inhibitedBy.length,
+      ],
+    )
   expect(await found('alertname=Lines')).toEqual([['Lines', 'negated,flag', 0, 0]])
   expect(await found('v=~".+"')).toEqual([['Line', 'dot,old-syntax,flag', 1, 1]])
   await own.close()

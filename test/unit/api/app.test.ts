@@ -12,7 +12,13 @@ async function start(routes, routePrefix = '/', externalUrl = '') {
   const observed = []
   const errors = []
   const api = await startEdge(
-    { listenAddresses: ['127.0.0.1:0'], webConfig: null, readTimeoutMs: 60_000, connectionsMax: 0, responseBytesMax: 0 },
+    {
+      listenAddresses: ['127.0.0.1:0'],
+      webConfig: null,
+      readTimeoutMs: 60_000,
+      connectionsMax: 0,
+      responseBytesMax: 0,
+    },
     () => ({
       routes: routes.map((route) => ({ methods: ['GET'], path: '/', right: 'read', ...route })),
       routePrefix,
@@ -45,13 +51,17 @@ it('keeps the spelling of header names, and adds no charset', async () => {
   await using server = await start([
     { handler: () => ({ status: 200, contentType: 'application/json', body: '1', headers: { ETag: 'a' } }) },
   ])
-  expect((await server.exchange('GET /')).split('\r\n')).toEqual(expect.arrayContaining(['Content-Type: application/json', 'ETag: a', '1']))
+  expect((await server.exchange('GET /')).split('\r\n')).toEqual(
+    expect.arrayContaining(['Content-Type: application/json', 'ETag: a', '1']),
+  )
 })
 
 it.each(['text', '', 'application/json'])('leaves a body with the content type %j to its route', async (type) => {
   const handler = async (request) => plain(200, String((await readBody(request, 10)).bytes))
   await using server = await start([{ methods: ['POST'], path: '/push/*', ownBody: true, handler }])
-  expect(await server.exchange('POST /push/a', `Content-Type: ${type}\r\nContent-Length: 3\r\n`, 'a 1')).toMatch(/ 200 [^]*\na 1$/)
+  expect(await server.exchange('POST /push/a', `Content-Type: ${type}\r\nContent-Length: 3\r\n`, 'a 1')).toMatch(
+    / 200 [^]*\na 1$/,
+  )
 })
 
 it('serves the last route if a flag gives two the same path', async () => {
@@ -63,32 +73,41 @@ it('takes neither `*` for `/`, nor a colon in the prefix for a parameter', async
   const routes = [{ handler: () => plain(200, '') }]
   await using root = await start(routes)
   await using prefixed = await start(routes, '/a:b')
-  const responses = await Promise.all([root.exchange('GET *'), prefixed.exchange('GET /a:b/'), prefixed.exchange('GET /ax/')])
+  const responses = await Promise.all([
+    root.exchange('GET *'),
+    prefixed.exchange('GET /a:b/'),
+    prefixed.exchange('GET /ax/'),
+  ])
   expect(responses.map((text) => text.split(' ')[1])).toEqual(['404', '200', '404'])
 })
 
 it.each([10, 256 << 10])('sends %i bytes of shared memory, counts them, and releases the page', async (bytes) => {
   const pages = new SharedPages(1)
   const page = pages.take().fill(0x61)
-  await using server = await start([{ handler: () => ({ status: 200, contentType: 'text/plain', body: [page.subarray(0, bytes)] }) }])
+  await using server = await start([
+    { handler: () => ({ status: 200, contentType: 'text/plain', body: [page.subarray(0, bytes)] }) },
+  ])
   const response = await fetch(server.url)
   expect([response.headers.get('content-length'), await response.text()]).toEqual([String(bytes), 'a'.repeat(bytes)])
   await expect.poll(() => server.observed).toEqual([[200, bytes]])
   expect(pages.take()).toBe(page)
 })
 
-it.each(['identity', 'gzip'])('logs an error in the middle of a body, which never looks complete: %s', async (encoding) => {
-  async function* rest() {
-    yield 'a'.repeat(300_000)
-    throw new Error('broken')
-  }
-  await using server = await start([{ compress: true, handler: () => ({ ...plain(200, '['), rest: rest() }) }])
-  const outcome = await fetch(server.url, { headers: { 'accept-encoding': encoding } })
-    .then((response) => response.text())
-    .catch(() => 'disconnected')
-  expect(['disconnected', 'failed\n']).toContain(outcome)
-  expect(server.errors).toEqual(['broken'])
-})
+it.each(['identity', 'gzip'])(
+  'logs an error in the middle of a body, which never looks complete: %s',
+  async (encoding) => {
+    async function* rest() {
+      yield 'a'.repeat(300_000)
+      throw new Error('broken')
+    }
+    await using server = await start([{ compress: true, handler: () => ({ ...plain(200, '['), rest: rest() }) }])
+    const outcome = await fetch(server.url, { headers: { 'accept-encoding': encoding } })
+      .then((response) => response.text())
+      .catch(() => 'disconnected')
+    expect(['disconnected', 'failed\n']).toContain(outcome)
+    expect(server.errors).toEqual(['broken'])
+  },
+)
 
 it('gives a raw response the headers of the hooks, and disconnects if its function throws', async () => {
   const broken = () => {

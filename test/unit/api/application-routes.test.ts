@@ -17,11 +17,18 @@ afterAll(async () => {
 })
 
 it('lists queries and stops them where the admin API is on', async () => {
-  const list = (await (await fetch(`${rig.url}/api/promhive/queries`)).json()) as { data: { running: unknown[]; canStop: boolean } }
+  const list = (await (await fetch(`${rig.url}/api/promhive/queries`)).json()) as {
+    data: { running: unknown[]; canStop: boolean }
+  }
   expect(list.data).toMatchObject({ running: [{ id: 7, query: 'up', tookMs: 1500, client: '::1' }], canStop: true })
   const stop = async (url: string, id: string): Promise<number> =>
     (await fetch(`${url}/api/promhive/queries/stop?id=${id}`, { method: 'POST' })).status
-  expect([await stop(rig.url, '7'), await stop(rig.url, '8'), await stop(rig.url, 'x'), await stop(locked.url, '7')]).toEqual([200, 404, 400, 500]) // prettier-ignore
+  expect([
+    await stop(rig.url, '7'),
+    await stop(rig.url, '8'),
+    await stop(rig.url, 'x'),
+    await stop(locked.url, '7'),
+  ]).toEqual([200, 404, 400, 500])
 })
 
 it('has one target scraped and one rule group evaluated, where the admin API is on', async () => {
@@ -57,14 +64,20 @@ it('finds the targets of a job by their pool and by their label', async () => {
   const mixed = await startRig({ enableAdminApi: true }, ({ targets }) => {
     const { active } = targets
     const target = (scrapePool, job, scrapeUrl) => ({ scrapePool, labels: ['job', job], scrapeUrl })
-    const all = [target('node', 'node', 'http://a/'), target('machines', 'node', 'http://b/'), target('machines', 'node2', 'http://c/')]
+    const all = [
+      target('node', 'node', 'http://a/'),
+      target('machines', 'node', 'http://b/'),
+      target('machines', 'node2', 'http://c/'),
+    ]
     targets.active = async () => {
       const [first] = await active()
       return all.map((one) => ({ ...first, ...one }))
     }
   })
   const paused = async (search) => {
-    const { data, error } = await (await fetch(`${mixed.url}/api/promhive/targets/pause?duration=1h&${search}`, { method: 'POST' })).json()
+    const { data, error } = await (
+      await fetch(`${mixed.url}/api/promhive/targets/pause?duration=1h&${search}`, { method: 'POST' })
+    ).json()
     return error ?? data.activeTargets.map(({ scrapeUrl }) => scrapeUrl).join(' ')
   }
   expect(await paused('job=node')).toBe('http://a/ http://b/')
@@ -83,8 +96,14 @@ it('counts alerts and targets that are down', async () => {
 })
 
 it('keeps the other counts if the samples of sites cannot be read', async () => {
-  const broken = await startRig({}, ({ series }) => (series.latest = () => Promise.reject(new Error('a shard is missing'))))
-  expect((await (await fetch(`${broken.url}/api/promhive/alert_counts`)).json()).data).toMatchObject({ firing: 1, sitesDown: null })
+  const broken = await startRig(
+    {},
+    ({ series }) => (series.latest = () => Promise.reject(new Error('a shard is missing'))),
+  )
+  expect((await (await fetch(`${broken.url}/api/promhive/alert_counts`)).json()).data).toMatchObject({
+    firing: 1,
+    sitesDown: null,
+  })
   await broken.api.close(0)
 })
 
@@ -95,7 +114,9 @@ it('sends a dashboard once, and its file with a harmless name', async () => {
     headers: { 'If-None-Match': first.headers.get('etag') ?? '' },
   })
   expect([again.status, await again.text()]).toEqual([304, ''])
-  const file = await fetch(`${rig.url}/api/promhive/dashboard?${new URLSearchParams({ uid: 'a/"b\r\nc', file: '1' }).toString()}`)
+  const file = await fetch(
+    `${rig.url}/api/promhive/dashboard?${new URLSearchParams({ uid: 'a/"b\r\nc', file: '1' }).toString()}`,
+  )
   expect(file.headers.get('content-disposition')).toBe('attachment; filename="a-b-c.json"')
   expect((await fetch(`${rig.url}/api/promhive/dashboard?uid=../x`)).status).toBe(404)
   await fetch(`${rig.url}/api/promhive/dashboards?metric=a&metric=b`)
@@ -135,7 +156,9 @@ it('passes questions on to the Alertmanager inside, where there is one', async (
   expect(await (await fetch(`${own.url}/alertmanager/api/v2/alerts?receiver=a`)).text()).toBe('alerts of a')
   expect((await fetch(`${own.url}/alertmanager/api/v2/status`)).status).toBe(404)
   // sending, routing and silencing alerts take more than reading them
-  expect(await (await fetch(`${own.url}/alertmanager/api/v2/alerts`, { method: 'POST' })).text()).toContain('--web.enable-admin-api')
+  expect(await (await fetch(`${own.url}/alertmanager/api/v2/alerts`, { method: 'POST' })).text()).toContain(
+    '--web.enable-admin-api',
+  )
   expect((await fetch(`${own.url}/mimir/api/v1/alerts`)).status).toBe(403)
   expect((await fetch(`${own.url}/alertmanager/api/v2/silences`, { method: 'POST', body: '{}' })).status).toBe(500)
   await own.api.close(0)
@@ -143,7 +166,10 @@ it('passes questions on to the Alertmanager inside, where there is one', async (
 
 it('counts nodes of a hive that cannot be heard, but not those that left', async () => {
   const nodes = [{ state: 'member', alive: true }, { state: 'member', alive: false }, { state: 'left', alive: false }] // prettier-ignore
-  const hive = await startRig({}, (backend) => (backend.cluster = { status: () => ({ nodes }), whyNotReady: () => null }))
+  const hive = await startRig(
+    {},
+    (backend) => (backend.cluster = { status: () => ({ nodes }), whyNotReady: () => null }),
+  )
   const { data } = await (await fetch(`${hive.url}/api/promhive/alert_counts`)).json()
   expect(data.nodesSilent).toBe(1)
   await hive.api.close(0)
@@ -152,22 +178,30 @@ it('counts nodes of a hive that cannot be heard, but not those that left', async
 it('serves every page of the web application when it is loaded again', async () => {
   const names = Object.keys(pagesOfPrometheus)
   const files = readdirSync(new URL('../../../src/ui/pages', import.meta.url)).filter((name) => name.endsWith('.tsx'))
-  const shown = [...Object.entries(pagesOfPrometheus), ...Object.entries(pagesOfAlertmanager), ...Object.entries(pagesOfTrial)].map(
-    ([name, { file }]) => `${file ?? name}.tsx`,
-  )
+  const shown = [
+    ...Object.entries(pagesOfPrometheus),
+    ...Object.entries(pagesOfAlertmanager),
+    ...Object.entries(pagesOfTrial),
+  ].map(([name, { file }]) => `${file ?? name}.tsx`)
   expect(files).toEqual([...new Set(shown)].sort())
   const missing = async (url, all) => {
-    const answers = await Promise.all(all.map(async (name) => [name, (await fetch(`${url}/${name}`, { redirect: 'manual' })).status]))
+    const answers = await Promise.all(
+      all.map(async (name) => [name, (await fetch(`${url}/${name}`, { redirect: 'manual' })).status]),
+    )
     return answers.filter(([, status]) => status === 404)
   }
   expect(await missing(rig.url, names)).toEqual([])
   const agent = await startRig({ agent: true })
-  expect(await missing(agent.url, ['targets', 'monitors', 'cluster', 'service-discovery', 'status', 'flags', 'config'])).toEqual([])
+  expect(
+    await missing(agent.url, ['targets', 'monitors', 'cluster', 'service-discovery', 'status', 'flags', 'config']),
+  ).toEqual([])
   await agent.api.close(0)
 })
 
 it('tells its pages where the consoles begin, if there are any', async () => {
-  rig.backend.ui = { find: async () => ({ bytes: new TextEncoder().encode('<html lang="en">'), contentType: 'text/html' }) }
+  rig.backend.ui = {
+    find: async () => ({ bytes: new TextEncoder().encode('<html lang="en">'), contentType: 'text/html' }),
+  }
   const page = async () => (await fetch(`${rig.url}/query`)).text()
   expect(await page()).toBe('<html lang="en">')
   rig.backend.consoles = { indexPath: '/consoles/index.html', expand: async () => null }

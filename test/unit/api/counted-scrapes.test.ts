@@ -9,7 +9,8 @@ it('counts scrapes by their status, and those under way', async () => {
     if (isBroken) throw new Error('broken')
     return metrics.gather()
   })
-  const values = (families) => families.flatMap(({ samples }) => samples.map(({ labels, value }) => [...labels, value].join(' ')))
+  const values = (families) =>
+    families.flatMap(({ samples }) => samples.map(({ labels, value }) => [...labels, value].join(' ')))
   expect(values(await gather())).toEqual(['1', 'code 200 0', 'code 500 0', 'code 503 0'])
   isBroken = true
   await expect(gather()).rejects.toThrow('broken')

@@ -23,10 +23,26 @@ it.each<[string, Record<string, string>, boolean]>([
   ['the same host with another scheme', { host, origin: `http://${host}`, 'sec-fetch-site': 'cross-site' }, false],
   ['a proxy for HTTPS', { host: upstream, origin: 'https://proxy.test', 'sec-fetch-site': 'same-origin' }, true],
   ['a proxy at the external URL', { host: upstream, origin: 'http://public.test' }, true],
-  ['proxies with X-Forwarded-Host', { host: upstream, origin: 'http://proxy.test', 'x-forwarded-host': 'proxy.test, inner.test' }, true],
-  ['a proxy with Forwarded', { host: upstream, origin: 'http://proxy.test:81', forwarded: 'for=127.0.0.1;host="proxy.test:81"' }, true],
-  ['another host through a proxy', { host: upstream, origin: 'http://other.test', 'x-forwarded-host': 'proxy.test' }, false],
-  ['the web application through any proxy', { host: upstream, origin: 'http://proxy.test', 'x-promhive-page': '1' }, true],
+  [
+    'proxies with X-Forwarded-Host',
+    { host: upstream, origin: 'http://proxy.test', 'x-forwarded-host': 'proxy.test, inner.test' },
+    true,
+  ],
+  [
+    'a proxy with Forwarded',
+    { host: upstream, origin: 'http://proxy.test:81', forwarded: 'for=127.0.0.1;host="proxy.test:81"' },
+    true,
+  ],
+  [
+    'another host through a proxy',
+    { host: upstream, origin: 'http://other.test', 'x-forwarded-host': 'proxy.test' },
+    false,
+  ],
+  [
+    'the web application through any proxy',
+    { host: upstream, origin: 'http://proxy.test', 'x-promhive-page': '1' },
+    true,
+  ],
 ])('%s', (_, headers, allowed) => {
   expect(policy.allowsChange(headers)).toBe(allowed)
 })
@@ -37,7 +53,10 @@ it.each([
   ['.*', true, true],
   ['', true, false],
 ])('the pattern "%s" with corsWrites=%s', (corsOrigin, corsWrites, allowed) => {
-  expect(new CrossOriginPolicy({ corsOrigin, corsWrites, externalUrl: '' }).allowsChange({ host, origin: 'http://other.test' })).toBe(
-    allowed,
-  )
+  expect(
+    new CrossOriginPolicy({ corsOrigin, corsWrites, externalUrl: '' }).allowsChange({
+      host,
+      origin: 'http://other.test',
+    }),
+  ).toBe(allowed)
 })

@@ -20,5 +20,7 @@ it.each([
   expect(rig.backend.asked.at(-1)?.with).toMatchObject({ startMs, endMs })
   const time = (ms) => new Date(ms).toISOString().replace(/\.?0*Z/, 'Z')
   const warning = `start or end not given, applied a default: start=${time(startMs)}, end=${time(endMs)}`
-  expect((JSON.parse(line).warnings ?? []).filter((text) => text.startsWith('start or end'))).toEqual(isTold ? [warning] : [])
+  expect((JSON.parse(line).warnings ?? []).filter((text) => text.startsWith('start or end'))).toEqual(
+    isTold ? [warning] : [],
+  )
 })

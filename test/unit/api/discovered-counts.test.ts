@@ -4,7 +4,12 @@ import { discoveredCounts } from '../../../src/api/prometheus/discovered-counts.
 import { countTargets } from '../../../src/api/prometheus/target-selection.ts'
 import { labelsFromObject } from '../../../src/model/labels.ts'
 
-const target = (scrapePool, discovered, labels = {}) => ({ scrapePool, health: 'up', discoveredLabels: labelsFromObject(discovered), labels: labelsFromObject(labels) }) // prettier-ignore
+const target = (scrapePool, discovered, labels = {}) => ({
+  scrapePool,
+  health: 'up',
+  discoveredLabels: labelsFromObject(discovered),
+  labels: labelsFromObject(labels),
+})
 const active = [target('node', { __address__: 'a:1' }, { zone: 'north' }), target('app', { __address__: 'b:1' })]
 const dropped = [target('app', { __address__: 'A:2', __meta_kind: 'pod' })]
 const source = { counts: async (filter) => countTargets(active, filter), dropped: async () => dropped }

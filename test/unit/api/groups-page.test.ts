@@ -5,10 +5,19 @@ import { groupsPage } from '../../../src/api/pushgateway/groups-page.ts'
 import { groupsScript } from '../../../src/api/pushgateway/groups-script.ts'
 
 const status = { build_information: {}, flags: {}, start_time: '2026-01-01T00:00:00Z' }
-const pageOf = (...jobs) => groupsPage(jobs.map((job) => ({ labels: { job }, isLastPushGood: true, families: [] })), status, '').body // prettier-ignore
+const pageOf = (...jobs) =>
+  groupsPage(
+    jobs.map((job) => ({ labels: { job }, isLastPushGood: true, families: [] })),
+    status,
+    '',
+  ).body
 
 it('offers to delete all groups where there are several', () => {
-  expect([pageOf(), pageOf('a'), pageOf('a', 'b')].map((page) => page.includes('Delete all groups'))).toEqual([false, false, true])
+  expect([pageOf(), pageOf('a'), pageOf('a', 'b')].map((page) => page.includes('Delete all groups'))).toEqual([
+    false,
+    false,
+    true,
+  ])
 })
 
 it.each([

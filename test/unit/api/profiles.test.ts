@@ -40,7 +40,9 @@ function read(bytes: Uint8Array): Readonly<{ samples: string[]; types: string[];
   const text = (at: number): string => profile.stringTable[at]!
   expect(profile.stringTable[0]).toBe('')
   const frame = (id: number): string => {
-    const [{ functionId, line }] = profile.location.find((location) => location.id === id)!.line as [{ functionId: number; line: number }]
+    const [{ functionId, line }] = profile.location.find((location) => location.id === id)!.line as [
+      { functionId: number; line: number },
+    ]
     const called = profile.function.find((each) => each.id === functionId)!
     return `${text(called.name)}@${text(called.filename)}:${line}`
   }
@@ -76,12 +78,20 @@ describe('messages', () => {
       '2,5000000000 a@/x.ts:3<b@/x.ts:300 thread=worker-1',
       '4,8000000 b@/x.ts:300 ',
     ])
-    expect([profile.location.length, profile.function.length, profile.stringTable[profile.defaultSampleType]]).toEqual([2, 2, 'cpu'])
+    expect([profile.location.length, profile.function.length, profile.stringTable[profile.defaultSampleType]]).toEqual([
+      2,
+      2,
+      'cpu',
+    ])
     expect([profile.timeNanos, profile.durationNanos]).toEqual([1_700_000_000_000e6, 1e9])
     expect(read(encodeProfile({ ...small, samples: [] })).samples).toEqual([])
   })
   it('read as text, alike stacks together or each by itself', () => {
-    expect(printProfile('cpu', small, 1).split('\n').filter((line) => line.includes('@'))).toEqual(['4 8000000 @', '3 5002000000 @']) // prettier-ignore
+    expect(
+      printProfile('cpu', small, 1)
+        .split('\n')
+        .filter((line) => line.includes('@')),
+    ).toEqual(['4 8000000 @', '3 5002000000 @'])
     expect(printProfile('cpu', small, 2)).toContain('2 5000000000 @ thread=worker-1\n#\ta\t/x.ts:3\n#\tb\t/x.ts:300\n')
   })
 })
@@ -107,7 +117,9 @@ describe('what the server tells', () => {
     },
     clock: simulatedClock(5),
     version: '1',
-    actors: () => [{ id: 'http://x', kind: 'target', status: 'running', state: 'scraping', restarts: 2, waitingMessages: 0 }],
+    actors: () => [
+      { id: 'http://x', kind: 'target', status: 'running', state: 'scraping', restarts: 2, waitingMessages: 0 },
+    ],
     resources: () => ['Timeout', 'Timeout'],
     commandLine: ['node', 'promhive'],
   })
@@ -124,14 +136,19 @@ describe('what the server tells', () => {
     expect(lines(await backend.cpu(1, true, signal)).filter((line) => line.includes('(idle)'))).toHaveLength(2)
   })
   it('heaps, actors, threads', async () => {
-    expect(lines(await backend.heap(false))[1]).toBe('3,6000000,3,6000000 leaf y.ts:9@/p/y.ts:9<(anonymous) x.ts:7@/p/x.ts:7 thread=main')
+    expect(lines(await backend.heap(false))[1]).toBe(
+      '3,6000000,3,6000000 leaf y.ts:9@/p/y.ts:9<(anonymous) x.ts:7@/p/x.ts:7 thread=main',
+    )
     expect(lines(backend.goroutines())).toEqual([
       '1 scraping@:0<actor target@:0 id=http://x,status=running,restarts=2,waiting_messages=0',
       '1 Timeout@:0<event loop@:0 ',
       '1 Timeout@:0<event loop@:0 ',
     ])
     expect(lines(backend.threads())).toEqual(['1 main@:0 thread=main', '1 worker-1@:0 thread=worker-1'])
-    expect(read(encodeProfile(backend.contentions()))).toMatchObject({ types: ['contentions/count', 'delay/nanoseconds'], samples: [] })
+    expect(read(encodeProfile(backend.contentions()))).toMatchObject({
+      types: ['contentions/count', 'delay/nanoseconds'],
+      samples: [],
+    })
   })
 })
 
@@ -160,13 +177,23 @@ describe('routes', () => {
         200, 'application/octet-stream', 'attachment; filename="profile"',
       ]) // prettier-ignore
       expect(read(gunzipSync(await cpu.bytes())).samples).toHaveLength(3)
-      for (const path of ['profile?seconds=2', 'fgprof?seconds=3', 'heap', 'heap?gc=1', 'heap?seconds=4', 'allocs', 'profile?seconds=x'])
+      for (const path of [
+        'profile?seconds=2',
+        'fgprof?seconds=3',
+        'heap',
+        'heap?gc=1',
+        'heap?seconds=4',
+        'allocs',
+        'profile?seconds=x',
+      ])
         expect((await get(path)).status, path).toBe(200)
       expect(asked).toEqual([
         [30, false], [2, false], [3, true], ['heap', false], ['heap', true], ['allocations', 4], ['allocations', 5], [30, false],
       ]) // prettier-ignore
       for (const path of ['goroutine', 'threadcreate', 'block', 'mutex']) {
-        expect(read(gunzipSync(await (await get(path)).bytes())).samples.length, path).toBe(/block|mutex/.test(path) ? 0 : 3)
+        expect(read(gunzipSync(await (await get(path)).bytes())).samples.length, path).toBe(
+          /block|mutex/.test(path) ? 0 : 3,
+        )
         expect(await (await get(`${path}?debug=1`)).text(), path).toMatch(new RegExp(`^${path} profile: total \\d`))
       }
       expect(await (await get('cmdline')).text()).toBe('promhive\0serve')
@@ -180,11 +207,10 @@ describe('routes', () => {
       busy = true
       for (const [path, status] of [...refusals, ['profile', 500] as const]) {
         const answer = await get(path)
-        expect([answer.status, answer.headers.get('x-go-pprof'), answer.headers.get('content-disposition')], path).toEqual([
-          status,
-          '1',
-          null,
-        ])
+        expect(
+          [answer.status, answer.headers.get('x-go-pprof'), answer.headers.get('content-disposition')],
+          path,
+        ).toEqual([status, '1', null])
         expect(await answer.text()).toMatch(/^(Could not|Unknown profile)/)
       }
     }))

@@ -9,7 +9,10 @@ it('verifies the checksums of snappy frames', async () => {
   const push = (text) => {
     const body = Buffer.from(`\xff\x06\0\0sNaPpY\x01\x0d\0\0\xe5\xb0\x8a\xc7${text}`, 'latin1')
     return readPush(
-      { raw: Object.assign(Readable.from([body]), { headers: { 'content-encoding': 'snappy' } }), memory: new RequestMemory() },
+      {
+        raw: Object.assign(Readable.from([body]), { headers: { 'content-encoding': 'snappy' } }),
+        memory: new RequestMemory(),
+      },
       false,
     )
   }

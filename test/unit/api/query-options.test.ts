@@ -34,7 +34,9 @@ it('limits and estimates need their feature', async () => {
     status: 200,
     data: { estimate: { seriesTouched: 3, samplesRead: 12 } },
   })
-  expect((await ask(rig, 'query?query=up&max_series=10&max_samples_read=20&max_query_duration=5s&cost=true')).status).toBe(200)
+  expect(
+    (await ask(rig, 'query?query=up&max_series=10&max_samples_read=20&max_query_duration=5s&cost=true')).status,
+  ).toBe(200)
   expect(rig.backend.asked.at(-1).with).toMatchObject({
     cost: { seriesMax: 10, samplesReadMax: 20, durationMaxMs: 5000, isShown: true },
   })

@@ -3,7 +3,12 @@ import type { QueryPart } from '../../../protocols/http/query-parts.ts'
 import { parseExpr } from '../../../src/promql/parse/parse.ts'
 import { queryParts } from '../../../src/query/query-parts.ts'
 
-const features = { experimentalFunctions: false, binopFillModifiers: false, delayedNameRemoval: false, printsUnquotedNames: false }
+const features = {
+  experimentalFunctions: false,
+  binopFillModifiers: false,
+  delayedNameRemoval: false,
+  printsUnquotedNames: false,
+}
 const partsOf = (text: string) => queryParts(parseExpr(text, features).expr!)
 const outline = ({ name, type, parts }: QueryPart): string =>
   `${name}:${type[0]}${parts.length === 0 ? '' : `(${parts.map(outline).join(' ')})`}`

@@ -53,7 +53,10 @@ async function start() {
     /** Sends the beginning of a body of 8 MiB, and resolves when the server has it. */
     begin: async (bytes) => {
       const index = rooms.length
-      const sending = request(url, { method: 'POST', headers: { 'content-length': 8 * mib }, agent: false }).on('error', () => {})
+      const sending = request(url, { method: 'POST', headers: { 'content-length': 8 * mib }, agent: false }).on(
+        'error',
+        () => {},
+      )
       sending.write(new Uint8Array(bytes))
       await vi.waitUntil(() => rooms[index]?.() === 8 * mib - bytes, { timeout: 20_000 })
       return { abort: () => (sending.destroy(), vi.waitUntil(() => rooms[index]() === 8 * mib, { timeout: 20_000 })) }
@@ -100,7 +103,10 @@ function waitingRoom() {
   const begin = (bodyBytes, parsedBytes, cancellation) => {
     const request = { memory: new RequestMemory(pool, cancellation), state: 'waiting' }
     request.memory.reserveBody(bodyBytes)
-    request.memory.acquire(parsedBytes).then(() => (request.state = 'served'), ({ code }) => (request.state = code)) // prettier-ignore
+    request.memory.acquire(parsedBytes).then(
+      () => (request.state = 'served'),
+      ({ code }) => (request.state = code),
+    )
     requests.push(request)
     return request.memory
   }
@@ -186,10 +192,16 @@ it.each([
 it.each([
   [1, 1],
   [2, 32],
-])('reads a large body of HTTP/%i whole, and leaves %i of its chunks to the collector', async (httpVersionMajor, left) => {
-  const chunks = Array.from({ length: 32 }, (_, i) => Buffer.alloc(64 << 10, i))
-  const whole = Buffer.concat(chunks)
-  const raw = Object.assign(Readable.from(chunks), { httpVersionMajor, headers: { 'content-length': String(whole.length) } })
-  const { bytes } = await readBody({ raw, memory: new RequestMemory() }, 64 * mib)
-  expect([whole.equals(bytes), chunks.filter(({ buffer }) => !buffer.detached).length]).toEqual([true, left])
-})
+])(
+  'reads a large body of HTTP/%i whole, and leaves %i of its chunks to the collector',
+  async (httpVersionMajor, left) => {
+    const chunks = Array.from({ length: 32 }, (_, i) => Buffer.alloc(64 << 10, i))
+    const whole = Buffer.concat(chunks)
+    const raw = Object.assign(Readable.from(chunks), {
+      httpVersionMajor,
+      headers: { 'content-length': String(whole.length) },
+    })
+    const { bytes } = await readBody({ raw, memory: new RequestMemory() }, 64 * mib)
+    expect([whole.equals(bytes), chunks.filter(({ buffer }) => !buffer.detached).length]).toEqual([true, left])
+  },
+)

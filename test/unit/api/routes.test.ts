@@ -12,17 +12,36 @@ beforeAll(async () => {
 })
 afterAll(() => rig.api.close())
 
-type Envelope = { status: string; data?: unknown; errorType?: string; error?: string; warnings?: string[]; infos?: string[] }
-async function get(path: string, init: RequestInit = {}): Promise<{ status: number; body: Envelope; headers: Headers }> {
+type Envelope = {
+  status: string
+  data?: unknown
+  errorType?: string
+  error?: string
+  warnings?: string[]
+  infos?: string[]
+}
+async function get(
+  path: string,
+  init: RequestInit = {},
+): Promise<{ status: number; body: Envelope; headers: Headers }> {
   const answer = await fetch(rig.url + path, init)
   const text = await answer.text()
   return { status: answer.status, body: (text === '' ? {} : JSON.parse(text)) as Envelope, headers: answer.headers }
 }
-const post = (body: Record<string, string> | [string, string][]): RequestInit => ({ method: 'POST', body: new URLSearchParams(body) })
+const post = (body: Record<string, string> | [string, string][]): RequestInit => ({
+  method: 'POST',
+  body: new URLSearchParams(body),
+})
 const lastAsked = (): unknown => rig.backend.asked.at(-1)!.with
 
 describe('answers', () => {
-  const common = { timeoutMs: null, limit: 0, lookbackMs: null, stats: 'none', origin: { clientIp: '127.0.0.1', method: 'GET' } }
+  const common = {
+    timeoutMs: null,
+    limit: 0,
+    lookbackMs: null,
+    stats: 'none',
+    origin: { clientIp: '127.0.0.1', method: 'GET' },
+  }
   const everything = { startMs: minTimeMs, endMs: maxTimeMs, limit: 0 }
   const up = [{ name: '__name__', kind: '=', value: 'up' }]
   const rows: readonly (readonly [path: string, asked: unknown])[] = [
@@ -32,9 +51,18 @@ describe('answers', () => {
       { query: 'up', timeMs: 123_500, timeoutMs: 5_000, limit: 3, lookbackMs: 60_000, stats: 'all' },
     ],
     ['/api/v1/query?query=2&stats=true&lookback_delta=0', { ...common, query: '2', timeMs: fakeNowMs, stats: 'basic' }],
-    ['/api/v1/query_range?query=up&start=0&end=600&step=15', { ...common, query: 'up', startMs: 0, endMs: 600_000, stepMs: 15_000 }],
-    ['/api/v1/query_range?query=up&start=0&end=11&step=1ms', { ...common, query: 'up', startMs: 0, endMs: 11_000, stepMs: 1 }],
-    ['/api/v1/query_range?query=up&start=0&end=1&step=0.3334', { ...common, query: 'up', startMs: 0, endMs: 1_000, stepMs: 333 }],
+    [
+      '/api/v1/query_range?query=up&start=0&end=600&step=15',
+      { ...common, query: 'up', startMs: 0, endMs: 600_000, stepMs: 15_000 },
+    ],
+    [
+      '/api/v1/query_range?query=up&start=0&end=11&step=1ms',
+      { ...common, query: 'up', startMs: 0, endMs: 11_000, stepMs: 1 },
+    ],
+    [
+      '/api/v1/query_range?query=up&start=0&end=1&step=0.3334',
+      { ...common, query: 'up', startMs: 0, endMs: 1_000, stepMs: 333 },
+    ],
     ['/api/v1/query_exemplars?query=up&start=1&end=2', { selectors: [up], startMs: 1_000, endMs: 2_000 }],
     ['/api/v1/labels', { ...everything, matchers: [] }],
     [
@@ -109,8 +137,14 @@ describe('answers', () => {
       data: ['__name__', 'instance'],
       warnings: ['results truncated due to limit'],
     })
-    expect((await get('/api/v1/labels?limit=3')).body).toEqual({ status: 'success', data: ['__name__', 'instance', 'job'] })
-    expect((await get('/api/v1/label/x/values?limit=1')).body.warnings).toEqual(['a shard is missing', 'results truncated due to limit'])
+    expect((await get('/api/v1/labels?limit=3')).body).toEqual({
+      status: 'success',
+      data: ['__name__', 'instance', 'job'],
+    })
+    expect((await get('/api/v1/label/x/values?limit=1')).body.warnings).toEqual([
+      'a shard is missing',
+      'results truncated due to limit',
+    ])
     expect((await get('/api/v1/series?match[]=up&limit=1')).body).toEqual({
       status: 'success',
       data: [{ __name__: 'up', job: 'a', quote: '"\\' }],
@@ -154,7 +188,13 @@ describe('answers', () => {
     expect(await data('?state=Active')).toMatchObject({ droppedTargets: [], droppedTargetCounts: null })
     expect(await data('?state=dropped')).toMatchObject({ activeTargets: [], droppedTargetCounts: { node: 1 } })
     expect((await get('/api/v1/targets/discovery')).body.data).toEqual([
-      { scrapePool: 'node', alertmanagers: '', mechanism: 'ec2', reason: 'the answer is no XML', since: '1970-01-01T00:00:01Z' },
+      {
+        scrapePool: 'node',
+        alertmanagers: '',
+        mechanism: 'ec2',
+        reason: 'the answer is no XML',
+        since: '1970-01-01T00:00:01Z',
+      },
       { scrapePool: '', alertmanagers: 'config-0', mechanism: 'dns', reason: 'timeout', since: '1970-01-01T00:00:02Z' },
     ])
     expect((await get('/api/v1/scrape_pools')).body.data).toEqual({ scrapePools: ['alertmanager', 'node'] })
@@ -166,8 +206,12 @@ describe('answers', () => {
   })
 
   it('relabel steps', async () => {
-    const { body } = await get(`/api/v1/targets/relabel_steps?scrapePool=node&labels=${encodeURIComponent('{"b":"2","a":"1"}')}`)
-    expect(body.data).toMatchObject({ steps: [{ output: { a: '1', b: '2' }, keep: true, rule: { action: 'replace' } }] })
+    const { body } = await get(
+      `/api/v1/targets/relabel_steps?scrapePool=node&labels=${encodeURIComponent('{"b":"2","a":"1"}')}`,
+    )
+    expect(body.data).toMatchObject({
+      steps: [{ output: { a: '1', b: '2' }, keep: true, rule: { action: 'replace' } }],
+    })
   })
 
   it('metadata by target and by metric', async () => {
@@ -183,13 +227,15 @@ describe('answers', () => {
         { type: 'gauge', help: 'Up!', unit: '' },
       ],
     })
-    expect((await get('/api/v1/metadata?limit_per_metric=1&limit=1')).body.data).toEqual({ up: [{ type: 'gauge', help: 'Up.', unit: '' }] })
+    expect((await get('/api/v1/metadata?limit_per_metric=1&limit=1')).body.data).toEqual({
+      up: [{ type: 'gauge', help: 'Up.', unit: '' }],
+    })
   })
 
   it('rules, filtered and by pages', async () => {
     const names = async (query: string): Promise<string[]> =>
-      ((await get(`/api/v1/rules${query}`)).body.data as { groups: { rules: { name: string }[] }[] }).groups.flatMap((g) =>
-        g.rules.map((r) => r.name),
+      ((await get(`/api/v1/rules${query}`)).body.data as { groups: { rules: { name: string }[] }[] }).groups.flatMap(
+        (g) => g.rules.map((r) => r.name),
       )
     expect(await names('')).toEqual(['Down', 'job:up:sum'])
     expect(await names('?type=alert')).toEqual(['Down'])
@@ -202,7 +248,8 @@ describe('answers', () => {
     const first = (await get('/api/v1/rules?group_limit=1')).body.data as { groups: unknown[]; groupNextToken?: string }
     expect(first.groups.length).toBe(1)
     expect(first.groupNextToken).toBe(groupToken('/etc/b.yml', 'two'))
-    const second = (await get(`/api/v1/rules?group_limit=1&group_next_token=${first.groupNextToken}`)).body.data as typeof first
+    const second = (await get(`/api/v1/rules?group_limit=1&group_next_token=${first.groupNextToken}`)).body
+      .data as typeof first
     expect(second).toMatchObject({ groups: [{ name: 'two' }] })
     expect(second.groupNextToken).toBeUndefined()
     const [group] = first.groups as { rules: { alerts: unknown; duration: number }[] }[]
@@ -214,7 +261,13 @@ describe('answers', () => {
       evaluationTime: 0.0015,
       lastEvaluation: '2026-01-02T13:36:40Z',
     })
-    expect(group!.rules[0]).toMatchObject({ state: 'firing', duration: 300, keepFiringFor: 0, type: 'alerting', health: 'ok' })
+    expect(group!.rules[0]).toMatchObject({
+      state: 'firing',
+      duration: 300,
+      keepFiringFor: 0,
+      type: 'alerting',
+      health: 'ok',
+    })
     expect(group!.rules[0]!.alerts).toEqual([
       {
         labels: { alertname: 'Down', job: 'a' },
@@ -224,7 +277,9 @@ describe('answers', () => {
         value: '1e+00',
       },
     ])
-    const without = (await get('/api/v1/rules?exclude_alerts=true')).body.data as { groups: { rules: { alerts: unknown }[] }[] }
+    const without = (await get('/api/v1/rules?exclude_alerts=true')).body.data as {
+      groups: { rules: { alerts: unknown }[] }[]
+    }
     expect(without.groups[0]!.rules[0]!.alerts).toBeNull()
     expect((await get('/api/v1/alerts')).body.data).toMatchObject({ alerts: [{ state: 'firing', value: '1e+00' }] })
   })
@@ -241,8 +296,9 @@ describe('answers', () => {
       storageRetention: '15d',
     })
     expect((await get('/api/v1/status/tsdb/blocks')).body.data).toMatchObject({ blocks: [{ ulid: '01JHABC' }] })
-    const metrics = (await get('/api/v1/status/self_metrics?metric_name_pattern=prometheus_http_(requests_total|response_size_bytes)')).body
-      .data as { name: string; type: string; metric: unknown[] }[]
+    const metrics = (
+      await get('/api/v1/status/self_metrics?metric_name_pattern=prometheus_http_(requests_total|response_size_bytes)')
+    ).body.data as { name: string; type: string; metric: unknown[] }[]
     expect(metrics.map((m) => [m.name, m.type])).toEqual([
       ['prometheus_http_requests_total', 'COUNTER'],
       ['prometheus_http_response_size_bytes', 'HISTOGRAM'],
@@ -260,7 +316,10 @@ describe('answers', () => {
     const put = { method: 'PUT' }
     expect((await get('/api/v1/admin/tsdb/delete_series?match[]=up&match[]=x&start=1', put)).status).toBe(204)
     expect(rig.backend.asked.slice(-1)).toMatchObject([
-      { what: 'deleteSeries', with: { selectors: [[{ value: 'up' }], [{ value: 'x' }]], startMs: 1_000, endMs: maxTimeMs } },
+      {
+        what: 'deleteSeries',
+        with: { selectors: [[{ value: 'up' }], [{ value: 'x' }]], startMs: 1_000, endMs: maxTimeMs },
+      },
     ])
     // nothing is selected by no matchers: a Prometheus deletes nothing either
     const asked = rig.backend.asked.length
@@ -276,17 +335,26 @@ describe('answers', () => {
 
 describe('refusals', () => {
   const bad: readonly (readonly [path: string, error: string | RegExp])[] = [
-    ['/api/v1/query?query=up&time=x', `invalid parameter "time": invalid time value for 'time': cannot parse "x" to a valid timestamp`],
+    [
+      '/api/v1/query?query=up&time=x',
+      `invalid parameter "time": invalid time value for 'time': cannot parse "x" to a valid timestamp`,
+    ],
     ['/api/v1/query?query=up&timeout=0', 'invalid parameter "timeout": timeout must be positive, got 0s'],
     ['/api/v1/query?query=up&timeout=-1', 'invalid parameter "timeout": timeout must be positive, got -1s'],
     ['/api/v1/query?query=up&timeout=x', 'invalid parameter "timeout": cannot parse "x" to a valid duration'],
     ['/api/v1/query?query=up&limit=x', 'invalid parameter "limit": strconv.Atoi: parsing "x": invalid syntax'],
     ['/api/v1/query?query=up&limit=-1', 'invalid parameter "limit": limit must be non-negative'],
-    ['/api/v1/query?query=up&lookback_delta=x', 'error parsing lookback delta duration: cannot parse "x" to a valid duration'],
+    [
+      '/api/v1/query?query=up&lookback_delta=x',
+      'error parsing lookback delta duration: cannot parse "x" to a valid duration',
+    ],
     ['/api/v1/query_range?query=up&end=1&step=1', 'invalid parameter "start": cannot parse "" to a valid timestamp'],
     ['/api/v1/query_range?query=up&start=1&step=1', 'invalid parameter "end": cannot parse "" to a valid timestamp'],
     ['/api/v1/query_range?query=up&start=1&end=2', 'invalid parameter "step": cannot parse "" to a valid duration'],
-    ['/api/v1/query_range?query=up&start=2&end=1&step=1', 'invalid parameter "end": end timestamp must not be before start time'],
+    [
+      '/api/v1/query_range?query=up&start=2&end=1&step=1',
+      'invalid parameter "end": end timestamp must not be before start time',
+    ],
     [
       '/api/v1/query_range?query=up&start=1&end=2&step=0',
       'invalid parameter "step": zero or negative query resolution step widths are not accepted. Try a positive integer',
@@ -298,7 +366,10 @@ describe('refusals', () => {
     ],
     ['/api/v1/query_range?query=up&start=-292273086-05-16T16:47:06Z&end=1&step=1', /11,000/],
     ['/api/v1/query_exemplars?query=up&start=2&end=1', 'end timestamp must not be before start timestamp'],
-    ['/api/v1/format_query?query=', 'invalid parameter "query": unknown position: parse error: no expression found in input'],
+    [
+      '/api/v1/format_query?query=',
+      'invalid parameter "query": unknown position: parse error: no expression found in input',
+    ],
     ['/api/v1/labels?match[]=', '1:1: parse error: unexpected end of input'],
     ['/api/v1/labels?match[]={job=~".*"}', 'match[] must contain at least one non-empty matcher'],
     ['/api/v1/labels?start=x', /^invalid parameter "start": invalid time value for 'start'/],
@@ -308,10 +379,16 @@ describe('refusals', () => {
     ['/api/v1/series?match[]={}', 'invalid parameter "match[]": match[] must contain at least one non-empty matcher'],
     ['/api/v1/series?match[]=up&x=%zz', 'error parsing form values: invalid URL escape "%zz"'],
     ['/api/v1/targets/metadata?limit=x', 'limit must be a number'],
-    ['/api/v1/targets/metadata?match_target=(', 'invalid parameter "match_target": 1:1: parse error: unexpected end of input'],
+    [
+      '/api/v1/targets/metadata?match_target=(',
+      'invalid parameter "match_target": 1:1: parse error: unexpected end of input',
+    ],
     ['/api/v1/metadata?limit_per_metric=x', 'limit_per_metric must be a number'],
     ['/api/v1/scrape_pools/config', 'no scrapePool parameter provided'],
-    ['/api/v1/scrape_pools/config?scrapePool=x', 'error retrieving scrape config: unable to find a scrape config for job "x"'],
+    [
+      '/api/v1/scrape_pools/config?scrapePool=x',
+      'error retrieving scrape config: unable to find a scrape config for job "x"',
+    ],
     ['/api/v1/targets/relabel_steps?scrapePool=node', 'no labels parameter provided'],
     ['/api/v1/targets/relabel_steps?scrapePool=node&labels=[]', /^error parsing labels: /],
     ['/api/v1/targets/relabel_steps?scrapePool=node&labels={"a":1}', /^error parsing labels: /],
@@ -382,7 +459,11 @@ describe('refusals', () => {
       body: { status: 'error', errorType: 'not_found', error: 'path "/api/v1/nope" not found' },
     })
     const wrong = await fetch(`${rig.url}/api/v1/labels`, { method: 'DELETE' })
-    expect([wrong.status, wrong.headers.get('allow'), await wrong.text()]).toEqual([405, 'GET, POST', 'Method Not Allowed\n'])
+    expect([wrong.status, wrong.headers.get('allow'), await wrong.text()]).toEqual([
+      405,
+      'GET, POST',
+      'Method Not Allowed\n',
+    ])
     const readOnly = await fetch(`${rig.url}/api/v1/rules`, { method: 'POST' })
     expect([readOnly.status, readOnly.headers.get('allow')]).toEqual([405, 'GET'])
     const elsewhere = await fetch(`${rig.url}/nowhere`)
@@ -412,7 +493,15 @@ describe('switched off', () => {
   })
   it('everything about a storage, in agent mode', async () => {
     const agent = await startRig({ agent: true })
-    for (const path of ['query?query=up', 'labels', 'series?match[]=up', 'rules', 'alerts', 'status/tsdb', 'alertmanagers']) {
+    for (const path of [
+      'query?query=up',
+      'labels',
+      'series?match[]=up',
+      'rules',
+      'alerts',
+      'status/tsdb',
+      'alertmanagers',
+    ]) {
       const answer = await fetch(`${agent.url}/api/v1/${path}`)
       expect([answer.status, await answer.json()]).toEqual([
         422,

@@ -2,15 +2,29 @@ import { expect, it } from 'vitest'
 import { Sessions } from '../../../src/api/edge/access/sessions.ts'
 import { identityOf } from '../../../src/access/claims.ts'
 
-function open({ groups = ['shop'], key = 'key', externalUrl = 'https://metrics.test/base', clock = { nowMs: () => 0 } } = {}) {
+function open({
+  groups = ['shop'],
+  key = 'key',
+  externalUrl = 'https://metrics.test/base',
+  clock = { nowMs: () => 0 },
+} = {}) {
   const provider = {
-    begin: async () => ({ url: 'https://login.test/', checks: { state: 'state', nonce: 'nonce', verifier: 'verifier' } }),
+    begin: async () => ({
+      url: 'https://login.test/',
+      checks: { state: 'state', nonce: 'nonce', verifier: 'verifier' },
+    }),
     finish: async () => ({ name: 'alice', groups }),
   }
-  return new Sessions({ provider, sessionMs: 1_000, cookieKey: () => Buffer.from(key) }, [{ groups: ['shop'] }], externalUrl, clock)
+  return new Sessions(
+    { provider, sessionMs: 1_000, cookieKey: () => Buffer.from(key) },
+    [{ groups: ['shop'] }],
+    externalUrl,
+    clock,
+  )
 }
 const sending = (cookie) => ({ headers: { cookie: `other=1; ${cookie.split(';')[0]}` } })
-const signIn = async (sessions, to = '/') => sessions.finish(sending((await sessions.begin({ headers: {} }, to)).cookies[0]), 'state=state')
+const signIn = async (sessions, to = '/') =>
+  sessions.finish(sending((await sessions.begin({ headers: {} }, to)).cookies[0]), 'state=state')
 
 it('accepts a session only with its key, unchanged, and until it expires', async () => {
   const [cookie] = (await signIn(open())).cookies
@@ -18,7 +32,9 @@ it('accepts a session only with its key, unchanged, and until it expires', async
   const at = (nowMs) => open({ clock: { nowMs: () => nowMs } }).userOf(sending(cookie))
   expect([at(999), at(1_000)]).toEqual([{ name: 'alice', groups: ['shop'] }, undefined])
   expect(open({ key: 'other' }).userOf(sending(cookie))).toBeUndefined()
-  const forged = Buffer.from(JSON.stringify({ value: { name: 'root', groups: [] }, untilMs: 1e15 })).toString('base64url')
+  const forged = Buffer.from(JSON.stringify({ value: { name: 'root', groups: [] }, untilMs: 1e15 })).toString(
+    'base64url',
+  )
   expect(open().userOf(sending(cookie.replace(/=[\w-]+\./, `=${forged}.`)))).toBeUndefined()
 })
 
@@ -47,7 +63,11 @@ it('keeps only the granted groups of a user who has too many for a cookie', asyn
 
 it('reads names and groups from claims', () => {
   const read = (claims, groups = 'groups') => identityOf([claims], { user_claim: 'email', groups_claim: groups })
-  expect(read({ email: 'a', groups: 'shop' })).toEqual({ name: 'a', groups: ['shop'], claims: { email: 'a', groups: 'shop' } })
+  expect(read({ email: 'a', groups: 'shop' })).toEqual({
+    name: 'a',
+    groups: ['shop'],
+    claims: { email: 'a', groups: 'shop' },
+  })
   expect(read({ email: 'a', realm: { roles: ['x', 1] } }, 'realm.roles').groups).toEqual(['x'])
   expect(read({ email: 'a', 'https://a.test/groups': ['x'] }, 'https://a.test/groups').groups).toEqual(['x'])
   expect(() => read({ sub: '1' })).toThrow('the provider sent no claim "email"; user_claim can name one of: sub')

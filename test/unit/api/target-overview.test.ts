@@ -17,14 +17,25 @@ const target = (scrapePool, i, health, lastError = '') => ({
 const refused = (i) => `Get "http://10.0.0.${i}:${i}/metrics": dial tcp 10.0.0.${i}:${i}: connect: connection refused`
 const all = { pool: '', health: [], search: '' }
 const overviewOf = (targets, selection) =>
-  targetsOverview({ active: async (one) => selectTargets(targets, one), counts: async (one) => countTargets(targets, one) }, selection)
+  targetsOverview(
+    { active: async (one) => selectTargets(targets, one), counts: async (one) => countTargets(targets, one) },
+    selection,
+  )
 
 it('groups failures by reason, and begins with the pool that has the most', async () => {
-  const targets = [target('a', 1, 'up'), target('b', 2, 'up'), target('b', 3, 'down', refused(3)), target('b', 4, 'down', refused(4))]
+  const targets = [
+    target('a', 1, 'up'),
+    target('b', 2, 'up'),
+    target('b', 3, 'down', refused(3)),
+    target('b', 4, 'down', refused(4)),
+  ]
   const { counts, reasons, pools } = await overviewOf(targets, all)
   expect(counts).toEqual({ up: 2, down: 2, unknown: 0 })
   expect(reasons).toEqual([{ reason: 'dial tcp …: connect: connection refused', count: 2 }])
-  expect(pools.map(({ name, up, down }) => [name, up, down])).toEqual([['b', 1, 2], ['a', 1, 0]]) // prettier-ignore
+  expect(pools.map(({ name, up, down }) => [name, up, down])).toEqual([
+    ['b', 1, 2],
+    ['a', 1, 0],
+  ])
   expect(pools[0].targets.map(({ labels }) => labels.instance)).toEqual(['host-3', 'host-4', 'host-2'])
 })
 
@@ -53,8 +64,17 @@ it("counts and lists only the targets in a tenant's scope", async () => {
 it('keeps each entry of metadata once for each job', () => {
   const entry = (metric, help) => ({ metric, help, type: 'gauge', unit: '' })
   const of = (job, i, ...entries) => ({ target: ['instance', String(i), 'job', job], entries })
-  const found = metadataOfJobs([of('a', 1, entry('x', 'X'), entry('y', 'Y')), of('a', 2, entry('x', 'X'), entry('y', 'Why')), of('b', 3, entry('x', 'X'))]) // prettier-ignore
-  expect(found.map(({ target: labels, entries }) => `${labels.join('=')} ${entries[0].help}`)).toEqual(['job=a X', 'job=a Y', 'job=a Why', 'job=b X']) // prettier-ignore
+  const found = metadataOfJobs([
+    of('a', 1, entry('x', 'X'), entry('y', 'Y')),
+    of('a', 2, entry('x', 'X'), entry('y', 'Why')),
+    of('b', 3, entry('x', 'X')),
+  ])
+  expect(found.map(({ target: labels, entries }) => `${labels.join('=')} ${entries[0].help}`)).toEqual([
+    'job=a X',
+    'job=a Y',
+    'job=a Why',
+    'job=b X',
+  ])
 })
 
 it('counts pools separately whose names contain U+00FF', () => {

@@ -12,7 +12,10 @@ import { temporaryDirectory } from '../../support/processes.ts'
 
 const directory = temporaryDirectory()
 afterAll(() => directory.remove())
-const file = (name: string, text: string): string => (writeFileSync(join(directory.path, name), text), join(directory.path, name))
+const file = (name: string, text: string): string => (
+  writeFileSync(join(directory.path, name), text),
+  join(directory.path, name)
+)
 const withUsers = `basic_auth_users: { alice: ${bcrypt.hashSync('secret', 4)} }`
 const users = file('users.yml', withUsers)
 const otherUsers = file('other.yml', withUsers)
@@ -33,10 +36,19 @@ it.each<[string, string[], string[]]>([
   ['no users', [...both, `--web.config.file=${open}`], []],
   ['nothing embedded', [`--web.config.file=${users}`], []],
   ['users only at the server', [...both, `--web.config.file=${users}`], ['Alertmanager', 'Pushgateway']],
-  ['the same file', [...both, `--web.config.file=${users}`, `--alertmanager.web.config.file=${users}`], ['Pushgateway']],
+  [
+    'the same file',
+    [...both, `--web.config.file=${users}`, `--alertmanager.web.config.file=${users}`],
+    ['Pushgateway'],
+  ],
   [
     'own files, one without users',
-    [...both, `--web.config.file=${users}`, `--alertmanager.web.config.file=${open}`, `--pushgateway.web.config.file=${otherUsers}`],
+    [
+      ...both,
+      `--web.config.file=${users}`,
+      `--alertmanager.web.config.file=${open}`,
+      `--pushgateway.web.config.file=${otherUsers}`,
+    ],
     ['Alertmanager'],
   ],
 ])('%s', (_, args, expected) => {

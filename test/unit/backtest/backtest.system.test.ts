@@ -13,7 +13,13 @@ import { Allowance } from '../../../src/backtest/allowance.ts'
 import { backtest, schedule } from '../../../src/backtest/backtest.ts'
 import { ServerBacktests } from '../../../src/server/prometheus/backtests.ts'
 import { unitTest } from '../../../src/backtest/unit-test.ts'
-import { compared, draftParameters, prometheusRule, readDraft, ruleFile } from '../../../src/ui/pages/draft/draft-rule.ts'
+import {
+  compared,
+  draftParameters,
+  prometheusRule,
+  readDraft,
+  ruleFile,
+} from '../../../src/ui/pages/draft/draft-rule.ts'
 import { groupsOf, memoryServer, routesOf } from '../../support/alertmanager/backtest.ts'
 import { missingPrograms, temporaryDirectory } from '../../support/processes.ts'
 
@@ -39,28 +45,39 @@ const run = (server, text, options = {}, limits = allowance()) =>
     server,
     limits,
   )
-const firedOf = ({ rules }) => rules[0].alerts.flatMap(({ periods }) => periods.map(({ firedAtMs }) => (firedAtMs - startMs) / 1000))
+const firedOf = ({ rules }) =>
+  rules[0].alerts.flatMap(({ periods }) => periods.map(({ firedAtMs }) => (firedAtMs - startMs) / 1000))
 
 describe('a backtest', () => {
   it('expands annotations when an alert begins to fire', async () => {
-    const annotations = { text: '{{ $labels.host }} in {{ $externalLabels.region }}: {{ query "count(errors_total)" | first | value }}' }
+    const annotations = {
+      text: '{{ $labels.host }} in {{ $externalLabels.region }}: {{ query "count(errors_total)" | first | value }}',
+    }
     const { rules } = await run(hosts(), fileOf({ alert: 'A', expr: 'temperature > 0', for: '1m', annotations }))
     const times = { activeAtMs: startMs + 2_055_000, firedAtMs: startMs + 2_115_000, endedAtMs: null }
     expect(rules[0].alerts).toEqual([
-      { labels: { alertname: 'A', host: 'a' }, periods: [{ ...times, value: '1e+21', annotations: { text: 'a in north: 1' } }] },
+      {
+        labels: { alertname: 'A', host: 'a' },
+        periods: [{ ...times, value: '1e+21', annotations: { text: 'a in north: 1' } }],
+      },
     ])
   })
 
-  it.each(['temperature @ end() > 0', 'temperature @ start() > 0', 'temperature > step()', 'temperature offset (step() * 100) > 0'])(
-    'evaluates %s as an instant query',
-    async (expr) => {
-      const range = { startMs: startMs + 1_800_000, endMs: startMs + 2_400_000 }
-      expect(firedOf(await run(hosts(), fileOf({ alert: 'A', expr }), range))).toEqual([2_055])
-    },
-  )
+  it.each([
+    'temperature @ end() > 0',
+    'temperature @ start() > 0',
+    'temperature > step()',
+    'temperature offset (step() * 100) > 0',
+  ])('evaluates %s as an instant query', async (expr) => {
+    const range = { startMs: startMs + 1_800_000, endMs: startMs + 2_400_000 }
+    expect(firedOf(await run(hosts(), fileOf({ alert: 'A', expr }), range))).toEqual([2_055])
+  })
 
   it('names selectors without samples, and says why notifications are unknown', async () => {
-    const rules = fileOf({ record: 'job:new', expr: '1' }, { alert: 'A', expr: 'job:new > 1 or temperatur > 1 or errors_total < 0' })
+    const rules = fileOf(
+      { record: 'job:new', expr: '1' },
+      { alert: 'A', expr: 'job:new > 1 or temperatur > 1 or errors_total < 0' },
+    )
     expect((await run(hosts(), rules)).warnings).toEqual([
       'A: job:new has no samples in this time. A backtest does not evaluate recording rules',
       'A: temperatur has no samples in this time',
@@ -81,12 +98,12 @@ describe('a backtest', () => {
     ])
   })
 
-  it.each([{ expr: 'pg_up == 0', annotations: { promhive_check_selectors: 'false' } }, { expr: 'promhive_rule_metric_vanished' }])(
-    'does not warn of a metric that may be missing: %j',
-    async (rule) => {
-      expect((await run(hosts(), fileOf({ alert: 'A', ...rule }))).warnings).toEqual(['Notifications are unknown: none'])
-    },
-  )
+  it.each([
+    { expr: 'pg_up == 0', annotations: { promhive_check_selectors: 'false' } },
+    { expr: 'promhive_rule_metric_vanished' },
+  ])('does not warn of a metric that may be missing: %j', async (rule) => {
+    expect((await run(hosts(), fileOf({ alert: 'A', ...rule }))).warnings).toEqual(['Notifications are unknown: none'])
+  })
 
   it.each([
     [{}, []],
@@ -109,7 +126,9 @@ describe('a backtest', () => {
   it('is refused just beyond its limits', async () => {
     const one = fileOf({ alert: 'A', expr: 'many' })
     await run(hosts(), one, { evaluationsMax: 241 })
-    await expect(run(hosts(), one, { evaluationsMax: 240 })).rejects.toThrow('cannot backtest 241 evaluations in 1h: the limit is 240')
+    await expect(run(hosts(), one, { evaluationsMax: 240 })).rejects.toThrow(
+      'cannot backtest 241 evaluations in 1h: the limit is 240',
+    )
 
     const { server, storage } = memoryServer()
     const short = { endMs: startMs + 20_000 }
@@ -120,7 +139,9 @@ describe('a backtest', () => {
 
     const failing = fileOf({ alert: 'A', expr: 'label_replace(vector(1), "a", "b", "c", "(")' })
     expect((await run(hosts(), failing, { endMs: startMs + 999 * 15_000 })).rules[0].failures.count).toBe(1_000)
-    await expect(run(hosts(), failing, { endMs: startMs + 1_000 * 15_000 })).rejects.toThrow('fails more than 1000 times: invalid regular')
+    await expect(run(hosts(), failing, { endMs: startMs + 1_000 * 15_000 })).rejects.toThrow(
+      'fails more than 1000 times: invalid regular',
+    )
 
     const limits = allowance()
     for (let i = 0; i < backtestLimits.periodsMax; i++) limits.keepPeriod()
@@ -135,9 +156,12 @@ describe('a backtest', () => {
   ])('warns if the other alerts in its groups have too many samples: %i', async (count, warnings) => {
     const server = hosts()
     const counted = [{ labels: ['alertname', 'Other', 'alertstate', 'firing'], timesMs: [0], values: [count] }]
-    const source = async (expr, ...rest) => (expr.startsWith('count_over_time(ALERTS') ? counted : server.source(expr, ...rest))
+    const source = async (expr, ...rest) =>
+      expr.startsWith('count_over_time(ALERTS') ? counted : server.source(expr, ...rest)
     const routing = { config: routesOf('{route: {receiver: a}, receivers: [{name: a}]}'), origin: '' }
-    expect((await run({ ...server, source }, fileOf({ alert: 'A', expr: 'temperature > 0' }), { routing })).warnings).toEqual(warnings)
+    expect(
+      (await run({ ...server, source }, fileOf({ alert: 'A', expr: 'temperature > 0' }), { routing })).warnings,
+    ).toEqual(warnings)
   })
 
   it('runs at most twice at a time in a server', async () => {
@@ -153,7 +177,9 @@ describe('a backtest', () => {
       alertmanagerConnections: () => [],
     })
     const start = () =>
-      backtests.run({ rules: fileOf({ alert: 'A', expr: 'up' }) }, { startMs, endMs: startMs + 60_000 }, new Cancel()).catch(String)
+      backtests
+        .run({ rules: fileOf({ alert: 'A', expr: 'up' }) }, { startMs, endMs: startMs + 60_000 }, new Cancel())
+        .catch(String)
     const running = [start(), start()]
     expect(await start()).toContain('while 2 other backtests are running')
     blocked.reject(new Error('no storage'))
@@ -163,7 +189,9 @@ describe('a backtest', () => {
   it('ends when its time is up, or when the client has gone', async () => {
     const rules = fileOf({ alert: 'A', expr: 'errors_total' })
     let ms = 0
-    await expect(run(hosts(), rules, {}, new Allowance(100, () => ms++, new Cancel()))).rejects.toThrow('cannot backtest within 100ms')
+    await expect(run(hosts(), rules, {}, new Allowance(100, () => ms++, new Cancel()))).rejects.toThrow(
+      'cannot backtest within 100ms',
+    )
     const gone = new Cancel()
     gone.cancel()
     await expect(run(hosts(), rules, {}, new Allowance(1e6, () => ms++, gone))).rejects.toThrow('canceled')
@@ -175,7 +203,9 @@ describe('the unit test of a draft', () => {
   const rules = {
     gauge: { expr: 'temperature > 0', for: '1m' },
     rate: { expr: 'rate(errors_total[5m]) > 0.5', for: '2m', keep_firing_for: '1m' },
-    share: { expr: 'increase(errors_total[2m]) / scalar(sum(increase(errors_total[2m]))) > 0.7 and on () count(errors_total) == 2' },
+    share: {
+      expr: 'increase(errors_total[2m]) / scalar(sum(increase(errors_total[2m]))) > 0.7 and on () count(errors_total) == 2',
+    },
     absent: { expr: 'absent(errors_total{host=~"b.*"})', for: '30s' },
     clock: { expr: 'temperature > 0 and on () hour() == 9' },
   }
@@ -186,7 +216,12 @@ describe('the unit test of a draft', () => {
     const text = fileOf({ alert: 'A', ...rule, labels: { page: 'yes' }, annotations: { summary } })
     const [{ labels, periods }] = (await run(server, text)).rules[0].alerts
     const [scheduled] = schedule(groupsOf(text)[0], { startMs, endMs: startMs }, server)
-    const test = await unitTest(scheduled, { atMs: periods[0].firedAtMs, labels: labelsFromObject(labels) }, server, allowance())
+    const test = await unitTest(
+      scheduled,
+      { atMs: periods[0].firedAtMs, labels: labelsFromObject(labels) },
+      server,
+      allowance(),
+    )
     writeFileSync(join(home.path, 'rules.yml'), text)
     writeFileSync(join(home.path, 'test.yml'), test)
     expect(parse(test).tests[0].alert_rule_test.map(({ exp_alerts }) => exp_alerts.length)).toEqual([0, 1])
@@ -206,7 +241,9 @@ describe('the unit test of a draft', () => {
   it.skipIf(missing)(`passes promtool ${missing}`, async () => {
     const files = []
     for (const [name, rule] of Object.entries(rules)) if (name !== 'clock') files.push((await write(rule)).file)
-    expect(execFileSync('promtool', ['test', 'rules', ...files], { encoding: 'utf8' }).match(/SUCCESS/g)).toHaveLength(4)
+    expect(execFileSync('promtool', ['test', 'rules', ...files], { encoding: 'utf8' }).match(/SUCCESS/g)).toHaveLength(
+      4,
+    )
   })
 })
 
@@ -244,9 +281,15 @@ describe('a draft', () => {
   it('keeps its texts in the URL, in a rule file and in a PrometheusRule', () => {
     expect(readDraft(draftParameters(draft))).toEqual(draft)
     const [{ intervalMs, rules }] = groupsOf(ruleFile(draft))
-    expect([intervalMs, rules[0]]).toMatchObject([30_000, { name: draft.name, expr: draft.expr, forMs: 300_000, labels: ['on', 'no'] }])
+    expect([intervalMs, rules[0]]).toMatchObject([
+      30_000,
+      { name: draft.name, expr: draft.expr, forMs: 300_000, labels: ['on', 'no'] },
+    ])
     expect(labelsToObject(rules[0].annotations)).toEqual(Object.fromEntries(draft.annotations))
-    expect(parse(prometheusRule(draft))).toMatchObject({ metadata: { name: 'disk-full' }, spec: parse(ruleFile(draft)) })
+    expect(parse(prometheusRule(draft))).toMatchObject({
+      metadata: { name: 'disk-full' },
+      spec: parse(ruleFile(draft)),
+    })
   })
 
   it.each([

@@ -7,7 +7,10 @@ it('gives the digests of RFC 1321', () => {
   const rows = [
     ['', 'd41d8cd98f00b204e9800998ecf8427e'],
     ['abc', '900150983cd24fb0d6963f7d28e17f72'],
-    ['12345678901234567890123456789012345678901234567890123456789012345678901234567890', '57edf4a22be3c955ac49da2e2107b67a'],
+    [
+      '12345678901234567890123456789012345678901234567890123456789012345678901234567890',
+      '57edf4a22be3c955ac49da2e2107b67a',
+    ],
   ] as const
   for (const [text, hex] of rows) expect(md5Modulo(text, 2n ** 64n - 1n)).toBe(BigInt(`0x${hex.slice(16)}`))
 })

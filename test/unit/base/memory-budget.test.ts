@@ -17,7 +17,14 @@ it('a cache shrinks only if the budget is small', () => {
 })
 
 it('a small limit allows few storage workers', () => {
-  expect([64, 450, 767, 768, 3686, Infinity].map((mib) => workersWithin(memoryBudget(mib * 2 ** 20)))).toEqual([1, 1, 1, 2, 7, Infinity])
+  expect([64, 450, 767, 768, 3686, Infinity].map((mib) => workersWithin(memoryBudget(mib * 2 ** 20)))).toEqual([
+    1,
+    1,
+    1,
+    2,
+    7,
+    Infinity,
+  ])
 })
 
 it.each([

@@ -8,8 +8,17 @@ it("signs the request of AWS' own documentation", () => {
     headers: { 'Content-Type': 'application/x-www-form-urlencoded; charset=utf-8' },
     body: '',
   }
-  const credentials = { accessKey: 'AKIDEXAMPLE', secretKey: 'wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY', sessionToken: '' }
-  const headers = signRequest(request, { region: 'us-east-1', service: 'iam' }, credentials, Date.parse('2015-08-30T12:36:00Z'))
+  const credentials = {
+    accessKey: 'AKIDEXAMPLE',
+    secretKey: 'wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY',
+    sessionToken: '',
+  }
+  const headers = signRequest(
+    request,
+    { region: 'us-east-1', service: 'iam' },
+    credentials,
+    Date.parse('2015-08-30T12:36:00Z'),
+  )
   expect(headers).toEqual({
     ...request.headers,
     'X-Amz-Date': '20150830T123600Z',

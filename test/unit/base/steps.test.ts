@@ -6,7 +6,9 @@ describe('sorting in steps', () => {
   it('gives what sort gives, ties in their order, and pauses', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(50), { maxLength: 300 }), fc.integer({ min: 1, max: 40 }), (given, times) => {
-        const list = Array.from({ length: times }, () => given).flatMap((part, n) => part.map((key, i) => ({ key, at: n * 1000 + i })))
+        const list = Array.from({ length: times }, () => given).flatMap((part, n) =>
+          part.map((key, i) => ({ key, at: n * 1000 + i })),
+        )
         const expected = [...list].sort((a, b) => a.key - b.key)
         const steps = sortSteps(list, (a, b) => a.key - b.key)
         let pauses = 0

@@ -42,7 +42,11 @@ it('caches that share an allowance stay within it together, and skip very large 
 it('a small memory limit makes them small', () => {
   limitThreadCaches(memoryBudget(256 << 20), 1)
   expect(
-    compiled.bytesMax + results.bytesMax + threadCaches.selections.bytesMax + threadCaches.labelValueBytesMax + threadCaches.spareBytesMax,
+    compiled.bytesMax +
+      results.bytesMax +
+      threadCaches.selections.bytesMax +
+      threadCaches.labelValueBytesMax +
+      threadCaches.spareBytesMax,
   ).toBeLessThan(9 << 20)
 })
 
@@ -58,7 +62,14 @@ it.each([
 
 it.each([10, 600])('matchers and relabelling stay right with %d values', (count) => {
   const matcher = compileMatcher({ name: 'a', kind: '=~', value: '\\d*[05]' })
-  const rule = { action: 'replace', sourceLabels: ['a'], separator: ';', regex: '\\d*(\\d)', targetLabel: 'b', replacement: '$1' }
+  const rule = {
+    action: 'replace',
+    sourceLabels: ['a'],
+    separator: ';',
+    regex: '\\d*(\\d)',
+    targetLabel: 'b',
+    replacement: '$1',
+  }
   const relabel = compileRelabel([rule])
   const values = [...range(count), ...range(count)]
   const found = values.map((i) => [matcher.matches(`${i}`), relabel.apply(['a', `${i}`])[3]])
@@ -68,7 +79,8 @@ it.each([10, 600])('matchers and relabelling stay right with %d values', (count)
 
 function headOf(count) {
   const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks'), { samplesPerChunk: 10, chunkRangeMs: 1000 })
-  for (const bytes of range(count).map((i) => labelBytes(['a', `${i}`]))) head.series(bytes, 0, bytes.length, 0, head.count)
+  for (const bytes of range(count).map((i) => labelBytes(['a', `${i}`])))
+    head.series(bytes, 0, bytes.length, 0, head.count)
   return head
 }
 
@@ -108,7 +120,8 @@ it('a selection outlasts new series of other metrics, and follows those of its o
   }
   const find = (kind) => knownSelections(head).find(compileMatchers([{ name: '__name__', kind, value: 'm' }]), false)
   const expectValues = (...values) => {
-    for (const kind of ['=', '=~']) expect(Array.from(find(kind).series, (series) => head.labels(series)[3])).toEqual(values)
+    for (const kind of ['=', '=~'])
+      expect(Array.from(find(kind).series, (series) => head.labels(series)[3])).toEqual(values)
   }
   expectValues()
   const first = add('m', '1')

@@ -4,12 +4,17 @@ import { join } from 'node:path'
 import { expect, it } from 'vitest'
 import { parse } from 'yaml'
 
-const { services } = parse(readFileSync(join(import.meta.dirname, '../../../docker-compose.yml'), 'utf8'), { merge: true })
-
-it.each(Object.entries(services))('%s is reachable only from this machine, and its image has a version', (_, { ports = [], image }) => {
-  expect(ports.filter((port) => !port.startsWith('127.0.0.1:'))).toEqual([])
-  if (image !== undefined) expect(image).toMatch(/:v?\d/)
+const { services } = parse(readFileSync(join(import.meta.dirname, '../../../docker-compose.yml'), 'utf8'), {
+  merge: true,
 })
+
+it.each(Object.entries(services))(
+  '%s is reachable only from this machine, and its image has a version',
+  (_, { ports = [], image }) => {
+    expect(ports.filter((port) => !port.startsWith('127.0.0.1:'))).toEqual([])
+    if (image !== undefined) expect(image).toMatch(/:v?\d/)
+  },
+)
 
 it('links in notifications lead to a published port', () => {
   const servers = Object.values(services).filter(({ build }) => build !== undefined)
@@ -22,7 +27,9 @@ it('links in notifications lead to a published port', () => {
 
 it('no two services build the same image tag', () => {
   // Without `image`, Compose derives the tag from the name of the service
-  const tags = Object.entries(services).flatMap(([name, { build, image }]) => (build === undefined ? [] : [image ?? `project-${name}`]))
+  const tags = Object.entries(services).flatMap(([name, { build, image }]) =>
+    build === undefined ? [] : [image ?? `project-${name}`],
+  )
   expect(tags.length).toBeGreaterThan(0)
   expect(tags).toEqual([...new Set(tags)])
 })

@@ -12,12 +12,19 @@ import { metricsIn } from '../../../src/dashboards/expression-metrics.ts'
 import { stableFeatures } from '../../../src/promql/parse/parse.ts'
 import { ruleChecks } from '../../../src/server/prometheus/rule-checks.ts'
 
-type ConfigMap = Readonly<{ kind: string; metadata: Readonly<{ name: string }>; data: Readonly<Record<string, string>> }>
+type ConfigMap = Readonly<{
+  kind: string
+  metadata: Readonly<{ name: string }>
+  data: Readonly<Record<string, string>>
+}>
 
 const manifest = readFileSync(join(import.meta.dirname, '../../../examples/kubernetes/promhive.yaml'), 'utf8')
 const objects = parseAllDocuments(manifest).map((one) => one.toJS() as ConfigMap | null)
-const configMap = (name: string): ConfigMap['data'] => objects.find((one) => one?.kind === 'ConfigMap' && one.metadata.name === name)!.data
-const files = Object.entries(configMap('promhive-rules')).map(([file, text]) => parseRuleFile(text, file, ruleChecks(stableFeatures)))
+const configMap = (name: string): ConfigMap['data'] =>
+  objects.find((one) => one?.kind === 'ConfigMap' && one.metadata.name === name)!.data
+const files = Object.entries(configMap('promhive-rules')).map(([file, text]) =>
+  parseRuleFile(text, file, ruleChecks(stableFeatures)),
+)
 const rules = files.flatMap(({ groups }) => groups.flatMap((group) => group.rules))
 
 it('load', () => {
@@ -42,7 +49,12 @@ it('ask for jobs that the chart scrapes', () => {
 
 it('ask for metrics that exist', () => {
   const lines = readFileSync(join(import.meta.dirname, 'exposed-metrics.txt'), 'utf8').split('\n')
-  const known = new Set([...lines, 'up', 'ALERTS', ...rules.flatMap((rule) => (rule.kind === 'record' ? [rule.name] : []))])
+  const known = new Set([
+    ...lines,
+    'up',
+    'ALERTS',
+    ...rules.flatMap((rule) => (rule.kind === 'record' ? [rule.name] : [])),
+  ])
   const asked = rules.flatMap(({ expr, name }) => [...metricsIn(expr)].map((metric) => ({ name, metric })))
   expect(asked.filter(({ metric }) => !known.has(metric))).toEqual([])
 })
@@ -61,12 +73,22 @@ tests:
     const io = {
       print: (line: string) => void printed.push(line),
       printError: (line: string) => void printed.push(line),
-      readFile: (path: string) => utf8Bytes(path === 'test.yml' ? test(failed) : configMap('promhive-rules')['default_prometheus.yml']!),
+      readFile: (path: string) =>
+        utf8Bytes(path === 'test.yml' ? test(failed) : configMap('promhive-rules')['default_prometheus.yml']!),
       glob: (pattern: string) => [pattern],
       exists: () => true,
       readStdin: () => Promise.resolve(new Uint8Array()),
     }
-    const options = { run: [], diff: false, debug: false, ignoreUnknownFields: false, features: stableFeatures, junit: null, nowMs: () => 0, monotonicMs: () => 0 } // prettier-ignore
+    const options = {
+      run: [],
+      diff: false,
+      debug: false,
+      ignoreUnknownFields: false,
+      features: stableFeatures,
+      junit: null,
+      nowMs: () => 0,
+      monotonicMs: () => 0,
+    }
     const code = await testRules(['test.yml'], options, io)
     return [code, printed.join('\n').includes('failed to send 1.0% of the samples')]
   }
@@ -76,7 +98,9 @@ tests:
 
 it('come with a dashboard that says how long requests of remote write take', () => {
   const file = join(import.meta.dirname, '../../../charts/promhive/dashboards/prometheus-remote-write.json')
-  type Panels = Readonly<{ panels: readonly Readonly<{ title: string; targets: readonly Readonly<{ expr: string }>[] }>[] }>
+  type Panels = Readonly<{
+    panels: readonly Readonly<{ title: string; targets: readonly Readonly<{ expr: string }>[] }>[]
+  }>
   const { panels } = JSON.parse(readFileSync(file, 'utf8')) as Panels
   const made = withSendDurations({ panels: panels.slice(0, -2) }) as Panels
   expect(made.panels).toEqual(panels)

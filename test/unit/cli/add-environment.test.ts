@@ -21,7 +21,9 @@ it('replaces variables even if the file is valid without them', () => {
 })
 
 it('works without a password that only the server has', () => {
-  expect(addressesWith({ bearer_token: '${env:UNSET}', static_configs: [{ targets: ['shop:80'] }] })).toEqual(['shop:80'])
+  expect(addressesWith({ bearer_token: '${env:UNSET}', static_configs: [{ targets: ['shop:80'] }] })).toEqual([
+    'shop:80',
+  ])
 })
 
 it('names a variable without which the file is invalid', () => {

@@ -1,4 +1,5 @@
-// The verbs of `promhive amtool` against a server that says what it is told to. Layouts are those of Alertmanager's own amtool.
+// The verbs of `promhive amtool` against a server that says what it is told to. Layouts are those of Alertmanager's own
+// amtool.
 import { Command, Option } from 'commander'
 import { expect, it } from 'vitest'
 import { addAlert, queryAlerts } from '../../../src/cli/amtool/alerts.ts'
@@ -11,7 +12,13 @@ import { testReceiver } from '../../../src/cli/amtool/receiver-test.ts'
 import { showRoutes, testRoutes } from '../../../src/cli/amtool/routes.ts'
 import type { Session } from '../../../src/cli/amtool/session.ts'
 import { applySettings, readSettings, settingsFiles } from '../../../src/cli/amtool/settings.ts'
-import { addSilence, expireSilences, importSilences, querySilences, updateSilences } from '../../../src/cli/amtool/silences.ts'
+import {
+  addSilence,
+  expireSilences,
+  importSilences,
+  querySilences,
+  updateSilences,
+} from '../../../src/cli/amtool/silences.ts'
 import { renderTemplate } from '../../../src/cli/amtool/templates.ts'
 import { serviceWorld, settled } from '../../support/alertmanager/receiver.ts'
 import type { Request, ServiceAnswer } from '../../support/alertmanager/receiver.ts'
@@ -111,7 +118,10 @@ it('lists silences: those that hold, by their end', async () => {
 it('says which requests it makes, and where the versions differ', async () => {
   const expire = (session: Session): unknown => expireSilences(['1'], session)
   const asked = async (version: string) => {
-    const { err, requests } = await run(expire, [json({ versionInfo: { version } }), json(null)], { checksVersion: true, isVerbose: true })
+    const { err, requests } = await run(expire, [json({ versionInfo: { version } }), json(null)], {
+      checksVersion: true,
+      isVerbose: true,
+    })
     return {
       err: err
         .replace(/\d+ ms/g, 'n ms')
@@ -131,8 +141,19 @@ it('says which requests it makes, and where the versions differ', async () => {
 })
 
 it('adds a silence', async () => {
-  const flags = { author: 'me', requireComment: true, duration: '2h', start: '', end: '', comment: 'why', annotation: ['a=b'] }
-  const { out, requests } = await run((session) => addSilence(['Down', 'x!~y'], flags, session), [json({ silenceID: 'new' })])
+  const flags = {
+    author: 'me',
+    requireComment: true,
+    duration: '2h',
+    start: '',
+    end: '',
+    comment: 'why',
+    annotation: ['a=b'],
+  }
+  const { out, requests } = await run(
+    (session) => addSilence(['Down', 'x!~y'], flags, session),
+    [json({ silenceID: 'new' })],
+  )
   expect(out).toBe('new\n')
   expect(requests).toEqual([
     'POST /silences {"matchers":[{"name":"alertname","value":"Down","isRegex":false,"isEqual":true},{"name":"x","value":"y","isRegex":true,"isEqual":false}],"startsAt":"2026-01-02T04:00:00Z","endsAt":"2026-01-02T06:00:00Z","createdBy":"me","comment":"why","annotations":{"a":"b"}}',
@@ -149,10 +170,18 @@ it('adds a silence', async () => {
 
 it('changes and ends silences', async () => {
   const flags = { quiet: true, duration: '3h', start: '', end: '', comment: 'new' }
-  const changed = await run((session) => updateSilences(['1'], flags, session), [json(silence('1')), json({ silenceID: '9' })])
+  const changed = await run(
+    (session) => updateSilences(['1'], flags, session),
+    [json(silence('1')), json({ silenceID: '9' })],
+  )
   expect(changed.out).toBe('9\n')
-  expect(changed.requests[1]).toMatch(/^POST \/silences \{"id":"1",.*"endsAt":"2026-01-02T06:00:00Z","createdBy":"me","comment":"new"\}$/)
-  const ended = await run((session) => expireSilences(['1', '2'], session), [json(null), json('silence not found', 404)])
+  expect(changed.requests[1]).toMatch(
+    /^POST \/silences \{"id":"1",.*"endsAt":"2026-01-02T06:00:00Z","createdBy":"me","comment":"new"\}$/,
+  )
+  const ended = await run(
+    (session) => expireSilences(['1', '2'], session),
+    [json(null), json('silence not found', 404)],
+  )
   expect([ended.requests, ended.result]).toEqual([
     ['DELETE /silence/1', 'DELETE /silence/2'],
     '[DELETE /api/v2/silence/2][404] silence not found',
@@ -161,15 +190,31 @@ it('changes and ends silences', async () => {
 
 it('imports silences, unknown ones as new, and goes on after a bad one', async () => {
   const files = { '/f': JSON.stringify([silence('1'), silence('2'), silence('3')]) }
-  const answers = [json('not found', 404), json({ silenceID: 'a' }), json({ message: 'bad matcher' }, 400), json({ silenceID: '3' })]
-  const { out, err, result } = await run((session) => importSilences('/f', { force: false, worker: 1 }, session), answers, { files })
+  const answers = [
+    json('not found', 404),
+    json({ silenceID: 'a' }),
+    json({ message: 'bad matcher' }, 400),
+    json({ silenceID: '3' }),
+  ]
+  const { out, err, result } = await run(
+    (session) => importSilences('/f', { force: false, worker: 1 }, session),
+    answers,
+    { files },
+  )
   expect([out, result]).toEqual(['a\n3\n', "couldn't import 1 out of 3 silences"])
   expect(err).toBe("Error adding silence id='2': [POST /api/v2/silences][400] bad matcher\n")
-  const forced = await run((session) => importSilences('', { force: true, worker: 1 }, session), [json({ silenceID: 'b' })], {
-    files: { '-': files['/f'] },
-  })
+  const forced = await run(
+    (session) => importSilences('', { force: true, worker: 1 }, session),
+    [json({ silenceID: 'b' })],
+    {
+      files: { '-': files['/f'] },
+    },
+  )
   expect(forced.requests.every((line) => !line.includes('"id"'))).toBe(true)
-  const latin = (session: Session): Session => ({ ...session, io: { ...session.io, readFile: () => Buffer.from('["\xfc"]', 'latin1') } })
+  const latin = (session: Session): Session => ({
+    ...session,
+    io: { ...session.io, readFile: () => Buffer.from('["\xfc"]', 'latin1') },
+  })
   const misread = await run((session) => importSilences('/f', { force: false, worker: 1 }, latin(session)))
   expect([misread.requests, misread.result]).toEqual([[], expect.stringMatching(/save the file as UTF-8$/)])
 })
@@ -183,9 +228,16 @@ it('refuses to import silences if --worker is no number', async () => {
 it('draws matching routes up to the first one without continue', async () => {
   const routes = [{ receiver: 'a', continue: true }, { receiver: 'b' }, { receiver: 'c' }]
   const files = {
-    '/f': JSON.stringify({ route: { receiver: 'a', routes }, receivers: routes.map(({ receiver }) => ({ name: receiver })) }),
+    '/f': JSON.stringify({
+      route: { receiver: 'a', routes },
+      receivers: routes.map(({ receiver }) => ({ name: receiver })),
+    }),
   }
-  const { out } = await run((session) => testRoutes(['x=y'], { configFile: '/f', receivers: '', tree: true }, session), [], { files })
+  const { out } = await run(
+    (session) => testRoutes(['x=y'], { configFile: '/f', receivers: '', tree: true }, session),
+    [],
+    { files },
+  )
   expect(out.match(/receiver: \w/g)).toEqual(['receiver: a', 'receiver: b'])
 })
 
@@ -199,8 +251,11 @@ it('lists and adds alerts', async () => {
     status: { state: 'active' },
   }
   const query = { inhibited: false, silenced: true, active: false, unprocessed: false, receiver: 'team.*' }
-  const { out, requests } = await run((session) => queryAlerts([], query, session), [json([alert])], { format: 'extended' })
-  expect(out).toBe(`Labels                  Annotations  Starts At                  Ends At                  Generator URL  State   
+  const { out, requests } = await run((session) => queryAlerts([], query, session), [json([alert])], {
+    format: 'extended',
+  })
+  expect(out)
+    .toBe(`Labels                  Annotations  Starts At                  Ends At                  Generator URL  State   
 a="b" alertname="Down"  summary="s"  2026-01-02 05:30:00 +0530  2026-01-02 05:00:00 UTC  http://p       active  
 `)
   expect(requests).toEqual(['GET /alerts?active=false&inhibited=false&silenced=true&unprocessed=false&receiver=team.*'])
@@ -240,7 +295,12 @@ it('draws the routing tree, and the way of an alert', async () => {
     └── {severity=~"page|warn"}  receiver: chat
 
 `)
-  const test = (receivers: string) => run((session) => testRoutes(['severity=page', 'team=a'], { configFile: '/am.yml', receivers, tree: false }, session), [], { files }) // prettier-ignore
+  const test = (receivers: string) =>
+    run(
+      (session) => testRoutes(['severity=page', 'team=a'], { configFile: '/am.yml', receivers, tree: false }, session),
+      [],
+      { files },
+    )
   expect(await test('ab,chat')).toMatchObject({ out: 'ab,chat\n', result: true })
   expect(await test('chat')).toMatchObject({
     out: 'ab,chat\nWARNING: Expected receivers did not match resolved receivers.\n',
@@ -250,11 +310,18 @@ it('draws the routing tree, and the way of an alert', async () => {
 
 it('checks configurations: every problem, and what will not do what it says', async () => {
   const bad = 'route: {receiver: a, group_wait: 1q}\nreceivers: [{name: a, slack_configs: [{}]}]\n'
-  const odd = `${configuration}templates: [/t/*]\n`.replace("{url: 'http://hook/b'}", `{url: 'http://hook/{{ template "no" }}'}`)
+  const odd = `${configuration}templates: [/t/*]\n`.replace(
+    "{url: 'http://hook/b'}",
+    `{url: 'http://hook/{{ template "no" }}'}`,
+  )
   const own = { ...files, '/bad.yml': bad, '/odd.yml': odd, '/t/x.tmpl': '{{ define "x" }}{{ end }}' }
-  const { out, result } = await run((session, { clock }) => checkConfigs(['/bad.yml', '/odd.yml'], session, clock), [], {
-    files: own,
-  })
+  const { out, result } = await run(
+    (session, { clock }) => checkConfigs(['/bad.yml', '/odd.yml'], session, clock),
+    [],
+    {
+      files: own,
+    },
+  )
   expect(result).toBe(1)
   expect(out).toBe(`Checking '/bad.yml'  FAILED: /bad.yml:1:34: route.group_wait: unknown unit "q" in duration "1q"
   /bad.yml:2:39: receivers[0].slack_configs[0]: no Slack API URL nor App token set either inline or in a file
@@ -278,20 +345,29 @@ it('executes templates over the alerts of a webhook', async () => {
     '/data': '{"alerts":[{"status":"resolved","labels":{"a":"<b>"}}]}',
   }
   const render = (type: 'text' | 'html', data: string) =>
-    run((session, { clock }) => renderTemplate({ glob: ['/t/*'], text: '{{ template "x" . }}', type, data }, session, clock), [], {
-      files: own,
-    })
-  expect([(await render('text', '/data')).out, (await render('html', '/data')).out, (await render('text', '')).out]).toEqual([
-    'resolved <b>',
-    'resolved &lt;b&gt;',
-    'firing ',
-  ])
+    run(
+      (session, { clock }) =>
+        renderTemplate({ glob: ['/t/*'], text: '{{ template "x" . }}', type, data }, session, clock),
+      [],
+      {
+        files: own,
+      },
+    )
+  expect([
+    (await render('text', '/data')).out,
+    (await render('html', '/data')).out,
+    (await render('text', '')).out,
+  ]).toEqual(['resolved <b>', 'resolved &lt;b&gt;', 'firing '])
 })
 
 it.each([
   [
     '{{ .CommonLabels.severity }} {{ .CommonAnnotations.summary }}',
-    { commonLabels: { severity: 'critical' }, commonAnnotations: { summary: 'Disk is full' }, alerts: [{ labels: { alertname: 'Disk' } }] },
+    {
+      commonLabels: { severity: 'critical' },
+      commonAnnotations: { summary: 'Disk is full' },
+      alerts: [{ labels: { alertname: 'Disk' } }],
+    },
     'critical Disk is full',
   ],
   ['{{ .CommonLabels }}', { commonLabels: {}, alerts: [{ labels: { a: 'b' } }] }, ''],
@@ -332,17 +408,30 @@ it('explains decisions', async () => {
       {alertname="Down"}
 `)
   expect(requests).toEqual(['GET http://am/x/api/promhive/decisions?filter=alertname%3D%22Down%22'])
-  expect((await run((session) => explain(['Down'], '', false, session), [json('no', 404)])).result).toContain('does not keep its decisions')
+  expect((await run((session) => explain(['Down'], '', false, session), [json('no', 404)])).result).toContain(
+    'does not keep its decisions',
+  )
 })
 
 it('sends a test to a receiver, and says what came of it', async () => {
-  const test = { configFile: '/am.yml', integration: '', resolved: false, externalUrl: 'http://am', annotation: [], timeoutMs: 1000 }
+  const test = {
+    configFile: '/am.yml',
+    integration: '',
+    resolved: false,
+    externalUrl: 'http://am',
+    annotation: [],
+    timeoutMs: 1000,
+  }
   const { out, result, requests } = await run(
     (session, parts) => testReceiver('chat', ['severity=page'], test, session, parts),
     [json('ok'), json('no', 400)],
     { files },
   )
-  expect(out.split('\n').sort()).toEqual(['', 'webhook[0]: sent', 'webhook[1]: FAILED: unexpected status code 400: "no"'])
+  expect(out.split('\n').sort()).toEqual([
+    '',
+    'webhook[0]: sent',
+    'webhook[1]: FAILED: unexpected status code 400: "no"',
+  ])
   expect(result).toBe(false)
   expect(requests[0]).toContain('"labels":{"alertname":"TestNotification","severity":"page"}')
   expect((await run((session, parts) => testReceiver('x', [], test, session, parts), [], { files })).result).toBe(
@@ -351,19 +440,42 @@ it('sends a test to a receiver, and says what came of it', async () => {
 })
 
 it('a test of a receiver fails if only the plain form is accepted', async () => {
-  const test = { configFile: '/am.yml', integration: '', resolved: false, externalUrl: 'http://am', annotation: [], timeoutMs: 1000 }
+  const test = {
+    configFile: '/am.yml',
+    integration: '',
+    resolved: false,
+    externalUrl: 'http://am',
+    annotation: [],
+    timeoutMs: 1000,
+  }
   const config = "route: {receiver: r}\nreceivers: [{name: r, discord_configs: [{webhook_url: 'http://hook/'}]}]"
-  const { out, result } = await run((session, parts) => testReceiver('r', [], test, session, parts), [json('no', 400), json('ok')], {
-    files: { '/am.yml': config },
-  })
-  expect([out, result]).toEqual(['discord[0]: FAILED: unexpected status code 400: "no" (plain text was sent instead)\n', false])
+  const { out, result } = await run(
+    (session, parts) => testReceiver('r', [], test, session, parts),
+    [json('no', 400), json('ok')],
+    {
+      files: { '/am.yml': config },
+    },
+  )
+  expect([out, result]).toEqual([
+    'discord[0]: FAILED: unexpected status code 400: "no" (plain text was sent instead)\n',
+    false,
+  ])
 })
 
 it('finds flags in files, the own before those of the machine', () => {
-  const own = { '/a': 'output: json\ncomment_required: false\n', '/b': 'output: simple\nauthor: me\n' } as Record<string, string>
+  const own = { '/a': 'output: json\ncomment_required: false\n', '/b': 'output: simple\nauthor: me\n' } as Record<
+    string,
+    string
+  >
   const io = { exists: (path: string) => path in own, readFile: (path: string) => bytes(own[path]!) }
-  expect(Object.fromEntries(readSettings(['/none', '/a', '/b'], io))).toEqual({ output: 'json', 'require-comment': 'false', author: 'me' })
-  expect(() => readSettings(['/l'], { exists: () => true, readFile: () => bytes('- a') })).toThrow('could not load config file: /l')
+  expect(Object.fromEntries(readSettings(['/none', '/a', '/b'], io))).toEqual({
+    output: 'json',
+    'require-comment': 'false',
+    author: 'me',
+  })
+  expect(() => readSettings(['/l'], { exists: () => true, readFile: () => bytes('- a') })).toThrow(
+    'could not load config file: /l',
+  )
 })
 
 it('settings are read as people write them, or refused by name', () => {
@@ -374,11 +486,17 @@ it('settings are read as people write them, or refused by name', () => {
     applySettings(command, new Map([[name, value]]))
     return command.opts()
   }
-  for (const no of ['false', 'FALSE', 'no', 'Off']) expect(flags('require-comment', no)).toMatchObject({ requireComment: false })
-  for (const yes of ['true', 'TRUE', 'yes', '']) expect(flags('require-comment', yes)).toMatchObject({ requireComment: true })
-  expect(() => flags('require-comment', 'treu')).toThrow('config file: --require-comment: cannot use "treu": it is neither true nor false')
+  for (const no of ['false', 'FALSE', 'no', 'Off'])
+    expect(flags('require-comment', no)).toMatchObject({ requireComment: false })
+  for (const yes of ['true', 'TRUE', 'yes', ''])
+    expect(flags('require-comment', yes)).toMatchObject({ requireComment: true })
+  expect(() => flags('require-comment', 'treu')).toThrow(
+    'config file: --require-comment: cannot use "treu": it is neither true nor false',
+  )
   expect(flags('output', 'json')).toEqual({ output: 'json', requireComment: true })
-  expect(() => flags('output', 'JSON')).toThrow('config file: --output: cannot use "JSON": Allowed choices are simple, json.')
+  expect(() => flags('output', 'JSON')).toThrow(
+    'config file: --output: cannot use "JSON": Allowed choices are simple, json.',
+  )
 })
 
 it.each([

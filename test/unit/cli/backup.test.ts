@@ -8,7 +8,8 @@ import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks
 
 const files = { 'alertmanager/silences': 'abc', 'origin/server.json': '{}' }
 const listed = Object.entries(files).map(([path, { length }]) => ({ path, bytes: length }))
-const durableIn = (disk, directory) => listed.map(({ path }) => Buffer.from(afterPowerCut(disk).read(`${directory}/${path}`)).toString())
+const durableIn = (disk, directory) =>
+  listed.map(({ path }) => Buffer.from(afterPowerCut(disk).read(`${directory}/${path}`)).toString())
 
 /** Two nodes list this state, and send it two bytes at a time. */
 function setUp(state = listed) {
@@ -37,7 +38,12 @@ it('a backup and its restore are durable when they return', async () => {
   ])
   expect([deps.requests, reported.splice(0).at(-1)]).toEqual([['start', 'end'], '10/10'])
   expect(await restoreBackup('/backup', '/data', deps)).toBe(0)
-  expect([durableIn(disk, '/data'), reported.length, reported.at(-1), deps.openFiles()]).toEqual([['abcabc', '{}'], 2, '8/8', []])
+  expect([durableIn(disk, '/data'), reported.length, reported.at(-1), deps.openFiles()]).toEqual([
+    ['abcabc', '{}'],
+    2,
+    '8/8',
+    [],
+  ])
 })
 
 it.each([
@@ -46,7 +52,11 @@ it.each([
 ])('a failed backup is ended, and leaves nothing: %j', async (file, message) => {
   const deps = setUp([file, listed[1]])
   await expect(backUp('/backup', deps)).rejects.toThrow(message)
-  expect([deps.requests, afterPowerCut(deps.disk).list('/backup'), deps.openFiles()]).toEqual([['start', 'end'], [], []])
+  expect([deps.requests, afterPowerCut(deps.disk).list('/backup'), deps.openFiles()]).toEqual([
+    ['start', 'end'],
+    [],
+    [],
+  ])
 })
 
 it('repeats a download that has failed', async () => {

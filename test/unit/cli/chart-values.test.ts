@@ -9,7 +9,9 @@ import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertm
 import { parseConfig } from '../../../src/config/prometheus-config.ts'
 import { helmMissing, named, render } from '../../support/kubernetes/helm.ts'
 
-const claim = { volumeClaimTemplate: { spec: { storageClassName: 'ssd', resources: { requests: { storage: '50Gi' } } } } }
+const claim = {
+  volumeClaimTemplate: { spec: { storageClassName: 'ssd', resources: { requests: { storage: '50Gi' } } } },
+}
 
 it.each([
   [{ prometheus: { prometheusSpec: { retention: '30d', storageSpec: claim } } }, { server: { retention: '30d', persistentVolume: { storageClass: 'ssd', size: '50Gi' } } }],
@@ -38,7 +40,9 @@ it('tells once what has no counterpart, and why; what is not set is no loss', ()
 })
 
 it('names values that the chart has', () => {
-  const { properties } = parse(readFileSync(join(import.meta.dirname, '../../../charts/promhive/values.schema.json'), 'utf8'))
+  const { properties } = parse(
+    readFileSync(join(import.meta.dirname, '../../../charts/promhive/values.schema.json'), 'utf8'),
+  )
   const isKnown = (path: string): boolean => {
     let schema = { properties }
     for (const key of path.split('.')) {
@@ -56,7 +60,11 @@ it('names values that the chart has', () => {
 /** The output of the tool. */
 function convert(text: string): string {
   let out = ''
-  chartValues('stack.yaml', { readFile: () => Buffer.from(text), print: (line) => (out += `${line}\n`), write: (more) => (out += more) })
+  chartValues('stack.yaml', {
+    readFile: () => Buffer.from(text),
+    print: (line) => (out += `${line}\n`),
+    write: (more) => (out += more),
+  })
   return out
 }
 const converted = (text: string) => parse(convert(text), { version: '1.1' })
@@ -100,7 +108,9 @@ it.each([
 )
 
 it('takes rules from a list, too', () => {
-  const rules = [{ name: 'a', additionalLabels: { b: 'c' }, groups: [{ name: 'g', partial_response_strategy: 'warn' }] }]
+  const rules = [
+    { name: 'a', additionalLabels: { b: 'c' }, groups: [{ name: 'g', partial_response_strategy: 'warn' }] },
+  ]
   for (const key of ['additionalPrometheusRules', 'additionalPrometheusRulesMap'])
     expect(convertValues({ [key]: rules }).values).toEqual({ ruleFiles: { '0-a': { groups: [{ name: 'g' }] } } })
 })
@@ -109,11 +119,19 @@ it("an Alertmanager configuration has the stack's defaults, and none of ours", (
   const { config } = converted(
     'alertmanager: {config: {route: {group_wait: null, routes: []}, receivers: [{name: "null"}, {name: a}]}}',
   ).alertmanager
-  expect(config.route).toEqual({ receiver: 'null', group_by: ['namespace'], group_interval: '5m', repeat_interval: '12h', routes: [] })
+  expect(config.route).toEqual({
+    receiver: 'null',
+    group_by: ['namespace'],
+    group_interval: '5m',
+    repeat_interval: '12h',
+    routes: [],
+  })
   expect(config.inhibit_rules).toContainEqual({ target_matchers: ['alertname = InfoInhibitor'] })
-  const stringConfig = 'route: {receiver: a}\nreceivers: [{name: a, slack_configs: [{text: \'{{ "{{" }} .Status }}\'}]}]'
+  const stringConfig =
+    'route: {receiver: a}\nreceivers: [{name: a, slack_configs: [{text: \'{{ "{{" }} .Status }}\'}]}]'
   expect(
-    convertValues({ alertmanager: { tplConfig: true, stringConfig, config: { route: { receiver: 'b' } } } }).values.alertmanager.config,
+    convertValues({ alertmanager: { tplConfig: true, stringConfig, config: { route: { receiver: 'b' } } } }).values
+      .alertmanager.config,
   ).toEqual({
     route: { receiver: 'a', group_by: [], routes: [] },
     receivers: [{ name: 'a', slack_configs: [{ text: '{{ .Status }}' }] }],
@@ -122,7 +140,8 @@ it("an Alertmanager configuration has the stack's defaults, and none of ours", (
 })
 
 it.skipIf(helmMissing)('the chart renders valid configurations from the result', () => {
-  const objects = render(convert(`
+  const objects = render(
+    convert(`
 defaultRules: {create: no}
 grafana: {defaultDashboardsEnabled: no}
 prometheus:
@@ -133,9 +152,12 @@ alertmanager:
   config:
     route: {routes: [{match: {page: "yes"}, receiver: pager}]}
     receivers: [{name: "null"}, {name: pager}]
-`)) // prettier-ignore
+`),
+  )
   const text = named(objects, 'ConfigMap', 'promhive').data['prometheus.yml']
-  expect(parseConfig(text, 'p.yml', { readFile: () => new Uint8Array(), glob: () => [], env: () => undefined }).problems).toEqual([])
+  expect(
+    parseConfig(text, 'p.yml', { readFile: () => new Uint8Array(), glob: () => [], env: () => undefined }).problems,
+  ).toEqual([])
   const jobs = Object.fromEntries(parse(text).scrape_configs.map((job) => [job.job_name, job]))
   expect(jobs['kubernetes-pods']).toEqual({ job_name: 'kubernetes-pods', sample_limit: 1_000_000 })
   expect(jobs['chart/kubernetes-pods']).toBeUndefined()

@@ -68,14 +68,18 @@ it('every target with what was discovered, what it became, and what is wrong wit
     { discoveredLabels: { ...a, __address__: 'b/x' }, labels: {}, error: '"b/x" is not a valid hostname' },
     { discoveredLabels: { ...defaults, __address__: 'c:1', drop: 'me', job: 'node' }, labels: {} },
   ])
-  expect(Object.keys((JSON.parse(out) as { labels: object }[])[0]!.labels)).toEqual(Object.keys({ ...a, instance: 'a:1' }).sort())
+  expect(Object.keys((JSON.parse(out) as { labels: object }[])[0]!.labels)).toEqual(
+    Object.keys({ ...a, instance: 'a:1' }).sort(),
+  )
 })
 
 it('dns', async () => {
   const bench = discoveryBench()
   bench.records.set('A x', [{ address: '192.0.2.1' }])
   const { out } = await check('dns', config, bench)
-  expect((JSON.parse(out) as { labels: object }[]).map(({ labels }) => labels)).toMatchObject([{ instance: '192.0.2.1:9', job: 'dns' }])
+  expect((JSON.parse(out) as { labels: object }[]).map(({ labels }) => labels)).toMatchObject([
+    { instance: '192.0.2.1:9', job: 'dns' },
+  ])
 })
 
 it('a section that does not answer is waited for until the timeout, and what others found is printed', async () => {

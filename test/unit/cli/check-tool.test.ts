@@ -35,7 +35,10 @@ const options: CheckConfigOptions = {
 const twice = 'groups: [{name: g, rules: [{record: a, expr: "1"}, {record: a, expr: "2"}]}]'
 
 it('check config: a good one', () => {
-  const { io, out, err } = told({ '/p.yml': 'rule_files: ["*.rules"]', '/a.rules': 'groups: [{name: g, rules: [{record: a, expr: "1"}]}]' })
+  const { io, out, err } = told({
+    '/p.yml': 'rule_files: ["*.rules"]',
+    '/a.rules': 'groups: [{name: g, rules: [{record: a, expr: "1"}]}]',
+  })
   expect(checkConfig(['/p.yml'], options, io)).toBe(0)
   expect(out).toEqual([
     'Checking /p.yml',
@@ -51,7 +54,8 @@ it('check config: a good one', () => {
 
 it('check config: says nothing of sections that serve acts on', () => {
   const { io, err } = told({
-    '/p.yml': 'storage: {tsdb: {chunk_encoding: {floats: xor2}}}\nscrape_configs: [{job_name: a, dns_sd_configs: [{names: [x]}]}]',
+    '/p.yml':
+      'storage: {tsdb: {chunk_encoding: {floats: xor2}}}\nscrape_configs: [{job_name: a, dns_sd_configs: [{names: [x]}]}]',
   })
   expect(checkConfig(['/p.yml'], options, io)).toBe(0)
   expect(err).toEqual([])
@@ -94,17 +98,25 @@ remote_read: [{url: "http://db/read", tls_config: {ca_file: ca.pem}}]`,
 })
 
 it('check config: lints', () => {
-  const files = { '/p.yml': 'global: {scrape_interval: 5m}\nrule_files: [a.rules]\nscrape_configs: [{job_name: slow}]', '/a.rules': twice }
+  const files = {
+    '/p.yml': 'global: {scrape_interval: 5m}\nrule_files: [a.rules]\nscrape_configs: [{job_name: slow}]',
+    '/a.rules': twice,
+  }
   const { io, err } = told(files)
   expect(checkConfig(['/p.yml'], { ...options, lint: 'too-long-scrape-interval', lintFatal: true }, io)).toBe(3)
-  expect(err).toEqual(['  FAILED: too long scrape interval found, data point will be marked as stale - job: slow, interval: 5m'])
+  expect(err).toEqual([
+    '  FAILED: too long scrape interval found, data point will be marked as stale - job: slow, interval: 5m',
+  ])
   expect(checkConfig(['/p.yml'], options, told(files).io)).toBe(0)
   expect(checkConfig(['/p.yml'], { ...options, lintFatal: true }, told(files).io)).toBe(3)
   expect(checkConfig(['/p.yml'], { ...options, lint: 'none', lintFatal: true }, told(files).io)).toBe(0)
 })
 
 it('check rules: files and standard input', async () => {
-  const { io, out, err } = told({ '/a': twice, '/b': 'groups: [{name: g, rules: [{record: a, expr: "("}]}]' }, 'groups: []')
+  const { io, out, err } = told(
+    { '/a': twice, '/b': 'groups: [{name: g, rules: [{record: a, expr: "("}]}]' },
+    'groups: []',
+  )
   expect(await checkRules(['/a'], options, io)).toBe(0)
   expect(err).toEqual([
     '  FAILED:',
@@ -163,11 +175,17 @@ it.each([
   ['# HELP a x\\q\na 1\n', `1: invalid escape sequence '\\q'`],
   ['# HELP m x\nm{i="1"} 1\n# HELP m y\n', '3: second HELP line for metric name "m"'],
   ['a 1\n# TYPE a gauge\n', '2: second TYPE line for metric name "a", or TYPE reported after samples'],
-  ['# TYPE s summary\ns_sum 1\n# TYPE s_sum gauge\n', '3: second TYPE line for metric name "s", or TYPE reported after samples'],
+  [
+    '# TYPE s summary\ns_sum 1\n# TYPE s_sum gauge\n',
+    '3: second TYPE line for metric name "s", or TYPE reported after samples',
+  ],
   ['a{x="1"y="2"} 1\n', '1: unexpected end of label value "1"'],
   ['# TYPE a foo\na 1\n', '1: unknown metric type "foo"'],
   ['{"é.b","a.c"="1",x="2","a.c"="3"} 1\n', '1: duplicate label names for metric "é.b"'],
-  ['# TYPE "a.b" gauge\n{"a.b"} 1\n# TYPE "a.b" gauge\n', '3: second TYPE line for metric name "a.b", or TYPE reported after samples'],
+  [
+    '# TYPE "a.b" gauge\n{"a.b"} 1\n# TYPE "a.b" gauge\n',
+    '3: second TYPE line for metric name "a.b", or TYPE reported after samples',
+  ],
 ])('check metrics says what promtool says of %j', async (text, message) => {
   const { io, err } = told({}, text)
   expect(await checkMetrics({ extended: false, lint: 'all', format: 'auto' }, io)).toBe(1)
@@ -176,9 +194,15 @@ it.each([
 
 it.each([
   ['# HELP a \n# HELP a x\n# TYPE a gauge\na{ b = "1\\n\\"" , } 1\n# HELP a\n# HELPER a\n', 0],
-  ['# HELP sensor_up Reachable.\n# TYPE sensor_up gauge\nsensor_up{room="Кухня",unit="€",note="厨房 🔥",old="Ÿ ž"} 1\n', 0],
+  [
+    '# HELP sensor_up Reachable.\n# TYPE sensor_up gauge\nsensor_up{room="Кухня",unit="€",note="厨房 🔥",old="Ÿ ž"} 1\n',
+    0,
+  ],
   ['# HELP wmi_x \n# TYPE wmi_x gauge\nwmi_x 0\n', 3],
-  ['# HELP h x\n# TYPE h histogram\nh_bucket{le="1",a="1"} 1\nh_bucket{le="+Inf",a="1"} 1\nh_sum{a="1"} 1\nh_count{a="1"} 1\n', 0],
+  [
+    '# HELP h x\n# TYPE h histogram\nh_bucket{le="1",a="1"} 1\nh_bucket{le="+Inf",a="1"} 1\nh_sum{a="1"} 1\nh_count{a="1"} 1\n',
+    0,
+  ],
 ])('check metrics: %j ends with %i', async (text, code) => {
   expect(await checkMetrics({ extended: false, lint: 'all', format: 'auto' }, told({}, text).io)).toBe(code)
 })
@@ -221,10 +245,18 @@ it.each([
 it.each([
   { name: 'an empty directory', pattern: '*.yml', files: { '/targets': '' }, warns: false },
   { name: 'a missing directory', pattern: '*.yml', files: {}, warns: true },
-  { name: 'files with another extension', pattern: '*.yml', files: { '/targets': '', '/targets/a.yaml': '' }, warns: true },
+  {
+    name: 'files with another extension',
+    pattern: '*.yml',
+    files: { '/targets': '', '/targets/a.yaml': '' },
+    warns: true,
+  },
   { name: 'a missing file', pattern: 'a.yml', files: { '/targets': '' }, warns: true },
 ])('check config: file_sd with $name warns: $warns', ({ pattern, files, warns }) => {
-  const { io, out } = told({ ...files, '/p.yml': `scrape_configs: [{job_name: a, file_sd_configs: [{files: ["targets/${pattern}"]}]}]` })
+  const { io, out } = told({
+    ...files,
+    '/p.yml': `scrape_configs: [{job_name: a, file_sd_configs: [{files: ["targets/${pattern}"]}]}]`,
+  })
 
   expect(checkConfig(['/p.yml'], options, io)).toBe(0)
   expect(out.join().includes('WARNING')).toBe(warns)

@@ -15,7 +15,10 @@ const mountinfo = [
   ['/', '/covered', 'tmpfs'],
   ['/srv/metrics', '/covered', 'ext4'],
 ]
-  .map(([source, mountPoint, type], i) => `${700 + i} 699 254:0 ${source} ${mountPoint} rw,relatime master:1 - ${type} /dev/vda rw\n`)
+  .map(
+    ([source, mountPoint, type], i) =>
+      `${700 + i} 699 254:0 ${source} ${mountPoint} rw,relatime master:1 - ${type} /dev/vda rw\n`,
+  )
   .join('')
 
 it.each([

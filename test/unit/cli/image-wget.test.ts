@@ -9,7 +9,8 @@ async function respond(request, response) {
   const body = await text(request)
   if (request.url === '/moved') response.writeHead(302, { location: '/' }).end()
   else if (request.url === '/starting') response.writeHead(503).end()
-  else if (request.url !== '/frozen') response.end([request.method, request.headers.authorization, body].filter(Boolean).join(' '))
+  else if (request.url !== '/frozen')
+    response.end([request.method, request.headers.authorization, body].filter(Boolean).join(' '))
 }
 const server = createServer((request, response) => void respond(request, response))
 beforeAll(() => new Promise((resolve) => server.listen(0, '127.0.0.1', resolve)))

@@ -9,7 +9,10 @@ import { parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertm
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
 it('gives Slack the summary of each alert', () => {
-  const { config } = parseAlertmanagerConfig(alertmanagerFile(destinationsOf({ slack: 'http://127.0.0.1:1/' })), 'alertmanager.yml')
+  const { config } = parseAlertmanagerConfig(
+    alertmanagerFile(destinationsOf({ slack: 'http://127.0.0.1:1/' })),
+    'alertmanager.yml',
+  )
   const { templates } = openTemplates([], simulatedClock(0))
   const { text } = templates.text(config.receivers[0].slack_configs[0].text, templateData(sampleNotification(0)))
   expect(text).toBe('firing: a.example.com does not answer\nresolved: b.example.com does not answer\n')
@@ -21,18 +24,31 @@ it.each([
 ])('%s shows the markup of a label as text, also within a summary', (name, keys, expected) => {
   const url = 'http://127.0.0.1:1/'
   const value = '<!channel> & [a](http://b)'
-  const { config } = parseAlertmanagerConfig(alertmanagerFile(destinationsOf({ slack: url, teams: url })), 'alertmanager.yml')
+  const { config } = parseAlertmanagerConfig(
+    alertmanagerFile(destinationsOf({ slack: url, teams: url })),
+    'alertmanager.yml',
+  )
   const { templates } = openTemplates([], simulatedClock(0))
   const sample = sampleNotification(0)
   for (const annotations of [[], ['summary', value]]) {
-    const data = templateData({ ...sample, alerts: [{ ...sample.alerts[0], labels: ['instance', value], annotations }] })
-    for (const key of keys) expect(templates.text(config.receivers[0][`${name}_configs`][0][key], data).text).toContain(expected)
+    const data = templateData({
+      ...sample,
+      alerts: [{ ...sample.alerts[0], labels: ['instance', value], annotations }],
+    })
+    for (const key of keys)
+      expect(templates.text(config.receivers[0][`${name}_configs`][0][key], data).text).toContain(expected)
   }
 })
 
 it('names machine and fault in each title, and gives PagerDuty the severity', () => {
   const url = 'http://127.0.0.1:1/'
-  const destinations = destinationsOf({ email: 'a@example.org', slack: url, discord: url, teams: url, pagerduty: 'key' })
+  const destinations = destinationsOf({
+    email: 'a@example.org',
+    slack: url,
+    discord: url,
+    teams: url,
+    pagerduty: 'key',
+  })
   const [receiver] = parseAlertmanagerConfig(alertmanagerFile(destinations), 'alertmanager.yml').config.receivers
   const { templates } = openTemplates([], simulatedClock(0))
   const sample = sampleNotification(0)
@@ -43,10 +59,17 @@ it('names machine and fault in each title, and gives PagerDuty the severity', ()
   for (const title of [...titles, receiver.email_configs[0].headers.Subject, pager.description]) {
     expect(fill(title, resolved, firing)).toBe('[FIRING] a.example.com does not answer')
     expect(fill(title, resolved, resolved)).toBe('[RESOLVED] b.example.com does not answer (1 of 2 alerts)')
-    expect(fill(title, { ...firing, labels: ['alertname', 'Hot', 'instance', 'db'], annotations: [] })).toBe('[FIRING] Hot db')
+    expect(fill(title, { ...firing, labels: ['alertname', 'Hot', 'instance', 'db'], annotations: [] })).toBe(
+      '[FIRING] Hot db',
+    )
   }
   const labelSets = [['severity', 'critical'], ['severity', 'warning'], ['severity', 'page'], []]
-  expect(labelSets.map((labels) => fill(pager.severity, { ...firing, labels }))).toEqual(['critical', 'warning', 'error', 'error'])
+  expect(labelSets.map((labels) => fill(pager.severity, { ...firing, labels }))).toEqual([
+    'critical',
+    'warning',
+    'error',
+    'error',
+  ])
 })
 
 it('keeps the answers of a failed attempt', async () => {
@@ -57,7 +80,11 @@ it('keeps the answers of a failed attempt', async () => {
   }
   const first = await attempt('email', 'a@example.org', 'typo', 'kim', 'secret')
   expect(await attempt('', '', 'mail')).toEqual({ ...first, smarthost: 'mail:587', auth_password: 'secret' })
-  expect(await attempt('', 'b@example.org', '', '-')).toEqual({ to: 'b@example.org', from: 'b@example.org', smarthost: 'mail:587' })
+  expect(await attempt('', 'b@example.org', '', '-')).toEqual({
+    to: 'b@example.org',
+    from: 'b@example.org',
+    smarthost: 'mail:587',
+  })
 })
 
 it.each([
@@ -75,17 +102,29 @@ it.each([
   [true, 'secret', 3],
   [true, null, 0],
   [false, 'secret', 0],
-])('only a service with a password allows backups and editing (service: %s, password: %s)', (isService, password, count) => {
-  const flags = serveFlags({ isService, password, address: ':1', externalUrl: 'http://a', alertmanagerAddress: ':2' }, '.').flat()
-  expect(flags.filter((flag) => /-api$|-editing$/.test(flag))).toHaveLength(count)
-})
+])(
+  'only a service with a password allows backups and editing (service: %s, password: %s)',
+  (isService, password, count) => {
+    const flags = serveFlags(
+      { isService, password, address: ':1', externalUrl: 'http://a', alertmanagerAddress: ':2' },
+      '.',
+    ).flat()
+    expect(flags.filter((flag) => /-api$|-editing$/.test(flag))).toHaveLength(count)
+  },
+)
 
 it("links to the alert in the title, or to the list if it is another server's", () => {
-  const { config } = parseAlertmanagerConfig(alertmanagerFile(destinationsOf({ slack: 'http://127.0.0.1:1/' })), 'alertmanager.yml')
+  const { config } = parseAlertmanagerConfig(
+    alertmanagerFile(destinationsOf({ slack: 'http://127.0.0.1:1/' })),
+    'alertmanager.yml',
+  )
   const { templates } = openTemplates([], simulatedClock(0))
   const sample = { ...sampleNotification(0), externalUrl: 'http://a/graphs', receiver: 'team' }
   const linkOf = (generatorUrl) => {
-    const alerts = [sample.alerts[1], { ...sample.alerts[0], labels: ['alertname', 'Down', 'instance', 'b?c=1&d e'], generatorUrl }]
+    const alerts = [
+      sample.alerts[1],
+      { ...sample.alerts[0], labels: ['alertname', 'Down', 'instance', 'b?c=1&d e'], generatorUrl },
+    ]
     return templates.text(config.receivers[0].slack_configs[0].title_link, templateData({ ...sample, alerts })).text
   }
   expect(linkOf('http://a/graphs/graph?g0.expr=up')).toBe(
@@ -99,10 +138,16 @@ it.each([
   ['msteamsv2', 'text'],
 ])('begins the message for %s with a link to the incident', (integration, key) => {
   const file = alertmanagerFile([{ integration, options: { webhook_url: 'http://127.0.0.1:1/' } }])
-  const template = parseAlertmanagerConfig(file, 'alertmanager.yml').config.receivers[0][`${integration}_configs`][0][key]
+  const template = parseAlertmanagerConfig(file, 'alertmanager.yml').config.receivers[0][`${integration}_configs`][0][
+    key
+  ]
   const sample = { ...sampleNotification(0), externalUrl: 'http://a' }
-  const alerts = [{ ...sample.alerts[0], labels: ['alertname', 'Down (eu)'], generatorUrl: 'http://a/graph?g0.expr=up' }]
+  const alerts = [
+    { ...sample.alerts[0], labels: ['alertname', 'Down (eu)'], generatorUrl: 'http://a/graph?g0.expr=up' },
+  ]
   const { text } = openTemplates([], simulatedClock(0)).templates.text(template, templateData({ ...sample, alerts }))
-  expect(text.split('\n')[0]).toBe(`[Open the incident](http://a/alert?alertname=Down+%28eu%29&__at=${alerts[0].startsAt.ms})`)
+  expect(text.split('\n')[0]).toBe(
+    `[Open the incident](http://a/alert?alertname=Down+%28eu%29&__at=${alerts[0].startsAt.ms})`,
+  )
   expect(text).toContain('Alerts Firing')
 })

@@ -5,17 +5,27 @@ import { completed } from '../../../src/cli/tool/api-client.ts'
 const socket = (uid, state = '0A') =>
   `   0: 0100007F:038D 00000000:0000 ${state} 00000000:00000000 00:00000000 00000000   ${uid}        0 4711 1\n`
 const running = { '/etc/passwd': 'root:x:0:0::/:\npromhive:x:990:991::/:\n', '/proc/net/tcp': socket(990) }
-const login = { ...running, 'web.yml': 'basic_auth_users: {}', 'client.yml': 'basic_auth: {}', 'promhive.password': 'secret' }
+const login = {
+  ...running,
+  'web.yml': 'basic_auth_users: {}',
+  'client.yml': 'basic_auth: {}',
+  'promhive.password': 'secret',
+}
 const machine = (files) => ({ readFile: (path) => Buffer.from(files[path.replace('/etc/promhive/', '')]) })
 const service = (flags, files = login) =>
-  machine({ ...files, 'promhive.env': `ARGS="--config.file=a \\\n  --web.config.file=/etc/promhive/web.yml ${flags}"\n` })
+  machine({
+    ...files,
+    'promhive.env': `ARGS="--config.file=a \\\n  --web.config.file=/etc/promhive/web.yml ${flags}"\n`,
+  })
 
 it.each([
   ['ARGS="--a \\\n  --b=\\"c d\\""', ['--a', '--b=c d']],
   ["ARGS=--old\r\nARGS='--a\r\n--b'\r\n#ARGS=--comment\r\n", ['--a', '--b']],
   ['GOMEMLIMIT=1GiB\nARGS=--a --b\n', ['--a', '--b']],
   [undefined, null],
-])('reads the flags in %j', (text, expected) => expect(serviceArguments(machine({ 'promhive.env': text }))).toEqual(expected))
+])('reads the flags in %j', (text, expected) =>
+  expect(serviceArguments(machine({ 'promhive.env': text }))).toEqual(expected),
+)
 
 it.each([
   ['http://localhost:9090', machine({})],

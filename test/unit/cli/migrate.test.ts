@@ -9,7 +9,8 @@ import { readFlags, translateAlertmanager, translatePrometheus, type Flag } from
 import type { Observation } from '../../../src/cli/migrate/plan.ts'
 import { checkUnits, flagsText, sharedEnvironment } from '../../../src/cli/migrate/unit-settings.ts'
 
-const flagsOf = (line: string, help = ''): Flag[] => readFlags({ argv: line.split(' '), help, workingDirectory: '/srv' })
+const flagsOf = (line: string, help = ''): Flag[] =>
+  readFlags({ argv: line.split(' '), help, workingDirectory: '/srv' })
 
 describe('flags', () => {
   it('adds default paths, and makes paths absolute', () => {
@@ -22,10 +23,19 @@ describe('flags', () => {
 
   it.each([
     { given: '--storage.tsdb.retention 1y', expected: '--storage.tsdb.retention.time=1y' },
-    { given: '--storage.tsdb.retention=1d --storage.tsdb.retention.time=1y', expected: '--storage.tsdb.retention.time=1y' },
-    { given: '--enable-feature=remote-write-receiver --web.enable-remote-write-receiver', expected: '--web.enable-remote-write-receiver' },
+    {
+      given: '--storage.tsdb.retention=1d --storage.tsdb.retention.time=1y',
+      expected: '--storage.tsdb.retention.time=1y',
+    },
+    {
+      given: '--enable-feature=remote-write-receiver --web.enable-remote-write-receiver',
+      expected: '--web.enable-remote-write-receiver',
+    },
     { given: '--enable-feature=promql-at-modifier,exemplar-storage', expected: '--enable-feature=exemplar-storage' },
-    { given: '--storage.tsdb.use-lockfile --storage.tsdb.max-block-duration=1d', expected: '--storage.tsdb.max-block-duration=1d' },
+    {
+      given: '--storage.tsdb.use-lockfile --storage.tsdb.max-block-duration=1d',
+      expected: '--storage.tsdb.max-block-duration=1d',
+    },
   ])("translates Prometheus' $given", ({ given, expected }) => {
     expect(translatePrometheus(flagsOf(given), '/a.yml').words).toEqual([
       '--config.file=/a.yml',
@@ -78,7 +88,9 @@ describe('units', () => {
   })
 
   it('refuses if another service would start the old one again', () => {
-    expect(() => checkUnits([unit({ WantedBy: 'multi-user.target grafana.service' })])).toThrow('grafana.service depends on a.service')
+    expect(() => checkUnits([unit({ WantedBy: 'multi-user.target grafana.service' })])).toThrow(
+      'grafana.service depends on a.service',
+    )
   })
 
   it("refuses to put the pager behind Prometheus' address filter", () => {
@@ -91,7 +103,10 @@ describe('units', () => {
   })
 
   it('joins environments unless they conflict', () => {
-    expect(sharedEnvironment([unit({}, { HOME: '/a', A: '1' }), unit({}, { HOME: '/b', A: '1', B: '2' })])).toEqual({ A: '1', B: '2' })
+    expect(sharedEnvironment([unit({}, { HOME: '/a', A: '1' }), unit({}, { HOME: '/b', A: '1', B: '2' })])).toEqual({
+      A: '1',
+      B: '2',
+    })
     expect(() => sharedEnvironment([unit({}, { A: '1' }), unit({}, { A: '2' })])).toThrow('$A')
   })
 })
@@ -144,11 +159,31 @@ describe('the comparison', () => {
 
 it('merges the newest version of each silence, without the torn end of a file', () => {
   const entry = (id: string, updatedAtNs: bigint): Uint8Array => {
-    const silence = { id, matcherSets: [], startsAtMs: 0, endsAtMs: 0, updatedAtMs: 0, createdBy: '', comment: '', annotations: {} }
-    return encodeSilence({ silence, startsAtNs: 1n, endsAtNs: 9n, updatedAtNs, expiresAtNs: 9n, rememberNs: 0n, unknown: new Uint8Array() })
+    const silence = {
+      id,
+      matcherSets: [],
+      startsAtMs: 0,
+      endsAtMs: 0,
+      updatedAtMs: 0,
+      createdBy: '',
+      comment: '',
+      annotations: {},
+    }
+    return encodeSilence({
+      silence,
+      startsAtNs: 1n,
+      endsAtNs: 9n,
+      updatedAtNs,
+      expiresAtNs: 9n,
+      rememberNs: 0n,
+      unknown: new Uint8Array(),
+    })
   }
   const theirs = Buffer.concat([entry('a', 2n), entry('b', 1n)])
   const ours = Buffer.concat([entry('a', 1n), entry('b', 2n), entry('c', 1n).subarray(0, 5)])
 
-  expect(mergeEntries('silences', [theirs, ours])).toEqual({ bytes: Buffer.concat([entry('a', 2n), entry('b', 2n)]), isDamaged: true })
+  expect(mergeEntries('silences', [theirs, ours])).toEqual({
+    bytes: Buffer.concat([entry('a', 2n), entry('b', 2n)]),
+    isDamaged: true,
+  })
 })

@@ -9,7 +9,12 @@ function start() {
   const disk = simulatedDisk(seededRng(1))
   const progress = vi.fn()
   const { ulid } = writeBlock(disk, '/backup', [{ labels: { a: '1' }, samples: [[5, 1]] }])
-  return { disk, ulid, progress, restore: (to = '/data') => restoreBackup('/backup', to, { disk, progress, nowMs: 1e9 }) }
+  return {
+    disk,
+    ulid,
+    progress,
+    restore: (to = '/data') => restoreBackup('/backup', to, { disk, progress, nowMs: 1e9 }),
+  }
 }
 
 it.each([
@@ -18,7 +23,10 @@ it.each([
   ['a server has used it', (disk) => disk.makeDirectory('/backup/wal')],
   ['there is no backup', (disk, ulid) => disk.remove(`/backup/${ulid}`)],
   ['checksum', (disk, ulid) => disk.damage(`/backup/${ulid}/chunks/000001`, 11, Uint8Array.of(9))],
-  ['sync failed', (disk) => (disk.failing = (verb, path) => (verb === 'sync' && path.endsWith('index') ? 'sync failed' : null))],
+  [
+    'sync failed',
+    (disk) => (disk.failing = (verb, path) => (verb === 'sync' && path.endsWith('index') ? 'sync failed' : null)),
+  ],
 ])('restores nothing, and says %j', async (message, spoil) => {
   const { disk, ulid, restore } = start()
   spoil(disk, ulid)
@@ -33,6 +41,10 @@ it('copies files durably and in pieces, and reports its progress', async () => {
   disk.makeDirectory('/backup/alertmanager')
   disk.write('/backup/alertmanager/alerts', bytes)
   await expect(restore('/backup/data')).rejects.toThrow('must be outside')
-  expect([await restore(), bytes.equals(afterPowerCut(disk).read('/data/alertmanager/alerts')), openFiles()]).toEqual([1, true, []])
+  expect([await restore(), bytes.equals(afterPowerCut(disk).read('/data/alertmanager/alerts')), openFiles()]).toEqual([
+    1,
+    true,
+    [],
+  ])
   expect(progress.mock.calls.slice(-2).map(([done, total]) => total - done)).toEqual([3, 0])
 })

@@ -54,7 +54,9 @@ function rig(answer: (request: HttpRequest, index: number) => Given | Promise<Gi
 
 describe('push metrics', () => {
   const series = (text: string, labels: Record<string, string> = { job: 'promtool' }): string[] =>
-    seriesOf(bytes(text), labels, 5000).series.map((each) => `${printSeries(each.labels)} ${each.value} @${each.timeMs}`)
+    seriesOf(bytes(text), labels, 5000).series.map(
+      (each) => `${printSeries(each.labels)} ${each.value} @${each.timeMs}`,
+    )
   it.each<[what: string, text: string, wanted: string[]]>([
     ['families by name, the time of the sample or now', 'b{z="1",a="2"} 3 77\na NaN\n', ['a{job="promtool"} NaN @5000', 'b{a="2", job="promtool", z="1"} 3 @77']],
     ['a job of its own is renamed', 'a{job="x"} 1\n', ['a{exported_job="x", job="promtool"} 1 @5000']],
@@ -82,25 +84,45 @@ describe('push metrics', () => {
     headers: { 'X-Scope': 't' }, timeoutMs: 7, httpConfigFile: '',
   } // prettier-ignore
 
-  it.each(['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'])('is understood by the receiver: %s', async (protobufMessage) => {
-    const appender = new RecordingAppender()
-    const receiver = new WriteReceiver({
-      appender, nowMs: () => 0, logger: silentLogger, metrics: new MetricsRegistry(), accepted: writeMessages,
-      typeAndUnitLabels: false, startTimestampZeros: false, seed: 1,
-    }) // prettier-ignore
-    const { requests, said, io } = rig(async ({ headers, body }) => {
-      const message = receiver.accept(headers!['Content-Type']!, headers!['Content-Encoding']!)
-      if (typeof message !== 'string') throw new Error(message.message)
-      const { status, written } = await receiver.receive(message, body!)
-      return { status, headers: written === null ? {} : { 'x-prometheus-remote-write-samples-written': String(written.samples) } }
-    })
-    expect(await pushMetrics(['f', 'g'], { ...options, protobufMessage }, io), said.join('\n')).toBe(0)
-    expect(said).toEqual(
-      ['f', 'g'].flatMap((name) => [`Parsing metrics file ${name}`, `  SUCCESS: metrics file ${name} pushed to remote write.`]),
-    )
-    expect(requests[0]).toMatchObject({ method: 'POST', url: 'http://p:1/base/api/v1/write', timeoutMs: 7, headers: { 'X-Scope': 't', 'Content-Encoding': 'snappy' } }) // prettier-ignore
-    expect(appender.samples).toEqual(['{__name__="f", x="y"} 2 @5000', '{__name__="g", x="y"} 2 @5000'])
-  })
+  it.each(['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'])(
+    'is understood by the receiver: %s',
+    async (protobufMessage) => {
+      const appender = new RecordingAppender()
+      const receiver = new WriteReceiver({
+        appender,
+        nowMs: () => 0,
+        logger: silentLogger,
+        metrics: new MetricsRegistry(),
+        accepted: writeMessages,
+        typeAndUnitLabels: false,
+        startTimestampZeros: false,
+        seed: 1,
+      })
+      const { requests, said, io } = rig(async ({ headers, body }) => {
+        const message = receiver.accept(headers!['Content-Type']!, headers!['Content-Encoding']!)
+        if (typeof message !== 'string') throw new Error(message.message)
+        const { status, written } = await receiver.receive(message, body!)
+        return {
+          status,
+          headers: written === null ? {} : { 'x-prometheus-remote-write-samples-written': String(written.samples) },
+        }
+      })
+      expect(await pushMetrics(['f', 'g'], { ...options, protobufMessage }, io), said.join('\n')).toBe(0)
+      expect(said).toEqual(
+        ['f', 'g'].flatMap((name) => [
+          `Parsing metrics file ${name}`,
+          `  SUCCESS: metrics file ${name} pushed to remote write.`,
+        ]),
+      )
+      expect(requests[0]).toMatchObject({
+        method: 'POST',
+        url: 'http://p:1/base/api/v1/write',
+        timeoutMs: 7,
+        headers: { 'X-Scope': 't', 'Content-Encoding': 'snappy' },
+      })
+      expect(appender.samples).toEqual(['{__name__="f", x="y"} 2 @5000', '{__name__="g", x="y"} 2 @5000'])
+    },
+  )
 
   it.each<[what: string, status: number, said: string, requests: number]>([
     ['a refusal is final', 400, '!   FAILED: server returned HTTP status 400 Bad Request: no', 1],
@@ -120,7 +142,9 @@ describe('push metrics', () => {
     expect(await pushMetrics([], { ...options, protobufMessage: 'x' }, io)).toBe(1)
     expect(await pushMetrics(['bad{', 'good'], options, io)).toBe(1)
     expect(await pushMetrics([], { ...options, protobufMessage: 'io.prometheus.write.v2.Request' }, io)).toBe(1)
-    expect(said[0]).toBe('!   FAILED: invalid protobuf message "x", must be prometheus.WriteRequest or io.prometheus.write.v2.Request')
+    expect(said[0]).toBe(
+      '!   FAILED: invalid protobuf message "x", must be prometheus.WriteRequest or io.prometheus.write.v2.Request',
+    )
     expect(said[2]).toMatch(/^! {3}FAILED: .*line 1/)
     expect(said[4]).toBe('  SUCCESS: metrics file good pushed to remote write.')
     expect(said[6]).toMatch(/FAILED: sent v2 request; got 2xx/)
@@ -130,7 +154,11 @@ describe('push metrics', () => {
 describe('query', () => {
   const server = { url: 'http://p', httpConfigFile: '', headers: {} }
   const request = { kind: 'instant', expr: '1', time: '' } as const
-  const body = JSON.stringify({ status: 'success', data: { resultType: 'scalar', result: [5, '1'] }, warnings: ['a shard is down'] })
+  const body = JSON.stringify({
+    status: 'success',
+    data: { resultType: 'scalar', result: [5, '1'] },
+    warnings: ['a shard is down'],
+  })
 
   it.each([405, 501])('uses GET if POST gets status %i', async (status) => {
     const { io } = rig(({ method }) => (method === 'POST' ? { status } : { body }))
@@ -151,7 +179,11 @@ describe('backtest --max-notifications=0', () => {
     ['derived > 0', 'no_such_metric or derived', 0],
     ['recorded or vector(1)', 'vector(1)', 3],
     ['vector(0) > 0', 'vector(1)', 0],
-    ['label_replace(vector(1), "a", "", "b", "(")', 'vector(1)', expect.stringContaining('because evaluations of A fail')],
+    [
+      'label_replace(vector(1), "a", "", "b", "(")',
+      'vector(1)',
+      expect.stringContaining('because evaluations of A fail'),
+    ],
   ])('of %s, if a new rule records %s', async (expr, recorded, wanted) => {
     const { source, features } = memoryServer().server
     const { io } = rig(async ({ method, body }) => {
@@ -159,7 +191,8 @@ describe('backtest --max-notifications=0', () => {
       const form = Object.fromEntries(new URLSearchParams(new TextDecoder().decode(body)))
       const [startMs, endMs] = [form.start, form.end].map((seconds) => Number(seconds ?? form.time ?? 0) * 1000)
       const found = await source(form.query, { startMs, endMs, stepMs: parseInt(form.step ?? '0') }).catch(String)
-      if (typeof found === 'string') return { status: 422, body: JSON.stringify({ status: 'error', errorType: 'execution', error: found }) }
+      if (typeof found === 'string')
+        return { status: 422, body: JSON.stringify({ status: 'error', errorType: 'execution', error: found }) }
       const result = found.map(({ timesMs, values }) => ({
         metric: {},
         values: Array.from(timesMs, (ms, i) => [ms / 1000, String(values[i])]),
@@ -179,10 +212,21 @@ describe('backtest --max-notifications=0', () => {
           },
         ],
       },
-      routes: { route: { receiver: 'a' }, receivers: [{ name: 'a', webhook_configs: [{ url: 'http://127.0.0.1:1/' }] }] },
+      routes: {
+        route: { receiver: 'a' },
+        receivers: [{ name: 'a', webhook_configs: [{ url: 'http://127.0.0.1:1/' }] }],
+      },
     }
     const server = { url: 'http://p', httpConfigFile: '', headers: {} }
-    const flags = { server, lastMs: 600_000, end: '', alertmanagerFile: 'routes', notificationsMax: 0, timeoutMs: 1, features }
+    const flags = {
+      server,
+      lastMs: 600_000,
+      end: '',
+      alertmanagerFile: 'routes',
+      notificationsMax: 0,
+      timeoutMs: 1,
+      features,
+    }
     const ports = { http: io.http, clock: { nowMs: () => 3_600_000, monotonicMs: () => 0 } }
     const readFile = (path: string) => bytes(JSON.stringify(files[path]))
     expect(await backtestFiles(['rules'], flags, { ...io, readFile }, ports).catch(String)).toEqual(wanted)
@@ -200,9 +244,18 @@ describe('backtest of a PrometheusRule', () => {
     const { io, said } = rig(({ method }) => (method === 'GET' ? { status: 404 } : { body }))
     const server = { url: 'http://p', httpConfigFile: '', headers: {} }
     const { features } = memoryServer().server
-    const flags = { server, lastMs: 600_000, end: '', alertmanagerFile: 'routes', notificationsMax: Infinity, timeoutMs: 1, features }
+    const flags = {
+      server,
+      lastMs: 600_000,
+      end: '',
+      alertmanagerFile: 'routes',
+      notificationsMax: Infinity,
+      timeoutMs: 1,
+      features,
+    }
     const ports = { http: io.http, clock: { nowMs: () => 3_600_000, monotonicMs: () => 0 } }
-    const readFile = (path: string) => bytes(path === 'rules' ? text : '{ route: { receiver: a }, receivers: [{ name: a }] }')
+    const readFile = (path: string) =>
+      bytes(path === 'rules' ? text : '{ route: { receiver: a }, receivers: [{ name: a }] }')
     await backtestFiles(['rules'], flags, { ...io, readFile }, ports).catch((thrown) => said.push(String(thrown)))
     expect(said.join('\n')).toMatch(wanted)
   })
@@ -221,8 +274,19 @@ describe('query analyze', () => {
         { count: '1', sum: '1', buckets: bounds.map((at) => [0, String(at), String(at + 1), '1']) },
       ]),
     })
-    const result = [bucket('+Inf', [5, 9]), bucket('1', [2, 2]), bucket('2', [2, 3]), native([[1, 2], [2, 3, 4]]), native([[1]])] // prettier-ignore
-    const { requests, said, io } = rig(() => ({ body: JSON.stringify({ status: 'success', data: { resultType: 'matrix', result } }) }))
+    const result = [
+      bucket('+Inf', [5, 9]),
+      bucket('1', [2, 2]),
+      bucket('2', [2, 3]),
+      native([
+        [1, 2],
+        [2, 3, 4],
+      ]),
+      native([[1]]),
+    ]
+    const { requests, said, io } = rig(() => ({
+      body: JSON.stringify({ status: 'success', data: { resultType: 'matrix', result } }),
+    }))
     const server = { url: 'http://p', httpConfigFile: '', headers: {} }
     expect(await analyzeQuery(server, { type: 'histogram', duration: '1h', time: '100', match: ['h'] }, io)).toBe(0)
     expect(new TextDecoder().decode(requests[0]!.body)).toBe('query=h%5B1h%5D&time=100')
@@ -248,30 +312,50 @@ describe('query analyze', () => {
 
 describe('debug', () => {
   const type = { type: 'cpu', unit: 'nanoseconds' }
-  const profile: PprofProfile = { sampleTypes: [type], defaultType: 'cpu', periodType: type, period: 1, timeMs: 1, durationMs: 1, samples: [], comments: [] } // prettier-ignore
-  const answer = ({ url }: HttpRequest): Given => ({ body: /pprof\/(?!trace)/.test(url) ? gzipSync(encodeProfile(profile)) : `${url}\n` })
+  const profile: PprofProfile = {
+    sampleTypes: [type],
+    defaultType: 'cpu',
+    periodType: type,
+    period: 1,
+    timeMs: 1,
+    durationMs: 1,
+    samples: [],
+    comments: [],
+  }
+  const answer = ({ url }: HttpRequest): Given => ({
+    body: /pprof\/(?!trace)/.test(url) ? gzipSync(encodeProfile(profile)) : `${url}\n`,
+  })
 
   it('does not take an error page for metrics', async () => {
     const { said, io } = rig(() => ({ status: 502, body: 'bad gateway' }))
     expect(await debug('metrics', 'http://p:1', { ...io, write: () => {} })).toBe(1)
     expect(said.at(-1)).toContain('status 502: bad gateway')
   })
-  it.each(['p:1', 'http://p:1/', 'http://user:secret@p:1'])('reads the address %s as other commands do', async (server) => {
-    const { said, io } = rig(answer)
-    await debug('metrics', server, { ...io, write: () => {} })
-    expect(said[0]).toBe('collecting: http://p:1/metrics')
-  })
+  it.each(['p:1', 'http://p:1/', 'http://user:secret@p:1'])(
+    'reads the address %s as other commands do',
+    async (server) => {
+      const { said, io } = rig(answer)
+      await debug('metrics', server, { ...io, write: () => {} })
+      expect(said[0]).toBe('collecting: http://p:1/metrics')
+    },
+  )
   it('puts everything into one archive that tar reads', async () => {
     const { said, io } = rig(answer)
     const directory = mkdtempSync(join(tmpdir(), 'debug-'))
     try {
-      expect(await debug('all', 'http://p:1', { ...io, write: (name, data) => writeFileSync(join(directory, name), data) })).toBe(0)
-      const names = execFileSync('tar', ['tzf', join(directory, 'debug.tar.gz')], { encoding: 'utf8' }).trim().split('\n') // prettier-ignore
+      expect(
+        await debug('all', 'http://p:1', { ...io, write: (name, data) => writeFileSync(join(directory, name), data) }),
+      ).toBe(0)
+      const names = execFileSync('tar', ['tzf', join(directory, 'debug.tar.gz')], { encoding: 'utf8' })
+        .trim()
+        .split('\n')
       const wanted = ['cpu', 'block', 'goroutine', 'heap', 'mutex', 'threadcreate', 'trace'].map((name) => `${name}.pb`)
       expect(names).toEqual([...wanted, 'metrics.txt'])
       execFileSync('tar', ['xzf', 'debug.tar.gz'], { cwd: directory })
       expect(readFileSync(join(directory, 'metrics.txt'), 'utf8')).toBe('http://p:1/metrics\n')
-      expect(readFileSync(join(directory, 'heap.pb'))).toEqual(Buffer.from(gunzipSync(gzipSync(encodeProfile(profile)))))
+      expect(readFileSync(join(directory, 'heap.pb'))).toEqual(
+        Buffer.from(gunzipSync(gzipSync(encodeProfile(profile)))),
+      )
     } finally {
       rmSync(directory, { recursive: true })
     }

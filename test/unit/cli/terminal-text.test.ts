@@ -12,18 +12,21 @@ it.each(['simple', 'extended'] as const)('an annotation stays in its cell of the
   expect(printerOf(format, '').alerts([alert]).split('\n')[1]).toContain(String.raw`a\u001b[2J\u009b b  c`)
 })
 
-it.each([{ json: false }, { json: true }])('`acknowledge` escapes the name of whoever was first, with JSON: $json', async ({ json }) => {
-  const lines = []
-  const client = {
-    get: async () => [{ fingerprint: '1', labels: { alertname: text }, startsAt: '' }],
-    post: async () => ({ name: text, endsAt: text }),
-  }
-  const session = { mode: 'fallback', client: () => client, io: { print: (line) => lines.push(line) } }
-  await acknowledge(['job=node'], { author: 'me', comment: '', duration: '', withdraw: false }, json, session)
+it.each([{ json: false }, { json: true }])(
+  '`acknowledge` escapes the name of whoever was first, with JSON: $json',
+  async ({ json }) => {
+    const lines = []
+    const client = {
+      get: async () => [{ fingerprint: '1', labels: { alertname: text }, startsAt: '' }],
+      post: async () => ({ name: text, endsAt: text }),
+    }
+    const session = { mode: 'fallback', client: () => client, io: { print: (line) => lines.push(line) } }
+    await acknowledge(['job=node'], { author: 'me', comment: '', duration: '', withdraw: false }, json, session)
 
-  expect(lines).toEqual([expect.stringContaining(String.raw`"a\u001b[2J\u009b\rb\n\tc"`)])
-  expect(lines[0]).not.toMatch(/\p{Cc}/u)
-})
+    expect(lines).toEqual([expect.stringContaining(String.raw`"a\u001b[2J\u009b\rb\n\tc"`)])
+    expect(lines[0]).not.toMatch(/\p{Cc}/u)
+  },
+)
 
 it('other output keeps its lines and own colours, and JSON its meaning', () => {
   expect(forTerminal(text)).toBe('a\\u001b[2J\\u009b\\u000db\n\tc')

@@ -57,7 +57,10 @@ tests:
       - {series: 'h{a="b"}', values: '{{schema:0 sum:5 count:4 buckets:[1 2 1]}}x10'}
 `
 
-async function run(files: Record<string, string>, more: Partial<TestRulesOptions> = {}): Promise<{ code: number; text: string }> {
+async function run(
+  files: Record<string, string>,
+  more: Partial<TestRulesOptions> = {},
+): Promise<{ code: number; text: string }> {
   const lines: string[] = []
   const io: CheckIo = {
     print: (line) => void lines.push(line),
@@ -71,7 +74,17 @@ async function run(files: Record<string, string>, more: Partial<TestRulesOptions
     exists: (path) => path in files,
     readStdin: () => Promise.resolve(new Uint8Array()),
   }
-  const options = { run: [], diff: false, debug: false, ignoreUnknownFields: false, features: stableFeatures, junit: null, nowMs: () => 0, monotonicMs: () => 0, ...more } // prettier-ignore
+  const options = {
+    run: [],
+    diff: false,
+    debug: false,
+    ignoreUnknownFields: false,
+    features: stableFeatures,
+    junit: null,
+    nowMs: () => 0,
+    monotonicMs: () => 0,
+    ...more,
+  }
   const code = await testRules(['/d/test.yml'], options, io)
   return { code, text: lines.join('\n') }
 }
@@ -176,7 +189,9 @@ it('ends where a rule fails, and says which', async () => {
   const test = `${head}    promql_expr_test: [{expr: many, eval_time: 5m}]`
   const { code, text } = await run({ '/d/test.yml': test, '/d/ok.yml': limited })
   expect(code).toBe(1)
-  expect(text).toBe('Processing test file: /d/test.yml\n  FAILED:\n    rule: many, time: 0s, err: exceeded limit of 1 with 2 series\n\n')
+  expect(text).toBe(
+    'Processing test file: /d/test.yml\n  FAILED:\n    rule: many, time: 0s, err: exceeded limit of 1 with 2 series\n\n',
+  )
 })
 
 it.each([
@@ -199,11 +214,15 @@ tests:
   let xml = ''
   const { code } = await run({ '/d/test.yml': test }, { run: ['tw', 'zzz'], junit: (text) => (xml = text) })
   expect(code).toBe(0)
-  expect(xml).toBe('<testsuites><testsuite name="/d/test.yml" tests="1" failures="0" errors="0" skipped="0" timestamp="1970-01-01T00:00:00"><testcase name="two"></testcase></testsuite></testsuites>') // prettier-ignore
+  expect(xml).toBe(
+    '<testsuites><testsuite name="/d/test.yml" tests="1" failures="0" errors="0" skipped="0" timestamp="1970-01-01T00:00:00"><testcase name="two"></testcase></testsuite></testsuites>',
+  )
   const failing = await run({ '/d/test.yml': test }, { junit: (text) => (xml = text), debug: true })
   expect(failing.text).toContain('DEBUG: Starting test one')
   expect(xml).toContain('failures="1"')
-  expect(xml).toContain('<failure>    expr: &#34;1&#34;, time: 0s,&#xA;        exp: {} 2E+00&#xA;        got: {} 1E+00</failure>')
+  expect(xml).toContain(
+    '<failure>    expr: &#34;1&#34;, time: 0s,&#xA;        exp: {} 2E+00&#xA;        got: {} 1E+00</failure>',
+  )
   const alerts = `${head}    alert_rule_test: [{eval_time: 4m, alertname: Hist, exp_alerts: [{exp_labels: {a: c}}]}]`
   const { text } = await run({ '/d/test.yml': alerts, '/d/ok.yml': rules }, { diff: true })
   expect(text.replaceAll('\x1b', '^')).toContain(`    alertname: Hist, time: 4m,${' '}
@@ -244,7 +263,9 @@ it('a difference shows what is missing in red and what is too much in green, eac
 it('JUnit escapes what XML cannot hold', () => {
   const suite = junitSuite('a<b>&"\u0001')
   junitCase(suite, 'n', false).error = "it's\nbad"
-  expect(printJunit([suite])).toBe('<testsuites><testsuite name="a&lt;b&gt;&amp;&#34;\ufffd" tests="0" failures="0" errors="0" skipped="0" timestamp=""><testcase name="n"><error>it&#39;s&#xA;bad</error></testcase></testsuite></testsuites>') // prettier-ignore
+  expect(printJunit([suite])).toBe(
+    '<testsuites><testsuite name="a&lt;b&gt;&amp;&#34;\ufffd" tests="0" failures="0" errors="0" skipped="0" timestamp=""><testcase name="n"><error>it&#39;s&#xA;bad</error></testcase></testsuite></testsuites>',
+  )
 })
 
 it.each([

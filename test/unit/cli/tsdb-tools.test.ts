@@ -8,7 +8,11 @@ import { progressEvery } from '../../../src/cli/tool/progress.ts'
 import { analyzeTsdb } from '../../../src/cli/tool/tsdb/analyze.ts'
 import { readBenchSeries } from '../../../src/cli/tool/tsdb/bench.ts'
 import { textOf } from '../../../protocols/exposition/pieces.ts'
-import { compatibleBlockMs, createBlocksFromOpenMetrics, readLabelFlag } from '../../../src/cli/tool/tsdb/create-blocks.ts'
+import {
+  compatibleBlockMs,
+  createBlocksFromOpenMetrics,
+  readLabelFlag,
+} from '../../../src/cli/tool/tsdb/create-blocks.ts'
 import { createBlocksFromRules } from '../../../src/cli/tool/tsdb/create-rules.ts'
 import { dumpOpenMetrics, dumpTsdb, type DumpOptions } from '../../../src/cli/tool/tsdb/dump.ts'
 import { listBlocks } from '../../../src/cli/tool/tsdb/list.ts'
@@ -45,7 +49,8 @@ function names(): () => string {
   return () => ulidFrom(1_700_000_000_000 + n, String(n++))
 }
 
-const minutes = (values: readonly number[]): (readonly [number, number])[] => values.map((value, i) => [i * 60_000, value] as const)
+const minutes = (values: readonly number[]): (readonly [number, number])[] =>
+  values.map((value, i) => [i * 60_000, value] as const)
 const rows: Row[] = [
   { labels: { __name__: 'metric', foo: 'bar', baz: 'abc' }, samples: minutes([1, 2, 3, 4, 5]) },
   { labels: { __name__: 'heavy_metric', foo: 'bar' }, samples: minutes([5, 4, 3, 2, 1]) },
@@ -64,9 +69,12 @@ describe('tsdb dump', () => {
     ['dump-series-3.prom', { format: 'seriesjson', match: ['metric'], minTimeMs: 60_000, maxTimeMs: 120_000 }],
   ]
   for (const [file, over] of runs) {
-    it.skipIf(!existsSync(cases))(`prints what upstream expects in ${file} (skipped without the conformance data)`, async () => {
-      expect(await dump(disk, over)).toEqual(readFileSync(new URL(file, cases), 'utf8').trimEnd().split('\n'))
-    })
+    it.skipIf(!existsSync(cases))(
+      `prints what upstream expects in ${file} (skipped without the conformance data)`,
+      async () => {
+        expect(await dump(disk, over)).toEqual(readFileSync(new URL(file, cases), 'utf8').trimEnd().split('\n'))
+      },
+    )
   }
 
   it('puts blocks and the head of a Prometheus together', async () => {
@@ -114,7 +122,14 @@ describe('tsdb dump', () => {
         ]),
       ]),
     )
-    expect(await dump(two)).toEqual(['{a="w"} 1e+06 31', '{a="x"} 1 0', '{a="x"} 1.5 5', '{a="x"} 2 10', '{a="x"} 3 20', '{a="x"} 4 30'])
+    expect(await dump(two)).toEqual([
+      '{a="w"} 1e+06 31',
+      '{a="x"} 1 0',
+      '{a="x"} 1.5 5',
+      '{a="x"} 2 10',
+      '{a="x"} 3 20',
+      '{a="x"} 4 30',
+    ])
   })
 
   it('leaves out the head of a Prometheus that has been taken over', async () => {
@@ -122,7 +137,10 @@ describe('tsdb dump', () => {
     const segment = logSegment([seriesRecord([[1, ['a', 'x']]]), samplesRecord([[1, 20, 8]])])
     taken.write('/data/wal/00000000', segment)
     const record = (sizeBytes: number): void =>
-      taken.write('/data/promhive/takeover.json', utf8Bytes(JSON.stringify({ version: 1, head: `wal/00000000:${sizeBytes}` })))
+      taken.write(
+        '/data/promhive/takeover.json',
+        utf8Bytes(JSON.stringify({ version: 1, head: `wal/00000000:${sizeBytes}` })),
+      )
     record(segment.length)
     expect(await dump(taken)).toEqual([])
     // a Prometheus has run on it since
@@ -131,12 +149,16 @@ describe('tsdb dump', () => {
   })
 
   it('says what is wrong', async () => {
-    await expect(dump(disk, {}, '/nowhere')).rejects.toThrow('opening the db dir: stat /nowhere: no such file or directory')
+    await expect(dump(disk, {}, '/nowhere')).rejects.toThrow(
+      'opening the db dir: stat /nowhere: no such file or directory',
+    )
     await expect(dump(disk, { match: ['{'] })).rejects.toThrow(/^1:2: parse error: /)
     const broken = new MemoryDisk()
     const { ulid } = writeBlock(broken, '/data', rows)
     broken.write(`/data/${ulid}/index`, new Uint8Array(3))
-    await expect(dump(broken)).rejects.toThrow(`corrupted block ${ulid}: cannot read /data/${ulid}/index at byte 0: the file has 3 bytes`)
+    await expect(dump(broken)).rejects.toThrow(
+      `corrupted block ${ulid}: cannot read /data/${ulid}/index at byte 0: the file has 3 bytes`,
+    )
   })
 
   it('fails where a chunk is damaged, after what it could read', async () => {
@@ -149,7 +171,9 @@ describe('tsdb dump', () => {
     const printed: string[] = []
     const print = (line: string): void => void printed.push(line)
     const message = /checksum/
-    await expect(dumpTsdb(damaged, '/data', { ...everything, format: 'prom' }, decompress, print, print)).rejects.toThrow(message)
+    await expect(
+      dumpTsdb(damaged, '/data', { ...everything, format: 'prom' }, decompress, print, print),
+    ).rejects.toThrow(message)
     expect(printed).toHaveLength(10)
     await expect(dumpOpenMetrics(damaged, '/data', everything, decompress, print, print)).rejects.toThrow(message)
     expect(printed).toHaveLength(20)
@@ -163,7 +187,9 @@ describe('tsdb create-blocks-from openmetrics', () => {
   ): { disk: MemoryDisk; printed: string[] } {
     const disk = new MemoryDisk()
     const options = { outputDirectory: '/data', humanReadable: false, quiet: false, maxBlockMs: 0, labels: [], ...over }
-    const printed = lines((print) => createBlocksFromOpenMetrics(textOf(utf8Bytes(text)), options, { disk, newUlid: names(), print }))
+    const printed = lines((print) =>
+      createBlocksFromOpenMetrics(textOf(utf8Bytes(text)), options, { disk, newUlid: names(), print }),
+    )
     return { disk, printed }
   }
 
@@ -179,7 +205,12 @@ describe('tsdb create-blocks-from openmetrics', () => {
         return source.read(into, position)
       }
       const options = { outputDirectory: '/data', humanReadable: false, quiet: true, maxBlockMs: 0, labels: [] }
-      const blocks = createBlocksFromOpenMetrics({ ...source, read }, options, { disk, newUlid: names(), print: () => {} }, samplesMax)
+      const blocks = createBlocksFromOpenMetrics(
+        { ...source, read },
+        options,
+        { disk, newUlid: names(), print: () => {} },
+        samplesMax,
+      )
       return {
         samples: await dump(disk),
         blocks: blocks.map(({ minTime, maxTime, stats }) => [minTime, maxTime, stats.numSamples]),
@@ -198,15 +229,18 @@ describe('tsdb create-blocks-from openmetrics', () => {
       expect(await made(samplesMax), String(samplesMax)).toEqual({ ...atOnce, passes })
   })
 
-  it.skipIf(!existsSync(cases))('and dump-openmetrics give the text back (skipped without the conformance data)', async () => {
-    for (const file of ['dump-openmetrics-roundtrip-test.prom', 'dump-openmetrics-test.prom']) {
-      const text = readFileSync(new URL(file, cases), 'utf8')
-      const { disk } = create(text)
-      const out: string[] = []
-      await dumpOpenMetrics(disk, '/data', everything, decompress, (line) => out.push(line), expect.unreachable)
-      expect(out).toEqual(text.trimEnd().split('\n'))
-    }
-  })
+  it.skipIf(!existsSync(cases))(
+    'and dump-openmetrics give the text back (skipped without the conformance data)',
+    async () => {
+      for (const file of ['dump-openmetrics-roundtrip-test.prom', 'dump-openmetrics-test.prom']) {
+        const text = readFileSync(new URL(file, cases), 'utf8')
+        const { disk } = create(text)
+        const out: string[] = []
+        await dumpOpenMetrics(disk, '/data', everything, decompress, (line) => out.push(line), expect.unreachable)
+        expect(out).toEqual(text.trimEnd().split('\n'))
+      }
+    },
+  )
 
   it.each([
     { __name__: 'm', a: 'tab\t, no-break space\u00a0, "\\\n' },
@@ -246,7 +280,9 @@ describe('tsdb create-blocks-from openmetrics', () => {
   })
 
   it('refuses what cannot be imported', () => {
-    expect(() => create('m 1 20\nm 2\n# EOF\n')).toThrow('getting min and max timestamp: expected timestamp for series got none')
+    expect(() => create('m 1 20\nm 2\n# EOF\n')).toThrow(
+      'getting min and max timestamp: expected timestamp for series got none',
+    )
     expect(() => create('m 1 99999999999999999\n# EOF\n')).toThrow(
       'getting min and max timestamp: timestamp 100000000000000000 is out of range',
     )
@@ -268,11 +304,27 @@ describe('tsdb create-blocks-from rules', () => {
     labels: ['team', 'a', 'x', 'group'],
     rules: [
       { kind: 'record', name: 'r', expr: 'up', labels: ['x', 'rule'], position: { line: 1, column: 1 } },
-      { kind: 'alert', name: 'A', expr: 'up', labels: [], annotations: [], forMs: 0, keepFiringForMs: 0, position: { line: 2, column: 1 } },
+      {
+        kind: 'alert',
+        name: 'A',
+        expr: 'up',
+        labels: [],
+        annotations: [],
+        forMs: 0,
+        keepFiringForMs: 0,
+        position: { line: 2, column: 1 },
+      },
     ],
     ...over,
   })
-  const options = { outputDirectory: '/data', humanReadable: false, quiet: false, maxBlockMs: 0, labels: [], evalIntervalMs: 60_000 }
+  const options = {
+    outputDirectory: '/data',
+    humanReadable: false,
+    quiet: false,
+    maxBlockMs: 0,
+    labels: [],
+    evalIntervalMs: 60_000,
+  }
 
   it('asks for each block at the slots of the group, and records under the names of the rule', async () => {
     const disk = new MemoryDisk()
@@ -288,7 +340,10 @@ describe('tsdb create-blocks-from rules', () => {
         queryRange: async (expr, startMs, endMs, stepMs) => {
           asked.push([expr, startMs, endMs, stepMs])
           const labels = labelsFromObject({ __name__: 'up', job: 'j', x: 'query' })
-          return { series: [{ labels, times: Float64Array.of(startMs, startMs + stepMs), values: Float64Array.of(1, 2) }], warnings: [] }
+          return {
+            series: [{ labels, times: Float64Array.of(startMs, startMs + stepMs), values: Float64Array.of(1, 2) }],
+            warnings: [],
+          }
         },
       },
     )
@@ -313,7 +368,10 @@ describe('tsdb create-blocks-from rules', () => {
     const disk = new MemoryDisk()
     const errors: string[] = []
     const queryRange = async (_: string, fromMs: number, toMs: number, stepMs: number) => {
-      const times = Float64Array.from({ length: Math.floor((toMs - fromMs) / stepMs) + 1 }, (_, i) => fromMs + i * stepMs)
+      const times = Float64Array.from(
+        { length: Math.floor((toMs - fromMs) / stepMs) + 1 },
+        (_, i) => fromMs + i * stepMs,
+      )
       return { series: results.map((one) => ({ labels: [], times, values: times, ...one })), warnings: [] }
     }
     const io = { disk, newUlid: names(), print: () => {}, printError: (line: string) => errors.push(line), queryRange }
@@ -334,7 +392,11 @@ describe('tsdb create-blocks-from rules', () => {
     ['native histograms', [{ hasHistograms: true }], false, 4],
     ['same labelset', [{ labels: ['x', '1'] }, { labels: ['x', '2'] }], false, 0],
   ])('says what it has not recorded: %s', async (message, results, done, samples) => {
-    expect(await backfill(hour, 0, 4 * hour, results)).toEqual({ done, samples, error: expect.stringContaining(message) })
+    expect(await backfill(hour, 0, 4 * hour, results)).toEqual({
+      done,
+      samples,
+      error: expect.stringContaining(message),
+    })
   })
 
   it('goes on after a failure and says so', async () => {
@@ -353,7 +415,9 @@ describe('tsdb create-blocks-from rules', () => {
       'rule importer error: query range: connection refused',
       'error importing rules',
     ])
-    await expect(createBlocksFromRules([], { ...options, startMs: 5, endMs: 5 }, io)).rejects.toThrow('start time is not before end time')
+    await expect(createBlocksFromRules([], { ...options, startMs: 5, endMs: 5 }, io)).rejects.toThrow(
+      'start time is not before end time',
+    )
   })
 })
 
@@ -361,8 +425,11 @@ describe('tsdb list and analyze', () => {
   it('align as promtool does', () => {
     const disk = new MemoryDisk()
     disk.makeDirectory('/data')
-    const list = (humanReadable: boolean): string[] => lines((print) => listBlocks(disk, '/data', { humanReadable }, print))
-    expect(list(false)).toEqual(['BLOCK ULID   MIN TIME     MAX TIME     DURATION     NUM SAMPLES  NUM CHUNKS   NUM SERIES   SIZE'])
+    const list = (humanReadable: boolean): string[] =>
+      lines((print) => listBlocks(disk, '/data', { humanReadable }, print))
+    expect(list(false)).toEqual([
+      'BLOCK ULID   MIN TIME     MAX TIME     DURATION     NUM SAMPLES  NUM CHUNKS   NUM SERIES   SIZE',
+    ])
     writeBlock(
       disk,
       '/data',
@@ -403,7 +470,9 @@ describe('tsdb list and analyze', () => {
       ulid: '01M83G1VZ52A0QCG0FDY5BVQMF',
     })
     const run = (over: object): string =>
-      lines((print) => analyzeTsdb(disk, '/data', { blockId: '', limit: 2, extended: false, match: '', ...over }, print)).join('\n')
+      lines((print) =>
+        analyzeTsdb(disk, '/data', { blockId: '', limit: 2, extended: false, match: '', ...over }, print),
+      ).join('\n')
     expect(run({})).toBe(
       [
         'Block ID: 01M83G1VZ52A0QCG0FDY5BVQMF\nDuration: 4m0s\nTotal Series: 4\nLabel names: 3',
@@ -440,7 +509,12 @@ describe('progress', () => {
     const text = Array.from({ length: 70_000 }, (_, i) => `m{n="${i % 7}"} 1 ${i}`).join('\n')
     const disk = new MemoryDisk()
     disk.makeDirectory('/data')
-    const io = { disk, newUlid: () => ulidFrom(1, 'x'), print: () => {}, progress: (tell: () => string) => void lines.push(tell()) }
+    const io = {
+      disk,
+      newUlid: () => ulidFrom(1, 'x'),
+      print: () => {},
+      progress: (tell: () => string) => void lines.push(tell()),
+    }
     createBlocksFromOpenMetrics(
       textOf(utf8Bytes(`${text}\n# EOF\n`)),
       { outputDirectory: '/data', humanReadable: false, quiet: true, maxBlockMs: 30 * 3_600_000, labels: [] },

@@ -5,7 +5,14 @@ import { plainReading } from '../../../protocols/exposition/entries.ts'
 import { readProtobufEntries } from '../../../protocols/exposition/protobuf.ts'
 import { unsnappy } from '../../../protocols/remote/snappy.ts'
 import { Registry } from '../../../src/library/client.ts'
-import { fastifyMetrics, metricsHandler, Pusher, RemoteWriter, requestMetrics, startExporter } from '../../../src/library/exporter.ts'
+import {
+  fastifyMetrics,
+  metricsHandler,
+  Pusher,
+  RemoteWriter,
+  requestMetrics,
+  startExporter,
+} from '../../../src/library/exporter.ts'
 import { untilDelivered } from '../../support/loopback.ts'
 
 const closing: (() => unknown)[] = []
@@ -15,7 +22,10 @@ afterEach(async () => {
 async function serve(listener: (...exchange: Parameters<RequestListener>) => unknown): Promise<string> {
   const server = createServer((request, response) => void listener(request, response)).listen(0, '127.0.0.1')
   await new Promise((resolve) => server.once('listening', resolve))
-  closing.push(() => server.closeAllConnections(), () => server.close()) // prettier-ignore
+  closing.push(
+    () => server.closeAllConnections(),
+    () => server.close(),
+  )
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 const filled = (): Registry => {
@@ -47,7 +57,11 @@ describe('the handler', () => {
   ])('gives %j what it takes', async (accept, encoding, type, encoded) => {
     const url = await serve(metricsHandler(filled()))
     const answer = await fetch(url, { headers: { accept, 'accept-encoding': encoding === '' ? 'identity' : encoding } })
-    expect([answer.status, answer.headers.get('content-type'), answer.headers.get('content-encoding')]).toEqual([200, type, encoded])
+    expect([answer.status, answer.headers.get('content-type'), answer.headers.get('content-encoding')]).toEqual([
+      200,
+      type,
+      encoded,
+    ])
     const body = new Uint8Array(await answer.arrayBuffer())
     if (type.includes('protobuf'))
       expect([...readProtobufEntries(body, plainReading)].filter(({ kind }) => kind === 'sample')).toHaveLength(200)
@@ -98,7 +112,10 @@ describe('the handler', () => {
     const first = fetch(url)
     await running
     const second = await fetch(url)
-    expect([second.status, await second.text()]).toEqual([503, 'Limit of concurrent requests reached (1), try again later.\n'])
+    expect([second.status, await second.text()]).toEqual([
+      503,
+      'Limit of concurrent requests reached (1), try again later.\n',
+    ])
     expect(await (await first).text()).toContain('g{i="7"} 7')
   })
 })
@@ -143,9 +160,9 @@ it('an exporter has its pages, probes and own metrics', async () => {
   expect((await get('/probe?target=a%26b&module=m'))[1]).toContain('x_up{target="a&b",module="m"} 1')
   const [status, page] = await get('/')
   expect([status, page.includes('Says &lt;x&gt;.'), page.includes('href="/m"')]).toEqual([200, true, true])
-  await expect(startExporter({ name: 'x', version: '', about: '', listenAddress: ':0' }, ['--web.listen-adress=:1'])).rejects.toThrow(
-    "did you mean '--web.listen-address'?",
-  )
+  await expect(
+    startExporter({ name: 'x', version: '', about: '', listenAddress: ':0' }, ['--web.listen-adress=:1']),
+  ).rejects.toThrow("did you mean '--web.listen-address'?")
 })
 
 it('pushes and writes to other programs', async () => {
@@ -156,17 +173,28 @@ it('pushes and writes to other programs', async () => {
     request.on('data', (part: Buffer) => parts.push(part))
     request.on('end', () => {
       seen.push({ request, body: Buffer.concat(parts) })
-      response.writeHead(request.url === '/write' && busy-- > 0 ? 503 : request.url === '/bad' ? 400 : 202).end('said why')
+      response
+        .writeHead(request.url === '/write' && busy-- > 0 ? 503 : request.url === '/bad' ? 400 : 202)
+        .end('said why')
     })
   })
   const registry = new Registry()
   registry.counter({ name: 'done', help: 'D.', labels: ['a'] }).inc({ a: 'b' }, 3)
-  const pusher = new Pusher(registry, { url, job: 'a b', grouping: { path: '/x', none: '' }, user: { name: 'u', password: 'p' } })
+  const pusher = new Pusher(registry, {
+    url,
+    job: 'a b',
+    grouping: { path: '/x', none: '' },
+    user: { name: 'u', password: 'p' },
+  })
   await pusher.push()
   await pusher.add()
   await pusher.delete()
   const path = '/metrics/job/a%20b/path@base64/L3g/none@base64/='
-  expect(seen.map(({ request }) => `${request.method} ${request.url}`)).toEqual([`PUT ${path}`, `POST ${path}`, `DELETE ${path}`])
+  expect(seen.map(({ request }) => `${request.method} ${request.url}`)).toEqual([
+    `PUT ${path}`,
+    `POST ${path}`,
+    `DELETE ${path}`,
+  ])
   expect(seen[0]!.request.headers.authorization).toBe('Basic dTpw')
   expect([...readProtobufEntries(seen[0]!.body, plainReading)].find(({ kind }) => kind === 'sample')).toMatchObject({
     labels: ['__name__', 'done_total', 'a', 'b'],
@@ -177,16 +205,23 @@ it('pushes and writes to other programs', async () => {
   expect(seen).toHaveLength(2) // once more, because the first was refused for now
   const text = new TextDecoder('latin1').decode(unsnappy(seen[1]!.body, 1 << 20))
   for (const part of ['__name__', 'done_total', 'job', 'a']) expect(text).toContain(part)
-  await expect(new RemoteWriter(registry, { url: `${url}/bad` }).write()).rejects.toThrow(`cannot POST ${url}/bad: 400 said why`)
+  await expect(new RemoteWriter(registry, { url: `${url}/bad` }).write()).rejects.toThrow(
+    `cannot POST ${url}/bad: 400 said why`,
+  )
 })
 
 it('counts requests by route, also those of express and fastify', async () => {
   const registry = new Registry()
   const metrics = requestMetrics(registry)
-  const url = await serve(metrics.wrap((request, response) => {
-    response.statusCode = request.url === '/a/1' ? 200 : 404
-    response.end()
-  }, ({ url = '' }) => url.replace(/\d+/, ':id'))) // prettier-ignore
+  const url = await serve(
+    metrics.wrap(
+      (request, response) => {
+        response.statusCode = request.url === '/a/1' ? 200 : 404
+        response.end()
+      },
+      ({ url = '' }) => url.replace(/\d+/, ':id'),
+    ),
+  )
   await fetch(`${url}/a/1`)
   await fetch(`${url}/b`, { method: 'POST' })
   const { fastify } = await import('fastify')

@@ -10,7 +10,9 @@ const require = createRequire(import.meta.url)
 const theirs = require('prom-client') as typeof own
 const readme = readFileSync(require.resolve('prom-client/README.md'), 'utf8')
 /** Those that push do so to a server of this test, below. */
-const examples = Array.from(readme.matchAll(/^```js\n([\s\S]*?)^```/gm), ([, code]) => code!).filter((code) => !code.includes('://'))
+const examples = Array.from(readme.matchAll(/^```js\n([\s\S]*?)^```/gm), ([, code]) => code!).filter(
+  (code) => !code.includes('://'),
+)
 
 /** Runs an example as it stands, with what its reader is expected to have. @returns what it threw, or null. */
 async function run(code: string, client: typeof own): Promise<string | null> {
@@ -36,7 +38,9 @@ async function run(code: string, client: typeof own): Promise<string | null> {
   }
   const names = Object.keys(around).filter((name) => !new RegExp(`^(?:const|let) ${name}\\b`, 'm').test(code))
   try {
-    const AsyncFunction = (async () => {}).constructor as new (...text: string[]) => (...values: unknown[]) => Promise<void>
+    const AsyncFunction = (async () => {}).constructor as new (
+      ...text: string[]
+    ) => (...values: unknown[]) => Promise<void>
     await new AsyncFunction(...names, code)(...names.map((name) => around[name]))
     await client.register.metrics()
     return null
@@ -88,18 +92,43 @@ it('shows the same series', async () => {
     counter.inc({ a: 'x', b: 'y"\n' }, 2)
     counter.labels('x', 'z').inc(3)
     counter.remove({ a: 1 })
-    const gauge = new client.Gauge({ name: 'g', help: 'G.', registers, async collect() { this.set(await Promise.resolve(7)) } }) // prettier-ignore
+    const gauge = new client.Gauge({
+      name: 'g',
+      help: 'G.',
+      registers,
+      async collect() {
+        this.set(await Promise.resolve(7))
+      },
+    })
     gauge.dec(2)
-    const histogram = new client.Histogram({ name: 'h', help: 'H.', buckets: client.linearBuckets(1, 2, 3), labelNames: ['a'], registers })
+    const histogram = new client.Histogram({
+      name: 'h',
+      help: 'H.',
+      buckets: client.linearBuckets(1, 2, 3),
+      labelNames: ['a'],
+      registers,
+    })
     histogram.observe({ a: 'b' }, 4)
     histogram.zero({ a: 'c' })
     new client.Summary({ name: 's', help: 'S.', percentiles: [0.5], registers }).observe(3)
     register.setDefaultLabels({ service: 'api', a: 'none' })
     // the order of labels means nothing
-    const sorted = (line: string): string => line.replace(/\{(.*)\}/, (_, labels: string) => `{${labels.split(/,(?=\w+=)/).sort((a, b) => (a < b ? -1 : 1)).join()}}`) // prettier-ignore
+    const sorted = (line: string): string =>
+      line.replace(
+        /\{(.*)\}/,
+        (_, labels: string) =>
+          `{${labels
+            .split(/,(?=\w+=)/)
+            .sort((a, b) => (a < b ? -1 : 1))
+            .join()}}`,
+      )
     const json = await register.getMetricsAsJSON()
     const added = await client.AggregatorRegistry.aggregate([json, json] as never).metrics()
-    return `${await register.metrics()}${added}`.split('\n').filter((line) => line !== '').map(sorted).sort() // prettier-ignore
+    return `${await register.metrics()}${added}`
+      .split('\n')
+      .filter((line) => line !== '')
+      .map(sorted)
+      .sort()
   }
   expect(await shown(own)).toEqual(await shown(theirs))
 })
@@ -110,7 +139,9 @@ it('says what is wrong as prom-client does', () => {
   expect(make({ help: 'a' })).toThrow('Missing mandatory name parameter')
   make({ name: 'a', help: 'a' })()
   expect(make({ name: 'a', help: 'a' })).toThrow('A metric with the name a has already been registered.')
-  expect(make({ name: 'b', help: 'a', enableExemplars: true })).toThrow('Exemplars are supported only on OpenMetrics registries')
+  expect(make({ name: 'b', help: 'a', enableExemplars: true })).toThrow(
+    'Exemplars are supported only on OpenMetrics registries',
+  )
   own.collectDefaultMetrics({ prefix: 'my_', labels: { zone: 1 } })
   expect(own.register.getSingleMetric('my_process_cpu_seconds_total')).toBeDefined()
   expect(() => own.collectDefaultMetrics({ prefix: 'my_' })).toThrow('has already been registered')
@@ -135,14 +166,29 @@ it('takes metrics of prom-client, and gives its own to a registry of that', asyn
     counter.inc({ a: 'x' }, 3)
     const histogram = new client.Histogram({ name: 'h', help: 'H.', buckets: [1], registers })
     histogram.observe(2)
-    return [counter, histogram, new client.Gauge({ name: 'g', help: 'G.', registers, collect() { this.set(7) } })] // prettier-ignore
+    return [
+      counter,
+      histogram,
+      new client.Gauge({
+        name: 'g',
+        help: 'G.',
+        registers,
+        collect() {
+          this.set(7)
+        },
+      }),
+    ]
   }
   const shown = async (client: typeof own, from: typeof own) => {
     const registry = new client.Registry()
     registry.setDefaultLabels({ zone: 'z' })
     for (const metric of metricsOf(from)) registry.registerMetric(metric)
     expect((await registry.getMetricsAsJSON()).map(({ values }) => values.length)).toEqual([1, 4, 1])
-    return (await registry.metrics()).split('\n').filter((line) => /^[a-z]/.test(line)).map((line) => line.replace(/\{(.*)\}/, (_, labels: string) => labels.split(',').sort().join())).sort() // prettier-ignore
+    return (await registry.metrics())
+      .split('\n')
+      .filter((line) => /^[a-z]/.test(line))
+      .map((line) => line.replace(/\{(.*)\}/, (_, labels: string) => labels.split(',').sort().join()))
+      .sort()
   }
   const lines = await shown(theirs, theirs)
   expect(lines).toHaveLength(6)

@@ -37,27 +37,35 @@ app_requests_total{zone="a",method="PUT",code="true"} 1000000
     expect(gauge.get()).toBe(-3.5)
   })
 
-  it.each([0, 1, 2, 3, 4, 6])('of %d labels are found again among thousands, also when some are gone', async (width) => {
-    const registry = new Registry()
-    const names = Array.from({ length: width }, (_, i) => `l${i}`)
-    const gauge = registry.gauge<string[]>({ name: 'g', help: 'G.', labels: names })
-    const model = new Map<string, number>()
-    let seed = 1
-    const random = (below: number): number => (seed = (seed * 48_271) % 2_147_483_647) % below
-    for (let i = 0; i < 6_000; i++) {
-      const labels = Object.fromEntries(names.map((name) => [name, random(2) === 0 ? random(12) : String(random(12))]))
-      const key = names.map((name) => labels[name]).join()
-      if (width > 0 && random(4) === 0) expect(gauge.remove(labels)).toBe(model.delete(key))
-      else {
-        gauge.inc(labels, 1)
-        model.set(key, (model.get(key) ?? 0) + 1)
+  it.each([0, 1, 2, 3, 4, 6])(
+    'of %d labels are found again among thousands, also when some are gone',
+    async (width) => {
+      const registry = new Registry()
+      const names = Array.from({ length: width }, (_, i) => `l${i}`)
+      const gauge = registry.gauge<string[]>({ name: 'g', help: 'G.', labels: names })
+      const model = new Map<string, number>()
+      let seed = 1
+      const random = (below: number): number => (seed = (seed * 48_271) % 2_147_483_647) % below
+      for (let i = 0; i < 6_000; i++) {
+        const labels = Object.fromEntries(
+          names.map((name) => [name, random(2) === 0 ? random(12) : String(random(12))]),
+        )
+        const key = names.map((name) => labels[name]).join()
+        if (width > 0 && random(4) === 0) expect(gauge.remove(labels)).toBe(model.delete(key))
+        else {
+          gauge.inc(labels, 1)
+          model.set(key, (model.get(key) ?? 0) + 1)
+        }
       }
-    }
-    const shown = new Map(
-      (await lines(registry)).map((line) => [Array.from(line.matchAll(/"(\d+)"/g), (m) => m[1]).join(), Number(line.split(' ')[1])]),
-    )
-    expect(shown).toEqual(model)
-  })
+      const shown = new Map(
+        (await lines(registry)).map((line) => [
+          Array.from(line.matchAll(/"(\d+)"/g), (m) => m[1]).join(),
+          Number(line.split(' ')[1]),
+        ]),
+      )
+      expect(shown).toEqual(model)
+    },
+  )
 
   it('stay right in the hands of who has kept one', () => {
     const gauge = new Registry().gauge({ name: 'g', help: 'G.', labels: ['a'] })
@@ -77,21 +85,57 @@ app_requests_total{zone="a",method="PUT",code="true"} 1000000
     const wrong: [() => unknown, string][] = [
       [() => counter.inc({ a: 1, b: 2 }, -1), 'cannot add -1 to c_total: a counter only grows'],
       [() => counter.inc({ a: 1, b: 2 }, NaN), 'cannot add NaN to c_total: a counter only grows'],
-      [() => counter.inc({ a: 1, b: 2 }, 1, { t: 'x'.repeat(200) }), 'c_total: the labels of an exemplar have 201 characters, and 128 is the limit'],
+      [
+        () => counter.inc({ a: 1, b: 2 }, 1, { t: 'x'.repeat(200) }),
+        'c_total: the labels of an exemplar have 201 characters, and 128 is the limit',
+      ],
       [() => counter.inc({ a: 1 } as never), 'c_total: label "b" has no value'],
       [() => counter.inc({ a: 1, b: 2, d: 3 } as never), 'c_total has no label "d": its labels are a, b'],
-      [() => counter.inc({ a: 1, b: {} } as never), 'c_total: label "b" must be text, a number or a boolean, not object'],
-      [() => registry.gauge({ name: '1a', help: '' }), 'cannot make a gauge of the name "1a": a name has letters, digits, "_" and ":", and does not begin with a digit'],
-      [() => registry.gauge({ name: 'g', help: '', labels: ['a-b'] }), 'cannot make g with the label "a-b": a label has letters, digits and "_", and does not begin with a digit'],
-      [() => registry.gauge({ name: 'g', help: '', labels: ['a', 'a'] }), 'cannot make g with the label "a": it is there twice'],
-      [() => registry.gauge({ name: 'g', help: '', unit: 'bytes' }), 'cannot make g: its unit is bytes, so its name must be g_bytes'],
-      [() => registry.histogram({ name: 'h', help: '', labels: ['le'] }), 'cannot make h with the label "le": a histogram has it for itself'],
-      [() => registry.histogram({ name: 'h', help: '', buckets: [1, 1] }), 'cannot make h: its buckets must be numbers that rise, and 1 does not'],
-      [() => registry.gauge({ name: 'c_total', help: 'C.', labels: ['a', 'b'] }), 'cannot register c_total: it is a counter and a gauge'],
-      [() => registry.counter({ name: 'c', help: 'D.', labels: ['a', 'b'] }), 'cannot register c_total: it has two help texts, "C." and "D."'],
-      [() => registry.counter({ name: 'c', help: 'C.', labels: ['a'] }), 'cannot register c_total: it has the labels (a, b) and (a)'],
-      [() => registry.gauge({ name: 'c', help: 'C.' }), 'cannot register c: the counter c_total has the same name in OpenMetrics, c'],
-    ] // prettier-ignore
+      [
+        () => counter.inc({ a: 1, b: {} } as never),
+        'c_total: label "b" must be text, a number or a boolean, not object',
+      ],
+      [
+        () => registry.gauge({ name: '1a', help: '' }),
+        'cannot make a gauge of the name "1a": a name has letters, digits, "_" and ":", and does not begin with a digit',
+      ],
+      [
+        () => registry.gauge({ name: 'g', help: '', labels: ['a-b'] }),
+        'cannot make g with the label "a-b": a label has letters, digits and "_", and does not begin with a digit',
+      ],
+      [
+        () => registry.gauge({ name: 'g', help: '', labels: ['a', 'a'] }),
+        'cannot make g with the label "a": it is there twice',
+      ],
+      [
+        () => registry.gauge({ name: 'g', help: '', unit: 'bytes' }),
+        'cannot make g: its unit is bytes, so its name must be g_bytes',
+      ],
+      [
+        () => registry.histogram({ name: 'h', help: '', labels: ['le'] }),
+        'cannot make h with the label "le": a histogram has it for itself',
+      ],
+      [
+        () => registry.histogram({ name: 'h', help: '', buckets: [1, 1] }),
+        'cannot make h: its buckets must be numbers that rise, and 1 does not',
+      ],
+      [
+        () => registry.gauge({ name: 'c_total', help: 'C.', labels: ['a', 'b'] }),
+        'cannot register c_total: it is a counter and a gauge',
+      ],
+      [
+        () => registry.counter({ name: 'c', help: 'D.', labels: ['a', 'b'] }),
+        'cannot register c_total: it has two help texts, "C." and "D."',
+      ],
+      [
+        () => registry.counter({ name: 'c', help: 'C.', labels: ['a'] }),
+        'cannot register c_total: it has the labels (a, b) and (a)',
+      ],
+      [
+        () => registry.gauge({ name: 'c', help: 'C.' }),
+        'cannot register c: the counter c_total has the same name in OpenMetrics, c',
+      ],
+    ]
     for (const [act, message] of wrong) expect(act).toThrow(expect.objectContaining({ name: 'MetricError', message }))
     expect(() => registry.counter({ name: 'c', help: 'C.', labels: ['b', 'a'] })).toThrow(AlreadyRegisteredError)
   })
@@ -100,7 +144,13 @@ app_requests_total{zone="a",method="PUT",code="true"} 1000000
 describe('histograms and summaries', () => {
   it('classic, native and both', async () => {
     const registry = new Registry()
-    const both = registry.histogram({ name: 'both', help: 'B.', labels: ['a'], buckets: [0.1, 1], native: { factor: 1.1 } })
+    const both = registry.histogram({
+      name: 'both',
+      help: 'B.',
+      labels: ['a'],
+      buckets: [0.1, 1],
+      native: { factor: 1.1 },
+    })
     const native = registry.histogram({ name: 'native', help: 'N.', native: true })
     for (const value of [0, 0.05, 1, 1.05, 40, -3, Infinity]) both.observe({ a: 'x' }, value)
     native.zero()
@@ -109,17 +159,24 @@ describe('histograms and summaries', () => {
       'native_bucket{le="+Inf"} 0', 'native_sum 0', 'native_count 0',
     ]) // prettier-ignore
     const { body } = await registry.expose({ format: 'protobuf' })
-    const read = [...readProtobufEntries(body, { ...plainReading, nativeHistograms: true })].filter((entry) => entry.kind === 'histogram')
+    const read = [...readProtobufEntries(body, { ...plainReading, nativeHistograms: true })].filter(
+      (entry) => entry.kind === 'histogram',
+    )
     expect(read.map(({ labels }) => labels)).toEqual([
       ['__name__', 'both', 'a', 'x'],
       ['__name__', 'native'],
     ])
     const { schema, zeroCount, count, positiveSpans, positiveBuckets, negativeBuckets } = read[0]!.histogram
-    expect({ schema, zeroCount, count, negative: [...negativeBuckets] }).toEqual({ schema: 3, zeroCount: 1, count: 7, negative: [1] })
+    expect({ schema, zeroCount, count, negative: [...negativeBuckets] }).toEqual({
+      schema: 3,
+      zeroCount: 1,
+      count: 7,
+      negative: [1],
+    })
     // 0.05 in (0.0479, 0.0526], 1 in (0.917, 1], 1.05 in (1, 1.09], 40 in (38.05, 41.5], and the one of +Inf
-    expect(positiveSpans.reduce<number[]>((ends, { offset, length }) => [...ends, (ends.at(-1) ?? 0) + offset + length], [])).toEqual([
-      -33, 2, 44, 8194,
-    ])
+    expect(
+      positiveSpans.reduce<number[]>((ends, { offset, length }) => [...ends, (ends.at(-1) ?? 0) + offset + length], []),
+    ).toEqual([-33, 2, 44, 8194])
     expect([...positiveBuckets]).toEqual([1, 1, 1, 1, 1])
   })
 
@@ -128,7 +185,9 @@ describe('histograms and summaries', () => {
     const histogram = registry.histogram({ name: 'h', help: 'H.', native: { factor: 1.001, bucketsMax: 20 } })
     for (let i = 1; i <= 1_000; i++) histogram.observe(i)
     const { body } = await registry.expose({ format: 'protobuf' })
-    const [read] = [...readProtobufEntries(body, { ...plainReading, nativeHistograms: true })].filter((entry) => entry.kind === 'histogram')
+    const [read] = [...readProtobufEntries(body, { ...plainReading, nativeHistograms: true })].filter(
+      (entry) => entry.kind === 'histogram',
+    )
     expect(read!.histogram.positiveBuckets.length).toBeLessThanOrEqual(20)
     expect(read!.histogram.positiveBuckets.reduce((a, b) => a + b)).toBe(1_000)
     expect(read!.histogram.schema).toBe(1)
@@ -199,7 +258,9 @@ describe('collectors', () => {
     )
     expect(registry.unregister(collector)).toBe(true)
     registry.register({ collect: () => [up.value(1)] })
-    registry.register({ collect: () => [new Desc({ type: 'counter', name: 'redis_up', help: 'U.' }).value(2), up.value(3)] })
+    registry.register({
+      collect: () => [new Desc({ type: 'counter', name: 'redis_up', help: 'U.' }).value(2), up.value(3)],
+    })
     const { errors } = await registry.expose()
     expect(errors.map(({ message }) => message)).toEqual([
       'cannot show all of redis_up: the series {} came twice',
@@ -257,7 +318,9 @@ it.each([1, 2, 3, 10, 100, 5000])('the quantiles of %i observations are within t
   for (let i = 0; i < count; i++) summary.observe(((i * 7919) % count) + 1)
   const samples = await registry.samples()
   for (const [i, [quantile, error]] of Object.entries(objectives).entries())
-    expect(Math.abs(samples[i]!.value - Math.ceil(Number(quantile) * count))).toBeLessThanOrEqual(Math.round(error * count))
+    expect(Math.abs(samples[i]!.value - Math.ceil(Number(quantile) * count))).toBeLessThanOrEqual(
+      Math.round(error * count),
+    )
 })
 
 it('tells series apart whose values contain the separators of keys', async () => {

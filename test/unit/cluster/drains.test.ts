@@ -2,7 +2,13 @@ import { expect, it } from 'vitest'
 import { withDraining } from '../../../actors/membership/drains.ts'
 import { isDrainComplete } from '../../../src/cli/tool/drain-progress.ts'
 
-const nodes = ['a', 'b', 'c'].map((name, i) => ({ number: i + 1, name, state: 'member', alive: true, silentSeconds: 0 }))
+const nodes = ['a', 'b', 'c'].map((name, i) => ({
+  number: i + 1,
+  name,
+  state: 'member',
+  alive: true,
+  silentSeconds: 0,
+}))
 const dead = { alive: false, silentSeconds: 61 }
 const draining = { ...dead, state: 'draining' }
 
@@ -25,11 +31,19 @@ it.each([
   { name: 'waits until a healthy hive has settled', b: { ...dead, state: 'left' }, isComplete: false },
   { name: 'waits for its own node', b: draining, c: dead, ready: ['a', 'b', 'c'], isComplete: false },
   { name: 'waits if all holders are being drained', b: draining, c: draining, ready: ['b', 'c'], isComplete: false },
-  { name: 'waits for a holder that restarts', b: draining, c: { ...dead, silentSeconds: 59 }, ready: ['b', 'c'], isComplete: false },
+  {
+    name: 'waits for a holder that restarts',
+    b: draining,
+    c: { ...dead, silentSeconds: 59 },
+    ready: ['b', 'c'],
+    isComplete: false,
+  },
 ])('a drain $name', (row) => {
   expect(isDrainComplete(statusOf(row), ['b'])).toBe(row.isComplete)
 })
 
 it('a drain names the dead node that has the only other replica', () => {
-  expect(() => isDrainComplete(statusOf({ b: draining, c: dead, ready: ['b', 'c'] }), ['b'])).toThrow('promhive cluster drain b c')
+  expect(() => isDrainComplete(statusOf({ b: draining, c: dead, ready: ['b', 'c'] }), ['b'])).toThrow(
+    'promhive cluster drain b c',
+  )
 })

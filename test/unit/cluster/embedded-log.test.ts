@@ -1,9 +1,17 @@
-// When the embedded log acknowledges, delivers and removes records. test/conformance/log.ts has what all logs have in common.
+// When the embedded log acknowledges, delivers and removes records. test/conformance/log.ts has what all logs have in
+// common.
 import { describe, expect, it, vi } from 'vitest'
 import { limits } from '../../../src/base/limits.ts'
 import { nextTurn } from '../../../src/ports/node/turn.ts'
 import { hasSettled } from '../../support/storage/settling.ts'
-import { afterCrashes, append, contentsOf, filledLog, openSmallLog, segmentPath } from '../../support/storage/watched-log.ts'
+import {
+  afterCrashes,
+  append,
+  contentsOf,
+  filledLog,
+  openSmallLog,
+  segmentPath,
+} from '../../support/storage/watched-log.ts'
 
 const id = { publisher: 1, sequence: 1 }
 const contentsAfterCrashes = async (disk) => [
@@ -16,15 +24,18 @@ function failNext(disk, kind, count = 1): void {
 }
 
 describe('an append', () => {
-  it.each(['writeSynced', 'sync', 'syncNames'] as const)('to a new segment waits for %s, and then survives a crash', async (operation) => {
-    const { disk, log } = await filledLog(4)
-    const release = disk.hold(operation)
-    const outcome = append(log, 5)
-    expect([await hasSettled(outcome), log.end(0)]).toEqual([false, 4])
-    release()
-    expect(await outcome).toEqual({ kind: 'ok', offset: 5 })
-    expect(await contentsAfterCrashes(disk)).toEqual(['+++++'])
-  })
+  it.each(['writeSynced', 'sync', 'syncNames'] as const)(
+    'to a new segment waits for %s, and then survives a crash',
+    async (operation) => {
+      const { disk, log } = await filledLog(4)
+      const release = disk.hold(operation)
+      const outcome = append(log, 5)
+      expect([await hasSettled(outcome), log.end(0)]).toEqual([false, 4])
+      release()
+      expect(await outcome).toEqual({ kind: 'ok', offset: 5 })
+      expect(await contentsAfterCrashes(disk)).toEqual(['+++++'])
+    },
+  )
 
   it('begins a segment only when it does not fit into one that has records', async () => {
     const { disk, log } = await filledLog(0)
@@ -58,7 +69,10 @@ describe('an append', () => {
   it('is ambiguous if it cannot be undone, and nothing is written until it has been', async () => {
     const { disk, log } = await filledLog(1)
     failNext(disk, 'sync', 3)
-    expect(await Promise.all([append(log, 2), append(log, 3)])).toMatchObject([{ kind: 'ambiguous' }, { kind: 'ambiguous' }])
+    expect(await Promise.all([append(log, 2), append(log, 3)])).toMatchObject([
+      { kind: 'ambiguous' },
+      { kind: 'ambiguous' },
+    ])
     expect(await append(log, 4)).toMatchObject({ kind: 'unavailable' })
     const release = disk.hold('sync')
     const outcome = append(log, 5)
@@ -92,7 +106,9 @@ describe('an append', () => {
     for (const size of [1, 8193, 8200]) {
       await log.append(0, new Uint8Array(400).fill(255), id)
       await log.append(0, new Uint8Array(size).fill(1), id)
-      expect([...disk.read(segmentPath(1)).subarray(-8)]).toEqual(size === 8200 ? Array(8).fill(1) : [1, 0, 0, 0, 0, 0, 0, 0])
+      expect([...disk.read(segmentPath(1)).subarray(-8)]).toEqual(
+        size === 8200 ? Array(8).fill(1) : [1, 0, 0, 0, 0, 0, 0, 0],
+      )
     }
   })
 })
@@ -103,7 +119,10 @@ describe('a commit', () => {
     ['8 MiB', [(8 << 20) - 1, 1, 1], [2, 1]],
   ])('takes the appends of one turn, up to %s', async (_, sizes, expected) => {
     const commits = []
-    const { log } = await filledLog(0, { compression: sizes[0] > 1 ? 'zstd' : 'none', onCommit: (_, records) => commits.push(records) })
+    const { log } = await filledLog(0, {
+      compression: sizes[0] > 1 ? 'zstd' : 'none',
+      onCommit: (_, records) => commits.push(records),
+    })
     await Promise.all(sizes.map((size) => log.append(0, new Uint8Array(size), id)))
     await log.close()
     expect([commits, log.end(0)]).toEqual([expected, sizes.length])
@@ -112,7 +131,10 @@ describe('a commit', () => {
   it('reports its duration only if it succeeds', async () => {
     let nowMs = 100
     const commits = []
-    const { disk, log } = await filledLog(1, { nowMs: () => (nowMs += 7), onCommit: (...commit) => commits.push(commit) })
+    const { disk, log } = await filledLog(1, {
+      nowMs: () => (nowMs += 7),
+      onCommit: (...commit) => commits.push(commit),
+    })
     failNext(disk, 'write')
     await append(log, 2)
     expect(commits).toEqual([[7, 1]])
@@ -128,7 +150,11 @@ describe('trimming', () => {
   ])('before %i leaves %s, from segment %i on', async (before, contents, firstSegment) => {
     const { disk, log } = await filledLog(9)
     await Promise.all([log.trim(0, before), log.trim(0, 2), log.trim(7, 100)])
-    expect([await contentsOf(log), log.size().firstSegment, disk.openFiles.size]).toEqual([contents, firstSegment, 4 - firstSegment])
+    expect([await contentsOf(log), log.size().firstSegment, disk.openFiles.size]).toEqual([
+      contents,
+      firstSegment,
+      4 - firstSegment,
+    ])
     for (const copy of afterCrashes(disk)) expect(`/wal/${copy.list('/wal')[0]}`).toBe(segmentPath(firstSegment))
     await append(log, 10)
     expect(await contentsOf(log)).toBe(`${contents}+`)
@@ -142,7 +168,12 @@ describe('trimming', () => {
     await log.trim(0, 4)
     await log.close()
     const again = await openSmallLog(disk)
-    expect([await contentsOf(again, 0), await contentsOf(again, 1), again.first(2), again.end(2)]).toEqual(['--++', '+', 1, 0])
+    expect([await contentsOf(again, 0), await contentsOf(again, 1), again.first(2), again.end(2)]).toEqual([
+      '--++',
+      '+',
+      1,
+      0,
+    ])
   })
 
   it('removes a segment only when the removal of the older one is durable, so that a crash leaves no gap', async () => {

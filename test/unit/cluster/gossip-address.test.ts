@@ -10,7 +10,12 @@ const advertised = async (own: readonly string[], options: Partial<GossipOptions
     ownAddresses: () => own,
     lookUp: async (name: string) => (name === 'am-1' ? ['10.9.9.9'] : /^[\d.:]+$/.test(name) ? [name] : []),
   }
-  const { host, port } = await advertisedAddress({ ...defaultGossipOptions, ...options }, { host: '0.0.0.0', port: 9094 }, sockets as unknown as Sockets, silentLogger) // prettier-ignore
+  const { host, port } = await advertisedAddress(
+    { ...defaultGossipOptions, ...options },
+    { host: '0.0.0.0', port: 9094 },
+    sockets as unknown as Sockets,
+    silentLogger,
+  )
   return `${host} ${port}`
 }
 

@@ -15,7 +15,10 @@ class EndedStream {
 it('releases connections that have ended, and connects again for the next packet', async () => {
   const at = { host: 'self', port: 9094 }
   let connects = 0
-  const sockets = { listen: async () => ({ address: at, close: async () => {} }), connect: async () => (connects++, new EndedStream()) }
+  const sockets = {
+    listen: async () => ({ address: at, close: async () => {} }),
+    connect: async () => (connects++, new EndedStream()),
+  }
   const options = { tls: {} as never, tcpTimeoutMs: 1000 }
   const events = { packet() {}, stream() {} }
   const wire = await openTlsWire(sockets as never, at, options, events, silentLogger, new MetricsRegistry())

@@ -42,7 +42,9 @@ it('changes are everywhere at once, also those too large for a packet', async ()
   }
   // what was heard is not told for ever
   await world.clock.advance(5000)
-  expect(await Promise.all(peers.map((peer) => metric(peer, 'alertmanager_cluster_messages_queued')))).toEqual([0, 0, 0])
+  expect(await Promise.all(peers.map((peer) => metric(peer, 'alertmanager_cluster_messages_queued')))).toEqual([
+    0, 0, 0,
+  ])
 })
 
 it('one that is partitioned is noticed, and has all it missed when it is back', async () => {
@@ -77,7 +79,8 @@ it('packets that are lost do no harm', async () => {
   }
   expect(world.seen(...peers)).toEqual([all, all, all])
   await world.clock.advance(130_000)
-  for (const { log } of peers) for (let i = 0; i < 20; i++) expect(log.lookUp(`group ${i}`, receiver), `group ${i}`).not.toBe(null)
+  for (const { log } of peers)
+    for (let i = 0; i < 20; i++) expect(log.lookUp(`group ${i}`, receiver), `group ${i}`).not.toBe(null)
 })
 
 it('one that leaves is gone at once; one that crashes soon', async () => {
@@ -140,13 +143,23 @@ it('peers with another label are not heard', async () => {
   const none = await world.start(hosts[2], hosts)
   const friend = await world.start('10.0.0.4', hosts, { label: 'blue' })
   await world.clock.advance(30_000)
-  expect(world.seen(blue, green, none, friend)).toEqual([`${hosts[0]} 10.0.0.4`, hosts[1], hosts[2], `${hosts[0]} 10.0.0.4`])
+  expect(world.seen(blue, green, none, friend)).toEqual([
+    `${hosts[0]} 10.0.0.4`,
+    hosts[1],
+    hosts[2],
+    `${hosts[0]} 10.0.0.4`,
+  ])
 })
 
 it('addresses that make no sense are refused', async () => {
   const world = new GossipWorld()
-  await expect(world.start(hosts[0], [], { listenAddress: 'nonsense' })).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
+  await expect(world.start(hosts[0], [], { listenAddress: 'nonsense' })).rejects.toMatchObject({
+    code: 'CONFIG_INVALID',
+  })
   await expect(world.start(hosts[0], [], { peers: ['10.0.0.1'] })).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
   await world.start(hosts[1], [])
-  await expect(world.start(hosts[1], [])).rejects.toMatchObject({ code: 'UNAVAILABLE', message: expect.stringContaining('address already in use') as string }) // prettier-ignore
+  await expect(world.start(hosts[1], [])).rejects.toMatchObject({
+    code: 'UNAVAILABLE',
+    message: expect.stringContaining('address already in use') as string,
+  })
 })

@@ -16,7 +16,13 @@ async function start(count = 2) {
       await world.clock.advance(0)
     }
   }
-  return { ...world, states, peers, pass, contents: () => states.map(({ numbers }) => [...numbers].sort((a, b) => a - b).join()) }
+  return {
+    ...world,
+    states,
+    peers,
+    pass,
+    contents: () => states.map(({ numbers }) => [...numbers].sort((a, b) => a - b).join()),
+  }
 }
 
 it('exchanges whole states at the start, and pushes the changes of one turn together', async () => {

@@ -63,7 +63,12 @@ it('waits for what nodes have yet to give to a new log, until they have or have 
     return owedUntilMs({ table: { rows: [one], nodes }, isAlive: (node) => alive.includes(node) }, 0)
   }
   expect(untilMs(row, [2, 3], [3])).toBe(9_000)
-  expect([untilMs(first), untilMs(row), untilMs(row, [2]), untilMs(row, [2, 3])]).toEqual([-Infinity, 9_000, 9_000, -Infinity])
+  expect([untilMs(first), untilMs(row), untilMs(row, [2]), untilMs(row, [2, 3])]).toEqual([
+    -Infinity,
+    9_000,
+    9_000,
+    -Infinity,
+  ])
   const less = withBase(row, 1, { first: 1_000, base: 45, ...owed([3], 9_500) })
   expect(less.logs[0].owed).toEqual({ nodes: [2, 3], toMs: 9_500 })
   const one = withBrought(less, 2)
@@ -79,7 +84,8 @@ it('remembers replicas that began a log with more records than the replica from 
 it('changes the base only of the newest log, and keeps what else its entry says', () => {
   const gone = { records: 1, fromMs: 0, toMs: 9 }
   const rebased = (before, change) =>
-    withBase({ ready: [1], logs: [{ first: 1_000, base: 50, ...before }] }, 1, { first: 1_000, base: 45, ...change }).logs[0]
+    withBase({ ready: [1], logs: [{ first: 1_000, base: 50, ...before }] }, 1, { first: 1_000, base: 45, ...change })
+      .logs[0]
   expect(withBase(twice, 1, { first: 1_000, base: 30 })).toBe(null)
   expect(rebased({ gone, splitMs: 7 }, {})).toEqual({ first: 1_000, base: 45, gone, splitMs: 7 })
   expect(rebased({}, { gone })).toEqual({ first: 1_000, base: 45, gone })
@@ -97,8 +103,13 @@ it.each([
   [2_000, 2_001, [10, 10, 9]],
   [1_500, 1_600, undefined],
 ])('a returning replica of the log %i with offset %i leaves these records lost: %j', (log, offset, expected) => {
-  const logs = [...twice.logs, { first: 3_000, base: 2_000 }].map((one) => ({ ...one, gone: { records: 10, fromMs: 0, toMs: 9 } }))
-  expect(withReturned({ logs }, log, { offset, newestMs: 5, isTorn: false })?.logs.map(({ gone }) => gone.records)).toEqual(expected)
+  const logs = [...twice.logs, { first: 3_000, base: 2_000 }].map((one) => ({
+    ...one,
+    gone: { records: 10, fromMs: 0, toMs: 9 },
+  }))
+  expect(
+    withReturned({ logs }, log, { offset, newestMs: 5, isTorn: false })?.logs.map(({ gone }) => gone.records),
+  ).toEqual(expected)
 })
 
 it('reports no loss for logs that lack nothing', () => expect(goneOf({ rows: [first, twice] })).toBe(null))

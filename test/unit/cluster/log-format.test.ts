@@ -1,5 +1,11 @@
 import { expect, it } from 'vitest'
-import { checkSegmentHead, decodeTable, encodeSegmentHead, encodeTable, segmentVersionOf } from '../../../cluster/embedded/log-format.ts'
+import {
+  checkSegmentHead,
+  decodeTable,
+  encodeSegmentHead,
+  encodeTable,
+  segmentVersionOf,
+} from '../../../cluster/embedded/log-format.ts'
 
 const head = encodeSegmentHead(2 ** 32 + 5, 2)
 
@@ -13,7 +19,8 @@ it.each([
   [head.with(4, 3), 'checksum of the segment head does not match'],
 ])('checks the head of a segment: %#', (bytes, problem) => expect(checkSegmentHead(bytes, 2 ** 32 + 5)).toBe(problem))
 
-it('finds no version in an incomplete head', () => expect([head, head.subarray(0, 23)].map(segmentVersionOf)).toEqual([2, null]))
+it('finds no version in an incomplete head', () =>
+  expect([head, head.subarray(0, 23)].map(segmentVersionOf)).toEqual([2, null]))
 
 it.each([0, 1, 3])('reads back a table of %i shards, but only at its exact length', (length) => {
   const rows = Array.from({ length }, (_, i) => ({ shard: i + 1, first: 2 ** 33 + i, last: 2 ** 53 - 1 - i }))

@@ -1,14 +1,24 @@
-// What the embedded log finds when it is opened: an incomplete last write is removed, and damage costs only the records that it hits.
+// What the embedded log finds when it is opened: an incomplete last write is removed, and damage costs only the records
+// that it hits.
 import { expect, it } from 'vitest'
 import { encodeSegmentHead } from '../../../cluster/embedded/log-format.ts'
 import { viewLog } from '../../../cluster/embedded/log-open.ts'
 import { nextTurn } from '../../../src/ports/node/turn.ts'
-import { afterCrashes, append, bodyOf, contentsOf, filledLog, openSmallLog, segmentPath } from '../../support/storage/watched-log.ts'
+import {
+  afterCrashes,
+  append,
+  bodyOf,
+  contentsOf,
+  filledLog,
+  openSmallLog,
+  segmentPath,
+} from '../../support/storage/watched-log.ts'
 
 /** Three segments, with the commits [1, 2] [3, 4] | [5, 6] [7, 8] | [9] [10, 11, 12]. */
 async function written() {
   const { disk, log } = await filledLog(0)
-  for (const batch of [[1, 2], [3, 4], [5, 6], [7, 8], [9], [10, 11, 12]]) await Promise.all(batch.map((one) => append(log, one))) // prettier-ignore
+  for (const batch of [[1, 2], [3, 4], [5, 6], [7, 8], [9], [10, 11, 12]])
+    await Promise.all(batch.map((one) => append(log, one)))
   await log.close()
   return disk
 }
@@ -32,7 +42,8 @@ const cut = (segment, size) => (disk) => {
   file.syncNow()
   file.close()
 }
-const hole = (segment, position, bytes = 72) => `${segmentPath(segment)}: ${bytes} bytes from ${position} on are no records`
+const hole = (segment, position, bytes = 72) =>
+  `${segmentPath(segment)}: ${bytes} bytes from ${position} on are no records`
 
 // prettier-ignore
 it.each([
@@ -79,7 +90,9 @@ it('reports a segment that repeats an earlier one, and does not write to it', as
   cut(4, 192)(disk)
   cut(3, 192)(disk)
   const log = await openSmallLog(disk)
-  expect(log.damage).toEqual(['segment number is 3', 'offset 9 of shard 0 comes twice'].map((text) => `${segmentPath(4)}: ${text}`))
+  expect(log.damage).toEqual(
+    ['segment number is 3', 'offset 9 of shard 0 comes twice'].map((text) => `${segmentPath(4)}: ${text}`),
+  )
   await append(log, 10)
   expect([await contentsOf(log), log.size().lastSegment]).toEqual(['++++++++++', 5])
 })
@@ -120,7 +133,8 @@ it.each([0, 10, 60, 100])('removes an incomplete write and segments of %i bytes 
   disk.syncDirectory('/wal')
   const log = await openSmallLog(disk)
   expect([await contentsOf(log), log.damage, disk.openFiles.size]).toEqual(['+++++++++++', [], 3])
-  for (const crashed of afterCrashes(disk)) expect([crashed.list('/wal').length, crashed.stat(segmentPath(3)).sizeBytes]).toEqual([3, 336])
+  for (const crashed of afterCrashes(disk))
+    expect([crashed.list('/wal').length, crashed.stat(segmentPath(3)).sizeBytes]).toEqual([3, 336])
 })
 
 it('begins anew if its only segment is incomplete, and ignores other files', async () => {
@@ -153,7 +167,10 @@ it('orders segments by number when their names grow longer', async () => {
 it('refuses a segment of a newer version, and leaves no file open', async () => {
   const disk = await written()
   disk.damage(segmentPath(2), 0, encodeSegmentHead(2, 3))
-  await expect(openSmallLog(disk)).rejects.toMatchObject({ code: 'STORAGE_CORRUPT', message: expect.stringContaining('version 3') })
+  await expect(openSmallLog(disk)).rejects.toMatchObject({
+    code: 'STORAGE_CORRUPT',
+    message: expect.stringContaining('version 3'),
+  })
   expect(disk.openFiles.size).toBe(0)
 })
 

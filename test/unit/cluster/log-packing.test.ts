@@ -1,4 +1,5 @@
-// Compression of the log: what is written shrinks, and what is read is the same. Segments of version 1 are read, and no longer written.
+// Compression of the log: what is written shrinks, and what is read is the same. Segments of version 1 are read, and no
+// longer written.
 import { expect, it } from 'vitest'
 import { encodeSegmentHead, kindRecord, kindZstd } from '../../../cluster/embedded/log-format.ts'
 import { openEmbeddedLog } from '../../../cluster/embedded/log.ts'
@@ -34,7 +35,9 @@ it('each run compresses as it is told, and reads what all the others wrote', asy
     rows.push([compression, lastSegment, version, bytes - before > 20_000, log.savedBytes > 18_000])
     const read: Uint8Array[] = []
     for await (const record of log.read(0, 1)) read.push(record.bytes)
-    expect(read.map((bytes) => Buffer.from(bytes).toString('hex'))).toEqual(written.map((bytes) => Buffer.from(bytes).toString('hex')))
+    expect(read.map((bytes) => Buffer.from(bytes).toString('hex'))).toEqual(
+      written.map((bytes) => Buffer.from(bytes).toString('hex')),
+    )
     await log.close()
     if (rows.length > 1) continue
     const first = disk.open('/wal/00000001.log', 'append')
@@ -55,11 +58,13 @@ it('names of many new series are always compressed', async () => {
   const builder = new WriteBatchBuilder()
   const rows: unknown[] = []
   for (const series of [10, 1000]) {
-    for (let ref = 0; ref < series; ref++) builder.announce(ref, utf8Bytes(`\u0008__name__\u0009requests_${ref * 7919}_in_all`))
+    for (let ref = 0; ref < series; ref++)
+      builder.announce(ref, utf8Bytes(`\u0008__name__\u0009requests_${ref * 7919}_in_all`))
     const record = builder.encode(0)
     const before = log.savedBytes
     const outcome = await log.append(0, record, id)
-    for await (const { offset, bytes } of log.read(0, 1)) if (offset === rows.length + 1) expect(Buffer.compare(bytes, record)).toBe(0)
+    for await (const { offset, bytes } of log.read(0, 1))
+      if (offset === rows.length + 1) expect(Buffer.compare(bytes, record)).toBe(0)
     rows.push([series, outcome.kind, (log.savedBytes - before) * 2 > record.length])
   }
   expect(rows).toEqual([

@@ -5,11 +5,18 @@ import { ShardIndex } from '../../../cluster/embedded/log-index.ts'
 import { readFailureOf } from '../../../cluster/read-failure.ts'
 import { contentsOf, filledLog, segmentPath } from '../../support/storage/watched-log.ts'
 
-/** Writes records with these sizes in the file; negative ones go to another shard. Returns the number of records in each span. */
+/**
+ * Writes records with these sizes in the file; negative ones go to another shard. Returns the number of records in each
+ * span.
+ */
 async function spansOf(sizes: number[], compression = 'none'): Promise<number[]> {
   const spans = [0]
   const { log } = await filledLog(0, { segmentBytes: 8 << 20, compression, pause: async () => void spans.push(0) })
-  await Promise.all(sizes.map((size) => log.append(size < 0 ? 1 : 0, new Uint8Array(Math.abs(size) - 64), { publisher: 1, sequence: 1 })))
+  await Promise.all(
+    sizes.map((size) =>
+      log.append(size < 0 ? 1 : 0, new Uint8Array(Math.abs(size) - 64), { publisher: 1, sequence: 1 }),
+    ),
+  )
   for await (const _ of log.read(0, 1)) spans[spans.length - 1]++
   return spans.slice(0, -1)
 }
@@ -33,7 +40,10 @@ it('indexes no record in a gap, or in a segment that was removed', () => {
   const index = new ShardIndex(0)
   const segments = [1, 2].map((number) => ({ number, lastWithin: new Map() }))
   for (const offset of [1, 2, 4, 5]) index.add(segments[offset < 5 ? 0 : 1], offset, 0, 0)
-  const state = () => [index.first, [1, 2, 3, 4, 5, 6].map((offset) => index.find(offset)?.segment.number ?? 0).join('')]
+  const state = () => [
+    index.first,
+    [1, 2, 3, 4, 5, 6].map((offset) => index.find(offset)?.segment.number ?? 0).join(''),
+  ]
   expect(state()).toEqual([1, '110120'])
   index.drop(segments[0], 5)
   expect(state()).toEqual([5, '000020'])
@@ -55,7 +65,11 @@ const forged = (change) => (disk) => {
 }
 
 it.each([
-  ['a damaged header', (disk) => disk.damage(segmentPath(1), second + 40, Uint8Array.of(9)), `bad header in ${segmentPath(1)} at 168`],
+  [
+    'a damaged header',
+    (disk) => disk.damage(segmentPath(1), second + 40, Uint8Array.of(9)),
+    `bad header in ${segmentPath(1)} at 168`,
+  ],
   ['a damaged body', (disk) => disk.damage(segmentPath(1), second + 71, Uint8Array.of(9)), 'checksum does not match'],
   ['the header of another position', forged({ position: 96 }), 'bad header'],
   ['the header of another shard', forged({ shard: 1 }), 'does not match'],
@@ -68,7 +82,11 @@ it.each([
   damage(disk)
   const seen = []
   const failure = await Array.fromAsync(log.read(0, 1), ({ offset }) => seen.push(offset)).catch(readFailureOf)
-  expect([seen, failure, await contentsOf(log)]).toEqual([[1], { kind: 'corrupt', offset: 2, why: expect.stringContaining(why) }, '+x+'])
+  expect([seen, failure, await contentsOf(log)]).toEqual([
+    [1],
+    { kind: 'corrupt', offset: 2, why: expect.stringContaining(why) },
+    '+x+',
+  ])
 })
 
 it('reports an error of the disk as damage', async () => {

@@ -39,7 +39,9 @@ it.each([
 
 it('reads small records in growing pieces of up to 1 MiB, and pauses after every 4 MiB', async () => {
   const pauses = []
-  const { found, reads, done } = scan(Array(2_500).fill(4_000), { pause: () => nextTurn().then(() => void pauses.push(reads.length)) })
+  const { found, reads, done } = scan(Array(2_500).fill(4_000), {
+    pause: () => nextTurn().then(() => void pauses.push(reads.length)),
+  })
   await done
   expect(reads.slice(0, 6).map((bytes) => bytes >> 10)).toEqual([16, 64, 256, 1024, 1024, 1024])
   expect([found.length, pauses]).toEqual([2_500, [7, 12]])

@@ -56,7 +56,8 @@ describe('the secret', () => {
   )
 
   it('gives separate authorities to the peer ports and to each generation', () => {
-    const trusts = (one: Credentials, other: Credentials) => new X509Certificate(other.cert).verify(new X509Certificate(one.ca).publicKey)
+    const trusts = (one: Credentials, other: Credentials) =>
+      new X509Certificate(other.cert).verify(new X509Certificate(one.ca).publicKey)
 
     expect(trusts(natsCredentials(secret, 'a'), natsCredentials(secret, 'a'))).toBe(true)
     expect(trusts(natsCredentials(secret, 'a'), natsCredentials(secret, 'b'))).toBe(false)
@@ -78,7 +79,9 @@ describe('nats-server', () => {
   const ofVersion = (version: string) => findNatsServer(fileWith(`#!/bin/sh\necho nats-server: v${version}`))
 
   it.each(['2.10.4', '3.0.0'])('may be %s', (version) => expect(ofVersion(version)).resolves.toContain('file'))
-  it.each(['2.9.10', '2.10.3'])('may not be %s', (version) => expect(ofVersion(version)).rejects.toThrow(/or newer.*go install/))
+  it.each(['2.9.10', '2.10.3'])('may not be %s', (version) =>
+    expect(ofVersion(version)).rejects.toThrow(/or newer.*go install/),
+  )
   it.each(['.ci/run', 'Dockerfile'])('has the version of the packages in %s', (file) =>
     expect(readFileSync(join(root, file), 'utf8')).toContain(natsVersion),
   )
@@ -90,7 +93,14 @@ it.each([
   { name: 'growth waits for a node that is down', nodes: 3, on: [1], down: [2], next: 'wait' },
   { name: 'a dead server is not replaced', nodes: 5, on: [1, 2, 3], down: [1], next: 'same' },
   { name: 'a drained one is, by a live node', nodes: 5, on: [1, 2, 3], draining: [1], down: [1, 4], next: [2, 3, 5] },
-  { name: 'the replacement is in the missing zone', nodes: 5, zones: 'abcba', on: [1, 2, 3], draining: [1], next: [2, 3, 5] },
+  {
+    name: 'the replacement is in the missing zone',
+    nodes: 5,
+    zones: 'abcba',
+    on: [1, 2, 3],
+    draining: [1],
+    next: [2, 3, 5],
+  },
   { name: 'two nodes have one', nodes: 3, on: [1, 2, 3], draining: [1], next: [2] },
   { name: 'the only server moves', nodes: 2, on: [1], draining: [1], next: [2] },
 ])('servers: $name', ({ nodes: length, zones = '', on, draining = [], down = [], next }) => {
@@ -99,16 +109,36 @@ it.each([
     zone: zones.charAt(i),
     state: draining.includes(i + 1) ? 'draining' : 'member',
   }))
-  const chosen = chooseServers(nodes, generationOn(on), (node) => !down.includes(node))?.map(({ node }) => node) ?? 'wait'
+  const chosen =
+    chooseServers(nodes, generationOn(on), (node) => !down.includes(node))?.map(({ node }) => node) ?? 'wait'
   expect(needsNewServers(nodes, generationOn(on)) ? chosen : 'same').toEqual(next)
 })
 
 it.each([
   { name: 'a higher number wins', number: 6, takeovers: ['first'], relation: 'newer', reverse: 'older' },
-  { name: 'a takeover wins over a higher number', number: 4, takeovers: ['first', 'next'], relation: 'newer', reverse: 'older' },
+  {
+    name: 'a takeover wins over a higher number',
+    number: 4,
+    takeovers: ['first', 'next'],
+    relation: 'newer',
+    reverse: 'older',
+  },
   { name: 'equal numbers are ordered', number: 5, takeovers: ['first'], relation: 'older', reverse: 'newer' },
-  { name: 'two takeovers stay apart', number: 9, takeovers: ['rival', 'next'], relation: 'diverged', reverse: 'diverged' },
-  { name: 'two hives stay apart', hive: 'other', number: 6, takeovers: ['first'], relation: 'foreign', reverse: 'foreign' },
+  {
+    name: 'two takeovers stay apart',
+    number: 9,
+    takeovers: ['rival', 'next'],
+    relation: 'diverged',
+    reverse: 'diverged',
+  },
+  {
+    name: 'two hives stay apart',
+    hive: 'other',
+    number: 6,
+    takeovers: ['first'],
+    relation: 'foreign',
+    reverse: 'foreign',
+  },
 ])('generations: $name', ({ hive = 'root', number, takeovers, relation, reverse }) => {
   const own = generationOn([1])
   const other = { ...own, root: hive, id: 'other', number, takeovers: takeovers.map((id) => ({ id, dead: [] })) }
@@ -118,7 +148,11 @@ it.each([
 
 it('a roster learns its own address once, and keeps the newest of the others', () => {
   const contact = (node: number, host: string, version: number) => ({ node, host, port: 7090, version })
-  const roster = new Roster({ generation: generationOn([1]), own: contact(1, '127.0.0.1', 1), contacts: [] }, 7090, null)
+  const roster = new Roster(
+    { generation: generationOn([1]), own: contact(1, '127.0.0.1', 1), contacts: [] },
+    7090,
+    null,
+  )
 
   for (const host of ['127.0.1.1', '203.0.113.1', '203.0.113.2']) roster.noteOwnHost(host)
   roster.merge([contact(2, 'new', 2)])
@@ -150,9 +184,20 @@ it.each([
   { name: 'no quorum', hasQuorum: false, refusal: 'NATS does not work' },
 ])('a new node with $name', ({ own, hasQuorum = true, refusal }) => {
   const nodes = [nodeOf(1), { ...nodeOf(2), state: 'left' }]
-  const table = String(Buffer.from(encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 3, nodes, rows: [], work: [] })))
-  const applicant = { name: 'new', listen: { host: '', port: 7090 }, advertised: null, release: '0.10.1', freeBytes: 1e9, nowMs: 0, ...own }
-  const check = () => checkApplicant(applicant, { table, hasQuorum, release: '0.10.1', nowMs: 0, usedBytes: 100e6, seenAs: 'new' })
+  const table = String(
+    Buffer.from(encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 3, nodes, rows: [], work: [] })),
+  )
+  const applicant = {
+    name: 'new',
+    listen: { host: '', port: 7090 },
+    advertised: null,
+    release: '0.10.1',
+    freeBytes: 1e9,
+    nowMs: 0,
+    ...own,
+  }
+  const check = () =>
+    checkApplicant(applicant, { table, hasQuorum, release: '0.10.1', nowMs: 0, usedBytes: 100e6, seenAs: 'new' })
 
   if (refusal === undefined) expect(check).not.toThrow()
   else expect(check).toThrow(refusal)
@@ -161,12 +206,18 @@ it.each([
 it.each([
   { flags: ['--cluster.join=a'], refusal: 'without --cluster.secret-file' },
   { flags: ['--cluster.init', '--cluster.nats=a'], refusal: '--cluster.init with --cluster.nats' },
-  { flags: ['--cluster.init', '--cluster.secret-file=a', '--cluster.nats-ca=a'], refusal: 'nats-ca without --cluster.nats' },
+  {
+    flags: ['--cluster.init', '--cluster.secret-file=a', '--cluster.nats-ca=a'],
+    refusal: 'nats-ca without --cluster.nats',
+  },
   { flags: ['--cluster.secret-file=a'], refusal: 'belongs to no hive yet' },
   { flags: ['--cluster.nats=a'], isMember: true, refusal: 'runs NATS itself' },
   { flags: [], isMember: true, refusal: 'Start it with --cluster.secret-file' },
 ])('$flags: $refusal', ({ flags, isMember, refusal }) => {
-  const home = new ServerHome({ config: '', files: isMember ? { 'data/promhive/member.json': '', 'data/cluster/roster.json': '' } : {} })
+  const home = new ServerHome({
+    config: '',
+    files: isMember ? { 'data/promhive/member.json': '', 'data/cluster/roster.json': '' } : {},
+  })
   const parsed = parseServeFlags([...flags, `--storage.tsdb.path=${home.dataDirectory}`], { program: '', version: '' })
 
   expect(() => checkHiveMode(settingsOf(parsed))).toThrow(refusal)

@@ -31,7 +31,9 @@ it.each([
   ['nats://ann:secret@n1:port', 'nats://n1:port: it must look like'],
   ['nats://n1:4222/path', 'nothing may follow the port'],
 ])('refuses "%s" without repeating secrets', (text, why) => {
-  expect(() => parseNatsAddresses(text)).toThrow(expect.objectContaining({ code: 'CONFIG_INVALID', message: expect.stringContaining(why) }))
+  expect(() => parseNatsAddresses(text)).toThrow(
+    expect.objectContaining({ code: 'CONFIG_INVALID', message: expect.stringContaining(why) }),
+  )
   expect(() => parseNatsAddresses(text)).not.toThrow(/secret/)
 })
 
@@ -60,5 +62,6 @@ it('names of hives do not meet', () => {
   expect(a.shardOf(a.logStream(7))).toBe(7)
   expect(a.shardOf(ab.logStream(7))).toBeNull()
   expect(a.shardOf(a.tableStream)).toBeNull()
-  for (const bad of ['', 'a.b', 'a b', '*', 'ä', 'x'.repeat(65)]) expect(() => hiveNames(bad)).toThrow(/cannot name a hive/)
+  for (const bad of ['', 'a.b', 'a b', '*', 'ä', 'x'.repeat(65)])
+    expect(() => hiveNames(bad)).toThrow(/cannot name a hive/)
 })

@@ -29,7 +29,8 @@ function server(clock) {
     },
   }
   const serve = (to, batch) => {
-    for (; batch > 0 && to.offset < end; batch--) to.hear({ reply: `$JS.ACK.log.c.1.${++to.offset}.1.1.${end - to.offset}`, data })
+    for (; batch > 0 && to.offset < end; batch--)
+      to.hear({ reply: `$JS.ACK.log.c.1.${++to.offset}.1.1.${end - to.offset}`, data })
     if (batch === 0) to.hear({ headers: { code: 409, description: 'Batch Completed' } })
   }
   return link

@@ -1,5 +1,5 @@
-// A NATS server that has not caught up with the others says that it is there, and brings no records: another consumer is made until one is
-// at a server that has them.
+// A NATS server that has not caught up with the others says that it is there, and brings no records: another consumer
+// is made until one is at a server that has them.
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'

@@ -7,7 +7,12 @@ import { Streams } from '../../../cluster/nats/streams.ts'
 async function startWith(config, update) {
   const manager = { streams: { info: async () => ({ config, state: { bytes: 0 } }), update } }
   const options = { clock: simulatedClock(1.7e12), logger: silentLogger, replicas: 3 }
-  const streams = new Streams({ options, manager, request: (request) => request(manager), fullStorage: { noteRejection: () => {} } })
+  const streams = new Streams({
+    options,
+    manager,
+    request: (request) => request(manager),
+    fullStorage: { noteRejection: () => {} },
+  })
   await streams.state('log')
   await streams.ensure('log', { subjects: ['log'], max_bytes: 2_000 })
 }
@@ -19,6 +24,8 @@ it('gives an existing stream its new size limit and replicas', async () => {
 })
 
 it('keeps using a stream that NATS refuses to change', async () => {
-  const starting = startWith({ name: 'log', max_bytes: 1_000, num_replicas: 1 }, () => Promise.reject(new Error('insufficient resources')))
+  const starting = startWith({ name: 'log', max_bytes: 1_000, num_replicas: 1 }, () =>
+    Promise.reject(new Error('insufficient resources')),
+  )
   await expect(starting).resolves.toBeUndefined()
 })

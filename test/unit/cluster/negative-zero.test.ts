@@ -5,7 +5,10 @@ import { decodeWriteBatch, WriteBatchBuilder } from '../../../protocols/bus/writ
 import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
 
 it('a message to another node keeps −0 wherever it is, also for the decoder of earlier releases', () => {
-  const messageOf = () => ({ histograms: [{ sum: -0, count: 0, buckets: Float64Array.of(-0) }], list: [1, [-0], null, 'a'] })
+  const messageOf = () => ({
+    histograms: [{ sum: -0, count: 0, buckets: Float64Array.of(-0) }],
+    list: [1, [-0], null, 'a'],
+  })
   const message = messageOf()
   const bytes = encodePeerMessage(message)
   expect(decodePeerMessage(bytes)).toEqual(messageOf())

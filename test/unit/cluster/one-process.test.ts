@@ -14,7 +14,9 @@ it('a second process does not become the node that another one is', async () => 
   await checkIsOnly(bus, identity, 'copy')
   const leave = announcePresence(bus, identity, () => 'http://a:9090')
   await checkIsOnly(bus, { ...identity, number: 3 }, 'copy')
-  await expect(checkIsOnly(bus, identity, 'copy')).rejects.toThrow('the node that copy belongs to runs already, at http://a:9090')
+  await expect(checkIsOnly(bus, identity, 'copy')).rejects.toThrow(
+    'the node that copy belongs to runs already, at http://a:9090',
+  )
   leave()
   await checkIsOnly(bus, identity, 'copy')
 })
@@ -22,7 +24,9 @@ it('a second process does not become the node that another one is', async () => 
 it('a directory of a hive is not opened without the hive, and its flags are not ignored', () => {
   const directory = mkdtempSync(join(tmpdir(), 'promhive-'))
   const check = (...flags) =>
-    checkHiveMode(settingsOf(parseServeFlags([`--storage.tsdb.path=${directory}`, ...flags], { program: 'serve', version: '' })))
+    checkHiveMode(
+      settingsOf(parseServeFlags([`--storage.tsdb.path=${directory}`, ...flags], { program: 'serve', version: '' })),
+    )
   try {
     check()
     expect(() => check('--cluster.replicas=2')).toThrow('cannot use --cluster.replicas without --cluster.nats')
@@ -51,7 +55,9 @@ it('the address that users are told begins with https where the web configuratio
   try {
     const path = join(directory, 'web.yml')
     const schemeOf = (...flags) =>
-      settingsOf(parseServeFlags([`--web.config.file=${path}`, ...flags], { program: 'serve', version: '' })).externalUrl.split(':')[0]
+      settingsOf(
+        parseServeFlags([`--web.config.file=${path}`, ...flags], { program: 'serve', version: '' }),
+      ).externalUrl.split(':')[0]
     writeFileSync(path, 'basic_auth_users: {}\n')
     expect(schemeOf()).toBe('http')
     writeFileSync(path, 'tls_server_config:\n  cert_file: a.pem\n  key_file: a.key\n')
@@ -62,9 +68,12 @@ it('the address that users are told begins with https where the web configuratio
   }
 })
 
-it.each(['cluster.replicas', 'cluster.copies'])('--%s sets the number of replicas, and the API shows it under both names', (name) => {
-  const parse = (...flags) => parseServeFlags(flags, { program: 'serve', version: '' })
-  expect(flagsForApi(parse(`--${name}=3`).flags)).toMatchObject({ 'cluster.replicas': '3', 'cluster.copies': '3' })
-  expect(parse(`--${name}=3`, '--cluster.replicas=2').kind).toBe('problem')
-  expect(parse('--help').text).not.toContain('cluster.copies')
-})
+it.each(['cluster.replicas', 'cluster.copies'])(
+  '--%s sets the number of replicas, and the API shows it under both names',
+  (name) => {
+    const parse = (...flags) => parseServeFlags(flags, { program: 'serve', version: '' })
+    expect(flagsForApi(parse(`--${name}=3`).flags)).toMatchObject({ 'cluster.replicas': '3', 'cluster.copies': '3' })
+    expect(parse(`--${name}=3`, '--cluster.replicas=2').kind).toBe('problem')
+    expect(parse('--help').text).not.toContain('cluster.copies')
+  },
+)

@@ -1,5 +1,6 @@
-// Single steps of the planners; placement.test.ts checks where they end. A row is written as its in-sync nodes, then `+` and its learners,
-// `~` and its partial replicas, and `?` and its verified nodes: `12+3` is in-sync on the nodes 1 and 2, and is being copied to node 3.
+// Single steps of the planners; placement.test.ts checks where they end. A row is written as its in-sync nodes, then
+// `+` and its learners, `~` and its partial replicas, and `?` and its verified nodes: `12+3` is in-sync on the nodes 1
+// and 2, and is being copied to node 3.
 import { describe, expect, it } from 'vitest'
 import { DiskSpace } from '../../../cluster/placement/disk-space.ts'
 import { Hosts } from '../../../cluster/placement/hosts.ts'
@@ -10,20 +11,37 @@ import { planWork, standIn } from '../../../cluster/placement/plan-work.ts'
 const numbersOf = (digits?: string) => digits?.split('').map(Number)
 
 function parseRow(text: string) {
-  const [ready, learning = [], partial, verified] = /^(\d*)(?:\+(\d+))?(?:~(\d+))?(?:\?(\d*))?$/.exec(text).slice(1).map(numbersOf)
+  const [ready, learning = [], partial, verified] = /^(\d*)(?:\+(\d+))?(?:~(\d+))?(?:\?(\d*))?$/
+    .exec(text)
+    .slice(1)
+    .map(numbersOf)
   return { ready, learning, partial, verified }
 }
 
 const printRow = ({ ready, learning, partial, verified }) =>
-  [ready, learning.length > 0 ? ['+', learning] : [], partial ? ['~', partial] : [], verified ? ['?', verified] : []].flat(2).join('')
+  [ready, learning.length > 0 ? ['+', learning] : [], partial ? ['~', partial] : [], verified ? ['?', verified] : []]
+    .flat(2)
+    .join('')
 
 /** Each replica has the size `bytes`. `limits` has the retention limit of each node, and `zones` a letter for each. */
-function hive(rows, { count = 3, copies = 2, down = [], draining = [], left = [], zones = '', reads = 1, limits = [], bytes = 10 } = {}) {
+function hive(
+  rows,
+  { count = 3, copies = 2, down = [], draining = [], left = [], zones = '', reads = 1, limits = [], bytes = 10 } = {},
+) {
   const stateOf = (node) => (draining.includes(node) ? 'draining' : left.includes(node) ? 'left' : 'member')
-  const nodes = Array.from({ length: count }, (_, i) => ({ number: i + 1, zone: zones[i] ?? '', state: stateOf(i + 1), reads }))
+  const nodes = Array.from({ length: count }, (_, i) => ({
+    number: i + 1,
+    zone: zones[i] ?? '',
+    state: stateOf(i + 1),
+    reads,
+  }))
   const table = { copies, nodes, rows: rows.split(' ').map(parseRow) }
   const replicas = (node) => table.rows.flatMap(({ ready }, shard) => (ready.includes(node) ? [[shard, bytes, 0]] : []))
-  const space = new DiskSpace(table, (node) => ({ limitBytes: limits[node - 1] ?? 0, freeBytes: 1e9, replicas: replicas(node) }))
+  const space = new DiskSpace(table, (node) => ({
+    limitBytes: limits[node - 1] ?? 0,
+    freeBytes: 1e9,
+    replicas: replicas(node),
+  }))
   return { table, space, isThere: (node) => !down.includes(node) }
 }
 
@@ -89,7 +107,12 @@ describe('the choice of a node', () => {
     ['a low number', '1', {}, 2],
   ])('for a new replica prefers %s', (_, rows, options, node) => {
     const hosts = hostsOf(rows, options)
-    expect([[2, 3], [3, 2]].map((among) => hosts.placeFor(0, parseRow('1'), among))).toEqual([node, node]) // prettier-ignore
+    expect(
+      [
+        [2, 3],
+        [3, 2],
+      ].map((among) => hosts.placeFor(0, parseRow('1'), among)),
+    ).toEqual([node, node])
   })
 
   it.each([
@@ -99,14 +122,22 @@ describe('the choice of a node', () => {
     ['a high number', '123', {}, 3],
   ])('for a removal prefers %s', (_, rows, options, node) => {
     const hosts = hostsOf(rows, options)
-    expect([[1, 2, 3], [3, 2, 1]].map((ready) => hosts.mostDispensable(ready))).toEqual([node, node]) // prettier-ignore
+    expect(
+      [
+        [1, 2, 3],
+        [3, 2, 1],
+      ].map((ready) => hosts.mostDispensable(ready)),
+    ).toEqual([node, node])
   })
 })
 
 describe('disk space', () => {
   const mib = 1 << 20
   const spaceOf = (rows, reports) =>
-    new DiskSpace(hive(rows).table, (node) => reports[node] && { limitBytes: 0, freeBytes: mib, replicas: [], shards: 2, ...reports[node] })
+    new DiskSpace(
+      hive(rows).table,
+      (node) => reports[node] && { limitBytes: 0, freeBytes: mib, replicas: [], shards: 2, ...reports[node] },
+    )
 
   it.each([
     [{ freeBytes: 8 * mib }, 9 * mib],
@@ -124,7 +155,10 @@ describe('disk space', () => {
   })
 
   it('expects every replica to grow by the pending imports of the others', () => {
-    const space = spaceOf('12', { 1: { replicas: [[0, 30]], pending: [[0, 20]] }, 2: { replicas: [[0, 35]], pending: [[0, 5]] } })
+    const space = spaceOf('12', {
+      1: { replicas: [[0, 30]], pending: [[0, 20]] },
+      2: { replicas: [[0, 35]], pending: [[0, 5]] },
+    })
     expect([1, 2, 3].map((node) => space.finalSizeOf(node, 0))).toEqual([50, 50, 50])
   })
 
@@ -133,7 +167,16 @@ describe('disk space', () => {
     [3, 110],
     [4, 113],
   ])('the splits up to shard %i need %i bytes', (child, bytes) => {
-    const fits = (limitBytes, node = 1) => spaceOf('1 1', { 1: { limitBytes, replicas: [[0, 40, 3], [1, 60, 7]] } }).fitsSplit(node, child) // prettier-ignore
+    const fits = (limitBytes, node = 1) =>
+      spaceOf('1 1', {
+        1: {
+          limitBytes,
+          replicas: [
+            [0, 40, 3],
+            [1, 60, 7],
+          ],
+        },
+      }).fitsSplit(node, child)
     expect([fits(bytes), fits(bytes - 1), fits(1, 2)]).toEqual([true, false, true])
   })
 })

@@ -39,7 +39,9 @@ it('a second and a third node get their share', () => {
 it('all nodes are the first of equally many shards', () => {
   const alone = Array.from({ length: 16 }, () => [[1]])
   const { rows } = settle(table([{ number: 1 }, { number: 2 }, { number: 3 }], alone))
-  expect([1, 2, 3].map((node) => rows.filter(({ ready }) => ready[0] === node).length).toSorted((a, b) => a - b)).toEqual([5, 5, 6])
+  expect(
+    [1, 2, 3].map((node) => rows.filter(({ ready }) => ready[0] === node).length).toSorted((a, b) => a - b),
+  ).toEqual([5, 5, 6])
 })
 
 it('a draining node keeps its replicas until others have them', () => {
@@ -56,7 +58,8 @@ it('nodes that join one after the other get as many replicas as the others in th
     fc.property(zones, fc.constantFrom(4, 16, 32), fc.constantFrom(1, 2, 3), (all, shards, copies) => {
       const nodes = all.map((zone, i) => ({ number: i + 1, zone }))
       let now = table(nodes.slice(0, 1), Array(shards).fill([[1]]), { copies })
-      for (let count = 2; count <= nodes.length; count++) now = settle({ ...now, nodes: table(nodes.slice(0, count), []).nodes })
+      for (let count = 2; count <= nodes.length; count++)
+        now = settle({ ...now, nodes: table(nodes.slice(0, count), []).nodes })
       for (const zone of new Set(all)) {
         const inZone = loads(now).filter((_, i) => all[i] === zone)
         expect(Math.max(...inZone) - Math.min(...inZone)).toBeLessThanOrEqual(1)
@@ -93,9 +96,12 @@ it('whatever the table, planning ends with all replicas, even and without a lost
           return [ready.some(isThere) ? ready : [...ready, 1]]
         })
         const end = settle(table(nodes, rows), isThere)
-        const hosts = nodes.filter(({ number, state }) => state === 'member' && isThere(number)).map(({ number }) => number)
+        const hosts = nodes
+          .filter(({ number, state }) => state === 'member' && isThere(number))
+          .map(({ number }) => number)
         const counts = hosts.map((node) => end.rows.filter(({ ready }) => ready.includes(node)).length)
-        for (const { ready } of end.rows) expect(ready.filter((node) => hosts.includes(node))).toHaveLength(Math.min(2, hosts.length))
+        for (const { ready } of end.rows)
+          expect(ready.filter((node) => hosts.includes(node))).toHaveLength(Math.min(2, hosts.length))
         expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1)
       },
     ),
@@ -160,7 +166,9 @@ it('work is level, moves little, and stays with who stands in', () => {
   const moved = after.filter((owner, slot) => owner !== work[slot])
   expect(after).not.toContain(2)
   expect(moved.length).toBeLessThan(workSlots / 3 + 80)
-  expect(work.flatMap((owner, slot) => (owner === 2 && after[slot] === standIn(slot, [1, 3]) ? [slot] : [])).length).toBeGreaterThan(80)
+  expect(
+    work.flatMap((owner, slot) => (owner === 2 && after[slot] === standIn(slot, [1, 3]) ? [slot] : [])).length,
+  ).toBeGreaterThan(80)
 })
 
 it.each([
@@ -170,33 +178,42 @@ it.each([
   [3, 20, 5000],
   [5, 3000, 5000],
   [20, 100, 1000],
-])('%i nodes share %i rule groups and %i targets, and other targets move no group', (count, groupCount, targetCount) => {
-  const hashed = (name, length) => {
-    const counts = Array(workSlots).fill(0)
-    for (let i = 0; i < length; i++) counts[hashOf(`${name}-${i}`) % workSlots]++
-    return counts
-  }
-  const weights = { groups: hashed('group', groupCount), targets: hashed('target', targetCount) }
-  const nodes = Array.from({ length: count }, (_, i) => ({ number: i + 1 }))
-  const hive = table(nodes, [[[1]]])
-  for (const { number: joined } of nodes) hive.work = planWork(hive, (node) => node <= joined, weights)
-  for (const counts of Object.values(weights)) {
-    const mean = counts.reduce((a, b) => a + b) / count
-    for (const { number } of nodes) {
-      const load = counts.reduce((sum, weight, slot) => sum + (hive.work[slot] === number ? weight : 0), 0)
-      expect(Math.abs(load - mean)).toBeLessThan(Math.max(1, mean * 0.06))
+])(
+  '%i nodes share %i rule groups and %i targets, and other targets move no group',
+  (count, groupCount, targetCount) => {
+    const hashed = (name, length) => {
+      const counts = Array(workSlots).fill(0)
+      for (let i = 0; i < length; i++) counts[hashOf(`${name}-${i}`) % workSlots]++
+      return counts
     }
-  }
-  expect(planWork(hive, () => true, weights)).toBe(hive.work)
-  const groupOwners = (work) => work.filter((_, slot) => weights.groups[slot] > 0)
-  for (const length of [0, 1, 7, 2000])
-    expect(groupOwners(planWork(hive, () => true, { ...weights, targets: hashed('other', length) }))).toEqual(groupOwners(hive.work))
-})
+    const weights = { groups: hashed('group', groupCount), targets: hashed('target', targetCount) }
+    const nodes = Array.from({ length: count }, (_, i) => ({ number: i + 1 }))
+    const hive = table(nodes, [[[1]]])
+    for (const { number: joined } of nodes) hive.work = planWork(hive, (node) => node <= joined, weights)
+    for (const counts of Object.values(weights)) {
+      const mean = counts.reduce((a, b) => a + b) / count
+      for (const { number } of nodes) {
+        const load = counts.reduce((sum, weight, slot) => sum + (hive.work[slot] === number ? weight : 0), 0)
+        expect(Math.abs(load - mean)).toBeLessThan(Math.max(1, mean * 0.06))
+      }
+    }
+    expect(planWork(hive, () => true, weights)).toBe(hive.work)
+    const groupOwners = (work) => work.filter((_, slot) => weights.groups[slot] > 0)
+    for (const length of [0, 1, 7, 2000])
+      expect(groupOwners(planWork(hive, () => true, { ...weights, targets: hashed('other', length) }))).toEqual(
+        groupOwners(hive.work),
+      )
+  },
+)
 
 it('says which part of the work a node has by what the slots weigh, not by how many they are', () => {
   const table = { work: [1, 1, 1, 2] }
-  const percent = (weights) => Array.from(workShares(table, weights), ([node, share]) => [node, Math.round(100 * share)])
-  expect(percent([])).toEqual([[1, 75], [2, 25]]) // prettier-ignore
+  const percent = (weights) =>
+    Array.from(workShares(table, weights), ([node, share]) => [node, Math.round(100 * share)])
+  expect(percent([])).toEqual([
+    [1, 75],
+    [2, 25],
+  ])
   expect(percent([0, 0, 10, 10])).toEqual([[1, 50], [2, 50]]) // prettier-ignore
 })
 
@@ -214,16 +231,25 @@ it('replicas that were made while there was one zone come apart when another one
   expect(rows.filter(({ ready }) => ready.includes(1))).toHaveLength(8)
 })
 
-/** Like `settle`, with a size for each shard and a retention limit for each node. No step may take a node beyond its limit. */
+/**
+ * Like `settle`, with a size for each shard and a retention limit for each node. No step may take a node beyond its
+ * limit.
+ */
 function settleOnDisks(start, sizes, limits, isThere = () => true) {
-  const replicas = ({ rows }, node) => rows.flatMap(({ ready }, shard) => (ready.includes(node) ? [[shard, sizes[shard], 0]] : []))
+  const replicas = ({ rows }, node) =>
+    rows.flatMap(({ ready }, shard) => (ready.includes(node) ? [[shard, sizes[shard], 0]] : []))
   const used = (of, node) => replicas(of, node).reduce((sum, [, bytes]) => sum + bytes, 0)
   for (let now = start, step = 0; step < 500; step++) {
-    const space = new DiskSpace(now, (node) => ({ limitBytes: limits[node - 1], freeBytes: 1e9, replicas: replicas(now, node) }))
+    const space = new DiskSpace(now, (node) => ({
+      limitBytes: limits[node - 1],
+      freeBytes: 1e9,
+      replicas: replicas(now, node),
+    }))
     const rows = planShards(now, isThere, space)
     if (rows === now.rows) return { loads: loads(now), waiting: shardsWithoutRoom(now, isThere, space).length }
     now = { ...now, rows: rows.map(({ ready, learning }) => ({ ready: [...ready, ...learning], learning: [] })) }
-    for (const node of rows.flatMap(({ learning }) => learning)) if (used(now, node) > limits[node - 1]) throw new Error('beyond the limit')
+    for (const node of rows.flatMap(({ learning }) => learning))
+      if (used(now, node) > limits[node - 1]) throw new Error('beyond the limit')
   }
   throw new Error('never settles')
 }
@@ -239,7 +265,10 @@ it.each([
   const rows = Array.from({ length: 6 }, (_, shard) => [[1 + (shard % 3), 1 + ((shard + 1) % 3)]])
   const nodes = limits.map((_, i) => ({ number: i + 1 }))
   const { loads, waiting } = settleOnDisks(table(nodes, rows), Array(6).fill(10), limits, (node) => node !== down)
-  expect([loads.slice(0, 2).toSorted((a, b) => b - a), loads.slice(2), waiting].flat()).toEqual([...expected.loads, expected.waiting])
+  expect([loads.slice(0, 2).toSorted((a, b) => b - a), loads.slice(2), waiting].flat()).toEqual([
+    ...expected.loads,
+    expected.waiting,
+  ])
 })
 
 it('comes to rest with any sizes of shards and disks', () => {

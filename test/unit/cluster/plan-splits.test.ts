@@ -1,12 +1,27 @@
 import { expect, it } from 'vitest'
-import { nextToSplit, splitLogOf, withChild, withShardsOf, withWantedShards } from '../../../cluster/placement/plan-splits.ts'
+import {
+  nextToSplit,
+  splitLogOf,
+  withChild,
+  withShardsOf,
+  withWantedShards,
+} from '../../../cluster/placement/plan-splits.ts'
 import { decodeTable, encodeTable, shardHeadBytes } from '../../../protocols/bus/cluster-table.ts'
 import { assertChange } from '../../../protocols/bus/table-invariants.ts'
 import { modulusOf, parentOf, shardOfHash } from '../../../protocols/bus/shard-numbers.ts'
 
 const node = { number: 1, name: 'a', zone: '', address: '', state: 'member', reads: 2, headBytes: 800 }
 const row = { ready: [1], learning: [] }
-const table = { format: 1, revision: 1, hive: 'h', secret: '', copies: 1, nodes: [node], rows: [row, row, row, row], work: [] }
+const table = {
+  format: 1,
+  revision: 1,
+  hive: 'h',
+  secret: '',
+  copies: 1,
+  nodes: [node],
+  rows: [row, row, row, row],
+  work: [],
+}
 const changed = (before, change) => (assertChange(before, { ...before, ...change }), { ...before, ...change })
 const splitting = changed(table, withWantedShards(table, 8))
 const five = changed(splitting, withChild(splitting, { first: 2 ** 32, base: 7, splitMs: 1 }))
@@ -18,7 +33,9 @@ it('gives every hash one shard, and moves it only from a parent to its child', (
     const owners = hashes.map((hash) => shards.filter((shard) => hash % modulusOf(shard, total) === shard).join())
     expect(owners).toEqual(hashes.map((hash) => `${shardOfHash(hash, total)}`))
     const moved = hashes.filter((hash) => shardOfHash(hash, total + 1) !== shardOfHash(hash, total))
-    expect(moved.filter((hash) => shardOfHash(hash, total) !== parentOf(total) || shardOfHash(hash, total + 1) !== total)).toEqual([])
+    expect(
+      moved.filter((hash) => shardOfHash(hash, total) !== parentOf(total) || shardOfHash(hash, total + 1) !== total),
+    ).toEqual([])
   }
 })
 

@@ -20,9 +20,15 @@ it.each([
   const clock = simulatedClock(0)
   const network = simulatedNetwork(clock, seededRng(1))
   const body = utf8Bytes(JSON.stringify({ metadata: { labels } }))
-  network.serve('api', ({ url }) => (labels !== null && url.pathname === '/api/v1/nodes/m1' ? { status: 200, body } : { status: 403 }))
+  network.serve('api', ({ url }) =>
+    labels !== null && url.pathname === '/api/v1/nodes/m1' ? { status: 200, body } : { status: 403 },
+  )
   const disk = simulatedDisk(seededRng(1))
-  const kubeconfig = { 'current-context': 'c', contexts: [{ name: 'c', context: { cluster: 'c' } }], clusters: [{ name: 'c', cluster: { server: 'http://api' } }] } // prettier-ignore
+  const kubeconfig = {
+    'current-context': 'c',
+    contexts: [{ name: 'c', context: { cluster: 'c' } }],
+    clusters: [{ name: 'c', cluster: { server: 'http://api' } }],
+  }
   disk.write('/kubeconfig', utf8Bytes(JSON.stringify(kubeconfig)))
   const zone = podZone('/kubeconfig', { disk, http: network.http('pod'), environment, logger: silentLogger })
   await clock.advance(1_000)

@@ -17,21 +17,37 @@ it('status pages show the targets and groups of all nodes, each once, and go on 
   const nodes = [1, 2, 3].map((number) => ({ number, name: `n${number}`, state: 'member' }))
   const open = (number) => {
     const answers = {
-      [channels.activeTargets.name]: [target(`http://${number}`, 1), target('http://moving', number), ...(number === 2 ? many : [])],
+      [channels.activeTargets.name]: [
+        target(`http://${number}`, 1),
+        target('http://moving', number),
+        ...(number === 2 ? many : []),
+      ],
       [channels.ruleGroups.name]: [
         { file: `/home${number}/f`, name: `g${4 - number}`, lastEvaluationMs: 1 },
         { file: `/home${number}/a/f`, name: 'moving', lastEvaluationMs: number },
         { file: `/home${number}/b/f`, name: 'moving', lastEvaluationMs: 4 - number },
       ],
-      [channels.targetCounts.name]: [{ count: 10 }, { count: 1, health: `of ${number}`, moving: { key: 'k', lastScrapeMs: number % 3 } }],
-      [channels.metadata.name]: Array.from({ length: 60 }, () => ({ target: [], entries: [{ help: 'x'.repeat(30_000) }] })),
+      [channels.targetCounts.name]: [
+        { count: 10 },
+        { count: 1, health: `of ${number}`, moving: { key: 'k', lastScrapeMs: number % 3 } },
+      ],
+      [channels.metadata.name]: Array.from({ length: 60 }, () => ({
+        target: [],
+        entries: [{ help: 'x'.repeat(30_000) }],
+      })),
       [channels.scrapePools.name]: ['p'],
     }
     const membership = { number, table: { nodes }, isAlive: () => true }
     const { bus } = nats.connect(`n${number}`)
     const measured = (reply) => (vi.spyOn(reply, 'send'), replies.push(reply), reply)
-    const subscribe = (subject, handler) => bus.subscribe(subject, (message, reply) => handler(message, measured(reply)))
-    return requestEveryone({ bus: { ...bus, subscribe }, membership, request: async ({ name }) => answers[name], logger })
+    const subscribe = (subject, handler) =>
+      bus.subscribe(subject, (message, reply) => handler(message, measured(reply)))
+    return requestEveryone({
+      bus: { ...bus, subscribe },
+      membership,
+      request: async ({ name }) => answers[name],
+      logger,
+    })
   }
   const many = Array.from({ length: 1000 }, (_, i) => target(`http://many/${i}`, 1))
   const [one, , three] = [open(1), open(2), open(3)]
@@ -50,35 +66,48 @@ it('status pages show the targets and groups of all nodes, each once, and go on 
   expect((await asked(channels.targetCounts)).map(({ count, health }) => health ?? count)).toEqual([10, 10, 10, 'of 2'])
   expect(await asked(channels.metadata)).toHaveLength(180)
   // NATS refuses messages of more than a megabyte
-  for (const [message] of replies.flatMap(({ send }) => send.mock.calls)) expect(JSON.stringify(message).length).toBeLessThan(1 << 20)
+  for (const [message] of replies.flatMap(({ send }) => send.mock.calls))
+    expect(JSON.stringify(message).length).toBeLessThan(1 << 20)
   three.close()
   expect(await asked(channels.ruleGroups)).toHaveLength(4)
   expect(warnings).toEqual(['n3'])
 })
 
-it.each([0, 1, 3000])('counts each target once while a node stands in for %i targets of one that does not know it', async (moving) => {
-  const clock = simulatedClock(1e12)
-  const nats = simulatedNats(clock, seededRng(1))
-  const nodes = [1, 2].map((number) => ({ number, name: `n${number}`, state: 'member' }))
-  const targets = (job, length, more) =>
-    Array.from({ length }, (_, i) => ({ scrapePool: 'p', scrapeUrl: `http://${job}/${i}`, labels: [], lastError: '', ...more }))
-  const scraped = [
-    targets('slow', 3000, { health: 'unknown', lastScrapeMs: 1 }),
-    [...targets('own', 500, { health: 'up' }), ...targets('slow', moving, { health: 'up', lastScrapeMs: 2, isMoving: true })],
-  ]
-  const [one] = nodes.map(({ number, name }) =>
-    requestEveryone({
-      bus: nats.connect(name).bus,
-      membership: { number, table: { nodes }, isAlive: () => true },
-      request: async (_, counting) => countTargets(scraped[number - 1], counting),
-      logger: silentLogger,
-    }),
-  )
-  const request = vi.fn((counting) => one.request(channels.targetCounts, counting))
-  const counting = countTargetsOnce(request, {})
-  await clock.advance(1_000)
-  const sums = { up: 0, unknown: 0 }
-  for (const { health, count } of await counting) sums[health] += count
-  expect(sums).toEqual({ up: 500 + moving, unknown: 3000 - moving })
-  expect(request).toHaveBeenCalledTimes(moving === 0 ? 1 : 2)
-})
+it.each([0, 1, 3000])(
+  'counts each target once while a node stands in for %i targets of one that does not know it',
+  async (moving) => {
+    const clock = simulatedClock(1e12)
+    const nats = simulatedNats(clock, seededRng(1))
+    const nodes = [1, 2].map((number) => ({ number, name: `n${number}`, state: 'member' }))
+    const targets = (job, length, more) =>
+      Array.from({ length }, (_, i) => ({
+        scrapePool: 'p',
+        scrapeUrl: `http://${job}/${i}`,
+        labels: [],
+        lastError: '',
+        ...more,
+      }))
+    const scraped = [
+      targets('slow', 3000, { health: 'unknown', lastScrapeMs: 1 }),
+      [
+        ...targets('own', 500, { health: 'up' }),
+        ...targets('slow', moving, { health: 'up', lastScrapeMs: 2, isMoving: true }),
+      ],
+    ]
+    const [one] = nodes.map(({ number, name }) =>
+      requestEveryone({
+        bus: nats.connect(name).bus,
+        membership: { number, table: { nodes }, isAlive: () => true },
+        request: async (_, counting) => countTargets(scraped[number - 1], counting),
+        logger: silentLogger,
+      }),
+    )
+    const request = vi.fn((counting) => one.request(channels.targetCounts, counting))
+    const counting = countTargetsOnce(request, {})
+    await clock.advance(1_000)
+    const sums = { up: 0, unknown: 0 }
+    for (const { health, count } of await counting) sums[health] += count
+    expect(sums).toEqual({ up: 500 + moving, unknown: 3000 - moving })
+    expect(request).toHaveBeenCalledTimes(moving === 0 ? 1 : 2)
+  },
+)

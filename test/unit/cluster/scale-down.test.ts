@@ -26,7 +26,11 @@ it.each([
     return answer === null ? { status: 403 } : { status: 200, body: utf8Bytes(JSON.stringify(answer)) }
   })
   const disk = simulatedDisk(seededRng(1))
-  const kubeconfig = { 'current-context': 'c', contexts: [{ name: 'c', context: { cluster: 'c' } }], clusters: [{ name: 'c', cluster: { server: 'http://api' } }] } // prettier-ignore
+  const kubeconfig = {
+    'current-context': 'c',
+    contexts: [{ name: 'c', context: { cluster: 'c' } }],
+    clusters: [{ name: 'c', cluster: { server: 'http://api' } }],
+  }
   disk.write('/kubeconfig', utf8Bytes(JSON.stringify(kubeconfig)))
   const parts = { disk, http: network.http('pod'), environment: {}, logger: silentLogger }
   const scaled = isScaledAway('monitoring/p', pod, '/kubeconfig', parts)

@@ -15,10 +15,27 @@ function newHive() {
   const clock = simulatedClock(0)
   const nats = simulatedNats(clock, seededRng(1))
   const nodes = []
-  function start({ flags = [], yaml = '', urls = [], alertmanagers = [], isBucketDirectory = false, configuration = 'same', host = 'n' }) {
+  function start({
+    flags = [],
+    yaml = '',
+    urls = [],
+    alertmanagers = [],
+    isBucketDirectory = false,
+    configuration = 'same',
+    host = 'n',
+  }) {
     const number = nodes.length
-    nodes.push({ number, name: `n${number}`, state: 'member', configuration, address: `http://${host}:${9090 + number}` })
-    const { config } = parseConfig(`scrape_configs: [{job_name: j}]\n${yaml}`, '/p.yml', { ...memoryFiles({}), env: () => undefined })
+    nodes.push({
+      number,
+      name: `n${number}`,
+      state: 'member',
+      configuration,
+      address: `http://${host}:${9090 + number}`,
+    })
+    const { config } = parseConfig(`scrape_configs: [{job_name: j}]\n${yaml}`, '/p.yml', {
+      ...memoryFiles({}),
+      env: () => undefined,
+    })
     const logged = []
     const warnings = new SetupWarnings({
       settings: settingsOf(parseServeFlags(['--config.file=/p.yml', ...flags], { program: 'p', version: 'v' })),
@@ -29,7 +46,12 @@ function newHive() {
         loopbackTargets: urls.filter(isLoopbackUrl).map((url) => ({ job: 'j', url })),
         alertmanagers,
       }),
-      membership: { number, table: { nodes }, isAlive: () => true, configurationOf: (node) => nodes[node].configuration },
+      membership: {
+        number,
+        table: { nodes },
+        isAlive: () => true,
+        configurationOf: (node) => nodes[node].configuration,
+      },
       bus: nats.connect(`n${number}`).bus,
       clock,
       logger: { ...silentLogger, warn: (_, text) => logged.push(text) },
@@ -47,7 +69,10 @@ it.each([
   [{ urls: ['http://localhost.example:9100/metrics', 'http://127.0.0.1.example/metrics'] }, null],
   [{ urls: ['http://127.0.0.1:9115/probe?module=a&target=b'] }, null],
   [{ urls: ['http://localhost:9091/metrics'], flags: ['--pushgateway.web.listen-address=:9091'] }, null],
-  [{ yaml: 'remote_write: [{url: "http://u:p@localhost/w"}]\nremote_read: [{url: "http://store/r"}]' }, /in remote_write$/],
+  [
+    { yaml: 'remote_write: [{url: "http://u:p@localhost/w"}]\nremote_read: [{url: "http://store/r"}]' },
+    /in remote_write$/,
+  ],
   [{ alertmanagers: [{ url: 'http://localhost:9093/api/v2/alerts' }] }, /in alerting$/],
   [{ isBucketDirectory: true }, /FILESYSTEM/],
 ])('%j gives the warning %s, and logs it once', async (setup, expected) => {

@@ -60,7 +60,11 @@ describe('targets of promhive add', () => {
   it.each(['rules.yml', 'targets/machines/../../rules.yml', 'targets/machines/.shared'])('cannot be %s', (other) => {
     const { root, targets } = nodeWith(null)
     targets.merge([{ path: other, modifiedMs: 1, base64: '' }])
-    expect(readdirSync(root, { recursive: true, encoding: 'utf8' }).sort()).toEqual(['prometheus.yml', 'targets', 'targets/machines'])
+    expect(readdirSync(root, { recursive: true, encoding: 'utf8' }).sort()).toEqual([
+      'prometheus.yml',
+      'targets',
+      'targets/machines',
+    ])
   })
 })
 
@@ -80,15 +84,21 @@ describe('the files of a service', () => {
     expect(skipped).toEqual(['loop'])
   })
 
-  it.each(['../other', '/other', 'rules/../../other', 'cluster.secret', 'targets/sites/a'])('cannot include %s', async (path) => {
-    const client = { send: async () => ({ files: [{ path, base64: '' }], skipped: [] }) }
-    await expect(fetchFiles(client, {}, {})).rejects.toThrow('forbidden path')
-  })
+  it.each(['../other', '/other', 'rules/../../other', 'cluster.secret', 'targets/sites/a'])(
+    'cannot include %s',
+    async (path) => {
+      const client = { send: async () => ({ files: [{ path, base64: '' }], skipped: [] }) }
+      await expect(fetchFiles(client, {}, {})).rejects.toThrow('forbidden path')
+    },
+  )
 
   it('name what they need from elsewhere', () => {
     const text = 'ca_file: "/absent/ca"\n# key_file: /absent/key\nquery_log_file: /absent/log\n'
     const words = ['--config.file=/etc/promhive/a.yml', '--web.config.file', '/absent/web']
-    expect(missingFiles({ files: [{ path: 'a.yml', base64: btoa(text) }], words })).toEqual(['/absent/web', '/absent/ca'])
+    expect(missingFiles({ files: [{ path: 'a.yml', base64: btoa(text) }], words })).toEqual([
+      '/absent/web',
+      '/absent/ca',
+    ])
   })
 
   it('get the flags of the new machine, and keep their other lines', () => {

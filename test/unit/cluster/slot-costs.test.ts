@@ -10,9 +10,18 @@ it.each([
   ['follows it afterwards', 25, 900_001, 0.25],
 ])('%s', (_, cost, afterMs, ratio) => {
   const costs = new SlotCosts()
-  costs.note([[0, 100], [1, 100]], 0) // prettier-ignore
+  costs.note(
+    [
+      [0, 100],
+      [1, 100],
+    ],
+    0,
+  )
   costs.note([[0, cost]], afterMs)
-  const [changed, other, unknown] = costs.weights([0, 1, 2].map((keyHash) => ({ keyHash })), 3) // prettier-ignore
+  const [changed, other, unknown] = costs.weights(
+    [0, 1, 2].map((keyHash) => ({ keyHash })),
+    3,
+  )
   expect([changed / other, unknown]).toEqual([ratio, (changed + other) / 2])
 })
 
@@ -21,10 +30,16 @@ it.each(['groups', 'targets'])('spreads heavy %s, and then moves none although t
   const items = Array.from({ length: 60 }, (_, keyHash) => ({ keyHash }))
   // All heavy items begin on node 1
   const peaks = items.map((_, slot) => (slot % 9 === 0 ? 30 : 1))
-  const table = { nodes: [1, 2, 3].map((number) => ({ number, state: 'member' })), work: items.map((_, slot) => 1 + (slot % 3)) }
+  const table = {
+    nodes: [1, 2, 3].map((number) => ({ number, state: 'member' })),
+    work: items.map((_, slot) => 1 + (slot % 3)),
+  }
   const costs = new SlotCosts()
   const plans = Array.from({ length: 100 }, (_, round) => {
-    costs.note(peaks.map((peak, slot) => [slot, peak * ((round + slot) % 3 === 0 ? 1 : 0.2) * (1 + rng.next() / 10)]), round * 30_000) // prettier-ignore
+    costs.note(
+      peaks.map((peak, slot) => [slot, peak * ((round + slot) % 3 === 0 ? 1 : 0.2) * (1 + rng.next() / 10)]),
+      round * 30_000,
+    )
     const none = items.map(() => 0)
     return (table.work = planWork(table, () => true, { groups: none, targets: none, [kind]: costs.weights(items, 60) }))
   })
@@ -40,6 +55,12 @@ it('gives an average item the weight 1,000, also before any is measured, and eve
   const costs = new SlotCosts()
   const items = [0, 1, 4].map((keyHash) => ({ keyHash }))
   expect(costs.weights(items, 3)).toEqual([1_000, 2_000, 0])
-  costs.note([[0, 1e-9], [1, 30]], 0) // prettier-ignore
+  costs.note(
+    [
+      [0, 1e-9],
+      [1, 30],
+    ],
+    0,
+  )
   expect(costs.weights(items, 3)).toEqual([1, 3_000, 0])
 })

@@ -11,7 +11,17 @@ const node = (number, epoch = 5) => ({
   incarnation: { epoch, id: 'x' },
 })
 const row = { ready: [1], learning: [2], logs: [{ first: 100, base: 7 }] }
-const table = { format: 3, revision: 1, hive: 'b', foundedMs: 10, secret: '', copies: 2, nodes: [node(1), node(2)], rows: [row], work: [] }
+const table = {
+  format: 3,
+  revision: 1,
+  hive: 'b',
+  foundedMs: 10,
+  secret: '',
+  copies: 2,
+  nodes: [node(1), node(2)],
+  rows: [row],
+  work: [],
+}
 
 it.each([
   [{ nodes: [node(1), node(1)] }, 'not distinct'],
@@ -49,15 +59,21 @@ it.each([
 
 it('lets a plan drop a replica only when the others are verified, or cannot verify', () => {
   const drop = (reads, verified) => () =>
-    assertPlan({ nodes: [{ ...node(1), reads }], rows: [{ ready: [1, 2], learning: [], verified }] }, [{ ready: [1], learning: [] }])
+    assertPlan({ nodes: [{ ...node(1), reads }], rows: [{ ready: [1, 2], learning: [], verified }] }, [
+      { ready: [1], learning: [] },
+    ])
   expect(drop(3, [2])).toThrow('not verified')
   expect(drop(3, [1])).not.toThrow()
   expect(drop(2, undefined)).not.toThrow()
 })
 
 it('lets a plan keep a row without in-sync replicas, with a draining learner, or with unverified replicas', () => {
-  const nodes = [{ ...node(1), reads: 3 }, { ...node(2), state: 'draining' }] // prettier-ignore
-  for (const ready of [[], [1]]) expect(() => assertPlan({ nodes, rows: [{ ...row, ready }] }, [{ ...row, ready }])).not.toThrow()
+  const nodes = [
+    { ...node(1), reads: 3 },
+    { ...node(2), state: 'draining' },
+  ]
+  for (const ready of [[], [1]])
+    expect(() => assertPlan({ nodes, rows: [{ ...row, ready }] }, [{ ...row, ready }])).not.toThrow()
 })
 
 it('lets a plan promote a partial replica, which nothing is left to verify against', () => {
@@ -67,7 +83,8 @@ it('lets a plan promote a partial replica, which nothing is left to verify again
 
 it('orders hives by their founding, then by id, and those of release 0.1 first', () => {
   const ordered = [{ hive: 'z' }, { hive: 'y', foundedMs: 9 }, { hive: 'a', foundedMs: 10 }, table]
-  for (const [i, one] of ordered.entries()) expect(ordered.map((other) => isOlder(one, other))).toEqual(ordered.map((_, j) => i < j))
+  for (const [i, one] of ordered.entries())
+    expect(ordered.map((other) => isOlder(one, other))).toEqual(ordered.map((_, j) => i < j))
   expect(isOlder({ hive: 'a' }, { hive: 'z' })).toBe(false)
 })
 

@@ -8,7 +8,11 @@ const keyHashOf = (address, key = '') =>
 
 /** Nodes that have one name, each with its list of keys. */
 const candidatesWith = (lists) =>
-  lists.map((keys, i) => ({ number: i + 1, failingJobs: [], inventory: { names: new Map([[7, keys]]), keys: new Set(keys) } }))
+  lists.map((keys, i) => ({
+    number: i + 1,
+    failingJobs: [],
+    inventory: { names: new Map([[7, keys]]), keys: new Set(keys) },
+  }))
 
 it.each([
   { keys: [1, 1], usesFullKeys: false, differ: false },
@@ -71,7 +75,9 @@ it('places a target by its full key while an older node takes work', () => {
 })
 
 it('does not take a node that lacks a target for one that has changed it', () => {
-  expect(hasDifferentKeys({ candidates: [candidate(1, lacking), candidate(2)] }, { nameHash: 7, keyHash: 1 })).toBe(false)
+  expect(hasDifferentKeys({ candidates: [candidate(1, lacking), candidate(2)] }, { nameHash: 7, keyHash: 1 })).toBe(
+    false,
+  )
 })
 
 it('identifies a rule group by the base name of its file, and keeps only groups from running twice', () => {

@@ -15,12 +15,18 @@ it.each([
   ['grants: [{ users: [a], may: read }]', 'cannot unmarshal !!str `read` into []string'],
   ['grants: [{ groups: [""], may: [read] }]', 'a name must not be empty'],
   ['grants: []\ntokens: [{ sha256: ' + digest + ' }]', 'a.yml:2:10: tokens[0]: name is missing'],
-  [`grants: []\ntokens: [{ name: a, sha256: ${digest} }, { name: b, sha256: ${digest} }]`, 'the token "a" has the same hash'],
+  [
+    `grants: []\ntokens: [{ name: a, sha256: ${digest} }, { name: b, sha256: ${digest} }]`,
+    'the token "a" has the same hash',
+  ],
   ['grants: [{ users: [a], may: [read], scope: [x] }]', 'a.yml:1:37: grants[0].scope: a scope needs scope_label'],
   ['scope_label: t\ngrants: [{ users: [a], may: [admin], scope: [x] }]', 'cannot have a scope'],
   ['scope_label: t\ngrants: [{ users: [a], may: [read], scope: [""] }]', 'a tenant must not be empty'],
   ['grants: []\noidc: { issuer: "https://a", client_id: b }', 'client_secret_file is missing'],
-  ['grants: []\noidc: { issuer: "http://login.test", client_id: b, client_secret_file: c }', 'expected a URL with https'],
+  [
+    'grants: []\noidc: { issuer: "http://login.test", client_id: b, client_secret_file: c }',
+    'expected a URL with https',
+  ],
   ['grants: []\noidc: { issuer: "https://a", client_id: b, client_secret: c }', 'field client_secret not found'],
   ['scope_label: __name__\ngrants: []', 'is not a label name'],
   ['grants: []\nproxy: { user_header: X-User }', 'from is missing'],
@@ -47,17 +53,27 @@ it.each(['grants:', 'grants: [{ users: [], may: [read] }]', 'grants: [{ tokens: 
 
 it.each(['scope: []', 'scope: ', 'scope: null'])('grants no tenant with %j', (scope) => {
   expect(
-    parseAccessConfig(`scope_label: t\ngrants:\n  - users: [a]\n    may: [read]\n    ${scope}\n`, 'a.yml').config.grants[0].tenants,
+    parseAccessConfig(`scope_label: t\ngrants:\n  - users: [a]\n    may: [read]\n    ${scope}\n`, 'a.yml').config
+      .grants[0].tenants,
   ).toEqual([])
 })
 
 it('refuses a replica label as the label of tenants', () => {
-  expect(parseAccessConfig('scope_label: t\ngrants: []', 'a.yml', ['t']).problems[0].message).toContain('"t" is a replica label')
+  expect(parseAccessConfig('scope_label: t\ngrants: []', 'a.yml', ['t']).problems[0].message).toContain(
+    '"t" is a replica label',
+  )
 })
 
 it('reads addresses and subnets', () => {
-  const { config } = parseAccessConfig('grants: []\nproxy: { from: [10.0.0.0/32, "::1", "fd00::/8"], user_header: X-User }', 'a.yml')
-  expect(config.proxy.from.map(Object.values)).toEqual([['10.0.0.0', 32, 'ipv4'], ['::1', 128, 'ipv6'], ['fd00::', 8, 'ipv6']]) // prettier-ignore
+  const { config } = parseAccessConfig(
+    'grants: []\nproxy: { from: [10.0.0.0/32, "::1", "fd00::/8"], user_header: X-User }',
+    'a.yml',
+  )
+  expect(config.proxy.from.map(Object.values)).toEqual([
+    ['10.0.0.0', 32, 'ipv4'],
+    ['::1', 128, 'ipv6'],
+    ['fd00::', 8, 'ipv6'],
+  ])
 })
 
 it('reads the line that `promhive tool token` prints', () => {

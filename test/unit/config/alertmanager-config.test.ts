@@ -1,6 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { parseAlertmanagerConfig, type AlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
+import {
+  parseAlertmanagerConfig,
+  type AlertmanagerConfig,
+} from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { printProblem } from '../../../src/schema/problem.ts'
 
 const parse = (yaml: string): AlertmanagerConfig => {
@@ -77,8 +80,14 @@ it.each([
   ['receivers: [{name: a}]', 'am.yml:1:1: route: no routes provided'],
   ['route: {}\nreceivers: [{name: a}]', 'am.yml:1:8: route: root route must specify a default receiver'],
   ['route: {receiver: b}\nreceivers: [{name: a}]', 'am.yml:1:9: route.receiver: undefined receiver "b" used in route'],
-  ['route: {receiver: a, matchers: [a=b]}\nreceivers: [{name: a}]', 'am.yml:1:22: route.matchers: root route must not have any matchers'],
-  ['route: {receiver: a, continue: true}\nreceivers: [{name: a}]', 'am.yml:1:22: route.continue: cannot have continue in root route'],
+  [
+    'route: {receiver: a, matchers: [a=b]}\nreceivers: [{name: a}]',
+    'am.yml:1:22: route.matchers: root route must not have any matchers',
+  ],
+  [
+    'route: {receiver: a, continue: true}\nreceivers: [{name: a}]',
+    'am.yml:1:22: route.continue: cannot have continue in root route',
+  ],
   [
     'route: {receiver: a, routes: [{active_time_intervals: [x]}]}\nreceivers: [{name: a}]',
     'am.yml:1:56: route.routes[0].active_time_intervals[0]: undefined time interval "x" used in route',
@@ -87,9 +96,18 @@ it.each([
     'route: {receiver: a, routes: [{matchers: [a]}]}\nreceivers: [{name: a}]',
     'am.yml:1:43: route.routes[0].matchers[0]: bad matcher format: a',
   ],
-  ['route: {receiver: a, group_by: [b, b]}\nreceivers: [{name: a}]', 'am.yml:1:36: route.group_by[1]: duplicated label "b" in group_by'],
-  ['route: {receiver: a, group_interval: 0s}\nreceivers: [{name: a}]', 'am.yml:1:22: route.group_interval: group_interval cannot be zero'],
-  ['route: {receiver: a}\nreceivers: [{name: a}, {name: a}]', 'am.yml:2:25: receivers[1].name: notification config name "a" is not unique'],
+  [
+    'route: {receiver: a, group_by: [b, b]}\nreceivers: [{name: a}]',
+    'am.yml:1:36: route.group_by[1]: duplicated label "b" in group_by',
+  ],
+  [
+    'route: {receiver: a, group_interval: 0s}\nreceivers: [{name: a}]',
+    'am.yml:1:22: route.group_interval: group_interval cannot be zero',
+  ],
+  [
+    'route: {receiver: a}\nreceivers: [{name: a}, {name: a}]',
+    'am.yml:2:25: receivers[1].name: notification config name "a" is not unique',
+  ],
   [`${minimal}extra: 1`, 'am.yml:3:1: extra: field extra not found in type config.plain'],
   [`${minimal}time_intervals: [{name: x, time_intervals: [{months: ['0']}]}]`, 'am.yml:3:55: time_intervals[0].time_intervals[0].months[0]: 0 is not a valid month: out of range'], // prettier-ignore
   [`${minimal}event_recorder: {stdout_outputs: [{name: a}, {name: a}]}`, 'am.yml:3:18: event_recorder.stdout_outputs: event_recorder output name "a" is duplicated for type stdout'], // prettier-ignore
@@ -146,15 +164,19 @@ it('reads where events go', () => {
       { url: 'http://c', timeoutMs: 1_000, batch: { eventsMax: 5, bytesMax: 1 << 20, waitMs: 100 } },
     ],
   })
-  expect(problems(`${minimal}event_recorder: {webhook_outputs: [{url: 'http://a', batch_max_events: 5}, {}], file_outputs: [{}]}`)).toEqual(
-    [
-      expect.stringContaining('event_recorder webhook batch settings require batch: true'),
-      expect.stringContaining('event_recorder webhook output requires a url'),
-      expect.stringContaining('event_recorder file output requires a path'),
-    ],
-  )
   expect(
-    problems(`${minimal}event_recorder: {kafka_outputs: [{name: a, brokers: [''], acks: some, compression: rar}, {brokers: ['']}]}`),
+    problems(
+      `${minimal}event_recorder: {webhook_outputs: [{url: 'http://a', batch_max_events: 5}, {}], file_outputs: [{}]}`,
+    ),
+  ).toEqual([
+    expect.stringContaining('event_recorder webhook batch settings require batch: true'),
+    expect.stringContaining('event_recorder webhook output requires a url'),
+    expect.stringContaining('event_recorder file output requires a path'),
+  ])
+  expect(
+    problems(
+      `${minimal}event_recorder: {kafka_outputs: [{name: a, brokers: [''], acks: some, compression: rar}, {brokers: ['']}]}`,
+    ),
   ).toEqual([
     expect.stringContaining('unknown value "some", must be one of none, leader, all'),
     expect.stringContaining('unknown value "rar"'),
@@ -171,6 +193,7 @@ it('the configuration of the documentation can be used as it stands', () => {
 })
 
 it('refuses an empty range of times', () => {
-  const intervals = "time_intervals: [{ name: n, time_intervals: [{ times: [{ start_time: '09:00', end_time: '09:00' }] }] }]"
+  const intervals =
+    "time_intervals: [{ name: n, time_intervals: [{ times: [{ start_time: '09:00', end_time: '09:00' }] }] }]"
   expect(problems(minimal + intervals)).toEqual([expect.stringContaining('start time cannot be equal')])
 })

@@ -23,14 +23,18 @@ it('reads features and refuses what makes no sense', () => {
     '--cluster.peer=a:1',
     '--cluster.peer=b:1',
   )
-  expect(parsed.kind === 'flags' && [[...parsed.features], parsed.flags['cluster.listen-address'], parsed.flags['cluster.peer']]).toEqual([
-    ['classic-mode', 'receiver-name-in-metrics'],
-    '',
-    ['a:1', 'b:1'],
-  ])
+  expect(
+    parsed.kind === 'flags' && [
+      [...parsed.features],
+      parsed.flags['cluster.listen-address'],
+      parsed.flags['cluster.peer'],
+    ],
+  ).toEqual([['classic-mode', 'receiver-name-in-metrics'], '', ['a:1', 'b:1']])
   expect(parse('--enable-feature=x')).toEqual({ kind: 'problem', message: "unknown option 'x' for --enable-feature" })
   expect(parse('--enable-feature=classic-mode,utf8-strict-mode')).toMatchObject({ kind: 'problem' })
   expect(parse('--data.retention=0s')).toEqual({ kind: 'problem', message: '--data.retention must be above 0' })
-  expect(parse('--kubernetes.configs.selector=a')).toMatchObject({ message: expect.stringContaining('without --kubernetes.configs') })
+  expect(parse('--kubernetes.configs.selector=a')).toMatchObject({
+    message: expect.stringContaining('without --kubernetes.configs'),
+  })
   expect(parse('--clustr.peer=x')).toMatchObject({ message: expect.stringContaining("did you mean '--cluster.peer'") })
 })

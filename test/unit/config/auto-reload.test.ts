@@ -6,7 +6,11 @@ import { silentLogger } from '../../../src/base/logger.ts'
 import { MetricsRegistry } from '../../../src/base/metrics.ts'
 import { promqlFeatures } from '../../../src/promql/features.ts'
 import { ConfigurationInUse } from '../../../src/server/prometheus/configuration-in-use.ts'
-import { loadConfiguration, loadConfigurationSteps, sharedChecksumOf } from '../../../src/server/prometheus/configuration.ts'
+import {
+  loadConfiguration,
+  loadConfigurationSteps,
+  sharedChecksumOf,
+} from '../../../src/server/prometheus/configuration.ts'
 import { manyJobs } from '../../support/bench/many-jobs.ts'
 import { slicingClock } from '../../support/virtual-clock.ts'
 
@@ -136,6 +140,10 @@ it('abandons a reload at a shutdown, and reports no failure', async () => {
   await clock.sleep()
   const { pauses } = clock
   inUse.end()
-  expect(await ends).toMatchObject([{ reason: { code: 'UNAVAILABLE' } }, { status: 'fulfilled' }, { status: 'fulfilled' }])
+  expect(await ends).toMatchObject([
+    { reason: { code: 'UNAVAILABLE' } },
+    { status: 'fulfilled' },
+    { status: 'fulfilled' },
+  ])
   expect([applied, inUse.isReloaded, clock.pauses]).toEqual([['a'], true, pauses])
 })

@@ -11,12 +11,36 @@ const rows: [name: string, yaml: string, problems: string[]][] = [
   ],
   ['unknown key far from any', 'xyzzy: 1\n', ['p.yml:1:1: xyzzy: field xyzzy not found in type config.plain']],
   ['key twice', 'global: {}\nglobal: {}\n', ['p.yml:2:1: global: field global already set in type config.plain']],
-  ['label twice', 'global:\n  external_labels:\n    a: b\n    a: c\n', ['p.yml:4:5: global.external_labels.a: key "a" already set in map']],
-  ['not a duration', 'global:\n  scrape_interval: abc\n', ['p.yml:2:20: global.scrape_interval: not a valid duration string: "abc"']],
-  ['no unit', 'global:\n  scrape_interval: 15\n', ['p.yml:2:20: global.scrape_interval: not a valid duration string: "15"']],
-  ['not a number', 'global:\n  sample_limit: many\n', ['p.yml:2:17: global.sample_limit: cannot unmarshal !!str `many` into uint']],
-  ['negative', 'global:\n  sample_limit: -1\n', ['p.yml:2:17: global.sample_limit: cannot unmarshal !!int `-1` into uint']],
-  ['a size without a unit', 'global:\n  body_size_limit: 5\n', ['p.yml:2:20: global.body_size_limit: units: unknown unit  in 5']],
+  [
+    'label twice',
+    'global:\n  external_labels:\n    a: b\n    a: c\n',
+    ['p.yml:4:5: global.external_labels.a: key "a" already set in map'],
+  ],
+  [
+    'not a duration',
+    'global:\n  scrape_interval: abc\n',
+    ['p.yml:2:20: global.scrape_interval: not a valid duration string: "abc"'],
+  ],
+  [
+    'no unit',
+    'global:\n  scrape_interval: 15\n',
+    ['p.yml:2:20: global.scrape_interval: not a valid duration string: "15"'],
+  ],
+  [
+    'not a number',
+    'global:\n  sample_limit: many\n',
+    ['p.yml:2:17: global.sample_limit: cannot unmarshal !!str `many` into uint'],
+  ],
+  [
+    'negative',
+    'global:\n  sample_limit: -1\n',
+    ['p.yml:2:17: global.sample_limit: cannot unmarshal !!int `-1` into uint'],
+  ],
+  [
+    'a size without a unit',
+    'global:\n  body_size_limit: 5\n',
+    ['p.yml:2:20: global.body_size_limit: units: unknown unit  in 5'],
+  ],
   ['a map where a list belongs', 'rule_files: {}\n', ['p.yml:1:13: rule_files: cannot unmarshal !!map into []string']],
   [
     'a quoted boolean',
@@ -28,7 +52,9 @@ const rows: [name: string, yaml: string, problems: string[]][] = [
   [
     'timeout over interval',
     'scrape_configs:\n- job_name: a\n  scrape_interval: 5s\n  scrape_timeout: 6s\n',
-    ['p.yml:4:3: scrape_configs[0].scrape_timeout: scrape timeout greater than scrape interval for scrape config with job name "a"'],
+    [
+      'p.yml:4:3: scrape_configs[0].scrape_timeout: scrape timeout greater than scrape interval for scrape config with job name "a"',
+    ],
   ],
   [
     'global timeout',
@@ -53,12 +79,16 @@ const rows: [name: string, yaml: string, problems: string[]][] = [
   [
     'hashmod without modulus',
     'scrape_configs:\n- job_name: a\n  relabel_configs:\n  - {action: hashmod, target_label: b}\n',
-    ['p.yml:4:5: scrape_configs[0].relabel_configs[0].modulus: relabel configuration for hashmod requires non-zero modulus'],
+    [
+      'p.yml:4:5: scrape_configs[0].relabel_configs[0].modulus: relabel configuration for hashmod requires non-zero modulus',
+    ],
   ],
   [
     'a legacy job with a utf8 target',
     'scrape_configs:\n- job_name: a\n  metric_name_validation_scheme: legacy\n  metric_relabel_configs:\n  - target_label: a-b\n',
-    [`p.yml:5:5: scrape_configs[0].metric_relabel_configs[0].target_label: "a-b" is invalid 'target_label' for replace action`],
+    [
+      `p.yml:5:5: scrape_configs[0].metric_relabel_configs[0].target_label: "a-b" is invalid 'target_label' for replace action`,
+    ],
   ],
   [
     'a metric type that is none',
@@ -75,12 +105,16 @@ const rows: [name: string, yaml: string, problems: string[]][] = [
   [
     'two ways to log in',
     'scrape_configs:\n- job_name: a\n  basic_auth: {username: u}\n  authorization: {credentials: c}\n',
-    ['p.yml:4:3: scrape_configs[0].authorization: at most one of basic_auth, oauth2 & authorization must be configured'],
+    [
+      'p.yml:4:3: scrape_configs[0].authorization: at most one of basic_auth, oauth2 & authorization must be configured',
+    ],
   ],
   [
     'half a client certificate',
     'scrape_configs:\n- job_name: a\n  tls_config: {cert_file: c}\n',
-    ['p.yml:3:15: scrape_configs[0].tls_config: exactly one of key or key_file must be configured when a client certificate is configured'],
+    [
+      'p.yml:3:15: scrape_configs[0].tls_config: exactly one of key or key_file must be configured when a client certificate is configured',
+    ],
   ],
   [
     'reserved header',
@@ -95,14 +129,20 @@ const rows: [name: string, yaml: string, problems: string[]][] = [
   [
     'dns without port',
     'scrape_configs:\n- job_name: a\n  dns_sd_configs:\n  - {names: [x], type: a}\n',
-    ['p.yml:4:5: scrape_configs[0].dns_sd_configs[0].port: a port is required in DNS-SD configs for all record types except SRV'],
+    [
+      'p.yml:4:5: scrape_configs[0].dns_sd_configs[0].port: a port is required in DNS-SD configs for all record types except SRV',
+    ],
   ],
   [
     'file name pattern',
     'scrape_configs:\n- job_name: a\n  file_sd_configs:\n  - files: [x.txt]\n',
     ['p.yml:4:13: scrape_configs[0].file_sd_configs[0].files[0]: path name "x.txt" is not valid for file discovery'],
   ],
-  ['remote write without url', 'remote_write:\n- name: a\n', ['p.yml:2:3: remote_write[0].url: url for remote_write is empty']],
+  [
+    'remote write without url',
+    'remote_write:\n- name: a\n',
+    ['p.yml:2:3: remote_write[0].url: url for remote_write is empty'],
+  ],
   [
     'unknown protobuf message',
     'remote_write:\n- url: http://x\n  protobuf_message: v3\n',
@@ -126,8 +166,16 @@ const rows: [name: string, yaml: string, problems: string[]][] = [
       'p.yml:5:98: remote_write[3].send_native_histograms: send_native_histograms cannot be false when remote_write mode is "stateless-st"',
     ],
   ],
-  ['tracing without endpoint', 'tracing: {insecure: true}\n', ['p.yml:1:10: tracing.endpoint: tracing endpoint must be set']],
-  ['broken yaml', 'global: [\n', ['p.yml:2:1: yaml: Flow sequence in block collection must be sufficiently indented and end with a ]']],
+  [
+    'tracing without endpoint',
+    'tracing: {insecure: true}\n',
+    ['p.yml:1:10: tracing.endpoint: tracing endpoint must be set'],
+  ],
+  [
+    'broken yaml',
+    'global: [\n',
+    ['p.yml:2:1: yaml: Flow sequence in block collection must be sufficiently indented and end with a ]'],
+  ],
   ['unknown anchor', 'global: *x\n', ["p.yml:1:9: yaml: unknown anchor 'x' referenced"]],
   ['a control character', 'global: "\x01"\n', ['p.yml:1:10: yaml: control characters are not allowed']],
   [
@@ -148,7 +196,8 @@ it.each(rows)('%s', (_, yaml, problems) => {
 })
 
 it('agents refuse what they have no use for', () => {
-  const yaml = 'rule_files: [a.yml]\nalerting: {alertmanagers: [{static_configs: [{targets: [a]}]}]}\nremote_read: [{url: "http://x"}]\n'
+  const yaml =
+    'rule_files: [a.yml]\nalerting: {alertmanagers: [{static_configs: [{targets: [a]}]}]}\nremote_read: [{url: "http://x"}]\n'
   const result = parseConfig(yaml, 'p.yml', { ...memoryFiles({}), agent: true })
   expect(result.problems.map(({ message }) => message)).toEqual(
     ['rule_files', 'alerting', 'remote_read'].map((key) => `field ${key} is not allowed in agent mode`),

@@ -76,7 +76,12 @@ it('adds what Kubernetes has to the configuration of the files', async () => {
   let onChange = null
   inUse.followMonitors((_, changed) => {
     onChange = changed
-    return { status: () => ({ jobs }), stop: () => (jobs = -1), inherit: () => {}, addTo: ({ name }) => files(`${name}+${jobs}`) }
+    return {
+      status: () => ({ jobs }),
+      stop: () => (jobs = -1),
+      inherit: () => {},
+      addTo: ({ name }) => files(`${name}+${jobs}`),
+    }
   })
   inUse.begin()
   jobs = 2

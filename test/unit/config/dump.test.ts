@@ -56,7 +56,9 @@ it('lays out maps and lists', () => {
     ['f', new FlowList(['x', 'y z'])],
     ['g', new DumpMap([['h', [['i']]]])],
   ])
-  expect(printYaml(dump)).toBe('a:\n- b: 1\n  c:\n  - true\n  - null\n- x\nd: {}\ne: []\nf: [x, y z]\ng:\n  h:\n  - - i\n')
+  expect(printYaml(dump)).toBe(
+    'a:\n- b: 1\n  c:\n  - true\n  - null\n- x\nd: {}\ne: []\nf: [x, y z]\ng:\n  h:\n  - - i\n',
+  )
 })
 
 it('breaks long lines at spaces', () => {
@@ -132,7 +134,9 @@ it.each([
 it('names what is wrong with a URL that cannot be asked, without its password', async () => {
   const ask = (url: string): Promise<unknown> =>
     follow({ method: 'GET', url, timeoutMs: 1, bodyBytesMax: 1 }, true, () => Promise.reject(new Error()))
-  await expect(ask('http://u:p@h:99999/')).rejects.toThrow('cannot request "http://u:xxxxx@h:99999/": its host or port is not valid')
+  await expect(ask('http://u:p@h:99999/')).rejects.toThrow(
+    'cannot request "http://u:xxxxx@h:99999/": its host or port is not valid',
+  )
   await expect(ask('//u:p@h/')).rejects.toThrow('cannot request "//u:xxxxx@h/": a URL begins with http:// or https://')
 })
 

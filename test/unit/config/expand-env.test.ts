@@ -1,5 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { loadAlertmanagerConfig, parseAlertmanagerConfig } from '../../../src/config/alertmanager/alertmanager-config.ts'
+import {
+  loadAlertmanagerConfig,
+  parseAlertmanagerConfig,
+} from '../../../src/config/alertmanager/alertmanager-config.ts'
 import { loadConfig } from '../../../src/config/prometheus-config.ts'
 import { printProblem } from '../../../src/schema/problem.ts'
 import { withSections } from '../../../src/server/alertmanager/kubernetes-configs.ts'
@@ -9,7 +12,8 @@ import { memoryFiles } from '../../support/config-files.ts'
 afterEach(() => vi.unstubAllEnvs())
 
 const job = (line) => `scrape_configs:\n  - job_name: a\n    ${line}\n`
-const load = (text, env = {}, others = {}) => loadConfig('p.yml', { ...memoryFiles({ 'p.yml': text, ...others }, env), expandsEnv: true })
+const load = (text, env = {}, others = {}) =>
+  loadConfig('p.yml', { ...memoryFiles({ 'p.yml': text, ...others }, env), expandsEnv: true })
 const pathIn = ({ config }) => config.scrapeJobs[0].options.metricsPath
 
 describe('prometheus.yml', () => {
@@ -26,12 +30,18 @@ describe('prometheus.yml', () => {
     expect(pathIn(load(job(`metrics_path: ${written}`), { A: 'a', EMPTY: '' }))).toBe(expected)
   })
 
-  it.each(['null', '010', 'a: b\nscheme: https', '"\' #', '[a, b]', '${env:A}', '$& $B $$'])('keeps the value %j as text', (A) => {
-    const loaded = load(job('metrics_path: ${env:A}') + 'global: {external_labels: {a: "$B-${env:A}"}}', { A, B: 'b' })
+  it.each(['null', '010', 'a: b\nscheme: https', '"\' #', '[a, b]', '${env:A}', '$& $B $$'])(
+    'keeps the value %j as text',
+    (A) => {
+      const loaded = load(job('metrics_path: ${env:A}') + 'global: {external_labels: {a: "$B-${env:A}"}}', {
+        A,
+        B: 'b',
+      })
 
-    expect(pathIn(loaded)).toBe(A)
-    expect(loaded.config.global.externalLabels).toEqual(['a', `b-${A}`])
-  })
+      expect(pathIn(loaded)).toBe(A)
+      expect(loaded.config.global.externalLabels).toEqual(['a', `b-${A}`])
+    },
+  )
 
   it.each([
     { key: 'sample_limit', value: '500' },
@@ -42,7 +52,10 @@ describe('prometheus.yml', () => {
   })
 
   it.each([
-    { line: 'scheme: ${env:UNSET}', problem: 'p.yml:3:13: scrape_configs[0].scheme: environment variable UNSET is not set' },
+    {
+      line: 'scheme: ${env:UNSET}',
+      problem: 'p.yml:3:13: scrape_configs[0].scheme: environment variable UNSET is not set',
+    },
     { line: 'scheme: ${env:A', problem: 'invalid reference' },
     { line: 'scheme: ${env:A:http}', problem: 'invalid reference' },
     { line: 'scheme: ${env:UNSET:-${env:A}}', problem: 'invalid reference' },
@@ -77,7 +90,10 @@ describe('prometheus.yml', () => {
 
 it('expands alertmanager.yml, but not the resources from Kubernetes that are added to it', () => {
   const receiver = (name, more) => ({ name, webhook_configs: [{ url: 'http://127.0.0.1:1/${env:TOKEN}', ...more }] })
-  const file = JSON.stringify({ route: { receiver: 'own' }, receivers: [receiver('own', { max_alerts: '${env:MOST}' })] })
+  const file = JSON.stringify({
+    route: { receiver: 'own' },
+    receivers: [receiver('own', { max_alerts: '${env:MOST}' })],
+  })
   const { config } = loadAlertmanagerConfig('a.yml', {
     ...memoryFiles({ 'a.yml': file }, { TOKEN: 'hunter2', MOST: '7' }),
     mode: 'fallback',

@@ -5,7 +5,8 @@ import { parseServeFlags } from '../../../src/config/serve-flags.ts'
 import { settingsOf } from '../../../src/server/prometheus/settings.ts'
 
 const own = `http://${hostname().toLowerCase()}:9090`
-const settings = (url: string) => settingsOf(parseServeFlags([`--web.external-url=${url}`], { program: 'serve', version: '' }))
+const settings = (url: string) =>
+  settingsOf(parseServeFlags([`--web.external-url=${url}`], { program: 'serve', version: '' }))
 
 it.each([
   ['', own, '/'],

@@ -2,7 +2,9 @@ import { expect, it } from 'vitest'
 import { parseObjstoreConfig } from '../../../src/config/objstore/config.ts'
 
 const problemsOf = (type: string, settings: string): string[] =>
-  parseObjstoreConfig(`type: ${type}\nconfig: { ${settings} }\n`, 'bucket.yml').problems.map(({ path, message }) => `${path}: ${message}`)
+  parseObjstoreConfig(`type: ${type}\nconfig: { ${settings} }\n`, 'bucket.yml').problems.map(
+    ({ path, message }) => `${path}: ${message}`,
+  )
 
 it.each([
   ['GCS', '', 'config.bucket: missing Google Cloud Storage bucket name for stored blocks'],

@@ -32,7 +32,13 @@ scrape_configs:
 - {job_name: b, scrape_interval: 10s, sample_limit: 7, scrape_native_histograms: false}
 `)
   const [a, b] = config.scrapeJobs.map(({ options }) => options)
-  expect(a).toMatchObject({ intervalMs: 30_000, timeoutMs: 20_000, sampleLimit: 5, bodySizeLimit: 1024, extraScrapeMetrics: true })
+  expect(a).toMatchObject({
+    intervalMs: 30_000,
+    timeoutMs: 20_000,
+    sampleLimit: 5,
+    bodySizeLimit: 1024,
+    extraScrapeMetrics: true,
+  })
   expect(a!.scrapeProtocols).toEqual(protoFirstScrapeProtocols)
   expect(b).toMatchObject({ intervalMs: 10_000, timeoutMs: 10_000, sampleLimit: 7, scrapeNativeHistograms: false })
   expect(b!.scrapeProtocols).toEqual(defaultScrapeOptions.scrapeProtocols)
@@ -47,7 +53,10 @@ it.each([
   ['{metric_name_escaping_scheme: dots}', '{metric_name_escaping_scheme: values}', 'utf8', 'values'],
 ])('names: global %s, job %s', (global, job, validation, escaping) => {
   const { scrapeJobs } = parse(`global: ${global}\nscrape_configs:\n- <<: ${job}\n  job_name: a\n`)
-  expect(scrapeJobs[0]!.options).toMatchObject({ metricNameValidationScheme: validation, metricNameEscapingScheme: escaping })
+  expect(scrapeJobs[0]!.options).toMatchObject({
+    metricNameValidationScheme: validation,
+    metricNameEscapingScheme: escaping,
+  })
 })
 
 it('external labels take variables, and say which are missing', () => {
@@ -60,13 +69,16 @@ it('paths are those of the file they stand in', () => {
   const files = memoryFiles({
     '/etc/p.yml':
       'rule_files: [r/*.yml, /abs.yml]\nscrape_config_files: [jobs/*.yml]\nscrape_configs: [{job_name: a, basic_auth: {password_file: pw}}]',
-    '/etc/jobs/b.yml': 'scrape_configs: [{job_name: b, tls_config: {ca_file: ../ca}, file_sd_configs: [{files: [t.json]}]}]',
+    '/etc/jobs/b.yml':
+      'scrape_configs: [{job_name: b, tls_config: {ca_file: ../ca}, file_sd_configs: [{files: [t.json]}]}]',
   })
   const config = good(loadConfig('/etc/p.yml', files))
   expect(config.ruleFiles).toEqual(['/etc/r/*.yml', '/abs.yml'])
   expect(config.scrapeJobs[0]!.options.http.basicAuth!.passwordFile).toBe('/etc/pw')
   expect(config.scrapeJobs[1]!.options.http.tls!.caFile).toBe('/etc/ca')
-  expect(config.scrapeJobs[1]!.discovery).toEqual([{ kind: 'file', files: ['/etc/jobs/t.json'], refreshIntervalMs: 300_000 }])
+  expect(config.scrapeJobs[1]!.discovery).toEqual([
+    { kind: 'file', files: ['/etc/jobs/t.json'], refreshIntervalMs: 300_000 },
+  ])
   expect(config.files).toEqual(['/etc/p.yml', '/etc/jobs/b.yml'])
 })
 
@@ -77,7 +89,11 @@ it('a job name is one over all files', () => {
     '/y.yaml': 'scrape_configs: [{job_name: b}]',
   })
   expect(loadConfig('/p.yml', files).problems).toMatchObject([
-    { file: '/x.yaml', line: 1, message: 'found multiple scrape configs with job name "a", first found in main config file' },
+    {
+      file: '/x.yaml',
+      line: 1,
+      message: 'found multiple scrape configs with job name "a", first found in main config file',
+    },
     { file: '/y.yaml', line: 1, message: 'found multiple scrape configs with job name "b", first found in "/x.yaml"' },
   ])
 })
@@ -108,7 +124,11 @@ it('secrets are not printed, but handed to those who need them', () => {
   expect(config.yaml).toContain('token_url: http://u:xxxxx@t/token')
   expect(discovery!.kind === 'consul' && discovery.token.reveal()).toBe('hush')
   expect(config.scrapeJobs[0]!.options.http.basicAuth!.password).toBe('hush')
-  expect(config.scrapeJobs[2]!.options.http.authorization).toEqual({ type: 'Bearer', credentials: 'hush', credentialsFile: '' })
+  expect(config.scrapeJobs[2]!.options.http.authorization).toEqual({
+    type: 'Bearer',
+    credentials: 'hush',
+    credentialsFile: '',
+  })
 })
 
 it('what it prints, it reads, and prints again', () => {
@@ -121,7 +141,9 @@ it('retention of the flags shows and holds where the file says nothing', () => {
   const plain = good(parseConfig('', 'p.yml', { ...memoryFiles({}), ...byFlags }))
   expect(plain.storage.retentionTimeMs).toBe(15 * 86_400_000)
   expect(plain.yaml).toContain('    retention:\n      time: 15d\n')
-  const sized = good(parseConfig('storage: {tsdb: {retention: {size: 1GB}}}', 'p.yml', { ...memoryFiles({}), ...byFlags }))
+  const sized = good(
+    parseConfig('storage: {tsdb: {retention: {size: 1GB}}}', 'p.yml', { ...memoryFiles({}), ...byFlags }),
+  )
   expect(sized.storage).toMatchObject({ retentionTimeMs: 0, retentionSizeBytes: 1024 ** 3 })
 })
 
@@ -175,7 +197,8 @@ it.each([
 })
 
 it('jobs inherit every limit', () => {
-  const limits = 'target_limit: 1, label_limit: 2, label_name_length_limit: 3, label_value_length_limit: 4, keep_dropped_targets: 5'
+  const limits =
+    'target_limit: 1, label_limit: 2, label_name_length_limit: 3, label_value_length_limit: 4, keep_dropped_targets: 5'
   expect(parse(`global: { ${limits} }\nscrape_configs: [{ job_name: a }]`).scrapeJobs[0].options).toMatchObject({
     targetLimit: 1,
     labelLimit: 2,
@@ -186,7 +209,9 @@ it('jobs inherit every limit', () => {
 })
 
 it('accepts a constant backoff', () => {
-  const { remoteWrite } = parse('remote_write: [{ url: "http://localhost", queue_config: { min_backoff: 1s, max_backoff: 1s } }]')
+  const { remoteWrite } = parse(
+    'remote_write: [{ url: "http://localhost", queue_config: { min_backoff: 1s, max_backoff: 1s } }]',
+  )
   expect(remoteWrite[0].queue).toMatchObject({ minBackoffMs: 1000, maxBackoffMs: 1000 })
 })
 
@@ -195,5 +220,7 @@ it('hides all of a password that contains @', () => {
 })
 
 it('prefers the first of several merged maps', () => {
-  expect(parse('global: { <<: [{ scrape_interval: 20s }, { scrape_interval: 30s }] }').global.scrapeIntervalMs).toBe(20_000)
+  expect(parse('global: { <<: [{ scrape_interval: 20s }, { scrape_interval: 30s }] }').global.scrapeIntervalMs).toBe(
+    20_000,
+  )
 })

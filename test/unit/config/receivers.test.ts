@@ -42,7 +42,10 @@ it.each([
 it('inherits what it does not say itself', () => {
   const global =
     '{slack_app_token: tok, opsgenie_api_url: "http://og/x", opsgenie_api_key_file: key, smtp_smarthost: "m:25", smtp_from: f@g, http_config: {proxy_url: "http://p"}}'
-  const { made, problems } = read(global, '{name: a, slack_configs: [{}], opsgenie_configs: [{}], email_configs: [{to: t@u, hello: own}]}')
+  const { made, problems } = read(
+    global,
+    '{name: a, slack_configs: [{}], opsgenie_configs: [{}], email_configs: [{to: t@u, hello: own}]}',
+  )
   expect(problems).toEqual([])
   const [slack] = made.slack_configs
   expect([slack!.api_url.reveal(), slack!.app_token.reveal(), slack!.http_config!.proxy_url]).toEqual([
@@ -51,7 +54,13 @@ it('inherits what it does not say itself', () => {
     'http://p',
   ])
   expect(made.opsgenie_configs[0]).toMatchObject({ api_url: 'http://og/x/', api_key_file: '/etc/am/key' })
-  expect(made.email_configs[0]).toMatchObject({ smarthost: 'm:25', from: 'f@g', hello: 'own', require_tls: true, to: 't@u' })
+  expect(made.email_configs[0]).toMatchObject({
+    smarthost: 'm:25',
+    from: 'f@g',
+    hello: 'own',
+    require_tls: true,
+    to: 't@u',
+  })
 })
 
 it('prints without secrets, and reads what it printed', () => {

@@ -4,7 +4,8 @@ import { parseConfig } from '../../../src/config/prometheus-config.ts'
 import { printProblem } from '../../../src/schema/problem.ts'
 import { reloadProblems } from '../../../src/server/reload-problems.ts'
 
-const failureOf = (lines) => new PromhiveError('CONFIG_INVALID', `cannot load p.yml: some problems\n${lines.join('\n')}`)
+const failureOf = (lines) =>
+  new PromhiveError('CONFIG_INVALID', `cannot load p.yml: some problems\n${lines.join('\n')}`)
 
 it.each([
   'basic_auth: hunter2',

@@ -35,7 +35,13 @@ it('reads groups and rules', () => {
       limit: 5,
       labels: ['a', 'y', 'team', 'x'],
       rules: [
-        { kind: 'record', name: 'b:rate', expr: 'rate(x[5m])', labels: ['drop', '', 'z', '1'], position: { line: 8, column: 5 } },
+        {
+          kind: 'record',
+          name: 'b:rate',
+          expr: 'rate(x[5m])',
+          labels: ['drop', '', 'z', '1'],
+          position: { line: 8, column: 5 },
+        },
         {
           kind: 'alert',
           name: 'Down',
@@ -52,8 +58,13 @@ it('reads groups and rules', () => {
 })
 
 it('reads what a recorded metric is', () => {
-  const of = (metadata) => parseRuleFile(rule(`{record: r, expr: 1, metadata: ${metadata}}`), '/r.yml', checks).groups[0].rules[0].metadata
-  expect(of('{type: counter, unit: seconds, help: Waited.}')).toEqual({ type: 'counter', unit: 'seconds', help: 'Waited.' })
+  const of = (metadata) =>
+    parseRuleFile(rule(`{record: r, expr: 1, metadata: ${metadata}}`), '/r.yml', checks).groups[0].rules[0].metadata
+  expect(of('{type: counter, unit: seconds, help: Waited.}')).toEqual({
+    type: 'counter',
+    unit: 'seconds',
+    help: 'Waited.',
+  })
   expect(of('{help: Waited.}')).toEqual({ type: 'unknown', unit: '', help: 'Waited.' })
   expect(of('{}')).toBeUndefined()
 })
@@ -61,29 +72,51 @@ it('reads what a recorded metric is', () => {
 const rule = (text: string): string => `groups:\n- name: g\n  rules:\n  - ${text}\n`
 it.each([
   ['no name', 'groups:\n- rules: []\n', ['r:2:3: groups[0].name: Groupname must not be empty']],
-  ['a name twice', 'groups:\n- name: g\n- name: g\n', ['r:3:3: groups[1].name: groupname: "g" is repeated in the same file']],
+  [
+    'a name twice',
+    'groups:\n- name: g\n- name: g\n',
+    ['r:3:3: groups[1].name: groupname: "g" is repeated in the same file'],
+  ],
   [
     'unknown key',
     rule('{alert: a, expr: 1, anotations: {}}'),
-    ['r:4:25: groups[0].rules[0].anotations: field anotations not found in type rulefmt.Rule, did you mean annotations?'],
+    [
+      'r:4:25: groups[0].rules[0].anotations: field anotations not found in type rulefmt.Rule, did you mean annotations?',
+    ],
   ],
-  ['key twice', rule('{alert: a, expr: 1, expr: 2}'), ['r:4:25: groups[0].rules[0].expr: mapping key "expr" already defined at line 4']],
-  ['neither', rule('{expr: 1}'), [`r:4:5: groups[0].rules[0]: group "g", rule 1, "": one of 'record' or 'alert' must be set`]],
+  [
+    'key twice',
+    rule('{alert: a, expr: 1, expr: 2}'),
+    ['r:4:25: groups[0].rules[0].expr: mapping key "expr" already defined at line 4'],
+  ],
+  [
+    'neither',
+    rule('{expr: 1}'),
+    [`r:4:5: groups[0].rules[0]: group "g", rule 1, "": one of 'record' or 'alert' must be set`],
+  ],
   [
     'both',
     rule('{record: r, alert: a, expr: 1}'),
     [`r:4:6: groups[0].rules[0].record: group "g", rule 1, "a": only one of 'record' and 'alert' must be set`],
   ],
-  ['no expression', rule('{record: r}'), [`r:4:5: groups[0].rules[0].expr: group "g", rule 1, "r": field 'expr' must be set in rule`]],
+  [
+    'no expression',
+    rule('{record: r}'),
+    [`r:4:5: groups[0].rules[0].expr: group "g", rule 1, "r": field 'expr' must be set in rule`],
+  ],
   [
     'a broken expression',
     rule('{record: r, expr: "sum("}'),
-    ['r:4:17: groups[0].rules[0].expr: group "g", rule 1, "r": could not parse expression: 1:5: parse error: unclosed left parenthesis'],
+    [
+      'r:4:17: groups[0].rules[0].expr: group "g", rule 1, "r": could not parse expression: 1:5: parse error: unclosed left parenthesis',
+    ],
   ],
   [
     'metadata that is none',
     rule('{record: r, expr: 1, metadata: {type: coutner}}'),
-    [`r:4:37: groups[0].rules[0].metadata.type: group "g", rule 1, "r": invalid metric type "coutner" in recording rule`],
+    [
+      `r:4:37: groups[0].rules[0].metadata.type: group "g", rule 1, "r": invalid metric type "coutner" in recording rule`,
+    ],
   ],
   [
     'metadata of an alert',
@@ -110,7 +143,9 @@ it.each([
   [
     'a broken template',
     rule('{alert: a, expr: 1, annotations: {s: "{{ $x }}"}}'),
-    ['r:4:39: groups[0].rules[0].annotations.s: group "g", rule 1, "a": annotation "s": template: __alert_a:1: undefined variable "$x"'],
+    [
+      'r:4:39: groups[0].rules[0].annotations.s: group "g", rule 1, "a": annotation "s": template: __alert_a:1: undefined variable "$x"',
+    ],
   ],
 ])('%s', (_, source, problems) => {
   expect(parseRuleFile(source, 'r', checks).problems.map(printProblem)).toEqual(problems)
@@ -133,11 +168,16 @@ it('reads every file once, says what it left, and goes on after a broken one', (
   expect(result.warnings).toHaveLength(1)
   const broken = parseRuleFile('groups: [\n---\n{', 'r', checks)
   expect([broken.problems.length > 0, broken.warnings]).toEqual([true, []])
-  expect(result.problems.map(printProblem)).toEqual(['/b.yml:1:9: groups: cannot unmarshal !!int `1` into []rulefmt.RuleGroup'])
+  expect(result.problems.map(printProblem)).toEqual([
+    '/b.yml:1:9: groups: cannot unmarshal !!int `1` into []rulefmt.RuleGroup',
+  ])
 })
 
 it('checks an unchanged file again when the validation scheme changes', () => {
-  const options = { ...memoryFiles({ '/r.yml': 'groups: [{ name: g, rules: [{ record: a.b, expr: up }] }]' }), ...checks }
+  const options = {
+    ...memoryFiles({ '/r.yml': 'groups: [{ name: g, rules: [{ record: a.b, expr: up }] }]' }),
+    ...checks,
+  }
   const { known, problems } = loadRuleFiles(['/r.yml'], options)
   expect(problems).toEqual([])
   expect(loadRuleFiles(['/r.yml'], { ...options, nameValidation: 'legacy' }, known).problems).toHaveLength(1)

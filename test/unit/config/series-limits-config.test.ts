@@ -4,7 +4,10 @@ import { loadSeriesLimits } from '../../../src/config/series-limits-config.ts'
 
 function load(text) {
   const problems = []
-  return loadSeriesLimits('limits.yml', { readFile: () => utf8Bytes(text) }, problems) ?? problems.map(({ message }) => message).join('\n')
+  return (
+    loadSeriesLimits('limits.yml', { readFile: () => utf8Bytes(text) }, problems) ??
+    problems.map(({ message }) => message).join('\n')
+  )
 }
 const exceptions = (count) =>
   `limits: [{ by: a, except: { ${Array.from({ length: count }, (_, i) => `tenant-${i}: 100000`).join(', ')} } }]`

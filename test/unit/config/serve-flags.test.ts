@@ -1,10 +1,17 @@
 import { expect, it } from 'vitest'
 import { configFeatures } from '../../../src/config/features.ts'
-import { commandLineForApi, flagsForApi, parseServeFlags, serveFlagTable, unsupportedFlags } from '../../../src/config/serve-flags.ts'
+import {
+  commandLineForApi,
+  flagsForApi,
+  parseServeFlags,
+  serveFlagTable,
+  unsupportedFlags,
+} from '../../../src/config/serve-flags.ts'
 import { logCompression } from '../../../src/server/storage/node-storage.ts'
 import type { ParsedServeFlags } from '../../../src/config/serve-flags.ts'
 
-const parse = (...argv: string[]): ParsedServeFlags => parseServeFlags(argv, { program: 'promhive serve', version: 'promhive, version 0' })
+const parse = (...argv: string[]): ParsedServeFlags =>
+  parseServeFlags(argv, { program: 'promhive serve', version: 'promhive, version 0' })
 function good(...argv: string[]): Extract<ParsedServeFlags, { kind: 'flags' }> {
   const parsed = parse(...argv)
   if (parsed.kind !== 'flags') throw new Error(JSON.stringify(parsed))
@@ -24,7 +31,10 @@ it('has Prometheus’ defaults', () => {
     'storage.tsdb.retention.size': 0,
     'alertmanager.drain-notification-queue-on-shutdown': true,
     'web.enable-lifecycle': false,
-    'web.remote-write-receiver.accepted-protobuf-messages': ['prometheus.WriteRequest', 'io.prometheus.write.v2.Request'],
+    'web.remote-write-receiver.accepted-protobuf-messages': [
+      'prometheus.WriteRequest',
+      'io.prometheus.write.v2.Request',
+    ],
   })
 })
 
@@ -52,7 +62,12 @@ it('reads both ways to write a value, switches, and what may be repeated', () =>
   })
   expect([...given]).toContain('query.timeout')
   expect([...features]).toEqual(['st-storage'])
-  expect(configFeatures(features)).toEqual({ protoFirst: true, extraScrapeMetrics: false, seriesTypes: false, startTimes: true })
+  expect(configFeatures(features)).toEqual({
+    protoFirst: true,
+    extraScrapeMetrics: false,
+    seriesTypes: false,
+    startTimes: true,
+  })
   expect(warnings).toHaveLength(2)
 })
 
@@ -71,14 +86,26 @@ it.each([
 
 it.each([
   [['--foo'], "Error parsing command line arguments: unknown long flag '--foo'", 2],
-  [['--quer.timeout=1m'], "Error parsing command line arguments: unknown long flag '--quer.timeout', did you mean '--query.timeout'?", 2],
+  [
+    ['--quer.timeout=1m'],
+    "Error parsing command line arguments: unknown long flag '--quer.timeout', did you mean '--query.timeout'?",
+    2,
+  ],
   [['-x'], "Error parsing command line arguments: unknown short flag '-x'", 2],
   [['word'], 'Error parsing command line arguments: unexpected word', 2],
   [['--', '--x'], 'Error parsing command line arguments: unexpected --x', 2],
   [['--web.enable-lifecycle=true'], 'Error parsing command line arguments: unexpected true', 2],
   [['--config.file'], "Error parsing command line arguments: expected argument for flag '--config.file'", 2],
-  [['--query.timeout=1m', '--query.timeout=2m'], "Error parsing command line arguments: flag 'query.timeout' cannot be repeated", 2],
-  [['--query.timeout=5x'], 'Error parsing command line arguments: unknown unit "x" in duration "5x" (in --query.timeout)', 2],
+  [
+    ['--query.timeout=1m', '--query.timeout=2m'],
+    "Error parsing command line arguments: flag 'query.timeout' cannot be repeated",
+    2,
+  ],
+  [
+    ['--query.timeout=5x'],
+    'Error parsing command line arguments: unknown unit "x" in duration "5x" (in --query.timeout)',
+    2,
+  ],
   [
     ['--query.max-samples=x'],
     'Error parsing command line arguments: strconv.ParseFloat: parsing "x": invalid syntax (in --query.max-samples)',
@@ -116,7 +143,11 @@ it.each([
     '--query.convert-classic-histograms-from requires --enable-feature=promql-native-histograms-as-classic',
     1,
   ],
-  [['--web.cors.origin=('], 'could not compile CORS regex string "(": error parsing regexp: missing closing ): `^(?s:()$`', 2],
+  [
+    ['--web.cors.origin=('],
+    'could not compile CORS regex string "(": error parsing regexp: missing closing ): `^(?s:()$`',
+    2,
+  ],
 ] as const)('%s', (argv, message, exitCode) => {
   expect(parse(...argv)).toEqual({ kind: 'problem', message, exitCode })
 })
@@ -145,7 +176,9 @@ it('says which flags are not acted on', () => {
     '--query.timeout=1m',
     '--web.max-connections=512',
   )
-  expect(unsupportedFlags(parsed, new Set(['query.timeout']))).toEqual(['--web.enable-otlp-receiver is not supported yet by this program'])
+  expect(unsupportedFlags(parsed, new Set(['query.timeout']))).toEqual([
+    '--web.enable-otlp-receiver is not supported yet by this program',
+  ])
 })
 
 it('helps on 80 columns and hides what is hidden', () => {
@@ -173,10 +206,7 @@ it('hides the keys of a bucket from the API', () => {
   const bucket = 'type: S3\nconfig: { secret_key: hunter2 }'
   expect(flagsForApi(good(`--objstore.config=${bucket}`).flags)['objstore.config']).toBe('<secret>')
   expect(flagsForApi(good().flags)['objstore.config']).toBe('')
-  expect(commandLineForApi([`--objstore.config=${bucket}`, '--objstore.config', bucket, '--objstore.config-file=a'])).toEqual([
-    '--objstore.config=<secret>',
-    '--objstore.config',
-    '<secret>',
-    '--objstore.config-file=a',
-  ])
+  expect(
+    commandLineForApi([`--objstore.config=${bucket}`, '--objstore.config', bucket, '--objstore.config-file=a']),
+  ).toEqual(['--objstore.config=<secret>', '--objstore.config', '<secret>', '--objstore.config-file=a'])
 })

@@ -51,7 +51,8 @@ it('takes over included jobs, unless they have moved to another file', () => {
 })
 
 it('reads many jobs in steps, and needs few for an added one', () => {
-  const stepsOf = (count, before) => [...loadConfigSteps('p.yml', optionsOf({ 'p.yml': manyJobs(count) }), before)].length
+  const stepsOf = (count, before) =>
+    [...loadConfigSteps('p.yml', optionsOf({ 'p.yml': manyJobs(count) }), before)].length
   const { knownJobs } = loadConfig('p.yml', optionsOf({ 'p.yml': manyJobs(100) })).config
   const first = stepsOf(101)
   const again = stepsOf(101, knownJobs)

@@ -4,7 +4,8 @@ import { applicableChanges } from '../../../src/config/version-changes/applicabl
 const changesOf = ({ version = '2.42.0+ds', features = [], config = {}, query = 'up' }) =>
   applicableChanges({ version, features, configYaml: JSON.stringify(config), queries: [{ name: 'rule', query }] })
 const job = (settings, global = {}) => ({ global, scrape_configs: [{ job_name: 'a', ...settings }] })
-const dropping = (regex) => job({ metric_relabel_configs: [{ source_labels: ['__name__', 'le'], regex, action: 'drop' }] })
+const dropping = (regex) =>
+  job({ metric_relabel_configs: [{ source_labels: ['__name__', 'le'], regex, action: 'drop' }] })
 const portless = { static_configs: [{ targets: ['host'] }] }
 const native = ['native-histograms']
 
@@ -24,9 +25,18 @@ it.each([
   { name: 'a rate of two steps', query: 'rate(a[2m:1m])', ids: [] },
   { name: 'a target without a port', config: job(portless), ids: ['defaultPort'] },
   { name: 'a probed address', config: job({ ...portless, relabel_configs: [{ target_label: 'instance' }] }), ids: [] },
-  { name: 'the old key for classic histograms', config: job({ scrape_classic_histograms: true }), ids: ['classicHistograms'] },
+  {
+    name: 'the old key for classic histograms',
+    config: job({ scrape_classic_histograms: true }),
+    ids: ['classicHistograms'],
+  },
   { name: 'native histograms by flag', version: '3.8.1', features: native, config: job({}), ids: ['nativeHistograms'] },
-  { name: 'native histograms by setting', features: native, config: job({}, { scrape_native_histograms: true }), ids: [] },
+  {
+    name: 'native histograms by setting',
+    features: native,
+    config: job({}, { scrape_native_histograms: true }),
+    ids: [],
+  },
   { name: 'a receiver by feature', features: ['remote-write-receiver'], ids: ['remoteWriteFeature'] },
   { name: 'a dollar sign', config: { global: { external_labels: { a: '$b', c: '$$d' } } }, ids: ['externalLabels'] },
   { name: 'the old API', config: { alerting: { alertmanagers: [{ api_version: 'v1' }] } }, ids: ['alertmanagerV1'] },
@@ -37,6 +47,9 @@ it.each([
 
 it('names what depends on the targets, until the remedies are applied', () => {
   expect(changesOf({ config: job({}) })).toMatchObject([{ id: 'utf8Names' }, { id: 'contentType' }])
-  const config = job({ fallback_scrape_protocol: 'PrometheusText0.0.4' }, { metric_name_escaping_scheme: 'underscores' })
+  const config = job(
+    { fallback_scrape_protocol: 'PrometheusText0.0.4' },
+    { metric_name_escaping_scheme: 'underscores' },
+  )
   expect(changesOf({ config })).toEqual([])
 })

@@ -31,13 +31,19 @@ rate_limit: {interval: 1s, burst: 5}
 })
 
 it.each([
-  ['basic_auth_users: {a: plain}', ['w:1:20: basic_auth_users.a: crypto/bcrypt: hashedSecret too short to be a bcrypted password']],
+  [
+    'basic_auth_users: {a: plain}',
+    ['w:1:20: basic_auth_users.a: crypto/bcrypt: hashedSecret too short to be a bcrypted password'],
+  ],
   [
     `basic_auth_users: {a: ${hash.replace('$10', '$99')}}`,
     ['w:1:20: basic_auth_users.a: crypto/bcrypt: cost 99 is outside allowed inclusive range 4..31'],
   ],
   ['tls_server_config: {key_file: k}', ['w:1:1: tls_server_config: missing one of cert or cert_file']],
-  ['tls_server_config: {cert: c, key: k, client_auth_type: X}', ['w:1:38: tls_server_config.client_auth_type: invalid ClientAuth: X']],
+  [
+    'tls_server_config: {cert: c, key: k, client_auth_type: X}',
+    ['w:1:38: tls_server_config.client_auth_type: invalid ClientAuth: X'],
+  ],
   [
     'tls_server_config: {cert: c, key: k, client_ca: x}',
     ["w:1:1: tls_server_config: client CA's have been configured without a Client Auth Policy"],
@@ -67,7 +73,7 @@ it('looks at the files it names', () => {
   expect(parseWebConfig(source, 'w', { readFile }).problems.map(({ message }) => message)).toEqual([
     'failed to read key_file (k): open k: no such file or directory',
   ])
-  expect(parseWebConfig(source, 'w', { readFile: () => utf8Bytes('pem'), checkKeyPair: () => 'no match' }).problems).toMatchObject([
-    { message: 'failed to load X509KeyPair: no match' },
-  ])
+  expect(
+    parseWebConfig(source, 'w', { readFile: () => utf8Bytes('pem'), checkKeyPair: () => 'no match' }).problems,
+  ).toMatchObject([{ message: 'failed to load X509KeyPair: no match' }])
 })

@@ -16,7 +16,12 @@ const row = (title, y, more = {}) => ({ type: 'row', title, gridPos: { x: 0, y, 
 const classic = {
   uid: 'u',
   title: 'T',
-  panels: [row('first', 0), panel('a', 0, 1), panel('b', 12, 1), row('second', 9, { collapsed: true, panels: [panel('c', 0, 10)] })],
+  panels: [
+    row('first', 0),
+    panel('a', 0, 1),
+    panel('b', 12, 1),
+    row('second', 9, { collapsed: true, panels: [panel('c', 0, 10)] }),
+  ],
 }
 
 const oldPanel = (title) => ({
@@ -36,21 +41,35 @@ const oldRows = {
   ],
 }
 
-const query = { kind: 'PanelQuery', spec: { refId: 'A', query: { kind: 'DataQuery', group: 'prometheus', spec: { expr: 'up' } } } }
+const query = {
+  kind: 'PanelQuery',
+  spec: { refId: 'A', query: { kind: 'DataQuery', group: 'prometheus', spec: { expr: 'up' } } },
+}
 const element = (title, id) => ({
   kind: 'Panel',
-  spec: { id, title, unknown: 'kept', data: { spec: { queries: [query] } }, vizConfig: { group: 'timeseries', spec: {} } },
+  spec: {
+    id,
+    title,
+    unknown: 'kept',
+    data: { spec: { queries: [query] } },
+    vizConfig: { group: 'timeseries', spec: {} },
+  },
 })
 const item = (name, x) => ({ kind: 'GridLayoutItem', spec: { x, y: 0, width: 12, height: 8, element: { name } } })
 const rowOf = (title, ...items) => ({ spec: { title, layout: { kind: 'GridLayout', spec: { items } } } })
-const layout = { kind: 'RowsLayout', spec: { rows: [rowOf('first', item('a', 0), item('b', 12)), rowOf('second', item('c', 0))] } }
+const layout = {
+  kind: 'RowsLayout',
+  spec: { rows: [rowOf('first', item('a', 0), item('b', 12)), rowOf('second', item('c', 0))] },
+}
 const resource = {
   metadata: { name: 'u' },
   spec: { title: 'T', elements: { a: element('a', 1), b: element('b', 2), c: element('c', 3) }, layout },
 }
 const gridRow = (title, y, ...elements) => ({ kind: 'GridLayoutRow', spec: { title, y, elements } })
 const withLayout = (kind, spec) => ({ ...resource, spec: { ...resource.spec, layout: { kind, spec } } })
-const gridRows = withLayout('GridLayout', { items: [gridRow('first', 0, item('a', 0), item('b', 12)), gridRow('second', 9, item('c', 0))] })
+const gridRows = withLayout('GridLayout', {
+  items: [gridRow('first', 0, item('a', 0), item('b', 12)), gridRow('second', 9, item('c', 0))],
+})
 
 /** Each row with its panels and their places. */
 const drawn = (text) =>
@@ -104,7 +123,10 @@ describe.each(
       kind: 'stat',
       queries: first().queries,
     })
-    const { queries } = first({ kind: 'query', index: 1, expr: 'x', legend: '{{job}}' }, { kind: 'removeQuery', index: 0 })
+    const { queries } = first(
+      { kind: 'query', index: 1, expr: 'x', legend: '{{job}}' },
+      { kind: 'removeQuery', index: 0 },
+    )
     expect(queries).toMatchObject([{ ref: 'B', expr: 'x', legend: '{{job}}' }])
   })
 
@@ -124,7 +146,9 @@ describe.each(
     const colorsAfter = (...edits) => first(...edits).field.thresholds.steps.map(({ color }) => color)
     expect(colorsAfter(stat, timeline)).toEqual(['red', 'green'])
     expect(colorsAfter(timeline, stat)).toEqual(['text'])
-    expect(colorsAfter(stat, { kind: 'panel', thresholds: [{ color: 'purple', value: null }] }, timeline)).toEqual(['purple'])
+    expect(colorsAfter(stat, { kind: 'panel', thresholds: [{ color: 'purple', value: null }] }, timeline)).toEqual([
+      'purple',
+    ])
   })
 
   it('patches a panel by its JSON', () => {
@@ -132,7 +156,8 @@ describe.each(
     expect(changedLines(text, edit(text, { kind: 'json', path: b, json: own.replace('kept', 'other') }))).toEqual([
       expect.stringContaining('other'),
     ])
-    for (const wrong of ['{', '[]', '1']) expect(() => edit(text, { kind: 'json', path: b, json: wrong })).toThrow("the panel's JSON")
+    for (const wrong of ['{', '[]', '1'])
+      expect(() => edit(text, { kind: 'json', path: b, json: wrong })).toThrow("the panel's JSON")
   })
 
   it('moves, resizes, duplicates and deletes', () => {
@@ -177,13 +202,23 @@ describe.each(
     const rows = (...edits) => {
       const { sections } = arranged(opened(edit(text, ...edits)).panels, {})
       return sections.map(
-        ({ row, panels }) => `${row?.title ?? ''}${row?.isCollapsed ? '+' : ''}: ${panels.map(({ panel }) => panel.title).join('')}`,
+        ({ row, panels }) =>
+          `${row?.title ?? ''}${row?.isCollapsed ? '+' : ''}: ${panels.map(({ panel }) => panel.title).join('')}`,
       )
     }
     const [open, close] = [false, true].map((isCollapsed) => (row) => ({ kind: 'row', row, isCollapsed }))
     const third = { kind: 'addRow', title: 'third' }
-    const into = (row) => ({ kind: 'add', title: 'd', type: 'stat', unit: '', exprs: [], into: { row, place: [0, 8, 12, 8] } })
-    expect(changedLines(text, edit(text, { kind: 'row', row: 2, title: 'new' }))).toEqual([expect.stringContaining('"new"')])
+    const into = (row) => ({
+      kind: 'add',
+      title: 'd',
+      type: 'stat',
+      unit: '',
+      exprs: [],
+      into: { row, place: [0, 8, 12, 8] },
+    })
+    expect(changedLines(text, edit(text, { kind: 'row', row: 2, title: 'new' }))).toEqual([
+      expect.stringContaining('"new"'),
+    ])
     expect(rows(open(2), close(1))).toEqual(['first+: ab', 'second: c'])
     expect(rows(close(2), third, into(3), into(2), into(1))).toEqual(['first: abd', 'second+: cd', 'third: d'])
     expect(rows(close(2), third, { kind: 'moveRow', row: 3, to: 1 })).toEqual(['third: ', 'first: ab', 'second+: c'])
@@ -191,7 +226,9 @@ describe.each(
     expect(rows(open(2), { kind: 'removeRow', row: 1, keepsPanels: false })).toEqual(['second: c'])
     expect(rows(open(2), { kind: 'removeRow', row: 1, keepsPanels: true })).toEqual([': ab', 'second: c'])
     expect(rows(close(1), { kind: 'removeRow', row: 2, keepsPanels: true })).toEqual(['first+: abc'])
-    expect(drawn(edit(text, { kind: 'removeRow', row: 2, keepsPanels: true }))).toEqual(['a 0,0,12,8; b 12,0,12,8; c 0,8,12,8'])
+    expect(drawn(edit(text, { kind: 'removeRow', row: 2, keepsPanels: true }))).toEqual([
+      'a 0,0,12,8; b 12,0,12,8; c 0,8,12,8',
+    ])
     expect(edit(text, close(1), { kind: 'moveRow', row: 1, to: 2 }, open(1)).match(/kept/g)).toHaveLength(3)
     expect(edit(text, { kind: 'removeRow', row: 1, keepsPanels: false }).match(/kept/g)).toHaveLength(1)
     for (const row of [0, 3])
@@ -205,10 +242,16 @@ describe.each(
 
   it('sets and removes a second axis and repeats', () => {
     const axis = { kind: 'rightAxis', name: 'A', isOn: true, unit: 's' }
-    expect(first(axis, { ...axis, unit: 'ms' }).overrides).toMatchObject([{ match: ['A'], field: { axis: 'right', unit: 'ms' } }])
+    expect(first(axis, { ...axis, unit: 'ms' }).overrides).toMatchObject([
+      { match: ['A'], field: { axis: 'right', unit: 'ms' } },
+    ])
     expect(first(axis, { ...axis, isOn: false }).overrides).toEqual([])
     const repeat = { kind: 'repeat', variable: 'job', maxPerRow: 3 }
-    expect(first(repeat, { kind: 'repeat', direction: 'v' })).toMatchObject({ repeat: 'job', isRepeatedDown: true, maxPerRow: 3 })
+    expect(first(repeat, { kind: 'repeat', direction: 'v' })).toMatchObject({
+      repeat: 'job',
+      isRepeatedDown: true,
+      maxPerRow: 3,
+    })
     expect(first(repeat, { kind: 'repeat', variable: '' }).repeat).toBe('')
     const repeated = edit(text, { kind: 'row', row: 1, repeat: 'job' })
     expect(opened(repeated).panels[0].repeat).toBe('job')
@@ -219,7 +262,12 @@ describe.each(
     const variables = (query) =>
       ['custom', 'interval', 'text'].map((type) => ({ kind: 'variable', name: type, type, query, isMulti: false }))
     const time = { from: 'now-7d', to: 'now-1h' }
-    const changed = edit(text, { kind: 'dashboard', folder: ' Shop ', time }, ...variables('1m'), ...variables('5m, 1h'))
+    const changed = edit(
+      text,
+      { kind: 'dashboard', folder: ' Shop ', time },
+      ...variables('1m'),
+      ...variables('5m, 1h'),
+    )
     const options = [{ value: '5m' }, { value: '1h' }]
     expect(dashboardIn(changed).folderTitle).toBe('Shop')
     expect(opened(changed)).toMatchObject({
@@ -236,7 +284,10 @@ describe.each(
     const legend = { legendMode: 'table', legendPlacement: 'right', legendReducers: ['max'] }
     const mappings = [{ kind: 'range', match: '', from: 1, to: null, text: 'Up', color: 'green' }]
     expect(
-      first({ kind: 'panel', style: 'bars', decimals: 2, mappings, ...legend }, { kind: 'seriesColor', name: 'x', color: 'red' }),
+      first(
+        { kind: 'panel', style: 'bars', decimals: 2, mappings, ...legend },
+        { kind: 'seriesColor', name: 'x', color: 'red' },
+      ),
     ).toMatchObject({
       field: { drawStyle: 'bars', fillOpacity: 100, decimals: 2, mappings },
       options: { legend: { isShown: true, mode: 'table', placement: 'right', calcs: ['max'] } },
@@ -256,7 +307,9 @@ describe.each(
       { kind: 'column', name: 'Time', isHidden: true },
       { kind: 'column', name: 'Value', title: 'Up' },
     ]
-    expect(first({ kind: 'panel', type: 'table' }, ...columns, { kind: 'panel', isMerged: true }).transformations).toMatchObject([
+    expect(
+      first({ kind: 'panel', type: 'table' }, ...columns, { kind: 'panel', isMerged: true }).transformations,
+    ).toMatchObject([
       { id: 'merge' },
       { id: 'organize', options: { excludeByName: { Time: true }, renameByName: { Value: 'Up' } } },
     ])
@@ -265,7 +318,9 @@ describe.each(
   it('adds, changes and removes a variable', () => {
     const variable = { kind: 'variable', name: 'job', query: 'label_values(job)', isMulti: true }
     const added = edit(text, variable)
-    expect(opened(added).variables).toMatchObject([{ name: 'job', kind: 'query', query: 'label_values(job)', isMulti: true, hasAll: true }])
+    expect(opened(added).variables).toMatchObject([
+      { name: 'job', kind: 'query', query: 'label_values(job)', isMulti: true, hasAll: true },
+    ])
     expect(changedLines(added, edit(added, { ...variable, query: 'label_values(up, job)' }))).toHaveLength(1)
     expect(opened(edit(added, { kind: 'removeVariable', name: 'job' })).variables).toEqual([])
   })
@@ -292,8 +347,14 @@ it('gives a grid its first row, and takes it away again', () => {
   const text = JSON.stringify(withLayout('GridLayout', { items: [item('a', 0)] }))
   const added = edit(text, { kind: 'addRow', title: 'new' })
   expect(JSON.parse(added).spec.layout.spec.rows).toEqual([
-    { kind: 'RowsLayoutRow', spec: { title: '', collapse: false, hideHeader: true, layout: JSON.parse(text).spec.layout } },
-    { kind: 'RowsLayoutRow', spec: { title: 'new', collapse: false, layout: { kind: 'GridLayout', spec: { items: [] } } } },
+    {
+      kind: 'RowsLayoutRow',
+      spec: { title: '', collapse: false, hideHeader: true, layout: JSON.parse(text).spec.layout },
+    },
+    {
+      kind: 'RowsLayoutRow',
+      spec: { title: 'new', collapse: false, layout: { kind: 'GridLayout', spec: { items: [] } } },
+    },
   ])
   expect(drawn(edit(added, { kind: 'removeRow', row: 1, keepsPanels: true }))).toEqual(['a 0,0,12,8'])
 })
@@ -324,19 +385,28 @@ it.each([
 })
 
 it('keeps the spelling of panels whose order changes', () => {
-  const panels = [row('first', 0), panel('a', 0, 1, { max: 7 }), row('second', 9), panel('b', 0, 10)].map((one, id) => ({ id, ...one }))
+  const panels = [row('first', 0), panel('a', 0, 1, { max: 7 }), row('second', 9), panel('b', 0, 10)].map(
+    (one, id) => ({ id, ...one }),
+  )
   const text = JSON.stringify({ panels }).replace('"max":7', '"max":7.00')
   expect(edit(text, { kind: 'move', path: 'panels/1', row: 2, place: [12, 0, 12, 8] })).toContain('"max":7.00')
 })
 
 it('fills a new dashboard from left to right', () => {
-  const text = edit('', ...['a', 'b', 'c'].map((title) => ({ kind: 'add', title, type: 'timeseries', unit: '', exprs: ['up'] })))
+  const text = edit(
+    '',
+    ...['a', 'b', 'c'].map((title) => ({ kind: 'add', title, type: 'timeseries', unit: '', exprs: ['up'] })),
+  )
   expect(drawn(text)).toEqual(['a 0,0,12,8; b 12,0,12,8; c 0,8,12,8'])
   expect(JSON.parse(text).panels[2]).toMatchObject({ id: 3, datasource: { type: 'prometheus', uid: '${datasource}' } })
 })
 
 it('moves later rows down when a row grows', () => {
-  const { text } = edited({ text: JSON.stringify(classic), edits: [{ kind: 'place', path: 'panels/1', place: [0, 0, 12, 11] }], path: '' })
+  const { text } = edited({
+    text: JSON.stringify(classic),
+    edits: [{ kind: 'place', path: 'panels/1', place: [0, 0, 12, 11] }],
+    path: '',
+  })
   expect(JSON.parse(text).panels[3].gridPos.y).toBe(12)
 })
 
@@ -345,6 +415,9 @@ it.each([
   ['stat', 'thresholds', 'piechart', 'palette-classic'],
   ['stat', 'fixed', 'timeseries', 'fixed'],
 ])('a %s coloured by %s becomes a %s coloured by %s', (type, mode, wanted, expected) => {
-  const text = JSON.stringify({ title: 'T', panels: [panel('a', 0, 0, { type, fieldConfig: { defaults: { color: { mode } } } })] })
+  const text = JSON.stringify({
+    title: 'T',
+    panels: [panel('a', 0, 0, { type, fieldConfig: { defaults: { color: { mode } } } })],
+  })
   expect(panelsOf(edit(text, { kind: 'panel', path: 'panels/0', type: wanted }))[0].field.colorMode).toBe(expected)
 })

@@ -76,7 +76,10 @@ describe('an old', () => {
       seriesOverrides: [{ alias: '/out/', transform: 'negative-Y', yaxis: 2 }],
       aliasColors: { a: '#fff' },
     })
-    expect(found).toMatchObject({ kind: 'graph', field: { unit: 'bytes', min: 0, fillOpacity: 20, stacking: 'normal', logBase: 2 } })
+    expect(found).toMatchObject({
+      kind: 'graph',
+      field: { unit: 'bytes', min: 0, fillOpacity: 20, stacking: 'normal', logBase: 2 },
+    })
     expect(found.overrides).toMatchObject([
       { matcher: 'byName', match: ['a'], field: { color: '#fff', colorMode: 'fixed' } },
       { matcher: 'byRegexp', match: ['/out/'], field: { isNegative: true, axis: 'right', unit: 's' } },
@@ -91,14 +94,32 @@ describe('an old', () => {
       colors: ['green', 'orange', 'red'],
       colorValue: true,
     }
-    expect(panel(old)).toMatchObject({ kind: 'stat', options: { calcs: ['mean'], colorMode: 'value', graphMode: 'none' } })
-    expect(panel(old).field.thresholds.steps).toEqual([{ color: 'green', value: null }, { color: 'orange', value: 50 }, { color: 'red', value: 80 }]) // prettier-ignore
+    expect(panel(old)).toMatchObject({
+      kind: 'stat',
+      options: { calcs: ['mean'], colorMode: 'value', graphMode: 'none' },
+    })
+    expect(panel(old).field.thresholds.steps).toEqual([
+      { color: 'green', value: null },
+      { color: 'orange', value: 50 },
+      { color: 'red', value: 80 },
+    ])
     expect(panel({ ...old, gauge: { show: true, maxValue: 5 } })).toMatchObject({ kind: 'gauge', field: { max: 5 } })
   })
   it('polystat is a stat', () => {
-    const options = { globalThresholdsConfig: [{ color: 'red', state: 2, value: 5 }], globalFillColor: 'green', globalUnitFormat: 'ops' }
-    const steps = [{ color: 'green', value: null }, { color: 'red', value: 5 }] // prettier-ignore
-    expect(panel({ type: 'grafana-polystat-panel', options })).toMatchObject({ kind: 'stat', field: { unit: 'ops', thresholds: { steps } }, options: { colorMode: 'background' } }) // prettier-ignore
+    const options = {
+      globalThresholdsConfig: [{ color: 'red', state: 2, value: 5 }],
+      globalFillColor: 'green',
+      globalUnitFormat: 'ops',
+    }
+    const steps = [
+      { color: 'green', value: null },
+      { color: 'red', value: 5 },
+    ]
+    expect(panel({ type: 'grafana-polystat-panel', options })).toMatchObject({
+      kind: 'stat',
+      field: { unit: 'ops', thresholds: { steps } },
+      options: { colorMode: 'background' },
+    })
   })
   it('table has its styles as overrides', () => {
     const styles = [
@@ -119,9 +140,17 @@ describe('an old', () => {
 it('panels of a closed row follow it, and those that belong to none come behind a row without a title', () => {
   const at = (y, more) => ({ type: 'stat', gridPos: { x: 0, y, w: 1, h: 1 }, ...more })
   const { panels } = open({
-    panels: [at(0, { type: 'row', collapsed: true, title: 'Closed', panels: [at(1, { title: 'in' })] }), at(2, { title: 'out' })],
+    panels: [
+      at(0, { type: 'row', collapsed: true, title: 'Closed', panels: [at(1, { title: 'in' })] }),
+      at(2, { title: 'out' }),
+    ],
   })
-  expect(panels.map(({ kind, title, isTransparent }) => [kind, title, isTransparent])).toEqual([['row', 'Closed', false], ['stat', 'in', false], ['row', '', true], ['stat', 'out', false]]) // prettier-ignore
+  expect(panels.map(({ kind, title, isTransparent }) => [kind, title, isTransparent])).toEqual([
+    ['row', 'Closed', false],
+    ['stat', 'in', false],
+    ['row', '', true],
+    ['stat', 'out', false],
+  ])
 })
 
 it.each([
@@ -134,13 +163,21 @@ it.each([
     'not shown: what it asks MySQL',
   ],
   ['a transformation', { transformations: [{ id: 'heatmap' }] }, 'not shown: the transformation heatmap'],
-  ['data links of a timeline', { type: 'state-timeline', fieldConfig: { defaults: { links: [{ url: 'd/x' }] } } }, 'not shown: data links'],
+  [
+    'data links of a timeline',
+    { type: 'state-timeline', fieldConfig: { defaults: { links: [{ url: 'd/x' }] } } },
+    'not shown: data links',
+  ],
   [
     'an unknown colour scheme',
     { type: 'heatmap', options: { calculate: true, color: { scheme: 'Sepia' } } },
     'not shown: the colour scheme Sepia',
   ],
-  ['an unknown override', { fieldConfig: { overrides: [{ matcher: { id: 'byMood' } }] } }, 'not shown: the override byMood'],
+  [
+    'an unknown override',
+    { fieldConfig: { overrides: [{ matcher: { id: 'byMood' } }] } },
+    'not shown: the override byMood',
+  ],
   [
     'sparklines',
     { type: 'table', fieldConfig: { defaults: { custom: { cellOptions: { type: 'sparkline' } } } } },
@@ -153,8 +190,16 @@ it.each([
 
 it.each([
   ['a query', { expr: 'up == 0', iconColor: 'red' }, { expr: 'up == 0', color: 'red', isOn: true, interval: '' }],
-  ['a query of today', { target: { expr: 'a', interval: '5m' }, enable: false }, { expr: 'a', interval: '5m', isOn: false }],
-  ['a query for some panels', { expr: 'a', filter: { exclude: true, ids: [2] } }, { panels: { ids: [2], isExcluded: true } }],
+  [
+    'a query of today',
+    { target: { expr: 'a', interval: '5m' }, enable: false },
+    { expr: 'a', interval: '5m', isOn: false },
+  ],
+  [
+    'a query for some panels',
+    { expr: 'a', filter: { exclude: true, ids: [2] } },
+    { panels: { ids: [2], isExcluded: true } },
+  ],
   ['what people wrote in Grafana', { datasource: { type: 'grafana' }, target: { type: 'tags' } }, undefined],
   ['log lines', { datasource: { type: 'loki' }, expr: '{a="b"}' }, undefined],
 ])('annotations of %s', (_, one, found) => {
@@ -172,9 +217,15 @@ it.each([
 }) // prettier-ignore
 
 it('the newest form has filters and annotations, too', () => {
-  const of = (name, group) => ({ kind: 'AdhocVariable', group, spec: { name, filters: [{ key: 'a', operator: '=', value: 'b' }] } })
+  const of = (name, group) => ({
+    kind: 'AdhocVariable',
+    group,
+    spec: { name, filters: [{ key: 'a', operator: '=', value: 'b' }] },
+  })
   const query = { kind: 'DataQuery', group: 'prometheus', spec: { expr: 'up == 0' } }
-  const annotations = [{ kind: 'AnnotationQuery', spec: { name: 'Down', enable: true, query, legacyOptions: { titleFormat: '{{job}}' } } }]
+  const annotations = [
+    { kind: 'AnnotationQuery', spec: { name: 'Down', enable: true, query, legacyOptions: { titleFormat: '{{job}}' } } },
+  ]
   const spec = { elements: {}, layout: {}, variables: [of('mine', 'prometheus'), of('logs', 'loki')], annotations }
   const found = open(documentsOf(JSON.stringify({ spec }), 'a.json')[0].dashboard)
   expect(found.variables.map(({ name, current }) => [name, current])).toEqual([['mine', ['a|=|b']]])
@@ -182,7 +233,10 @@ it('the newest form has filters and annotations, too', () => {
 })
 
 it.each([
-  ['sum by (a, b) (rate(x_total{y="z", w=~"$a"}[$__rate_interval])) / on (i) group_left(q) rec:x{} > 5m', ['x_total', 'rec:x']],
+  [
+    'sum by (a, b) (rate(x_total{y="z", w=~"$a"}[$__rate_interval])) / on (i) group_left(q) rec:x{} > 5m',
+    ['x_total', 'rec:x'],
+  ],
   ['{__name__="up"} offset 5m or vector(1)', ['up']],
   ['topk($n, ${metric}_total) # comment', []],
 ])('%s has its metrics', (expr, metrics) => {
@@ -190,16 +244,26 @@ it.each([
 })
 
 it('recording rules are followed in both directions', () => {
-  const rules = [{ name: 'a:b', query: 'sum(b)' }, { name: 'a:c', query: 'avg(a:b)' }] // prettier-ignore
+  const rules = [
+    { name: 'a:b', query: 'sum(b)' },
+    { name: 'a:c', query: 'avg(a:b)' },
+  ]
   expect([...relatedMetrics(['a:b'], rules)].sort()).toEqual(['a:b', 'a:c', 'b'])
   expect([...relatedMetrics(['b'], rules)].sort()).toEqual(['a:b', 'b'])
 })
 
 it('converts the threshold areas and data links of an old graph', () => {
-  const thresholds = [{ value: 90, op: 'gt', colorMode: 'critical', fill: true }, { value: 10, op: 'lt', colorMode: 'warning' }] // prettier-ignore
+  const thresholds = [
+    { value: 90, op: 'gt', colorMode: 'critical', fill: true },
+    { value: 10, op: 'lt', colorMode: 'warning' },
+  ]
   const { field } = panel({ type: 'graph', thresholds, options: { dataLinks: [{ url: 'd/x' }] } })
   expect(field).toMatchObject({ thresholdsStyle: 'line+area', links: [{ url: 'd/x' }] })
-  expect(field.thresholds.steps.map(({ value, color }) => [value, color])).toEqual([[null, 'orange'], [10, 'transparent'], [90, 'red']]) // prettier-ignore
+  expect(field.thresholds.steps.map(({ value, color }) => [value, color])).toEqual([
+    [null, 'orange'],
+    [10, 'transparent'],
+    [90, 'red'],
+  ])
 })
 
 it.each([
@@ -208,7 +272,11 @@ it.each([
     { scheme: 'Turbo', isReversed: true },
     undefined,
   ],
-  [{ color: { mode: 'spectrum', colorScheme: 'interpolateOranges' }, legend: { show: true } }, { scheme: 'Oranges' }, true],
+  [
+    { color: { mode: 'spectrum', colorScheme: 'interpolateOranges' }, legend: { show: true } },
+    { scheme: 'Oranges' },
+    true,
+  ],
   [
     { fieldConfig: {}, dataFormat: 'tsbuckets', color: { mode: 'opacity', cardColor: '#b4ff00', max: 5 } },
     { fill: '#b4ff00', max: 5 },
@@ -225,20 +293,28 @@ describe('own dashboards', async () => {
     const { panels } = open(await jobWith('a', ['ALERTS', 'ALERTS_FOR_STATE', 'stock'], new Map()))
     expect(panels.filter(({ kind }) => kind !== 'row').map(({ title }) => title)).toEqual(['stock'])
   })
-  const job = await jobWith('my app', ['up', 'took_seconds_bucket', 'took_seconds_sum', 'took_seconds_count', 'hits_total', 'a.b', 'size_bytes'], new Map([['a.b', { type: 'gauge', help: 'Help.' }]])) // prettier-ignore
-  it.each([...ownDashboards.map(({ dashboard }) => dashboard), job].map((one) => [one.title, one]))('%s is drawn whole', (_, dashboard) => {
-    const { panels, variables } = open(dashboard)
-    const names = new Set(variables.map(({ name }) => name))
-    expect(panels.length).toBeGreaterThan(4)
-    for (const one of panels) {
-      expect(one.missing).toBe('')
-      for (const { expr } of one.queries)
-        for (const [, name] of expr.matchAll(/\$(\w+)/g)) expect(name.startsWith('__') || names.has(name), expr).toBe(true)
-    }
-    expect(new Set(dashboard.panels.map(({ id }) => id)).size).toBe(dashboard.panels.length)
-    // as Grafana wants it
-    expect(dashboard.uid).toMatch(/^[\w-]{1,40}$/)
-  })
+  const job = await jobWith(
+    'my app',
+    ['up', 'took_seconds_bucket', 'took_seconds_sum', 'took_seconds_count', 'hits_total', 'a.b', 'size_bytes'],
+    new Map([['a.b', { type: 'gauge', help: 'Help.' }]]),
+  )
+  it.each([...ownDashboards.map(({ dashboard }) => dashboard), job].map((one) => [one.title, one]))(
+    '%s is drawn whole',
+    (_, dashboard) => {
+      const { panels, variables } = open(dashboard)
+      const names = new Set(variables.map(({ name }) => name))
+      expect(panels.length).toBeGreaterThan(4)
+      for (const one of panels) {
+        expect(one.missing).toBe('')
+        for (const { expr } of one.queries)
+          for (const [, name] of expr.matchAll(/\$(\w+)/g))
+            expect(name.startsWith('__') || names.has(name), expr).toBe(true)
+      }
+      expect(new Set(dashboard.panels.map(({ id }) => id)).size).toBe(dashboard.panels.length)
+      // as Grafana wants it
+      expect(dashboard.uid).toMatch(/^[\w-]{1,40}$/)
+    },
+  )
   it('ask each metric of a job as its type wants it', () => {
     const exprs = open(job).panels.flatMap(({ title, queries }) => queries.map(({ expr }) => [title, expr]))
     expect(exprs).toContainEqual([
@@ -251,8 +327,12 @@ describe('own dashboards', async () => {
 })
 
 it('built-in numbers and gauges show the present, however long the time range is', () => {
-  const panels = ownDashboards.flatMap(({ dashboard }) => open(dashboard).panels).filter(({ kind }) => ['stat', 'gauge'].includes(kind))
-  const queries = panels.flatMap((one) => requestsOf(one, { startMs: 0, endMs: 7 * 86_400_000, isRelative: true }, 200, 15_000, {}))
+  const panels = ownDashboards
+    .flatMap(({ dashboard }) => open(dashboard).panels)
+    .filter(({ kind }) => ['stat', 'gauge'].includes(kind))
+  const queries = panels.flatMap((one) =>
+    requestsOf(one, { startMs: 0, endMs: 7 * 86_400_000, isRelative: true }, 200, 15_000, {}),
+  )
   expect(new Set(queries.map(({ kind }) => kind))).toEqual(new Set(['instant']))
   expect(new Set(queries.flatMap(({ expr }) => /rate\(.*?\[(\w+)\]/.exec(expr)?.[1] ?? []))).toEqual(new Set(['1m']))
 })
@@ -282,5 +362,7 @@ it.each(['number', 'hidden'])('in an old table, the style of a column precedes a
 })
 
 it('skips disabled transformations', () => {
-  expect(panel({ transformations: [{ id: 'limit', disabled: true }, { id: 'merge' }] }).transformations).toMatchObject([{ id: 'merge' }])
+  expect(panel({ transformations: [{ id: 'limit', disabled: true }, { id: 'merge' }] }).transformations).toMatchObject([
+    { id: 'merge' },
+  ])
 })

@@ -18,7 +18,15 @@ it.each([
   { name: 'providers', content: 'apiVersion: 1\r\nproviders:\r\n  - name: default\r\n', ...skipped },
   { name: 'providers of Grafana 4', content: "- name: default\n  type: 'file'\n", ...skipped },
   { name: 'data sources', content: 'apiVersion: 1\ndatasources: []\n', ...skipped },
-  { name: 'other YAML', file: 'a.yml', content: 'groups: []', printed: 'FAILED', titles: [], problem: /there is none/, codes: [1, 1] },
+  {
+    name: 'other YAML',
+    file: 'a.yml',
+    content: 'groups: []',
+    printed: 'FAILED',
+    titles: [],
+    problem: /there is none/,
+    codes: [1, 1],
+  },
   {
     name: 'Windows-1252',
     file: 'a.json',

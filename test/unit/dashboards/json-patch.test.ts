@@ -12,7 +12,12 @@ it.each([
     '{"id":12345678901234567890,"a":2}',
   ],
   ['the last of equal keys', '{"a":1,"a":2}', { a: 3 }, '{"a":1,"a":3}'],
-  ['a new key', '{\n\t"a": [1, 2]\n}\n', { b: { c: 1 }, a: [1, 2] }, '{\n\t"a": [1, 2],\n\t"b": {\n\t\t"c": 1\n\t}\n}\n'],
+  [
+    'a new key',
+    '{\n\t"a": [1, 2]\n}\n',
+    { b: { c: 1 }, a: [1, 2] },
+    '{\n\t"a": [1, 2],\n\t"b": {\n\t\t"c": 1\n\t}\n}\n',
+  ],
   ['a new key on one line', '{"a":1}', { a: 1, b: { c: [1] } }, '{"a":1,"b":{"c":[1]}}'],
   ['a removed key', '{\n  "a": 1,\n  "b": 2.0\n}', { b: 2 }, '{\n  "b": 2.0\n}'],
   ['an inserted item', '[\r\n  1.0,\r\n  3.0\r\n]', [1, [2], 3], '[\r\n  1.0,\r\n  [\r\n    2\r\n  ],\r\n  3.0\r\n]'],
@@ -38,7 +43,8 @@ it('gives the new value for any two values', () => {
         ? inner
         : Object.fromEntries(Object.entries(inner).sort(([a], [b]) => (a < b ? -1 : 1))),
     )
-  const isRight = (before, after, indent) => sorted(JSON.parse(patched(JSON.stringify(before, null, indent), after))) === sorted(after)
+  const isRight = (before, after, indent) =>
+    sorted(JSON.parse(patched(JSON.stringify(before, null, indent), after))) === sorted(after)
   fc.assert(fc.property(value, value, fc.constantFrom('', '  ', '\t'), isRight), { numRuns: 500 })
 })
 

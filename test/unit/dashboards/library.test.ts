@@ -2,11 +2,13 @@
 import { expect, it } from 'vitest'
 import { DashboardLibrary } from '../../../src/dashboards/library.ts'
 
-const file = (title, more = {}) => JSON.stringify({ uid: title, title, panels: [{ type: 'stat', targets: [{ expr: 'up' }] }], ...more })
+const file = (title, more = {}) =>
+  JSON.stringify({ uid: title, title, panels: [{ type: 'stat', targets: [{ expr: 'up' }] }], ...more })
 const own = { dashboard: { uid: 'own', title: 'Own', panels: [] }, needs: ['there'] }
 const jobs = {
   list: () => Promise.resolve(['app']),
-  metrics: (job) => Promise.resolve({ names: job === 'app' ? ['up'] : [], types: new Map(), labelsOf: async () => new Map() }),
+  metrics: (job) =>
+    Promise.resolve({ names: job === 'app' ? ['up'] : [], types: new Map(), labelsOf: async () => new Map() }),
 }
 
 function start(files) {
@@ -17,9 +19,12 @@ function start(files) {
     list: () => Object.entries(files).map(([path, text]) => ({ path, sizeBytes: text.length, version: '' })),
     read: (path) => (reads.push(path), files[path] ?? null),
   }
-  const library = new DashboardLibrary([source], [own], jobs, { monotonicMs: () => now, sleep: () => Promise.resolve() })
+  const library = new DashboardLibrary([source], [own], jobs, {
+    monotonicMs: () => now,
+    sleep: () => Promise.resolve(),
+  })
   const exists = (names) => Promise.resolve(new Set(names))
-  const list = async (...metrics) => (now += 10_000, library.list(new Set(metrics), exists)) // prettier-ignore
+  const list = async (...metrics) => ((now += 10_000), library.list(new Set(metrics), exists))
   const titles = async (...metrics) => (await list(...metrics)).dashboards.map(({ title }) => title)
   return { library, list, titles, reads }
 }
@@ -27,7 +32,12 @@ function start(files) {
 it('reads a file again only when it has changed', async () => {
   const files = { 'a.json': file('A'), 'team/b.json': file('B') }
   const { list, titles, reads } = start(files)
-  expect((await list()).dashboards.map(({ title, folder }) => [title, folder])).toEqual([['A', ''], ['B', 'team'], ['Own', 'Promhive'], ['Job app', 'Jobs']]) // prettier-ignore
+  expect((await list()).dashboards.map(({ title, folder }) => [title, folder])).toEqual([
+    ['A', ''],
+    ['B', 'team'],
+    ['Own', 'Promhive'],
+    ['Job app', 'Jobs'],
+  ])
   files['a.json'] = file('Another')
   delete files['team/b.json']
   expect(await titles()).toEqual(['Another', 'Own', 'Job app'])
@@ -35,7 +45,13 @@ it('reads a file again only when it has changed', async () => {
 })
 
 it('names what is wrong with a file, and shows the others', async () => {
-  const { list } = start({ 'a.json': file('A'), 'b.json': '{', 'c.json': file('A'), 'd.json': 'x'.repeat(5 << 20), 'e.yaml': 'a: 1' })
+  const { list } = start({
+    'a.json': file('A'),
+    'b.json': '{',
+    'c.json': file('A'),
+    'd.json': 'x'.repeat(5 << 20),
+    'e.yaml': 'a: 1',
+  })
   const { dashboards, problems } = await list()
   expect(dashboards.map(({ title }) => title)).toEqual(['A', 'Own', 'Job app'])
   expect(problems.map((one) => one.file).sort()).toEqual(['b.json', 'c.json', 'd.json', 'e.yaml'])
@@ -43,14 +59,19 @@ it('names what is wrong with a file, and shows the others', async () => {
 })
 
 it('finds dashboards by metric, and opens them by uid alone', async () => {
-  const files = { 'a.json': file('A'), 'b.json': file('B', { panels: [{ type: 'stat', targets: [{ expr: 'rate(x[5m]) / up' }] }] }), 'own.json': file('own') } // prettier-ignore
+  const files = {
+    'a.json': file('A'),
+    'b.json': file('B', { panels: [{ type: 'stat', targets: [{ expr: 'rate(x[5m]) / up' }] }] }),
+    'own.json': file('own'),
+  }
   const { library, titles } = start(files)
   expect(await titles('up', 'x')).toEqual(['B', 'A', 'own'])
   expect((await library.open('B')).panels[0].queries[0].expr).toBe('rate(x[5m]) / up')
   // a file takes the place of an own dashboard
   expect((await library.open('own')).isOwn).toBe(false)
   expect(JSON.parse(await library.file('job:app')).title).toBe('Job app')
-  for (const uid of ['../a.json', 'a.json', 'job:none', '']) await expect(library.open(uid)).rejects.toMatchObject({ code: 'NOT_FOUND' })
+  for (const uid of ['../a.json', 'a.json', 'job:none', ''])
+    await expect(library.open(uid)).rejects.toMatchObject({ code: 'NOT_FOUND' })
 })
 
 it('takes no place for a name where a file has no uid', async () => {
@@ -60,7 +81,13 @@ it('takes no place for a name where a file has no uid', async () => {
 })
 
 it('says that the directory cannot be read', async () => {
-  const source = { name: '--web.dashboards', list: () => { throw new Error('no such directory') }, read: () => null } // prettier-ignore
+  const source = {
+    name: '--web.dashboards',
+    list: () => {
+      throw new Error('no such directory')
+    },
+    read: () => null,
+  }
   const library = new DashboardLibrary([source], [], jobs, { monotonicMs: () => 0, sleep: () => Promise.resolve() })
   expect((await library.list(new Set(), () => Promise.resolve(new Set()))).problems).toEqual([
     { file: '--web.dashboards', problem: 'no such directory' },

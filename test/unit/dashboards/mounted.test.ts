@@ -10,7 +10,9 @@ import { temporaryDirectory } from '../../support/processes.ts'
 const { path: root, remove } = temporaryDirectory()
 afterAll(remove)
 
-/** As the kubelet does it. Times say nothing: files that come out of an image or a repository may all have the same one. */
+/**
+ * As the kubelet does it. Times say nothing: files that come out of an image or a repository may all have the same one.
+ */
 function publish(version, files) {
   mkdirSync(join(root, version))
   for (const [name, title] of Object.entries(files)) {
@@ -48,7 +50,10 @@ it('reads files and keys of ConfigMaps whose extensions are in upper case', asyn
   const { path, remove: removeOwn } = temporaryDirectory()
   onTestFinished(removeOwn)
   writeFileSync(join(path, 'Shop.JSON'), JSON.stringify({ title: 'Shop', panels: [] }))
-  writeFileSync(join(path, 'maps.YAML'), 'kind: ConfigMap\ndata:\n  Orders.Json: |\n    {"title": "Orders", "panels": []}\n')
+  writeFileSync(
+    join(path, 'maps.YAML'),
+    'kind: ConfigMap\ndata:\n  Orders.Json: |\n    {"title": "Orders", "panels": []}\n',
+  )
   const library = new DashboardLibrary(
     [dashboardFiles(path)],
     [],

@@ -4,7 +4,8 @@ import { changedLines, edit, panelsOf } from '../../support/dashboards/edits.ts'
 
 const path = 'panels/0'
 const textOf = (panel) => JSON.stringify({ title: 'T', panels: [{ type: 'timeseries', ...panel }] }, null, 2)
-const after = (panel, ...edits) => JSON.parse(edit(textOf(panel), ...edits.map((one) => ({ kind: 'panel', path, ...one })))).panels[0]
+const after = (panel, ...edits) =>
+  JSON.parse(edit(textOf(panel), ...edits.map((one) => ({ kind: 'panel', path, ...one })))).panels[0]
 const byName = (options, properties) => ({
   matcher: { id: 'byName', options },
   properties: Object.entries(properties).map(([id, value]) => ({ id, value })),
@@ -26,12 +27,16 @@ it('writes a whole legend, and keeps its mode and its other options while it is 
     legend: { calcs: [], displayMode: 'list', placement: 'right', showLegend: true },
   })
   const legend = { calcs: ['p95'], displayMode: 'table', placement: 'right', showLegend: true, sortBy: 'Max' }
-  expect(after({ options: { legend } }, { legendMode: 'hidden' }).options.legend).toEqual({ ...legend, showLegend: false })
+  expect(after({ options: { legend } }, { legendMode: 'hidden' }).options.legend).toEqual({
+    ...legend,
+    showLegend: false,
+  })
 })
 
 it('gives a series a colour in an override, which wins over patterns', () => {
   const colored = (overrides, ...colors) =>
-    after({ fieldConfig: { overrides } }, ...colors.map((color) => ({ kind: 'seriesColor', name: 'a', color }))).fieldConfig.overrides
+    after({ fieldConfig: { overrides } }, ...colors.map((color) => ({ kind: 'seriesColor', name: 'a', color })))
+      .fieldConfig.overrides
   const own = byName('a', { unit: 's' })
   const pattern = { ...byName('', { color: fixed('blue') }), matcher: { id: 'byRegexp', options: '.*' } }
   expect(colored([], 'red', 'green')).toEqual([byName('a', { color: fixed('green') })])
@@ -45,13 +50,25 @@ it('keeps the overrides and the order of a renamed column, and shows a column th
   const table = {
     type: 'table',
     options: { sortBy: [{ displayName: 'CPU' }] },
-    fieldConfig: { overrides: [byName('CPU', { unit: 's', displayName: 'Cores' }), byName('job', { 'custom.hidden': true })] },
+    fieldConfig: {
+      overrides: [byName('CPU', { unit: 's', displayName: 'Cores' }), byName('job', { 'custom.hidden': true })],
+    },
     transformations: [
-      { id: 'organize', options: { includeByName: { Value: true }, indexByName: { Value: 0 }, renameByName: { Value: 'CPU' } } },
+      {
+        id: 'organize',
+        options: { includeByName: { Value: true }, indexByName: { Value: 0 }, renameByName: { Value: 'CPU' } },
+      },
     ],
   }
-  const changed = after(table, { kind: 'column', name: 'Value', title: 'Load' }, { kind: 'column', name: 'job', isHidden: false })
-  expect([changed.options.sortBy, changed.fieldConfig.overrides]).toEqual([[{ displayName: 'Load' }], [byName('Load', { unit: 's' })]])
+  const changed = after(
+    table,
+    { kind: 'column', name: 'Value', title: 'Load' },
+    { kind: 'column', name: 'job', isHidden: false },
+  )
+  expect([changed.options.sortBy, changed.fieldConfig.overrides]).toEqual([
+    [{ displayName: 'Load' }],
+    [byName('Load', { unit: 's' })],
+  ])
   expect(changed.transformations.map(({ options }) => options)).toEqual([
     {
       excludeByName: { job: false },
@@ -74,13 +91,22 @@ const entriesOf = (text) => JSON.parse(text).panels[0].fieldConfig.defaults.mapp
 
 it('changes one line for the text or the bound of a mapping', () => {
   expect(remapped(listed)).toBe(mapped)
-  expect(changedLines(mapped, remapped(listed.with(0, { ...listed[0], text: 'Off' })))).toEqual([expect.stringContaining('"Off"')])
-  expect(changedLines(mapped, remapped(listed.with(2, { ...listed[2], to: 7 })))).toEqual([expect.stringContaining('"to": 7')])
+  expect(changedLines(mapped, remapped(listed.with(0, { ...listed[0], text: 'Off' })))).toEqual([
+    expect.stringContaining('"Off"'),
+  ])
+  expect(changedLines(mapped, remapped(listed.with(2, { ...listed[2], to: 7 })))).toEqual([
+    expect.stringContaining('"to": 7'),
+  ])
 })
 
 it('removes and adds mappings, also for a value that has one', () => {
-  expect(entriesOf(remapped(listed.slice(1)))).toEqual(mappings.with(0, { type: 'value', options: { 1: mappings[0].options[1] } }))
-  const added = [{ ...listed[0], kind: 'regex', match: 'a.*' }, ...['__proto__', '__proto__'].map((match) => ({ ...listed[1], match }))]
+  expect(entriesOf(remapped(listed.slice(1)))).toEqual(
+    mappings.with(0, { type: 'value', options: { 1: mappings[0].options[1] } }),
+  )
+  const added = [
+    { ...listed[0], kind: 'regex', match: 'a.*' },
+    ...['__proto__', '__proto__'].map((match) => ({ ...listed[1], match })),
+  ]
   expect(panelsOf(remapped([...listed, ...added]))[0].field.mappings).toEqual([...listed, ...added])
   expect(entriesOf(remapped([...listed, added[0]])).at(-1)).toEqual({
     type: 'regex',
@@ -98,7 +124,12 @@ it('converts an old graph without changing how it is drawn, or losing a key', ()
   }
   const converted = after(graph, { decimals: 1 })
   expect(converted).toMatchObject({ ...graph, type: 'timeseries' })
-  expect(converted.fieldConfig.defaults).toEqual({ unit: 's', min: 0, decimals: 1, custom: expect.objectContaining({ fillOpacity: 20 }) })
+  expect(converted.fieldConfig.defaults).toEqual({
+    unit: 's',
+    min: 0,
+    decimals: 1,
+    custom: expect.objectContaining({ fillOpacity: 20 }),
+  })
   expect(Object.keys(converted.options)).toEqual(['alertThreshold', 'legend'])
   const [before, now] = [graph, converted].map((panel) => panelsOf(textOf(panel))[0])
   expect([now.field, now.overrides, now.options.legend]).toEqual([
@@ -109,5 +140,9 @@ it('converts an old graph without changing how it is drawn, or losing a key', ()
 })
 
 it('writes the text of an old panel where that has it', () => {
-  expect(after({ type: 'text', content: 'a', options: {} }, { content: 'b' })).toEqual({ type: 'text', content: 'b', options: {} })
+  expect(after({ type: 'text', content: 'a', options: {} }, { content: 'b' })).toEqual({
+    type: 'text',
+    content: 'b',
+    options: {},
+  })
 })

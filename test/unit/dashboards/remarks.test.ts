@@ -12,7 +12,12 @@ import { requestsOf } from '../../../src/ui/dashboard/queries.ts'
 import { readable } from '../../../src/ui/dashboard/variables/variables.ts'
 
 const open = (file) =>
-  dashboardOf(documentsOf(JSON.stringify(file), 'a.json')[0].dashboard, { uid: 'a', folder: '', isOwn: false, readOnly: '' })
+  dashboardOf(documentsOf(JSON.stringify(file), 'a.json')[0].dashboard, {
+    uid: 'a',
+    folder: '',
+    isOwn: false,
+    readOnly: '',
+  })
 const stat = (more = {}) => ({ type: 'stat', title: 'Up', targets: [{ expr: 'up' }], ...more })
 const step = (id, options) => ({ transformations: [{ id, options }] })
 const asking = (expr) => ({ targets: [{ expr }] })
@@ -21,7 +26,12 @@ const templating = {
     { name: 'stream', type: 'query', datasource: { type: 'loki' }, query: 'streams' },
     { name: 'pod', type: 'query', query: 'label_values(up{s="$stream"}, pod)' },
     { name: 'by', type: 'groupby' },
-    ...['left', 'right'].map((name) => ({ name, type: 'datasource', query: 'prometheus', current: { text: 'prod', value: 'p1' } })),
+    ...['left', 'right'].map((name) => ({
+      name,
+      type: 'datasource',
+      query: 'prometheus',
+      current: { text: 'prod', value: 'p1' },
+    })),
   ],
 }
 
@@ -29,7 +39,10 @@ it.each([
   ['the transformation calculateField with mode=fourier', step('calculateField', { mode: 'fourier' })],
   ['the transformation joinByField with mode=left', step('joinByField', { mode: 'left' })],
   ['the transformation reduce with reducers=mode', step('reduce', { reducers: ['max', 'mode'] })],
-  ['the transformation filterByValue with filters.config.id=odd', step('filterByValue', { filters: [{ config: { id: 'odd' } }] })],
+  [
+    'the transformation filterByValue with filters.config.id=odd',
+    step('filterByValue', { filters: [{ config: { id: 'odd' } }] }),
+  ],
   ['the transformation constructor', step('constructor', {})],
   ['the option offset=3 of limit', step('limit', { offset: 3 }), 1],
   ['the option reduceOptions.calcs=mode', { options: { reduceOptions: { calcs: ['mode'] } } }],
@@ -72,12 +85,18 @@ const sourceRemark = (name) => `not shown: the data source ${name} (these values
 const remarksIn = (file) => open(file).panels.map(({ missing }) => missing)
 
 it.each(['$left', null, 'default'])('a fixed data source beside %s is named', (datasource) => {
-  expect(remarksIn({ templating, panels: [stat({ datasource }), stat({ datasource: 'staging' })] })).toEqual(['', sourceRemark('staging')])
+  expect(remarksIn({ templating, panels: [stat({ datasource }), stat({ datasource: 'staging' })] })).toEqual([
+    '',
+    sourceRemark('staging'),
+  ])
 })
 
 /** A dashboard of the new format with a panel for each query. */
 function resourceOf(queries) {
-  const panelOf = (spec) => ({ kind: 'Panel', spec: { vizConfig: { kind: 'stat' }, data: { spec: { queries: [{ spec }] } } } })
+  const panelOf = (spec) => ({
+    kind: 'Panel',
+    spec: { vizConfig: { kind: 'stat' }, data: { spec: { queries: [{ spec }] } } },
+  })
   const items = queries.map((_, i) => ({ spec: { element: { name: `p${i}` } } }))
   return {
     elements: Object.fromEntries(queries.map((one, i) => [`p${i}`, panelOf(one)])),
@@ -87,17 +106,35 @@ function resourceOf(queries) {
 
 it.each([
   ['names', (names) => ({ panels: names.map((datasource) => stat({ datasource })) })],
-  ['queries', (names) => ({ panels: names.map((uid) => stat({ targets: [{ expr: 'up', datasource: { type: 'prometheus', uid } }] })) })],
-  ['v2alpha1', (names) => resourceOf(names.map((uid) => ({ datasource: { uid }, query: { kind: 'prometheus', spec: { expr: 'up' } } })))],
-  ['v2', (names) => resourceOf(names.map((name) => ({ query: { group: 'prometheus', datasource: { name }, spec: { expr: 'up' } } })))],
+  [
+    'queries',
+    (names) => ({
+      panels: names.map((uid) => stat({ targets: [{ expr: 'up', datasource: { type: 'prometheus', uid } }] })),
+    }),
+  ],
+  [
+    'v2alpha1',
+    (names) =>
+      resourceOf(names.map((uid) => ({ datasource: { uid }, query: { kind: 'prometheus', spec: { expr: 'up' } } }))),
+  ],
+  [
+    'v2',
+    (names) =>
+      resourceOf(names.map((name) => ({ query: { group: 'prometheus', datasource: { name }, spec: { expr: 'up' } } }))),
+  ],
 ])('data sources in %s are told apart, and a new panel gets that of the others', (_, fileOf) => {
   expect(remarksIn(fileOf(['prod', 'staging']))).toEqual(['prod', 'staging'].map(sourceRemark))
   const edits = [{ kind: 'add', title: 'New', type: 'stat', unit: '', exprs: ['up'] }]
-  expect(remarksIn(JSON.parse(edited({ text: JSON.stringify(fileOf(['prod'])), edits, path: '' }).text))).toEqual(['', ''])
+  expect(remarksIn(JSON.parse(edited({ text: JSON.stringify(fileOf(['prod'])), edits, path: '' }).text))).toEqual([
+    '',
+    '',
+  ])
 })
 
 it('a dashboard names an unknown time zone, and a grouping of all queries', () => {
-  expect(open({ timezone: 'Mars/Base', templating, panels: [] }).missing).toBe('not shown: the time zone Mars/Base and the grouping by $by')
+  expect(open({ timezone: 'Mars/Base', templating, panels: [] }).missing).toBe(
+    'not shown: the time zone Mars/Base and the grouping by $by',
+  )
 })
 
 it('an export has its constants and library panels, which can be edited', () => {
@@ -107,7 +144,11 @@ it('an export has its constants and library panels, which can be edited', () => 
     templating: { list: [{ name: 'job', type: 'constant', query: '${VAR_JOB}' }] },
     panels: [{ libraryPanel: { uid: 'one' } }, { libraryPanel: { uid: 'two', name: 'Absent' } }],
   }
-  const { text } = edited({ text: JSON.stringify(file), path: '', edits: [{ kind: 'panel', path: 'panels/0', title: 'Changed' }] })
+  const { text } = edited({
+    text: JSON.stringify(file),
+    path: '',
+    edits: [{ kind: 'panel', path: 'panels/0', title: 'Changed' }],
+  })
   const { variables, panels } = open(JSON.parse(text))
   expect(variables[0].query).toBe('node')
   expect(panels).toMatchObject([
@@ -118,7 +159,9 @@ it('an export has its constants and library panels, which can be edited', () => 
 
 const custom = (name, query) => ({ kind: 'CustomVariable', spec: { name, query } })
 const grid = { kind: 'AutoGridLayout', spec: { items: [{ spec: { element: { name: 'one' } } }] } }
-const sections = (kind, key) => (...all) => ({ kind, spec: { [key]: all.map((spec) => ({ spec: { layout: grid, ...spec } })) } }) // prettier-ignore
+const sections =
+  (kind, key) =>
+  (...all) => ({ kind, spec: { [key]: all.map((spec) => ({ spec: { layout: grid, ...spec } })) } })
 const tabs = sections('TabsLayout', 'tabs')
 const rows = sections('RowsLayout', 'rows')
 const when = (visibility, kind, spec) => ({
@@ -177,10 +220,14 @@ it('check dashboards prints the same remarks', () => {
   ])
   writeFileSync(join(directory, 'cut.json'), '{"panels": [')
   expect(
-    [check('a.json', true), check('b.json', false), check('cut.json', false), check('gone.json', false)].map(([code]) => code),
+    [check('a.json', true), check('b.json', false), check('cut.json', false), check('gone.json', false)].map(
+      ([code]) => code,
+    ),
   ).toEqual([0, 0, 1, 1])
 })
 
 it('names the encoding of a file in UTF-16', () => {
-  expect(() => documentsOf(Buffer.from('\uFEFF{"panels":[]}', 'utf16le').toString(), 'a.json')).toThrow('a.json: it is in UTF-16')
+  expect(() => documentsOf(Buffer.from('\uFEFF{"panels":[]}', 'utf16le').toString(), 'a.json')).toThrow(
+    'a.json: it is in UTF-16',
+  )
 })

@@ -24,7 +24,10 @@ writeFileSync(
     '[profile quoted]\naws_access_key_id = "QUOTED"\t; old\naws_secret_access_key = s\n',
 )
 const prefixed = join(home, 'prefixed')
-writeFileSync(prefixed, '[profile default]\nregion = eu-west-1\naws_access_key_id = PREFIXED\naws_secret_access_key = s\n')
+writeFileSync(
+  prefixed,
+  '[profile default]\nregion = eu-west-1\naws_access_key_id = PREFIXED\naws_secret_access_key = s\n',
+)
 writeFileSync(join(home, 'token'), 'web-token\n')
 
 const section = { region: '', accessKey: '', secretKey: new Secret(''), profile: '', roleArn: '', externalId: '' }
@@ -45,12 +48,22 @@ const rows: [what: string, access: Partial<typeof section>, environment: Record<
   ['role of a profile that is its own source', { profile: 'self' }, {}, 'AssumeRole'],
   ['role of a profile with keys and no source', { profile: 'keyed' }, {}, 'AssumeRole'],
   ['[profile default]', {}, { AWS_CONFIG_FILE: prefixed }, 'PREFIXED'],
-  ['a profile with only a region', { profile: 'north' }, { AWS_CONTAINER_CREDENTIALS_FULL_URI: 'http://agent:8080/' }, 'CONTAINER'],
+  [
+    'a profile with only a region',
+    { profile: 'north' },
+    { AWS_CONTAINER_CREDENTIALS_FULL_URI: 'http://agent:8080/' },
+    'CONTAINER',
+  ],
   ['a value before a comment', { profile: 'commented' }, {}, 'A#1'],
   ['indented keys', { profile: 'indented' }, {}, 'INDENTED'],
   ['a value in quotes', { profile: 'quoted' }, {}, 'QUOTED'],
   ['role of the section', { profile: 'base', roleArn: 'arn:y' }, {}, 'AssumeRole'],
-  ['web identity', {}, { AWS_ROLE_ARN: 'arn:z', AWS_WEB_IDENTITY_TOKEN_FILE: join(home, 'token') }, 'AssumeRoleWithWebIdentity'],
+  [
+    'web identity',
+    {},
+    { AWS_ROLE_ARN: 'arn:z', AWS_WEB_IDENTITY_TOKEN_FILE: join(home, 'token') },
+    'AssumeRoleWithWebIdentity',
+  ],
   ['container', {}, { AWS_CONTAINER_CREDENTIALS_FULL_URI: 'http://agent:8080/v1/credentials' }, 'CONTAINER'],
 ]
 it.each(rows)('signs with: %s', async (_, access, environment, key) => {
@@ -59,16 +72,25 @@ it.each(rows)('signs with: %s', async (_, access, environment, key) => {
   let logins = 0
   network.serve('sts.eu-west-1.amazonaws.com', ({ body }) => {
     logins++
-    return { status: 200, body: new TextEncoder().encode(sts(new URLSearchParams(new TextDecoder().decode(body)).get('Action')!)) }
+    return {
+      status: 200,
+      body: new TextEncoder().encode(sts(new URLSearchParams(new TextDecoder().decode(body)).get('Action')!)),
+    }
   })
-  network.serve('agent:8080', () => ({ status: 200, body: new TextEncoder().encode('{"AccessKeyId":"CONTAINER","SecretAccessKey":"s"}') }))
+  network.serve('agent:8080', () => ({
+    status: 200,
+    body: new TextEncoder().encode('{"AccessKeyId":"CONTAINER","SecretAccessKey":"s"}'),
+  }))
   network.serve('service:8080', ({ headers }) => {
     signed.push(/Credential=([^/]+)\/\d+\/([^/]+)/.exec(headers['authorization']!)!.slice(1).join(' '))
     return { status: 200 }
   })
   const account = new AwsAccount(
     { ...section, ...access },
-    { ...ports, environment: { AWS_CONFIG_FILE: config, HOME: home, AWS_EC2_METADATA_DISABLED: 'true', ...environment } },
+    {
+      ...ports,
+      environment: { AWS_CONFIG_FILE: config, HOME: home, AWS_EC2_METADATA_DISABLED: 'true', ...environment },
+    },
   )
   const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
   const call = async () => {
@@ -116,7 +138,10 @@ it('names and tags the session of a role', async () => {
 
 it.each([
   ['session_name: ab', 'session_name can only be used with role_arn'],
-  ['role_arn: a, session_name: a b', 'session_name must match ^[\\w+=,.@-]{2,64}$ (2-64 alphanumeric and +=,.@- characters)'],
+  [
+    'role_arn: a, session_name: a b',
+    'session_name must match ^[\\w+=,.@-]{2,64}$ (2-64 alphanumeric and +=,.@- characters)',
+  ],
   ['tags: {a: b}', 'tags can only be used with role_arn'],
   ["role_arn: a, tags: {'': b}", 'tag key must not be empty'],
 ])('refuses sigv4 with %s', (sigv4, message) => {
@@ -130,7 +155,9 @@ it.each(['ecs', 'msk', 'mq', 'elasticache', 'rds'])('%s refuses to ask none at a
     'p.yml',
     memoryFiles({}),
   )
-  expect(problems.map((problem) => problem.message)).toEqual([`${kind}_sd: request_concurrency must be positive, got 0`])
+  expect(problems.map((problem) => problem.message)).toEqual([
+    `${kind}_sd: request_concurrency must be positive, got 0`,
+  ])
 })
 
 it.each([
@@ -161,10 +188,15 @@ function assumedRole() {
     return { status: state.stsStatus, body: new TextEncoder().encode(sts('AssumeRole')) }
   })
   network.serve('service:8080', () => (state.calls++, state.response))
-  const account = new AwsAccount({ ...section, profile: 'role' }, { ...ports, environment: { AWS_CONFIG_FILE: config, HOME: home } })
+  const account = new AwsAccount(
+    { ...section, profile: 'role' },
+    { ...ports, environment: { AWS_CONFIG_FILE: config, HOME: home } },
+  )
   const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
   const call = async () => {
-    const outcome = account.call(api, { service: 'ec2', endpoint: 'http://service:8080', headers: {} }).then(() => 'ok', String)
+    const outcome = account
+      .call(api, { service: 'ec2', endpoint: 'http://service:8080', headers: {} })
+      .then(() => 'ok', String)
     await clock.advance(30_000)
     return outcome
   }
@@ -204,7 +236,10 @@ it.each([
 })
 
 it('signing uses the region of a named profile, and discovery does not, as in Prometheus', async () => {
-  const ports = { ...discoveryBench().ports, environment: { AWS_CONFIG_FILE: config, HOME: home, AWS_EC2_METADATA_DISABLED: 'true' } }
+  const ports = {
+    ...discoveryBench().ports,
+    environment: { AWS_CONFIG_FILE: config, HOME: home, AWS_EC2_METADATA_DISABLED: 'true' },
+  }
   const access = { ...section, profile: 'north' }
   expect(await AwsAccount.forSigning(access, ports).region(null)).toBe('eu-north-1')
   expect(await AwsAccount.forSigning({ ...access, profile: 'base' }, ports).region(null)).toBe('eu-west-1')
@@ -237,8 +272,14 @@ it.each([
 ])('simulated instance metadata whose token has status %d, with %j', async (status, environment, key) => {
   const { network, ports, clock } = discoveryBench()
   network.serve('169.254.169.254', ({ method, url, headers }) => {
-    const given = { AccessKeyId: headers['x-aws-ec2-metadata-token'] ? 'with token' : 'without token', SecretAccessKey: 's' }
-    return { status: method === 'PUT' ? status : 200, body: Buffer.from(url.pathname.endsWith('/role') ? JSON.stringify(given) : 'role') }
+    const given = {
+      AccessKeyId: headers['x-aws-ec2-metadata-token'] ? 'with token' : 'without token',
+      SecretAccessKey: 's',
+    }
+    return {
+      status: method === 'PUT' ? status : 200,
+      body: Buffer.from(url.pathname.endsWith('/role') ? JSON.stringify(given) : 'role'),
+    }
   })
   const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
   const asked = new AwsAccount(section, { ...ports, environment }).credentials(api).catch(() => null)

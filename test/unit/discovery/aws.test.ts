@@ -11,9 +11,13 @@ const ecsAnswers = {
   'http://ecs:8080/': (_: string, request: ServedRequest) =>
     ({
       ListClusters: { clusterArns: ['arn:c'] },
-      DescribeClusters: { clusters: [{ clusterArn: 'arn:c', clusterName: 'c', tags: [{ key: 'env', value: 'prod' }] }] },
+      DescribeClusters: {
+        clusters: [{ clusterArn: 'arn:c', clusterName: 'c', tags: [{ key: 'env', value: 'prod' }] }],
+      },
       ListServices: { serviceArns: ['arn:s'] },
-      DescribeServices: { services: [{ serviceArn: 'arn:s', serviceName: 'web', status: 'ACTIVE', tags: [{ key: 'a', value: 'b' }] }] },
+      DescribeServices: {
+        services: [{ serviceArn: 'arn:s', serviceName: 'web', status: 'ACTIVE', tags: [{ key: 'a', value: 'b' }] }],
+      },
       ListTasks: { taskArns: ['arn:t1', 'arn:t2', 'arn:t3'] },
       DescribeTasks: {
         tasks: [
@@ -78,7 +82,9 @@ checkExamples([
     ],
     asked(requests) {
       expect(requests[1]!.headers['authorization']).toContain('Credential=AK/20231114/eu-west-2/ec2/aws4_request')
-      expect(new TextDecoder().decode(requests[1]!.body)).toContain('Filter.1.Name=tag%3Aa&Filter.1.Value.1=b&Filter.1.Value.2=c')
+      expect(new TextDecoder().decode(requests[1]!.body)).toContain(
+        'Filter.1.Name=tag%3Aa&Filter.1.Value.1=b&Filter.1.Value.2=c',
+      )
     },
   },
   {
@@ -120,7 +126,8 @@ checkExamples([
     answers: ecsAnswers,
     omitsEmptyLists: true,
     targets: ecsTargets,
-    asked: (requests) => expect(requests.some((request) => request.headers['x-amz-target']?.endsWith('ListClusters'))).toBe(false),
+    asked: (requests) =>
+      expect(requests.some((request) => request.headers['x-amz-target']?.endsWith('ListClusters'))).toBe(false),
   },
   {
     name: 'msk: brokers and controllers',
@@ -136,8 +143,14 @@ checkExamples([
             currentVersion: 'K1',
             tags: { 'a-b': 'c' },
             provisioned: {
-              currentBrokerSoftwareInfo: { kafkaVersion: '3.9.0', configurationArn: 'arn:conf', configurationRevision: 2 },
-              openMonitoring: { prometheus: { jmxExporter: { enabledInBroker: true }, nodeExporter: { enabledInBroker: false } } },
+              currentBrokerSoftwareInfo: {
+                kafkaVersion: '3.9.0',
+                configurationArn: 'arn:conf',
+                configurationRevision: 2,
+              },
+              openMonitoring: {
+                prometheus: { jmxExporter: { enabledInBroker: true }, nodeExporter: { enabledInBroker: false } },
+              },
             },
           },
         ],
@@ -159,7 +172,10 @@ checkExamples([
         ],
       },
       'http://kafka:8080/v1/clusters/arn%3Aaws%3Akafka%3Ac%2F1/nodes?maxResults=100&nextToken=two': {
-        nodeInfoList: [{ nodeARN: 'arn:n2', controllerNodeInfo: { endpoints: ['c-1.example'] } }, { nodeARN: 'arn:zookeeper' }],
+        nodeInfoList: [
+          { nodeARN: 'arn:n2', controllerNodeInfo: { endpoints: ['c-1.example'] } },
+          { nodeARN: 'arn:zookeeper' },
+        ],
       },
     },
     omitsEmptyLists: true,

@@ -183,7 +183,9 @@ checkExamples([
           { address: '2001:db8::1', public: true, rdns: 'six.example' },
         ],
       },
-      'http://linode:8080/v4/networking/ipv6/ranges': { data: [{ range: '2001:db8:1::', prefix: 64, route_target: '2001:db8::1' }] },
+      'http://linode:8080/v4/networking/ipv6/ranges': {
+        data: [{ range: '2001:db8:1::', prefix: 64, route_target: '2001:db8::1' }],
+      },
     },
     environment: { LINODE_URL: 'http://linode:8080' },
     targets: [
@@ -201,7 +203,11 @@ checkExamples([
             id: 's',
             metadata: { state: 'AVAILABLE' },
             properties: { name: 'web', vmState: 'RUNNING', type: 'CUBE' },
-            entities: { nics: { items: [{ properties: { name: 'a b', ips: ['192.0.2.1'] } }, { properties: { ips: ['192.0.2.2'] } }] } },
+            entities: {
+              nics: {
+                items: [{ properties: { name: 'a b', ips: ['192.0.2.1'] } }, { properties: { ips: ['192.0.2.2'] } }],
+              },
+            },
           },
           { id: 'without', entities: {} },
         ],
@@ -216,10 +222,14 @@ checkExamples([
     section: 'triton_sd_configs: [{account: a, dns_suffix: cmon.example, endpoint: cmon.example, groups: [g, h]}]',
     answers: {
       'https://cmon.example:9163/v1/discover?groups=g%2Ch': {
-        containers: [{ groups: ['g'], server_uuid: 's', vm_alias: 'web', vm_brand: 'lx', vm_image_uuid: 'i', vm_uuid: 'u' }],
+        containers: [
+          { groups: ['g'], server_uuid: 's', vm_alias: 'web', vm_brand: 'lx', vm_image_uuid: 'i', vm_uuid: 'u' },
+        ],
       },
     },
-    targets: ['u.cmon.example:9163{_groups=,g,,_machine_alias=web,_machine_brand=lx,_machine_id=u,_machine_image=i,_server_id=s}'],
+    targets: [
+      'u.cmon.example:9163{_groups=,g,,_machine_alias=web,_machine_brand=lx,_machine_id=u,_machine_image=i,_server_id=s}',
+    ],
   },
   {
     name: 'scaleway: instances, one of them only in a private network',
@@ -241,7 +251,10 @@ checkExamples([
           { id: 'i3', zone: 'fr-par-1' },
         ],
       },
-      'http://scw:8080/ipam/v1/regions/fr-par/ips': { ips: [{ address: '172.16.0.2/22', resource: { id: 'nic' } }], total_count: 1 },
+      'http://scw:8080/ipam/v1/regions/fr-par/ips': {
+        ips: [{ address: '172.16.0.2/22', resource: { id: 'nic' } }],
+        total_count: 1,
+      },
     },
     targets: [
       '172.16.0.2:80{_instance_id=i2,_instance_private_ipv4=172.16.0.2,_instance_region=fr-par,_instance_zone=fr-par-1}',
@@ -270,7 +283,10 @@ checkExamples([
         ],
       },
       'http://scw:8080/baremetal/v1/zones/fr-par-1/offers': { total_count: 1, offers: [{ id: 'o', name: 'EM-A210R' }] },
-      'http://scw:8080/baremetal/v1/zones/fr-par-1/os': { total_count: 1, os: [{ id: 'd', name: 'Debian', version: '13' }] },
+      'http://scw:8080/baremetal/v1/zones/fr-par-1/os': {
+        total_count: 1,
+        os: [{ id: 'd', name: 'Debian', version: '13' }],
+      },
     },
     targets: [
       '192.0.2.3:80{_baremetal_id=b,_baremetal_name=m,_baremetal_os_name=Debian,_baremetal_os_version=13,_baremetal_public_ipv4=192.0.2.3,_baremetal_status=ready,_baremetal_type=EM-A210R,_baremetal_zone=fr-par-1}',
@@ -306,7 +322,8 @@ checkExamples([
   },
   {
     name: 'outscale: signed requests, page after page',
-    section: 'outscale_sd_configs: [{endpoint: "http://osc:8080/api/v1", region: eu-west-2, access_key: AK, secret_key: SK, port: 9100}]',
+    section:
+      'outscale_sd_configs: [{endpoint: "http://osc:8080/api/v1", region: eu-west-2, access_key: AK, secret_key: SK, port: 9100}]',
     answers: {
       'http://osc:8080/api/v1/ReadVms': (body: string) =>
         body === '{}'

@@ -53,12 +53,17 @@ function consul(options, environment: Record<string, string> = {}) {
         : name === undefined
           ? Object.fromEntries([...services.keys()].map((key) => [key, ['a', 'b']]))
           : (services.get(name) ?? [])
-    return { status: down ? 500 : 200, headers: { 'X-Consul-Index': String(index) }, body: new TextEncoder().encode(JSON.stringify(found)) }
+    return {
+      status: down ? 500 : 200,
+      headers: { 'X-Consul-Index': String(index) },
+      body: new TextEncoder().encode(JSON.stringify(found)),
+    }
   }
   bench.network.serve('consul:8500', async ({ url, ...rest }) => {
     requests.push({ url, ...rest })
     if (url.pathname.endsWith('/hanging')) await new Promise(() => {})
-    if (!down && Number(url.searchParams.get('index') ?? 0) === index) await new Promise<void>((resolve) => waiting.push(resolve))
+    if (!down && Number(url.searchParams.get('index') ?? 0) === index)
+      await new Promise<void>((resolve) => waiting.push(resolve))
     return answer(url)
   })
   const groups = new Map<string, TargetGroup>()
@@ -111,7 +116,11 @@ it('follows the catalog and the health of each service', async () => {
 })
 
 it('asks for named services alone, with their tags', async () => {
-  const { found, change, requests, mechanism } = consul({ services: ['web'], datacenter: 'dc2', healthFilter: 'Service.Port == 80' })
+  const { found, change, requests, mechanism } = consul({
+    services: ['web'],
+    datacenter: 'dc2',
+    healthFilter: 'Service.Port == 80',
+  })
   await change({ web: [entry('web', '192.0.2.1', 80)], db: [entry('db', '192.0.2.2', 5432)] })
   expect(found()).toHaveLength(1)
   expect(new Set(requests.map(({ url }) => url.pathname))).toEqual(new Set(['/v1/health/service/web']))
@@ -135,7 +144,12 @@ it("takes what the section leaves out from the variables that Consul's own tools
   const directory = mkdtempSync(join(tmpdir(), 'promhive-consul-'))
   const file = join(directory, 'token')
   writeFileSync(file, 'of-file\n')
-  const environment = { CONSUL_HTTP_TOKEN: 'plain', CONSUL_HTTP_TOKEN_FILE: file, CONSUL_NAMESPACE: 'team', CONSUL_PARTITION: 'west' }
+  const environment = {
+    CONSUL_HTTP_TOKEN: 'plain',
+    CONSUL_HTTP_TOKEN_FILE: file,
+    CONSUL_NAMESPACE: 'team',
+    CONSUL_PARTITION: 'west',
+  }
   const asked = async (options): Promise<unknown[]> => {
     const { change, requests, mechanism } = consul(options, environment)
     await change({})
@@ -148,16 +162,19 @@ it("takes what the section leaves out from the variables that Consul's own tools
   rmSync(directory, { recursive: true })
 })
 
-it.each([[[]], [['hanging', 'web']]])('a hanging service delays the others by five seconds: services %j', async (services) => {
-  const { bench, found, change, mechanism } = consul({ services })
-  await change({ hanging: [], web: [entry('web', '192.0.2.1', 80)] })
-  expect(found()).toEqual([])
-  await bench.clock.advance(3_000)
-  expect(found()).toHaveLength(1)
-  await change({ hanging: [], web: [] })
-  expect(found()).toEqual([])
-  mechanism.stop()
-})
+it.each([[[]], [['hanging', 'web']]])(
+  'a hanging service delays the others by five seconds: services %j',
+  async (services) => {
+    const { bench, found, change, mechanism } = consul({ services })
+    await change({ hanging: [], web: [entry('web', '192.0.2.1', 80)] })
+    expect(found()).toEqual([])
+    await bench.clock.advance(3_000)
+    expect(found()).toHaveLength(1)
+    await change({ hanging: [], web: [] })
+    expect(found()).toEqual([])
+    mechanism.stop()
+  },
+)
 
 it('stops following a service that is listed twice', async () => {
   const { bench, change, mechanism, requests } = consul({ services: ['web', 'web'] })

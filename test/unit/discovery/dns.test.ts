@@ -34,7 +34,12 @@ const rows: [type: string, port: number, records: readonly unknown[], targets: s
   ],
   ['A', 80, [{ address: '192.0.2.1' }], ['192.0.2.1:80{__meta_dns_name=n}']],
   ['AAAA', 80, [{ address: '2001:db8::1' }], ['[2001:db8::1]:80{__meta_dns_name=n}']],
-  ['MX', 25, [{ target: 'mail.example.' }], ['mail.example:25{__meta_dns_mx_record_target=mail.example.,__meta_dns_name=n}']],
+  [
+    'MX',
+    25,
+    [{ target: 'mail.example.' }],
+    ['mail.example:25{__meta_dns_mx_record_target=mail.example.,__meta_dns_name=n}'],
+  ],
   ['NS', 53, [{ target: 'ns.example.' }], ['ns.example:53{__meta_dns_name=n,__meta_dns_ns_record_target=ns.example.}']],
   ['A', 80, [], []],
 ]

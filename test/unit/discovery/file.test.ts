@@ -61,7 +61,10 @@ it('emits only the groups of changed files, and those of a file that returns unc
   const emitted: string[] = []
   write('a.json', '[{"targets": ["a:1"]}]')
   write('b.json', '[{"targets": ["b:1"]}]')
-  const mechanism = fileDiscovery.open({ kind: 'file', files: [at('*')], refreshIntervalMs: minute }, 'job', { ...bench.ports, watcher: deaf }) // prettier-ignore
+  const mechanism = fileDiscovery.open({ kind: 'file', files: [at('*')], refreshIntervalMs: minute }, 'job', {
+    ...bench.ports,
+    watcher: deaf,
+  })
   mechanism.start((groups) => emitted.push(groups.map(({ targets }) => targets[0]?.[1] ?? 'none').join()))
   stops.push(() => mechanism.stop())
   for (const change of [
@@ -244,7 +247,8 @@ it('keeps the targets of a directory that cannot be listed, reads the others, an
   const { disk } = bench.ports
   let isShort = false
   const list = (path: string) => {
-    if (isShort && path === at('a')) throw diskError('list', path, Object.assign(new Error('too many open files'), { code: 'EMFILE' }))
+    if (isShort && path === at('a'))
+      throw diskError('list', path, Object.assign(new Error('too many open files'), { code: 'EMFILE' }))
     return disk.list(path)
   }
   const put = (name: string, target: string) => write(`${name}/x.json`, JSON.stringify([{ targets: [target] }]))
@@ -257,7 +261,10 @@ it('keeps the targets of a directory that cannot be listed, reads the others, an
   put('a', 'a:2')
   rmSync(at('ab'), { recursive: true })
   await bench.clock.advance(5 * minute)
-  expect([addresses(), [...bench.troubles.values()]]).toEqual([['a:1'], [`cannot list ${at('a')}: too many open files`]])
+  expect([addresses(), [...bench.troubles.values()]]).toEqual([
+    ['a:1'],
+    [`cannot list ${at('a')}: too many open files`],
+  ])
   isShort = false
   await bench.clock.advance(2_000)
   expect([addresses(), bench.troubles.size]).toEqual([['a:2'], 0])

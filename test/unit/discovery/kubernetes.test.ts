@@ -62,7 +62,14 @@ async function world(options: Partial<KubernetesDiscovery>, fill: (api: Kubernet
   })
   await bench.clock.advance(500)
   const all = () => [...groups.values()]
-  return { bench, api, mechanism, addresses: () => addressesOf(all()), targets: () => targetsOf(all()), flaps: () => flaps }
+  return {
+    bench,
+    api,
+    mechanism,
+    addresses: () => addressesOf(all()),
+    targets: () => targetsOf(all()),
+    flaps: () => flaps,
+  }
 }
 
 it('lists in pages and follows what comes, changes and goes within a second', async () => {
@@ -132,7 +139,10 @@ it('a user without rights reads the reason and is heard once it is mended', asyn
     fill.refusal = status(403, 'pods is forbidden: User "u" cannot list resource "pods"')
   })
   expect(addresses()).toEqual([])
-  expect(bench.logged[0]).toMatchObject({ level: 'warn', fields: { err: expect.stringContaining('403: pods is forbidden') } })
+  expect(bench.logged[0]).toMatchObject({
+    level: 'warn',
+    fields: { err: expect.stringContaining('403: pods is forbidden') },
+  })
   api.refusal = null
   await bench.clock.advance(5_000)
   expect(addresses()).toEqual(['10.0.0.1:80'])
@@ -140,17 +150,29 @@ it('a user without rights reads the reason and is heard once it is mended', asyn
 })
 
 it('a namespace that may not be read takes nothing from the others, also not from a job that comes later', async () => {
-  const forbidden = status(403, 'pods is forbidden: User "u" cannot list resource "pods" in API group "" in the namespace "bank"')
-  const { bench, api, addresses, mechanism } = await world({ namespaces: { ownNamespace: false, names: ['shop', 'bank'] } }, (fill) => {
-    fill.put('pods', pod('a', '10.0.0.1'))
-    fill.put('pods', pod('b', '10.0.0.2', { namespace: 'bank' }))
-    fill.refusals.set('bank/pods', forbidden)
-  })
+  const forbidden = status(
+    403,
+    'pods is forbidden: User "u" cannot list resource "pods" in API group "" in the namespace "bank"',
+  )
+  const { bench, api, addresses, mechanism } = await world(
+    { namespaces: { ownNamespace: false, names: ['shop', 'bank'] } },
+    (fill) => {
+      fill.put('pods', pod('a', '10.0.0.1'))
+      fill.put('pods', pod('b', '10.0.0.2', { namespace: 'bank' }))
+      fill.refusals.set('bank/pods', forbidden)
+    },
+  )
   expect(addresses()).toEqual(['10.0.0.1:80'])
-  expect([...bench.troubles.values()]).toEqual([expect.stringMatching(/^pods in bank: server answered 403: pods is forbidden/)])
+  expect([...bench.troubles.values()]).toEqual([
+    expect.stringMatching(/^pods in bank: server answered 403: pods is forbidden/),
+  ])
   await bench.clock.advance(25_000) // the next try is half a minute away
   const later: TargetGroup[] = []
-  const second = kubernetesDiscovery.open({ ...base, namespaces: { ownNamespace: false, names: ['shop', 'bank'] } }, 'job', bench.ports)
+  const second = kubernetesDiscovery.open(
+    { ...base, namespaces: { ownNamespace: false, names: ['shop', 'bank'] } },
+    'job',
+    bench.ports,
+  )
   second.start((groups) => later.push(...groups))
   await bench.clock.advance(100)
   expect(addressesOf(later)).toEqual(['10.0.0.1:80'])
@@ -179,15 +201,28 @@ it('labels of nodes, namespaces and owners follow their objects', async () => {
     fill.put('nodes', { metadata: { name: 'n1', labels: { 'example.org/zone': 'z1' } } })
     fill.put('namespaces', { metadata: { name: 'shop', labels: { team: 'x' } } })
     fill.put('replicasets', {
-      metadata: { name: 'web-1', namespace: 'shop', ownerReferences: [{ kind: 'Deployment', name: 'web', controller: true }] },
+      metadata: {
+        name: 'web-1',
+        namespace: 'shop',
+        ownerReferences: [{ kind: 'Deployment', name: 'web', controller: true }],
+      },
     })
   })
   expect(targets()).toHaveLength(1) // n2 is no node we see
-  for (const label of ['node_label_example_org_zone=z1', 'namespace_label_team=x', 'pod_deployment_name=web', 'pod_ready=true'])
+  for (const label of [
+    'node_label_example_org_zone=z1',
+    'namespace_label_team=x',
+    'pod_deployment_name=web',
+    'pod_ready=true',
+  ])
     expect(targets()[0]).toContain(`__meta_kubernetes_${label}`)
   api.put('nodes', { metadata: { name: 'n2' } })
   api.put('jobs', {
-    metadata: { name: 'nightly-1', namespace: 'shop', ownerReferences: [{ kind: 'CronJob', name: 'nightly', controller: true }] },
+    metadata: {
+      name: 'nightly-1',
+      namespace: 'shop',
+      ownerReferences: [{ kind: 'CronJob', name: 'nightly', controller: true }],
+    },
   })
   api.put('namespaces', { metadata: { name: 'shop', labels: { team: 'y' } } })
   await bench.clock.advance(1_000)
@@ -201,7 +236,10 @@ const slice = (addresses: string[], addressType = 'IPv4') => ({
   metadata: { name: `web-${addressType}`, namespace: 'shop', labels: { 'kubernetes.io/service-name': 'web' } },
   addressType,
   ports: [{ name: 'web', port: 80, protocol: 'TCP' }],
-  endpoints: addresses.map((address, i) => ({ addresses: [address], targetRef: { kind: 'Pod', namespace: 'shop', name: `p${i}` } })),
+  endpoints: addresses.map((address, i) => ({
+    addresses: [address],
+    targetRef: { kind: 'Pod', namespace: 'shop', name: `p${i}` },
+  })),
 })
 it('endpoint slices take labels of their service and pods, and a second address family gives no second target', async () => {
   const service = {
@@ -255,9 +293,15 @@ const users: [user: string, http: object | string][] = [
   ['{token: abc}', { authorization: { type: 'Bearer', credentials: 'abc', credentialsFile: '' } }],
   ['{tokenFile: t}', { authorization: { type: 'Bearer', credentials: '', credentialsFile: '@t' } }],
   ['{username: a, password: "1"}', { basicAuth: { username: 'a', usernameFile: '', password: '1', passwordFile: '' } }],
-  [`{client-certificate: c.pem, client-key-data: ${btoa('k')}}`, { tls: { certFile: '@c.pem', key: 'k', ca: 'the authority' } }],
+  [
+    `{client-certificate: c.pem, client-key-data: ${btoa('k')}}`,
+    { tls: { certFile: '@c.pem', key: 'k', ca: 'the authority' } },
+  ],
   ['{exec: {command: aws}}', 'exec.apiVersion is "", not client.authentication.k8s.io/v1'],
-  ['{exec: {command: aws, apiVersion: client.authentication.k8s.io/v1, interactiveMode: Always}}', 'nobody is here to answer'],
+  [
+    '{exec: {command: aws, apiVersion: client.authentication.k8s.io/v1, interactiveMode: Always}}',
+    'nobody is here to answer',
+  ],
   ['{auth-provider: {name: gcp}}', 'use gke-gcloud-auth-plugin by exec'],
 ]
 it.each(users)('logs in as a kubeconfig says: %s', (user, expected) => {
@@ -265,7 +309,8 @@ it.each(users)('logs in as a kubeconfig says: %s', (user, expected) => {
   try {
     const kubeconfigFile = join(directory, 'config')
     writeFileSync(kubeconfigFile, kubeconfig(user))
-    const read = () => kubernetesAccess({ ...base, apiServer: '', kubeconfigFile }, { disk: nodeDisk(), environment: {} })
+    const read = () =>
+      kubernetesAccess({ ...base, apiServer: '', kubeconfigFile }, { disk: nodeDisk(), environment: {} })
     if (typeof expected === 'string') return expect(read).toThrow(expected)
     const { server, http } = read()
     expect(server).toBe('https://api.example.org:6443')
@@ -275,7 +320,8 @@ it.each(users)('logs in as a kubeconfig says: %s', (user, expected) => {
   }
 })
 
-const plugin = (status: object) => JSON.stringify({ kind: 'ExecCredential', apiVersion: 'client.authentication.k8s.io/v1', status })
+const plugin = (status: object) =>
+  JSON.stringify({ kind: 'ExecCredential', apiVersion: 'client.authentication.k8s.io/v1', status })
 const exec =
   '{exec: {command: ./login, args: [a], env: [{name: X, value: "1"}], apiVersion: client.authentication.k8s.io/v1, provideClusterInfo: true}}'
 const jwt = (expiresSeconds: number) => `a.${btoa(JSON.stringify({ exp: expiresSeconds }))}.c`
@@ -306,14 +352,24 @@ it('credentials that end are asked for anew, once for all requests', async () =>
     return new SharedWatches({ http: bench.ports.http, clock: bench.clock, programs }).client(access)
   }
   const ask = async (client: HttpClient) => {
-    const answer = client.request({ method: 'GET', url: 'http://api.example.org:6443/', timeoutMs: 1000, bodyBytesMax: 0 })
+    const answer = client.request({
+      method: 'GET',
+      url: 'http://api.example.org:6443/',
+      timeoutMs: 1000,
+      bodyBytesMax: 0,
+    })
     await bench.clock.advance(500)
     return (await answer).status
   }
   const client = clientFor(exec)
   expect([await ask(client), await ask(client), await ask(client)]).toEqual([401, 200, 200])
   await bench.clock.advance(60_000)
-  const concurrent = client.request({ method: 'GET', url: 'http://api.example.org:6443/', timeoutMs: 1000, bodyBytesMax: 0 })
+  const concurrent = client.request({
+    method: 'GET',
+    url: 'http://api.example.org:6443/',
+    timeoutMs: 1000,
+    bodyBytesMax: 0,
+  })
   await Promise.all([concurrent, ask(client)])
   expect(seen).toEqual(['Bearer revoked', 'Bearer second', 'Bearer second', 'Bearer third', 'Bearer third'])
   expect(calls[0]).toMatchObject({ command: `${directory}/./login`, args: ['a'], environment: { X: '1' } })
@@ -324,7 +380,9 @@ it('credentials that end are asked for anew, once for all requests', async () =>
   const fresh = jwt(bench.clock.nowMs() / 1000 + 3600)
   bench.network.serve('idp', ({ url, body }) => {
     const answer =
-      url.pathname === '/token' ? { id_token: fresh, asked: new TextDecoder().decode(body) } : { token_endpoint: 'http://idp/token' }
+      url.pathname === '/token'
+        ? { id_token: fresh, asked: new TextDecoder().decode(body) }
+        : { token_endpoint: 'http://idp/token' }
     return { status: 200, body: new TextEncoder().encode(JSON.stringify(answer)) }
   })
   seen.length = 0
@@ -336,7 +394,11 @@ it('credentials that end are asked for anew, once for all requests', async () =>
 it('jobs that want the same share its watch, whoever comes first', async () => {
   const { bench, api, mechanism } = await world({}, (fill) => fill.put('pods', pod('a', '10.0.0.1')))
   const found: TargetGroup[] = []
-  const second = kubernetesDiscovery.open({ ...base, attachMetadata: { ...nothingAttached, namespace: true } }, 'job', bench.ports)
+  const second = kubernetesDiscovery.open(
+    { ...base, attachMetadata: { ...nothingAttached, namespace: true } },
+    'job',
+    bench.ports,
+  )
   second.start((groups) => found.push(...groups))
   await bench.clock.advance(500)
   expect(addressesOf(found)).toEqual(['10.0.0.1:80'])
@@ -351,9 +413,15 @@ it('jobs that want the same share its watch, whoever comes first', async () => {
 })
 
 it('in a pod, uses its service account', () => {
-  const disk = { ...nodeDisk(), read: (path: string) => new TextEncoder().encode(path.endsWith('/namespace') ? 'mine\n' : '') }
+  const disk = {
+    ...nodeDisk(),
+    read: (path: string) => new TextEncoder().encode(path.endsWith('/namespace') ? 'mine\n' : ''),
+  }
   const inPod = { ...base, apiServer: '', namespaces: { ownNamespace: true, names: [] } }
-  const access = kubernetesAccess(inPod, { disk, environment: { KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '443' } })
+  const access = kubernetesAccess(inPod, {
+    disk,
+    environment: { KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT: '443' },
+  })
   expect(access).toMatchObject({
     server: 'https://[fd00::1]:443',
     ownNamespace: 'mine',
@@ -373,7 +441,8 @@ it.each([
       status: { loadBalancer: { ingress } },
     }),
   )
-  const label = (name: string): string | undefined => new RegExp(`_service_${name}=([^_}]*?),?(?:__|})`).exec(targets()[0]!)?.[1]
+  const label = (name: string): string | undefined =>
+    new RegExp(`_service_${name}=([^_}]*?),?(?:__|})`).exec(targets()[0]!)?.[1]
   expect([label('loadbalancer_ip'), label('loadbalancer_ips')]).toEqual(expected)
   mechanism.stop()
 })
@@ -407,7 +476,9 @@ it.each([
   ['no right to watch', status(403, 'cannot watch resource "pods"')],
   ['an unreadable event', { status: 200, body: new TextEncoder().encode('{"type":\n') }],
 ])('lists again, with increasing waits, if a watch cannot continue: %s', async (_, response) => {
-  const { clock, api, manager, addresses, lists } = managed((parameters) => (parameters.has('watch') ? response : undefined))
+  const { clock, api, manager, addresses, lists } = managed((parameters) =>
+    parameters.has('watch') ? response : undefined,
+  )
   await clock.advance(1_000)
   api.put('pods', pod('a', '10.0.0.1'))
   await clock.advance(60_000)
@@ -446,7 +517,10 @@ it('an endpoint keeps its namespace if its pod is in another one', async () => {
   const { targets, mechanism } = await world({ role: 'endpoints' }, (fill) => {
     fill.put('pods', pod('a', '10.0.0.1', { namespace: 'bank' }))
     const addresses = [{ ip: '10.0.0.1', targetRef: { kind: 'Pod', namespace: 'bank', name: 'a' } }]
-    fill.put('endpoints', { metadata: { name: 'web', namespace: 'shop' }, subsets: [{ addresses, ports: [{ port: 80 }] }] })
+    fill.put('endpoints', {
+      metadata: { name: 'web', namespace: 'shop' },
+      subsets: [{ addresses, ports: [{ port: 80 }] }],
+    })
   })
   expect(targets()).toEqual([expect.stringMatching(/_namespace=shop,.*_pod_name=a,/)])
   mechanism.stop()
@@ -454,14 +528,18 @@ it('an endpoint keeps its namespace if its pod is in another one', async () => {
 
 it('a namespace whose list hangs delays the others by ten seconds at most', async () => {
   const { promise, resolve } = Promise.withResolvers()
-  const { bench, api, addresses, mechanism } = await world({ namespaces: { ownNamespace: false, names: ['shop', 'bank'] } }, (fill) => {
-    fill.put('pods', pod('a', '10.0.0.1'))
-    fill.put('pods', pod('b', '10.0.0.2', { namespace: 'bank' }))
-    const { handler } = fill
-    Object.assign(fill, {
-      handler: (request) => (request.url.pathname.includes('/bank/') ? promise.then(() => handler(request)) : handler(request)),
-    })
-  })
+  const { bench, api, addresses, mechanism } = await world(
+    { namespaces: { ownNamespace: false, names: ['shop', 'bank'] } },
+    (fill) => {
+      fill.put('pods', pod('a', '10.0.0.1'))
+      fill.put('pods', pod('b', '10.0.0.2', { namespace: 'bank' }))
+      const { handler } = fill
+      Object.assign(fill, {
+        handler: (request) =>
+          request.url.pathname.includes('/bank/') ? promise.then(() => handler(request)) : handler(request),
+      })
+    },
+  )
   expect(addresses()).toEqual([])
   await bench.clock.advance(10_000)
   expect(addresses()).toEqual(['10.0.0.1:80'])

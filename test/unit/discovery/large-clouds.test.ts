@@ -7,7 +7,14 @@ const keystone = {
     expires_at: '2033-01-01T00:00:00.000000Z',
     catalog: ['compute', 'network', 'load-balancer'].map((type) => ({
       type,
-      endpoints: [{ interface: 'public', region: 'r', region_id: 'r', url: `http://${type}:8080${type === 'compute' ? '/v2.1' : ''}` }],
+      endpoints: [
+        {
+          interface: 'public',
+          region: 'r',
+          region_id: 'r',
+          url: `http://${type}:8080${type === 'compute' ? '/v2.1' : ''}`,
+        },
+      ],
     })),
   },
 }
@@ -18,7 +25,9 @@ const group = `${arm}/subscriptions/sub/resourceGroups/rg/providers/Microsoft.Co
 const nic = (ip: string) => ({
   properties: {
     primary: true,
-    ipConfigurations: [{ properties: { privateIPAddress: ip, publicIPAddress: { properties: { ipAddress: '192.0.2.1' } } } }],
+    ipConfigurations: [
+      { properties: { privateIPAddress: ip, publicIPAddress: { properties: { ipAddress: '192.0.2.1' } } } },
+    ],
   },
 })
 const vm = (id: string, nicId: string) => ({
@@ -40,7 +49,10 @@ checkExamples([
     omitsEmptyLists: true,
     section: 'gce_sd_configs: [{project: p, zone: z, filter: "name=web*"}]',
     answers: {
-      'http://metadata:8080/computeMetadata/v1/instance/service-accounts/default/token': { access_token: 't', expires_in: 3600 },
+      'http://metadata:8080/computeMetadata/v1/instance/service-accounts/default/token': {
+        access_token: 't',
+        expires_in: 3600,
+      },
       'https://compute.googleapis.com/compute/v1/projects/p/zones/z/instances': {
         items: [
           {
@@ -53,7 +65,12 @@ checkExamples([
             tags: { items: ['http'] },
             metadata: { items: [{ key: 'a-b', value: 'c' }] },
             networkInterfaces: [
-              { name: 'nic0', network: 'n', networkIP: '10.0.0.2', accessConfigs: [{ type: 'ONE_TO_ONE_NAT', natIP: '192.0.2.2' }] },
+              {
+                name: 'nic0',
+                network: 'n',
+                networkIP: '10.0.0.2',
+                accessConfigs: [{ type: 'ONE_TO_ONE_NAT', natIP: '192.0.2.2' }],
+              },
             ],
           },
         ],
@@ -82,14 +99,23 @@ checkExamples([
         value: [
           {
             id: '/SUBSCRIPTIONS/sub/resourceGroups/rg/providers/Microsoft.Compute/virtualMachines/WEB',
-            properties: { instanceView: { statuses: [{ code: 'ProvisioningState/succeeded' }, { code: 'PowerState/running' }] } },
+            properties: {
+              instanceView: { statuses: [{ code: 'ProvisioningState/succeeded' }, { code: 'PowerState/running' }] },
+            },
           },
         ],
       },
       [`${arm}/subscriptions/sub/providers/Microsoft.Compute/virtualMachineScaleSets`]: {
-        value: [{ id: '/subscriptions/sub/resourceGroups/rg/providers/Microsoft.Compute/virtualMachineScaleSets/set', name: 'set' }],
+        value: [
+          {
+            id: '/subscriptions/sub/resourceGroups/rg/providers/Microsoft.Compute/virtualMachineScaleSets/set',
+            name: 'set',
+          },
+        ],
       },
-      [`${group}/virtualMachineScaleSets/set/virtualMachines`]: { value: [vm('/subscriptions/sub/resourceGroups/rg/x/0', '/nic/2')] },
+      [`${group}/virtualMachineScaleSets/set/virtualMachines`]: {
+        value: [vm('/subscriptions/sub/resourceGroups/rg/x/0', '/nic/2')],
+      },
       [`${arm}/nic/1`]: nic('10.0.0.1'),
       [`${arm}/nic/2`]: nic('10.0.0.2'),
       [`${arm}/nic/off`]: { properties: { ipConfigurations: [] } },
@@ -132,7 +158,9 @@ checkExamples([
         servers_links: [{ rel: 'next', href: 'http://compute:8080/v2.1/servers/detail?marker=s1' }],
       },
       'http://compute:8080/v2.1/servers/detail?marker=s1': {
-        servers: [{ id: 's2', flavor: { original_name: 'm1.tiny' }, image: '', addresses: { private: [{ addr: '10.0.0.5' }] } }],
+        servers: [
+          { id: 's2', flavor: { original_name: 'm1.tiny' }, image: '', addresses: { private: [{ addr: '10.0.0.5' }] } },
+        ],
       },
     },
     targets: [
@@ -142,7 +170,10 @@ checkExamples([
     asked(requests) {
       expect(JSON.parse(new TextDecoder().decode(requests[0]!.body))).toEqual({
         auth: {
-          identity: { methods: ['password'], password: { user: { name: 'u', domain: { name: 'Default' }, password: 'p' } } },
+          identity: {
+            methods: ['password'],
+            password: { user: { name: 'u', domain: { name: 'Default' }, password: 'p' } },
+          },
           scope: { project: { name: 'pr', domain: { name: 'Default' } } },
         },
       })
@@ -181,7 +212,10 @@ checkExamples([
     answers: {
       'http://keystone:8080/v3/auth/tokens': keystone,
       'http://load-balancer:8080/v2.0/lbaas/loadbalancers': {
-        loadbalancers: [{ id: 'l1', name: 'lb', vip_address: '10.0.0.32', vip_port_id: 'port', tags: ['a', 'b'] }, { id: 'l2' }],
+        loadbalancers: [
+          { id: 'l1', name: 'lb', vip_address: '10.0.0.32', vip_port_id: 'port', tags: ['a', 'b'] },
+          { id: 'l2' },
+        ],
       },
       'http://load-balancer:8080/v2.0/lbaas/listeners': {
         listeners: [

@@ -40,7 +40,10 @@ it.each([
     return json({ access_token: `t${++given}`, ...end })
   })
   const environment = { IDENTITY_ENDPOINT: 'http://service:8080/token', IDENTITY_HEADER: 'h' }
-  const authorize = azureTokens({ kind: 'machine', clientId: '' }, 'https://x/.default', 'https://home', { ...ports, environment })
+  const authorize = azureTokens({ kind: 'machine', clientId: '' }, 'https://x/.default', 'https://home', {
+    ...ports,
+    environment,
+  })
   const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
   const token = async (): Promise<string> => {
     const asked = authorize(api)
@@ -67,12 +70,17 @@ it('Azure: a certificate that the environment names', async () => {
     AZURE_CLIENT_CERTIFICATE_PATH: written('azure.pem', `${shortCertificate}\n${shortKey}`),
     AZURE_FEDERATED_TOKEN_FILE: '/no/such/file', // the certificate comes first
   }
-  const authorize = azureTokens({ kind: 'sdk', tenantId: '' }, 'https://x/.default', 'https://home', { ...ports, environment })
+  const authorize = azureTokens({ kind: 'sdk', tenantId: '' }, 'https://x/.default', 'https://home', {
+    ...ports,
+    environment,
+  })
   const api = new Api(ports.http.client(defaultHttpClientOptions), clock, 5_000, 't', new AbortController().signal)
   const asked = authorize(api)
   await clock.advance(10)
   expect(await asked).toEqual({ authorization: 'Bearer t' })
-  const claims: unknown = JSON.parse(Buffer.from(forms[0]!.get('client_assertion')!.split('.')[1]!, 'base64url').toString())
+  const claims: unknown = JSON.parse(
+    Buffer.from(forms[0]!.get('client_assertion')!.split('.')[1]!, 'base64url').toString(),
+  )
   expect(claims).toMatchObject({ iss: 'client', sub: 'client', aud: 'https://home/tenant/oauth2/v2.0/token' })
 })
 
@@ -86,7 +94,8 @@ function noting(http: Http, seen: Map<string, boolean>): Http {
         request(request) {
           seen.set(new URL(request.url).host, proxyFromEnvironment)
           // who signs with a token of OAuth2 asks for it on the way
-          if (options.oauth2 !== undefined) seen.set(new URL(options.oauth2.tokenUrl).host, options.oauth2.proxyFromEnvironment === true)
+          if (options.oauth2 !== undefined)
+            seen.set(new URL(options.oauth2.tokenUrl).host, options.oauth2.proxyFromEnvironment === true)
           return client.request(request)
         },
         close: () => client.close(),
@@ -95,7 +104,12 @@ function noting(http: Http, seen: Map<string, boolean>): Http {
   }
 }
 
-const googleKey = JSON.stringify({ type: 'service_account', client_email: 'e', private_key: shortKey, token_uri: 'https://google/token' })
+const googleKey = JSON.stringify({
+  type: 'service_account',
+  client_email: 'e',
+  private_key: shortKey,
+  token_uri: 'https://google/token',
+})
 const kubeconfig = `{current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}], clusters: [{name: c, cluster: {server: 'https://api'}}],
   users: [{name: u, user: {auth-provider: {name: oidc, config: {idp-issuer-url: 'https://issuer', refresh-token: r}}}}]}`
 const azure = 'subscription_id: s, tenant_id: t, client_id: c, client_secret: s'
@@ -109,7 +123,10 @@ it.each<[section: string, through: Record<string, boolean>]>([
   ],
   [`kubernetes_sd_configs: [{role: node, kubeconfig_file: '${written('kubeconfig', kubeconfig)}'}]`, { issuer: true }],
   [`azure_sd_configs: [{${azure}}]`, { 'login.microsoftonline.com': true, 'management.azure.com': false }],
-  [`azure_sd_configs: [{${azure}, proxy_url: 'http://own'}]`, { 'login.microsoftonline.com': false, 'management.azure.com': false }],
+  [
+    `azure_sd_configs: [{${azure}, proxy_url: 'http://own'}]`,
+    { 'login.microsoftonline.com': false, 'management.azure.com': false },
+  ],
   ['ec2_sd_configs: [{region: r, access_key: a, secret_key: s, role_arn: arn}]', { 'sts.r.amazonaws.com': false }],
 ])("discovery's login by the proxy of the environment: %s", async (section, through) => {
   const bench = discoveryBench()
@@ -119,9 +136,18 @@ it.each<[section: string, through: Record<string, boolean>]>([
   const yaml = `scrape_configs: [{job_name: j, ${section}}]`
   const { config, problems } = loadConfig('/p.yml', { ...memoryFiles({ '/p.yml': yaml }), env: () => undefined })
   expect(problems).toEqual([])
-  const kubernetes = new SharedWatches({ http, clock: bench.clock, programs: { run: () => Promise.reject(new Error('none')) } })
+  const kubernetes = new SharedWatches({
+    http,
+    clock: bench.clock,
+    programs: { run: () => Promise.reject(new Error('none')) },
+  })
   const environment = { GOOGLE_APPLICATION_CREDENTIALS: written('google.json', googleKey) }
-  const mechanism = openMechanism(config!.scrapeJobs[0]!.discovery[0]!, 'j', { ...bench.ports, http, kubernetes, environment })
+  const mechanism = openMechanism(config!.scrapeJobs[0]!.discovery[0]!, 'j', {
+    ...bench.ports,
+    http,
+    kubernetes,
+    environment,
+  })
   mechanism.start(() => {})
   await bench.clock.advance(1_000)
   mechanism.stop()
@@ -138,7 +164,9 @@ it.each<[section: string, through: Record<string, boolean>]>([
   const yaml = `remote_write: [{url: "http://receiver/w", ${section}}]`
   const { config } = loadConfig('/p.yml', { ...memoryFiles({ '/p.yml': yaml }), env: () => undefined })
   const client = sendingClient(config!.remoteWrite[0]!, noting(ports.http, seen), ports, 'test')
-  const sent = client.request({ method: 'POST', url: 'http://receiver/w', timeoutMs: 1000, bodyBytesMax: 10 }).catch(() => {})
+  const sent = client
+    .request({ method: 'POST', url: 'http://receiver/w', timeoutMs: 1000, bodyBytesMax: 10 })
+    .catch(() => {})
   await clock.advance(10_000)
   await sent
   expect(Object.fromEntries(seen)).toEqual(through)
@@ -148,8 +176,14 @@ it.each<[section: string, through: Record<string, boolean>]>([
 it.each(['Azure', 'Google'])('%s: while its renewal fails, a token is used until it expires', async (cloud) => {
   const { network, ports, clock } = discoveryBench()
   let requests = 0
-  network.serve('service:8080', () => (++requests === 1 ? json({ access_token: 't', expires_in: 3600 }) : { ...json({}), status: 500 }))
-  const environment = { IDENTITY_ENDPOINT: 'http://service:8080/token', IDENTITY_HEADER: 'h', GCE_METADATA_HOST: 'service:8080' }
+  network.serve('service:8080', () =>
+    ++requests === 1 ? json({ access_token: 't', expires_in: 3600 }) : { ...json({}), status: 500 },
+  )
+  const environment = {
+    IDENTITY_ENDPOINT: 'http://service:8080/token',
+    IDENTITY_HEADER: 'h',
+    GCE_METADATA_HOST: 'service:8080',
+  }
   const authorize =
     cloud === 'Azure'
       ? azureTokens({ kind: 'machine', clientId: '' }, 'https://x/.default', 'https://home', { ...ports, environment })

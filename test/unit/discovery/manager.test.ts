@@ -128,7 +128,9 @@ it('changed secrets start the section anew, and targets stay until it has answer
     return answer(`x:${seen.length}`)
   })
   const secured = (password: string): DiscoveryConfig =>
-    web('sd:1', { http: { ...defaultHttpClientOptions, basicAuth: { username: 'u', usernameFile: '', password, passwordFile: '' } } })
+    web('sd:1', {
+      http: { ...defaultHttpClientOptions, basicAuth: { username: 'u', usernameFile: '', password, passwordFile: '' } },
+    })
   apply({ a: [secured('one')] })
   await bench.clock.advance(10_000)
   expect(targets('a')).toEqual(['x:1'])
@@ -220,7 +222,10 @@ it('a section that cannot be made is counted and told; the others run', async ()
   apply({ a: [strange, fixed('a:1')] })
   expect(targets('a')).toEqual(['a:1'])
   expect(await bench.metric('prometheus_sd_failed_configs', 'scrape')).toBe(1)
-  expect(bench.logged[0]).toMatchObject({ message: 'Cannot create service discovery', fields: { config: 'a', type: 'consul' } })
+  expect(bench.logged[0]).toMatchObject({
+    message: 'Cannot create service discovery',
+    fields: { config: 'a', type: 'consul' },
+  })
   apply({ a: [fixed('a:1')] })
   expect(await bench.metric('prometheus_sd_failed_configs', 'scrape')).toBe(0)
 })
@@ -232,15 +237,26 @@ it('a section whose file cannot be read is opened later, without a reload', asyn
   const kubeconfigFile = join(directory.path, 'kubeconfig')
   const service = { metadata: { name: 's', namespace: 'n' }, spec: { ports: [{ port: 80 }] } }
   const body = new TextEncoder().encode(JSON.stringify({ items: [service] }))
-  bench.network.serve('kubernetes', ({ url }) => (url.searchParams.has('watch') ? new Promise(() => {}) : { status: 200, body }))
-  const rest = { namespaces: { ownNamespace: false, names: [] }, selectors: [], attachMetadata: {}, http: defaultHttpClientOptions }
+  bench.network.serve('kubernetes', ({ url }) =>
+    url.searchParams.has('watch') ? new Promise(() => {}) : { status: 200, body },
+  )
+  const rest = {
+    namespaces: { ownNamespace: false, names: [] },
+    selectors: [],
+    attachMetadata: {},
+    http: defaultHttpClientOptions,
+  }
   apply({ a: [{ kind: 'kubernetes', apiServer: '', role: 'service', kubeconfigFile, ...rest }] })
   await bench.clock.advance(25_000)
   expect([bench.logged.length, manager.troubles().length]).toEqual([1, 1])
   const contexts = [{ name: 'c', context: { cluster: 'k' } }]
   writeFileSync(
     kubeconfigFile,
-    JSON.stringify({ 'current-context': 'c', contexts, clusters: [{ name: 'k', cluster: { server: 'http://kubernetes' } }] }),
+    JSON.stringify({
+      'current-context': 'c',
+      contexts,
+      clusters: [{ name: 'k', cluster: { server: 'http://kubernetes' } }],
+    }),
   )
   await bench.clock.advance(15_000)
   expect([targets('a'), manager.troubles()]).toEqual([['s.n.svc:80'], []])

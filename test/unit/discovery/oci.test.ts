@@ -23,7 +23,10 @@ function signer(request: ServedRequest, key: string): string {
   )!
   const target = `${request.method.toLowerCase()} ${request.url.pathname}${request.url.search}`
   const values: Record<string, string> = { ...request.headers, host: request.url.host, '(request-target)': target }
-  const text = names.split(' ').map((name) => `${name}: ${values[name]}`).join('\n') // prettier-ignore
+  const text = names
+    .split(' ')
+    .map((name) => `${name}: ${values[name]}`)
+    .join('\n')
   expect(createVerify('sha256').update(text).verify(createPublicKey(key), signature, 'base64')).toBe(true)
   return keyId
 }
@@ -118,7 +121,9 @@ checkExamples([
       'http://metadata:8080/opc/v2/identity/key.pem': machineKey,
       'http://metadata:8080/opc/v2/identity/intermediate.pem': machineCertificate,
       'https://auth.eu-frankfurt-1.oraclecloud.com/v1/x509': (body: string, request: ServedRequest) => {
-        expect(signer(request, machineCertificate)).toMatch(/^ocid1\.tenancy\/fed-x509-sha256\/([0-9a-f]{2}:){31}[0-9a-f]{2}$/)
+        expect(signer(request, machineCertificate)).toMatch(
+          /^ocid1\.tenancy\/fed-x509-sha256\/([0-9a-f]{2}:){31}[0-9a-f]{2}$/,
+        )
         sessionKey = `-----BEGIN PUBLIC KEY-----\n${(JSON.parse(body) as { publicKey: string }).publicKey}\n-----END PUBLIC KEY-----`
         return { token }
       },

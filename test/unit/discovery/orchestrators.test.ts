@@ -22,7 +22,10 @@ checkExamples([
           ],
           HostConfig: { NetworkMode: 'net' },
           NetworkSettings: {
-            Networks: { net: { NetworkID: 'n', IPAddress: '172.18.0.2' }, zzz: { NetworkID: 'z', IPAddress: '172.19.0.2' } },
+            Networks: {
+              net: { NetworkID: 'n', IPAddress: '172.18.0.2' },
+              zzz: { NetworkID: 'z', IPAddress: '172.19.0.2' },
+            },
           },
         },
         { Id: 'b', Names: ['/side'], HostConfig: { NetworkMode: 'container:a' }, NetworkSettings: { Networks: {} } },
@@ -55,7 +58,9 @@ checkExamples([
         },
       ],
       'http://swarm:2375/v1.24/services': [{ ID: 's1', Spec: { Name: 'web', Mode: { Replicated: { Replicas: 2 } } } }],
-      'http://swarm:2375/v1.24/nodes': [{ ID: 'n1', Spec: { Role: 'worker' }, Status: { State: 'ready', Addr: '192.0.2.7' } }],
+      'http://swarm:2375/v1.24/nodes': [
+        { ID: 'n1', Spec: { Role: 'worker' }, Status: { State: 'ready', Addr: '192.0.2.7' } },
+      ],
       'http://swarm:2375/v1.24/networks': [{ Id: 'net1', Name: 'front', Scope: 'swarm', Ingress: true }],
     },
     targets: [
@@ -113,7 +118,10 @@ checkExamples([
             labels: { team: 'x' },
             tasks,
             networks: [{ mode: 'container' }],
-            container: { docker: { image: 'i' }, portMappings: [{ containerPort: 80, hostPort: 0, labels: { p: 'web' } }] },
+            container: {
+              docker: { image: 'i' },
+              portMappings: [{ containerPort: 80, hostPort: 0, labels: { p: 'web' } }],
+            },
           },
           { id: '/defined', tasks, portDefinitions: [{ port: 10000, labels: { p: 'web' } }] },
           { id: '/plain', tasks },
@@ -141,7 +149,13 @@ checkExamples([
             service: 'web',
             labels: { 'kuma.io/zone': 'a', team: 'x' },
             targets: [
-              { name: 'web-1', scheme: 'http', address: '10.0.0.1:1234', metricsPath: '/metrics', labels: { team: 'y', 'p/q': 'r' } },
+              {
+                name: 'web-1',
+                scheme: 'http',
+                address: '10.0.0.1:1234',
+                metricsPath: '/metrics',
+                labels: { team: 'y', 'p/q': 'r' },
+              },
               { name: 'web-2', scheme: 'https', address: '10.0.0.2:1234', metrics_path: '/m' },
             ],
           },

@@ -36,12 +36,21 @@ checkExamples([
           {},
           { name: 'off', privateIpAddress: null },
           { privateIpAddress: '172.26.0.1' },
-          { privateIpAddress: '172.26.0.2', location: {}, state: null, tags: [{ value: 'v' }, {}], ipv6Addresses: null },
+          {
+            privateIpAddress: '172.26.0.2',
+            location: {},
+            state: null,
+            tags: [{ value: 'v' }, {}],
+            ipv6Addresses: null,
+          },
         ],
       },
     },
     omitsEmptyLists: true,
-    targets: ['172.26.0.1:80{_private_ip=172.26.0.1,_region=eu-west-2}', '172.26.0.2:80{_private_ip=172.26.0.2,_region=eu-west-2}'],
+    targets: [
+      '172.26.0.1:80{_private_ip=172.26.0.1,_region=eu-west-2}',
+      '172.26.0.2:80{_private_ip=172.26.0.2,_region=eu-west-2}',
+    ],
   },
   {
     name: 'ecs: tasks alone, in groups of their own',
@@ -70,7 +79,9 @@ checkExamples([
               { containerInstanceArn: 'arn:i', group: 'service:gone', attachments: null },
             ],
           },
-          DescribeContainerInstances: { containerInstances: [{}, { containerInstanceArn: 'arn:i', ec2InstanceId: 'i-1' }] },
+          DescribeContainerInstances: {
+            containerInstances: [{}, { containerInstanceArn: 'arn:i', ec2InstanceId: 'i-1' }],
+          },
         })[operation(headers['x-amz-target'])],
       'http://ec2:8080/': instances('<instanceId>i-1</instanceId><privateIpAddress>10.0.0.9</privateIpAddress>'),
     },
@@ -97,7 +108,9 @@ checkExamples([
         clusterInfo: { clusterArn: 'serverless', clusterType: 'SERVERLESS', serverless: {} },
       },
       'http://kafka:8080/api/v2/clusters/unknown': {},
-      'http://kafka:8080/v1/clusters/plain/nodes': { nodeInfoList: [{}, { brokerNodeInfo: { brokerId: 1, endpoints: ['b-1.example'] } }] },
+      'http://kafka:8080/v1/clusters/plain/nodes': {
+        nodeInfoList: [{}, { brokerNodeInfo: { brokerId: 1, endpoints: ['b-1.example'] } }],
+      },
       'http://kafka:8080/v1/clusters/bare/nodes': {
         nodeInfoList: [{ brokerNodeInfo: {} }, { controllerNodeInfo: { endpoints: ['c-1.example'] } }],
       },

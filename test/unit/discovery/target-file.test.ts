@@ -36,7 +36,11 @@ const rows: Row[] = [
     ['10.0.0.1{on=true,port=9100,ratio=1.50,up=yes}'],
   ],
   ['yaml', '- targets: [a:1]\n  labels: {none: null, tilde: ~, text: "null"}', ['a:1{text=null}']],
-  ['yaml', '- &x\n  targets: [a:1]\n  labels: &l {a: b}\n- targets: [b:1]\n  labels: {<<: *l, c: d}', ['a:1{a=b}', 'b:1{a=b,c=d}']],
+  [
+    'yaml',
+    '- &x\n  targets: [a:1]\n  labels: &l {a: b}\n- targets: [b:1]\n  labels: {<<: *l, c: d}',
+    ['a:1{a=b}', 'b:1{a=b,c=d}'],
+  ],
   ['yaml', '- targets: [a:1]\n---\n- targets: [b:1]\n', ['a:1{}']],
   ['yaml', '- targets: [a:1]\n  Labels: {}', 'unknown field "Labels"'],
   ['yaml', '- targets: [a:1]\n  targets: [b:1]', 'cannot read target groups: '],
@@ -66,7 +70,8 @@ it('aliases that multiply and documents without end are errors, not memory', () 
 })
 
 it('half a surrogate pair in JSON is U+FFFD, in labels and their names', () => {
-  const text = '[{"targets":["a:1"],"labels":{"name":"bad \\ud800 end","x\\udc00":"\\ud83d\\ude00"}},{"targets":["b:1"]}]'
+  const text =
+    '[{"targets":["a:1"],"labels":{"name":"bad \\ud800 end","x\\udc00":"\\ud83d\\ude00"}},{"targets":["b:1"]}]'
   const groups = parseTargetGroups(utf8Bytes(text), 'json', (i) => `f:${i}`)
   expect(groups.map(({ labels }) => labels)).toEqual([['name', 'bad \ufffd end', 'x\ufffd', '😀'], []])
 })

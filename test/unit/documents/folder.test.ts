@@ -13,7 +13,11 @@ function open({ disk = simulatedDisk(seededRng(1)), nowMs = 1, ...kind } = {}) {
     crashed.exists('/notes/team/a') ? String(Buffer.from(crashed.read('/notes/team/a'))) : null
   const mergeFrom = ({ folder: { history } }) => {
     const versions = folder.history.lacking('a', history.versions('a'))
-    folder.merge('a', versions, new Map(versions.flatMap(({ hash }) => (hash === '' ? [] : [[hash, history.read('a', hash)]]))))
+    folder.merge(
+      'a',
+      versions,
+      new Map(versions.flatMap(({ hash }) => (hash === '' ? [] : [[hash, history.read('a', hash)]]))),
+    )
   }
   return { disk, folder, save, durable, mergeFrom }
 }
@@ -27,11 +31,11 @@ it('saves and deletes durably, also on a node that merges the change', () => {
     second.mergeFrom(first)
     expect([first.durable(), second.durable(), second.folder.files()]).toEqual([text, text, text ? ['team/a'] : []])
   }
-  expect([second.folder.current('a'), second.folder.conflictOf('a'), second.folder.history.versions('a').length]).toEqual([
-    null,
-    undefined,
-    3,
-  ])
+  expect([
+    second.folder.current('a'),
+    second.folder.conflictOf('a'),
+    second.folder.history.versions('a').length,
+  ]).toEqual([null, undefined, 3])
   expect(second.folder.onChange).toHaveBeenCalledTimes(3)
 })
 
@@ -79,5 +83,7 @@ it.each([true, undefined])('makes files private only if they have secrets: %s', 
   const { disk, folder, save } = open({ hasSecrets })
   disk.makePrivate = vi.fn()
   save('one')
-  expect(disk.makePrivate.mock.calls.flat()).toEqual(hasSecrets ? ['/notes', '/notes/team/a', folder.history.directoryOf('a')] : [])
+  expect(disk.makePrivate.mock.calls.flat()).toEqual(
+    hasSecrets ? ['/notes', '/notes/team/a', folder.history.directoryOf('a')] : [],
+  )
 })

@@ -19,12 +19,15 @@ it('similar labels collide in either half of a fingerprint no more often than ra
   expect(count - Math.min(highs.size, lows.size)).toBeLessThan(7)
 })
 
-it.each([0, 20, sharedBytesMax.one, sharedBytesMax.one + 1])('decodes texts of %i bytes, more than can be kept', (length) => {
-  const count = length < 100 ? 20_000 : (10 * sharedBytesMax.all) / length
-  const wrong = []
-  for (let i = 0; i < count; i++) {
-    const text = length === 0 ? '' : `é${i % 2 === 0 ? i : i % 7}`.padEnd(length - 1, '.')
-    if (sharedText(viewOf(Buffer.from(`x${text}y`)), 1, 1 + length) !== text) wrong.push(text)
-  }
-  expect(wrong).toEqual([])
-})
+it.each([0, 20, sharedBytesMax.one, sharedBytesMax.one + 1])(
+  'decodes texts of %i bytes, more than can be kept',
+  (length) => {
+    const count = length < 100 ? 20_000 : (10 * sharedBytesMax.all) / length
+    const wrong = []
+    for (let i = 0; i < count; i++) {
+      const text = length === 0 ? '' : `é${i % 2 === 0 ? i : i % 7}`.padEnd(length - 1, '.')
+      if (sharedText(viewOf(Buffer.from(`x${text}y`)), 1, 1 + length) !== text) wrong.push(text)
+    }
+    expect(wrong).toEqual([])
+  },
+)

@@ -8,7 +8,8 @@ import { readEntries } from '../../../protocols/exposition/read.ts'
 import { encodeFamilies, protoTypes, type ProtoFamily, type ProtoHistogram } from '../../support/metric-family.ts'
 
 function printHistogram(h: Histogram): string {
-  const spans = (list: Histogram['positiveSpans']): string => list.map(({ offset, length }) => `${offset}:${length}`).join(' ')
+  const spans = (list: Histogram['positiveSpans']): string =>
+    list.map(({ offset, length }) => `${offset}:${length}`).join(' ')
   const bounds = h.customBounds === null ? '' : ` bounds=${h.customBounds.join(' ')}`
   const negative = h.negativeSpans.length === 0 ? '' : ` -[${spans(h.negativeSpans)}]${h.negativeBuckets.join(' ')}`
   return `{${h.isFloat ? 'float ' : ''}s=${h.schema} n=${h.count} sum=${h.sum} z=${h.zeroCount} +[${spans(h.positiveSpans)}]${h.positiveBuckets.join(' ')}${negative}${bounds}${h.counterReset === 3 ? ' gauge' : ''}}`
@@ -37,7 +38,14 @@ describe('protobuf', () => {
         help: 'Help é',
         type: protoTypes.counter,
         unit: 's',
-        metrics: [{ labels: { b: '2', a: '1' }, value: 5, startMs: 1500, exemplar: { labels: { id: 'x' }, value: 2, timeMs: 1250 } }],
+        metrics: [
+          {
+            labels: { b: '2', a: '1' },
+            value: 5,
+            startMs: 1500,
+            exemplar: { labels: { id: 'x' }, value: 2, timeMs: 1250 },
+          },
+        ],
       },
       { name: 'empty', type: protoTypes.gauge, metrics: [] },
       {
@@ -143,7 +151,9 @@ describe('protobuf', () => {
       positiveCounts: [2.5],
     }
     expect(
-      proto([{ name: 'h', type: protoTypes.gaugehistogram, metrics: [{ histogram, timeMs: 7 }] }], { nativeHistograms: true }),
+      proto([{ name: 'h', type: protoTypes.gaugehistogram, metrics: [{ histogram, timeMs: 7 }] }], {
+        nativeHistograms: true,
+      }),
     ).toEqual(['HELP h ', 'TYPE h gaugehistogram', '{"h"} {float s=0 n=2.5 sum=1 z=0 +[1:1]2.5 gauge} @7'])
   })
   it.each([
@@ -155,9 +165,9 @@ describe('protobuf', () => {
   }) // prettier-ignore
   it('a native histogram without observations is one by its empty span', () => {
     const histogram: ProtoHistogram = { count: 0, sum: 0, schema: 3, positiveSpans: [[0, 0]] }
-    expect(proto([{ name: 'h', type: protoTypes.histogram, metrics: [{ histogram }] }], { nativeHistograms: true }).at(-1)).toBe(
-      '{"h"} {s=3 n=0 sum=0 z=0 +[]}',
-    )
+    expect(
+      proto([{ name: 'h', type: protoTypes.histogram, metrics: [{ histogram }] }], { nativeHistograms: true }).at(-1),
+    ).toBe('{"h"} {s=3 n=0 sum=0 z=0 +[]}')
   })
   it.each<[string, ProtoFamily, RegExp]>([
     [
@@ -215,7 +225,9 @@ last_sum 1
   })
   it('a sum alone is no histogram', () => {
     const only = new TextEncoder().encode('# TYPE only histogram\nonly_sum 3\n')
-    expect(Array.from(readEntries(only, 'text', { ...plainReading, convertClassic: true }), print)).toEqual(['TYPE only histogram'])
+    expect(Array.from(readEntries(only, 'text', { ...plainReading, convertClassic: true }), print)).toEqual([
+      'TYPE only histogram',
+    ])
   })
   it('are converted and kept', () => {
     expect(read({ convertClassic: true, keepClassic: true })).toHaveLength(read({}).length + 3)

@@ -5,7 +5,13 @@ import { bodyOf } from '../../twin/ingestion/bodies.ts'
 
 function fingerprints(labelSets) {
   const metrics = labelSets.map((labels) => ({ labels, value: 1 }))
-  const cursor = openCursor(bodyOf([{ name: 'm', type: protoTypes.gauge, metrics }], 'protobuf'), 'protobuf', {}, 1, null)
+  const cursor = openCursor(
+    bodyOf([{ name: 'm', type: protoTypes.gauge, metrics }], 'protobuf'),
+    'protobuf',
+    {},
+    1,
+    null,
+  )
   const found = []
   for (let kind = cursor.next(); kind !== 'end'; kind = cursor.next())
     if (kind === 'series') found.push(structuredClone(cursor.fingerprint))

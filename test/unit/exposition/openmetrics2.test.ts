@@ -6,14 +6,21 @@ import { readEntries } from '../../../protocols/exposition/read.ts'
 import { printSeries } from '../../../src/model/labels.ts'
 
 const read = (text, options = {}) => [
-  ...readEntries(new TextEncoder().encode(`${text}# EOF\n`), 'openmetrics2', { ...plainReading, nativeHistograms: true, ...options }),
+  ...readEntries(new TextEncoder().encode(`${text}# EOF\n`), 'openmetrics2', {
+    ...plainReading,
+    nativeHistograms: true,
+    ...options,
+  }),
 ]
 
 /** Samples as text: value, own time, start time, and how many exemplars there are. */
 const told = (entries) =>
   entries.flatMap(({ kind, labels, value, histogram, timeMs, startTimeMs, exemplars }) => {
     if (kind !== 'sample' && kind !== 'histogram') return []
-    const what = kind === 'sample' ? value : `{${histogram.schema} ${histogram.count} ${histogram.sum} [${histogram.positiveBuckets}]}`
+    const what =
+      kind === 'sample'
+        ? value
+        : `{${histogram.schema} ${histogram.count} ${histogram.sum} [${histogram.positiveBuckets}]}`
     const times = `${timeMs === null ? '' : ` @${timeMs}`}${startTimeMs === 0 ? '' : ` since ${startTimeMs}`}`
     return [`${printSeries(labels)} ${what}${times}${exemplars.length === 0 ? '' : ` +${exemplars.length}`}`]
   })

@@ -13,14 +13,18 @@ function print(item: MetricEntry): string {
   const exemplars = item.exemplars.map(
     ({ labels, value, timeMs }) => ` # ${printLabels(labels)} ${value}${timeMs === null ? '' : ` ${timeMs}`}`,
   )
-  const value = item.kind === 'sample' ? String(Object.is(item.value, -0) ? '-0' : item.value) : `histogram ${item.histogram.count}`
+  const value =
+    item.kind === 'sample' ? String(Object.is(item.value, -0) ? '-0' : item.value) : `histogram ${item.histogram.count}`
   const start = item.startTimeMs === 0 ? '' : ` ^${item.startTimeMs}`
   return `${printLabels(item.labels)} ${value}${item.timeMs === null ? '' : ` @${item.timeMs}`}${exemplars.join('')}${start}`
 }
 
 function read(body: string | Uint8Array, dialect: 'text' | 'openmetrics', options = plainReading): string[] | string {
   try {
-    return Array.from(readTextEntries(typeof body === 'string' ? new TextEncoder().encode(body) : body, dialect, options), print)
+    return Array.from(
+      readTextEntries(typeof body === 'string' ? new TextEncoder().encode(body) : body, dialect, options),
+      print,
+    )
   } catch (thrown) {
     return (thrown as Error).message
   }
@@ -45,11 +49,23 @@ describe('text 0.0.4 and 1.0.0', () => {
     ['a{x="}"} 1\n', ['{__name__="a", x="}"} 1']],
     [
       'a NaN\na +Inf\na -inf\na nan\na Infinity\n',
-      ['{__name__="a"} NaN', '{__name__="a"} Infinity', '{__name__="a"} -Infinity', '{__name__="a"} NaN', '{__name__="a"} Infinity'],
+      [
+        '{__name__="a"} NaN',
+        '{__name__="a"} Infinity',
+        '{__name__="a"} -Infinity',
+        '{__name__="a"} NaN',
+        '{__name__="a"} Infinity',
+      ],
     ],
     [
       'a -0\na .5\na 5.\na 1e-7\na 123456789012345678\n',
-      ['{__name__="a"} -0', '{__name__="a"} 0.5', '{__name__="a"} 5', '{__name__="a"} 1e-7', '{__name__="a"} 123456789012345680'],
+      [
+        '{__name__="a"} -0',
+        '{__name__="a"} 0.5',
+        '{__name__="a"} 5',
+        '{__name__="a"} 1e-7',
+        '{__name__="a"} 123456789012345680',
+      ],
     ],
     ['{"a.b"} 1\n', ['{__name__="a.b"} 1']],
     ['{"a.b",x="1"} 1\n', ['{__name__="a.b", x="1"} 1']],
@@ -64,7 +80,12 @@ describe('text 0.0.4 and 1.0.0', () => {
     ['# TYPE a untyped\n', ['TYPE a unknown']],
     [
       '# TYPE h histogram\nh_bucket{le="1"} 1\nh_bucket{le="1e6"} 1\nh_bucket{le="x"} 1\n',
-      ['TYPE h histogram', '{__name__="h_bucket", le="1.0"} 1', '{__name__="h_bucket", le="1e+06"} 1', '{__name__="h_bucket", le="x"} 1'],
+      [
+        'TYPE h histogram',
+        '{__name__="h_bucket", le="1.0"} 1',
+        '{__name__="h_bucket", le="1e+06"} 1',
+        '{__name__="h_bucket", le="x"} 1',
+      ],
     ],
     ['# TYPE s summary\ns{quantile="0.50"} 1\n', ['TYPE s summary', '{__name__="s", quantile="0.5"} 1']],
     ['a 1\n\0junk', ['{__name__="a"} 1']],
@@ -123,7 +144,10 @@ describe('OpenMetrics', () => {
     ['{"a.b",x="1"} 1 # {"t u"="v"} 1\n# EOF\n', ['{__name__="a.b", x="1"} 1 # {"t u"="v"} 1']],
     ['# TYPE a stateset\n# HELP a x\\ny\\"\n# UNIT a_s s\n# EOF\n', ['TYPE a stateset', 'HELP a x\ny"', 'UNIT a_s s']],
     ['# HELP a \n# UNIT a \n# EOF\n', ['HELP a ', 'UNIT a ']],
-    ['# TYPE a gaugehistogram\na_bucket{le="1"} 1\n# EOF\n', ['TYPE a gaugehistogram', '{__name__="a_bucket", le="1"} 1']],
+    [
+      '# TYPE a gaugehistogram\na_bucket{le="1"} 1\n# EOF\n',
+      ['TYPE a gaugehistogram', '{__name__="a_bucket", le="1"} 1'],
+    ],
   ]
   it.each(good)('%j', (body, entries) => {
     expect(read(body, 'openmetrics')).toEqual(entries)

@@ -64,7 +64,12 @@ s_count 1
     expect(text(body)).toContain('h_bucket{le="1.0"} 1.0\n')
   })
   it('families from two places are one', () => {
-    const one = { name: 'a', help: 'h', kind: 'gauge' as const, samples: [{ suffix: '', labels: ['x', '1'], value: 1 }] }
+    const one = {
+      name: 'a',
+      help: 'h',
+      kind: 'gauge' as const,
+      samples: [{ suffix: '', labels: ['x', '1'], value: 1 }],
+    }
     const two = { ...one, samples: [{ suffix: '', labels: ['x', '2'], value: 2 }] }
     expect(text(writeFamilies([one, two], 'text'))).toBe('# HELP a h\n# TYPE a gauge\na{x="1"} 1\na{x="2"} 2\n')
   })
@@ -85,7 +90,13 @@ describe('negotiation', () => {
   it('builds Accept', () => {
     expect(
       acceptHeader(
-        ['PrometheusProto', 'OpenMetricsText1.0.0', 'OpenMetricsText0.0.1', 'PrometheusText1.0.0', 'PrometheusText0.0.4'],
+        [
+          'PrometheusProto',
+          'OpenMetricsText1.0.0',
+          'OpenMetricsText0.0.1',
+          'PrometheusText1.0.0',
+          'PrometheusText0.0.4',
+        ],
         'values',
       ),
     ).toBe(

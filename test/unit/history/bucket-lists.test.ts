@@ -36,7 +36,9 @@ async function list(kind, pageAt) {
   let pages = 0
   network.serve(host, (request) => {
     if (!request.url.searchParams.has('prefix')) return login(request)
-    return ++pages > 5 ? { status: 400 } : { status: 200, body: new TextEncoder().encode(pageAt(request.url.searchParams)) }
+    return ++pages > 5
+      ? { status: 400 }
+      : { status: 200, body: new TextEncoder().encode(pageAt(request.url.searchParams)) }
   })
   const bucket = bucketOf(yaml, testPorts(clock, simulatedDisk(seededRng(1)), network.http('here')))
   return (await Array.fromAsync(bucket.list('a'))).flat().map(({ key }) => key)
@@ -73,7 +75,10 @@ it.each([
   ['SWIFT', 'name: not a string', '[{"subdir":"a/"}]'],
   ['SWIFT', 'repeats a page', '[{"name":"a.json","bytes":1}]'],
 ])('%s: %s', async (kind, why, page) => {
-  await expect(list(kind, () => page)).rejects.toMatchObject({ code: 'UNAVAILABLE', message: expect.stringContaining(why) })
+  await expect(list(kind, () => page)).rejects.toMatchObject({
+    code: 'UNAVAILABLE',
+    message: expect.stringContaining(why),
+  })
 })
 
 it.each([
@@ -84,7 +89,8 @@ it.each([
 ])('%s: an empty list is none of these', async (kind, page) => expect(await list(kind, () => page)).toEqual([]))
 
 it('S3 without IsTruncated is listed until a page is empty', async () => {
-  const pageAt = (query) => s3(['a1', 'a2'].filter((key) => key > (query.get('start-after') ?? '')).map((key) => entry(key))[0] ?? '')
+  const pageAt = (query) =>
+    s3(['a1', 'a2'].filter((key) => key > (query.get('start-after') ?? '')).map((key) => entry(key))[0] ?? '')
   expect(await list('S3', pageAt)).toEqual(['a1', 'a2'])
 })
 
@@ -95,5 +101,7 @@ it('FILESYSTEM: a directory that goes during a list', async () => {
   const vanishing = new Proxy(disk, {
     get: (_, name) => (path) => (name === 'list' && path.endsWith('a/') && disk.remove('/bucket'), disk[name](path)),
   })
-  await expect(Array.fromAsync(new DirectoryBucket(vanishing, '/bucket').list(''))).rejects.toThrow('there is no directory /bucket')
+  await expect(Array.fromAsync(new DirectoryBucket(vanishing, '/bucket').list(''))).rejects.toThrow(
+    'there is no directory /bucket',
+  )
 })

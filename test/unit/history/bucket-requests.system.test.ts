@@ -15,7 +15,11 @@ import { s3Host } from '../../support/buckets/s3-host.ts'
 import { swiftHost } from '../../support/buckets/swift-host.ts'
 
 const bytes = (text) => new TextEncoder().encode(text)
-const error = (status, code, more = '', headers = {}) => ({ status, headers, body: bytes(`<Error><Code>${code}</Code>${more}</Error>`) })
+const error = (status, code, more = '', headers = {}) => ({
+  status,
+  headers,
+  body: bytes(`<Error><Code>${code}</Code>${more}</Error>`),
+})
 const keys = 'access_key: key, secret_key: s'
 const s3 = (more = '', credentials = keys) =>
   `type: S3\nconfig: { bucket: blocks, endpoint: s3, part_size: 5242880, ${credentials}, ${more} }`
@@ -34,7 +38,10 @@ function world(yaml, intercept = () => null, { hosts = ['s3'], environment = {},
   for (const name of hosts)
     network.serve(
       name,
-      async (request) => (requests.push(request), (await Promise.resolve(intercept(request, requests.length))) ?? host.handler(request)),
+      async (request) => (
+        requests.push(request),
+        (await Promise.resolve(intercept(request, requests.length))) ?? host.handler(request)
+      ),
     )
   const disk = simulatedDisk(seededRng(1))
   const log = (fields, message) => void logs.push({ ...fields, message })
@@ -101,7 +108,10 @@ it.each([
   const yaml = s3(settings).replace('endpoint: s3', 'endpoint: s3.amazonaws.com')
   const moved = error(301, 'PermanentRedirect', '', { 'x-amz-bucket-region': 'af-south-1' })
   const hosts = ['blocks.s3.amazonaws.com', regional]
-  const { put, requests } = world(yaml, ({ url }) => (url.host === regional ? null : moved), { hosts, host: s3Host('blocks', 'key', true) })
+  const { put, requests } = world(yaml, ({ url }) => (url.host === regional ? null : moved), {
+    hosts,
+    host: s3Host('blocks', 'key', true),
+  })
   await put()
   expect(requests.map(({ url }) => url.host)).toEqual(hosts)
 })
@@ -113,11 +123,13 @@ it.each([
   const { put, requests } = world(s3(settings))
   await put()
   await put('large', large)
-  expect(requests.flatMap(({ headers }) => Object.keys(headers)).filter((name) => name.includes('checksum'))).toEqual([])
-  const uploads = requests.filter(({ method }) => method === 'PUT')
-  expect(uploads.map(({ headers }) => ['content-md5' in headers, headers['x-amz-content-sha256'].length === 64])).toEqual(
-    Array(4).fill([hasMd5, !hasMd5]),
+  expect(requests.flatMap(({ headers }) => Object.keys(headers)).filter((name) => name.includes('checksum'))).toEqual(
+    [],
   )
+  const uploads = requests.filter(({ method }) => method === 'PUT')
+  expect(
+    uploads.map(({ headers }) => ['content-md5' in headers, headers['x-amz-content-sha256'].length === 64]),
+  ).toEqual(Array(4).fill([hasMd5, !hasMd5]))
 })
 
 it.each([
@@ -139,12 +151,15 @@ it.each([
 ])('completes an upload in parts although %s', async (_, first, later) => {
   let attempts = 0
   const isCompletion = ({ method, url }) => method === 'POST' && url.searchParams.has('uploadId')
-  const { put, host } = world(s3(), (request) => (!isCompletion(request) ? null : attempts++ === 0 ? first(host, request) : later))
+  const { put, host } = world(s3(), (request) =>
+    !isCompletion(request) ? null : attempts++ === 0 ? first(host, request) : later,
+  )
   await put('large', large)
   expect([attempts, host.objects.get('large').length]).toEqual([2, large.sizeBytes])
 })
 
-const azure = (more) => `type: AZURE\nconfig: { storage_account: a, storage_account_key: a2V5, container: c, endpoint: "", ${more} }`
+const azure = (more) =>
+  `type: AZURE\nconfig: { storage_account: a, storage_account_key: a2V5, container: c, endpoint: "", ${more} }`
 const swift = (more, path = 'v3') =>
   `type: SWIFT\nconfig: { container_name: blocks, username: me, password: s, auth_url: "http://stack/${path}", ${more} }`
 
@@ -162,25 +177,33 @@ it.each([
   const times = []
   const token = { status: 200, body: bytes('{"access_token":"a","expires_in":3600}') }
   const hosts = ['s3', 'b.s3', 'storage.googleapis.com', 'tokens', 'a.blob.core.windows.net', 'stack']
-  const intercept = ({ method, url }) => (url.host === 'tokens' ? token : method === 'PUT' ? (times.push(clock.nowMs()), reset()) : null)
+  const intercept = ({ method, url }) =>
+    url.host === 'tokens' ? token : method === 'PUT' ? (times.push(clock.nowMs()), reset()) : null
   const { put, clock } = world(yaml, intercept, {
     hosts,
     environment: { GCE_METADATA_HOST: 'tokens' },
     host: swiftHost('stack', 'blocks', 's'),
   })
-  await expect(put()).rejects.toMatchObject({ code: 'UNAVAILABLE', message: expect.stringContaining('connection reset') })
+  await expect(put()).rejects.toMatchObject({
+    code: 'UNAVAILABLE',
+    message: expect.stringContaining('connection reset'),
+  })
   expect([times.length, times.at(-1) - times[0]]).toEqual([attempts, tookMs])
 })
 
 it("Azure's try_timeout ends an attempt, and the next one is made", async () => {
   const intercept = (_, count) => (count === 1 ? new Promise(() => {}) : { status: 201 })
-  const { put, requests } = world(azure('pipeline_config: { try_timeout: 2s }'), intercept, { hosts: ['a.blob.core.windows.net'] })
+  const { put, requests } = world(azure('pipeline_config: { try_timeout: 2s }'), intercept, {
+    hosts: ['a.blob.core.windows.net'],
+  })
   await put()
   expect(requests).toHaveLength(2)
 })
 
 it.each(['0s', '5s', '1d'])('response_header_timeout: %s leaves time for the body of an upload', async (timeout) => {
-  const { put, clock, host } = world(s3(`http_config: { response_header_timeout: ${timeout} }`), () => clock.sleep(8_000))
+  const { put, clock, host } = world(s3(`http_config: { response_header_timeout: ${timeout} }`), () =>
+    clock.sleep(8_000),
+  )
   await put('x', { ...large, sizeBytes: 4 << 20 })
   expect(host.objects.has('x')).toBe(true)
 })
@@ -207,7 +230,9 @@ it('max_conns_per_host limits concurrent requests, and a cancelled one does not 
 it('trace logs each request without its credentials', async () => {
   const { put, logs } = world(s3('trace: { enable: true }, session_token: hidden'))
   await put()
-  expect(logs).toEqual([{ message: 'request to the bucket', method: 'PUT', url: 'https://s3/blocks/x', status: 200, ms: 0, requestId: '' }])
+  expect(logs).toEqual([
+    { message: 'request to the bucket', method: 'PUT', url: 'https://s3/blocks/x', status: 200, ms: 0, requestId: '' },
+  ])
 })
 
 const expired = ({ headers }) => (headers['x-amz-security-token'] === 'new' ? null : error(400, 'ExpiredToken'))
@@ -216,13 +241,20 @@ it.each(['put', 'get', 'list'])('ExpiredToken makes %s read the configuration ag
   const { config, host, run, bucket, ...of } = world(s3('session_token: old'), expired)
   host.objects.set('x', bytes('1'))
   config.text = s3('session_token: new')
-  const once = operation === 'get' ? () => bucket.get('x') : operation === 'put' ? () => bucket.put('x', uploadOf(bytes('1'))) : of.list
+  const once =
+    operation === 'get'
+      ? () => bucket.get('x')
+      : operation === 'put'
+        ? () => bucket.put('x', uploadOf(bytes('1')))
+        : of.list
   await run(Promise.all([once(), once()]))
   expect(bucket.trouble).toBeNull()
 })
 
 it('a listing whose token expires between two pages has each object once', async () => {
-  const { config, host, list } = world(s3('session_token: old'), (request, count) => (count === 1 ? null : expired(request)))
+  const { config, host, list } = world(s3('session_token: old'), (request, count) =>
+    count === 1 ? null : expired(request),
+  )
   for (let i = 10; i < 35; i++) host.objects.set(String(i), bytes('1'))
   config.text = s3('session_token: new')
   expect((await list()).map(({ key }) => key)).toEqual([...host.objects.keys()])
@@ -231,9 +263,16 @@ it('a listing whose token expires between two pages has each object once', async
 it("ExpiredToken makes the bucket read AWS' credentials file again", async () => {
   let isExpired = false
   const environment = { AWS_SHARED_CREDENTIALS_FILE: '/credentials' }
-  const { disk, put, requests } = world(s3('', 'aws_sdk_auth: true'), (request) => (isExpired ? expired(request) : null), { environment })
+  const { disk, put, requests } = world(
+    s3('', 'aws_sdk_auth: true'),
+    (request) => (isExpired ? expired(request) : null),
+    { environment },
+  )
   for (const token of ['old', 'new']) {
-    disk.write('/credentials', bytes(`[default]\naws_access_key_id=key\naws_secret_access_key=s\naws_session_token=${token}\n`))
+    disk.write(
+      '/credentials',
+      bytes(`[default]\naws_access_key_id=key\naws_secret_access_key=s\naws_session_token=${token}\n`),
+    )
     await put()
     isExpired = true
   }
@@ -245,7 +284,10 @@ it('sts_endpoint issues the credentials of a web identity', async () => {
   const result = `<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult>${credentials}</AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>`
   const environment = { AWS_WEB_IDENTITY_TOKEN_FILE: '/token', AWS_ROLE_ARN: 'role' }
   const intercept = ({ url }) => (url.host === 'sts' ? { status: 200, body: bytes(result) } : null)
-  const { disk, put, requests } = world(s3('', 'sts_endpoint: "https://sts"'), intercept, { environment, hosts: ['s3', 'sts'] })
+  const { disk, put, requests } = world(s3('', 'sts_endpoint: "https://sts"'), intercept, {
+    environment,
+    hosts: ['s3', 'sts'],
+  })
   disk.write('/token', bytes('t'))
   await put()
   expect(requests.map(({ url }) => url.host)).toEqual(['sts', 's3'])
@@ -253,7 +295,9 @@ it('sts_endpoint issues the credentials of a web identity', async () => {
 
 it('an unknown key that Thanos ignores is a warning', () => {
   const { logs } = world('type: COS\nconfig: { endpoint: s3, secret_id: a, secret_key: b, colour: red }')
-  expect(logs).toEqual([{ problem: expect.stringContaining('field colour not found'), message: expect.stringContaining('is ignored') }])
+  expect(logs).toEqual([
+    { problem: expect.stringContaining('field colour not found'), message: expect.stringContaining('is ignored') },
+  ])
 })
 
 it.each([
@@ -261,10 +305,14 @@ it.each([
   ['dynamic', 'use_dynamic_large_objects: true'],
 ])("Swift lists the real size of a %s large object, whatever the server's listing says", async (_, settings) => {
   const host = swiftHost('stack', 'blocks', 's', { listsManifests: true })
-  const { put, list, run, bucket, requests } = world(swift(`large_object_chunk_size: 1000, ${settings}`, 'v2.0'), undefined, {
-    hosts: ['stack'],
-    host,
-  })
+  const { put, list, run, bucket, requests } = world(
+    swift(`large_object_chunk_size: 1000, ${settings}`, 'v2.0'),
+    undefined,
+    {
+      hosts: ['stack'],
+      host,
+    },
+  )
   await put('empty', uploadOf(new Uint8Array(0)))
   for (const sizeBytes of [3_500, 2_500]) {
     await put('index', { ...large, sizeBytes })

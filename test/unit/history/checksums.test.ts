@@ -6,7 +6,10 @@ import { PromhiveError } from '../../../src/base/errors.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { HistoryWorld, hour } from '../../support/buckets/history.ts'
 
-const rows = ['a', 'b', 'c'].map((name) => ({ labels: { __name__: name }, samples: Array.from({ length: 300 }, (_, i) => [i, i % 7]) }))
+const rows = ['a', 'b', 'c'].map((name) => ({
+  labels: { __name__: name },
+  samples: Array.from({ length: 300 }, (_, i) => [i, i % 7]),
+}))
 
 async function stored() {
   const world = new HistoryWorld()
@@ -55,7 +58,8 @@ it.each([1, 2])('marks a block only if two downloads are damaged: %i', async (ti
   const { bucket, catalog, check } = await stored()
   const get = bucket.get.bind(bucket)
   let left = times
-  bucket.get = async (key, range) => (key.endsWith('000001') && left-- > 0 ? (await get(key, range)).with(20, 0xff) : get(key, range))
+  bucket.get = async (key, range) =>
+    key.endsWith('000001') && left-- > 0 ? (await get(key, range)).with(20, 0xff) : get(key, range)
   expect(await check()).toBe(times === 1 ? 'intact' : 'damaged')
   expect((await catalog()).damaged).toHaveLength(times - 1)
 })
@@ -63,7 +67,8 @@ it.each([1, 2])('marks a block only if two downloads are damaged: %i', async (ti
 it('does not take an outage for damage, and waits a while for a check that has begun', async () => {
   const { bucket, clock, catalog, check } = await stored()
   const get = bucket.get.bind(bucket)
-  bucket.get = (key, range) => (key.endsWith('index') ? Promise.reject(new PromhiveError('UNAVAILABLE', 'down')) : get(key, range))
+  bucket.get = (key, range) =>
+    key.endsWith('index') ? Promise.reject(new PromhiveError('UNAVAILABLE', 'down')) : get(key, range)
   await expect(check()).rejects.toThrow('down')
   bucket.get = get
   expect(await check()).toBe('unknown')

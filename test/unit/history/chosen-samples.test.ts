@@ -25,9 +25,14 @@ it('long steps read raw samples up to the limit, and say so beyond it', async ()
   expect(await world.query('sum(busy)', range, { rawSamplesMax: 320 })).toEqual(exact)
   expect(await world.query('sum(busy)', range, { rawSamplesMax: 1, bucket: { resolution: 0 } })).toEqual(exact)
   const coarse = await world.query('sum(busy)', range, { rawSamplesMax: 160 })
-  expect(coarse.warnings).toEqual([expect.stringContaining('are downsampled, because they exceed --query.raw-samples-max')])
+  expect(coarse.warnings).toEqual([
+    expect.stringContaining('are downsampled, because they exceed --query.raw-samples-max'),
+  ])
   expect(coarse.answer).not.toEqual(exact.answer)
-  expect(await world.query('sum(busy)', range, { rawSamplesMax: 320, bucket: { resolution: 'auto' } })).toEqual({ ...coarse, warnings: [] })
+  expect(await world.query('sum(busy)', range, { rawSamplesMax: 320, bucket: { resolution: 'auto' } })).toEqual({
+    ...coarse,
+    warnings: [],
+  })
 })
 
 it('replica labels within series count a pair once', async () => {
@@ -46,7 +51,11 @@ it('replica labels within series count a pair once', async () => {
 
 it("the shards of Mimir's compactor do not split a series", async () => {
   const world = new QueryWorld()
-  await world.put(within([orders({})], 0, 2 * hour), { __compactor_shard_id__: '1_of_4' }, { ulid: ulidFrom(0, 'shard') })
+  await world.put(
+    within([orders({})], 0, 2 * hour),
+    { __compactor_shard_id__: '1_of_4' },
+    { ulid: ulidFrom(0, 'shard') },
+  )
   await world.put(within([orders({})], 2 * hour, 4 * hour), {})
   await world.history.list()
   const query = 'count_over_time(orders_total[1h])'
@@ -58,17 +67,29 @@ it("after a start at which the bucket is down, responses say that other servers'
   await world.upload('us a', [orders({})], 0, 4 * hour)
   const { bucket, disk } = world
   disk.rename('/bucket', '/away')
-  const options = { directory: '/history', cacheBytes: 1e9, listEveryMs: 1e9, identity: world.history.status().identity }
+  const options = {
+    directory: '/history',
+    cacheBytes: 1e9,
+    listEveryMs: 1e9,
+    identity: world.history.status().identity,
+  }
   world.history = new History(options, { bucket, disk, clock: nodeClock(), logger: silentLogger })
   world.localStartMs = 0
-  expect((await world.query('orders_total', range)).warnings).toEqual([expect.stringMatching(/^partial response: .*cannot list/)])
+  expect((await world.query('orders_total', range)).warnings).toEqual([
+    expect.stringMatching(/^partial response: .*cannot list/),
+  ])
   expect((await world.query('orders_total{cluster="asia"}', range)).warnings).toEqual([])
-  expect((await world.query('orders_total', { startMs: Date.now(), endMs: Date.now(), stepMs: 0 })).warnings).toEqual([])
+  expect((await world.query('orders_total', { startMs: Date.now(), endMs: Date.now(), stepMs: 0 })).warnings).toEqual(
+    [],
+  )
   await world.history.close()
 })
 
 it('short-lived series are read from a block that was listed after the query had been planned', async () => {
-  const pods = Array.from({ length: 60 }, (_, i) => ({ labels: { __name__: 'busy', pod: `${100 + i}` }, samples: [[i * minute, 1]] }))
+  const pods = Array.from({ length: 60 }, (_, i) => ({
+    labels: { __name__: 'busy', pod: `${100 + i}` },
+    samples: [[i * minute, 1]],
+  }))
   const world = new QueryWorld()
   await world.upload('eu a', pods, 0, 4 * hour)
   const { answer } = await world.query('busy', { startMs: 0, endMs: 3 * hour, stepMs: 1_000 }, { maySlice: true })

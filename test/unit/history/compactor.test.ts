@@ -23,16 +23,29 @@ async function bucketOn(disk: SimulatedDisk): Promise<DirectoryBucket> {
       const minTime = window * 2 * hour
       const maxTime = (window + 1) * 2 * hour
       const ulid = ulidFrom(maxTime, `${cluster} ${window}`)
-      await world.put([{ labels: { __name__: 'up' }, samples: [[minTime + 5, window]] }], { cluster }, { minTime, maxTime, ulid })
+      await world.put(
+        [{ labels: { __name__: 'up' }, samples: [[minTime + 5, window]] }],
+        { cluster },
+        { minTime, maxTime, ulid },
+      )
     }
   return bucket
 }
 
 /** A server that compacts once. */
 async function compact(bucket: DirectoryBucket, clock: SimulatedClock): Promise<void> {
-  const options = { directory: '/history', cacheBytes: 1e9, listEveryMs: 1e12, identity, maintenance: { compacts: 'auto' as const } }
+  const options = {
+    directory: '/history',
+    cacheBytes: 1e9,
+    listEveryMs: 1e12,
+    identity,
+    maintenance: { compacts: 'auto' as const },
+  }
   const history = new History(options, { bucket, disk: simulatedDisk(seededRng(9)), clock, logger: silentLogger })
-  await ended(clock, history.list().then(() => history.compact())) // prettier-ignore
+  await ended(
+    clock,
+    history.list().then(() => history.compact()),
+  )
 }
 
 async function samplesIn(bucket: DirectoryBucket, nowMs: number): Promise<Record<string, string>> {

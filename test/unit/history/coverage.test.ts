@@ -3,8 +3,20 @@ import { expect, it } from 'vitest'
 import { knownLosses, noCoverage, uncoveredBy } from '../../../src/history/coverage.ts'
 
 const window = { startMs: 100, endMs: 199 }
-const block = (state) => ({ ulid: 'old', minTime: 100, maxTime: 200, resolutionMs: 0, sources: Float64Array.of(1), state })
-const record = { ...noCoverage, uploadedUntilMs: 200, bucketSources: [2], expected: [{ ...window, ulid: 'new', sources: [2] }] }
+const block = (state) => ({
+  ulid: 'old',
+  minTime: 100,
+  maxTime: 200,
+  resolutionMs: 0,
+  sources: Float64Array.of(1),
+  state,
+})
+const record = {
+  ...noCoverage,
+  uploadedUntilMs: 200,
+  bucketSources: [2],
+  expected: [{ ...window, ulid: 'new', sources: [2] }],
+}
 
 it('does not read a damaged block that was replaced after the list', () => {
   expect(uncoveredBy(record, [], [block('damaged')])).toEqual([])

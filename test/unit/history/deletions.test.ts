@@ -25,7 +25,14 @@ const counter = (name, valueOf = (i) => i % 150) => ({
   samples: Array.from({ length: 240 }, (_, i) => [i * minute + 7, valueOf(i)]),
 })
 const [kept, gone, late] = ['kept', 'gone', 'late'].map((name) => counter(name))
-const deletion = { id: 'one', owner: own, ofAllServers: false, matchers: [equals('name', 'gone')], startMs: hour, endMs: 2 * hour - 1 }
+const deletion = {
+  id: 'one',
+  owner: own,
+  ofAllServers: false,
+  matchers: [equals('name', 'gone')],
+  startMs: hour,
+  endMs: 2 * hour - 1,
+}
 const hours = { startMs: hour, endMs: 4 * hour, stepMs: hour }
 const counts = 'count_over_time(x[1h])'
 
@@ -33,7 +40,11 @@ class World extends QueryWorld {
   async opened() {
     const bucket = withPatches(this.bucket)
     const clock = nodeClock()
-    return { bucket, catalog: await new CatalogReader(bucket, clock).read(), ports: { disk: this.disk, clock, temporary: '/tmp' } }
+    return {
+      bucket,
+      catalog: await new CatalogReader(bucket, clock).read(),
+      ports: { disk: this.disk, clock, temporary: '/tmp' },
+    }
   }
 
   async purge(flags = {}) {
@@ -51,7 +62,10 @@ class World extends QueryWorld {
   /** Returns the resolutions of the blocks of the first hours. */
   async compact() {
     const { bucket, ports } = await this.opened()
-    const maintenance = new Maintenance({ compacts: 'on' }, { ...ports, bucket, logger: silentLogger, directory: '/compacting' })
+    const maintenance = new Maintenance(
+      { compacts: 'on' },
+      { ...ports, bucket, logger: silentLogger, directory: '/compacting' },
+    )
     while (await maintenance.run((await this.opened()).catalog, own));
     const { blocks } = (await this.opened()).catalog
     expect(overlaps(blocks)).toEqual([])
@@ -99,7 +113,10 @@ it.each([false, true])(
     for (const server of ['eu a', 'eu b', 'us a']) await world.upload(server, [gone], 0, 4 * hour)
     await putDeletion(world.bucket, { ...deletion, ofAllServers })
     const other = [{ ...gone, labels: { ...gone.labels, cluster: 'us' } }]
-    await world.expectSame([...outside([gone], hour, 2 * hour), ...(ofAllServers ? outside(other, hour, 2 * hour) : other)])
+    await world.expectSame([
+      ...outside([gone], hour, 2 * hour),
+      ...(ofAllServers ? outside(other, hour, 2 * hour) : other),
+    ])
     expect(await world.purge()).toMatch(/^1 block/)
     expect(await world.purge({ 'history.deleteOtherServers': true })).toMatch(ofAllServers ? /^2 blocks/ : /^0 blocks/)
   },
@@ -128,7 +145,8 @@ it.each([
   // Without raw samples, the patch also has the rest of a window that a point has only in part
   const gapMs = (resolutions.includes(0) ? 60 : 62) * minute
   const world = new World()
-  for (const resolutionMs of resolutions) await world.upload('eu a', [kept, ...outside([gone], gapMs, 2 * hour)], 0, 4 * hour, resolutionMs)
+  for (const resolutionMs of resolutions)
+    await world.upload('eu a', [kept, ...outside([gone], gapMs, 2 * hour)], 0, 4 * hour, resolutionMs)
   await world.upload('eu a', [{ ...kept, samples: [[50 * hour, 1]] }], 50 * hour, 52 * hour)
   expect(await world.ship([gone, late])).toEqual({ isCovered: false, source: expect.any(Number) })
   expect(world.disk.list('/bucket/promhive/patches')).toHaveLength(1)
@@ -165,7 +183,11 @@ it('`bucket upload` joins overlapping blocks, applies tombstones, and resumes', 
       const { ulid } = writeBlock(disk, '/old', within([series], startMs, startMs + 2 * hour), {
         ulid: ulidFrom(startMs, series.labels.name),
       })
-      BlockReader.open(disk, new PageCache(0), `/old/${ulid}`).delete(deletion.matchers, deletion.startMs, deletion.endMs)
+      BlockReader.open(disk, new PageCache(0), `/old/${ulid}`).delete(
+        deletion.matchers,
+        deletion.startMs,
+        deletion.endMs,
+      )
     }
   const lines = []
   const shares = []
@@ -191,7 +213,12 @@ it('`bucket upload --dry-run` changes nothing, and points out labels that the bu
   writeBlock(world.disk, '/old', [gone])
   const upload = async (label, dryRun) => {
     const lines = []
-    await uploadDirectory(await world.opened(), '/old', { label, dryRun }, { print: (line) => lines.push(line), progress: () => {} })
+    await uploadDirectory(
+      await world.opened(),
+      '/old',
+      { label, dryRun },
+      { print: (line) => lines.push(line), progress: () => {} },
+    )
     return lines
   }
   const label = { cluster: 'eu', replica: 'a' }
@@ -200,7 +227,9 @@ it('`bucket upload --dry-run` changes nothing, and points out labels that the bu
   expect(world.disk.list('/bucket')).toEqual([])
   await upload(label, false)
   expect(await upload(label, true)).toEqual([expect.stringContaining('0 of 1 blocks would be uploaded')])
-  expect((await upload({ cluster: 'eu' }, true))[1]).toContain('a new server: the bucket has {cluster="eu", replica="a"}')
+  expect((await upload({ cluster: 'eu' }, true))[1]).toContain(
+    'a new server: the bucket has {cluster="eu", replica="a"}',
+  )
   expect(world.disk.list('/bucket')).toHaveLength(1)
 })
 
@@ -225,7 +254,11 @@ it('purged blocks that listed no sources do not replace each other', async () =>
   for (const minTime of [0, 2 * hour]) {
     const maxTime = minTime + 2 * hour
     const compaction = { ...newCompaction(''), sources: [] }
-    await world.put(within([gone, kept], minTime, maxTime), { cluster: 'eu', replica: 'a' }, { minTime, maxTime, compaction })
+    await world.put(
+      within([gone, kept], minTime, maxTime),
+      { cluster: 'eu', replica: 'a' },
+      { minTime, maxTime, compaction },
+    )
   }
   await putDeletion(world.bucket, { ...deletion, startMs: 0, endMs: 4 * hour })
   await world.purge()
@@ -239,16 +272,19 @@ async function endHistory(world) {
   await world.compact()
 }
 
-it.each([1, 20])('samples every %i minutes that replace deleted hours all count once they are downsampled', async (minutes) => {
-  const world = new World()
-  const all = { ...deletion, startMs: 0, endMs: 4 * hour - 1 }
-  const corrected = [kept, { ...gone, samples: gone.samples.filter((_, i) => i % minutes === 0) }]
-  await world.upload('eu a', [gone, kept], 0, 4 * hour)
-  await putDeletion(world.bucket, all)
-  for (const startMs of [0, 2 * hour]) await world.ship(corrected, [all], startMs, startMs + 2 * hour)
-  await endHistory(world)
-  await world.expectSame(corrected)
-})
+it.each([1, 20])(
+  'samples every %i minutes that replace deleted hours all count once they are downsampled',
+  async (minutes) => {
+    const world = new World()
+    const all = { ...deletion, startMs: 0, endMs: 4 * hour - 1 }
+    const corrected = [kept, { ...gone, samples: gone.samples.filter((_, i) => i % minutes === 0) }]
+    await world.upload('eu a', [gone, kept], 0, 4 * hour)
+    await putDeletion(world.bucket, all)
+    for (const startMs of [0, 2 * hour]) await world.ship(corrected, [all], startMs, startMs + 2 * hour)
+    await endHistory(world)
+    await world.expectSame(corrected)
+  },
+)
 
 it('the points of a window that was uploaded after a deletion all count', async () => {
   const world = new World()

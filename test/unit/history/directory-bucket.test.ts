@@ -1,4 +1,5 @@
-// A directory as a bucket, on a disk that can lose power or go away. test/conformance/bucket.test.ts has the contract of all buckets.
+// A directory as a bucket, on a disk that can lose power or go away. test/conformance/bucket.test.ts has the contract
+// of all buckets.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { DirectoryBucket } from '../../../src/history/buckets/directory.ts'
@@ -6,7 +7,10 @@ import { makeDurableDirectory } from '../../../src/ports/disk.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks.ts'
 
-const sourceOf = (bytes) => ({ sizeBytes: bytes.length, read: (at, length) => Buffer.concat([bytes.subarray(at)], length) })
+const sourceOf = (bytes) => ({
+  sizeBytes: bytes.length,
+  read: (at, length) => Buffer.concat([bytes.subarray(at)], length),
+})
 const keysOn = async (disk, prefix = '') =>
   (await Array.fromAsync(new DirectoryBucket(disk, '/b').list(prefix))).flat().map(({ key }) => key)
 

@@ -1,4 +1,5 @@
-// Queries over downsampled blocks give about what the samples behind them give, at any zoom, and go on over the edge to raw samples.
+// Queries over downsampled blocks give about what the samples behind them give, at any zoom, and go on over the edge to
+// raw samples.
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { downsample } from '../../support/buckets/downsample.ts'
@@ -20,7 +21,8 @@ const at = (timeMs: number) => ({ startMs: timeMs, endMs: timeMs, stepMs: 0 })
 /** Two blocks of 12 hours in this resolution, and then raw samples. */
 async function world(resolutionMs: number): Promise<QueryWorld> {
   const made = new QueryWorld()
-  for (const from of [0, 12, 24]) await made.upload('eu a', all, from * hour, (from + 12) * hour, from < 24 ? resolutionMs : 0)
+  for (const from of [0, 12, 24])
+    await made.upload('eu a', all, from * hour, (from + 12) * hour, from < 24 ? resolutionMs : 0)
   return made
 }
 
@@ -42,7 +44,9 @@ describe.each([
     ['max_over_time(g[2h])', 0],
     ['count_over_time(h[2h])', 0],
     ['sum_over_time(h[2h])', 1e-9],
-  ])('whole windows: %s', (query, tolerance) => check(query, { startMs: 2 * hour, endMs: 35 * hour, stepMs: hour }, tolerance))
+  ])('whole windows: %s', (query, tolerance) =>
+    check(query, { startMs: 2 * hour, endMs: 35 * hour, stepMs: hour }, tolerance),
+  )
 
   it.each([
     ['g', 0.015],
@@ -60,22 +64,31 @@ describe.each([
     // over the edge between two blocks
     await check(query, { startMs: 11 * hour, endMs: 13 * hour, stepMs: 2 * minute }, tolerance)
     // at the edge to raw samples, a range may be off by one scrape interval
-    await check(query, { startMs: 23 * hour, endMs: 28 * hour, stepMs: 2 * minute }, query.includes('[5m]') ? 0.25 : tolerance)
+    await check(
+      query,
+      { startMs: 23 * hour, endMs: 28 * hour, stepMs: 2 * minute },
+      query.includes('[5m]') ? 0.25 : tolerance,
+    )
   })
 
-  it('rates over resets', () => check('rate(x[2h])', { startMs: 3 * hour, endMs: 35 * hour, stepMs: 13 * minute }, 0.02))
+  it('rates over resets', () =>
+    check('rate(x[2h])', { startMs: 3 * hour, endMs: 35 * hour, stepMs: 13 * minute }, 0.02))
 })
 
 it('a counter with resets continues in the storage, which begins within a chunk as Thanos writes it', async () => {
   const made = new QueryWorld()
   const chunks = downsample(all[0]!.samples, 5 * minute, 10_000)
   const meta = { minTime: 0, maxTime: 36 * hour }
-  await made.put([{ labels: all[0]!.labels, samples: [], chunks }], { cluster: 'eu', replica: 'a' }, meta, { resolutionMs: 5 * minute })
+  await made.put([{ labels: all[0]!.labels, samples: [], chunks }], { cluster: 'eu', replica: 'a' }, meta, {
+    resolutionMs: 5 * minute,
+  })
   await made.history.list()
   made.localStartMs = 14 * hour
   made.local = within(all, 14 * hour, Infinity)
   const range = { startMs: 2 * hour, endMs: 35 * hour, stepMs: 30 * minute }
-  expect(differences((await made.query('rate(x[1h])', range)).answer, truth(all, 'rate(x[1h])', range), 0.02)).toEqual([])
+  expect(differences((await made.query('rate(x[1h])', range)).answer, truth(all, 'rate(x[1h])', range), 0.02)).toEqual(
+    [],
+  )
 })
 
 it('max_source_resolution chooses the blocks, and is never exceeded', async () => {
@@ -85,7 +98,10 @@ it('max_source_resolution chooses the blocks, and is never exceeded', async () =
   const isRaw = async (when, resolution?: number | 'auto') => {
     const { answer, warnings } = await made.query('g', when, { bucket: { resolution } })
     const raw = truth(all, 'g', when)['g']!
-    return [[...raw].map(([time, value]) => (answer['g']?.has(time) ? answer['g'].get(time) === value : null)), warnings.length]
+    return [
+      [...raw].map(([time, value]) => (answer['g']?.has(time) ? answer['g'].get(time) === value : null)),
+      warnings.length,
+    ]
   }
   expect(await isRaw(range)).toEqual([[false, false, false], 0])
   expect(await isRaw(range, 'auto')).toEqual([[false, false, false], 0])

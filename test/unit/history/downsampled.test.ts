@@ -7,7 +7,8 @@ import { downsampledChunk } from '../../support/buckets/downsample.ts'
 
 type Points = readonly (readonly [time: number, value: number])[]
 
-const pointsOf = ({ length, times, values }: SampleColumns): Points => Array.from({ length }, (_, i) => [times[i]!, values[i]!])
+const pointsOf = ({ length, times, values }: SampleColumns): Points =>
+  Array.from({ length }, (_, i) => [times[i]!, values[i]!])
 
 it.each<[Aggregate, Points, readonly number[] | null]>([
   [

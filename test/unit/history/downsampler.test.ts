@@ -102,7 +102,10 @@ it('native histograms keep sums and counters, and a reset begins a chunk', () =>
   const samples = new SampleColumns()
   for (const [i, count] of [1, 2, 5, 1, 3].entries()) samples.push(i * 2 * minute, 0, histogramOf(count))
   const fine = coarse(samples)
-  expect(fine.map(({ minTime, maxTime }) => [minTime, maxTime])).toEqual([[4 * minute, 4 * minute], [8 * minute, 8 * minute]]) // prettier-ignore
+  expect(fine.map(({ minTime, maxTime }) => [minTime, maxTime])).toEqual([
+    [4 * minute, 4 * minute],
+    [8 * minute, 8 * minute],
+  ])
   const downsampler = new Downsampler(hour)
   for (const { bytes } of fine) downsampler.addPoints(bytes)
   for (const made of [fine, downsampler.finish()])

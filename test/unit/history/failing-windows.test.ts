@@ -1,4 +1,5 @@
-// Windows that cannot be collected, as with a damaged block, must not hold up the others: retention waits for their upload.
+// Windows that cannot be collected, as with a damaged block, must not hold up the others: retention waits for their
+// upload.
 import { expect, it } from 'vitest'
 import { Shipping } from '../../../src/history/service/shipping.ts'
 import { HistoryState } from '../../../src/history/service/state.ts'
@@ -16,7 +17,13 @@ function uploads(uploadedWindows) {
   const disk = simulatedDisk(seededRng(1))
   const endMs = 30 * rangeMs
   disk.makeDirectory('/history')
-  const status = { listedMs: 0, trouble: null, deletions: [], ownBlocks: [], uploadedUntilMs: uploadedWindows * rangeMs }
+  const status = {
+    listedMs: 0,
+    trouble: null,
+    deletions: [],
+    ownBlocks: [],
+    uploadedUntilMs: uploadedWindows * rangeMs,
+  }
   const local = [{ ulid: 'block', minTime: 0, maxTime: endMs, compaction: {} }]
   const shipped = []
   let failing = []

@@ -23,7 +23,8 @@ async function world(key = 'key') {
   network.serve('s3:9000', host.handler)
   const source = new HistoryWorld()
   await source.put([{ labels: { __name__: 'up' }, samples: [[5, 1]] }], external, { minTime: 0, maxTime: 100 })
-  for await (const page of source.bucket.list('')) for (const { key } of page) host.objects.set(key, await source.bucket.get(key))
+  for await (const page of source.bucket.list(''))
+    for (const { key } of page) host.objects.set(key, await source.bucket.get(key))
   const disk = simulatedDisk(seededRng(1))
   const config = { text: s3Yaml('s3:9000', key) }
   const bucket = new ConfiguredBucket(() => config.text, 'bucket.yml', testPorts(clock, disk, network.http('here')))

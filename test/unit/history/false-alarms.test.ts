@@ -34,7 +34,10 @@ it.each([
     log: logger,
     setup: { dataDirectory: '/data', blockSegmentBytesMax: 1e6 },
   })
-  compaction.startWholeBlocks('/copies', { missing: [{ ulid: wholeUlid(0, 10, ''), startMs: 0, endMs: 10, parts: [ulid] }], obsolete: [] })
+  compaction.startWholeBlocks('/copies', {
+    missing: [{ ulid: wholeUlid(0, 10, ''), startMs: 0, endMs: 10, parts: [ulid] }],
+    obsolete: [],
+  })
   expect(faults).toHaveLength(count)
 })
 

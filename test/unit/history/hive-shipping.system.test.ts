@@ -34,7 +34,14 @@ class Hive {
 
   node(node, disk = simulatedDisk(seededRng(9))) {
     const { bucket, clock } = this
-    const options = { directory: '/history', cacheBytes: 1e9, listEveryMs: 1e12, identity, maintenance: { compacts: 'on' }, node }
+    const options = {
+      directory: '/history',
+      cacheBytes: 1e9,
+      listEveryMs: 1e12,
+      identity,
+      maintenance: { compacts: 'on' },
+      node,
+    }
     const history = new History(options, { bucket, disk, clock, logger: silentLogger })
     const uploads = shippingOf(history, { disk, clock }, rangeMs, () => ({
       dueUntilMs: () => clock.nowMs() - rangeMs * restPart,
@@ -52,7 +59,10 @@ class Hive {
           makeDurableDirectory(disk, `${directory}/${name}`)
           const ulid = ulidFrom(endMs, name)
           // a node gives its blocks as they are, and one may be longer than the window
-          const samples = [[startMs + 5, 1], [endMs + 5, 1]] // prettier-ignore
+          const samples = [
+            [startMs + 5, 1],
+            [endMs + 5, 1],
+          ]
           writeBlock(disk, `${directory}/${name}`, [{ labels: { __name__: name }, samples }], {
             ulid,
             minTime: startMs,
@@ -109,7 +119,9 @@ it('uploads every window that is over as one block, oldest first', async () => {
   expect(hive.collected).toEqual(['1:1', '1:2', '1:3', '1:4', '1:5', '1:6'])
   expect(await hive.samples()).toEqual(all)
   const { entries } = await hive.catalog()
-  expect(entries.map(({ block }) => [block.minTime / rangeMs, block.maxTime / rangeMs])).toEqual(windows.map((n) => [n, n + 1]))
+  expect(entries.map(({ block }) => [block.minTime / rangeMs, block.maxTime / rangeMs])).toEqual(
+    windows.map((n) => [n, n + 1]),
+  )
   // the next one is due when it has been over for a while
   expect(waiting()).toEqual([])
   hive.clock.jumpWall(rangeMs * 0.6)

@@ -56,13 +56,22 @@ async function worldAt(nowMs: number) {
     staying: async () =>
       (await catalog()).entries
         .filter(({ markedForDeletionMs }) => markedForDeletionMs === null)
-        .map(({ block }) => `${block.labels[1]} ${block.resolutionMs / 60_000}m ${block.minTime / hour}-${block.maxTime / hour}`)
+        .map(
+          ({ block }) =>
+            `${block.labels[1]} ${block.resolutionMs / 60_000}m ${block.minTime / hour}-${block.maxTime / hour}`,
+        )
         .sort(),
     mark: (id, flags = {}) =>
       printed((print) =>
-        markBlocks(bucket, { id, marker: 'deletion-mark.json', details: 'why', remove: false, ...flags }, clock.nowMs(), print),
+        markBlocks(
+          bucket,
+          { id, marker: 'deletion-mark.json', details: 'why', remove: false, ...flags },
+          clock.nowMs(),
+          print,
+        ),
       ),
-    cleanup: (flags = {}, atMs = clock.nowMs()) => printed((print) => cleanBucket(bucket, { deleteDelay: 2 * day, ...flags }, atMs, print)),
+    cleanup: (flags = {}, atMs = clock.nowMs()) =>
+      printed((print) => cleanBucket(bucket, { deleteDelay: 2 * day, ...flags }, atMs, print)),
   }
 }
 
@@ -89,15 +98,18 @@ it.each([
   expect((await catalog()).entries).toHaveLength(expected.length)
 })
 
-it.each([false, true])('overlapping blocks of another server are merged only if it may delete them: %s', async (deletesOthers) => {
-  const { server, staying, put } = await worldAt(7 * hour)
-  await put(0, 'ruler', 'again')
-  await put(0, 'replica')
-  const { run, history } = server({ compacts: 'on', mergesOverlapping: true, deletesOthers })
-  await run()
-  expect(await staying()).toEqual(['replica 0m 0-2', ...(deletesOthers ? [] : ['ruler 0m 0-2']), ...untouched])
-  expect(history.status().compactions.halted.overlapping).toBe(deletesOthers ? 0 : 2)
-})
+it.each([false, true])(
+  'overlapping blocks of another server are merged only if it may delete them: %s',
+  async (deletesOthers) => {
+    const { server, staying, put } = await worldAt(7 * hour)
+    await put(0, 'ruler', 'again')
+    await put(0, 'replica')
+    const { run, history } = server({ compacts: 'on', mergesOverlapping: true, deletesOthers })
+    await run()
+    expect(await staying()).toEqual(['replica 0m 0-2', ...(deletesOthers ? [] : ['ruler 0m 0-2']), ...untouched])
+    expect(history.status().compactions.halted.overlapping).toBe(deletesOthers ? 0 : 2)
+  },
+)
 
 it('two servers that merge the same blocks write different names, and one block stays', async () => {
   const { server, staying, put } = await worldAt(11 * hour)
@@ -152,7 +164,9 @@ it('cleanup removes marked blocks after the delay, also damaged ones', async () 
   await mark(names.slice(0, 2))
   await mark([names[2]], { marker: 'no-compact-mark.json' })
   const dueMs = 7 * hour + 2 * day
-  expect((await cleanup({}, dueMs - 1))[0]).toBe(`${names[0]}: marked for deletion, stays until 1970-01-03 07:00:00 +0000 UTC`)
+  expect((await cleanup({}, dueMs - 1))[0]).toBe(
+    `${names[0]}: marked for deletion, stays until 1970-01-03 07:00:00 +0000 UTC`,
+  )
   expect((await cleanup({ dryRun: true }, dueMs)).at(-1)).toMatch(/^2 blocks would be removed/)
   expect((await cleanup({}, dueMs)).at(-1)).toMatch(/^2 blocks removed/)
   expect(await catalog()).toMatchObject({ entries: [{ block: { ulid: names[2] } }], partial: [], problems: [] })
@@ -169,25 +183,29 @@ it('cleanup judges an unfinished upload by the time of its last file, not by its
   expect(await catalog()).toMatchObject({ partial: [], entries: { length: 3 } })
 })
 
-it.each(['cleanup', 'a server', 'a server that finds a new mark'])('%s keeps a block whose meta.json a list has left out', async (who) => {
-  const { bucket, clock, cleanup, mark, names, server } = await worldAt(7 * hour)
-  if (who.endsWith('mark')) await mark([names[0]])
-  const list = bucket.list.bind(bucket)
-  const keys = async () => (await Array.fromAsync(list(''))).flat().filter(({ key }) => key.startsWith(names[0]))
-  const before = await keys()
-  bucket.list = async function* (prefix) {
-    for await (const page of list(prefix)) yield page.filter(({ key }) => key !== `${names[0]}/meta.json`)
-  }
-  if (who === 'cleanup') {
-    for (const dryRun of [true, false]) expect((await cleanup({ dryRun }, 1e14))[0]).toContain('stays because it has a meta.json')
-  } else {
-    const { run } = server({ compacts: 'auto' })
-    await run()
-    await clock.advance(3 * day)
-    await run()
-  }
-  expect(await keys()).toEqual(before)
-})
+it.each(['cleanup', 'a server', 'a server that finds a new mark'])(
+  '%s keeps a block whose meta.json a list has left out',
+  async (who) => {
+    const { bucket, clock, cleanup, mark, names, server } = await worldAt(7 * hour)
+    if (who.endsWith('mark')) await mark([names[0]])
+    const list = bucket.list.bind(bucket)
+    const keys = async () => (await Array.fromAsync(list(''))).flat().filter(({ key }) => key.startsWith(names[0]))
+    const before = await keys()
+    bucket.list = async function* (prefix) {
+      for await (const page of list(prefix)) yield page.filter(({ key }) => key !== `${names[0]}/meta.json`)
+    }
+    if (who === 'cleanup') {
+      for (const dryRun of [true, false])
+        expect((await cleanup({ dryRun }, 1e14))[0]).toContain('stays because it has a meta.json')
+    } else {
+      const { run } = server({ compacts: 'auto' })
+      await run()
+      await clock.advance(3 * day)
+      await run()
+    }
+    expect(await keys()).toEqual(before)
+  },
+)
 
 it('`bucket mark --dry-run` checks the blocks, and changes nothing', async () => {
   const { mark, names, staying } = await worldAt(day)
@@ -195,7 +213,9 @@ it('`bucket mark --dry-run` checks the blocks, and changes nothing', async () =>
   expect(await mark([names[0]], { dryRun: true })).toEqual([`${names[0]}: deletion-mark.json would be written`])
   expect(await staying()).toEqual(untouched)
   await mark([names[0]])
-  expect(await mark([names[0]], { dryRun: true, remove: true })).toEqual([`${names[0]}: deletion-mark.json would be removed`])
+  expect(await mark([names[0]], { dryRun: true, remove: true })).toEqual([
+    `${names[0]}: deletion-mark.json would be removed`,
+  ])
   expect(await staying()).toEqual(untouched.slice(1))
 })
 
@@ -217,15 +237,18 @@ it('a server counts what it removes, by reason', async () => {
   expect(history.status().removals).toMatchObject({ superseded: 3, marked: 3, expired: 0 })
 })
 
-it.each([false, true])('keeps the parts of a merged block beyond the delete delay only if it is damaged: %s', async (isDamaged) => {
-  const { server, clock, mark, names, catalog, staying } = await worldAt(2 * day + 8 * hour)
-  const { run } = server({ compacts: 'on', deleteDelayMs: hour })
-  await run()
-  if (isDamaged) await mark([(await catalog()).blocks[0].ulid], { marker: 'damage-mark.json' })
-  await clock.advance(2 * hour)
-  await run()
-  expect((await catalog()).entries).toHaveLength(isDamaged ? 3 : 1)
-  if (isDamaged) await mark(names, { remove: true })
-  await run()
-  expect([await staying(), (await catalog()).problems]).toEqual([['ruler 0m 0-6'], []])
-})
+it.each([false, true])(
+  'keeps the parts of a merged block beyond the delete delay only if it is damaged: %s',
+  async (isDamaged) => {
+    const { server, clock, mark, names, catalog, staying } = await worldAt(2 * day + 8 * hour)
+    const { run } = server({ compacts: 'on', deleteDelayMs: hour })
+    await run()
+    if (isDamaged) await mark([(await catalog()).blocks[0].ulid], { marker: 'damage-mark.json' })
+    await clock.advance(2 * hour)
+    await run()
+    expect((await catalog()).entries).toHaveLength(isDamaged ? 3 : 1)
+    if (isDamaged) await mark(names, { remove: true })
+    await run()
+    expect([await staying(), (await catalog()).problems]).toEqual([['ruler 0m 0-6'], []])
+  },
+)

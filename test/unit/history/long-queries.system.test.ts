@@ -15,9 +15,17 @@ function counter(labels: Record<string, string>, fromMs = 0, untilMs = Infinity)
   let value = 0
   const samples = times.map((time) => [time, (value = rng.chance(0.01) ? 1 : value + rng.below(100))] as const)
   const ended = untilMs === Infinity ? [] : [[untilMs, 'stale'] as const]
-  return { labels: { __name__: 'x', ...labels }, samples: [...samples.filter(([time]) => time >= fromMs && time < untilMs), ...ended] }
+  return {
+    labels: { __name__: 'x', ...labels },
+    samples: [...samples.filter(([time]) => time >= fromMs && time < untilMs), ...ended],
+  }
 }
-const custom = (count: number) => ({ ...histogramOf(count), schema: -53, zeroThreshold: 0, customBounds: Float64Array.of(1, 2, 4) })
+const custom = (count: number) => ({
+  ...histogramOf(count),
+  schema: -53,
+  zeroThreshold: 0,
+  customBounds: Float64Array.of(1, 2, 4),
+})
 const own: Series[] = [
   counter({ job: 'a', path: '/(a|b)' }),
   counter({ job: 'a', path: 'two\nlines' }),
@@ -28,7 +36,8 @@ const own: Series[] = [
   { labels: { __name__: 'h' }, samples: times.map((time, i) => [time, custom(i * 3)]) },
 ]
 const others = [counter({ job: 'a' }), counter({ job: 'd' }, hour)]
-const shown = (all: readonly Series[]): Series[] => all.map((one) => ({ ...one, labels: { ...one.labels, cluster: 'us' } }))
+const shown = (all: readonly Series[]): Series[] =>
+  all.map((one) => ({ ...one, labels: { ...one.labels, cluster: 'us' } }))
 const all = [...own, ...shown(within(others, 0, 6 * hour))]
 const range = { startMs: 0, endMs: 8 * hour, stepMs: 7 * minute }
 const at = (timeMs: number) => ({ startMs: timeMs, endMs: timeMs, stepMs: 0 })
@@ -108,13 +117,18 @@ it('holds the result in memory, not the samples, also over many batches and with
   const series = 4_500
   const made = new QueryWorld(600_000)
   const many = Array.from({ length: series }, (_, i): Series => {
-    return { labels: { __name__: 'x', i: String(i) }, samples: Array.from({ length: 24 }, (_, k) => [k * minute, i + rng.next()]) }
+    return {
+      labels: { __name__: 'x', i: String(i) },
+      samples: Array.from({ length: 24 }, (_, k) => [k * minute, i + rng.next()]),
+    }
   })
   await made.upload('eu a', many, 0, 2 * hour)
   expect((await made.bucket.list('')[Symbol.asyncIterator]().next()).value[0].sizeBytes).toBeGreaterThan(600_000)
   const { answer, warnings } = await made.query('sum(count_over_time(x[2h]))', at(90 * minute), { samplesMax: 4_200 })
   expect([answer['{}']?.get(90 * minute), warnings]).toEqual([series * 24, []])
-  await expect(made.query('count_over_time(x[2h])', at(90 * minute), { samplesMax: series - 1 })).rejects.toThrow('too many samples')
+  await expect(made.query('count_over_time(x[2h])', at(90 * minute), { samplesMax: series - 1 })).rejects.toThrow(
+    'too many samples',
+  )
 })
 
 it('reserves memory for the list of series and for results', async () => {
@@ -143,7 +157,9 @@ describe('a damaged block', () => {
     const minutes = [...expected.keys()].filter((time) => answer['{}']?.has(time) !== true).map((time) => time / minute)
     return { minutes: minutes.length === 0 ? [] : [minutes[0], minutes.at(-1)], warnings }
   }
-  const warning = expect.stringMatching(/^partial response: samples from 1970-01-01T02:00:00.000Z to 1970-01-01T03:59:59.999Z are missing/)
+  const warning = expect.stringMatching(
+    /^partial response: samples from 1970-01-01T02:00:00.000Z to 1970-01-01T03:59:59.999Z are missing/,
+  )
 
   it.each(Object.keys(damages).flatMap((how) => ['chunks/000001', 'index'].flatMap((file) => [[how, file, true], [how, file, false]])))(
     '%s %s, listed since: %s',
@@ -179,7 +195,10 @@ describe('a damaged block', () => {
     const made = await world()
     await damage(made, await made.upload('us a', others, 2 * hour, 4 * hour, 5 * minute), 'truncated')
     await damage(made, made.blocks[5]!, 'truncated')
-    made.disk.write(`/bucket/${made.blocks[5]}/deletion-mark.json`, new TextEncoder().encode('{"version":1,"deletion_time":1}'))
+    made.disk.write(
+      `/bucket/${made.blocks[5]}/deletion-mark.json`,
+      new TextEncoder().encode('{"version":1,"deletion_time":1}'),
+    )
     await made.history.list()
     expect((await made.query('x', { ...range, stepMs: hour })).warnings).toEqual([])
   })

@@ -1,4 +1,5 @@
-// Downsampling and retention are interrupted at each step: samples are counted before and after, and the next runs complete the work.
+// Downsampling and retention are interrupted at each step: samples are counted before and after, and the next runs
+// complete the work.
 import { expect, it } from 'vitest'
 import { Cancel } from '../../../src/base/cancel.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -14,7 +15,10 @@ import { ended, HistoryWorld, hour, readSamples } from '../../support/buckets/hi
 
 const day = 24 * hour
 const identity = { externalLabels: ['cluster', 'eu'], replicaLabels: [] }
-/** In days. The first block becomes points of 5 minutes and of an hour, the second of 5 minutes, and the last is too new. */
+/**
+ * In days. The first block becomes points of 5 minutes and of an hour, the second of 5 minutes, and the last is too
+ * new.
+ */
 const blocks = [
   [0, 14],
   [14, 16],
@@ -32,8 +36,15 @@ async function bucketOn(disk: SimulatedDisk): Promise<DirectoryBucket> {
   for (const [from, to] of blocks) {
     const minTime = from * day
     const maxTime = to * day
-    const samples = Array.from({ length: (to - from) * perDay }, (_, i): [number, number] => [minTime + (i * day) / perDay, i])
-    await world.put([{ labels: { __name__: 'up' }, samples }], { cluster: 'eu' }, { minTime, maxTime, ulid: ulidFrom(maxTime, 'eu') })
+    const samples = Array.from({ length: (to - from) * perDay }, (_, i): [number, number] => [
+      minTime + (i * day) / perDay,
+      i,
+    ])
+    await world.put(
+      [{ labels: { __name__: 'up' }, samples }],
+      { cluster: 'eu' },
+      { minTime, maxTime, ulid: ulidFrom(maxTime, 'eu') },
+    )
   }
   return bucket
 }
@@ -54,7 +65,10 @@ async function live(bucket: DirectoryBucket, clock: SimulatedClock): Promise<voi
       await history.list()
       for (let i = 0; i < 3; i++) await history.compact()
     }
-    await ended(clock, work().catch(() => {})) // prettier-ignore
+    await ended(
+      clock,
+      work().catch(() => {}),
+    )
     clock.jumpWall(2 * day + hour)
   }
 }
@@ -62,7 +76,10 @@ async function live(bucket: DirectoryBucket, clock: SimulatedClock): Promise<voi
 /** Samples behind all points that queries read. */
 async function samplesIn(bucket: DirectoryBucket, nowMs: number): Promise<number> {
   const reader = await new HistoryWorld(undefined, bucket).reader(identity, nowMs)
-  const { series } = await readSamples(reader.begin({ ownUntilMs: 1e13 }, new Cancel()), { matchers: [], resolutionMaxMs: hour })
+  const { series } = await readSamples(reader.begin({ ownUntilMs: 1e13 }, new Cancel()), {
+    matchers: [],
+    resolutionMaxMs: hour,
+  })
   return Object.values(series).reduce(
     (sum, { length, weights }) => sum + (weights?.subarray(0, length).reduce((a, b) => a + b) ?? length),
     0,

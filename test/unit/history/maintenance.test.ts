@@ -47,7 +47,8 @@ async function worldWith(maintenance: MaintenanceOptions, first: readonly Sample
       const catalog = await new CatalogReader(bucket, clock).read()
       return catalog.blocks.map(({ minTime, maxTime }) => `${minTime / hour}-${maxTime / hour}`)
     },
-    samples: async () => (await readText(await world.reader(identity, clock.nowMs()), { matchers: [] })).series['up']?.split(' ').length,
+    samples: async () =>
+      (await readText(await world.reader(identity, clock.nowMs()), { matchers: [] })).series['up']?.split(' ').length,
   }
 }
 
@@ -90,7 +91,11 @@ it.each([
   ['on', true],
 ] as const)('beside another compactor: %s', async (compacts, goesOn) => {
   const { put, blocks, clock, history, compact } = await worldWith({ compacts })
-  const compaction = { ...newCompaction(blocks[0]!.ulid), level: 2, sources: blocks.slice(0, 4).map(({ ulid }) => ulid) }
+  const compaction = {
+    ...newCompaction(blocks[0]!.ulid),
+    level: 2,
+    sources: blocks.slice(0, 4).map(({ ulid }) => ulid),
+  }
   // Thanos names a block by the time at which it was written
   const theirs = await put(0, 8, { ulid: ulidFrom(19 * hour, 'thanos'), compaction })
   const waiting = ['0-8', '8-10', '10-12', '12-14', '14-16', '16-18']

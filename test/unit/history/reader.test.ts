@@ -17,7 +17,11 @@ it('shows own series as they were scraped, and those of others with their labels
   const world = new HistoryWorld()
   await world.put([{ labels: { __name__: 'up', job: 'a' }, samples: [sample(1), sample(2)] }], { cluster: 'eu' })
   await world.put([{ labels: { __name__: 'up', job: 'a' }, samples: [sample(3)] }], { cluster: 'eu' }, { minTime: 3 })
-  await world.put([{ labels: { __name__: 'up', job: 'a', cluster: 'x' }, samples: [sample(2)] }], { cluster: 'us' }, { minTime: 2 })
+  await world.put(
+    [{ labels: { __name__: 'up', job: 'a', cluster: 'x' }, samples: [sample(2)] }],
+    { cluster: 'us' },
+    { minTime: 2 },
+  )
   const reader = await world.reader({ externalLabels: external, replicaLabels: [] })
   const rows: [Parameters<typeof readText>[1], Parameters<typeof readText>[2], Record<string, string>][] = [
     [{ matchers: [up] }, {}, { 'up{job="a"}': '1:1 2:2 3:3', 'up{cluster="us", job="a"}': '2:2' }],
@@ -26,7 +30,8 @@ it('shows own series as they were scraped, and those of others with their labels
     [{ matchers: [up, { name: 'cluster', kind: '=', value: 'us' }] }, {}, { 'up{cluster="us", job="a"}': '2:2' }],
     [{ matchers: [up, { name: 'cluster', kind: '!=', value: 'us' }] }, {}, { 'up{job="a"}': '1:1 2:2 3:3' }],
   ]
-  for (const [selector, question, series] of rows) expect(await readText(reader, selector, question)).toEqual({ series, missing: [] })
+  for (const [selector, question, series] of rows)
+    expect(await readText(reader, selector, question)).toEqual({ series, missing: [] })
 })
 
 it('reads many series of large blocks in a few requests, and nothing twice', async () => {
@@ -37,7 +42,10 @@ it('reads many series of large blocks in a few requests, and nothing twice', asy
     samples: Array.from({ length: 400 }, (_, k) => sample(k * 15_000, rng.next())),
   }))
   for (let day = 0; day < 3; day++) {
-    const shifted = rows.map((row) => ({ ...row, samples: row.samples.map(([time, value]) => sample(time + day * 2 * hour, value)) }))
+    const shifted = rows.map((row) => ({
+      ...row,
+      samples: row.samples.map(([time, value]) => sample(time + day * 2 * hour, value)),
+    }))
     await world.put(shifted, { cluster: 'eu' }, { minTime: day * 2 * hour, maxTime: (day + 1) * 2 * hour })
   }
   let requests = 0
@@ -73,7 +81,10 @@ it('says which part is missing, and gives the rest', async () => {
     if (key.startsWith(broken)) throw new PromhiveError('UNAVAILABLE', 'the bucket is away')
     return get(key, ...rest)
   }
-  expect(await readText(reader, { matchers: [up] })).toEqual({ series: { up: '5:5 205:205' }, missing: ['100-199 the bucket is away'] })
+  expect(await readText(reader, { matchers: [up] })).toEqual({
+    series: { up: '5:5 205:205' },
+    missing: ['100-199 the bucket is away'],
+  })
   world.bucket.get = get
   expect(await readText(reader, { matchers: [up] })).toEqual({ series: { up: '5:5 105:105 205:205' }, missing: [] })
 })

@@ -1,4 +1,5 @@
-// In a bucket, all series of a target come from one replica at a time, so that a changed label is never absent or doubled.
+// In a bucket, all series of a target come from one replica at a time, so that a changed label is never absent or
+// doubled.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { differences, outside, QueryWorld, truth, within, type Series } from '../../support/buckets/queries.ts'
@@ -16,7 +17,9 @@ function scraped(offsetMs: number, changesMs: number[], faultAt = (_: number) =>
   let previous = {}
   for (let timeMs = offsetMs; timeMs < endMs; timeMs += stepMs) {
     const fault = faultAt(timeMs)
-    const current = fault ? {} : { read_ms: timeMs, [`pod_info ${changesMs.filter((atMs) => atMs <= timeMs).length % versions}`]: 1 }
+    const current = fault
+      ? {}
+      : { read_ms: timeMs, [`pod_info ${changesMs.filter((atMs) => atMs <= timeMs).length % versions}`]: 1 }
     if (fault !== 'down') {
       add('up', timeMs, fault ? 0 : 1)
       for (const key of Object.keys({ ...previous, ...current })) add(key, timeMs, current[key] ?? 'stale')
@@ -48,10 +51,14 @@ it.each(seeds.flatMap((seed) => [true, false].map((hasUp) => [seed, hasUp])))(
   async (seed, hasUp) => {
     const rng = seededRng(seed)
     const changesMs = changes(rng, hasUp ? 5_000 : stepMs)
-    const [a, b] = [0, 1].map(() => scraped(rng.below(stepMs), changesMs).filter(({ labels }) => hasUp || labels.__name__ !== 'up'))
+    const [a, b] = [0, 1].map(() =>
+      scraped(rng.below(stepMs), changesMs).filter(({ labels }) => hasUp || labels.__name__ !== 'up'),
+    )
     const world = await pair(seed % 2 === 0 ? 'eu' : 'us', a, b)
     if (seed % 4 === 0 && hasUp) Object.assign(world, { localStartMs: endMs / 2, local: within(a, endMs / 2, endMs) })
-    const instants = changesMs.slice(5, 12).map((atMs) => ({ startMs: atMs + stepMs / 2, endMs: atMs + stepMs / 2, stepMs: 0 }))
+    const instants = changesMs
+      .slice(5, 12)
+      .map((atMs) => ({ startMs: atMs + stepMs / 2, endMs: atMs + stepMs / 2, stepMs: 0 }))
     for (const when of [range, ...instants])
       for (const query of [join, 'sum(count_over_time(pod_info[2m]))'].slice(0, when === range ? 2 : 1))
         expect(differences((await world.query(query, when)).answer, truth(a, query, when)), query).toEqual([])
@@ -80,19 +87,24 @@ it.each(seeds)('seed %i: a pod counts once while either server is down or cannot
 it('a series that only the second server has is shown', async () => {
   const a = scraped(0, []).filter(({ labels }) => labels.__name__ !== 'read_ms')
   const b = scraped(20_000, [])
-  expect(differences((await (await pair('eu', a, b)).query('read_ms', range)).answer, truth(b, 'read_ms', range))).toEqual([])
+  expect(
+    differences((await (await pair('eu', a, b)).query('read_ms', range)).answer, truth(b, 'read_ms', range)),
+  ).toEqual([])
 })
 
-it.each([5_000, 19_000])('results of rules are not doubled while the first server cannot reach their target (%i)', async (offsetMs) => {
-  const recorded = (firstMs: number): Series => ({
-    labels: { __name__: 'recorded', job: 'app', instance: 'pod' },
-    samples: Array.from({ length: endMs / stepMs - 4 }, (_, i) => [firstMs + i * stepMs, 1]),
-  })
-  const a = [...scraped(0, [], (timeMs) => (timeMs > 600_000 && timeMs < 1_800_000 ? 'blind' : '')), recorded(5_000)]
-  const world = await pair('us', a, [...scraped(10_000, []), recorded(offsetMs)])
-  const query = 'sum(count_over_time(recorded[5m]))'
-  expect(differences((await world.query(query, range)).answer, truth(a, query, range))).toEqual([])
-})
+it.each([5_000, 19_000])(
+  'results of rules are not doubled while the first server cannot reach their target (%i)',
+  async (offsetMs) => {
+    const recorded = (firstMs: number): Series => ({
+      labels: { __name__: 'recorded', job: 'app', instance: 'pod' },
+      samples: Array.from({ length: endMs / stepMs - 4 }, (_, i) => [firstMs + i * stepMs, 1]),
+    })
+    const a = [...scraped(0, [], (timeMs) => (timeMs > 600_000 && timeMs < 1_800_000 ? 'blind' : '')), recorded(5_000)]
+    const world = await pair('us', a, [...scraped(10_000, []), recorded(offsetMs)])
+    const query = 'sum(count_over_time(recorded[5m]))'
+    expect(differences((await world.query(query, range)).answer, truth(a, query, range))).toEqual([])
+  },
+)
 
 it('a series stays ended if the first server ends it with its last scrape before an outage', async () => {
   const a = scraped(9_000, [484_000], (timeMs) => (timeMs > 507_000 && timeMs < 650_000 ? 'down' : ''))
@@ -107,7 +119,9 @@ it('a pod counts once wherever a change lies around the start of an outage', asy
     const changesMs = [430_000 + rng.below(100_000), 560_000 + rng.below(100_000)]
     const a = scraped(rng.below(stepMs), changesMs, (timeMs) => (timeMs > 500_000 && timeMs < 630_000 ? 'down' : ''))
     const world = await pair('us', a, scraped(rng.below(stepMs), changesMs))
-    expect(differences((await world.query('count(pod_info)', around)).answer, truth([], 'vector(1)', around))).toEqual([])
+    expect(differences((await world.query('count(pod_info)', around)).answer, truth([], 'vector(1)', around))).toEqual(
+      [],
+    )
   }
 })
 
@@ -121,7 +135,10 @@ it('a sample that the first server lacks, although it has scraped the target, co
 })
 
 it('the second server ends a series for which the first has no marker after a quick restart', async () => {
-  const a = scraped(0, [590_000]).map(({ labels, samples }) => ({ labels, samples: samples.filter(([, value]) => value !== 'stale') }))
+  const a = scraped(0, [590_000]).map(({ labels, samples }) => ({
+    labels,
+    samples: samples.filter(([, value]) => value !== 'stale'),
+  }))
   const world = await pair('us', a, scraped(5_000, [590_000]))
   const after = { ...range, startMs: 605_000 }
   expect(differences((await world.query('count(pod_info)', after)).answer, truth([], 'vector(1)', after))).toEqual([])
@@ -143,9 +160,12 @@ it.each([
   ['down', 592, 20, 4, [460, 505]],
   ['down', 532, 7, 21, [490, 540, 550, 690]],
   ['blind', 534, 8, 19, [480, 540, 550, 610]],
-])('a pod counts once if it returns to its earlier version: %s until %i', async (kind, until, first, second, changes) => {
-  const changesMs = changes.map((at) => at * 1000)
-  const a = scraped(first * 1000, changesMs, (timeMs) => (timeMs > 500_000 && timeMs < until * 1000 ? kind : ''), 2)
-  const world = await pair('us', a, scraped(second * 1000, changesMs, undefined, 2))
-  expect(differences((await world.query('count(pod_info)', range)).answer, truth([], 'vector(1)', range))).toEqual([])
-})
+])(
+  'a pod counts once if it returns to its earlier version: %s until %i',
+  async (kind, until, first, second, changes) => {
+    const changesMs = changes.map((at) => at * 1000)
+    const a = scraped(first * 1000, changesMs, (timeMs) => (timeMs > 500_000 && timeMs < until * 1000 ? kind : ''), 2)
+    const world = await pair('us', a, scraped(second * 1000, changesMs, undefined, 2))
+    expect(differences((await world.query('count(pod_info)', range)).answer, truth([], 'vector(1)', range))).toEqual([])
+  },
+)

@@ -1,8 +1,17 @@
-// Two servers that scrape the same targets are one to queries: no gap while either had data, and no false reset or burst of a counter.
+// Two servers that scrape the same targets are one to queries: no gap while either had data, and no false reset or
+// burst of a counter.
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { hour } from '../../support/buckets/history.ts'
-import { differences, histogramOf, outside, QueryWorld, truth, within, type Series } from '../../support/buckets/queries.ts'
+import {
+  differences,
+  histogramOf,
+  outside,
+  QueryWorld,
+  truth,
+  within,
+  type Series,
+} from '../../support/buckets/queries.ts'
 import { repetitions } from '../../support/long-tests.ts'
 
 const minute = 60_000
@@ -19,14 +28,24 @@ function scraped(offsetMs: number, shift = 0): Series[] {
 const steady = scraped(7_000)
 const range = { startMs: 2 * hour, endMs: endMs - hour, stepMs: 2 * minute }
 
-async function pair(cluster: string, a: readonly Series[], b: readonly Series[], resolutionsMs = [0, 0]): Promise<QueryWorld> {
+async function pair(
+  cluster: string,
+  a: readonly Series[],
+  b: readonly Series[],
+  resolutionsMs = [0, 0],
+): Promise<QueryWorld> {
   const made = new QueryWorld()
   await made.upload(`${cluster} a`, a, 0, endMs, resolutionsMs[0])
   await made.upload(`${cluster} b`, b, 0, endMs, resolutionsMs[1])
   return made
 }
 
-async function check(made: QueryWorld, queries: Record<string, number>, when = range, expected = steady): Promise<void> {
+async function check(
+  made: QueryWorld,
+  queries: Record<string, number>,
+  when = range,
+  expected = steady,
+): Promise<void> {
   for (const [query, tolerance] of Object.entries(queries)) {
     const { answer, warnings } = await made.query(query, when)
     expect([...differences(answer, truth(expected, query, when), tolerance), ...warnings], query).toEqual([])
@@ -40,7 +59,13 @@ describe.each([
 ])('replica b has %s counter', (_, shift) => {
   const a = outside(steady, 4 * hour + 10 * minute, 7 * hour + 50 * minute)
   const b = outside(scraped(31_000, shift), 9 * hour, 10 * hour)
-  const rates = { 'sum(rate(x[5m]))': 1e-9, 'sum(irate(x[5m]))': 1e-9, 'sum(rate(h[5m]))': 1e-9, 'sum(resets(x[1h]))': 0, 'count(x)': 0 }
+  const rates = {
+    'sum(rate(x[5m]))': 1e-9,
+    'sum(irate(x[5m]))': 1e-9,
+    'sum(rate(h[5m]))': 1e-9,
+    'sum(resets(x[1h]))': 0,
+    'count(x)': 0,
+  }
 
   it.each(['eu', 'us'])('in blocks of cluster %s', async (cluster) => {
     await check(await pair(cluster, a, b), { ...rates, 'sum(count_over_time(x[1m]))': 0 })
@@ -78,7 +103,10 @@ it('real resets stay, and a counter that both replicas see keeps its exact growt
     const rng = seededRng(seed)
     // The target changes only between the scrapes of a minute, so both replicas see the same values
     let value = 0
-    const values = Array.from({ length: endMs / minute }, () => (value = rng.chance(0.02) ? 0 : value + rng.below(3) ** 5))
+    const values = Array.from(
+      { length: endMs / minute },
+      () => (value = rng.chance(0.02) ? 0 : value + rng.below(3) ** 5),
+    )
     const seen = (offsetMs: number): Series[] => [
       { labels: { __name__: 'x' }, samples: values.map((one, i) => [i * minute + offsetMs, one]) },
     ]
@@ -89,7 +117,12 @@ it('real resets stay, and a counter that both replicas see keeps its exact growt
       if (rng.chance(0.6)) a = outside(a, ...outage)
       else b = outside(b, ...outage)
     }
-    const queries = { 'sum(resets(x[1h]))': 0, 'sum(x)': 0, 'sum(increase(x[2h]))': 0.01, 'sum(count_over_time(x[10m]))': 0 }
+    const queries = {
+      'sum(resets(x[1h]))': 0,
+      'sum(x)': 0,
+      'sum(increase(x[2h]))': 0.01,
+      'sum(count_over_time(x[10m]))': 0,
+    }
     await check(await pair('us', a, b), queries, { ...range, stepMs: 5 * minute }, seen(7_000))
   }
 })

@@ -15,7 +15,10 @@ const day = 24 * hour
 const identity = { externalLabels: ['cluster', 'eu'], replicaLabels: [] }
 const names: Readonly<Record<number, string>> = { 0: 'raw', 300_000: '5m', 3_600_000: '1h' }
 
-/** What a server leaves in a bucket with 32 days of samples, one each hour, in blocks of a day: `resolution from-to` in days. */
+/**
+ * What a server leaves in a bucket with 32 days of samples, one each hour, in blocks of a day: `resolution from-to` in
+ * days.
+ */
 async function keptBy(retention: HistoryRetention, valueOf = (hours: number) => hours) {
   const disk = simulatedDisk(seededRng(1))
   makeDurableDirectory(disk, '/bucket')
@@ -25,7 +28,11 @@ async function keptBy(retention: HistoryRetention, valueOf = (hours: number) => 
     const minTime = at * day
     const maxTime = (at + 1) * day
     const samples = Array.from({ length: 24 }, (_, i): [number, number] => [minTime + i * hour, valueOf(at * 24 + i)])
-    await world.put([{ labels: { __name__: 'up' }, samples }], { cluster: 'eu' }, { minTime, maxTime, ulid: ulidFrom(maxTime, 'eu') })
+    await world.put(
+      [{ labels: { __name__: 'up' }, samples }],
+      { cluster: 'eu' },
+      { minTime, maxTime, ulid: ulidFrom(maxTime, 'eu') },
+    )
   }
   const clock = simulatedClock(32 * day)
   const options = {
@@ -52,7 +59,9 @@ async function keptBy(retention: HistoryRetention, valueOf = (hours: number) => 
     resolutionMaxMs: hour,
   })
   return {
-    blocks: staying.map(({ block }) => `${names[block.resolutionMs]} ${block.minTime / day}-${block.maxTime / day}`).sort(),
+    blocks: staying
+      .map(({ block }) => `${names[block.resolutionMs]} ${block.minTime / day}-${block.maxTime / day}`)
+      .sort(),
     points: series['up']?.split(' ').length,
   }
 }

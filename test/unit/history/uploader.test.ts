@@ -22,7 +22,11 @@ function open(
   makeDurableDirectory(bucketDisk, '/bucket')
   const bucket = new DirectoryBucket(bucketDisk, '/bucket')
   const options = { directory: '/history', cacheBytes: 1e9, listEveryMs: 1e9, identity }
-  return { history: new History(options, { bucket, disk, clock: simulatedClock(), logger: silentLogger }), bucket, bucketDisk }
+  return {
+    history: new History(options, { bucket, disk, clock: simulatedClock(), logger: silentLogger }),
+    bucket,
+    bucketDisk,
+  }
 }
 
 /** Two windows that wait for their upload. */
@@ -84,7 +88,8 @@ it('a crash at any step of an upload loses no block', async () => {
       .history.list()
       .then(() => first.bucketDisk.list('/bucket'))
     // what is not in the bucket still waits
-    for (const name of names) expect(there.includes(name) || disk.list(waitingDirectory('/history')).includes(name)).toBe(true)
+    for (const name of names)
+      expect(there.includes(name) || disk.list(waitingDirectory('/history')).includes(name)).toBe(true)
     const again = open(disk, first.bucketDisk)
     await again.history.upload()
     expect(again.history.status()).toMatchObject({ blocks: 2, partialBlocks: 0, problems: [] })

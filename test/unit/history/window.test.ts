@@ -1,4 +1,5 @@
-// The name, bounds and exemptions of the block for the window from 100 to before 200, beside blocks that cannot be read.
+// The name, bounds and exemptions of the block for the window from 100 to before 200, beside blocks that cannot be
+// read.
 import { expect, it } from 'vitest'
 import { PromhiveError } from '../../../src/base/errors.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -17,7 +18,14 @@ const entryOf = (more) => ({
   block: { ulid: ulidFrom(1, ''), labels: [], minTime: 100, maxTime: 200, resolutionMs: 0, sources: [1], ...more },
 })
 
-async function prepare({ listed = [], damaged = [], node = '', nowMs = 0, disk = simulatedDisk(seededRng(1)), ...window } = {}) {
+async function prepare({
+  listed = [],
+  damaged = [],
+  node = '',
+  nowMs = 0,
+  disk = simulatedDisk(seededRng(1)),
+  ...window
+} = {}) {
   const openFiles = watchOpenFiles(disk)
   const { ulid } = writeBlock(disk, '/window', [
     {

@@ -17,13 +17,20 @@ function open(disk = simulatedDisk(seededRng(1))) {
   return { disk, file, offsets, damaged, openFiles }
 }
 
-it.each([0, 2 ** 22 - size - 5, 2 ** 22 + 5])('finds the frames around %i damaged bytes, and overwrites a torn end', async (gap) => {
-  const first = open()
-  await first.file.append([frame, new Uint8Array(gap), frame, frame, frame.subarray(0, 20)])
-  const { file, offsets, damaged } = open(first.disk)
-  expect([offsets, damaged, await file.append([frame])]).toEqual([[0, gap + size, gap + 2 * size], gap, gap + 3 * size])
-  expect([...file.read(gap + 3 * size, size + 9)]).toEqual([...frame])
-})
+it.each([0, 2 ** 22 - size - 5, 2 ** 22 + 5])(
+  'finds the frames around %i damaged bytes, and overwrites a torn end',
+  async (gap) => {
+    const first = open()
+    await first.file.append([frame, new Uint8Array(gap), frame, frame, frame.subarray(0, 20)])
+    const { file, offsets, damaged } = open(first.disk)
+    expect([offsets, damaged, await file.append([frame])]).toEqual([
+      [0, gap + size, gap + 2 * size],
+      gap,
+      gap + 3 * size,
+    ])
+    expect([...file.read(gap + 3 * size, size + 9)]).toEqual([...frame])
+  },
+)
 
 it('makes appended frames durable, and syncs the name once for each new file', async () => {
   const { disk, file, openFiles } = open()

@@ -1,4 +1,5 @@
-// From the facts of rules, of an Alertmanager and of samples to what the API shows. test/sim/paging.test.ts covers whole servers.
+// From the facts of rules, of an Alertmanager and of samples to what the API shows. test/sim/paging.test.ts covers
+// whole servers.
 import { marked } from 'marked'
 import { expect, it } from 'vitest'
 import { incidentStates } from '../../../protocols/http/incidents.ts'
@@ -73,16 +74,30 @@ async function setUp(series = []) {
 
 /** Samples each minute from `fromMs` until `toMs`, where there is a staleness marker unless the server has crashed. */
 function rawSeries({ state, fromMs, toMs, hasMarker = true }, startMs: number, endMs: number) {
-  const all = Array.from({ length: (toMs - fromMs) / minuteMs + Number(hasMarker) }, (_, i) => t0 + fromMs + i * minuteMs)
+  const all = Array.from(
+    { length: (toMs - fromMs) / minuteMs + Number(hasMarker) },
+    (_, i) => t0 + fromMs + i * minuteMs,
+  )
   const times = Float64Array.from(all.filter((ms) => ms >= startMs && ms <= endMs))
   const values = new Float64Array(times.length).fill(1)
   if (times.at(-1) === t0 + toMs) new Uint32Array(values.buffer).set([staleLow, staleHigh], 2 * times.length - 2)
-  return { labels: labelsFromObject({ __name__: 'ALERTS', alertname: 'Down', team: 'a', alertstate: state }), times, values }
+  return {
+    labels: labelsFromObject({ __name__: 'ALERTS', alertname: 'Down', team: 'a', alertstate: state }),
+    times,
+    values,
+  }
 }
 
 function posted(startMs: number, endMs: number, updatedMs: number, changes = {}) {
   const times = { startsAt: momentOf(t0 + startMs), endsAt: momentOf(t0 + endMs), updatedAtMs: t0 + updatedMs }
-  return { identity: new AlertIdentity(down), annotations: [], endsByTimeout: false, generatorUrl: '', ...times, ...changes }
+  return {
+    identity: new AlertIdentity(down),
+    annotations: [],
+    endsByTimeout: false,
+    generatorUrl: '',
+    ...times,
+    ...changes,
+  }
 }
 
 const sent = (atMs: number, changes = {}) => pageEvent(atMs, { groupKey: '{}', ...changes }) as never
@@ -114,7 +129,8 @@ it('two outages of three minutes before the record are two incidents, whose ids 
   for (let ms = -45 * minuteMs; ms < -15 * minuteMs; ms += minuteMs)
     expect((await spans({ endMs: t0 + ms })).slice(0, 3)).toEqual(all.slice(0, 3).filter(([startMs]) => startMs <= ms))
   expect(await spans({ startMs: t0 - 3.5 * dayMs, endMs: t0 - 3.5 * dayMs })).toEqual([all[0]])
-  for (const incident of await list()) expect(await reader().get(incident.id)).toMatchObject({ ...incident, source: 'samples' })
+  for (const incident of await list())
+    expect(await reader().get(incident.id)).toMatchObject({ ...incident, source: 'samples' })
 })
 
 it('an alert that fires when the record begins is listed once', async () => {
@@ -149,7 +165,9 @@ it('an alert goes on when its former external labels expire in the Alertmanager'
   const { spans, recorder, evaluate } = await setUp()
   await evaluate(0, firing(0))
   const origin = { rule: '', labels: down, activeAtMs: t0, beganAtMs: t0, seenAtMs: t0 }
-  recorder.received([posted(0, 240, 241, { origin, identity: new AlertIdentity([...down, 'zone', 'old']), hasExpired: true })])
+  recorder.received([
+    posted(0, 240, 241, { origin, identity: new AlertIdentity([...down, 'zone', 'old']), hasExpired: true }),
+  ])
   expect(await spans()).toEqual([[0, 0, null, null]])
 })
 
@@ -172,7 +190,13 @@ it('the servers of an HA pair post one incident, also to different nodes, and th
   await spans()
   store.put(incidentRecord({ alertname: 'Down', team: 'a' }, t0 + 10, null), 'peer')
   // One server resolves, the other repeats the alert once more and then resolves too
-  recorder.received([posted(12, 600, 100), posted(10, 200, 200), posted(10, 700, 201), posted(10, 202, 202), posted(202, 202, 260)])
+  recorder.received([
+    posted(12, 600, 100),
+    posted(10, 200, 200),
+    posted(10, 700, 201),
+    posted(10, 202, 202),
+    posted(202, 202, 260),
+  ])
   recorder.received([posted(300, 800, 300), posted(300, 800, 801, { hasExpired: true })])
   expect(await spans()).toEqual([
     [10, 10, 202, 'resolved'],
@@ -199,17 +223,18 @@ it('keeps both notifications that two groups send in the same millisecond', asyn
 it('records an acknowledgement only for its alert, not for one with further labels', async () => {
   const { list, recorder, alertmanager } = await setUp()
   const alert = posted(0, hourMs, 0)
-  recorder.received((alertmanager.alerts = [alert, posted(0, hourMs, 0, { identity: new AlertIdentity([...down, 'zone', 'b']) })]))
+  recorder.received(
+    (alertmanager.alerts = [alert, posted(0, hourMs, 0, { identity: new AlertIdentity([...down, 'zone', 'b']) })]),
+  )
   alertmanager.onChange({
     ...acknowledgementDraft(alert, { name: 'ann', note: '', endsAtMs: t0 + dayMs }),
     id: 'k',
     startsAtMs: t0,
     updatedAtMs: t0,
   })
-  expect((await list()).map(({ labels, acknowledgedBy }) => `${labels['zone'] ?? '-'} ${acknowledgedBy}`).sort()).toEqual([
-    '- ann',
-    'b null',
-  ])
+  expect(
+    (await list()).map(({ labels, acknowledgedBy }) => `${labels['zone'] ?? '-'} ${acknowledgedBy}`).sort(),
+  ).toEqual(['- ann', 'b null'])
 })
 
 it('shows silences, acknowledgements and failures, and a tenant only what is its own', async () => {
@@ -217,15 +242,25 @@ it('shows silences, acknowledgements and failures, and a tenant only what is its
   const alert = posted(0, hourMs, 0, { annotations: ['summary', '<b>|\n# [x](y)'] })
   recorder.received((alertmanager.alerts = [alert]))
   const other = posted(0, hourMs, 0, { identity: new AlertIdentity(['team', 'b']) })
-  for (const atMs of [1_000, 2_000]) recorder.notified([alert, other], t0, sent(t0 + atMs, { outcome: 'failed', error: 'of b' }))
+  for (const atMs of [1_000, 2_000])
+    recorder.notified([alert, other], t0, sent(t0 + atMs, { outcome: 'failed', error: 'of b' }))
   await clock.advance(10_000)
-  const times = (fromMs, toMs, updatedMs = fromMs) => ({ startsAtMs: t0 + fromMs, endsAtMs: t0 + toMs, updatedAtMs: t0 + updatedMs })
+  const times = (fromMs, toMs, updatedMs = fromMs) => ({
+    startsAtMs: t0 + fromMs,
+    endsAtMs: t0 + toMs,
+    updatedAtMs: t0 + updatedMs,
+  })
   const shared = { id: 's', matcherSets: [[equals('alertname', 'Down')]], createdBy: 'admin', comment: 'all teams' }
   alertmanager.onChange({ ...shared, ...times(3_000, hourMs) })
   alertmanager.onChange({ ...shared, ...times(3_000, 4_000, 4_000) })
-  alertmanager.onChange({ ...acknowledgementDraft(alert, { name: 'ann', note: 'on it', endsAtMs: 0 }), id: 'k', ...times(5_000, dayMs) })
+  alertmanager.onChange({
+    ...acknowledgementDraft(alert, { name: 'ann', note: 'on it', endsAtMs: 0 }),
+    id: 'k',
+    ...times(5_000, dayMs),
+  })
   const { id } = (await list()).find(({ labels }) => labels['team'] === 'a')
-  const textFor = async (team) => incidentMarkdown(await reader(team && new Scope([equals('team', team)])).get(id), utc, 'http://x')
+  const textFor = async (team) =>
+    incidentMarkdown(await reader(team && new Scope([equals('team', team)])).get(id), utc, 'http://x')
   expect(await textFor(null)).toBe(`# Down
 
 - Labels: {alertname="Down", team="a"}
@@ -250,7 +285,15 @@ it('filters, pages through equal starts, and counts nights in a time zone', asyn
   for (let i = 0; i < 24; i++) {
     const changes = { events: i % 2 === 0 ? [pageEvent(0)] : [], addedLabels: ['region', 'eu'] }
     for (const alertname of ['Short', 'Long'])
-      store.put(incidentRecord({ alertname }, t0 + i * hourMs, t0 + i * hourMs + (alertname === 'Long' ? 5 : 4) * minuteMs, changes), 'own')
+      store.put(
+        incidentRecord(
+          { alertname },
+          t0 + i * hourMs,
+          t0 + i * hourMs + (alertname === 'Long' ? 5 : 4) * minuteMs,
+          changes,
+        ),
+        'own',
+      )
   }
   await clock.advance(dayMs)
   const ids = []
@@ -261,7 +304,9 @@ it('filters, pages through equal starts, and counts nights in a time zone', asyn
   }
   expect([ids.length, new Set(ids).size]).toEqual([48, 48])
   const count = async (filter) => (await reader().list({ ...everything, ...filter }, 1, '')).total
-  expect(await count({ receiver: 'pager', selectors: [[equals('alertname', 'Long'), equals('region', 'eu')]] })).toBe(12)
+  expect(await count({ receiver: 'pager', selectors: [[equals('alertname', 'Long'), equals('region', 'eu')]] })).toBe(
+    12,
+  )
   expect(await count({ startMs: t0 + 4.5 * minuteMs, endMs: t0 + hourMs })).toBe(3)
   // 12:00 to 14:00 UTC is 21:00 to 23:00 in Tokyo
   const { rules } = await reader().summary({ ...everything, endMs: t0 + 2 * hourMs }, timeZone('Asia/Tokyo'))
@@ -282,7 +327,8 @@ it('the incident of a rule that keeps failing stays ended until the rule works a
   const { clock, spans, recorder, evaluate } = await setUp()
   await evaluate(10, firing(10))
   await clock.advance(hourMs)
-  for (let i = 0; i < 2; i++) recorder.review(() => [{ record: { id: 1, identity: 'Down' }, slotMs: t0 + 14, isOutdated: () => true }])
+  for (let i = 0; i < 2; i++)
+    recorder.review(() => [{ record: { id: 1, identity: 'Down' }, slotMs: t0 + 14, isOutdated: () => true }])
   // A failed evaluation reports the alerts and the slot of the last successful one
   await evaluate(10, firing(10))
   expect(await spans()).toEqual([[10, 10, 14, 'unknown']])
@@ -324,19 +370,34 @@ it('warns instead of reading a flood of incidents from samples', async () => {
   }))
   const { store } = await setUp()
   const select = async (_, startMs, endMs) =>
-    blips.filter(({ fromMs }) => t0 + fromMs >= startMs && t0 + fromMs <= endMs).map((one) => rawSeries(one, startMs, endMs))
-  const reader = new IncidentReader({ store, scope: null, samples: { select, gapMs: minuteMs }, tenantLabel: '', warnings: [] })
-  expect([(await reader.list(everything, 1, '')).total, reader.warnings]).toEqual([0, [expect.stringContaining('more than 20000')]])
+    blips
+      .filter(({ fromMs }) => t0 + fromMs >= startMs && t0 + fromMs <= endMs)
+      .map((one) => rawSeries(one, startMs, endMs))
+  const reader = new IncidentReader({
+    store,
+    scope: null,
+    samples: { select, gapMs: minuteMs },
+    tenantLabel: '',
+    warnings: [],
+  })
+  expect([(await reader.list(everything, 1, '')).total, reader.warnings]).toEqual([
+    0,
+    [expect.stringContaining('more than 20000')],
+  ])
   expect((await reader.list({ ...everything, startMs: t0 - hourMs }, 1, '')).total).toBe(30)
 })
 
 it('a URL in an annotation is a link in Markdown, and the rest is text', async () => {
   const { list, recorder, reader } = await setUp()
   recorder.received([
-    posted(0, hourMs, 0, { annotations: ['runbook', 'See https://x.org/a_b?c=1&d=2#e. $1$ https://x.org/<b>_ (http://x/ü_(a))'] }),
+    posted(0, hourMs, 0, {
+      annotations: ['runbook', 'See https://x.org/a_b?c=1&d=2#e. $1$ https://x.org/<b>_ (http://x/ü_(a))'],
+    }),
   ])
   const text = incidentMarkdown(await reader().get((await list())[0].id), utc, 'http://x')
-  expect(text).toContain(String.raw`- runbook: See <https://x.org/a_b?c=1&d=2#e>. \$1\$ <https://x.org/>\<b\>\_ (<http://x/ü_(a)>)`)
+  expect(text).toContain(
+    String.raw`- runbook: See <https://x.org/a_b?c=1&d=2#e>. \$1\$ <https://x.org/>\<b\>\_ (<http://x/ü_(a)>)`,
+  )
 })
 
 it.each([
@@ -362,7 +423,10 @@ it('ends a page of long incidents early, and leads to the rest', async () => {
   const first = await reader().list(everything, 1_000, '')
   const second = await reader().list(everything, 1_000, first.next)
   expect(JSON.stringify(first).length).toBeLessThan(1_100_000)
-  expect([new Set([...first.incidents, ...second.incidents].map(({ id }) => id)).size, second.next]).toEqual([100, null])
+  expect([new Set([...first.incidents, ...second.incidents].map(({ id }) => id)).size, second.next]).toEqual([
+    100,
+    null,
+  ])
 })
 
 it('fills a page with 1,000 incidents that have a description of some paragraphs', async () => {

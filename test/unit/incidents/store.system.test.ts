@@ -16,14 +16,24 @@ const dayMs = 86_400_000
 const newDisk = () => simulatedDisk(seededRng(1))
 
 async function open(clock, disk, options = {}) {
-  const store = new IncidentStore({ clock, disk, logger: silentLogger, path, retentionMs: 90 * dayMs, sizeMax: 1 << 30, ...options })
+  const store = new IncidentStore({
+    clock,
+    disk,
+    logger: silentLogger,
+    path,
+    retentionMs: 90 * dayMs,
+    sizeMax: 1 << 30,
+    ...options,
+  })
   await store.load()
   return store
 }
 
 const keyOf = ({ labels, startMs }: IncidentRecord) => `${labels.join()} ${startMs}`
-const contentOf = (store: IncidentStore) => new Map(store.index.entries().map((entry) => [keyOf(store.read(entry)), store.read(entry)]))
-const countOf = (store: IncidentStore, name: string) => store.index.entries().filter(({ traits }) => traits.name === name).length
+const contentOf = (store: IncidentStore) =>
+  new Map(store.index.entries().map((entry) => [keyOf(store.read(entry)), store.read(entry)]))
+const countOf = (store: IncidentStore, name: string) =>
+  store.index.entries().filter(({ traits }) => traits.name === name).length
 
 function drawFacts(rng: Rng, incidents: number): IncidentRecord {
   const which = rng.below(incidents)
@@ -32,9 +42,18 @@ function drawFacts(rng: Rng, incidents: number): IncidentRecord {
     source: rng.chance(0.5) ? 'rule' : 'posted',
     firedMs: rng.chance(0.3) ? null : rng.below(50),
     status: { version: rng.below(3), ruleKey: ['', 'x'][rng.below(2)], end: reason && { reason, atMs: rng.below(3) } },
-    details: { rank: rng.below(3), annotations: ['summary', 'ü'.repeat(rng.below(4) * 2_000)], generatorUrl: '', rule: null },
+    details: {
+      rank: rng.below(3),
+      annotations: ['summary', 'ü'.repeat(rng.below(4) * 2_000)],
+      generatorUrl: '',
+      rule: null,
+    },
     addedLabels: rng.chance(0.5) ? [] : ['region', `r${rng.below(2)}`],
-    deployments: Array.from({ length: rng.below(4) }, () => ({ atMs: rng.below(40), text: `v${rng.below(2)}`, labels: ['job', 'a'] })),
+    deployments: Array.from({ length: rng.below(4) }, () => ({
+      atMs: rng.below(40),
+      text: `v${rng.below(2)}`,
+      labels: ['job', 'a'],
+    })),
     events: Array.from({ length: rng.below(30) }, () => pageEvent(rng.below(150), { receiver: `r${rng.below(2)}` })),
   })
 }
@@ -48,8 +67,12 @@ it('facts give the same bytes in any order and grouping, however often they come
     const pool = [...facts, ...facts.filter(() => rng.chance(0.5))]
     const take = () => pool.splice(rng.below(pool.length), 1)[0]
     while (pool.length > 1) pool.push(mergeIncidents(take(), take()))
-    expect(encodeFrame({ kind: 'incident', record: pool[0] })).toEqual(encodeFrame({ kind: 'incident', record: expected }))
-    const times = [...new Set(facts.flatMap(({ events }) => events.map((one) => JSON.stringify(one))))].map((one) => JSON.parse(one).atMs)
+    expect(encodeFrame({ kind: 'incident', record: pool[0] })).toEqual(
+      encodeFrame({ kind: 'incident', record: expected }),
+    )
+    const times = [...new Set(facts.flatMap(({ events }) => events.map((one) => JSON.stringify(one))))].map(
+      (one) => JSON.parse(one).atMs,
+    )
     times.sort((a, b) => a - b)
     const kept = times.length > eventsMax ? [...times.slice(0, eventsMax / 2), ...times.slice(-eventsMax / 2)] : times
     expect([expected.events.map(({ atMs }) => atMs), expected.isShortened]).toEqual([kept, times.length > eventsMax])
@@ -104,7 +127,12 @@ it('reads the files of several nodes one after the other, each with a torn end, 
   disk.write(path, bytes)
   for (const damaged of [1, 0]) {
     const store = await open(clock, disk)
-    expect(store.index.entries().map(({ traits }) => `${traits.name}: ${traits.receivers}`).sort()).toEqual(['Both: a,b', 'a: a']) // prettier-ignore
+    expect(
+      store.index
+        .entries()
+        .map(({ traits }) => `${traits.name}: ${traits.receivers}`)
+        .sort(),
+    ).toEqual(['Both: a,b', 'a: a'])
     expect(store.counts.damaged).toBe(damaged)
     await clock.advance(1)
     await store.close()
@@ -135,7 +163,10 @@ it('a flapping rule loses its oldest incidents and no other rule any, also after
   for (let i = 100; i < 2_000; i++) store.put(incidentRecord({ alertname: 'Flapping' }, i, i + 1), 'own')
   await store.close()
   for (const { index } of [store, await open(clock, disk, { sizeMax })]) {
-    const starts = index.entries().filter(({ traits, endMs }) => traits.name === 'Flapping' && endMs !== null).map(({ startMs }) => startMs) // prettier-ignore
+    const starts = index
+      .entries()
+      .filter(({ traits, endMs }) => traits.name === 'Flapping' && endMs !== null)
+      .map(({ startMs }) => startMs)
     expect(starts).toEqual(Array.from(starts, (_, i) => 2_000 - starts.length + i))
     expect([index.count - starts.length, index.size <= sizeMax, index.size > 0.9 * sizeMax]).toEqual([31, true, true])
   }
@@ -149,12 +180,12 @@ it('neither ever new names nor active alerts of one tenant push out another', as
     store.put(incidentRecord({ alertname: `Flood${i % 3}`, team: 'b', id: String(i) }, i, null), 'own')
   }
   store.put(incidentRecord({ alertname: 'Rare', team: 'a' }, 2_000, null), 'own')
-  expect([countOf(store, 'Rare'), store.index.size <= 100_000, store.floors.size, [...store.incompleteTenants]]).toEqual([
-    31,
-    true,
-    1,
-    ['b'],
-  ])
+  expect([
+    countOf(store, 'Rare'),
+    store.index.size <= 100_000,
+    store.floors.size,
+    [...store.incompleteTenants],
+  ]).toEqual([31, true, 1, ['b']])
 })
 
 it('keeps its size with incidents that have expired and are yet to be deleted', async () => {
@@ -183,25 +214,42 @@ it('a new node gets everything, equal nodes exchange only digests, and a node of
   const handlers = []
   const traffic = { bytes: 0, toOlder: 0 }
   const join = (store: IncidentStore, number: number) => {
-    const membership = { number, table: { nodes, revision: 1 }, fence: null, isAlive: () => true, sinceHeartbeatMs: () => 0 }
+    const membership = {
+      number,
+      table: { nodes, revision: 1 },
+      fence: null,
+      isAlive: () => true,
+      sinceHeartbeatMs: () => 0,
+    }
     const request = async (node: number, message) => {
       traffic.toOlder += Number(node === 2)
       const response = handlers[node](message)
       for (const { data } of [...message.parts, ...response.parts]) traffic.bytes += data.length
       return response
     }
-    return new IncidentExchange(store, { membership, request, serve: (handler) => (handlers[number] = handler) } as never)
+    return new IncidentExchange(store, {
+      membership,
+      request,
+      serve: (handler) => (handlers[number] = handler),
+    } as never)
   }
-  const stores = [await open(clock, newDisk(), { sizeMax: 3 << 20 }), await open(clock, newDisk(), { sizeMax: 3 << 20 })]
+  const stores = [
+    await open(clock, newDisk(), { sizeMax: 3 << 20 }),
+    await open(clock, newDisk(), { sizeMax: 3 << 20 }),
+  ]
   const details = { rank: 0, annotations: ['text', 'x'.repeat(3_000)], generatorUrl: '', rule: null }
   // More than one response holds, and more than the store keeps
   for (let i = 0; i < 1_200; i++) stores[0].put(incidentRecord({ alertname: 'Flapping' }, i, i + 1, { details }), 'own')
   for (let i = 0; i < 300; i++)
-    stores[i % 2].put(incidentRecord({ alertname: 'Other', id: String(i % 75) }, 1, 2, { events: [pageEvent(i)] }), 'own')
+    stores[i % 2].put(
+      incidentRecord({ alertname: 'Other', id: String(i % 75) }, 1, 2, { events: [pageEvent(i)] }),
+      'own',
+    )
   stores[1].put(incidentRecord({ alertname: 'Flapping' }, 0, 1), 'own')
   const exchanges = stores.map(join)
   const run = async (seconds: number) => {
-    for (let i = 0; i < seconds; i++) await clock.advance(1_000).then(() => exchanges.forEach(({ peer }) => peer.poll()))
+    for (let i = 0; i < seconds; i++)
+      await clock.advance(1_000).then(() => exchanges.forEach(({ peer }) => peer.poll()))
   }
   await run(3)
   expect(contentOf(stores[1])).toEqual(contentOf(stores[0]))
@@ -217,12 +265,15 @@ it('the repeated notifications of a storm push out no other rule', async () => {
   store.put(incidentRecord({ alertname: 'Rare' }, 50, null), 'own')
   for (let atMs = 100; atMs < 130; atMs++) {
     const events = [pageEvent(atMs)]
-    for (let i = 0; i < 100; i++) store.put(incidentRecord({ alertname: 'Storm', id: String(i) }, 100, null, { events }), 'own')
+    for (let i = 0; i < 100; i++)
+      store.put(incidentRecord({ alertname: 'Storm', id: String(i) }, 100, null, { events }), 'own')
     store.put(incidentRecord({ alertname: 'Rare' }, 50, null, { events }), 'own')
   }
   const records = [...contentOf(store).values()].filter(({ status }) => status.end === null)
   expect([countOf(store, 'Rare'), store.index.size <= 100_000]).toEqual([31, true])
-  expect(new Set(records.map(({ labels, events }) => `${labels[1]} ${events.length}`))).toEqual(new Set(['Rare 30', 'Storm 3']))
+  expect(new Set(records.map(({ labels, events }) => `${labels[1]} ${events.length}`))).toEqual(
+    new Set(['Rare 30', 'Storm 3']),
+  )
 })
 
 it('an eviction while the clock was ahead removes no later incidents, also after a restart', async () => {
@@ -230,12 +281,14 @@ it('an eviction while the clock was ahead removes no later incidents, also after
   const disk = newDisk()
   const sizeMax = 100_000
   const store = await open(clock, disk, { sizeMax })
-  for (let i = 400; i > 0; i--) store.put(incidentRecord({ alertname: 'A' }, clock.nowMs() - i, clock.nowMs() - i), 'own')
+  for (let i = 400; i > 0; i--)
+    store.put(incidentRecord({ alertname: 'A' }, clock.nowMs() - i, clock.nowMs() - i), 'own')
   expect(store.counts.evicted).toBeGreaterThan(0)
   clock.jumpWall(-3_649 * dayMs)
   store.put(incidentRecord({ alertname: 'A' }, 1, 2), 'own')
   await store.close()
-  for (const { index } of [store, await open(clock, disk, { sizeMax })]) expect(index.entries().map(({ endMs }) => endMs)).toContain(2)
+  for (const { index } of [store, await open(clock, disk, { sizeMax })])
+    expect(index.entries().map(({ endMs }) => endMs)).toContain(2)
 })
 
 it.each([
@@ -245,14 +298,21 @@ it.each([
   const clock = simulatedClock(80 * dayMs)
   const stores = [await open(clock, newDisk()), await open(clock, newDisk(), { retentionMs: retentionDays * dayMs })]
   for (const store of stores)
-    for (let i = 0; i < 800; i++) store.put(incidentRecord({ alertname: 'A', id: String(i) }, 0, (i % 80) * dayMs + 1), 'own')
+    for (let i = 0; i < 800; i++)
+      store.put(incidentRecord({ alertname: 'A', id: String(i) }, 0, (i % 80) * dayMs + 1), 'own')
   clock.jumpWall(15.5 * dayMs)
   stores[1].removeExpired()
   const nodes = [0, 1].map((number) => ({ number, reads: 4, state: 'member', address: `http://${number}` }))
   const handlers = []
   const traffic = { pulls: 0, pulledBytes: 0 }
   const exchanges = stores.map((store, number) => {
-    const membership = { number, table: { nodes, revision: 1 }, fence: null, isAlive: () => true, sinceHeartbeatMs: () => 0 }
+    const membership = {
+      number,
+      table: { nodes, revision: 1 },
+      fence: null,
+      isAlive: () => true,
+      sinceHeartbeatMs: () => 0,
+    }
     const request = async (node: number, message) => {
       const response = handlers[node](message)
       if (message.parts[0]?.key !== 'pull') return response
@@ -260,7 +320,11 @@ it.each([
       traffic.pulledBytes += response.parts[0].data.length
       return response
     }
-    return new IncidentExchange(store, { membership, request, serve: (handler) => (handlers[number] = handler) } as never)
+    return new IncidentExchange(store, {
+      membership,
+      request,
+      serve: (handler) => (handlers[number] = handler),
+    } as never)
   })
   for (let i = 0; i < 65; i++) await clock.advance(1_000).then(() => exchanges.forEach(({ peer }) => peer.poll()))
   expect(traffic.pulledBytes).toBe(0)

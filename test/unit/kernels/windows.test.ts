@@ -28,7 +28,13 @@ function series(kind: Kind, length: number, seed: number): { times: Float64Array
   return { times, values }
 }
 
-function frameOf(times: Float64Array, values: Float64Array, stepMs: number, rangeMs: number, steps: number): WindowFrame {
+function frameOf(
+  times: Float64Array,
+  values: Float64Array,
+  stepMs: number,
+  rangeMs: number,
+  steps: number,
+): WindowFrame {
   const frame = new WindowFrame()
   frame.setSteps(steps)
   frame.setSamples(times, values, times.length)
@@ -150,7 +156,8 @@ it.each([60, 61, 200])('the time of an extreme in windows of %i ms is that of it
     extremeOverTime(frame, 0, 90, sign, true)
     for (let k = 0; k < 90; k++) {
       let best = frame.lo[k]
-      for (let i = best; i < frame.hi[k]; i++) if (values[i] * sign >= values[best] * sign || Number.isNaN(values[best])) best = i
+      for (let i = best; i < frame.hi[k]; i++)
+        if (values[i] * sign >= values[best] * sign || Number.isNaN(values[best])) best = i
       expect(frame.out[3 + k]).toBe(times[best] / 1000)
     }
   }
@@ -158,7 +165,9 @@ it.each([60, 61, 200])('the time of an extreme in windows of %i ms is that of it
 
 it('finds windows however much the number of samples changes from step to step', () => {
   const counts = Array.from({ length: guessErrorMax + 3 }, (_, more) => [3, 3 + more, 3, 0]).flat()
-  const times = Float64Array.from(counts.flatMap((count, k) => Array.from({ length: count }, (_, i) => 40 + k * 20 - count + 1 + i)))
+  const times = Float64Array.from(
+    counts.flatMap((count, k) => Array.from({ length: count }, (_, i) => 40 + k * 20 - count + 1 + i)),
+  )
   const upTo = (timeMs: number): number => times.filter((time) => time <= timeMs).length
   const ends = Array.from({ length: counts.length + 3 }, (_, k) => 40 + k * 20)
   const { lo, hi } = frameOf(times, times, 20, 40, ends.length)

@@ -18,7 +18,12 @@ function h(fields: string): Histogram {
 }
 
 const sums: [a: string, b: string, sum: string, difference: string][] = [
-  ['count:3 sum:3 buckets:[1 2]', 'count:3 sum:3 buckets:[1 2]', '{{count:6 sum:6 buckets:[2 4]}}', '{{buckets:[0 0]}}'],
+  [
+    'count:3 sum:3 buckets:[1 2]',
+    'count:3 sum:3 buckets:[1 2]',
+    '{{count:6 sum:6 buckets:[2 4]}}',
+    '{{buckets:[0 0]}}',
+  ],
   ['buckets:[1 2]', 'offset:3 buckets:[5]', '{{buckets:[1 2 0 5]}}', '{{buckets:[1 2 0 -5]}}'],
   ['schema:1 offset:1 buckets:[1 2 3 4]', 'buckets:[0 5]', '{{offset:1 buckets:[8 7]}}', '{{offset:1 buckets:[-2 7]}}'],
   [
@@ -55,7 +60,10 @@ it('says when hints contradict each other', () => {
   const reset = h('count:1 counter_reset_hint:reset')
   const notReset = h('count:1 counter_reset_hint:not_reset')
   expect(add(reset, notReset)).toMatchObject({ resetCollision: true, result: { counterReset: 0 } })
-  expect(add(h('count:1 counter_reset_hint:gauge'), reset)).toMatchObject({ resetCollision: false, result: { counterReset: 3 } })
+  expect(add(h('count:1 counter_reset_hint:gauge'), reset)).toMatchObject({
+    resetCollision: false,
+    result: { counterReset: 3 },
+  })
 })
 
 it('compensated sums keep what plain ones lose', () => {
@@ -113,7 +121,9 @@ it('prints, trims and lowers the resolution', () => {
   expect(printTestHistogram(trimHistogram(h('count:3 sum:4 offset:1 buckets:[1 2]'), 2, true))).toBe(
     '{{count:1 sum:1.4142135623730951 offset:1 buckets:[1]}}',
   )
-  expect(printTestHistogram(copyToSchema(h('schema:2 offset:1 buckets:[1 1 1 1 1]'), 0))).toBe('{{offset:1 buckets:[4 1]}}')
+  expect(printTestHistogram(copyToSchema(h('schema:2 offset:1 buckets:[1 1 1 1 1]'), 0))).toBe(
+    '{{offset:1 buckets:[4 1]}}',
+  )
 })
 
 it('classic histograms become native ones', () => {
@@ -126,7 +136,9 @@ it('classic histograms become native ones', () => {
   ] as const)
     classic.addBucket(le, count)
   classic.setSum(7)
-  expect(printTestHistogram(classic.convert() as Histogram)).toBe('{{schema:-53 count:5 sum:7 custom_values:[1 2] buckets:[1 2 2]}}')
+  expect(printTestHistogram(classic.convert() as Histogram)).toBe(
+    '{{schema:-53 count:5 sum:7 custom_values:[1 2] buckets:[1 2 2]}}',
+  )
   classic.addBucket(3, 9)
   expect(classic.convert()).toBe('count is not cumulative: 9 > 5')
 })

@@ -61,7 +61,17 @@ describe('pages', () => {
     const string = fc.oneof(
       fc.string(),
       fc.string({ unit: 'binary', maxLength: 3000 }),
-      fc.constantFrom('"', '\\', '\\b', '\\\b', '\u0008\f', '\ud800', 'ü'.repeat(700), '\u{1f600}'.repeat(600), 'x'.repeat(9000)),
+      fc.constantFrom(
+        '"',
+        '\\',
+        '\\b',
+        '\\\b',
+        '\u0008\f',
+        '\ud800',
+        'ü'.repeat(700),
+        '\u{1f600}'.repeat(600),
+        'x'.repeat(9000),
+      ),
     )
     fc.assert(
       fc.property(fc.array(string, { maxLength: 30 }), (list) => {

@@ -2,7 +2,15 @@ import { expect, it } from 'vitest'
 import { compileMatcher } from '../../../src/model/matching.ts'
 
 it('reads long odd patterns in time that grows with their length', () => {
-  const patterns = ['a\\.'.repeat(100_000), '.*a'.repeat(1000), '(a)'.repeat(30_000), '(a|b)'.repeat(1000), 'a?'.repeat(500), '[ab]'.repeat(1000), '('.repeat(900)] // prettier-ignore
+  const patterns = [
+    'a\\.'.repeat(100_000),
+    '.*a'.repeat(1000),
+    '(a)'.repeat(30_000),
+    '(a|b)'.repeat(1000),
+    'a?'.repeat(500),
+    '[ab]'.repeat(1000),
+    '('.repeat(900),
+  ]
   for (const value of patterns) {
     const started = performance.now()
     try {

@@ -38,14 +38,21 @@ describe('matchers', () => {
     const inverse = compileMatcher({ name: 'a', kind: '!~', value: pattern })
     expect(matcher.setMatches).toEqual(set)
     expect(matcher.prefix).toBe(prefix)
-    for (const value of matches) expect([value, matcher.matches(value), inverse.matches(value)]).toEqual([value, true, false])
-    for (const value of not) expect([value, matcher.matches(value), inverse.matches(value)]).toEqual([value, false, true])
+    for (const value of matches)
+      expect([value, matcher.matches(value), inverse.matches(value)]).toEqual([value, true, false])
+    for (const value of not)
+      expect([value, matcher.matches(value), inverse.matches(value)]).toEqual([value, false, true])
     expect(matcher.isEmptyMatch).toBe(matches.includes(''))
   })
 
   it('= and != are plain comparisons', () => {
     const equal = compileMatcher({ name: 'a', kind: '=', value: 'x.*' })
-    expect([equal.matches('x.*'), equal.matches('xy'), equal.isEmptyMatch, equal.setMatches]).toEqual([true, false, false, ['x.*']])
+    expect([equal.matches('x.*'), equal.matches('xy'), equal.isEmptyMatch, equal.setMatches]).toEqual([
+      true,
+      false,
+      false,
+      ['x.*'],
+    ])
     const not = compileMatcher({ name: 'a', kind: '!=', value: '' })
     expect([not.matches(''), not.matches('x'), not.isEmptyMatch, not.isNegative]).toEqual([false, true, false, true])
   })
@@ -59,11 +66,40 @@ describe('matchers', () => {
   })
 
   it('string tests and RE2 agree on any pattern and value', () => {
-    const piece = fc.constantFrom('a', 'b', 'K', 's', '-', '\\.', '.', '.*', '.+', '.*?', '[ab]', '[a-c]', 'x?', '(a|b)', '(?:ab|a.*|)', '|', '^', '$', '😀', '\n', '(', ')', '*', 'a{2}', '\\d', '[^a]') // prettier-ignore
+    const piece = fc.constantFrom(
+      'a',
+      'b',
+      'K',
+      's',
+      '-',
+      '\\.',
+      '.',
+      '.*',
+      '.+',
+      '.*?',
+      '[ab]',
+      '[a-c]',
+      'x?',
+      '(a|b)',
+      '(?:ab|a.*|)',
+      '|',
+      '^',
+      '$',
+      '😀',
+      '\n',
+      '(',
+      ')',
+      '*',
+      'a{2}',
+      '\\d',
+      '[^a]',
+    )
     const pattern = fc
       .tuple(fc.constantFrom('', '', '', '(?i)', '(?s)'), fc.array(piece, { maxLength: 8 }))
       .map(([flags, pieces]) => flags + pieces.join(''))
-    const value = fc.array(fc.constantFrom('a', 'b', 'A', 'k', '\u212a', 'ſ', 'x', '-', '.', '😀', '\n', '1'), { maxLength: 7 })
+    const value = fc.array(fc.constantFrom('a', 'b', 'A', 'k', '\u212a', 'ſ', 'x', '-', '.', '😀', '\n', '1'), {
+      maxLength: 7,
+    })
     let shaped = 0
     fc.assert(
       fc.property(
@@ -95,7 +131,9 @@ describe('matchers', () => {
     const set = compileMatcher({ name: 'a', kind: '=~', value: `(${hosts.join('|')})` })
     expect(set.setMatches).toHaveLength(3000)
     const ports = compileMatcher({ name: 'a', kind: '=~', value: `(${hosts.join('|')}):.+|x.*` })
-    expect(['host-17:9090', 'host-2999:1', 'x', 'host-1:', 'host-3000:1', 'y'].map((value) => ports.matches(value))).toEqual([true, true, true, false, false, false]) // prettier-ignore
+    expect(
+      ['host-17:9090', 'host-2999:1', 'x', 'host-1:', 'host-3000:1', 'y'].map((value) => ports.matches(value)),
+    ).toEqual([true, true, true, false, false, false])
     const ends = compileMatcher({ name: 'a', kind: '=~', value: `.*(${hosts.slice(0, 100).join('|')})` })
     expect(['xhost-17', 'host-100'].map((value) => ends.matches(value))).toEqual([true, false])
   })

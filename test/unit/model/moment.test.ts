@@ -14,10 +14,15 @@ it.each([
   expect(moment.ms).toBe(Date.parse(text.replace(/\.(\d{3})\d+/, '.$1')))
 })
 
-it.each(['', 'now', '2026-02-30T00:00:00Z', '2026-13-01T00:00:00Z', '2026-01-00T00:00:00Z', '2026-01-01T24:00:00Z', '2026-01-01T00:00:00'])(
-  '%j is no time',
-  (text) => expect(parseMoment(text)).toBeNull(),
-)
+it.each([
+  '',
+  'now',
+  '2026-02-30T00:00:00Z',
+  '2026-13-01T00:00:00Z',
+  '2026-01-00T00:00:00Z',
+  '2026-01-01T24:00:00Z',
+  '2026-01-01T00:00:00',
+])('%j is no time', (text) => expect(parseMoment(text)).toBeNull())
 
 it('never is the first moment of year 1', () => {
   expect(isZeroMoment(parseMoment('0001-01-01T00:00:00Z')!)).toBe(true)

@@ -2,7 +2,15 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { parseDuration, parseSignedDuration, printDuration } from '../../../src/model/duration.ts'
 import { readGoDuration } from '../../../src/model/go-duration.ts'
-import { formatFloatE, formatFloatF, formatFloatG, formatSampleValue, goFloatProblem, parseGoFloat, parseGoInteger } from '../../../src/model/number-text.ts' // prettier-ignore
+import {
+  formatFloatE,
+  formatFloatF,
+  formatFloatG,
+  formatSampleValue,
+  goFloatProblem,
+  parseGoFloat,
+  parseGoInteger,
+} from '../../../src/model/number-text.ts'
 
 describe('numbers as Go prints them', () => {
   const rows: [value: number, f: string, e: string, g: string, sample: string][] = [
@@ -27,12 +35,18 @@ describe('numbers as Go prints them', () => {
     [-Infinity, '-Inf', '-Inf', '-Inf', '-Inf'],
   ]
   it.each(rows)('%d', (value, f, e, g, sample) => {
-    expect([formatFloatF(value), formatFloatE(value), formatFloatG(value), formatSampleValue(value)]).toEqual([f, e, g, sample])
+    expect([formatFloatF(value), formatFloatE(value), formatFloatG(value), formatSampleValue(value)]).toEqual([
+      f,
+      e,
+      g,
+      sample,
+    ])
   })
   it('reads back what it prints', () => {
     fc.assert(
       fc.property(fc.double(), (value) => {
-        for (const print of [formatFloatE, formatFloatF, formatFloatG, formatSampleValue]) expect(parseGoFloat(print(value))).toBe(value)
+        for (const print of [formatFloatE, formatFloatF, formatFloatG, formatSampleValue])
+          expect(parseGoFloat(print(value))).toBe(value)
       }),
     )
   })
@@ -91,7 +105,9 @@ describe('durations', () => {
     expect(printDuration(0.9)).toBe('0s')
   })
   it('prints what it reads back', () => {
-    fc.assert(fc.property(fc.integer({ min: 0, max: 2 ** 52 / 512 }), (ms) => parseDuration(printDuration(ms)).ms === ms))
+    fc.assert(
+      fc.property(fc.integer({ min: 0, max: 2 ** 52 / 512 }), (ms) => parseDuration(printDuration(ms)).ms === ms),
+    )
   })
 })
 

@@ -3,10 +3,13 @@ import { RE2JS } from 're2js'
 import { expect, it, vi } from 'vitest'
 import { compileRegex, regexProblem } from '../../../src/model/regex.ts'
 
-it.each(['.*', '.+', '.?x', 'node-1:9100', 'a b', '', 'x.y..*z'])('finds nothing wrong with %j, as compiling does', (source) => {
-  expect(regexProblem(source, { anchored: true })).toBeNull()
-  expect(() => compileRegex(source, { anchored: true }).test('')).not.toThrow()
-})
+it.each(['.*', '.+', '.?x', 'node-1:9100', 'a b', '', 'x.y..*z'])(
+  'finds nothing wrong with %j, as compiling does',
+  (source) => {
+    expect(regexProblem(source, { anchored: true })).toBeNull()
+    expect(() => compileRegex(source, { anchored: true }).test('')).not.toThrow()
+  },
+)
 
 it.each(['.**', 'a**', '*', '.{1001}', '(', '[', '\\'])('finds what is wrong with a pattern', (source) => {
   expect(regexProblem(source)).toMatch(/^error parsing regexp: /)

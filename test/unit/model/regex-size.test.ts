@@ -19,7 +19,9 @@ it.each([
 })
 
 it('finds no expansion in an ordinary rule', () => {
-  expect(expansionBytes('- alert: a\n  expr: sum(rate(m{code=~"5.."}[5m])) > 1\n  annotations: {a: "{{ $value }} :-)"}')).toBe(0)
+  expect(
+    expansionBytes('- alert: a\n  expr: sum(rate(m{code=~"5.."}[5m])) > 1\n  annotations: {a: "{{ $value }} :-)"}'),
+  ).toBe(0)
 })
 
 it('limits patterns, except those of the configuration', () => {

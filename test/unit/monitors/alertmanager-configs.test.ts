@@ -23,7 +23,10 @@ const config = (name, apiURL) => ({
   spec: { route: { receiver: 'r' }, receivers: [{ name: 'r', slackConfigs: [{ apiURL }] }] },
 })
 const fileAccess = { namespaces: ['monitoring'], flag: 'kubernetes.configs.file-namespaces' }
-const secret = (url) => ({ metadata: { name: 'slack', namespace: 'shop' }, data: { url: Buffer.from(url).toString('base64') } })
+const secret = (url) => ({
+  metadata: { name: 'slack', namespace: 'shop' },
+  data: { url: Buffer.from(url).toString('base64') },
+})
 
 it('are handed over with their secrets; a wrong one is left out and told of', async () => {
   const bench = discoveryBench()
@@ -41,9 +44,12 @@ it('are handed over with their secrets; a wrong one is left out and told of', as
   configs.start()
   await bench.clock.advance(2_000)
   await configs.first
-  const urls = () => configs.sections().map(({ receivers }) => [receivers[0].name, receivers[0].slack_configs[0].api_url])
+  const urls = () =>
+    configs.sections().map(({ receivers }) => [receivers[0].name, receivers[0].slack_configs[0].api_url])
   expect(urls()).toEqual([['shop/good/r', 'http://one']])
-  const notes = api.requests.filter(({ method }) => method === 'POST').map(({ body }) => JSON.parse(new TextDecoder().decode(body)).note)
+  const notes = api.requests
+    .filter(({ method }) => method === 'POST')
+    .map(({ body }) => JSON.parse(new TextDecoder().decode(body)).note)
   expect(new Set(notes)).toEqual(
     new Set([
       'Promhive cannot use it: no such thing',
@@ -69,11 +75,19 @@ async function follow(fill, namespaces = []) {
   fill(api)
   const ports = { ...bench.ports, registry: new MetricsRegistry(), hostname: 'me' }
   const options = { kubeconfigFile, namespaces, selector: '', isEnforced: true, fileAccess }
-  const configs = new AlertmanagerConfigs(options, ports, () => null, () => {}) // prettier-ignore
+  const configs = new AlertmanagerConfigs(
+    options,
+    ports,
+    () => null,
+    () => {},
+  )
   configs.start()
   await bench.clock.advance(2_000)
   configs.stop()
-  return { used: configs.sections().map(({ receivers }) => receivers[0].name), notes: api.all('events').map(({ note }) => note) }
+  return {
+    used: configs.sections().map(({ receivers }) => receivers[0].name),
+    notes: api.all('events').map(({ note }) => note),
+  }
 }
 const withReceiver = (namespace, lists) => ({
   metadata: { name: 'a', namespace, uid: namespace, generation: 1 },
@@ -81,15 +95,23 @@ const withReceiver = (namespace, lists) => ({
 })
 
 it.each([
-  [{ telegramConfigs: [{ botTokenFile: '/token', apiURL: 'http://127.0.0.1:1', chatID: 1 }] }, 'telegramConfigs[0].botTokenFile'],
+  [
+    { telegramConfigs: [{ botTokenFile: '/token', apiURL: 'http://127.0.0.1:1', chatID: 1 }] },
+    'telegramConfigs[0].botTokenFile',
+  ],
   [{ pushoverConfigs: [{ userKeyFile: '/token' }] }, 'pushoverConfigs[0].userKeyFile'],
-  [{ webhookConfigs: [{ httpConfig: { tlsConfig: { keyFile: '/key' } } }] }, 'webhookConfigs[0].httpConfig.tlsConfig.keyFile'],
+  [
+    { webhookConfigs: [{ httpConfig: { tlsConfig: { keyFile: '/key' } } }] },
+    'webhookConfigs[0].httpConfig.tlsConfig.keyFile',
+  ],
 ])('only listed namespaces may name files: %j', async (lists, field) => {
   const { used, notes } = await follow((api) =>
     ['shop', 'monitoring'].map((one) => api.put('alertmanagerconfigs', withReceiver(one, lists))),
   )
   expect(used).toEqual(['monitoring/a/r'])
-  expect(notes).toEqual([expect.stringContaining(`receivers[0].${field}: resources in namespace shop may not name files`)])
+  expect(notes).toEqual([
+    expect.stringContaining(`receivers[0].${field}: resources in namespace shop may not name files`),
+  ])
 })
 
 it('a namespace without permissions does not hold back the others', async () => {
@@ -146,7 +168,12 @@ it('notifies of the deletion of a resource that a reload of the file had made va
     applied = configs.sections()
   }
   const options = { kubeconfigFile, namespaces: [], selector: '', isEnforced: true, fileAccess }
-  const configs = new AlertmanagerConfigs(options, { ...bench.ports, registry: new MetricsRegistry() }, () => problem, reload)
+  const configs = new AlertmanagerConfigs(
+    options,
+    { ...bench.ports, registry: new MetricsRegistry() },
+    () => problem,
+    reload,
+  )
   configs.start()
   await bench.clock.advance(2_000)
   problem = null

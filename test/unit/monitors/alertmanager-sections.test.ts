@@ -12,11 +12,20 @@ const assets = {
   configMap: ({ name, key }) => `${name}/${key}`,
 }
 const secret = { name: 's', key: 'k' }
-const sections = (spec, isEnforced = true) => alertmanagerSections({ namespace: 'shop', name: 'team', spec }, isEnforced, assets)
-const receiver = (kind, entry) => sections({ route: { receiver: 'r' }, receivers: [{ name: 'r', [kind]: [entry] }] }).receivers[0]
+const sections = (spec, isEnforced = true) =>
+  alertmanagerSections({ namespace: 'shop', name: 'team', spec }, isEnforced, assets)
+const receiver = (kind, entry) =>
+  sections({ route: { receiver: 'r' }, receivers: [{ name: 'r', [kind]: [entry] }] }).receivers[0]
 
 it('routes see alerts of their namespace, and let them go on', () => {
-  const route = { receiver: 'r', groupBy: ['job'], groupWait: '1s', matchers: [{ name: 'a', value: 'x|y', regex: true }], muteTimeIntervals: ['night'], routes: [{ receiver: 'b', matchers: [{ name: 'a.b', value: '"', matchType: '!=' }] }] } // prettier-ignore
+  const route = {
+    receiver: 'r',
+    groupBy: ['job'],
+    groupWait: '1s',
+    matchers: [{ name: 'a', value: 'x|y', regex: true }],
+    muteTimeIntervals: ['night'],
+    routes: [{ receiver: 'b', matchers: [{ name: 'a.b', value: '"', matchType: '!=' }] }],
+  }
   expect(JSON.parse(JSON.stringify(sections({ route }).routes))).toEqual([
     {
       receiver: 'shop/team/r', group_by: ['job'], group_wait: '1s', matchers: ['a=~"x|y"', 'namespace="shop"'], continue: true, mute_time_intervals: ['shop/team/night'],
@@ -24,7 +33,9 @@ it('routes see alerts of their namespace, and let them go on', () => {
     },
   ]) // prettier-ignore
   expect(sections({ route }, false).routes[0].matchers).toEqual(['a=~"x|y"'])
-  const inhibitRules = [{ sourceMatch: [{ name: 's', value: '1' }], targetMatch: [{ name: 'namespace', value: 'shop' }], equal: ['job'] }]
+  const inhibitRules = [
+    { sourceMatch: [{ name: 's', value: '1' }], targetMatch: [{ name: 'namespace', value: 'shop' }], equal: ['job'] },
+  ]
   expect(sections({ inhibitRules }).inhibitRules).toEqual([
     { source_matchers: ['s="1"', 'namespace="shop"'], target_matchers: ['namespace="shop"'], equal: ['job'] },
   ])
@@ -43,7 +54,9 @@ it.each([
 
 it('says where a Secret is missing', () => {
   const entry = { apiURL: { name: 'none', key: 'k' } }
-  expect(() => receiver('slackConfigs', entry)).toThrow('receivers[0].slackConfigs[0]: apiURL: Secret shop/none does not exist')
+  expect(() => receiver('slackConfigs', entry)).toThrow(
+    'receivers[0].slackConfigs[0]: apiURL: Secret shop/none does not exist',
+  )
 })
 
 it('stands before what the file says', () => {

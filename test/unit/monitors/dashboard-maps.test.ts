@@ -17,17 +17,32 @@ writeFileSync(
 process.on('exit', () => rmSync(directory, { recursive: true }))
 
 const configMap = (name, title, more = {}) => ({
-  metadata: { name, namespace: 'shop', labels: { grafana_dashboard: '1' }, annotations: { grafana_folder: 'Shop' }, ...more },
+  metadata: {
+    name,
+    namespace: 'shop',
+    labels: { grafana_dashboard: '1' },
+    annotations: { grafana_folder: 'Shop' },
+    ...more,
+  },
   data: { 'one.json': JSON.stringify({ uid: name, title, panels: [] }), 'notes.txt': 'none of it' },
 })
 
 function start(api, bytesMax = 1 << 20) {
   const bench = discoveryBench()
   bench.network.serve('api:8001', api.handler)
-  const maps = new DashboardMaps({ selector: 'grafana_dashboard', namespaces: [], kubeconfigFile }, bench.ports, bytesMax)
+  const maps = new DashboardMaps(
+    { selector: 'grafana_dashboard', namespaces: [], kubeconfigFile },
+    bench.ports,
+    bytesMax,
+  )
   maps.start()
   let now = 0
-  const library = new DashboardLibrary([maps], [], { list: () => Promise.resolve([]) }, { monotonicMs: () => (now += 10_000), sleep: () => Promise.resolve() }) // prettier-ignore
+  const library = new DashboardLibrary(
+    [maps],
+    [],
+    { list: () => Promise.resolve([]) },
+    { monotonicMs: () => (now += 10_000), sleep: () => Promise.resolve() },
+  )
   const list = async () => {
     await bench.clock.advance(1_000)
     return library.list(new Set(), () => Promise.resolve(new Set()))
@@ -55,7 +70,9 @@ it('keeps no more than fits', async () => {
   const { maps, list } = start(api, 300)
   const { dashboards, problems } = await list()
   expect(dashboards.map(({ uid }) => uid)).toEqual(['a', 'b'])
-  expect(problems).toEqual([{ file: 'ConfigMap shop/c/one.json', problem: 'ConfigMaps with dashboards have more than 300 bytes together' }])
+  expect(problems).toEqual([
+    { file: 'ConfigMap shop/c/one.json', problem: 'ConfigMaps with dashboards have more than 300 bytes together' },
+  ])
   maps.stop()
 })
 

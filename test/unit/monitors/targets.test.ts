@@ -25,7 +25,10 @@ const { config } = parseConfig(`scrape_configs: [${['web', 'none', 'cut'].map(jo
 
 it.each([
   [[service('db', 'metrics')], '1 discovered, none kept: service_label_app is "db", not "web"'],
-  [[service('db', 'metrics'), service('web', 'http')], '2 discovered, none kept: endpoint_port_name is "http", not "metrics"'],
+  [
+    [service('db', 'metrics'), service('web', 'http')],
+    '2 discovered, none kept: endpoint_port_name is "http", not "metrics"',
+  ],
   [[service('web', 'metrics')], '1 discovered, none kept: __address__ is "10.0.0.1:80"'],
 ])('says what leaves targets out: %j', async (dropped, reason) => {
   const relabeling = compileRelabel(config!.scrapeJobs[0]!.options.relabelRules)
@@ -34,10 +37,17 @@ it.each([
     config!.scrapeJobs,
     {
       counts: async () => [{ scrapePool: 'serviceMonitor/shop/full/0', count: 1 }] as never,
-      dropped: async () => dropped.map((discoveredLabels) => ({ scrapePool: 'serviceMonitor/shop/web/0', discoveredLabels })),
+      dropped: async () =>
+        dropped.map((discoveredLabels) => ({ scrapePool: 'serviceMonitor/shop/web/0', discoveredLabels })),
       droppedCounts: async () => ({ 'serviceMonitor/shop/web/0': dropped.length }),
       discoveryTroubles: async () => [
-        { of: 'scrape', set: 'serviceMonitor/shop/cut/0', mechanism: 'kubernetes', reason: 'endpoints in shop: forbidden', sinceMs: 0 },
+        {
+          of: 'scrape',
+          set: 'serviceMonitor/shop/cut/0',
+          mechanism: 'kubernetes',
+          reason: 'endpoints in shop: forbidden',
+          sinceMs: 0,
+        },
       ],
       relabelSteps: async (_, labels) =>
         relabeling.steps(labels).map(({ rule, labels: output, keep }) => ({

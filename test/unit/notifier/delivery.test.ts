@@ -16,7 +16,10 @@ function start(status = 200, flags = {}) {
   const metrics = new MetricsRegistry()
   const lines = []
   const own = vi.fn(() => true)
-  const client = { request: vi.fn(() => clock.sleep(500).then(() => ({ status }))), close: vi.fn(() => clock.sleep(100)) }
+  const client = {
+    request: vi.fn(() => clock.sleep(500).then(() => ({ status }))),
+    close: vi.fn(() => clock.sleep(100)),
+  }
   const notifier = new Notifier({
     clock,
     metrics,
@@ -25,7 +28,8 @@ function start(status = 200, flags = {}) {
     http: { client: () => client },
     logger: loggerInto(lines),
     flags: { ...defaultNotifierFlags, ...flags },
-    compileRelabel: (values) => (labels) => (['dropped', ...values].some((value) => labels.includes(value)) ? null : labels),
+    compileRelabel: (values) => (labels) =>
+      ['dropped', ...values].some((value) => labels.includes(value)) ? null : labels,
   })
   const apply = (...keys) =>
     notifier.apply({
@@ -37,7 +41,16 @@ function start(status = 200, flags = {}) {
     notifier.setTargets(key, [{ source: 's', labels: [], targets: hosts.map((host) => ['__address__', host]) }])
   apply('a')
   discover('a', 'am')
-  return { notifier, clock, client, lines, own, apply, discover, values: () => metricValues(metrics, 'prometheus_notifications_') }
+  return {
+    notifier,
+    clock,
+    client,
+    lines,
+    own,
+    apply,
+    discover,
+    values: () => metricValues(metrics, 'prometheus_notifications_'),
+  }
 }
 
 it.each([
@@ -62,7 +75,8 @@ it.each([
 
 it('only the own Alertmanager gets expired alerts, and none gets dropped ones', async () => {
   const { notifier, clock, client, own } = start()
-  for (const more of [{ hasExpired: true }, { labels: ['alertname', 'dropped'] }]) notifier.send([{ ...alert, ...more }])
+  for (const more of [{ hasExpired: true }, { labels: ['alertname', 'dropped'] }])
+    notifier.send([{ ...alert, ...more }])
   await clock.advance(1)
   expect([own.mock.calls.length, client.request.mock.calls.length]).toEqual([1, 0])
 })
@@ -77,7 +91,11 @@ it('equal entries have their own targets, whose metrics stay while any of them h
   apply('a', 'b')
   expect(await state()).toEqual([2, true, 0])
   for (const key of ['b', 'unknown']) discover(key, 'am', 'dropped')
-  expect([await state(), notifier.alertmanagers().dropped.length, notifier.connections()[0].relabel]).toEqual([[3, true, 0], 1, null])
+  expect([await state(), notifier.alertmanagers().dropped.length, notifier.connections()[0].relabel]).toEqual([
+    [3, true, 0],
+    1,
+    null,
+  ])
   apply('a')
   expect(await state()).toEqual([2, true, 1])
   discover('a')
@@ -111,7 +129,11 @@ it('the own Alertmanager gets each alert once and counts once, however often it 
   expect(own.mock.calls).toEqual([[[alert]]])
   expect(client.request).not.toHaveBeenCalled()
   expect(notifier.alertmanagers().active).toContain('http://own/api/v2/alerts')
-  expect(await values()).toMatchObject({ alertmanagers_discovered: 1, 'sent_total embedded': 1, 'errors_total embedded': 0 })
+  expect(await values()).toMatchObject({
+    alertmanagers_discovered: 1,
+    'sent_total embedded': 1,
+    'errors_total embedded': 0,
+  })
 })
 
 it.each([

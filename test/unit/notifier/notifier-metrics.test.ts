@@ -9,7 +9,11 @@ it('an Alertmanager has series from its discovery to its removal', async () => {
   const values = () => metricValues(registry, 'prometheus_notifications_')
   metrics.add('am')
   metrics.observeLatency('am', 2)
-  expect(await values()).toMatchObject({ 'errors_total am': 0, 'latency_seconds_sum am': 2, 'latency_histogram_seconds_sum am': 2 })
+  expect(await values()).toMatchObject({
+    'errors_total am': 0,
+    'latency_seconds_sum am': 2,
+    'latency_histogram_seconds_sum am': 2,
+  })
   metrics.remove('am')
   expect(await values()).toEqual({ alertmanagers_discovered: 0, queue_capacity: 9 })
 })

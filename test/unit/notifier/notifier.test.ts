@@ -30,7 +30,10 @@ const alert = (name: string, more: Record<string, string> = {}): OutgoingAlert =
   endsAtMs: 1_700_000_240_000,
   generatorUrl: 'http://prom/graph?g0.expr=up&g0.tab=1',
 })
-const entry = (key: string, more: Partial<AlertmanagerOptions<RelabelRule>> = {}): AlertmanagerOptions<RelabelRule> => ({
+const entry = (
+  key: string,
+  more: Partial<AlertmanagerOptions<RelabelRule>> = {},
+): AlertmanagerOptions<RelabelRule> => ({
   ...defaultAlertmanagerOptions,
   key,
   http: defaultHttpClientOptions,
@@ -74,7 +77,8 @@ function setUp(flags: Partial<NotifierFlags> = {}): Setup {
     userAgent: 'Promhive/test',
     own: null,
     signed: (client, { secretKey }) => ({
-      request: (request) => client.request({ ...request, headers: { authorization: `signed with ${secretKey.reveal()}` } }),
+      request: (request) =>
+        client.request({ ...request, headers: { authorization: `signed with ${secretKey.reveal()}` } }),
       close: () => client.close(),
     }),
   })
@@ -88,7 +92,12 @@ function setUp(flags: Partial<NotifierFlags> = {}): Setup {
       network.serve(host, async (request) => {
         const body = JSON.parse(new TextDecoder().decode(request.body)) as { labels: Record<string, string> }[]
         const labels = body.map((each) => each.labels)
-        state.received.push({ path: request.url.pathname, names: labels.map((each) => each['alertname']!), labels, request })
+        state.received.push({
+          path: request.url.pathname,
+          names: labels.map((each) => each['alertname']!),
+          labels,
+          request,
+        })
         if (state.delayMs > 0) await clock.sleep(state.delayMs)
         return { status: state.status }
       })
@@ -97,7 +106,10 @@ function setUp(flags: Partial<NotifierFlags> = {}): Setup {
     async metric(name) {
       const family = (await registry.gather()).find((each) => each.name === name)
       return Object.fromEntries(
-        (family?.samples ?? []).map(({ suffix, labels, value }) => [[suffix, ...labels.filter((_, i) => i % 2 === 1)].join(''), value]),
+        (family?.samples ?? []).map(({ suffix, labels, value }) => [
+          [suffix, ...labels.filter((_, i) => i % 2 === 1)].join(''),
+          value,
+        ]),
       )
     },
   }
@@ -296,7 +308,11 @@ it('signs for AWS, with a new key after it has changed', async () => {
     notifier.send([alert(key)])
     await clock.advance(100)
   }
-  expect(received.map(({ request }) => request.headers['authorization'])).toEqual(['signed with a', 'signed with a', 'signed with b'])
+  expect(received.map(({ request }) => request.headers['authorization'])).toEqual([
+    'signed with a',
+    'signed with a',
+    'signed with b',
+  ])
   await notifier.stop()
 })
 
@@ -305,7 +321,8 @@ it.each([
   ['team', ['shop 0', 'bank 6', 'bank 7', 'bank 8', 'shop 0']],
 ])('with the label %j for tenants, a flood leaves %j in the queue', (label, expected) => {
   const queue = new AlertQueue(5, () => label)
-  const add = (team, length) => queue.add(Array.from({ length }, (_, i) => ({ labels: ['i', String(i), 'team', team] })))
+  const add = (team, length) =>
+    queue.add(Array.from({ length }, (_, i) => ({ labels: ['i', String(i), 'team', team] })))
   add('sent', 1)
   add('shop', 1)
   queue.take(1)
@@ -315,6 +332,8 @@ it.each([
 
 it("a flood from one rule does not displace the tenant's other alerts", () => {
   const queue = new AlertQueue(3, () => 'team')
-  expect(queue.add(['Down', ...Array(9).fill('Flood')].map((name) => ({ labels: ['alertname', name, 'team', 'shop'] })))).toBe(7)
+  expect(
+    queue.add(['Down', ...Array(9).fill('Flood')].map((name) => ({ labels: ['alertname', name, 'team', 'shop'] }))),
+  ).toBe(7)
   expect(queue.take(3).map(({ labels }) => labels[1])).toEqual(['Down', 'Flood', 'Flood'])
 })

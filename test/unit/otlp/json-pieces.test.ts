@@ -22,7 +22,8 @@ it('wherever the pieces end', () => {
       fc.dictionary(fc.string(), tie('value'), { maxKeys: 5 }),
     ),
   }))
-  const isSame = (given, indent) => JSON.stringify(read(`\ufeff${JSON.stringify(given, null, indent)}\r\n`)) === JSON.stringify(given)
+  const isSame = (given, indent) =>
+    JSON.stringify(read(`\ufeff${JSON.stringify(given, null, indent)}\r\n`)) === JSON.stringify(given)
   fc.assert(fc.property(value, fc.nat(1), isSame), { seed: 1, numRuns: 60 })
 })
 

@@ -1,7 +1,16 @@
 import { expect, it } from 'vitest'
-import { labelNameOf, metricNameOf, unitName, type NamedKind, type NamingOptions } from '../../../protocols/otlp/names.ts'
+import {
+  labelNameOf,
+  metricNameOf,
+  unitName,
+  type NamedKind,
+  type NamingOptions,
+} from '../../../protocols/otlp/names.ts'
 
-const options = (translationStrategy: NamingOptions['translationStrategy'], more: Partial<NamingOptions> = {}): NamingOptions => ({
+const options = (
+  translationStrategy: NamingOptions['translationStrategy'],
+  more: Partial<NamingOptions> = {},
+): NamingOptions => ({
   translationStrategy,
   labelNameUnderscoreSanitization: true,
   labelNamePreserveMultipleUnderscores: true,
@@ -25,7 +34,8 @@ it.each<[name: string, unit: string, kind: NamedKind, escaped: string, utf8: str
 })
 
 it('keeps underscores, and adds nothing, without suffixes', () => {
-  const name = (text: string): string => metricNameOf(text, 's', 'counter', options('UnderscoreEscapingWithoutSuffixes')).name
+  const name = (text: string): string =>
+    metricNameOf(text, 's', 'counter', options('UnderscoreEscapingWithoutSuffixes')).name
   expect(['a__b..c', '2xx', '.a.'].map(name)).toEqual(['a__b_c', '_2xx', 'a'])
 })
 
@@ -46,10 +56,24 @@ it('makes names of labels', () => {
 })
 
 it('names units', () => {
-  expect(['s', 'By/s', '{x}', '1', 'KiBy', '°C'].map((unit) => unitName(unit, true))).toEqual(['seconds', 'bytes_per_second', '', '', 'kibibytes', 'C']) // prettier-ignore
+  expect(['s', 'By/s', '{x}', '1', 'KiBy', '°C'].map((unit) => unitName(unit, true))).toEqual([
+    'seconds',
+    'bytes_per_second',
+    '',
+    '',
+    'kibibytes',
+    'C',
+  ])
 })
 
-it.each(['NoTranslation', 'NoUTF8EscapingWithSuffixes'] as const)('%s refuses a metric without a name', (translationStrategy) => {
-  const options = { translationStrategy, labelNameUnderscoreSanitization: true, labelNamePreserveMultipleUnderscores: true }
-  expect(metricNameOf('', '', 'gauge', options).problem).toContain('empty name')
-})
+it.each(['NoTranslation', 'NoUTF8EscapingWithSuffixes'] as const)(
+  '%s refuses a metric without a name',
+  (translationStrategy) => {
+    const options = {
+      translationStrategy,
+      labelNameUnderscoreSanitization: true,
+      labelNamePreserveMultipleUnderscores: true,
+    }
+    expect(metricNameOf('', '', 'gauge', options).problem).toContain('empty name')
+  },
+)

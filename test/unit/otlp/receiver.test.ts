@@ -30,7 +30,14 @@ function open(more: Partial<OtlpOptions> = {}) {
   const appender = new MemoryAppender()
   const options = { ...defaults, ...more }
   const clock = { nowMs: () => nowMs, monotonicMs: () => 0, sleep: () => Promise.resolve() }
-  const receiver = new OtlpReceiver({ appender, clock, logger: silentLogger, metrics: new MetricsRegistry(), options: () => options, seed: 1 }) // prettier-ignore
+  const receiver = new OtlpReceiver({
+    appender,
+    clock,
+    logger: silentLogger,
+    metrics: new MetricsRegistry(),
+    options: () => options,
+    seed: 1,
+  })
   const send = async (body: Uint8Array, type = 'application/json'): Promise<string> => {
     appender.batches.length = 0
     const { status, message, rejected } = await receiver.receive(type, body)
@@ -48,8 +55,18 @@ const written = ({ batches }: MemoryAppender): string[] =>
 
 const resource = { 'service.name': 'shop', 'service.namespace': 'web', 'service.instance.id': 'i1', 'host.name': 'h' }
 const times = { startTimeUnixNano: nanos(nowMs - 60_000), timeUnixNano: nanos(nowMs) }
-const point = (value: number, of: Readonly<Record<string, unknown>> = {}, more: object = {}): object => ({ ...times, asInt: String(value), attributes: attributes(of), ...more }) // prettier-ignore
-const sumOf = (name: string, dataPoints: readonly object[], aggregationTemporality = cumulative, isMonotonic = true): object => ({
+const point = (value: number, of: Readonly<Record<string, unknown>> = {}, more: object = {}): object => ({
+  ...times,
+  asInt: String(value),
+  attributes: attributes(of),
+  ...more,
+})
+const sumOf = (
+  name: string,
+  dataPoints: readonly object[],
+  aggregationTemporality = cumulative,
+  isMonotonic = true,
+): object => ({
   name,
   unit: 's',
   sum: { dataPoints, aggregationTemporality, isMonotonic },
@@ -59,14 +76,20 @@ const id = 'instance="i1", job="web/shop"'
 describe('OTLP', () => {
   it('names a resource by job and instance, and tells the rest in target_info', async () => {
     const { appender, send } = open()
-    expect(await send(requestOf(resource, [sumOf('http.time', [point(7, { 'http.method': 'GET', ok: true, 'a.b': 1, a_b: 2.5 })])]))).toBe('200') // prettier-ignore
+    expect(
+      await send(
+        requestOf(resource, [sumOf('http.time', [point(7, { 'http.method': 'GET', ok: true, 'a.b': 1, a_b: 2.5 })])]),
+      ),
+    ).toBe('200')
     expect(written(appender)).toEqual([
       `http_time_seconds_total{a_b="1;2.5", http_method="GET", ${id}, ok="true"} 7@${nowMs}`,
       `target_info{host_name="h", ${id}} 1@${nowMs}`,
     ])
     const { opened } = appender
     // the same series again, as protobuf
-    const later = protobufOfJson(requestOf(resource, [sumOf('http.time', [point(9, { 'http.method': 'GET', ok: true, 'a.b': 1, a_b: 2.5 })])])) // prettier-ignore
+    const later = protobufOfJson(
+      requestOf(resource, [sumOf('http.time', [point(9, { 'http.method': 'GET', ok: true, 'a.b': 1, a_b: 2.5 })])]),
+    )
     expect(await send(later, 'application/x-protobuf')).toBe('200')
     expect([appender.opened, appender.batches.at(-1)![0]!.value]).toEqual([opened, 9])
   })
@@ -77,7 +100,11 @@ describe('OTLP', () => {
     ['keeps what identifies the resource', { keepIdentifyingResourceAttributes: true }, [`t_seconds{${id}, k="own"}`, `target_info{host_name="h", ${id}, service_instance_id="i1", service_name="shop", service_namespace="web"}`]], // prettier-ignore
     ['promotes the scope', { promoteScopeMetadata: true }, [`t_seconds{${id}, k="own", otel_scope_lang="ts", otel_scope_name="lib", otel_scope_schema_url="https://schema", otel_scope_version="1"}`, `target_info{host_name="h", ${id}}`]], // prettier-ignore
     ['adds type and unit', { typeAndUnitLabels: true }, [`t_seconds{__type__="gauge", __unit__="seconds", ${id}, k="own"}`, `target_info{host_name="h", ${id}}`]], // prettier-ignore
-    ['leaves names as they are', { translationStrategy: 'NoTranslation' }, [`target_info{"host.name"="h", ${id}}`, `t{${id}, k="own"}`]],
+    [
+      'leaves names as they are',
+      { translationStrategy: 'NoTranslation' },
+      [`target_info{"host.name"="h", ${id}}`, `t{${id}, k="own"}`],
+    ],
   ])('%s', async (_, options, series) => {
     const { appender, send } = open(options)
     await send(requestOf(resource, [{ name: 't', unit: 's', gauge: { dataPoints: [point(1, { k: 'own' })] } }]))
@@ -88,7 +115,23 @@ describe('OTLP', () => {
     name: 'h',
     histogram: {
       aggregationTemporality: cumulative,
-      dataPoints: [{ ...times, count: '6', sum: 9.5, explicitBounds: [1, 2.5], bucketCounts: ['1', '2', '3'], exemplars: [{ asDouble: 2, timeUnixNano: nanos(nowMs), traceId: '0af7651916cd43dd8448eb211c80319c', filteredAttributes: attributes({ user: 'x' }) }] }], // prettier-ignore
+      dataPoints: [
+        {
+          ...times,
+          count: '6',
+          sum: 9.5,
+          explicitBounds: [1, 2.5],
+          bucketCounts: ['1', '2', '3'],
+          exemplars: [
+            {
+              asDouble: 2,
+              timeUnixNano: nanos(nowMs),
+              traceId: '0af7651916cd43dd8448eb211c80319c',
+              filteredAttributes: attributes({ user: 'x' }),
+            },
+          ],
+        },
+      ],
     },
   }
   it('makes series of a histogram, with exemplars at their buckets', async () => {
@@ -111,19 +154,30 @@ describe('OTLP', () => {
       const { appender, send } = open({ keepIdentifyingResourceAttributes })
       await send(requestOf({ 'service.name': 'a' }, [{ name: 't', gauge: { dataPoints: [point(1, {})] } }]))
       const info = `target_info{job="a", service_name="a"} 1@${nowMs}`
-      expect(written(appender).filter((line) => line.startsWith('target_info'))).toEqual(keepIdentifyingResourceAttributes ? [info] : [])
+      expect(written(appender).filter((line) => line.startsWith('target_info'))).toEqual(
+        keepIdentifyingResourceAttributes ? [info] : [],
+      )
     }
   })
 
   it('an infinite bound goes without saying, and exemplars come in any order', async () => {
     const exemplar = (value, agoMs, more = {}) => ({ asDouble: value, timeUnixNano: nanos(nowMs - agoMs), ...more })
-    const traced = { traceId: '0af7651916cd43dd8448eb211c80319c', filteredAttributes: attributes({ trace_id: 'x', user: 'y' }) }
+    const traced = {
+      traceId: '0af7651916cd43dd8448eb211c80319c',
+      filteredAttributes: attributes({ trace_id: 'x', user: 'y' }),
+    }
     const exemplars = [exemplar(0.5, 10), exemplar(0.4, 20, traced), exemplar(0.3, -700_000)]
-    const dataPoints = [{ ...times, count: '3', sum: 1, explicitBounds: [1, 'Infinity'], bucketCounts: ['2', '1', '0'], exemplars }]
+    const dataPoints = [
+      { ...times, count: '3', sum: 1, explicitBounds: [1, 'Infinity'], bucketCounts: ['2', '1', '0'], exemplars },
+    ]
     for (const convertHistogramsToNhcb of [false, true]) {
       const { appender, send } = open({ convertHistogramsToNhcb })
       expect(
-        await send(requestOf({ 'service.name': 'a' }, [{ name: 'h', histogram: { aggregationTemporality: cumulative, dataPoints } }])),
+        await send(
+          requestOf({ 'service.name': 'a' }, [
+            { name: 'h', histogram: { aggregationTemporality: cumulative, dataPoints } },
+          ]),
+        ),
       ).toBe('200')
       if (convertHistogramsToNhcb) expect(appender.histograms.map(({ count }) => count)).toEqual([3])
       else
@@ -131,7 +185,10 @@ describe('OTLP', () => {
           `h_bucket{job="a", le="+Inf"} 3@${nowMs}`,
           `h_bucket{job="a", le="1"} 2@${nowMs}`,
         ])
-      expect(appender.exemplars.map(({ labels, value }) => [value, ...labels])).toEqual([[0.4, 'trace_id', traced.traceId, 'user', 'y'], [0.5]]) // prettier-ignore
+      expect(appender.exemplars.map(({ labels, value }) => [value, ...labels])).toEqual([
+        [0.4, 'trace_id', traced.traceId, 'user', 'y'],
+        [0.5],
+      ])
     }
   })
 
@@ -140,7 +197,9 @@ describe('OTLP', () => {
     const side = { offset: 1, bucketCounts: ['2', '0', '1'] }
     const exponential = { ...times, count: '5', sum: 3, scale: 10, zeroCount: '2', positive: side }
     const data = { aggregationTemporality: cumulative, dataPoints: [exponential] }
-    expect(await send(requestOf({ 'service.name': 'a' }, [histogram, { name: 'e', exponentialHistogram: data }]))).toBe('200')
+    expect(await send(requestOf({ 'service.name': 'a' }, [histogram, { name: 'e', exponentialHistogram: data }]))).toBe(
+      '200',
+    )
     expect(appender.histograms.map(({ series, count, sum }) => [series, count, sum])).toEqual([
       ['h{job="a"}', 6, 9.5],
       ['e{job="a"}', 5, 3],
@@ -166,13 +225,21 @@ describe('OTLP', () => {
   it('makes series of a summary, and ends them', async () => {
     const { appender, send } = open()
     const quantileValues = [{ quantile: 0.99, value: 0.5 }]
-    await send(requestOf({ 'service.name': 'a' }, [{ name: 's', summary: { dataPoints: [{ ...times, count: 2, sum: 3, quantileValues, flags: 1 }] } }])) // prettier-ignore
-    expect(written(appender)).toEqual(['s_count{job="a"}', 's_sum{job="a"}', 's{job="a", quantile="0.99"}'].map((series) => `${series} stale@${nowMs}`)) // prettier-ignore
+    await send(
+      requestOf({ 'service.name': 'a' }, [
+        { name: 's', summary: { dataPoints: [{ ...times, count: 2, sum: 3, quantileValues, flags: 1 }] } },
+      ]),
+    )
+    expect(written(appender)).toEqual(
+      ['s_count{job="a"}', 's_sum{job="a"}', 's{job="a", quantile="0.99"}'].map((series) => `${series} stale@${nowMs}`),
+    )
   })
 
   it('refuses deltas, keeps them, or adds them up', async () => {
     const body = (value: number, agoMs: number): Uint8Array =>
-      requestOf({ 'service.name': 'a' }, [sumOf('d', [point(value, {}, { timeUnixNano: nanos(nowMs - agoMs) })], delta)])
+      requestOf({ 'service.name': 'a' }, [
+        sumOf('d', [point(value, {}, { timeUnixNano: nanos(nowMs - agoMs) })], delta),
+      ])
     const refusing = open()
     expect(await refusing.send(body(1, 0))).toBe('400 invalid temporality and type combination for metric "d"')
     const keeping = open({ deltas: 'keep' })
@@ -195,14 +262,19 @@ describe('OTLP', () => {
       sumOf('good', [point(1)]),
     ]
     expect(await send(requestOf({}, metrics))).toBe(
-      ['200 without 1 normalization for metric "…" resulted in empty name', 'metric "empty" has no data of a kind that is known'].join(
-        '\n',
-      ),
+      [
+        '200 without 1 normalization for metric "…" resulted in empty name',
+        'metric "empty" has no data of a kind that is known',
+      ].join('\n'),
     )
     expect(written(appender)).toEqual([`good_seconds_total 1@${nowMs}`])
     expect(await send(requestOf({}, [{ name: 'none', gauge: { dataPoints: [] } }]))).toBe('200')
-    expect(await send(new Uint8Array(3), 'text/plain')).toBe('400 unsupported content type: text/plain, supported: [application/json, application/x-protobuf]') // prettier-ignore
-    expect(await send(new TextEncoder().encode('{"resourceMetrics":[{"resource":3}]}'))).toBe('400 cannot read the request: resourceMetrics.resource is not an object') // prettier-ignore
+    expect(await send(new Uint8Array(3), 'text/plain')).toBe(
+      '400 unsupported content type: text/plain, supported: [application/json, application/x-protobuf]',
+    )
+    expect(await send(new TextEncoder().encode('{"resourceMetrics":[{"resource":3}]}'))).toBe(
+      '400 cannot read the request: resourceMetrics.resource is not an object',
+    )
   })
 
   it('counts the data points that are refused, here and by the storage', async () => {
@@ -239,5 +311,8 @@ describe('OTLP', () => {
 it('a data point that is too far ahead does not move target_info into the future', async () => {
   const { appender, send } = open()
   await send(requestOf(resource, [sumOf('t', [point(1), point(2, {}, { timeUnixNano: nanos(nowMs + 3_600_000) })])]))
-  expect(written(appender)).toEqual([`t_seconds_total{${id}} 1@${nowMs}`, `target_info{host_name="h", ${id}} 1@${nowMs}`])
+  expect(written(appender)).toEqual([
+    `t_seconds_total{${id}} 1@${nowMs}`,
+    `target_info{host_name="h", ${id}} 1@${nowMs}`,
+  ])
 })

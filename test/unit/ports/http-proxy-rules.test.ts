@@ -2,7 +2,8 @@ import { expect, it } from 'vitest'
 import { cloudHttpClientOptions } from '../../../src/model/http-options.ts'
 import { proxyRule } from '../../../src/ports/node/http/proxy-rules.ts'
 
-const through = (noProxy: string, url: string): boolean => proxyRule({ proxyUrl: 'http://proxy:3128', noProxy }, {})!(new URL(url)) !== null
+const through = (noProxy: string, url: string): boolean =>
+  proxyRule({ proxyUrl: 'http://proxy:3128', noProxy }, {})!(new URL(url)) !== null
 
 it.each([
   // no_proxy, URL, goes through the proxy
@@ -47,8 +48,17 @@ it.each([
 })
 
 it('what a cloud tells its machines goes through no proxy', () => {
-  const rule = proxyRule(cloudHttpClientOptions, { HTTP_PROXY: 'http://a:1', HTTPS_PROXY: 'http://a:1', NO_PROXY: 'x' })!
-  const direct = ['http://169.254.169.254/latest', 'http://[fd00:ec2::254]/', 'http://metadata.google.internal/', 'http://x/']
+  const rule = proxyRule(cloudHttpClientOptions, {
+    HTTP_PROXY: 'http://a:1',
+    HTTPS_PROXY: 'http://a:1',
+    NO_PROXY: 'x',
+  })!
+  const direct = [
+    'http://169.254.169.254/latest',
+    'http://[fd00:ec2::254]/',
+    'http://metadata.google.internal/',
+    'http://x/',
+  ]
   expect(direct.map((url) => rule(new URL(url)))).toEqual(direct.map(() => null))
   expect(rule(new URL('https://sts.eu-west-1.amazonaws.com/'))).not.toBeNull()
 })

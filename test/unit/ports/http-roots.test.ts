@@ -8,7 +8,10 @@ import { caCertificate, clientCertificate, serverCertificate } from '../../suppo
 const directory = mkdtempSync(join(tmpdir(), 'promhive-roots-'))
 afterAll(() => rmSync(directory, { recursive: true }))
 const [bundle, one, two] = ['bundle.pem', 'one', 'two'].map((name) => join(directory, name)) as [string, string, string]
-writeFileSync(bundle, `# the house's own\r\n${caCertificate.replaceAll('\n', '\r\n')}\r\nnonsense\n${serverCertificate}\n`)
+writeFileSync(
+  bundle,
+  `# the house's own\r\n${caCertificate.replaceAll('\n', '\r\n')}\r\nnonsense\n${serverCertificate}\n`,
+)
 for (const path of [one, two]) mkdirSync(path)
 writeFileSync(join(one, 'client.crt'), clientCertificate)
 writeFileSync(join(one, 'again.crt'), caCertificate)

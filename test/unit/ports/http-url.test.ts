@@ -18,16 +18,24 @@ it.each([
   expect([url.hostname, url.href]).toEqual([hostname, text])
 })
 
-it.each(['http:///x', 'http:/x', 'http://a b/', 'http://a\\b/', 'http://a\tb/', 'http://１２７.1/', 'http://[::1%]/', 'x'])(
-  '%s is no URL',
-  (text) => {
-    expect(parseHttpUrl(text)).toBeNull()
-  },
-)
+it.each([
+  'http:///x',
+  'http:/x',
+  'http://a b/',
+  'http://a\\b/',
+  'http://a\tb/',
+  'http://１２７.1/',
+  'http://[::1%]/',
+  'x',
+])('%s is no URL', (text) => {
+  expect(parseHttpUrl(text)).toBeNull()
+})
 
 it('redirects lead on from such a host and to it', () => {
   const base = parseHttpUrl('http://node.1:90/a/b')!
-  expect(['c', '/d', '//4711/x', 'https://010.1/', '?q', 'http://x/'].map((to) => parseHttpUrl(to, base)!.href)).toEqual([
+  expect(
+    ['c', '/d', '//4711/x', 'https://010.1/', '?q', 'http://x/'].map((to) => parseHttpUrl(to, base)!.href),
+  ).toEqual([
     'http://node.1:90/a/c',
     'http://node.1:90/d',
     'http://4711/x',

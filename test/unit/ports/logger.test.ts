@@ -11,7 +11,9 @@ function line(format: LogFormat, level: LogLevel, write: (logger: Logger) => voi
   write(nodeLogger({ format, level, destination: { write: (lines) => (text += lines) } }))
   return new Promise((resolve) =>
     setImmediate(() =>
-      resolve(text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,3})?(Z|[+-]\d\d:\d\d)/g, 'T').replace(source, 'SOURCE')),
+      resolve(
+        text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,3})?(Z|[+-]\d\d:\d\d)/g, 'T').replace(source, 'SOURCE'),
+      ),
     ),
   )
 }
@@ -42,7 +44,11 @@ it.each([
     (l: Logger) => l.info({ time: 1, level: 2, source: 3, gone: undefined }, 'm'),
     'time=T level=INFO source=SOURCE msg=m logged_time=1 logged_level=2 logged_source=3\n',
   ],
-  ['children', (l: Logger) => l.child({ a: 1 }).child({ b: 2 }).info({ c: 3 }, 'm'), 'time=T level=INFO source=SOURCE msg=m a=1 b=2 c=3\n'],
+  [
+    'children',
+    (l: Logger) => l.child({ a: 1 }).child({ b: 2 }).info({ c: 3 }, 'm'),
+    'time=T level=INFO source=SOURCE msg=m a=1 b=2 c=3\n',
+  ],
 ])('logfmt: %s', async (_, write, expected) => {
   expect(await line('logfmt', 'debug', write)).toBe(expected)
 })
@@ -84,7 +90,11 @@ it('writes the lines of one turn together, errors at once', () => {
 
 it('a new level holds for the loggers made before, too', () => {
   let text = ''
-  const logger = nodeLogger({ format: 'logfmt', level: 'info', destination: { write: (lines) => void (text += lines) } })
+  const logger = nodeLogger({
+    format: 'logfmt',
+    level: 'info',
+    destination: { write: (lines) => void (text += lines) },
+  })
   const child = logger.child({ component: 'web' })
   child.debug({}, 'one')
   logger.setLevel('debug')

@@ -32,7 +32,12 @@ it('ignores a reservation, which Node reports as a limit', () => {
 
 it.each([
   ['a slice', '0::/a.slice/b.service', { 'a.slice/memory.max': 1000, 'a.slice/b.service/memory.max': 'max' }, 1000],
-  ['the lowest of several', '0::/a/b/c', { 'a/memory.max': 3000, 'a/b/memory.high': 1000, 'a/b/c/memory.max': 2000 }, 1000],
+  [
+    'the lowest of several',
+    '0::/a/b/c',
+    { 'a/memory.max': 3000, 'a/b/memory.high': 1000, 'a/b/c/memory.max': 2000 },
+    1000,
+  ],
   ['a container with groups of its own', '0::/init.scope', { 'memory.max': 1000 }, 1000],
   ['a name with colons', '0::/pod:cri:1', { 'pod:cri:1/memory.max': 1000 }, 1000],
   [
@@ -42,11 +47,17 @@ it.each([
     1000,
   ],
   ['a container of version 1', '4:memory:/docker/abc', { 'memory/memory.limit_in_bytes': 1000 }, 1000],
-  ['a reservation', '4:memory:/', { 'memory/memory.limit_in_bytes': 1000, 'memory/memory.soft_limit_in_bytes': 1 }, 1000],
+  [
+    'a reservation',
+    '4:memory:/',
+    { 'memory/memory.limit_in_bytes': 1000, 'memory/memory.soft_limit_in_bytes': 1 },
+    1000,
+  ],
   ['a sibling', '0::/a/b', { 'a/memory.max': 'max', 'a/c/memory.max': 1000 }, Infinity],
   ['a group outside of the namespace', '0::/../a', { 'memory.max': 1000 }, Infinity],
   ['no groups', '', {}, Infinity],
 ])('control groups: %s', (_, groups, files, limit) => {
-  const read = (path) => `${path === '/proc/self/cgroup' ? groups : (files[path.replace('/sys/fs/cgroup/', '')] ?? '')}\n`
+  const read = (path) =>
+    `${path === '/proc/self/cgroup' ? groups : (files[path.replace('/sys/fs/cgroup/', '')] ?? '')}\n`
   expect(cgroupLimit(read)).toBe(limit)
 })

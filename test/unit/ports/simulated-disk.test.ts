@@ -1,4 +1,5 @@
-// What a crash of the simulated disk leaves: everything that was synced, and of the rest anything a real disk could leave.
+// What a crash of the simulated disk leaves: everything that was synced, and of the rest anything a real disk could
+// leave.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedDisk, type SimulatedDisk } from '../../../src/ports/simulated/disk.ts'

@@ -33,6 +33,9 @@ it.each([
   expect(sourcePlace(`file://${built}`, line, column)).toEqual(place)
 })
 
-it.each(['node:fs', '', join(directory, 'other.js'), 'file:///nowhere/x.js', 'evalmachine.<anonymous>'])('knows nothing of %j', (url) => {
-  expect(sourcePlace(url, 1, 1)).toBeNull()
-})
+it.each(['node:fs', '', join(directory, 'other.js'), 'file:///nowhere/x.js', 'evalmachine.<anonymous>'])(
+  'knows nothing of %j',
+  (url) => {
+    expect(sourcePlace(url, 1, 1)).toBeNull()
+  },
+)

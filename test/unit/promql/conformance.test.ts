@@ -44,7 +44,10 @@ describe.skipIf(!present)("upstream's PromQL cases", () => {
     }
   })
   it('the lists of functions, operators and keywords are the ones Prometheus shows', () => {
-    const wanted = JSON.parse(readFileSync(join(folder, 'api/features.json'), 'utf8')) as Record<string, Record<string, boolean>>
+    const wanted = JSON.parse(readFileSync(join(folder, 'api/features.json'), 'utf8')) as Record<
+      string,
+      Record<string, boolean>
+    >
     const got = promqlFeatureFlags(promqlFeatures([]))
     // what the next version brings without a flag is here already
     expect({ promql: got.promql, promql_operators: got.operators, promql_functions: got.functions }).toEqual({

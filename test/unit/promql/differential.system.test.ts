@@ -31,10 +31,12 @@ import { runQuerySharded } from '../../support/promql/query-results.ts'
 
 // The engine and the simple evaluator answer the same random queries over the same random series: in one piece,
 // and split over three shards.
-// The simple evaluator itself was compared with Prometheus 3.14's engine over 60 000 of these cases, without a difference.
+// The simple evaluator itself was compared with Prometheus 3.14's engine over 60 000 of these cases, without a
+// difference.
 //
-// Floats only: the arithmetic of native histograms would have to be written a second time, as intricate as the first. Their second opinion
-// are upstream's scripts (test/conformance/promql.test.ts) and a real Prometheus, where one is installed (test/peers/promql.test.ts).
+// Floats only: the arithmetic of native histograms would have to be written a second time, as intricate as the first.
+// Their second opinion are upstream's scripts (test/conformance/promql.test.ts) and a real Prometheus, where one is
+// installed (test/peers/promql.test.ts).
 
 /** Every series is whole on one of the shards. */
 function shardsOf(data: readonly SimpleSeries[], count: number): MemoryStorage[] {
@@ -49,7 +51,8 @@ function shardsOf(data: readonly SimpleSeries[], count: number): MemoryStorage[]
 function resultOf({ value }: QueryResult): SimpleResult {
   const out: SimpleResult = new Map()
   if (value.kind === 'scalar' || value.kind === 'vector') {
-    for (const { labels, timeMs, value: v } of vectorSamplesOf(value)) out.set(labelKey(labelsToObject(labels)), [[timeMs, v]])
+    for (const { labels, timeMs, value: v } of vectorSamplesOf(value))
+      out.set(labelKey(labelsToObject(labels)), [[timeMs, v]])
   } else {
     for (const { labels, times, values } of matrixSeries(value)) {
       out.set(
@@ -154,7 +157,13 @@ describe('the engine and the simple evaluator agree', () => {
         const isInstant = rng.chance(0.3)
         const stepMs = isInstant ? 0 : [15_000, 60_000, 73_000, 300_000][rng.below(4)]!
         const startMs = dataStartMs + rng.below(3_600_000)
-        const query: SimpleQuery = { startMs, endMs: startMs + stepMs * rng.below(12), stepMs, lookbackMs: 300_000, subqueryStepMs: 60_000 }
+        const query: SimpleQuery = {
+          startMs,
+          endMs: startMs + stepMs * rng.below(12),
+          stepMs,
+          lookbackMs: 300_000,
+          subqueryStepMs: 60_000,
+        }
         const expr: Expr = parseExpr(text, allFeatures).expr!
         const simple = attempt(() => evaluateSimply(data, expr, query))
         const options = { ...query, defaultSubqueryStepMs: query.subqueryStepMs }

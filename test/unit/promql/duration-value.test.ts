@@ -25,14 +25,22 @@ const rows: [text: string, range: number | string, offset?: number | string][] =
 ]
 it.each(rows)('[%s]', (text, want) => {
   const expr = parseExpr(`foo[${text}]`, allFeatures).expr!
-  const { ms, problem } = durationValue(expr.kind === 'matrix' ? expr.range : never(), { stepMs: 15_000, rangeMs: 3_600_000 }, false)
+  const { ms, problem } = durationValue(
+    expr.kind === 'matrix' ? expr.range : never(),
+    { stepMs: 15_000, rangeMs: 3_600_000 },
+    false,
+  )
   expect(problem ?? ms).toBe(want)
 })
 
 it('an offset may be negative or nothing', () => {
   const offset = (text: string): unknown => {
     const expr = parseExpr(`foo offset (${text})`, allFeatures).expr!
-    return durationValue((expr.kind === 'selector' ? expr.offset : null) ?? never(), { stepMs: 15_000, rangeMs: 0 }, true)
+    return durationValue(
+      (expr.kind === 'selector' ? expr.offset : null) ?? never(),
+      { stepMs: 15_000, rangeMs: 0 },
+      true,
+    )
   }
   expect(offset('1m - 3m')).toEqual({ ms: -120_000, problem: null })
   expect(offset('step() - 15')).toEqual({ ms: 0, problem: null })

@@ -100,7 +100,13 @@ it('runs leaves in stages where a scalar argument needs another leaf', () => {
 })
 
 const errors: [query: string, options: typeof times, budget: BudgetOptions, code: string, text: string][] = [
-  ['c_total', times, { samplesMax: 100 }, 'QUERY_LIMIT', 'query processing would load too many samples into memory in query execution'],
+  [
+    'c_total',
+    times,
+    { samplesMax: 100 },
+    'QUERY_LIMIT',
+    'query processing would load too many samples into memory in query execution',
+  ],
   [
     'sum(rate(c_total[10m]))',
     times,
@@ -115,8 +121,20 @@ const errors: [query: string, options: typeof times, budget: BudgetOptions, code
     'QUERY_LIMIT',
     'query processing would load too many samples into memory in query execution',
   ],
-  ['c_total', times, { samplesMax: 1e6, isCanceled: () => true }, 'QUERY_CANCELED', 'query was canceled in expression evaluation'],
-  ['c_total', times, { samplesMax: 1e6, deadlineMs: 5, nowMs: () => 6 }, 'QUERY_TIMEOUT', 'query timed out in expression evaluation'],
+  [
+    'c_total',
+    times,
+    { samplesMax: 1e6, isCanceled: () => true },
+    'QUERY_CANCELED',
+    'query was canceled in expression evaluation',
+  ],
+  [
+    'c_total',
+    times,
+    { samplesMax: 1e6, deadlineMs: 5, nowMs: () => 6 },
+    'QUERY_TIMEOUT',
+    'query timed out in expression evaluation',
+  ],
   [
     'c_total[1m]',
     times,
@@ -159,7 +177,12 @@ it('looks at cancellation while it makes classic series of native histograms', (
   const long = new MemoryStorage()
   const { histogram } = parseTestHistogram('{{schema:-53 custom_values:[1 5] count:6 sum:20 buckets:[1 2 3]}}')
   for (let i = 0; i < 8_000; i++) long.append(['__name__', 'x'], i * 1_000, 0, histogram)
-  const features = { delayedNameRemoval: false, useStartTimestamps: false, typeAndUnitLabels: false, nativeAsClassic: true }
+  const features = {
+    delayedNameRemoval: false,
+    useStartTimestamps: false,
+    typeAndUnitLabels: false,
+    nativeAsClassic: true,
+  }
   const hour = { ...instant, startMs: 8_000_000, features }
   const pollsOf = (query) => {
     let polls = 0
@@ -191,7 +214,11 @@ const json: [query: string, options: typeof times, text: string][] = [
   ['vector(1e21)', instant, '{"resultType":"vector","result":[{"metric":{},"value":[840,"1e+21"]}]}'],
   ['vector(0.0000001)', instant, '{"resultType":"vector","result":[{"metric":{},"value":[840,"1e-07"]}]}'],
   ['vector(-0)', instant, '{"resultType":"vector","result":[{"metric":{},"value":[840,"-0"]}]}'],
-  ['vector(-Inf)', { ...instant, startMs: 5 }, '{"resultType":"vector","result":[{"metric":{},"value":[0.005,"-Inf"]}]}'],
+  [
+    'vector(-Inf)',
+    { ...instant, startMs: 5 },
+    '{"resultType":"vector","result":[{"metric":{},"value":[0.005,"-Inf"]}]}',
+  ],
   [
     'label_replace(vector(123456789012), "l", "ä\\"\\n", "", "")',
     instant,
@@ -232,7 +259,18 @@ it('gives the same values as columns, with gaps and what is no number', () => {
     expect(columns.resultType).toBe('columns')
     const again = columns.result.map(({ column, ...rest }) => ({
       ...rest,
-      ...(column && { values: column.flatMap((one, i) => (one === null ? [] : [[(range.startMs + i * range.stepMs) / 1000, typeof one === 'number' ? one : Number(one.replace('Inf', 'Infinity'))]])) }), // prettier-ignore
+      ...(column && {
+        values: column.flatMap((one, i) =>
+          one === null
+            ? []
+            : [
+                [
+                  (range.startMs + i * range.stepMs) / 1000,
+                  typeof one === 'number' ? one : Number(one.replace('Inf', 'Infinity')),
+                ],
+              ],
+        ),
+      }),
     }))
     const numbers = rows.result.map(({ values, ...rest }) => ({
       ...rest,
@@ -248,7 +286,12 @@ it('classic selectors find native histograms with custom buckets', () => {
   const storage = new MemoryStorage()
   const at = (minute, labels, text) => {
     const { histogram } = text === null ? { histogram: null } : parseTestHistogram(text)
-    storage.append(labelsFromObject({ __name__: 'wait', job: 'a', ...labels }), minute * 60_000, histogram?.sum ?? 7, histogram)
+    storage.append(
+      labelsFromObject({ __name__: 'wait', job: 'a', ...labels }),
+      minute * 60_000,
+      histogram?.sum ?? 7,
+      histogram,
+    )
   }
   at(1, {}, '{{schema:-53 custom_values:[1 5] count:6 sum:20 buckets:[1 2 3]}}')
   at(2, {}, '{{schema:-53 custom_values:[1 5] count:8 sum:30 buckets:[2 2 4]}}')
@@ -278,7 +321,8 @@ it('classic selectors find native histograms with custom buckets', () => {
 
 const twoSteps = { ...times, startMs: 0, endMs: 60_000, stepMs: 60_000 }
 const asClassic = { ...twoSteps, features: { nativeAsClassic: true } }
-const customBuckets = (bound: number) => parseTestHistogram(`{{schema:-53 custom_values:[${bound}] count:3 sum:5 buckets:[1 2]}}`).histogram
+const customBuckets = (bound: number) =>
+  parseTestHistogram(`{{schema:-53 custom_values:[${bound}] count:3 sum:5 buckets:[1 2]}}`).histogram
 const valuesOf = ({ value }: QueryResult): string[] =>
   matrixSeries(value).map(({ labels, values }) => `${printLabels(labels)} ${values.join(' ')}`)
 const valuesFrom = (source: SeriesSource, query: string, options = twoSteps): string[] =>
@@ -314,7 +358,10 @@ it('classic selectors lose no series if only the native histograms have creation
     storage.append(['__name__', 'wait_count', 'pod', `old-${n}`], 0, 3)
     storage.append(['__name__', 'wait', 'pod', `new-${n}`], 0, 5, customBuckets(1))
     return {
-      select: (query) => ({ ...storage.select(query), createdUs: () => (query.matchers.some(({ value }) => value === 'wait') ? n : null) }),
+      select: (query) => ({
+        ...storage.select(query),
+        createdUs: () => (query.matchers.some(({ value }) => value === 'wait') ? n : null),
+      }),
     }
   })
   expect(mergedValues(shards, 'wait_count', asClassic)).toHaveLength(4)
@@ -383,12 +430,18 @@ it('classic selectors read from no set after the next selection', () => {
   expect(valuesFrom(strict, 'wait_count[1m]', { ...asClassic, stepMs: 0 })).toHaveLength(300)
 })
 
-it.each(['missing', 'rate(missing[1m])', '(missing + time())'])('the steps of a subquery need memory even without series: %s', (inner) => {
-  const runWithin1MiB = (range) => {
-    let free = 1 << 20
-    const pool = { charge: (_, bytes) => (free -= bytes) >= 0, discharge: (_, bytes) => (free += bytes) }
-    return run(`max_over_time(${inner}[${range}:1ms])`, instant, { samplesMax: 1e6, memory: new ThreadMemory(pool).open(1) })
-  }
-  expect(() => runWithin1MiB('1s')).not.toThrow()
-  expect(() => runWithin1MiB('50s')).toThrow('not enough memory')
-})
+it.each(['missing', 'rate(missing[1m])', '(missing + time())'])(
+  'the steps of a subquery need memory even without series: %s',
+  (inner) => {
+    const runWithin1MiB = (range) => {
+      let free = 1 << 20
+      const pool = { charge: (_, bytes) => (free -= bytes) >= 0, discharge: (_, bytes) => (free += bytes) }
+      return run(`max_over_time(${inner}[${range}:1ms])`, instant, {
+        samplesMax: 1e6,
+        memory: new ThreadMemory(pool).open(1),
+      })
+    }
+    expect(() => runWithin1MiB('1s')).not.toThrow()
+    expect(() => runWithin1MiB('50s')).toThrow('not enough memory')
+  },
+)

@@ -26,7 +26,10 @@ it.each([
   ['sum(a) / 2', 'sum(a) / 2'],
   ['max_over_time(up[5m:1m])', `max_over_time(${labelled('up')}[5m:1m])`],
   ['absent(up{cluster="e$u",job="a"})', labelled('absent(up{cluster=~"(?:e\\\\$u)|",job="a"})')],
-  ['sum(label_replace(up, "a", "$1", "cluster", "(.*)"))', `sum(label_replace(${labelled('up')}, "a", "$1", "cluster", "(.*)"))`],
+  [
+    'sum(label_replace(up, "a", "$1", "cluster", "(.*)"))',
+    `sum(label_replace(${labelled('up')}, "a", "$1", "cluster", "(.*)"))`,
+  ],
 ])('%s', (query, wanted) => {
   const { expr } = parseExpr(query, promqlFeatures(new Set()))
   expect(printExpr(withExternalLabels(expr!, ['cluster', 'e$u']))).toBe(wanted)

@@ -45,7 +45,9 @@ it.each([
       const difference = scaledDifference(last, other, 1 / 3)
       applied.difference ||= difference !== null
       if (difference !== null)
-        expect(difference).toEqual(multiply(compact(withCounterReset(subtract(last, other).result, counterReset.gauge)), 1 / 3))
+        expect(difference).toEqual(
+          multiply(compact(withCounterReset(subtract(last, other).result, counterReset.gauge)), 1 / 3),
+        )
       const before = structuredClone(sum)
       const expected = addToSum(sum, other).result
       const isAdded = addInPlace(sum, other)

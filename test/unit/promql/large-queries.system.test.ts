@@ -1,4 +1,5 @@
-// The cost of a query within the limits grows with its length. These queries would take minutes if it grew with the square.
+// The cost of a query within the limits grows with its length. These queries would take minutes if it grew with the
+// square.
 import { expect, it } from 'vitest'
 import { ThreadMemory } from '../../../src/base/query-memory/account.ts'
 import { Budget, matrixSeries, plan, runQuery, vectorSamplesOf } from '../../../src/promql/engine.ts'
@@ -22,7 +23,11 @@ it('finds the label that is in both lists of a join', () => {
 })
 
 it('adds long chains of numbers', () => {
-  const { value } = runQuery(plan(tree(chains(40, 900, String)), instant), new MemoryStorage(), new Budget({ samplesMax: 1e6 }))
+  const { value } = runQuery(
+    plan(tree(chains(40, 900, String)), instant),
+    new MemoryStorage(),
+    new Budget({ samplesMax: 1e6 }),
+  )
   expect(value.value).toBe((35_999 * 36_000) / 2)
 })
 
@@ -40,7 +45,7 @@ it.each([
   memory.reserve(heldBytes)
   let measures = 0
   memory.settle = (bytes) => (measures++, settle(heldBytes + bytes))
-  const planned = plan(tree(chains(count, length, (i) => `m${i}`, ' or ')), instant) // prettier-ignore
+  const planned = plan(tree(chains(count, length, (i) => `m${i}`, ' or ')), instant)
   const { value } = runQuery(planned, storage, new Budget({ samplesMax: 1e6, memory }))
   expect(vectorSamplesOf(value).map((sample) => sample.value)).toEqual([...Array(count * length).keys()])
   expect(measures >= count * length).toBe(isEachMeasured)
@@ -59,7 +64,10 @@ it.each([
 })
 
 it('pushes a few operations down with a long subquery, and those after a subquery that is too long', () => {
-  const { leaves } = plan(tree('max_over_time(sum(x * 8 / (1024 * 1024))[30d:15s]) or max_over_time((y > 0)[30d:1s]) or z * 8'), instant)
+  const { leaves } = plan(
+    tree('max_over_time(sum(x * 8 / (1024 * 1024))[30d:15s]) or max_over_time((y > 0)[30d:1s]) or z * 8'),
+    instant,
+  )
   expect(leaves.map(({ leaf }) => leaf.operations.length)).toEqual([2, 0, 1])
 })
 

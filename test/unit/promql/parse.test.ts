@@ -1,7 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { limits } from '../../../src/base/limits.ts'
 import { functionSignatures } from '../../../src/promql/functions/signatures.ts'
-import { allFeatures, parseExpr, parseMetricSelector, printProblem, stableFeatures } from '../../../src/promql/parse/parse.ts'
+import {
+  allFeatures,
+  parseExpr,
+  parseMetricSelector,
+  printProblem,
+  stableFeatures,
+} from '../../../src/promql/parse/parse.ts'
 import { printExpr } from '../../../src/promql/print.ts'
 
 /** The printed tree, or the first problem without its `parse error: `. */
@@ -63,7 +69,10 @@ const good: [text: string, printed?: string][] = [
   ['1 == bool 1'],
   ['foo and on(a) bar', 'foo and on (a) bar'],
   ['foo + fill(0) bar', 'foo + fill (0) bar'],
-  ['foo + on(a) group_left() fill_left(-1.5) fill_right(2) bar', 'foo + on (a) group_left () fill_left (-1.5) fill_right (2) bar'],
+  [
+    'foo + on(a) group_left() fill_left(-1.5) fill_right(2) bar',
+    'foo + on (a) group_left () fill_left (-1.5) fill_right (2) bar',
+  ],
   ['foo + fill_right(1) fill_left(1) bar', 'foo + fill (1) bar'],
   ['foo + fill(5m) bar', 'foo + fill (300) bar'],
   ['fill + fill_left'],
@@ -225,8 +234,14 @@ const bad: [text: string, problem: string][] = [
   ['foo @ -nan', '1:1: timestamp out of bounds for @ modifier: NaN'],
   ['foo @ 1e30', '1:1: timestamp out of bounds for @ modifier: 1000000000000000019884624838656.000000'],
   ['foo @ 9223372036854775807', '1:1: timestamp out of bounds for @ modifier: 9223372036854775808.000000'],
-  ['sum(foo) offset 5m', '1:1: offset modifier must be preceded by an instant vector selector or range vector selector or a subquery'],
-  ['1 offset 5m', '1:1: offset modifier must be preceded by an instant vector selector or range vector selector or a subquery'],
+  [
+    'sum(foo) offset 5m',
+    '1:1: offset modifier must be preceded by an instant vector selector or range vector selector or a subquery',
+  ],
+  [
+    '1 offset 5m',
+    '1:1: offset modifier must be preceded by an instant vector selector or range vector selector or a subquery',
+  ],
   ['(foo)[5m]', '1:6: ranges only allowed for vector selectors'],
   ['foo offset 5m[5m]', '1:14: no offset modifiers allowed before range'],
   ['foo @ 5 [5m]', '1:9: no @ modifiers allowed before range'],
@@ -234,7 +249,10 @@ const bad: [text: string, problem: string][] = [
   ['1[5m:]', '1:1: subquery is only allowed on instant vector, got scalar instead'],
   ['"x"[5m:]', '1:1: subquery is only allowed on instant vector, got string instead'],
   ['foo[5m][5m:]', '1:1: subquery is only allowed on instant vector, got matrix instead'],
-  ['-foo[5m]', '1:1: unary expression only allowed on expressions of type scalar or instant vector, got "range vector"'],
+  [
+    '-foo[5m]',
+    '1:1: unary expression only allowed on expressions of type scalar or instant vector, got "range vector"',
+  ],
   ['-"x"', '1:1: unary expression only allowed on expressions of type scalar or instant vector, got "string"'],
   ['foo[5m] + 1', '1:1: binary expression must contain only scalar and instant vector types'],
   ['"a" + "b"', '1:1: binary expression must contain only scalar and instant vector types'],
@@ -286,7 +304,10 @@ describe('expressions', () => {
 describe('features behind flags', () => {
   const rows: [text: string, problem: string][] = [
     ['foo + fill(0) bar', '1:1: binop fill modifiers are experimental and not enabled'],
-    ['limitk(2, foo)', '1:1: limitk() is experimental and must be enabled with --enable-feature=promql-experimental-functions'],
+    [
+      'limitk(2, foo)',
+      '1:1: limitk() is experimental and must be enabled with --enable-feature=promql-experimental-functions',
+    ],
     [
       '1 + limit_ratio(0.5, foo)',
       '1:5: limit_ratio() is experimental and must be enabled with --enable-feature=promql-experimental-functions',
@@ -301,10 +322,12 @@ describe('features behind flags', () => {
     expect(check(text, stableFeatures)).toBe(problem)
     expect(check(text)).not.toContain(': ')
   })
-  it.each(['foo[step() * 2] offset min_of(1m, step())', 'foo anchored', 'rate(foo[5m] smoothed)', '温度{場所="東京", a.b="c"} bitand 3'])(
-    '%j needs none',
-    (text) => expect(check(text, stableFeatures)).not.toMatch(/^\d/),
-  )
+  it.each([
+    'foo[step() * 2] offset min_of(1m, step())',
+    'foo anchored',
+    'rate(foo[5m] smoothed)',
+    '温度{場所="東京", a.b="c"} bitand 3',
+  ])('%j needs none', (text) => expect(check(text, stableFeatures)).not.toMatch(/^\d/))
 })
 
 describe('bounds', () => {
@@ -342,7 +365,8 @@ describe('trees', () => {
     const text = `sum by (a) (rate({"😀"}[5m] offset 1m)) + 1`
     const expr = parseExpr(text, allFeatures).expr!
     const pick = ({ span }: { span: { from: number; to: number } }): string => text.slice(span.from, span.to)
-    if (expr.kind !== 'binary' || expr.left.kind !== 'aggregate' || expr.left.expr.kind !== 'call') throw new Error('another tree')
+    if (expr.kind !== 'binary' || expr.left.kind !== 'aggregate' || expr.left.expr.kind !== 'call')
+      throw new Error('another tree')
     expect(pick(expr)).toBe(text)
     expect(pick(expr.left)).toBe(`sum by (a) (rate({"😀"}[5m] offset 1m))`)
     expect(pick(expr.left.expr)).toBe(`rate({"😀"}[5m] offset 1m)`)
@@ -355,7 +379,9 @@ describe('trees', () => {
     expect(tree('a + on (x) group_left (y) b')).toMatchObject({
       matching: { cardinality: 'many-to-one', on: true, labels: ['x'], include: ['y'] },
     })
-    expect(tree('a + fill_left(2) b')).toMatchObject({ matching: { cardinality: 'one-to-one', fillLeft: 2, fillRight: null } })
+    expect(tree('a + fill_left(2) b')).toMatchObject({
+      matching: { cardinality: 'one-to-one', fillLeft: 2, fillRight: null },
+    })
     expect(tree('a + 1')).toMatchObject({ matching: null })
     expect(tree('1 + 1')).toMatchObject({ matching: null })
   })
@@ -367,7 +393,10 @@ describe('trees', () => {
         { name: '__name__', kind: '=', value: 'foo' },
       ],
     })
-    expect(tree('{"foo", a="b"}')).toMatchObject({ name: '', matchers: [{ name: '__name__', kind: '=', value: 'foo' }, { name: 'a' }] })
+    expect(tree('{"foo", a="b"}')).toMatchObject({
+      name: '',
+      matchers: [{ name: '__name__', kind: '=', value: 'foo' }, { name: 'a' }],
+    })
   })
   it('durations', () => {
     expect(tree('foo[1.5] offset -90')).toMatchObject({

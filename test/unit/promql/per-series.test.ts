@@ -1,4 +1,5 @@
-// Operators and functions give the same results in a leaf as in the coordinator, and only these results leave the shard.
+// Operators and functions give the same results in a leaf as in the coordinator, and only these results leave the
+// shard.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { Budget, matrixSeries, plan, runLeaf, runQuery, vectorSamplesOf } from '../../../src/promql/engine.ts'
@@ -15,7 +16,8 @@ for (const line of [
   'h{job="b",i="2"} 1 2 3 4 {{schema:1 count:5 sum:-2 buckets:[4 1]}}+{{schema:1 count:1 sum:1 buckets:[1]}}x6 8 9',
 ]) {
   const { labels, values } = parseSeriesDescription(line)
-  for (const [i, { omitted, value, histogram }] of values.entries()) if (!omitted) storage.append(labels, i * 60_000, value, histogram)
+  for (const [i, { omitted, value, histogram }] of values.entries())
+    if (!omitted) storage.append(labels, i * 60_000, value, histogram)
 }
 
 const budget = () => new Budget({ samplesMax: 1e6 })
@@ -42,7 +44,8 @@ it('gives the same series, annotations and statistics as the coordinator', () =>
     (of) => `(${of} ${operator()} ${scalar()})`,
     (of) => `(${scalar()} ${operator()} ${of})`,
     (of) => `(-${of})`,
-    (of) => `${pick('abs', 'ln', 'sgn', 'round', 'minute', 'histogram_count', 'histogram_avg', 'histogram_stddev')}(${of})`,
+    (of) =>
+      `${pick('abs', 'ln', 'sgn', 'round', 'minute', 'histogram_count', 'histogram_avg', 'histogram_stddev')}(${of})`,
     (of) => `${pick('clamp_min', 'clamp_max', 'round')}(${of}, ${scalar()})`,
     (of) => `clamp(${of}, ${scalar()}, ${scalar()})`,
   ]
@@ -77,7 +80,8 @@ it('gives the same series, annotations and statistics as the coordinator', () =>
     }
     const wanted = outcome(text, { ...options, plainLeaves: true })
     expect(outcome(text, options), `${text} ${JSON.stringify(options)}`).toEqual(wanted)
-    if (wanted.series.length > 0 && planOf(text, options).leaves.some(({ leaf }) => leaf.operations?.length > 0)) pushedWithResult++
+    if (wanted.series.length > 0 && planOf(text, options).leaves.some(({ leaf }) => leaf.operations?.length > 0))
+      pushedWithResult++
   }
   expect(pushedWithResult).toBeGreaterThan(150)
 })

@@ -18,7 +18,11 @@ describe('pretty', () => {
     ['binary', `${x}/on(a)group_left ${x}`, [`  ${x}`, '/ on (a) group_left ()', `  ${x}`]],
     ['bool and fill', `${x}>bool fill(1) ${x}`, [`  ${x}`, '> bool fill (1)', `  ${x}`]],
     ['parentheses', `(${x}+1000000000)`, ['(', `    ${x}`, '  +', '    1000000000', ')']],
-    ['call', `label_replace(${x},"a","$1","b","c")`, ['label_replace(', `  ${x},`, '  "a",', '  "$1",', '  "b",', '  "c"', ')']],
+    [
+      'call',
+      `label_replace(${x},"a","$1","b","c")`,
+      ['label_replace(', `  ${x},`, '  "a",', '  "$1",', '  "b",', '  "c"', ')'],
+    ],
     ['sign', `-sum(rate(${x}[5m]))`, ['-sum(', `  rate(${x}[5m])`, ')']],
     ['subquery', `max_over_time(sum(rate(${x}[5m]))[1h:5m]@12 offset 1m)`, ['max_over_time(', '  sum(', `    rate(${x}[5m])`, '  )[1h:5m] @ 12.000 offset 1m', ')']], // prettier-ignore
     ['columns are bytes', 'foo{a="' + 'é'.repeat(45) + '"} + 1', ['  foo{a="' + 'é'.repeat(45) + '"}', '+', '  1']],
@@ -87,7 +91,11 @@ describe('JSON', () => {
     ['-(foo)', { type: 'unaryExpr', op: '-', expr: { type: 'parenExpr', expr: vector } }],
     [
       'round(foo)',
-      { type: 'call', func: { name: 'round', argTypes: ['vector', 'scalar'], variadic: 1, returnType: 'vector' }, args: [vector] },
+      {
+        type: 'call',
+        func: { name: 'round', argTypes: ['vector', 'scalar'], variadic: 1, returnType: 'vector' },
+        args: [vector],
+      },
     ],
     ['"a\\xff"', { type: 'stringLiteral', val: 'a\ufffd' }],
   ]
@@ -96,12 +104,18 @@ describe('JSON', () => {
 
 describe('edits', () => {
   it('sets and deletes the matchers of every selector', () => {
-    const expr = tree('sum(rate(foo{a="1",b="2"}[5m])) + topk(scalar(bar), {a=~"x"}[5m:] offset 1m)'.replace('[5m:] offset 1m', ''))
+    const expr = tree(
+      'sum(rate(foo{a="1",b="2"}[5m])) + topk(scalar(bar), {a=~"x"}[5m:] offset 1m)'.replace('[5m:] offset 1m', ''),
+    )
     expect(printExpr(setMatcher(expr, { name: 'a', kind: '!=', value: 'z' }))).toBe(
       'sum(rate(foo{a!="z",b="2"}[5m])) + topk(scalar(bar{a!="z"}), {a!="z"})',
     )
     expect(printExpr(deleteMatchers(expr, 'a'))).toBe('sum(rate(foo{b="2"}[5m])) + topk(scalar(bar), {})')
-    expect(selectorsOf(expr).map((matchers) => matchers.map(({ name }) => name))).toEqual([['a', 'b', '__name__'], ['__name__'], ['a']])
+    expect(selectorsOf(expr).map((matchers) => matchers.map(({ name }) => name))).toEqual([
+      ['a', 'b', '__name__'],
+      ['__name__'],
+      ['a'],
+    ])
     expect(printExpr(setMatcher(tree('-max_over_time((foo)[5m:])'), { name: 'é', kind: '=', value: '' }))).toBe(
       '-max_over_time((foo{"é"=""})[5m:])',
     )
@@ -127,7 +141,12 @@ describe('feature flags', () => {
   it('show in the lists', () => {
     const off = promqlFeatureFlags(promqlFeatures([]))
     const on = promqlFeatureFlags({ ...allFeatures, perStepStats: true })
-    expect([off.promql['fill'], on.promql['fill'], off.promql['by'], on.promql['per_step_stats']]).toEqual([false, true, true, true])
+    expect([off.promql['fill'], on.promql['fill'], off.promql['by'], on.promql['per_step_stats']]).toEqual([
+      false,
+      true,
+      true,
+      true,
+    ])
     expect([off.operators['limitk'], on.operators['limitk'], off.operators['</']]).toEqual([false, true, true])
     expect([off.functions['info'], on.functions['info'], off.functions['rate']]).toEqual([false, true, true])
   })

@@ -1,4 +1,5 @@
-// Label functions and joins give the same series, annotations and errors on the shards as in the coordinator, and move fewer bytes.
+// Label functions and joins give the same series, annotations and errors on the shards as in the coordinator, and move
+// fewer bytes.
 import { expect, it } from 'vitest'
 import { finishSteps } from '../../../src/base/steps.ts'
 import { Explanation } from '../../../src/query/explanation.ts'
@@ -22,14 +23,20 @@ function shardsOf(lines: readonly string[], count: number, shardOf = (i: number)
     const { labels, values } = parseSeriesDescription(line)
     const storage = storages[shardOf(age)]
     ages.set(labels.join(), age)
-    for (const [i, { omitted, value, histogram }] of values.entries()) if (!omitted) storage.append(labels, i * 60_000, value, histogram)
+    for (const [i, { omitted, value, histogram }] of values.entries())
+      if (!omitted) storage.append(labels, i * 60_000, value, histogram)
   }
   return storages.map((storage) => ({
     select(query) {
       const set = storage.select(query)
       const ageOf = (i) => ages.get(set.labels(i).join())
       const order = Array.from({ length: set.length }, (_, i) => i).sort((a, b) => ageOf(a) - ageOf(b))
-      return { length: set.length, labels: (i) => set.labels(order[i]), read: (i, into) => set.read(order[i], into), createdUs: (i) => ageOf(order[i]) } // prettier-ignore
+      return {
+        length: set.length,
+        labels: (i) => set.labels(order[i]),
+        read: (i, into) => set.read(order[i], into),
+        createdUs: (i) => ageOf(order[i]),
+      }
     },
   }))
 }
@@ -48,7 +55,9 @@ function run(text: string, shards, { pushdownFromMs = -Infinity, fewSeriesMax, o
         const packed = shards.map((source, shard) => {
           const leaf = overTheWire(staged.leaf)
           const plain = runLeaf(leaf, source, budget())
-          return overTheWire(packLeafResult(older.includes(shard) ? plain : finishSteps(pushdownSteps(leaf, plain, budget()))).message)
+          return overTheWire(
+            packLeafResult(older.includes(shard) ? plain : finishSteps(pushdownSteps(leaf, plain, budget()))).message,
+          )
         })
         explanation.noteRun(staged, shards.length, packed)
         schedule.provide(i, packed.map(unpackLeafResult))
@@ -60,7 +69,11 @@ function run(text: string, shards, { pushdownFromMs = -Infinity, fewSeriesMax, o
     // Prometheus promises no order among the groups of topk
     if (text.startsWith('topk')) series.sort((a, b) => a.labels.join().localeCompare(b.labels.join()))
     const cost = [stats.totalQueryableSamples, stats.samplesRead, stats.seriesTouched]
-    return { outcome: { series, notes: [...warnings, ...infos].sort(), cost }, plan: explanation.result(schedule.tasks), schedule }
+    return {
+      outcome: { series, notes: [...warnings, ...infos].sort(), cost },
+      plan: explanation.result(schedule.tasks),
+      schedule,
+    }
   } catch (thrown) {
     if (thrown.code !== 'PROMQL_EXECUTION') throw thrown
     return { outcome: { series: [], error: thrown.message }, schedule }
@@ -68,18 +81,25 @@ function run(text: string, shards, { pushdownFromMs = -Infinity, fewSeriesMax, o
 }
 
 /** `operation` for those on the shards, `[operation]` for those of the coordinator; from the root downwards. */
-const placesOf = ({ operation, runsOn, inputs }) => [runsOn === 'shards' ? operation : `[${operation}]`, ...inputs.flatMap(placesOf)]
+const placesOf = ({ operation, runsOn, inputs }) => [
+  runsOn === 'shards' ? operation : `[${operation}]`,
+  ...inputs.flatMap(placesOf),
+]
 const reasonsOf = ({ reason, inputs }) => [reason ?? [], ...inputs.map(reasonsOf)].flat()
 
 it('gives the same series in the same order, annotations, statistics and errors as the coordinator', () => {
   const rng = seededRng(Number(process.env['SEED'] ?? 1))
   const pick = (...list) => list[rng.below(list.length)]
   // Small integers, so that sums are exact in any order. Some series end where others begin
-  const floats = () => pick(`${rng.below(9)}+${rng.below(5)}x15`, `${rng.below(9)}x5`, `_x9 ${rng.below(9)}+1x6`, '3 NaN 1 stale _ 4 0x9')
+  const floats = () =>
+    pick(`${rng.below(9)}+${rng.below(5)}x15`, `${rng.below(9)}x5`, `_x9 ${rng.below(9)}+1x6`, '3 NaN 1 stale _ 4 0x9')
   const histograms = () =>
     pick('{{count:3 sum:4 buckets:[1 2]}}+{{count:2 sum:3 buckets:[1 1]}}x15', '1 2 3 {{count:1 sum:1 buckets:[1]}}x9')
   const lines = () => [
-    ...Array.from({ length: 12 }, (_, i) => `x{pod="p${i % 3}",c="${i >> 1}"${pick('', '', '', ',node="n0"')}} ${floats()}`),
+    ...Array.from(
+      { length: 12 },
+      (_, i) => `x{pod="p${i % 3}",c="${i >> 1}"${pick('', '', '', ',node="n0"')}} ${floats()}`,
+    ),
     ...Array.from({ length: 4 }, (_, i) => `y{pod="p${i % 3}",c="${i + pick(0, 9, 9)}"} ${floats()}`),
     ...Array.from({ length: 6 }, (_, i) => `h{pod="p${i % 2}",c="${i}"} ${histograms()}`),
     ...(rng.chance(0.2) ? [`x{pod="p0",c="0",__type__="gauge"} ${floats()}`] : []),
@@ -95,7 +115,8 @@ it('gives the same series in the same order, annotations, statistics and errors 
   const include = () => pick('()', '()', '(node)', '(node)', '(c)', '(__name__)')
   const label = () => pick('"c"', '"node"', '"new"', '"new"', '"__name__"', '"pod"')
   const steps = [
-    (of) => `label_replace(${of}, ${label()}, ${pick('"$1"', '"n0"', '""', '"a$1"')}, ${label()}, ${pick('"(.*)"', '"(.*[01])"', '""')})`,
+    (of) =>
+      `label_replace(${of}, ${label()}, ${pick('"$1"', '"n0"', '""', '"a$1"')}, ${label()}, ${pick('"(.*)"', '"(.*[01])"', '""')})`,
     (of) => `label_join(${of}, ${label()}, "-", ${label()}, ${label()})`,
     (of) => `(${of} ${operator()} ${on()} group_left ${include()} ${pick('', '', '', 'fill (1) ')}${side()})`,
     (of) => `(${of} ${operator()} ${on()} group_left ${include()} ${side()})`,
@@ -108,12 +129,34 @@ it('gives the same series in the same order, annotations, statistics and errors 
   const count = process.env['LONG'] === '1' ? 10_000 : 300
   let shards
   for (let i = 0; i < count; i++) {
-    if (i % 20 === 0) shards = shardsOf([...new Map(lines().map((line) => [line.split(' ')[0], line])).values()], 3, () => rng.below(3))
+    if (i % 20 === 0)
+      shards = shardsOf([...new Map(lines().map((line) => [line.split(' ')[0], line])).values()], 3, () => rng.below(3))
     const name = pick('x', 'x', 'x', 'h', '{__name__=~"x|y"}')
-    let text = pick(name, name, `${name} offset 1m`, `increase(${name}[2m])`, `last_over_time(${name}[2m])`, `timestamp(${name})`)
+    let text = pick(
+      name,
+      name,
+      `${name} offset 1m`,
+      `increase(${name}[2m])`,
+      `last_over_time(${name}[2m])`,
+      `timestamp(${name})`,
+    )
     for (let left = 1 + rng.below(3); left > 0; left--) text = pick(...steps)(text)
-    const around = ['sum($)', 'min by (node) ($)', 'count without (c) ($)', 'count by (__name__) ($)', 'topk by (pod) (1, $)']
-    text = pick('$', '$', '$', ...around, 'quantile(0.5, $)', 'max_over_time($[3m:1m])', 'max($) / count($)').replaceAll('$', () => text)
+    const around = [
+      'sum($)',
+      'min by (node) ($)',
+      'count without (c) ($)',
+      'count by (__name__) ($)',
+      'topk by (pod) (1, $)',
+    ]
+    text = pick(
+      '$',
+      '$',
+      '$',
+      ...around,
+      'quantile(0.5, $)',
+      'max_over_time($[3m:1m])',
+      'max($) / count($)',
+    ).replaceAll('$', () => text)
     // A label may not be in both on (…) and group_left (…)
     if (parseExpr(text, allFeatures).expr === null) continue
     const timeMs = rng.below(16) * 60_000
@@ -127,31 +170,43 @@ it('gives the same series in the same order, annotations, statistics and errors 
     const pushed = wanted.series.length === 0 ? [] : schedule.tasks.flatMap(({ chain }) => chain?.links ?? [])
     if (pushed.some(({ operation }) => operation.matching)) seen.joined++
     if (pushed.some(({ operation }) => operation.strings?.length > 0)) seen.relabelled++
-    if (schedule.tasks.some(({ kept }) => kept?.reason === 'equalLabels')) seen[wanted.error === undefined ? 'repeated' : 'errors']++
+    if (schedule.tasks.some(({ kept }) => kept?.reason === 'equalLabels'))
+      seen[wanted.error === undefined ? 'repeated' : 'errors']++
   }
   for (const [what, times] of Object.entries(seen)) expect(times, what).toBeGreaterThan(count / 60)
 }, 600_000)
 
-const containers = (count: number) => Array.from({ length: count }, (_, i) => `cpu{pod="p${i % 10}",container="c${i}"} 0+${i}x15`)
-const pods = (count: number) => Array.from({ length: count }, (_, i) => `info{pod="p${i}",node="n${i % 2}",uid="u${i}"} 1x15`)
+const containers = (count: number) =>
+  Array.from({ length: count }, (_, i) => `cpu{pod="p${i % 10}",container="c${i}"} 0+${i}x15`)
+const pods = (count: number) =>
+  Array.from({ length: count }, (_, i) => `info{pod="p${i}",node="n${i % 2}",uid="u${i}"} 1x15`)
 const join = 'sum by (node) (rate(cpu[2m]) * on (pod) group_left (node) info)'
 
 it('sends a small side to the shards, and gets only aggregates and fingerprints back', () => {
   const shards = shardsOf([...containers(300), ...pods(10)], 3)
   const { plan } = run(join, shards)
   expect(placesOf(plan.root)).toEqual(['sum by (node)', '* on (pod) group_left (node)', 'rate[2m]', 'cpu', 'info'])
-  expect(plan).toMatchObject({ workers: 3, stages: 2, root: { toCoordinator: { series: 6 }, inputs: [{ toShards: { series: 30 } }] } })
+  expect(plan).toMatchObject({
+    workers: 3,
+    stages: 2,
+    root: { toCoordinator: { series: 6 }, inputs: [{ toShards: { series: 30 } }] },
+  })
   const plain = run(join, shards, { pushdownFromMs: Infinity }).plan
   expect(placesOf(plain.root)).toEqual(['[sum by (node)]', '[* on (pod) group_left (node)]', 'rate[2m]', 'cpu', 'info'])
   expect(plan.bytesToCoordinator + plan.bytesToShards).toBeLessThan(plain.bytesToCoordinator / 2)
 })
 
-it.each(['rate({side="1"}[2m])', 'abs({side="1"})', '-{side="1"}', 'sum(rate({side="1"}[2m]))'])('reports equal labels in %s', (side) => {
-  for (const count of [96, 97]) {
-    const shards = shardsOf([...containers(count), 'a{pod="p0",side="1"} 0+1x15', 'b{pod="p0",side="1"} 0+1x15'], 3)
-    expect(run(`cpu unless on (pod) ${side}`, shards).outcome.error).toBe('vector cannot contain metrics with the same labelset')
-  }
-})
+it.each(['rate({side="1"}[2m])', 'abs({side="1"})', '-{side="1"}', 'sum(rate({side="1"}[2m]))'])(
+  'reports equal labels in %s',
+  (side) => {
+    for (const count of [96, 97]) {
+      const shards = shardsOf([...containers(count), 'a{pod="p0",side="1"} 0+1x15', 'b{pod="p0",side="1"} 0+1x15'], 3)
+      expect(run(`cpu unless on (pod) ${side}`, shards).outcome.error).toBe(
+        'vector cannot contain metrics with the same labelset',
+      )
+    }
+  },
+)
 
 it.each([
   [96, 10, ['there are only a few series'], 1],
@@ -168,7 +223,9 @@ it.each([
   [180, ['the other side is too large to be sent to every worker']],
 ])('sends a side of %i series with 11,000 steps: %j', (few, reasons) => {
   const shards = shardsOf([...containers(200), ...pods(few)], 1)
-  expect(reasonsOf(run('count(cpu and on (pod) info)', shards, { endMs: 11_000, stepMs: 1 }).plan.root)).toEqual(reasons)
+  expect(reasonsOf(run('count(cpu and on (pod) info)', shards, { endMs: 11_000, stepMs: 1 }).plan.root)).toEqual(
+    reasons,
+  )
 })
 
 it.each([

@@ -47,39 +47,49 @@ it.each([
     const made = planned(query, { startMs: stepMs === 0 ? 7_620_000 : 0, endMs: 7_620_000, stepMs, slices })
     const { value, annotations, stats } = runQuery(made, pods, budget())
     const texts = [textOf(value), textOf(value, true), textOf(withoutSteps(value, [{ startMs: 0, endMs: 2_400_000 }]))]
-    return { leaves: made.leaves.length, response: [texts, annotations.print(query), stats.totalQueryableSamplesPerStep] }
+    return {
+      leaves: made.leaves.length,
+      response: [texts, annotations.print(query), stats.totalQueryableSamplesPerStep],
+    }
   })
   expect(sliced.leaves).toBeGreaterThan(whole.leaves)
   expect(sliced.response).toEqual(whole.response)
 })
 
-it.each(Array.from({ length: process.env['LONG'] === '1' ? 100 : 1 }, (_, i) => i + 1))('random queries, seed %i', (seed) => {
-  const rng = seededRng(seed)
-  const storage = new MemoryStorage()
-  for (const { labels, samples } of randomSeries(rng))
-    for (const { timeMs, value, stale } of samples) storage.append(labelsFromObject(labels), timeMs, stale ? staleNaN : value)
-  for (let i = 0; i < 50; i++) {
-    const query = randomQuery(rng)
-    const [whole, sliced] = [1, 3].map((slices) => {
-      try {
-        const made = planned(query, { startMs: dataStartMs, endMs: dataStartMs + 3_600_000, stepMs: 37_000, slices })
-        return numbersOf({ status: 'success', data: JSON.parse(textOf(runQuery(made, storage, budget()).value)) })
-      } catch (thrown) {
-        return new Map([['error', [thrown.code ?? thrown.message]]])
-      }
-    })
-    expect(numbersDifference(whole, sliced), query).toBeNull()
-  }
-})
+it.each(Array.from({ length: process.env['LONG'] === '1' ? 100 : 1 }, (_, i) => i + 1))(
+  'random queries, seed %i',
+  (seed) => {
+    const rng = seededRng(seed)
+    const storage = new MemoryStorage()
+    for (const { labels, samples } of randomSeries(rng))
+      for (const { timeMs, value, stale } of samples)
+        storage.append(labelsFromObject(labels), timeMs, stale ? staleNaN : value)
+    for (let i = 0; i < 50; i++) {
+      const query = randomQuery(rng)
+      const [whole, sliced] = [1, 3].map((slices) => {
+        try {
+          const made = planned(query, { startMs: dataStartMs, endMs: dataStartMs + 3_600_000, stepMs: 37_000, slices })
+          return numbersOf({ status: 'success', data: JSON.parse(textOf(runQuery(made, storage, budget()).value)) })
+        } catch (thrown) {
+          return new Map([['error', [thrown.code ?? thrown.message]]])
+        }
+      })
+      expect(numbersDifference(whole, sliced), query).toBeNull()
+    }
+  },
+)
 
 it('series of a subquery that differ only in their names are refused, also if they are in different slices', () => {
   const renamed = loaded(['former 1x9', 'latter _x100 1x9'])
-  const run = (query) => runQuery(planned(query, { startMs: 0, endMs: 7_620_000, stepMs: 60_000, slices: 4 }), renamed, budget())
+  const run = (query) =>
+    runQuery(planned(query, { startMs: 0, endMs: 7_620_000, stepMs: 60_000, slices: 4 }), renamed, budget())
   expect(() => run('max_over_time((former or latter)[5m:])')).toThrow('same labelset')
   expect(run('last_over_time((former or latter)[5m:])').value.series).toHaveLength(2)
 })
 
-const many = loaded(Array.from({ length: 120 }, (_, i) => [`brief{pod="${i}"} _x${i + 1} 1`, `lasting{pod="${i}"} 1x120`]).flat())
+const many = loaded(
+  Array.from({ length: 120 }, (_, i) => [`brief{pod="${i}"} _x${i + 1} 1`, `lasting{pod="${i}"} 1x120`]).flat(),
+)
 
 it.each([
   ['brief', 24],

@@ -47,7 +47,10 @@ async function start(disk = simulatedDisk(seededRng(1)), isReplicated = false) {
 it("writes keys and times as Go's Pushgateway does", () => {
   const bytes = writeGroups([{ ...pushed(), failedMs: 3_000 }], [])
   const [groups, ...rest] = readGob(bytes)
-  const times = Array.from([...groups.values()][0].Metrics, ([name, { Timestamp }]) => [name, Buffer.from(Timestamp).toString('hex')])
+  const times = Array.from([...groups.values()][0].Metrics, ([name, { Timestamp }]) => [
+    name,
+    Buffer.from(Timestamp).toString('hex'),
+  ])
   expect(Object.fromEntries(times)).toEqual({
     m: '010000000e7791f7020ee6b280ffff',
     push_time_seconds: '010000000e7791f7020ee6b280ffff',

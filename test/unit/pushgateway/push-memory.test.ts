@@ -30,7 +30,8 @@ it('replaces a restored group that is over the limit by one of the same size', (
 
 it('replaces a histogram whose counts have risen, in a store that is full', () => {
   const store = open()
-  const histogram = (count) => readPushedText(Buffer.from(`# TYPE h histogram\nh_bucket{le="+Inf"} ${count}\nh_count ${count}\nh_sum 1\n`))
+  const histogram = (count) =>
+    readPushedText(Buffer.from(`# TYPE h histogram\nh_bucket{le="+Inf"} ${count}\nh_count ${count}\nh_sum 1\n`))
   store.push(group('a', 'first'), histogram(1), false, 1)
   fill(store, () => 'a')
   store.restore(push(open(), group('a', 'restored'), 10))

@@ -35,15 +35,21 @@ async function start(...flags) {
   }
 }
 
-const utf8Name = '# TYPE "http.server.duration" gauge\n{"http.server.duration",route="/a","a.b"="1"} 1\n# TYPE plain gauge\nplain 1\n'
-const binary = { 'content-type': 'application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited' }
+const utf8Name =
+  '# TYPE "http.server.duration" gauge\n{"http.server.duration",route="/a","a.b"="1"} 1\n# TYPE plain gauge\nplain 1\n'
+const binary = {
+  'content-type': 'application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited',
+}
 
 it('label values come out as they went in', async () => {
   const { push, scrape } = await start()
   const sample = 'sensor_up{job="a",note="厨房 🔥",room="Кухня",unit="€"} 1'
   expect(await push('/metrics/job/a', `${sample}\n`)).toEqual([200, ''])
   expect((await scrape('')).at(-1)).toBe(sample.replace('{', '{instance="",'))
-  expect(await push('/metrics/job/a', Buffer.from('a{b="\xff"} 1\n', 'latin1'))).toEqual([400, expect.stringContaining('line 1')])
+  expect(await push('/metrics/job/a', Buffer.from('a{b="\xff"} 1\n', 'latin1'))).toEqual([
+    400,
+    expect.stringContaining('line 1'),
+  ])
 })
 
 it('names outside the legacy alphabet need a flag, in text and protobuf', async () => {
@@ -52,9 +58,15 @@ it('names outside the legacy alphabet need a flag, in text and protobuf', async 
     400,
     'text format parsing error in line 1: invalid metric name "http.server.duration"',
   ])
-  expect(await push('/metrics/job/a', 'plain{"a.b"="1"} 1\n')).toEqual([400, expect.stringContaining('invalid label name "a.b"')])
+  expect(await push('/metrics/job/a', 'plain{"a.b"="1"} 1\n')).toEqual([
+    400,
+    expect.stringContaining('invalid label name "a.b"'),
+  ])
   const [family] = readPushedText(new TextEncoder().encode(utf8Name))
-  expect(await push('/metrics/job/a', writePushedProtobuf([family]), binary)).toEqual([400, 'invalid metric name "http.server.duration"'])
+  expect(await push('/metrics/job/a', writePushedProtobuf([family]), binary)).toEqual([
+    400,
+    'invalid metric name "http.server.duration"',
+  ])
   expect(await scrape('')).toEqual(['escaping=underscores'])
 })
 
@@ -62,7 +74,11 @@ it('with the flag, names are escaped for whoever does not ask for them as they a
   const { push, scrape } = await start('--push.enable-utf8-names')
   expect(await push('/metrics/job/a', utf8Name)).toEqual([200, ''])
   const plain = ['# TYPE plain gauge', 'plain{instance="",job="a"} 1']
-  const escaped = ['# TYPE http_server_duration gauge', 'http_server_duration{a_b="1",instance="",job="a",route="/a"} 1', ...plain]
+  const escaped = [
+    '# TYPE http_server_duration gauge',
+    'http_server_duration{a_b="1",instance="",job="a",route="/a"} 1',
+    ...plain,
+  ]
   expect(await scrape('')).toEqual(['escaping=underscores', ...escaped])
   expect(await scrape('text/plain;version=0.0.4')).toEqual(['escaping=underscores', ...escaped])
   expect(await scrape('text/plain;version=1.0.0;escaping=underscores')).toEqual(['escaping=underscores', ...escaped])
@@ -85,7 +101,9 @@ it('a slash behind the job means nothing', async () => {
 
 it('a pushed family that the Pushgateway has too is exposed once, with the series of both', async () => {
   const { push, families } = await start()
-  expect(await push('/metrics/job/a', '# TYPE process_cpu_seconds_total counter\nprocess_cpu_seconds_total 5\n')).toEqual([200, ''])
+  expect(
+    await push('/metrics/job/a', '# TYPE process_cpu_seconds_total counter\nprocess_cpu_seconds_total 5\n'),
+  ).toEqual([200, ''])
   const { metrics } = (await families()).find(({ name }) => name === 'process_cpu_seconds_total')!
   expect(metrics.map(({ labels }) => labels)).toEqual([['instance', '', 'job', 'a'], []])
 })

@@ -33,7 +33,11 @@ async function startHive(skewsMs = [0, 0, 0]) {
   const partitioned = new Set()
   const frozen = new Set()
   const logged = []
-  const ownLogger = { ...logger, warn: (_, message) => logged.push(message), error: (_, message) => logged.push(message) }
+  const ownLogger = {
+    ...logger,
+    warn: (_, message) => logged.push(message),
+    error: (_, message) => logged.push(message),
+  }
   let table = { revision: 1, nodes: numbers.map((number) => ({ number, name: String(number), state: 'member' })) }
   /** The tables of nodes that receive no new ones. */
   const staleTables = new Map()
@@ -157,30 +161,39 @@ it('a node that returns fetches more groups than one transfer holds', async () =
   expectEqual()
 })
 
-it.each([true, false])('a drained node brings nothing deleted back; it reaches the others at its start: %s', async (reachesOthers) => {
-  const { clock, nodes, partitioned, setState, request, restart, expectEqual } = await startHive()
-  for (const job of ['deleted', 'reused', 'kept']) await request(0, 'added', job)
-  setState(2, 'left')
-  nodes[2].replication.stop()
-  for (const job of ['deleted', 'reused']) await request(0, 'deleted', job)
-  clock.jumpWall(hourMs)
-  await clock.advance(20_000)
-  await request(0, 'added', 'reused', 'b')
-  if (!reachesOthers) partitioned.add(2)
-  await restart(2)
-  await request(2, 'added', 'new')
-  partitioned.clear()
-  await clock.advance(10_000)
-  expectEqual()
-  await restart(2)
-  expectEqual()
-})
+it.each([true, false])(
+  'a drained node brings nothing deleted back; it reaches the others at its start: %s',
+  async (reachesOthers) => {
+    const { clock, nodes, partitioned, setState, request, restart, expectEqual } = await startHive()
+    for (const job of ['deleted', 'reused', 'kept']) await request(0, 'added', job)
+    setState(2, 'left')
+    nodes[2].replication.stop()
+    for (const job of ['deleted', 'reused']) await request(0, 'deleted', job)
+    clock.jumpWall(hourMs)
+    await clock.advance(20_000)
+    await request(0, 'added', 'reused', 'b')
+    if (!reachesOthers) partitioned.add(2)
+    await restart(2)
+    await request(2, 'added', 'new')
+    partitioned.clear()
+    await clock.advance(10_000)
+    expectEqual()
+    await restart(2)
+    expectEqual()
+  },
+)
 
 /** Node 2 is frozen and drained. Then the others delete groups, and drop the tombstones. */
 async function withFrozenNode(skewsMs?) {
   const hive = await startHive(skewsMs)
   const { clock, nodes, request } = hive
-  for (const [number, job] of [[0, 'deleted'], [2, 'own'], [2, 'reused'], [2, 'kept']]) await request(number, 'added', job) // prettier-ignore
+  for (const [number, job] of [
+    [0, 'deleted'],
+    [2, 'own'],
+    [2, 'reused'],
+    [2, 'kept'],
+  ])
+    await request(number, 'added', job)
   hive.freeze(2)
   hive.setState(2, 'left')
   for (const job of ['deleted', 'own', 'reused']) await request(0, 'deleted', job)

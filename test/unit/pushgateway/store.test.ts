@@ -21,7 +21,10 @@ const labels = (path) => readGroupPath(path.split('/'), false).labels
 const newStore = (isChecked = true) => new PushStore((name) => (name === 'own' ? 'GAUGE' : null), isChecked)
 const push = (store, path, body, isReplacing = false, nowMs = 1000) =>
   store.push(labels(path), readPushedText(bytes(body)), isReplacing, nowMs)
-const shown = (store) => text(store.gather()).split('\n').filter((line) => line !== '' && !/^#|^push_/.test(line)) // prettier-ignore
+const shown = (store) =>
+  text(store.gather())
+    .split('\n')
+    .filter((line) => line !== '' && !/^#|^push_/.test(line))
 
 it('expositions are the same after text, protobuf and text again', () => {
   const body = [
@@ -51,7 +54,10 @@ it('values with slashes, empty ones and names outside the alphabet have their wa
 })
 
 it('a second job in a path does not count', () => {
-  expect([...labels('job/a/job/b/x/y')]).toEqual([['job', 'a'], ['x', 'y']]) // prettier-ignore
+  expect([...labels('job/a/job/b/x/y')]).toEqual([
+    ['job', 'a'],
+    ['x', 'y'],
+  ])
 })
 
 it.each([
@@ -90,7 +96,9 @@ it.each([
   push(store, 'job/j', 'a 1\n')
   push(store, 'job/k', 'a 2\n')
   const before = shown(store)
-  expect(() => push(store, 'job/k', body, true, 5000)).toThrow(`pushed metrics are invalid or inconsistent with existing metrics: ${why}`)
+  expect(() => push(store, 'job/k', body, true, 5000)).toThrow(
+    `pushed metrics are invalid or inconsistent with existing metrics: ${why}`,
+  )
   expect(shown(store)).toEqual(before)
   expect(text(store.gather())).toContain('push_failure_time_seconds{instance="",job="k"} 5\n')
   push(newStore(false), 'job/k', body)
@@ -101,7 +109,11 @@ it('without the consistency check, a name that groups push with different types 
   push(store, 'job/a', '# TYPE x gauge\nx 5\n')
   push(store, 'job/b', '# TYPE x counter\nx 7\n')
   push(store, 'job/c', 'x 9\n')
-  expect(shown(store).sort()).toEqual(['x{instance="",job="a"} 5', 'x{instance="",job="b"} 7', 'x{instance="",job="c"} 9'])
+  expect(shown(store).sort()).toEqual([
+    'x{instance="",job="a"} 5',
+    'x{instance="",job="b"} 7',
+    'x{instance="",job="c"} 9',
+  ])
 })
 
 it('series of other groups that turn out to be the same are refused, their own group may push them again', () => {
@@ -123,7 +135,8 @@ it('nothing that was answered is lost by a crash, at whatever moment it comes', 
       const persistence = new Persistence(store, { disk, path: 'd/file', logger: silentLogger })
       await persistence.open()
       const found = new Map(store.groups.map((group) => [group.labels.get('job'), group.pushedMs]))
-      for (const [job, ms] of acknowledged) expect([seed, life, job, found.get(job) >= ms]).toEqual([seed, life, job, true])
+      for (const [job, ms] of acknowledged)
+        expect([seed, life, job, found.get(job) >= ms]).toEqual([seed, life, job, true])
       acknowledged = found
       disk.stopAt(disk.operations + rng.below(40))
       try {
@@ -174,7 +187,10 @@ it('a malformed metric that an earlier release has stored is kept, but not expos
   const timed = new Map(families.map((family) => [family.name, { family, timeMs: 1 }]))
   store.restore({ labels: labels('job/etl/le/5'), families: timed, pushedMs: 1, failedMs: 0 })
   expect(shown(store)).toEqual(['g 7'])
-  expect([store.groups[0]!.families.size, store.problems]).toEqual([2, [expect.stringContaining('explicit "le" label')]])
+  expect([store.groups[0]!.families.size, store.problems]).toEqual([
+    2,
+    [expect.stringContaining('explicit "le" label')],
+  ])
 })
 
 it.each([
@@ -197,12 +213,16 @@ it('the only group with a family may change its type, which then applies to othe
 })
 
 it('keeps fractional counts of a histogram', () => {
-  const body = '# TYPE h histogram\nh_bucket{le="1"} 0.5\nh_bucket{le="2"} 2\nh_bucket{le="+Inf"} 2.5\nh_sum 4\nh_count 2.5\n'
+  const body =
+    '# TYPE h histogram\nh_bucket{le="1"} 0.5\nh_bucket{le="2"} 2\nh_bucket{le="+Inf"} 2.5\nh_sum 4\nh_count 2.5\n'
   expect(text(readPushedText(bytes(body)))).toBe(body)
 })
 
 it.each(['job/a', 'job/a/x/1'])('refuses a series that is also a bucket of a histogram: %s', (path) => {
-  const bodies = ['# TYPE h histogram\nh_bucket{x="1",le="1"} 1\nh_sum{x="1"} 1\nh_count{x="1"} 1\n', 'h_bucket{x="1",le="1"} 7\n']
+  const bodies = [
+    '# TYPE h histogram\nh_bucket{x="1",le="1"} 1\nh_sum{x="1"} 1\nh_count{x="1"} 1\n',
+    'h_bucket{x="1",le="1"} 7\n',
+  ]
   for (const [first, second] of [bodies, bodies.toReversed()]) {
     const store = newStore()
     push(store, 'job/a', first)
@@ -221,7 +241,10 @@ it.each(['instance', 'zone'])('groups that differ only by an empty %s have one p
 
 it('the JSON of a native histogram has its buckets, unless they contradict its spans', () => {
   // Metric {histogram {sample_count: 5, positive_span {offset: 1, length}, positive_delta: [2, 1]}}
-  const metric = (length) => ({ labels: [], rest: String.fromCharCode(58, 12, 8, 5, 98, 4, 8, 2, 16, length, 104, 4, 104, 2) })
+  const metric = (length) => ({
+    labels: [],
+    rest: String.fromCharCode(58, 12, 8, 5, 98, 4, 8, 2, 16, length, 104, 4, 104, 2),
+  })
   expect(metricJson('HISTOGRAM', metric(2)).buckets).toEqual([
     [0, '1', '2', '2'],
     [0, '2', '4', '3'],
@@ -243,7 +266,9 @@ it('gives each tenant its own type and help text for a name', () => {
     push(store, `job/a/team/${team}`, `# HELP m Of ${team}.\n# TYPE m ${type}\nm 1\n`)
   expect(() => push(store, 'job/b/team/shop', '# TYPE m gauge\nm 1\n')).toThrow('is not a COUNTER')
   const families = (groups) =>
-    store.gather(groups).flatMap(({ name, type, help, metrics }) => (name === 'm' ? `${metrics.length} ${type} ${help}` : []))
+    store
+      .gather(groups)
+      .flatMap(({ name, type, help, metrics }) => (name === 'm' ? `${metrics.length} ${type} ${help}` : []))
   expect(families()).toEqual(['1 COUNTER Of shop.', '2 GAUGE '])
   expect(families([store.find(labels('job/a/team/lab'))])).toEqual(['1 GAUGE Of lab.'])
 })
@@ -258,7 +283,12 @@ it('refuses a native histogram that would fail every scrape', () => {
   // Metric {histogram {sample_count, positive_span {length: 1}, positive_delta: 2}}
   const metrics = (count) => [{ labels: [], rest: String.fromCharCode(58, 8, 8, count, 98, 2, 16, 1, 104, 4) }]
   const pushed = (count) =>
-    newStore().push(labels('job/a'), [{ name: 'h', help: '', unit: '', type: 'HISTOGRAM', metrics: metrics(count) }], false, 1)
+    newStore().push(
+      labels('job/a'),
+      [{ name: 'h', help: '', unit: '', type: 'HISTOGRAM', metrics: metrics(count) }],
+      false,
+      1,
+    )
   expect(pushed(2).families.size).toBe(1)
   expect(() => pushed(1)).toThrow('invalid native histogram')
 })

@@ -15,11 +15,21 @@ function rig(headBytes = 0) {
   const pool = new MemoryPool(newPoolSetup({ queryBytes: 100 * MiB, headBytes }, 1))
   const process = { freeMib: Infinity }
   const collections = { count: 0, shrink: 0 }
-  const queue = new MemoryQueue(new ThreadMemory(pool, (mode) => collections[mode ?? 'count']++), clock, () => process.freeMib * MiB)
+  const queue = new MemoryQueue(
+    new ThreadMemory(pool, (mode) => collections[mode ?? 'count']++),
+    clock,
+    () => process.freeMib * MiB,
+  )
   /** Starts a query that reserves memory, and keeps it until `finish` is called. */
   const start = async (mib, kind = 'client', more = {}) => {
     const query = { state: 'waiting', signal: new Cancel(), finish: async () => {} }
-    const demand = { priority: priorities[kind], signal: query.signal, timeoutMs: 10_000, advice: 'ask for less', ...more }
+    const demand = {
+      priority: priorities[kind],
+      signal: query.signal,
+      timeoutMs: 10_000,
+      advice: 'ask for less',
+      ...more,
+    }
     const work = (reservation) =>
       new Promise((resolve, reject) => {
         reservation.reserve(mib * MiB)
@@ -166,7 +176,9 @@ it('rules run while clients have all slots, and wait ahead of them', async () =>
   const leave = slots.tryEnter('', priorities.client)
   const entered = ['client', 'rule', 'rule', 'rule'].map((kind) => slots.tryEnter('', priorities[kind]) !== null)
   expect(entered).toEqual([false, true, true, false])
-  const waiting = ['client', 'rule'].map((kind) => slots.wait('', priorities[kind], 1000, new Cancel()).then(() => kind))
+  const waiting = ['client', 'rule'].map((kind) =>
+    slots.wait('', priorities[kind], 1000, new Cancel()).then(() => kind),
+  )
   leave()
   expect(await Promise.race(waiting)).toBe('rule')
 })

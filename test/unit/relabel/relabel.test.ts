@@ -5,9 +5,15 @@ import { compileMetadataRelabel, compileRelabel } from '../../../src/relabel/rel
 import type { RelabelRule } from '../../../src/relabel/rule.ts'
 import { relabelRule } from '../../support/default-options.ts'
 
-type Row = [name: string, before: Record<string, string>, rules: Partial<RelabelRule>[], after: Record<string, string> | null]
+type Row = [
+  name: string,
+  before: Record<string, string>,
+  rules: Partial<RelabelRule>[],
+  after: Record<string, string> | null,
+]
 
-const md5Mod = (text: string, modulus: bigint): string => String(createHash('md5').update(text).digest().readBigUInt64BE(8) % modulus)
+const md5Mod = (text: string, modulus: bigint): string =>
+  String(createHash('md5').update(text).digest().readBigUInt64BE(8) % modulus)
 
 const rows: Row[] = [
   ['no rule', { a: '1' }, [], { a: '1' }],
@@ -17,13 +23,38 @@ const rows: Row[] = [
     [{ sourceLabels: ['a'], regex: 'f(.*)', targetLabel: 'd', replacement: 'ch${1}-ch${1}' }],
     { a: 'foo', b: 'bar', d: 'choo-choo' },
   ],
-  ['source labels are joined', { a: 'x', b: 'y' }, [{ sourceLabels: ['a', 'b', 'none'], targetLabel: 'c' }], { a: 'x', b: 'y', c: 'x;y;' }],
-  ['own separator', { a: 'x', b: 'y' }, [{ sourceLabels: ['a', 'b'], separator: '', targetLabel: 'c' }], { a: 'x', b: 'y', c: 'xy' }],
-  ['no match, no change', { a: 'x' }, [{ sourceLabels: ['a'], regex: 'y', targetLabel: 'c', replacement: 'z' }], { a: 'x' }],
-  ['matching is anchored', { a: 'xyz' }, [{ sourceLabels: ['a'], regex: 'y', targetLabel: 'c', replacement: 'z' }], { a: 'xyz' }],
+  [
+    'source labels are joined',
+    { a: 'x', b: 'y' },
+    [{ sourceLabels: ['a', 'b', 'none'], targetLabel: 'c' }],
+    { a: 'x', b: 'y', c: 'x;y;' },
+  ],
+  [
+    'own separator',
+    { a: 'x', b: 'y' },
+    [{ sourceLabels: ['a', 'b'], separator: '', targetLabel: 'c' }],
+    { a: 'x', b: 'y', c: 'xy' },
+  ],
+  [
+    'no match, no change',
+    { a: 'x' },
+    [{ sourceLabels: ['a'], regex: 'y', targetLabel: 'c', replacement: 'z' }],
+    { a: 'x' },
+  ],
+  [
+    'matching is anchored',
+    { a: 'xyz' },
+    [{ sourceLabels: ['a'], regex: 'y', targetLabel: 'c', replacement: 'z' }],
+    { a: 'xyz' },
+  ],
   ['anchored alternatives', { a: 'xb' }, [{ sourceLabels: ['a'], regex: 'a|b', action: 'drop' }], { a: 'xb' }],
   ['dot matches newlines', { a: 'x\ny' }, [{ sourceLabels: ['a'], regex: 'x.y', action: 'drop' }], null],
-  ['empty result deletes', { a: 'x', b: 'y' }, [{ sourceLabels: ['a'], targetLabel: 'b', replacement: '' }], { a: 'x' }],
+  [
+    'empty result deletes',
+    { a: 'x', b: 'y' },
+    [{ sourceLabels: ['a'], targetLabel: 'b', replacement: '' }],
+    { a: 'x' },
+  ],
   ['empty group deletes', { a: 'x', b: 'y' }, [{ sourceLabels: ['none'], targetLabel: 'b' }], { a: 'x' }],
   ['constant without source', { a: 'x' }, [{ targetLabel: 'c', replacement: 'k' }], { a: 'x', c: 'k' }],
   [
@@ -38,15 +69,30 @@ const rows: Row[] = [
     [{ sourceLabels: ['a'], regex: '(.*)', targetLabel: '${1}', replacement: 'v', nameValidation: 'legacy' }],
     { a: 'some-name' },
   ],
-  ['the same target under utf8', { a: 'x-y' }, [{ sourceLabels: ['a'], targetLabel: '${1}', replacement: 'v' }], { a: 'x-y', 'x-y': 'v' }],
+  [
+    'the same target under utf8',
+    { a: 'x-y' },
+    [{ sourceLabels: ['a'], targetLabel: '${1}', replacement: 'v' }],
+    { a: 'x-y', 'x-y': 'v' },
+  ],
   ['keep', { a: 'x' }, [{ sourceLabels: ['a'], regex: 'x|y', action: 'keep' }], { a: 'x' }],
   ['keep drops', { a: 'z' }, [{ sourceLabels: ['a'], regex: 'x|y', action: 'keep' }], null],
   ['keep of an absent label', {}, [{ sourceLabels: ['a'], regex: '.+', action: 'keep' }], null],
   ['drop', { a: 'xyz' }, [{ sourceLabels: ['a'], regex: 'x.*', action: 'drop' }], null],
   ['drop .* drops the absent too', {}, [{ sourceLabels: ['a'], regex: '.*', action: 'drop' }], null],
-  ['keepequal', { a: 'x', b: 'x' }, [{ sourceLabels: ['a'], targetLabel: 'b', action: 'keepequal' }], { a: 'x', b: 'x' }],
+  [
+    'keepequal',
+    { a: 'x', b: 'x' },
+    [{ sourceLabels: ['a'], targetLabel: 'b', action: 'keepequal' }],
+    { a: 'x', b: 'x' },
+  ],
   ['keepequal drops', { a: 'x', b: 'y' }, [{ sourceLabels: ['a'], targetLabel: 'b', action: 'keepequal' }], null],
-  ['dropequal', { a: 'x', b: 'y' }, [{ sourceLabels: ['a'], targetLabel: 'b', action: 'dropequal' }], { a: 'x', b: 'y' }],
+  [
+    'dropequal',
+    { a: 'x', b: 'y' },
+    [{ sourceLabels: ['a'], targetLabel: 'b', action: 'dropequal' }],
+    { a: 'x', b: 'y' },
+  ],
   ['dropequal drops', { a: 'x', b: 'x' }, [{ sourceLabels: ['a'], targetLabel: 'b', action: 'dropequal' }], null],
   [
     'hashmod',
@@ -91,7 +137,12 @@ const rows: Row[] = [
     [{ sourceLabels: ['a'], targetLabel: 'b', action: 'uppercase' }],
     { a: 'straße', b: 'STRAßE' },
   ],
-  ['no final sigma', { a: 'ΟΔΟΣ' }, [{ sourceLabels: ['a'], targetLabel: 'b', action: 'lowercase' }], { a: 'ΟΔΟΣ', b: 'οδοσ' }],
+  [
+    'no final sigma',
+    { a: 'ΟΔΟΣ' },
+    [{ sourceLabels: ['a'], targetLabel: 'b', action: 'lowercase' }],
+    { a: 'ΟΔΟΣ', b: 'οδοσ' },
+  ],
   [
     'deleted and set again',
     { a: '1', m: 'x' },
@@ -122,7 +173,9 @@ describe('relabel', () => {
 
   it('gives the same array where nothing changed', () => {
     const labels = labelsFromObject({ a: '1' })
-    expect(compileRelabel([relabelRule({ sourceLabels: ['a'], regex: '1', action: 'keep' })]).apply(labels)).toBe(labels)
+    expect(compileRelabel([relabelRule({ sourceLabels: ['a'], regex: '1', action: 'keep' })]).apply(labels)).toBe(
+      labels,
+    )
   })
 
   it('shows every step until a drop', () => {

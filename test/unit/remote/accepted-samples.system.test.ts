@@ -7,7 +7,10 @@ import { resumed, sending, url } from '../../support/storage/sending.ts'
 const hourMs = 3_600_000
 const unknown = { decisions: async () => ({ until: Infinity, records: null }) }
 
-/** Logs three records with a current sample of `m`. The second also has samples of `other` with these ages, which are their values. */
+/**
+ * Logs three records with a current sample of `m`. The second also has samples of `other` with these ages, which are
+ * their values.
+ */
 async function withOther(world, agesMs: number[]) {
   await world.apply({ url })
   const nowMs = world.clock.nowMs()
@@ -83,32 +86,39 @@ it('a refused backlog does not cost the late samples of other series', async () 
 it.each([
   ['late', 60_000],
   ['old', 2 * hourMs],
-])('a refused %s sample costs no other one, but a receiver that takes none is not asked for each', async (timing, ageMs) => {
-  const world = sending({}, { windowMs: 3 * hourMs })
-  await world.apply({ url, queue_config: { max_shards: 1 }, metadata_config: { send: false } })
-  for (const [ref, name] of [[1, 'bad'], [2, 'good']]) {
+])(
+  'a refused %s sample costs no other one, but a receiver that takes none is not asked for each',
+  async (timing, ageMs) => {
+    const world = sending({}, { windowMs: 3 * hourMs })
+    await world.apply({ url, queue_config: { max_shards: 1 }, metadata_config: { send: false } })
+    for (const [ref, name] of [[1, 'bad'], [2, 'good']]) {
     world.builder.announce(ref, labelBytes(['__name__', name]))
     if (timing === 'late') world.builder.add(ref, world.clock.nowMs(), 0)
   } // prettier-ignore
-  await world.append(0)
-  world.refused = 'bad'
-  const requestsFor = async (refs: number[]): Promise<number> => {
-    world.requests = 0
-    refs.forEach((ref, i) => world.builder.add(ref, startMs++, i + 1))
     await world.append(0)
-    return world.requests - 1
-  }
-  let startMs = world.clock.nowMs() - ageMs
-  await requestsFor([2, 2, 1, 2, 2])
-  expect(world.values('good').filter(Boolean)).toEqual([1, 2, 4, 5])
-  expect(await requestsFor(Array(100).fill(1))).toBeLessThan(80)
-  expect(await requestsFor(Array(100).fill(1))).toBe(1)
-  await world.stop()
-})
+    world.refused = 'bad'
+    const requestsFor = async (refs: number[]): Promise<number> => {
+      world.requests = 0
+      refs.forEach((ref, i) => world.builder.add(ref, startMs++, i + 1))
+      await world.append(0)
+      return world.requests - 1
+    }
+    let startMs = world.clock.nowMs() - ageMs
+    await requestsFor([2, 2, 1, 2, 2])
+    expect(world.values('good').filter(Boolean)).toEqual([1, 2, 4, 5])
+    expect(await requestsFor(Array(100).fill(1))).toBeLessThan(80)
+    expect(await requestsFor(Array(100).fill(1))).toBe(1)
+    await world.stop()
+  },
+)
 
 it('splits are limited while the receiver refuses everything, and resume when it accepts samples', async () => {
   const world = Object.assign(sending(unknown), { refused: 'other' })
-  await world.apply({ url, queue_config: { max_samples_per_send: 10_000, max_shards: 1 }, metadata_config: { send: false } })
+  await world.apply({
+    url,
+    queue_config: { max_samples_per_send: 10_000, max_shards: 1 },
+    metadata_config: { send: false },
+  })
   world.builder.announce(1, labelBytes(['__name__', 'other']))
   const requestsFor = async (ref: number, samples: number): Promise<number> => {
     world.requests = 0
@@ -128,10 +138,18 @@ it('stores and sends a histogram before a newer float that has another ref in th
   const world = sending()
   await world.apply({ url, send_native_histograms: true, queue_config: { max_samples_per_send: 1 } })
   world.builder.announce(1, labelBytes(['__name__', 'm']))
-  world.builder.addHistogram({ ref: 1, timeMs: world.clock.nowMs() - 1, startTimeMs: 0, histogram: { ...staleHistogram, sum: 0 } })
+  world.builder.addHistogram({
+    ref: 1,
+    timeMs: world.clock.nowMs() - 1,
+    startTimeMs: 0,
+    histogram: { ...staleHistogram, sum: 0 },
+  })
   await world.append(1)
   await world.stop()
-  expect(world.received.batches.map(({ length }) => (length === 0 ? 'histogram' : 'float'))).toEqual(['histogram', 'float'])
+  expect(world.received.batches.map(({ length }) => (length === 0 ? 'histogram' : 'float'))).toEqual([
+    'histogram',
+    'float',
+  ])
 })
 
 it('keeps the exemplars of a series with two refs in order, and sends those after its last sample', async () => {
@@ -145,7 +163,9 @@ it('keeps the exemplars of a series with two refs in order, and sends those afte
     world.builder.addExemplar({ ref, labels: ['a', 'b'], value, timeMs: nowMs - 2 + value, hasTime: true })
   await world.append(1)
   await world.stop()
-  expect(world.received.batches.flatMap(({ exemplars = [] }) => exemplars.map(({ value }) => value))).toEqual([0, 1, 2, 3])
+  expect(world.received.batches.flatMap(({ exemplars = [] }) => exemplars.map(({ value }) => value))).toEqual([
+    0, 1, 2, 3,
+  ])
 })
 
 it('sends neither a rejected histogram nor a repeated exemplar', async () => {

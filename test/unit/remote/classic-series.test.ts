@@ -28,7 +28,10 @@ it('a native histogram with custom buckets leaves as classic series, whose ends 
     'wait_seconds_count{job="a"} 6',
     'wait_seconds_sum{job="a"} 7.5',
   ])
-  const other = histogramOf([[1, 3], [Infinity, 3]]) // prettier-ignore
+  const other = histogramOf([
+    [1, 3],
+    [Infinity, 3],
+  ])
   expect(sent((send) => series.send(0, labels, other, send)).slice(0, 3)).toEqual([
     'wait_seconds_bucket{job="a", le="0.5"} NaN',
     'wait_seconds_bucket{job="a", le="10.0"} NaN',

@@ -1,4 +1,5 @@
-// The storage accepts new samples at once after a clock that was ahead has been set back, so remote write must send them.
+// The storage accepts new samples at once after a clock that was ahead has been set back, so remote write must send
+// them.
 import { expect, it } from 'vitest'
 import { sending, url } from '../../support/storage/sending.ts'
 

@@ -1,4 +1,5 @@
-// In a hive, remote write sends late samples in requests of their own. The settings of an endpoint apply to them as to all others.
+// In a hive, remote write sends late samples in requests of their own. The settings of an endpoint apply to them as to
+// all others.
 import { expect, it } from 'vitest'
 import { RemoteWrite } from '../../../src/remote-write/manager.ts'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
@@ -18,26 +19,61 @@ import { memoryFiles } from '../../support/config-files.ts'
 import { RecordingAppender } from '../../support/remote-write.ts'
 
 const nowMs = 1_700_000_000_000
-const exponential = { ...staleHistogram, count: 1, sum: 1, positiveSpans: [{ offset: 0, length: 1 }], positiveBuckets: [1] }
+const exponential = {
+  ...staleHistogram,
+  count: 1,
+  sum: 1,
+  positiveSpans: [{ offset: 0, length: 1 }],
+  positiveBuckets: [1],
+}
 const custom = { ...exponential, schema: customBucketsSchema, customBounds: [5] }
 
-/** Logs a current sample, then two late ones. Returns the series that the receiver gets for the one that is ten minutes old. */
+/**
+ * Logs a current sample, then two late ones. Returns the series that the receiver gets for the one that is ten minutes
+ * old.
+ */
 async function sentLate(entry: string, current, late = current): Promise<string[]> {
   const clock = simulatedClock(nowMs)
   const records = []
   const appender = new RecordingAppender()
-  const receiver = new WriteReceiver({ appender, accepted: [], metrics: new MetricsRegistry(), nowMs: () => nowMs, logger, seed: 1 })
+  const receiver = new WriteReceiver({
+    appender,
+    accepted: [],
+    metrics: new MetricsRegistry(),
+    nowMs: () => nowMs,
+    logger,
+    seed: 1,
+  })
   const network = simulatedNetwork(clock, seededRng(1))
-  network.serve('receiver', async ({ body }) => ({ status: (await receiver.receive('prometheus.WriteRequest', body)).status }))
+  network.serve('receiver', async ({ body }) => ({
+    status: (await receiver.receive('prometheus.WriteRequest', body)).status,
+  }))
   const log = {
-    isShared: true, endsAtOpen: [Infinity], bytes: 0, segment: 0, first: () => 1, end: () => records.length, keepFrom: async () => {},
-    async *read(_, from) { yield* records.slice(from - 1) },
-  } // prettier-ignore
+    isShared: true,
+    endsAtOpen: [Infinity],
+    bytes: 0,
+    segment: 0,
+    first: () => 1,
+    end: () => records.length,
+    keepFrom: async () => {},
+    async *read(_, from) {
+      yield* records.slice(from - 1)
+    },
+  }
   const remote = new RemoteWrite({
     decisions: async () => ({ until: Infinity, records: [] }),
-    log, announced: async () => ({ offset: 0, publishers: [] }), metadata: async () => [], dataDirectory: '/data', clock, logger,
-    disk: simulatedDisk(seededRng(1)), http: network.http('sender'), metrics: new MetricsRegistry(), userAgent: 'test', flushDeadlineMs: 1,
-  }) // prettier-ignore
+    log,
+    announced: async () => ({ offset: 0, publishers: [] }),
+    metadata: async () => [],
+    dataDirectory: '/data',
+    clock,
+    logger,
+    disk: simulatedDisk(seededRng(1)),
+    http: network.http('sender'),
+    metrics: new MetricsRegistry(),
+    userAgent: 'test',
+    flushDeadlineMs: 1,
+  })
   const files = memoryFiles({ '/p.yml': `remote_write: [{url: 'http://receiver/', ${entry}}]` })
   const { config, problems } = loadConfig('/p.yml', { ...files, env: () => undefined })
   expect(problems).toEqual([])
@@ -51,7 +87,9 @@ async function sentLate(entry: string, current, late = current): Promise<string[
   } // prettier-ignore
   await clock.advance(20_000)
   await Promise.all([remote.stop(), clock.advance(1_000)])
-  const histograms = appender.batches.flatMap((batch) => batch.histograms ?? []).filter(({ timeMs }) => timeMs === nowMs - 600_000)
+  const histograms = appender.batches
+    .flatMap((batch) => batch.histograms ?? [])
+    .filter(({ timeMs }) => timeMs === nowMs - 600_000)
   const floats = appender.samples.filter((line) => line.endsWith(`@${nowMs - 600_000}`))
   return [...floats.map((line) => /"(\w+)"/.exec(line)[1]), ...histograms.map(() => 'histogram')]
 }

@@ -1,13 +1,23 @@
-// A record stores floats and native histograms separately. Remote write must still send each series in the order of time.
+// A record stores floats and native histograms separately. Remote write must still send each series in the order of
+// time.
 import { expect, it } from 'vitest'
 import { staleNaN } from '../../../src/model/staleness.ts'
 import { staleHistogram } from '../../../src/tsdb/chunks/histogram.ts'
 import { resumed, sending, url } from '../../support/storage/sending.ts'
 
-const histogram = { ...staleHistogram, count: 1, sum: 1, positiveSpans: [{ offset: 0, length: 1 }], positiveBuckets: [1] }
+const histogram = {
+  ...staleHistogram,
+  count: 1,
+  sum: 1,
+  positiveSpans: [{ offset: 0, length: 1 }],
+  positiveBuckets: [1],
+}
 const entry = { url, send_native_histograms: true, queue_config: { max_samples_per_send: 1 } }
 
-/** Logs one record with a sample for each letter, f for a float and h for a histogram, and returns the letters that were received. */
+/**
+ * Logs one record with a sample for each letter, f for a float and h for a histogram, and returns the letters that were
+ * received.
+ */
 async function sent(world, kinds: string): Promise<string> {
   await world.apply(entry)
   const startMs = world.clock.nowMs() - kinds.length
@@ -27,7 +37,8 @@ it('resumes after each request without a gap or a duplicate', async () => {
   const first = resumed([[1, 0]])
   await sent(sending({ positions: first }), kinds)
   expect(first.notes).toHaveLength(kinds.length)
-  for (const [i, { done }] of first.notes.entries()) expect(await sent(sending({ positions: resumed(done) }), kinds)).toBe(kinds.slice(i))
+  for (const [i, { done }] of first.notes.entries())
+    expect(await sent(sending({ positions: resumed(done) }), kinds)).toBe(kinds.slice(i))
 })
 
 // Earlier releases numbered the floats first, then the histograms, and then all entries again for late samples.

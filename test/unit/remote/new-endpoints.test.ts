@@ -22,16 +22,36 @@ it('sends the old records to the first endpoints, but not to one that a reload a
   builder.add(0, clock.nowMs(), 1)
   const records = [{ offset: 1, publisher: 1, sequence: 2, bytes: builder.encode(clock.nowMs()) }]
   const log = {
-    beginNew: 1, isShared: true, endsAtOpen: [Infinity], bytes: 0, segment: 0, first: () => 1, end: () => 1, keepFrom: async () => {},
-    async *read(_, from) { yield* records.slice(from - 1) },
-  } // prettier-ignore
+    beginNew: 1,
+    isShared: true,
+    endsAtOpen: [Infinity],
+    bytes: 0,
+    segment: 0,
+    first: () => 1,
+    end: () => 1,
+    keepFrom: async () => {},
+    async *read(_, from) {
+      yield* records.slice(from - 1)
+    },
+  }
   const remote = new RemoteWrite({
     decisions: async () => ({ until: Infinity, records: [] }),
-    log, announced: async () => ({ offset: 0, publishers: [] }), metadata: async () => [], dataDirectory: '/data', clock, logger,
-    disk: simulatedDisk(seededRng(1)), http: network.http('sender'), metrics: new MetricsRegistry(), userAgent: 'test', flushDeadlineMs: 1,
-  }) // prettier-ignore
+    log,
+    announced: async () => ({ offset: 0, publishers: [] }),
+    metadata: async () => [],
+    dataDirectory: '/data',
+    clock,
+    logger,
+    disk: simulatedDisk(seededRng(1)),
+    http: network.http('sender'),
+    metrics: new MetricsRegistry(),
+    userAgent: 'test',
+    flushDeadlineMs: 1,
+  })
   for (const hosts of [['first'], ['first', 'added']]) {
-    const files = memoryFiles({ '/p.yml': JSON.stringify({ remote_write: hosts.map((host) => ({ url: `http://${host}/` })) }) })
+    const files = memoryFiles({
+      '/p.yml': JSON.stringify({ remote_write: hosts.map((host) => ({ url: `http://${host}/` })) }),
+    })
     const { config } = loadConfig('/p.yml', { ...files, env: () => undefined })
     await Promise.all([remote.apply(config.remoteWrite, []), clock.advance(20_000)])
   }

@@ -1,4 +1,5 @@
-// The memory of elections, and their absence while a hive has older nodes. test/sim/ha-pair-model.test.ts tests their results.
+// The memory of elections, and their absence while a hive has older nodes. test/sim/ha-pair-model.test.ts tests their
+// results.
 import { expect, it } from 'vitest'
 import { Elections } from '../../../src/pairs/election/elections.ts'
 import { TargetElection } from '../../../src/pairs/election/target-election.ts'
@@ -18,7 +19,8 @@ it.each([
   [0, 'other', 'elected'],
 ])('with room for ten targets and after %i others, a covered sample of tenant "%s" is %s', (others, tenant, role) => {
   const elections = new Elections(10)
-  for (let target = 0; target <= others; target++) for (const replica of 'ab') elections.elect([claim(replica, [0, 15_000], { target })], 0)
+  for (let target = 0; target <= others; target++)
+    for (const replica of 'ab') elections.elect([claim(replica, [0, 15_000], { target })], 0)
   expect(roleOfSample(elections.elect([claim('b', [7_000], { tenant })], 0)[0], 'b', 7_000)).toBe(role)
 })
 
@@ -27,7 +29,8 @@ it.each([
   [200, 'standby'],
 ])('with %i MiB for series and after 12,000 other targets, a covered sample is %s', async (mebibytes, role) => {
   const { elect } = new Receiving(simulatedClock(), null, mebibytes << 20).pairs
-  for (const first of [0, 6_000]) await elect(Array.from({ length: 6_000 }, (_, i) => claim('a', [0, 15_000], { target: first + i })))
+  for (const first of [0, 6_000])
+    await elect(Array.from({ length: 6_000 }, (_, i) => claim('a', [0, 15_000], { target: first + i })))
   expect(roleOfSample((await elect([claim('b', [7_000])]))[0], 'b', 7_000)).toBe(role)
 })
 
@@ -46,7 +49,10 @@ it.each([
   const membership = { number: 1, table: { nodes: [3, reads].map((one) => ({ state: 'member', reads: one })) } }
   const receiving = new Receiving(simulatedClock(), { bus: { subscribe: () => {} }, membership })
   receiving.start({ append: async (batch) => batch.origin })
-  expect([await receiving.appender.append({ origin: origin.tenant }), receiving.pairs.isElecting()]).toEqual([expected, reads === 3])
+  expect([await receiving.appender.append({ origin: origin.tenant }), receiving.pairs.isElecting()]).toEqual([
+    expected,
+    reads === 3,
+  ])
 })
 
 it.each([
@@ -98,8 +104,11 @@ it('a backlog that arrives in reverse order is one term, and displaces no others
 })
 
 it('a partner is recognized after the first series of a target has ended', () => {
-  const later = (replica: string, timeMs: number) => claim(replica, [timeMs], { probe: { rank: 2, times: [timeMs], values: [1] } })
-  expect(roleOfSample(electInTurn(claim('a', scrapes(0, 3)), later('a', 120_000), later('b', 130_000)), 'b', 130_000)).toBe('undecided')
+  const later = (replica: string, timeMs: number) =>
+    claim(replica, [timeMs], { probe: { rank: 2, times: [timeMs], values: [1] } })
+  expect(
+    roleOfSample(electInTurn(claim('a', scrapes(0, 3)), later('a', 120_000), later('b', 130_000)), 'b', 130_000),
+  ).toBe('undecided')
 })
 
 it.each([
@@ -113,6 +122,7 @@ it.each([
 
 it('servers that get a new name with every start are forgotten after six hours', () => {
   const election = new TargetElection('0')
-  for (let hour = 0; hour < 10; hour++) election.claim(claim(`${hour}`, [hour * 3_600_000]), { fail: () => {}, prefers: () => false })
+  for (let hour = 0; hour < 10; hour++)
+    election.claim(claim(`${hour}`, [hour * 3_600_000]), { fail: () => {}, prefers: () => false })
   expect([...election.candidates.keys()].join('')).toBe('3456789')
 })

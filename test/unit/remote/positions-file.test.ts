@@ -50,7 +50,11 @@ it.each([
 })
 
 it.each([0, 1, 3])('stores a base with %i publishers, and notices damage', async (length) => {
-  const publishers = Array.from({ length }, (_, i) => ({ publisher: i, sequence: 7 + i, records: [Uint8Array.of(i, 2), Uint8Array.of(3)] }))
+  const publishers = Array.from({ length }, (_, i) => ({
+    publisher: i,
+    sequence: 7 + i,
+    records: [Uint8Array.of(i, 2), Uint8Array.of(3)],
+  }))
   const before = open()
   for (const offset of [10, 9]) await before.file.writeBase(1, { offset, publishers }, 500)
   const { disk, file, openFiles } = before.restarted()

@@ -1,4 +1,5 @@
-// Which entries an endpoint sends after a restart: those of the request that was under way, then those behind it, then all.
+// Which entries an endpoint sends after a restart: those of the request that was under way, then those behind it, then
+// all.
 import { expect, it } from 'vitest'
 import { begun, isToSend, readTo, repeated } from '../../../src/remote-write/reading.ts'
 
@@ -18,7 +19,11 @@ it.each([
     () => readTo({ state: 'skipping', done }, Float64Array.of(11, 0)),
     { state: 'skipping', done },
   ],
-  ['all write shards are past their positions', () => readTo({ state: 'skipping', done }, Float64Array.of(12, 0)), following],
+  [
+    'all write shards are past their positions',
+    () => readTo({ state: 'skipping', done }, Float64Array.of(12, 0)),
+    following,
+  ],
   ['there is nothing to repeat', () => repeated(following), following],
 ])('%s', (_, step, expected) => expect(step()).toEqual(expected))
 

@@ -58,7 +58,10 @@ const chunked = (): Partial<HttpResponse> => {
 }
 const sampled = (): Partial<HttpResponse> => {
   const times = samples.times.slice(10, 201)
-  return { headers: { 'content-type': 'application/x-protobuf' }, body: encodeReadResponse([[{ labels, times, values: samples.values.slice(10, 201), histograms: null }]], []) } // prettier-ignore
+  return {
+    headers: { 'content-type': 'application/x-protobuf' },
+    body: encodeReadResponse([[{ labels, times, values: samples.values.slice(10, 201), histograms: null }]], []),
+  }
 }
 
 describe('remote read', () => {
@@ -69,9 +72,17 @@ describe('remote read', () => {
     const { asked, read } = await open({}, answer)
     const { series, warnings } = await read()
     expect(warnings).toEqual([])
-    expect(asked[0]).toEqual({ queries: [{ startMs: 10_000, endMs: 200_000, matchers: [equals('job', 'a'), equals('site', 'here')] }], accepted: [1, 0] }) // prettier-ignore
+    expect(asked[0]).toEqual({
+      queries: [{ startMs: 10_000, endMs: 200_000, matchers: [equals('job', 'a'), equals('site', 'here')] }],
+      accepted: [1, 0],
+    })
     const found = series[0]![0]!
-    expect([found.labels, found.times.length, found.times[0], found.values.at(-1)]).toEqual([['__name__', 'up', 'job', 'a'], 191, 10_000, 200]) // prettier-ignore
+    expect([found.labels, found.times.length, found.times[0], found.values.at(-1)]).toEqual([
+      ['__name__', 'up', 'job', 'a'],
+      191,
+      10_000,
+      200,
+    ])
   })
 
   it('asks only for what is not here, and only those that are meant', async () => {
@@ -93,7 +104,8 @@ describe('remote read', () => {
       [{ headers: { 'content-type': 'text/html' } }, 'remote_read: unsupported content type: text/html'],
       [{ ...chunked(), body: chunked().body!.with(9, 0) }, 'remote_read: proto: wrong checksum of a frame at offset 2'],
     ]
-    for (const [answer, warning] of rows) expect((await (await open({}, () => answer)).read()).warnings).toEqual([warning])
+    for (const [answer, warning] of rows)
+      expect((await (await open({}, () => answer)).read()).warnings).toEqual([warning])
     expect(() => decodeFrames(Uint8Array.of(255, 255, 255, 255, 15), 1, 100)).toThrow(PromhiveError)
   })
 

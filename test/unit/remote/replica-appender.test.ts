@@ -25,7 +25,15 @@ function receiverOf(labels: string[]) {
     isSupported: () => state.isSupported,
     onUnexpected: (label) => state.unexpected.push(label),
   }
-  const receiver = new WriteReceiver({ appender, accepted: [], metrics: new MetricsRegistry(), nowMs: () => 1, logger, seed: 1, replicas })
+  const receiver = new WriteReceiver({
+    appender,
+    accepted: [],
+    metrics: new MetricsRegistry(),
+    nowMs: () => 1,
+    logger,
+    seed: 1,
+    replicas,
+  })
   const send = (more) =>
     receiver.receive(
       'prometheus.WriteRequest',
@@ -58,8 +66,13 @@ it('without configured labels nothing is removed, and a common one is reported o
 
 it('a known series keeps its label until the whole hive is upgraded', async () => {
   const receiver = receiverOf(['__replica__'])
-  for (const isSupported of [false, true, true]) await Object.assign(receiver, { isSupported }).send({ __replica__: 'a' })
-  expect(receiver.appender.samples).toEqual(['{__name__="m", __replica__="a"} 1 @1', '{__name__="m"} 1 @1', '{__name__="m"} 1 @1'])
+  for (const isSupported of [false, true, true])
+    await Object.assign(receiver, { isSupported }).send({ __replica__: 'a' })
+  expect(receiver.appender.samples).toEqual([
+    '{__name__="m", __replica__="a"} 1 @1',
+    '{__name__="m"} 1 @1',
+    '{__name__="m"} 1 @1',
+  ])
 })
 
 it.each([
@@ -68,7 +81,15 @@ it.each([
   [{ state: 'left' }, true],
   [{ state: 'member', reads: 2 }, true],
 ])('a hive with the node %j takes replica tags: %s', (node, expected) => {
-  const nodes = [node, { state: 'member', reads: 2 }].map((one, i) => ({ number: i + 1, name: '', zone: '', address: '', ...one }))
-  const table = decodeTable(encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 1, nodes, rows: [], work: [] }))
+  const nodes = [node, { state: 'member', reads: 2 }].map((one, i) => ({
+    number: i + 1,
+    name: '',
+    zone: '',
+    address: '',
+    ...one,
+  }))
+  const table = decodeTable(
+    encodeTable({ format: 1, revision: 1, hive: '', secret: '', copies: 1, nodes, rows: [], work: [] }),
+  )
   expect(allRead(table, recordFormats.replicaTags)).toBe(expected)
 })

@@ -16,7 +16,9 @@ function sections(entries) {
   return wantedSections(loadConfig('/p.yml', { ...files, env: () => undefined }).config.remoteWrite)
 }
 const stored = (entries, isRecorded = true) =>
-  new Map(sections(entries).map(({ key, section }) => [key, { done: rows, sending: rows, ...(isRecorded && { section }) }]))
+  new Map(
+    sections(entries).map(({ key, section }) => [key, { done: rows, sending: rows, ...(isRecorded && { section }) }]),
+  )
 
 it.each([
   ['a new URL', [{ url: u, name: 'a' }], [{ url: v, name: 'a' }], { a: 'a' }],
@@ -31,14 +33,21 @@ it.each([
 
 it('progress of release 0.4 is found by its key, which is the URL of a section without a name', () => {
   const before = stored([{ url: u }, { url: v, name: 'b' }], false)
-  const after = sections([{ url: u, name: 'a' }, { url: v, name: 'b' }]) // prettier-ignore
+  const after = sections([
+    { url: u, name: 'a' },
+    { url: v, name: 'b' },
+  ])
   expect(Object.fromEntries(matchProgress(after, before, new Map()))).toEqual({ a: u, b: 'b' })
 })
 
 it("the child of a split waits for its parent's backlog, although the parent's sender has another name for it", async () => {
   const value = encodeSent({ owner: 1, endpoints: stored([{ url: u, name: 'old' }]) })
   const table = { rows: [{}, { logs: [{ first: 1, base: 9, splitMs: 1 }] }] }
-  const splits = new SplitSending({ shard: 1, membership: { table }, sent: () => ({ read: async () => ({ value, version: 1 }) }) })
+  const splits = new SplitSending({
+    shard: 1,
+    membership: { table },
+    sent: () => ({ read: async () => ({ value, version: 1 }) }),
+  })
   const allowed = sections([{ url: u, name: 'new' }, { url: v }]).map(({ key, section }) => splits.allows(key, section))
   expect(await Promise.all(allowed)).toEqual([false, true])
 })

@@ -1,4 +1,5 @@
-// Version 2 of remote write sends metadata with each series, unless `metadata_config.send` is false. The stateless modes always need it.
+// Version 2 of remote write sends metadata with each series, unless `metadata_config.send` is false. The stateless
+// modes always need it.
 import { expect, it } from 'vitest'
 import { sending, url } from '../../support/storage/sending.ts'
 
@@ -9,13 +10,16 @@ it.each([
   ['none', false, false],
   ['stateless', true, true],
   ['stateless', false, true],
-])('mode: %s with metadata_config.send: %s uses metadata: %s, and never in separate requests', async (mode, send, isUsed) => {
-  let isAsked = false
-  const world = sending({ metadata: async () => ((isAsked = true), [{ family: 'm', type: 'gauge' }]) })
-  let requests = 0
-  world.isDown = () => (requests++, false)
-  await world.apply({ ...entry, mode, metadata_config: { send, send_interval: '1s' } })
-  await world.append(1)
-  await world.stop()
-  expect([world.values(), requests, isAsked]).toEqual([[1], 1, isUsed])
-})
+])(
+  'mode: %s with metadata_config.send: %s uses metadata: %s, and never in separate requests',
+  async (mode, send, isUsed) => {
+    let isAsked = false
+    const world = sending({ metadata: async () => ((isAsked = true), [{ family: 'm', type: 'gauge' }]) })
+    let requests = 0
+    world.isDown = () => (requests++, false)
+    await world.apply({ ...entry, mode, metadata_config: { send, send_interval: '1s' } })
+    await world.append(1)
+    await world.stop()
+    expect([world.values(), requests, isAsked]).toEqual([[1], 1, isUsed])
+  },
+)

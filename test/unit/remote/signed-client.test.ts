@@ -29,15 +29,26 @@ it.each([
     const access_token = `${form.get('grant_type')} ${form.get('scope')}`
     return { status: 200, body: new TextEncoder().encode(JSON.stringify({ access_token, expires_in: 3600 })) }
   }
-  for (const host of ['login.microsoftonline.com', 'login.chinacloudapi.cn', 'oauth2.googleapis.com']) network.serve(host, login)
+  for (const host of ['login.microsoftonline.com', 'login.chinacloudapi.cn', 'oauth2.googleapis.com'])
+    network.serve(host, login)
   network.serve('receiver', ({ headers }) => {
     seen.push(headers['authorization'] ?? '')
     return { status: 204 }
   })
-  const { config } = parseConfig(`remote_write:\n- url: http://receiver/write\n  ${section}\n`, 'p.yml', memoryFiles({}))
+  const { config } = parseConfig(
+    `remote_write:\n- url: http://receiver/write\n  ${section}\n`,
+    'p.yml',
+    memoryFiles({}),
+  )
   const client = sendingClient(config!.remoteWrite[0]!, ports.http, ports, 'test')
   for (let i = 0; i < 2; i++) {
-    const sent = client.request({ method: 'POST', url: 'http://receiver/write', body: Uint8Array.of(200, 1), timeoutMs: 1000, bodyBytesMax: 10 }) // prettier-ignore
+    const sent = client.request({
+      method: 'POST',
+      url: 'http://receiver/write',
+      body: Uint8Array.of(200, 1),
+      timeoutMs: 1000,
+      bodyBytesMax: 10,
+    })
     await clock.advance(500)
     expect((await sent).status).toBe(204)
   }
@@ -65,7 +76,11 @@ it('azuread: certificate signs its own assertion with an encrypted key', async (
   })
   network.serve('receiver', ({ headers }) => ({ status: headers['authorization'] === 'Bearer t' ? 204 : 401 }))
   const section = `{client_id: ${id}, tenant_id: ${id}, certificate_path: ${file}, certificate_key_path: ${keyFile}, certificate_password: hush, send_certificate_chain: true}`
-  const { config } = parseConfig(`remote_write: [{url: "http://receiver/w", azuread: {certificate: ${section}}}]`, 'p.yml', memoryFiles({}))
+  const { config } = parseConfig(
+    `remote_write: [{url: "http://receiver/w", azuread: {certificate: ${section}}}]`,
+    'p.yml',
+    memoryFiles({}),
+  )
   const client = sendingClient(config!.remoteWrite[0]!, ports.http, ports, 'test')
   const sent = client.request({ method: 'POST', url: 'http://receiver/w', timeoutMs: 1000, bodyBytesMax: 10 })
   await clock.advance(500)

@@ -1,6 +1,12 @@
 import { createRequire } from 'node:module'
 import { describe, expect, it } from 'vitest'
-import { decodeSlackBytes, decodeSnappy, encodeSnappy, snappyLength, unsnappy } from '../../../protocols/remote/snappy.ts'
+import {
+  decodeSlackBytes,
+  decodeSnappy,
+  encodeSnappy,
+  snappyLength,
+  unsnappy,
+} from '../../../protocols/remote/snappy.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { utf8Bytes } from '../../../src/base/bytes.ts'
 
@@ -107,7 +113,8 @@ it('decodes short and long elements alike near the end of a block and far from i
         for (const rest of [1, 12, 13, 14, 46, 47, 48, 59, 60]) {
           const copy = count < 12 ? [((count - 4) << 2) | 1, offset] : [((count - 1) << 2) | 2, offset, 0]
           const length = first + count + rest
-          const blockOf = (middle: number[]) => Uint8Array.of(length | 0x80, length >> 7, ...literal(first), ...middle, ...literal(rest))
+          const blockOf = (middle: number[]) =>
+            Uint8Array.of(length | 0x80, length >> 7, ...literal(first), ...middle, ...literal(rest))
           const block = blockOf(copy)
           expect(unsnappy(block, 1_000).join()).toBe(snappyjs.uncompress(block).join())
           if (offset === first) expect(() => unsnappy(blockOf(copy.with(1, first + 1)), 1_000)).toThrow('corrupt')
@@ -119,6 +126,8 @@ it('decodes a block that ends with any short literal, and refuses it if it claim
     const elements = [59 << 2, ...sample(60, 256), (last - 1) << 2, ...sample(last, 256)]
     const block = Uint8Array.of(60 + last, ...elements)
     expect(unsnappy(block, 1_000).join()).toBe(snappyjs.uncompress(block).join())
-    expect(() => unsnappy(Uint8Array.of(0x80, 2, ...elements), 1_000)).toThrow(`holds ${60 + last} bytes and claims 256`)
+    expect(() => unsnappy(Uint8Array.of(0x80, 2, ...elements), 1_000)).toThrow(
+      `holds ${60 + last} bytes and claims 256`,
+    )
   }
 })

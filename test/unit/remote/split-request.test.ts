@@ -16,6 +16,12 @@ it.each([
     await receiver.receive(message, part)
     appender.samples.push('')
   }
-  expect(appender.samples).toEqual([`{__name__="a"} 0 @${nowMs}`, '', `{__name__="b"} 1 @${nowMs}`, `{__name__="c"} 2 @${nowMs}`, ''])
+  expect(appender.samples).toEqual([
+    `{__name__="a"} 0 @${nowMs}`,
+    '',
+    `{__name__="b"} 1 @${nowMs}`,
+    `{__name__="c"} 2 @${nowMs}`,
+    '',
+  ])
   expect(splitRequest(parts[0], version)).toBeNull()
 })

@@ -5,7 +5,10 @@ import { sending, url } from '../../support/storage/sending.ts'
 
 const entry = { url, protobuf_message: 'io.prometheus.write.v2.Request', mode: 'stateless' }
 
-/** A new endpoint resumes with a request to repeat and a backlog of `m` and `other`, and no target has reported metadata yet. */
+/**
+ * A new endpoint resumes with a request to repeat and a backlog of `m` and `other`, and no target has reported metadata
+ * yet.
+ */
 async function restarted(other: string) {
   const gauge = [{ family: 'm', type: 'gauge' }]
   let metadata = gauge

@@ -1,4 +1,5 @@
-// After a restart, the reader begins at the position of the slowest write shard. That must not set back the positions of the others.
+// After a restart, the reader begins at the position of the slowest write shard. That must not set back the positions
+// of the others.
 import { expect, it } from 'vitest'
 import { WriteBatchBuilder } from '../../../protocols/bus/write-batch.ts'
 import { hashBytes, labelBytes } from '../../../src/model/label-bytes.ts'
@@ -16,24 +17,34 @@ const records = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
     return [{ offset: 1, publisher: 1, sequence: 2, bytes: builder.encode(1.7e12 + shard) }]
   })
 const log = {
-  endsAtOpen: [0, 0], bytes: 0, segment: 0, first: () => 1, end: () => 1, keepFrom: async () => {},
-  async *read(shard, from) { yield* records[shard].slice(from - 1) },
-} // prettier-ignore
+  endsAtOpen: [0, 0],
+  bytes: 0,
+  segment: 0,
+  first: () => 1,
+  end: () => 1,
+  keepFrom: async () => {},
+  async *read(shard, from) {
+    yield* records[shard].slice(from - 1)
+  },
+}
 
-it.each([1, 100])('a second restart does not resend acknowledged samples, with max_samples_per_send: %i', async (size) => {
-  const run = async (positions, isDown: boolean): Promise<number[]> => {
-    const world = sending({ log, positions, decisions: async () => ({ until: 1, records: [] }) })
-    world.isDown = () => isDown
-    await world.apply({ url, queue_config: { max_samples_per_send: size } })
-    await world.stop()
-    return world.values()
-  }
-  // The first write shard has sent the record of the second log shard.
-  const first = resumed([[1, 0, 2, 0], [1, 0, 1, 0]]) // prettier-ignore
-  await run(first, true)
-  const { done, sending: to } = first.notes.at(-1)
-  expect(await run(resumed(done, to), false)).toEqual([0])
-})
+it.each([1, 100])(
+  'a second restart does not resend acknowledged samples, with max_samples_per_send: %i',
+  async (size) => {
+    const run = async (positions, isDown: boolean): Promise<number[]> => {
+      const world = sending({ log, positions, decisions: async () => ({ until: 1, records: [] }) })
+      world.isDown = () => isDown
+      await world.apply({ url, queue_config: { max_samples_per_send: size } })
+      await world.stop()
+      return world.values()
+    }
+    // The first write shard has sent the record of the second log shard.
+    const first = resumed([[1, 0, 2, 0], [1, 0, 1, 0]]) // prettier-ignore
+    await run(first, true)
+    const { done, sending: to } = first.notes.at(-1)
+    expect(await run(resumed(done, to), false)).toEqual([0])
+  },
+)
 
 it('an endpoint adds write shards if storing its position is too slow for one', async () => {
   const world = sending({ positions: { ...resumed([[1, 0]]), note: () => world.clock.sleep(500).then(() => true) } })

@@ -14,11 +14,24 @@ import { halves } from '../../support/tsdb/floats.ts'
 import { expectSameLines, modelSeed, numberedLabels } from '../../support/tsdb/series-model.ts'
 
 function receiverOf(appender: MemoryAppender): WriteReceiver {
-  const options = { accepted: writeMessages, typeAndUnitLabels: false, startTimestampZeros: false, seed: 1, cacheEntriesMax: 3000 }
-  return new WriteReceiver({ appender, nowMs: () => 1.7e12, logger: silentLogger, metrics: new MetricsRegistry(), ...options })
+  const options = {
+    accepted: writeMessages,
+    typeAndUnitLabels: false,
+    startTimestampZeros: false,
+    seed: 1,
+    cacheEntriesMax: 3000,
+  }
+  return new WriteReceiver({
+    appender,
+    nowMs: () => 1.7e12,
+    logger: silentLogger,
+    metrics: new MetricsRegistry(),
+    ...options,
+  })
 }
 
-// 1,024: symbols; 4,096: samples; 1 MiB: a request of version 1 that is decoded in parts; 3,000: the cache of this receiver
+// 1,024: symbols; 4,096: samples; 1 MiB: a request of version 1 that is decoded in parts; 3,000: the cache of this
+// receiver
 it.each([
   [writeMessages[0], new WriteRequestV1()],
   [writeMessages[1], new WriteRequestV2()],
@@ -39,7 +52,9 @@ it.each([
     })
     expect(await receiver.receive(message, builder.finish().body)).toMatchObject({ status: 204 })
     expectSameLines(
-      appender.batches.splice(0).flatMap((batch) => batch.map(({ series, value, timeMs }) => `${series} ${value} ${timeMs}`)),
+      appender.batches
+        .splice(0)
+        .flatMap((batch) => batch.map(({ series, value, timeMs }) => `${series} ${value} ${timeMs}`)),
       wanted,
     )
   }

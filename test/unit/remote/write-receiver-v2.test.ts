@@ -8,7 +8,10 @@ import { compressed, encodeV2, type WireSeries } from '../../support/remote-writ
 import { metric, nowMs, ok, openReceiver, up, v2 } from '../../support/write-receiver.ts'
 
 describe('remote write 2.0', () => {
-  const written = (samples: number, histograms = 0, exemplars = 0): WriteOutcome => ({ ...ok, written: { samples, histograms, exemplars } })
+  const written = (samples: number, histograms = 0, exemplars = 0): WriteOutcome => ({
+    ...ok,
+    written: { samples, histograms, exemplars },
+  })
 
   it('writes samples, histograms and exemplars and says how many', async () => {
     const { receiver, appender, metrics } = openReceiver()
@@ -23,7 +26,9 @@ describe('remote write 2.0', () => {
       },
       {
         labels: [['__name__', 'h']],
-        histograms: [{ countInt: 1, sum: 1, positiveSpans: [[0, 1]], positiveDeltas: [1], timeMs: nowMs, startTimeMs: nowMs - 5 }],
+        histograms: [
+          { countInt: 1, sum: 1, positiveSpans: [[0, 1]], positiveDeltas: [1], timeMs: nowMs, startTimeMs: nowMs - 5 },
+        ],
       },
     ]
     for (const symbolsFirst of [true, false]) {
@@ -31,7 +36,10 @@ describe('remote write 2.0', () => {
     }
     expect(await metric(metrics, 'prometheus_api_remote_write_without_metadata_appended_samples_total')).toBe(6)
     expect(appender.opens).toBe(2)
-    expect(appender.samples.slice(0, 2)).toEqual([`{__name__="up", job="a"} 1 @${nowMs}`, `{__name__="up", job="a"} 2 @${nowMs + 1}`])
+    expect(appender.samples.slice(0, 2)).toEqual([
+      `{__name__="up", job="a"} 1 @${nowMs}`,
+      `{__name__="up", job="a"} 2 @${nowMs + 1}`,
+    ])
     expect(appender.batches[1]!.histograms![0]).toMatchObject({ handle: 1, timeMs: nowMs, startTimeMs: nowMs - 5 })
     expect(appender.batches[0]!.exemplars![0]).toMatchObject({ labels: ['trace_id', 't'] })
   })
@@ -121,13 +129,22 @@ describe('remote write 2.0', () => {
     }
     const rows: [Uint8Array, string][] = [
       [request([1, 2, 1]), 'parsing labels for series [1 2 1]: invalid labelRefs length 3'],
-      [request([1, 3]), 'parsing labels for series [1 3]: labelRefs 1 (name) = 3 (value) outside of symbols table (size 3)'],
+      [
+        request([1, 3]),
+        'parsing labels for series [1 3]: labelRefs 1 (name) = 3 (value) outside of symbols table (size 3)',
+      ],
       [
         request([4_294_967_295, 2]),
         'parsing labels for series [4294967295 2]: labelRefs 4294967295 (name) = 2 (value) outside of symbols table (size 3)',
       ],
-      [request([1, 2], [0, 7]), 'parsing metadata for series [1 2]: metadata unit_ref 7 outside of symbols table (size 3)'],
-      [request([1, 2], [9, 0]), 'parsing metadata for series [1 2]: metadata help_ref 9 outside of symbols table (size 3)'],
+      [
+        request([1, 2], [0, 7]),
+        'parsing metadata for series [1 2]: metadata unit_ref 7 outside of symbols table (size 3)',
+      ],
+      [
+        request([1, 2], [9, 0]),
+        'parsing metadata for series [1 2]: metadata help_ref 9 outside of symbols table (size 3)',
+      ],
     ]
     for (const [body, message] of rows) expect(await receiver.receive(v2, body)).toMatchObject({ status: 400, message })
     expect(await receiver.receive(v2, request([1, 2]))).toEqual(written(1))
@@ -141,7 +158,8 @@ describe('remote write 2.0', () => {
       { ...up, labels, metadata: { type: 2, help: '', unit: '' } },
       { ...up, metadata: { type: 0, help: '', unit: '' } },
     ]
-    for (let round = 0; round < 2; round++) expect(await receiver.receive(v2, compressed(encodeV2(series)))).toEqual(written(3))
+    for (let round = 0; round < 2; round++)
+      expect(await receiver.receive(v2, compressed(encodeV2(series)))).toEqual(written(3))
     expect(appender.series.map(printLabels)).toEqual([
       '{__name__="up", __type__="counter", __unit__="bytes", job="a"}',
       '{__name__="up", __type__="gauge", job="a"}',
@@ -153,12 +171,19 @@ describe('remote write 2.0', () => {
     const { receiver, appender } = openReceiver({ startTimestampZeros: true })
     const series = [{ ...up, startTimeMs: nowMs - 1_000 }]
     expect(await receiver.receive(v2, compressed(encodeV2(series)))).toEqual(written(1))
-    expect(appender.samples).toEqual([`{__name__="up", job="a"} 0 @${nowMs - 1000}`, `{__name__="up", job="a"} 1 @${nowMs}`])
+    expect(appender.samples).toEqual([
+      `{__name__="up", job="a"} 0 @${nowMs - 1000}`,
+      `{__name__="up", job="a"} 1 @${nowMs}`,
+    ])
   })
 
   it('puts the zero of a series that begins anew within a request between its samples', async () => {
     const { receiver, appender } = openReceiver({ startTimestampZeros: true })
-    const at = (timeMs: number, startTimeMs: number): WireSeries => ({ labels: up.labels, samples: [[1, timeMs]], startTimeMs })
+    const at = (timeMs: number, startTimeMs: number): WireSeries => ({
+      labels: up.labels,
+      samples: [[1, timeMs]],
+      startTimeMs,
+    })
     const series = [at(nowMs - 60, nowMs - 100), at(nowMs - 40, nowMs - 100), at(nowMs, nowMs - 20)]
     expect(await receiver.receive(v2, compressed(encodeV2(series)))).toEqual(written(3))
     const values = [[0, 100], [1, 60], [1, 40], [0, 20], [1, 0]] // prettier-ignore

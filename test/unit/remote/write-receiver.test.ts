@@ -73,12 +73,25 @@ describe('remote write 1.x', () => {
     const longer = { ...up, labels: [...up.labels, ['z', '1'] as const] }
     for (let round = 0; round < 3; round++)
       await receiver.receive(v1, compressed(encodeV1(round === 0 ? [up, up, longer] : [up, longer, longer])))
-    expect(appender.samples.map((s) => s.includes('z='))).toEqual([false, false, true, false, true, true, false, true, true])
+    expect(appender.samples.map((s) => s.includes('z='))).toEqual([
+      false,
+      false,
+      true,
+      false,
+      true,
+      true,
+      false,
+      true,
+      true,
+    ])
   })
 
   it('reads labels and times of every length', async () => {
     const { receiver, appender } = openReceiver()
-    const texts = [1, 110, 118, 119, 120, 127, 128, 300].flatMap((length) => ['v'.repeat(length), 'é'.repeat(length / 2 + 1)])
+    const texts = [1, 110, 118, 119, 120, 127, 128, 300].flatMap((length) => [
+      'v'.repeat(length),
+      'é'.repeat(length / 2 + 1),
+    ])
     const times = [-1, 1, 2 ** 35 - 1, 2 ** 35, nowMs]
     const series = texts.map((text) => ({
       labels: [
@@ -88,7 +101,9 @@ describe('remote write 1.x', () => {
       samples: times.map((time) => [1, time] as const),
     }))
     expect(await receiver.receive(v1, compressed(encodeV1(series)))).toEqual(ok)
-    expect(appender.samples).toEqual(texts.flatMap((text) => times.map((time) => `{__name__="up", text="${text}"} 1 @${time}`)))
+    expect(appender.samples).toEqual(
+      texts.flatMap((text) => times.map((time) => `{__name__="up", text="${text}"} 1 @${time}`)),
+    )
   })
 
   it('keeps the staleness marker and special values', async () => {
@@ -271,9 +286,15 @@ describe('remote write 1.x', () => {
           },
         ],
       }
-      const outcome = await receiver.receive(message, compressed(message === v1 ? encodeV1([series]) : encodeV2([series])))
+      const outcome = await receiver.receive(
+        message,
+        compressed(message === v1 ? encodeV1([series]) : encodeV2([series])),
+      )
       const forSeries = message === v1 ? '' : ' for series {__name__="up", job="a"}'
-      expect(outcome).toMatchObject({ status: 400, message: `out of bounds: timestamp is too far in the future${forSeries}` })
+      expect(outcome).toMatchObject({
+        status: 400,
+        message: `out of bounds: timestamp is too far in the future${forSeries}`,
+      })
       if (message === v2) expect(outcome.written).toEqual({ samples: 1, histograms: 1, exemplars: 1 })
       const times = (of: 'histograms' | 'exemplars'): number[] =>
         appender.batches.flatMap((batch) => (batch[of] ?? []).map(({ timeMs }) => timeMs))
@@ -352,7 +373,13 @@ describe('remote write 1.x', () => {
     expect(await receiver.receive(v1, compressed(encodeV1([{ labels: up.labels, histograms }])))).toEqual(ok)
     const taken = appender.batches[0]!.histograms!
     expect(
-      taken.map((h) => [h.timeMs - nowMs, h.histogram.isFloat, h.histogram.schema, h.histogram.count, h.histogram.counterReset]),
+      taken.map((h) => [
+        h.timeMs - nowMs,
+        h.histogram.isFloat,
+        h.histogram.schema,
+        h.histogram.count,
+        h.histogram.counterReset,
+      ]),
     ).toEqual([
       [0, false, 1, 10, 1],
       [1, true, -2, 2.5, 3],
@@ -367,7 +394,9 @@ describe('remote write 1.x', () => {
 
   it('merges the buckets of schemas finer than the storage keeps', async () => {
     const { receiver, appender } = openReceiver()
-    const histograms = [{ countInt: 6, sum: 1, schema: 9, positiveSpans: [[1, 4]] as const, positiveDeltas: [1, 0, 1, 0], timeMs: nowMs }]
+    const histograms = [
+      { countInt: 6, sum: 1, schema: 9, positiveSpans: [[1, 4]] as const, positiveDeltas: [1, 0, 1, 0], timeMs: nowMs },
+    ]
     expect(await receiver.receive(v1, compressed(encodeV1([{ labels: up.labels, histograms }])))).toEqual(ok)
     const { histogram } = appender.batches[0]!.histograms![0]!
     expect(histogram).toMatchObject({ schema: 8, isFloat: false, count: 6 })
@@ -387,9 +416,17 @@ describe('remote write 1.x', () => {
       /1 observations found in buckets, but the Count field is 5/,
     ],
     ['an unknown schema', { countInt: 0, schema: 99, timeMs: nowMs }, /invalid schema.*got schema 99/],
-    ['custom bounds that fall', { countInt: 0, schema: -53, customValues: [2, 1], timeMs: nowMs }, /strictly increasing/],
+    [
+      'custom bounds that fall',
+      { countInt: 0, schema: -53, customValues: [2, 1], timeMs: nowMs },
+      /strictly increasing/,
+    ],
     ['a time too far ahead', { countInt: 0, timeMs: nowMs + 700_000 }, /too far in the future/],
-    ['a huge span in a reserved schema', { countInt: 0, schema: 20, positiveSpans: [[0, 4_000_000_000]], timeMs: nowMs }, /spans need/],
+    [
+      'a huge span in a reserved schema',
+      { countInt: 0, schema: 20, positiveSpans: [[0, 4_000_000_000]], timeMs: nowMs },
+      /spans need/,
+    ],
   ]
   for (const [name, histogram, message] of badHistograms) {
     it(`refuses a histogram with ${name}`, async () => {
@@ -404,7 +441,10 @@ describe('remote write 1.x', () => {
   it.each([v1, v2])('keeps exemplars with labels of up to 128 characters: %s', async (message) => {
     const { receiver, appender } = openReceiver()
     const exemplars = [128, 129].map((value) => ({ labels: [['a', 'é'.repeat(value - 1)]], value, timeMs: nowMs }))
-    await receiver.receive(message, compressed((message === v1 ? encodeV1 : encodeV2)([{ ...up, samples: [[1, nowMs]], exemplars }])))
+    await receiver.receive(
+      message,
+      compressed((message === v1 ? encodeV1 : encodeV2)([{ ...up, samples: [[1, nowMs]], exemplars }])),
+    )
     expect(appender.batches[0]!.exemplars).toMatchObject([{ value: 128 }])
   })
 
@@ -441,9 +481,17 @@ describe('remote write 1.x', () => {
     ['nothing', new Uint8Array(0), /^snappy: corrupt input/],
     ['a body that is not compressed', encodeV1([up]), /^snappy: /],
     ['a truncated body', compressed(encodeV1([up])).slice(0, 20), /^snappy: corrupt input/],
-    ['a claim of gigabytes', Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x0f, 0), /^snappy: decoded length 4294967295 exceeds limit/],
+    [
+      'a claim of gigabytes',
+      Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x0f, 0),
+      /^snappy: decoded length 4294967295 exceeds limit/,
+    ],
     ['a message that ends inside of a series', compressed(encodeV1([up]).slice(0, -1)), /^proto: .*offset/],
-    ['a text instead of a message', compressed(new TextEncoder().encode('hello world, this is no protobuf')), /^proto: /],
+    [
+      'a text instead of a message',
+      compressed(new TextEncoder().encode('hello world, this is no protobuf')),
+      /^proto: /,
+    ],
     ['deep groups', compressed(new Uint8Array(100_000).fill(0x0b)), /^proto: (wrong|illegal) wire type 3/],
   ]
   for (const [name, body, message] of bodies) {
@@ -482,7 +530,11 @@ describe('which messages are taken', () => {
       [415, /unknown type for remote write protobuf message yolo, supported: prometheus\.WriteRequest, io/],
     ],
     ['application/x-protobuf;yolo', 'snappy', [415, /expected parameters to be key-values, got yolo/]],
-    ['application/x-protobuf', 'zstd', [415, /zstd encoding \(compression\) is not accepted by this server; only snappy is acceptable/]],
+    [
+      'application/x-protobuf',
+      'zstd',
+      [415, /zstd encoding \(compression\) is not accepted by this server; only snappy is acceptable/],
+    ],
   ]
   for (const [type, encoding, expected] of rows) {
     it(`${JSON.stringify(type)} as ${JSON.stringify(encoding)}`, () => {

@@ -24,9 +24,15 @@ it.each([
 ] as const)('%s', async (message, builder) => {
   const appender = new RecordingAppender()
   const receiver = new WriteReceiver({
-    appender, nowMs: () => timeMs, logger: silentLogger, metrics: new MetricsRegistry(), accepted: [message], typeAndUnitLabels: false,
-    startTimestampZeros: false, seed: 1,
-  }) // prettier-ignore
+    appender,
+    nowMs: () => timeMs,
+    logger: silentLogger,
+    metrics: new MetricsRegistry(),
+    accepted: [message],
+    typeAndUnitLabels: false,
+    startTimestampZeros: false,
+    seed: 1,
+  })
   const form = (labels: readonly string[]) => {
     const bytes = builder.form(labels).slice()
     return { bytes, view: new DataView(bytes.buffer), start: 0, end: bytes.length }
@@ -38,7 +44,9 @@ it.each([
     // more texts than the table of symbols begins with
     for (let i = 0; i < 1500; i++) builder.sample(form(['__name__', 'load', 'n', `${i}`]), at, bits[0]!, bits[1]!)
     builder.sample(form(['__name__', 'gone', 'text', long]), at, bits[2]!, bits[3]!)
-    builder.sampleWith(form(['__name__', 'latency']), at, histogram, [{ labels: ['trace', 'ü1'], value: -7, timeMs: at }])
+    builder.sampleWith(form(['__name__', 'latency']), at, histogram, [
+      { labels: ['trace', 'ü1'], value: -7, timeMs: at },
+    ])
     const outcome = await receiver.receive(message, builder.finish().body)
     expect([outcome.message, outcome.status]).toEqual(['', 204])
     expect(appender.samples.slice(round * 1501, round * 1501 + 2)).toEqual([
@@ -59,7 +67,8 @@ it('version 1 has the exemplars of a histogram in the next entry, where Promethe
   const bytes = builder.form(['__name__', 'latency']).slice()
   const series = { bytes, view: new DataView(bytes.buffer), start: 0, end: bytes.length }
   builder.sampleWith(series, timeMs, histogram, [{ labels: ['trace', '1'], value: 7, timeMs }])
-  for (const entry of splitRequest(builder.finish().body, builder.version)) await receiver.receive('prometheus.WriteRequest', entry)
+  for (const entry of splitRequest(builder.finish().body, builder.version))
+    await receiver.receive('prometheus.WriteRequest', entry)
   expect(appender.batches.map(({ histograms = [] }) => histograms.length)).toEqual([1, 0])
   expect(appender.batches.map(({ exemplars = [] }) => exemplars.length)).toEqual([0, 1])
 })
@@ -152,7 +161,11 @@ it('labels say more of a series than its name, and what is told is counted', asy
     })
     const { body, described } = builder.finish()
     // 7: type, unit and help; 1: the type alone
-    expect([...described.entries()].filter(([, count]) => count > 0)).toEqual([[0, 1], [1, 1], [7, 3]]) // prettier-ignore
+    expect([...described.entries()].filter(([, count]) => count > 0)).toEqual([
+      [0, 1],
+      [1, 1],
+      [7, 3],
+    ])
     expect((await receiver.receive('io.prometheus.write.v2.Request', body)).message).toBe('')
   }
   const label = (line, name) => new RegExp(`${name}="([^"]*)"`).exec(line)?.[1] ?? ''
@@ -177,21 +190,32 @@ it.each([
   'a receiver without memory gets what says its type, and since when it counts: %s %s %s',
   (labelled, told, kind, why, whyNoStart) => {
     const [series, withStart] = [false, true].map(
-      (wantsStart) => new StatelessSeries(wantsStart, (name) => (name === 'x_sum' && told !== undefined ? { type: told } : null)),
+      (wantsStart) =>
+        new StatelessSeries(wantsStart, (name) => (name === 'x_sum' && told !== undefined ? { type: told } : null)),
     ) as [StatelessSeries, StatelessSeries]
-    for (const one of [series, withStart]) one.add(3, labelled === '' ? ['__name__', 'x_sum'] : ['__name__', 'x_sum', '__type__', labelled])
-    expect([series.refuses(3, kind, 0), withStart.refuses(3, kind, 5), withStart.refuses(3, kind, 0)]).toEqual([why, why, whyNoStart])
+    for (const one of [series, withStart])
+      one.add(3, labelled === '' ? ['__name__', 'x_sum'] : ['__name__', 'x_sum', '__type__', labelled])
+    expect([series.refuses(3, kind, 0), withStart.refuses(3, kind, 5), withStart.refuses(3, kind, 0)]).toEqual([
+      why,
+      why,
+      whyNoStart,
+    ])
   },
 )
 
-it.each([0, 1, 2])('version 2 stays valid when a name, help text or unit makes the symbol table grow (%d)', async (shift) => {
-  const builder = new WriteRequestV2((name) => (name.startsWith('m') ? { type: 'gauge', help: `${name} help`, unit: `${name}s` } : null))
-  const names = Array.from({ length: 400 }, (_, i) => (i < shift ? `plain${i}` : `m${i}`))
-  for (const name of names) {
-    const bytes = builder.form(['__name__', name]).slice()
-    builder.sample({ bytes, view: new DataView(bytes.buffer), start: 0, end: bytes.length }, timeMs, 0, 0)
-  }
-  const { receiver, appender } = openReceiver()
-  expect((await receiver.receive('io.prometheus.write.v2.Request', builder.finish().body)).message).toBe('')
-  expect(appender.samples).toEqual(names.map((name) => `{__name__="${name}"} 0 @${timeMs}`))
-})
+it.each([0, 1, 2])(
+  'version 2 stays valid when a name, help text or unit makes the symbol table grow (%d)',
+  async (shift) => {
+    const builder = new WriteRequestV2((name) =>
+      name.startsWith('m') ? { type: 'gauge', help: `${name} help`, unit: `${name}s` } : null,
+    )
+    const names = Array.from({ length: 400 }, (_, i) => (i < shift ? `plain${i}` : `m${i}`))
+    for (const name of names) {
+      const bytes = builder.form(['__name__', name]).slice()
+      builder.sample({ bytes, view: new DataView(bytes.buffer), start: 0, end: bytes.length }, timeMs, 0, 0)
+    }
+    const { receiver, appender } = openReceiver()
+    expect((await receiver.receive('io.prometheus.write.v2.Request', builder.finish().body)).message).toBe('')
+    expect(appender.samples).toEqual(names.map((name) => `{__name__="${name}"} 0 @${timeMs}`))
+  },
+)

@@ -1,4 +1,5 @@
-// An endpoint that is reloaded with unsent samples starts with its former number of write shards, which the new limits may exclude.
+// An endpoint that is reloaded with unsent samples starts with its former number of write shards, which the new limits
+// may exclude.
 import { expect, it } from 'vitest'
 import { desiredWriteShards } from '../../../src/remote-write/write-shard-count.ts'
 

@@ -24,6 +24,9 @@ it('an entry that is too long is ignored', () => {
 
 it('a name is read once a minute for each tenant', () => {
   const recent = new RecentMetrics()
-  const isNew = (nowMs: number, partition: number) => (recent.begin(nowMs), recent.add(partition, new DataView(new ArrayBuffer(8)), 0, 5))
+  const isNew = (nowMs: number, partition: number) => (
+    recent.begin(nowMs),
+    recent.add(partition, new DataView(new ArrayBuffer(8)), 0, 5)
+  )
   expect([isNew(0, 0), isNew(59_999, 0), isNew(59_999, 1), isNew(60_000, 0)]).toEqual([true, false, true, true])
 })

@@ -32,9 +32,16 @@ it('series that a new replica does not know are announced again', async () => {
   }
   const { hiveLog: log } = await openHiveLog({ log: { append, expect() {} }, clock })
   const appender = new LogAppender({
-    log, clock, shards: 1, publisher: 1, lingerMs: 1, appliedWaitMs: 1_000, outstandingBytesMax: 1 << 20,
-    resendsFrom: () => Infinity, announceAgain: (shard) => log.writer(shard).announceAgain(),
-  }) // prettier-ignore
+    log,
+    clock,
+    shards: 1,
+    publisher: 1,
+    lingerMs: 1,
+    appliedWaitMs: 1_000,
+    outstandingBytesMax: 1 << 20,
+    resendsFrom: () => Infinity,
+    announceAgain: (shard) => log.writer(shard).announceAgain(),
+  })
   log.attachAppender(appender)
   const handles = Uint32Array.of(appender.open(['a', '1']), appender.open(['a', '2']))
   const write = async () => {

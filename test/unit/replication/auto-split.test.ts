@@ -1,5 +1,10 @@
 import { expect, it } from 'vitest'
-import { AutoSplit, outnumberedForMs, oversizedForMs, shardSeriesMax } from '../../../src/replication/splitting/auto-split.ts'
+import {
+  AutoSplit,
+  outnumberedForMs,
+  oversizedForMs,
+  shardSeriesMax,
+} from '../../../src/replication/splitting/auto-split.ts'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
@@ -9,11 +14,22 @@ function hive({ nodes = 3, shards = 4, copies = 2, series = 0, last = {}, isAliv
   const clock = simulatedClock()
   const table = {
     copies,
-    nodes: Array.from({ length: nodes }, (_, i) => ({ number: i + 1, state: 'member', reads: 2, ...(i === nodes - 1 && last) })),
+    nodes: Array.from({ length: nodes }, (_, i) => ({
+      number: i + 1,
+      state: 'member',
+      reads: 2,
+      ...(i === nodes - 1 && last),
+    })),
     rows: Array.from({ length: shards }, () => ({ ready: [1], learning: [] })),
   }
   const reshard = async (to) => void (table.split = { from: shards, to })
-  const membership = { number: 1, table, isPartitioned: false, isAlive: (node) => isAlive(node, clock.monotonicMs()), reshard }
+  const membership = {
+    number: 1,
+    table,
+    isPartitioned: false,
+    isAlive: (node) => isAlive(node, clock.monotonicMs()),
+    reshard,
+  }
   const auto = new AutoSplit({ membership, activeSeries: async () => series, clock, logger: silentLogger })
   return async (ms) => {
     await clock.advance(ms)
@@ -32,7 +48,12 @@ it.each([
   ['a node that has left', { nodes: 5, last: { state: 'left' } }, 2 * outnumberedForMs, 4],
   ['a node that is draining', { nodes: 6, last: { state: 'draining' } }, 2 * outnumberedForMs, 4],
   ['a node of an older release', { nodes: 5, last: { reads: undefined } }, 2 * outnumberedForMs, 4],
-  ['a node that is down now and then', { nodes: 5, isAlive: (node, ms) => node < 5 || ms % (20 * minute) > 0 }, oversizedForMs, 4],
+  [
+    'a node that is down now and then',
+    { nodes: 5, isAlive: (node, ms) => node < 5 || ms % (20 * minute) > 0 },
+    oversizedForMs,
+    4,
+  ],
   ['a full shard', { series: shardSeriesMax }, 2 * oversizedForMs, 4],
   ['a larger shard, not for long enough', { series: shardSeriesMax + 1 }, oversizedForMs, 4],
   ['a larger shard', { series: shardSeriesMax + 1 }, oversizedForMs + 2 * minute, 8],

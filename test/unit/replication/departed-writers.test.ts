@@ -1,4 +1,5 @@
-// Series of a node that has left the hive for good go from memory, by the log, so that all replicas let go of them alike.
+// Series of a node that has left the hive for good go from memory, by the log, so that all replicas let go of them
+// alike.
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { decodeWriteBatch } from '../../../protocols/bus/write-batch.ts'
@@ -9,9 +10,19 @@ it('ends the lives of nodes that have left and are unresponsive for hours', asyn
   const startMs = 1.7e12
   const clock = simulatedClock(startMs)
   const alive = new Set([1, 3])
-  const nodes = [{ number: 1, state: 'member' }, { number: 2, state: 'left' }, { number: 3, state: 'left' }, { number: 4, state: 'member' }] // prettier-ignore
+  const nodes = [
+    { number: 1, state: 'member' },
+    { number: 2, state: 'left' },
+    { number: 3, state: 'left' },
+    { number: 4, state: 'member' },
+  ]
   const sinceHeartbeatMs = (node) => (alive.has(node) ? 0 : clock.nowMs() - startMs)
-  const membership = { number: 1, table: { nodes, rows: [{}, {}] }, isAlive: (node) => alive.has(node), sinceHeartbeatMs }
+  const membership = {
+    number: 1,
+    table: { nodes, rows: [{}, {}] },
+    isAlive: (node) => alive.has(node),
+    sinceHeartbeatMs,
+  }
   const sent = []
   let answer = 'unavailable'
   const append = async (shard, record, id) => {
@@ -36,7 +47,12 @@ it.each([
 ])('%s of a node that leaves twice', async (_, number, records) => {
   const clock = simulatedClock(1.7e12)
   const nodes = [{ number: 1, state: 'member' }, { number: 2, state: 'left' }, { number: 3, state: 'member' }] // prettier-ignore
-  const membership = { number, table: { nodes, rows: [{}] }, isAlive: (node) => node !== 2, sinceHeartbeatMs: () => Infinity }
+  const membership = {
+    number,
+    table: { nodes, rows: [{}] },
+    isAlive: (node) => node !== 2,
+    sinceHeartbeatMs: () => Infinity,
+  }
   let offset = 0
   releaseDepartedWriters({ membership, log: { append: async () => ({ kind: 'ok', offset: ++offset }) }, clock })
   for (const state of ['left', 'member', 'left']) {

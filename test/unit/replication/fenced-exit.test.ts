@@ -13,14 +13,24 @@ const publisher = 3 * publisherEpochs + 7
 const alias = 1.5 * 2 ** 19 * publisherEpochs + 7
 
 /**
- * A process with two shards, a replica of shard 0, and one record that is still in the appender. `saved` has what has reached NATS or the
- * sealed blocks. Earlier steps take longer than later ones, so a step that is not awaited is overtaken.
+ * A process with two shards, a replica of shard 0, and one record that is still in the appender. `saved` has what has
+ * reached NATS or the sealed blocks. Earlier steps take longer than later ones, so a step that is not awaited is
+ * overtaken.
  */
 function running(fence = null) {
   const clock = simulatedClock(1.7e12, afterPromises)
   const disk = simulatedDisk(seededRng(1))
   const logger = recordingLogger()
-  const world = { queued: ['record'], unacked: [], saved: [], publisher, refusal: null, natsBackMs: 0, tableBackMs: 0, replayedMs: 0 }
+  const world = {
+    queued: ['record'],
+    unacked: [],
+    saved: [],
+    publisher,
+    refusal: null,
+    natsBackMs: 0,
+    tableBackMs: 0,
+    replayedMs: 0,
+  }
   const isPast = (ms) => clock.monotonicMs() >= ms
   const handlers = new Set<() => void>()
   const membership = {
@@ -50,10 +60,26 @@ function running(fence = null) {
     requestOwner: (_, __, { records }) => clock.sleep(20).then(() => world.saved.push(...records)),
     snapshotTo: (_, skipsHead) => clock.sleep(10).then(() => world.saved.push(skipsHead ? 'blocks' : 'replicas')),
   }
-  const append = (shard, _, id) => clock.sleep(10).then(() => (world.saved.push(`end of ${shard} by ${id.publisher}`), { kind: 'ok' }))
-  const parts = { membership, appender, hiveLog, workers, log: { append }, disk, clock, logger, random: { next: () => 0.5 } }
+  const append = (shard, _, id) =>
+    clock.sleep(10).then(() => (world.saved.push(`end of ${shard} by ${id.publisher}`), { kind: 'ok' }))
+  const parts = {
+    membership,
+    appender,
+    hiveLog,
+    workers,
+    log: { append },
+    disk,
+    clock,
+    logger,
+    random: { next: () => 0.5 },
+  }
   const exit = fencedExit({ ...parts, dataDirectory: '/data', origin: async () => null })
-  const exited = exit.then((kind) => ({ kind, atMs: clock.monotonicMs(), saved: [...world.saved], isSealed: isSealed(disk, '/data') }))
+  const exited = exit.then((kind) => ({
+    kind,
+    atMs: clock.monotonicMs(),
+    saved: [...world.saved],
+    isSealed: isSealed(disk, '/data'),
+  }))
   const change = (to) => ((membership.fence = to), handlers.forEach((handler) => handler()))
   const end = async (kind) => (
     change({ kind, why: kind }),
@@ -81,7 +107,12 @@ it.each([
 ])('a superseded process resends its records under an alias, and exits %s', async (_, state, atMs) => {
   const { world, end } = running()
   Object.assign(world, state)
-  expect(await end('superseded')).toEqual({ kind: 'superseded', atMs, saved: [`record by ${alias}`, ...ends], isSealed: false })
+  expect(await end('superseded')).toEqual({
+    kind: 'superseded',
+    atMs,
+    saved: [`record by ${alias}`, ...ends],
+    isSealed: false,
+  })
 })
 
 it('a superseded process also resends its records to the child of a split that it did not know of', async () => {
@@ -102,7 +133,12 @@ it.each([
 ])('a displaced process seals its records and its replica, which is replayed after %i ms', async (replayedMs, atMs) => {
   const { world, logger, end } = running()
   world.replayedMs = replayedMs
-  expect(await end('displaced')).toEqual({ kind: 'displaced', atMs, saved: [`record by ${publisher}`, 'replicas'], isSealed: true })
+  expect(await end('displaced')).toEqual({
+    kind: 'displaced',
+    atMs,
+    saved: [`record by ${publisher}`, 'replicas'],
+    isSealed: true,
+  })
   expect(logger.lines).toEqual([])
 })
 

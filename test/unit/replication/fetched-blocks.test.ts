@@ -43,25 +43,34 @@ function fetcherWithSource() {
     await clock.sleep(1_000)
     return disk.read(`/source/${name}`)
   }
-  const fetcher = new ReplicaFetcher({ peers: { request }, disk, clock, dataDirectory: '/data', bytesPerSecond: Infinity })
+  const fetcher = new ReplicaFetcher({
+    peers: { request },
+    disk,
+    clock,
+    dataDirectory: '/data',
+    bytesPerSecond: Infinity,
+  })
   const settle = async (...work) => void (await Promise.all([...work, clock.advance(30_000)]))
   const contentOf = (directory) => files.map(({ name }) => disk.read(`${directory}/${name.slice('blocks/'.length)}`))
   return { disk, write, block, files, reads, fetcher, settle, contentOf }
 }
 
-it.each(['meta.json', 'index', null])('fetches a block again only if its own one has a damaged file: %s', async (damaged) => {
-  const { disk, write, block, files, reads, fetcher, settle, contentOf } = fetcherWithSource()
-  write('/data')
-  if (damaged !== null) {
-    const { sizeBytes } = disk.stat(`/data/${block}/${damaged}`)
-    const file = disk.open(`/data/${block}/${damaged}`, 'create')
-    file.write(new Uint8Array(sizeBytes), 0)
-    file.close()
-  }
-  await settle(fetcher.make(0, 2, async () => {}))
-  expect(reads).toHaveLength(damaged === null ? 0 : files.length)
-  expect(contentOf('/data')).toEqual(contentOf('/source/blocks'))
-})
+it.each(['meta.json', 'index', null])(
+  'fetches a block again only if its own one has a damaged file: %s',
+  async (damaged) => {
+    const { disk, write, block, files, reads, fetcher, settle, contentOf } = fetcherWithSource()
+    write('/data')
+    if (damaged !== null) {
+      const { sizeBytes } = disk.stat(`/data/${block}/${damaged}`)
+      const file = disk.open(`/data/${block}/${damaged}`, 'create')
+      file.write(new Uint8Array(sizeBytes), 0)
+      file.close()
+    }
+    await settle(fetcher.make(0, 2, async () => {}))
+    expect(reads).toHaveLength(damaged === null ? 0 : files.length)
+    expect(contentOf('/data')).toEqual(contentOf('/source/blocks'))
+  },
+)
 
 it('fetches brought blocks once if their node repeats its request during the download', async () => {
   const { disk, files, reads, fetcher, settle, contentOf } = fetcherWithSource()

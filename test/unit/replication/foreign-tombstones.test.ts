@@ -15,7 +15,8 @@ function diskWith(...directories) {
 it('removes fetched tombstones only after they were merged', async () => {
   const disk = diskWith('fetched/blocks/A', 'fetched/blocks/B')
   const merged = []
-  const request = (_worker, _operation, { ulid, from }) => new Promise(setImmediate).then(() => disk.exists(from) && merged.push(ulid))
+  const request = (_worker, _operation, { ulid, from }) =>
+    new Promise(setImmediate).then(() => disk.exists(from) && merged.push(ulid))
   await mergeTombstones({ disk, workers: { request } }, '/data/fetched')
   expect([merged, disk.list('/data')]).toEqual([['A', 'B'], []])
 })

@@ -1,4 +1,5 @@
-// The samples that only a diverged replica has reach the log. They keep their start times, also when remote write reads them.
+// The samples that only a diverged replica has reach the log. They keep their start times, also when remote write reads
+// them.
 import { expect, it } from 'vitest'
 import { handOver } from '../../../src/replication/replicas/hand-over.ts'
 import { storedRecords } from '../../../src/replication/sending/stored-records.ts'
@@ -14,14 +15,28 @@ const span = { fromMs: nowMs, toMs: nowMs + 1 }
 const histogram = { ...staleHistogram, sum: 0 }
 const series = [
   { labels: ['__name__', 'a'], times: [nowMs], values: [1], histograms: null },
-  { labels: ['__name__', 'b'], times: [nowMs, nowMs + 1], values: [2, 0], histograms: [null, histogram], startTimes: [5, 7] },
+  {
+    labels: ['__name__', 'b'],
+    times: [nowMs, nowMs + 1],
+    values: [2, 0],
+    histograms: [null, histogram],
+    startTimes: [5, 7],
+  },
 ]
 const holders = { requestAll: async () => [] }
-const startsOf = ({ startTimes, histograms }) => [[...(startTimes ?? [])], histograms.map(({ startTimeMs }) => startTimeMs)]
+const startsOf = ({ startTimes, histograms }) => [
+  [...(startTimes ?? [])],
+  histograms.map(({ startTimeMs }) => startTimeMs),
+]
 
 it('keeps start times in the log, after a replica has diverged', async () => {
   const batches = []
-  const appender = { appendDeletion() {}, open: () => 0, release: () => {}, append: async (batch) => batches.push(batch) }
+  const appender = {
+    appendDeletion() {},
+    open: () => 0,
+    release: () => {},
+    append: async (batch) => batches.push(batch),
+  }
   const workers = { modulusOf: () => 1, requestOwner: async () => span, requestAbout: async () => [series] }
   await handOver({ workers, holders, appender, clock: simulatedClock(nowMs) }, 0, 0, () => true)
   expect(batches.map(startsOf)).toEqual([[[0, 5], [7]]])
@@ -44,21 +59,32 @@ it('releases the series that it has opened if the replica fails', async () => {
   }
   const requestAbout = async (_, __, { startMs = nowMs }) =>
     startMs === nowMs ? [series] : Promise.reject(new Error('the worker has failed'))
-  const workers = { modulusOf: () => 1, requestOwner: async () => ({ fromMs: nowMs, toMs: nowMs + 3_600_000 }), requestAbout }
-  await expect(handOver({ workers, holders, appender, clock: simulatedClock(nowMs) }, 0, 0, () => true)).rejects.toThrow(
-    'the worker has failed',
-  )
+  const workers = {
+    modulusOf: () => 1,
+    requestOwner: async () => ({ fromMs: nowMs, toMs: nowMs + 3_600_000 }),
+    requestAbout,
+  }
+  await expect(
+    handOver({ workers, holders, appender, clock: simulatedClock(nowMs) }, 0, 0, () => true),
+  ).rejects.toThrow('the worker has failed')
   expect(released).toEqual([1, 2])
 })
 
 /** A deletion of series `name` from `startMs` to `endMs`, as the ledger has it for the record at `offset`. */
 function deletion(id, offset, name, startMs, endMs) {
-  return { offset, startMs, endMs, matchers: [equals('__name__', name)], request: { id, startMs, endMs, ofAllServers: false } }
+  return {
+    offset,
+    startMs,
+    endMs,
+    matchers: [equals('__name__', name)],
+    request: { id, startMs, endMs, ofAllServers: false },
+  }
 }
 
 /**
- * Hands over what a replica has after offset 10: `stored` has the times of each series. `log` has what has become durable, and when.
- * `own` is the replica's ledger, and `others` that of the hive. `failure` is what an append throws at a time.
+ * Hands over what a replica has after offset 10: `stored` has the times of each series. `log` has what has become
+ * durable, and when. `own` is the replica's ledger, and `others` that of the hive. `failure` is what an append throws
+ * at a time.
  */
 async function handedOver(stored, { own = [], others = [], failure = (_ms) => null, wantedMs = Infinity } = {}) {
   const clock = simulatedClock(1_000_000, afterPromises)
@@ -69,14 +95,18 @@ async function handedOver(stored, { own = [], others = [], failure = (_ms) => nu
   const all = Object.values<number[]>(stored).flat()
   const read = ({ startMs, endMs }) =>
     Object.entries<number[]>(stored)
-      .map(([name, times]) => ({ labels: ['__name__', name], times: times.filter((ms) => startMs <= ms && ms <= endMs) }))
+      .map(([name, times]) => ({
+        labels: ['__name__', name],
+        times: times.filter((ms) => startMs <= ms && ms <= endMs),
+      }))
       .map((one) => ({ ...one, values: one.times.map((ms) => ms / 2) }))
       .filter(({ times }) => times.length > 0)
   let reads = 0
   const workers = {
     modulusOf: () => 2,
     requestOwner: async () => ({ fromMs: Math.min(...all), toMs: Math.max(...all) }),
-    requestAbout: async (_, { name }, range) => (name === 'status' ? [{ ledger: range.withLedger ? own : [] }] : (reads++, [read(range)])),
+    requestAbout: async (_, { name }, range) =>
+      name === 'status' ? [{ ledger: range.withLedger ? own : [] }] : (reads++, [read(range)]),
   }
   const appender = {
     open: ([, name]) => names.push(name) - 1,
@@ -95,7 +125,10 @@ async function handedOver(stored, { own = [], others = [], failure = (_ms) => nu
     },
   }
   const deps = { workers, holders: { requestAll: async () => [{ ledger: others }] }, appender, clock }
-  const ended = handOver(deps, 0, 10, () => clock.monotonicMs() < wantedMs).then(({ samples }) => ({ samples, log: [...log] }))
+  const ended = handOver(deps, 0, 10, () => clock.monotonicMs() < wantedMs).then(({ samples }) => ({
+    samples,
+    log: [...log],
+  }))
   const [result] = await Promise.all([ended, clock.advance(5_000)])
   return { ...result, batches, guards, names, reads }
 }
@@ -104,7 +137,11 @@ it('appends each sample once, a minute at a time, and resolves when all are dura
   const { samples, log, batches, names } = await handedOver({ a: [1_000, 60_999, 61_000, 181_000], b: [2_000] })
   expect([samples, names]).toEqual([5, ['a', 'b']])
   expect(log).toEqual(['10: a@1000 a@60999 b@2000', '20: a@61000', '30: a@181000'])
-  expect(batches[0]).toMatchObject({ values: Float64Array.of(500, 30_499.5, 1_000), startTimes: null, lateMs: 1_059_000 })
+  expect(batches[0]).toMatchObject({
+    values: Float64Array.of(500, 30_499.5, 1_000),
+    startTimes: null,
+    lateMs: 1_059_000,
+  })
 })
 
 it('ends a batch with the series that brings it to 5,000 samples', async () => {
@@ -129,7 +166,9 @@ it('first repeats the deletions that the log lacks, and leaves out what the repl
 const unavailable = new PromhiveError('UNAVAILABLE', 'NATS is down')
 
 it('retries a failed append twice a second, but not after a bug', async () => {
-  expect((await handedOver({ a: [1] }, { failure: (ms) => (ms < 600 ? unavailable : null) })).log).toEqual(['1030: a@1'])
+  expect((await handedOver({ a: [1] }, { failure: (ms) => (ms < 600 ? unavailable : null) })).log).toEqual([
+    '1030: a@1',
+  ])
   await expect(handedOver({ a: [1] }, { failure: () => new Error('a bug') })).rejects.toThrow('a bug')
 })
 

@@ -1,4 +1,5 @@
-// While the log is down, a writer hears that its record is kept when readers see it, and waits for no node that is unresponsive.
+// While the log is down, a writer hears that its record is kept when readers see it, and waits for no node that is
+// unresponsive.
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { HintSender, addHints } from '../../../src/replication/spooling/hint-sender.ts'
@@ -87,25 +88,43 @@ it.each([10, 3 << 20])(
 
 it('sends the records of other shards although a node has no replica yet of one with many records', async () => {
   const clock = simulatedClock(1.7e12)
-  const spooled = [1, 2, 3].map((offset) => ({ offset, publisher: 1, sequence: offset, bytes: new Uint8Array(3 << 20) }))
+  const spooled = [1, 2, 3].map((offset) => ({
+    offset,
+    publisher: 1,
+    sequence: offset,
+    bytes: new Uint8Array(3 << 20),
+  }))
   const seen = []
   const sender = new HintSender({
     clock,
-    spool: { isSettled: () => false, unapplied: (_, after) => spooled.slice(after), unappliedRange: () => ({ first: 1, last: 3 }) },
-    workers: { requestOwner: async (shard, _, { records }) => shard === 1 && seen.push(...records.map(({ sequence }) => sequence)) >= 0 },
+    spool: {
+      isSettled: () => false,
+      unapplied: (_, after) => spooled.slice(after),
+      unappliedRange: () => ({ first: 1, last: 3 }),
+    },
+    workers: {
+      requestOwner: async (shard, _, { records }) =>
+        shard === 1 && seen.push(...records.map(({ sequence }) => sequence)) >= 0,
+    },
     membership: { number: 1, table: { rows: [{ ready: [1] }, { ready: [1] }] }, isAlive: () => true },
   })
   await Promise.all([sender.send(1), clock.advance(100)])
   expect(seen).toEqual([1, 2, 3])
 })
 
-/** Node 1 has spooled records of these sizes for each shard. `requests` has those to other nodes, as "time node: shard.sequence …". */
+/**
+ * Node 1 has spooled records of these sizes for each shard. `requests` has those to other nodes, as "time node:
+ * shard.sequence …".
+ */
 function spooler(rows, sizes) {
   const clock = simulatedClock(1.7e12, afterPromises)
   const world = { isAlive: true, isFailing: false, lacking: [], requests: [] }
-  const recordsOf = (shard) => sizes[shard].map((length, i) => ({ offset: i + 1, publisher: 1, sequence: i + 1, bytes: { length } }))
+  const recordsOf = (shard) =>
+    sizes[shard].map((length, i) => ({ offset: i + 1, publisher: 1, sequence: i + 1, bytes: { length } }))
   const request = async (node, { records }) => {
-    world.requests.push(`${clock.monotonicMs()} ${node}:${records.map(({ shard, record }) => ` ${shard}.${record.sequence}`).join('')}`)
+    world.requests.push(
+      `${clock.monotonicMs()} ${node}:${records.map(({ shard, record }) => ` ${shard}.${record.sequence}`).join('')}`,
+    )
     await clock.sleep(10)
     if (world.isFailing) throw new Error('no response')
     return world.lacking.splice(0)
@@ -197,12 +216,15 @@ it('passes each shard its own hints, and returns the shards that refuse them', a
   ])
 })
 
-it.each([0, 50, 700, 999])('sends a restarted node little more than it lacks, if it has kept %i of 1,000 records', async (count) => {
-  const { clock, world, send } = hive()
-  for (let i = 0; i < 1_000; i++) void send()
-  await clock.advance(2_000)
-  world.seen[2].length = count
-  await clock.advance(2_000)
-  expect([...new Set(world.seen[2])]).toEqual(world.seen[1])
-  expect(world.seen[2].length).toBeLessThanOrEqual(1_100)
-})
+it.each([0, 50, 700, 999])(
+  'sends a restarted node little more than it lacks, if it has kept %i of 1,000 records',
+  async (count) => {
+    const { clock, world, send } = hive()
+    for (let i = 0; i < 1_000; i++) void send()
+    await clock.advance(2_000)
+    world.seen[2].length = count
+    await clock.advance(2_000)
+    expect([...new Set(world.seen[2])]).toEqual(world.seen[1])
+    expect(world.seen[2].length).toBeLessThanOrEqual(1_100)
+  },
+)

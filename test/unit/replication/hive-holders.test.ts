@@ -20,8 +20,8 @@ const table = {
 }
 
 /**
- * A hive as node 1 sees it. `asked` lists the requests: node:shards, then `?` where the node first looks up the ends of the logs, `!` where
- * no other node could answer, and `~` where partial replicas may.
+ * A hive as node 1 sees it. `asked` lists the requests: node:shards, then `?` where the node first looks up the ends of
+ * the logs, `!` where no other node could answer, and `~` where partial replicas may.
  */
 function hive({
   dead = [],
@@ -35,14 +35,20 @@ function hive({
   behind = [],
 } = {}) {
   const clock = simulatedClock(nowMs)
-  const world = { dead: new Set(dead), unreached: new Set([...dead, ...unreached]), failing: new Set(failing), cutOff: new Set(cutOff) }
+  const world = {
+    dead: new Set(dead),
+    unreached: new Set([...dead, ...unreached]),
+    failing: new Set(failing),
+    cutOff: new Set(cutOff),
+  }
   const asked = []
   const ask = (node, name, { shards, offsets, isLookedUp, isPatient, isLastAttempt = isPatient, isPartial }) => {
     if (name === operations.lacking.name) return [shards.map((shard) => [shard, lacking])]
     asked.push(`${node}:${shards}${isLookedUp ? '?' : ''}${isLastAttempt ? '!' : ''}${isPartial ? '~' : ''}`)
     if (behind.includes(node) && offsets.includes(7)) throw new PromhiveError('UNAVAILABLE', 'the replica is behind')
     const mayMissWrites = (world.cutOff.has(node) || shards.some((shard) => logLost.includes(shard))) && !isLastAttempt
-    if (!mayMissWrites && !world.failing.has(node) && !world.unreached.has(node)) return shards.map((shard) => `${shard} of ${node}`)
+    if (!mayMissWrites && !world.failing.has(node) && !world.unreached.has(node))
+      return shards.map((shard) => `${shard} of ${node}`)
     throw new PromhiveError('UNAVAILABLE', `node ${node} is away`, world.unreached.has(node) ? { node } : {})
   }
   const poll = (node, shards) => {
@@ -104,14 +110,24 @@ it.each([
   ['each shard is read from its first node', {}, ['1:0', '2:1', '3:2'], '0 of 1, 1 of 2, 2 of 3'],
   ['a dead node is not asked', { dead: [3] }, ['1:0,2?', '2:1'], '0 of 1, 1 of 2, 2 of 1'],
   ['another node is asked where one fails', { failing: [2] }, ['1:0', '2:1', '3:2', '3:1?'], '0 of 1, 1 of 3, 2 of 3'],
-  ['other replicas are better than those of a node that is cut off', { cutOff: [1] }, ['2:0,1?!', '3:2!'], '0 of 2, 1 of 2, 2 of 3'],
+  [
+    'other replicas are better than those of a node that is cut off',
+    { cutOff: [1] },
+    ['2:0,1?!', '3:2!'],
+    '0 of 2, 1 of 2, 2 of 3',
+  ],
   [
     'ends are looked up where replicas are moving',
     { rows: [{ ready: [1, 2], learning: [3] }, { ready: [2, 3, 1], learning: [] }, table.rows[2]] },
     ['1:0?', '2:1?', '3:2'],
     '0 of 1, 1 of 2, 2 of 3',
   ],
-  ['ends are looked up where the servers are quiet', { quietMs: 4_000 }, ['1:0?', '2:1?', '3:2?'], '0 of 1, 1 of 2, 2 of 3'],
+  [
+    'ends are looked up where the servers are quiet',
+    { quietMs: 4_000 },
+    ['1:0?', '2:1?', '3:2?'],
+    '0 of 1, 1 of 2, 2 of 3',
+  ],
 ])('%s', async (_, world, expected, answer) => {
   const { query, asked, clock } = hive(world)
   await clock.advance(11_000)
@@ -165,8 +181,20 @@ it('does not wait for the nodes of a lost shard again, until one of them answers
 const partial = [table.rows[0], { ready: [2], learning: [], partial: [3] }, table.rows[2]]
 const lackingMs = nowMs - 600_000
 it.each([
-  ['says which samples it lacks', {}, lackingMs, '1 of 3', 'samples from before 2023-11-14T22:03:20.000Z may be missing'],
-  ['is not read for a value over the whole range', { needsWholeRange: true }, lackingMs, '', 'the series of 1 of 3 shards are missing'],
+  [
+    'says which samples it lacks',
+    {},
+    lackingMs,
+    '1 of 3',
+    'samples from before 2023-11-14T22:03:20.000Z may be missing',
+  ],
+  [
+    'is not read for a value over the whole range',
+    { needsWholeRange: true },
+    lackingMs,
+    '',
+    'the series of 1 of 3 shards are missing',
+  ],
   ['lacks nothing that the query needs', { needsWholeRange: true }, nowMs - 7_200_000, '1 of 3', undefined],
 ])('a partial replica %s', async (_, options, lacking, answer, warning) => {
   const { query } = hive({ dead: [2], rows: partial, lacking })
@@ -214,10 +242,25 @@ it('says since when a part of the hive that is partitioned may lack samples', as
 const everywhere = [{ ready: [2, 3, 1], learning: [] }]
 it.each([
   { name: 'a rule has no gap once the others are taken over', isOfRule: true, world: { dead: [2, 3] }, hasGap: false },
-  { name: 'a rule has a gap while one of them keeps its work', isOfRule: true, world: { dead: [2], unreached: [3] }, hasGap: true },
+  {
+    name: 'a rule has a gap while one of them keeps its work',
+    isOfRule: true,
+    world: { dead: [2], unreached: [3] },
+    hasGap: true,
+  },
   { name: 'a client keeps its warning', isOfRule: false, world: { dead: [2, 3] }, hasGap: true },
-  { name: 'a rule reads a replica that lacks the last acked record', isOfRule: true, world: { dead: [2, 3], behind: [1] }, hasGap: false },
-  { name: 'a client reads that replica with a warning', isOfRule: false, world: { dead: [2, 3], behind: [1] }, hasGap: true },
+  {
+    name: 'a rule reads a replica that lacks the last acked record',
+    isOfRule: true,
+    world: { dead: [2, 3], behind: [1] },
+    hasGap: false,
+  },
+  {
+    name: 'a client reads that replica with a warning',
+    isOfRule: false,
+    world: { dead: [2, 3], behind: [1] },
+    hasGap: true,
+  },
 ])('on a survivor without NATS, $name', async ({ isOfRule, world, hasGap }) => {
   const { query, asked } = hive({ rows: everywhere, cutOff: [1], ...world })
   const gaps = gapsOf({ isOfRule })

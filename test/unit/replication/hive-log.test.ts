@@ -22,7 +22,8 @@ describe('a superseded process', () => {
     nats.isDown = false
     await clock.advance(1_000)
     await write(1)
-    const ofAlias = (shard) => nats.records[shard].filter(({ publisher }) => publisher === 7).map(({ bytes }) => bytes[99])
+    const ofAlias = (shard) =>
+      nats.records[shard].filter(({ publisher }) => publisher === 7).map(({ bytes }) => bytes[99])
     expect([await hiveLog.isFlushed(), ofAlias(0), ofAlias(1)]).toEqual([true, [2], [3, 4]])
   })
 
@@ -119,17 +120,27 @@ describe('a split', () => {
 
   it("shows queries the parent's spooled records until the child has them", async () => {
     const node = await numberedWriter()
-    const newest = async () => (await node.hiveLog.newestSpooled([0, 1])).map(({ shard, sequence }) => [shard, sequence])
+    const newest = async () =>
+      (await node.hiveLog.newestSpooled([0, 1])).map(({ shard, sequence }) => [shard, sequence])
     expect(await newest()).toEqual([])
     node.nats.isDown = true
     await node.write()
-    expect(await newest()).toEqual([[0, 3], [1, 3]]) // prettier-ignore
+    expect(await newest()).toEqual([
+      [0, 3],
+      [1, 3],
+    ])
     node.faults.spoolMs = 100
     void split(node, 2)
-    expect(await newest()).toEqual([[0, 3], [1, 3]]) // prettier-ignore
+    expect(await newest()).toEqual([
+      [0, 3],
+      [1, 3],
+    ])
     await node.clock.advance(100)
     await node.write(1)
-    expect(await newest()).toEqual([[0, 3], [1, 5]]) // prettier-ignore
+    expect(await newest()).toEqual([
+      [0, 3],
+      [1, 5],
+    ])
   })
 })
 
@@ -152,7 +163,10 @@ describe('the readers of a shard', () => {
     const onDisk = () => Array.fromAsync(received.read(0, 2), ({ offset }) => offset)
     await publish(1)
     hiveLog.follow(0, 2, ({ offset }) => replica.push(offset), expect.unreachable)
-    const isCompleteAt = (end, atMs) => (hiveLog.status.confirmed.confirm(0, end, atMs), hiveLog.status.confirmed.completeMs(0) === atMs)
+    const isCompleteAt = (end, atMs) => (
+      hiveLog.status.confirmed.confirm(0, end, atMs),
+      hiveLog.status.confirmed.completeMs(0) === atMs
+    )
     expect([isCompleteAt(1, 10), isCompleteAt(2, 20)]).toEqual([true, false])
     const stopFirst = hiveLog.listen(0, ({ offset }) => first.push(offset))
     await publish(2)
@@ -161,7 +175,13 @@ describe('the readers of a shard', () => {
     await publish(3)
     stopSecond()
     await publish(4)
-    expect([replica, first, second, await onDisk(), isCompleteAt(4, 30)]).toEqual([[2, 3, 4], [2], [3], [2, 3, 4], true])
+    expect([replica, first, second, await onDisk(), isCompleteAt(4, 30)]).toEqual([
+      [2, 3, 4],
+      [2],
+      [3],
+      [2, 3, 4],
+      true,
+    ])
     hiveLog.forget(0)
     await clock.advance(200)
     expect(await onDisk()).toEqual([])

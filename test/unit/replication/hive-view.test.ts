@@ -28,7 +28,13 @@ function viewOf({ behind, isSure }) {
 it.each([
   { name: 'node 2 was the survivor', behind: 200, isSure: true, preferred: 2, hasRuleGap: true },
   { name: 'node 2 returns from a long partition', behind: 201, isSure: true, preferred: 1, hasRuleGap: false },
-  { name: 'NATS is down, so that the spool has the only new samples', behind: 201, isSure: false, preferred: 1, hasRuleGap: true },
+  {
+    name: 'NATS is down, so that the spool has the only new samples',
+    behind: 201,
+    isSure: false,
+    preferred: 1,
+    hasRuleGap: true,
+  },
 ])('$name', ({ preferred, hasRuleGap, ...state }) => {
   const view = viewOf(state)
   const hasGap = (isOfRule) => {

@@ -1,5 +1,5 @@
-// A record whose answer is overdue is spooled, and acknowledged. The first copy of it may still arrive, after newer samples of others: then
-// its samples are late, and are taken from the copy that was spooled.
+// A record whose answer is overdue is spooled, and acknowledged. The first copy of it may still arrive, after newer
+// samples of others: then its samples are late, and are taken from the copy that was spooled.
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -23,7 +23,8 @@ it('has the samples of a record that was sent, spooled and came late', async () 
   const head = new Head(new ChunkStore(disk, (n) => `/chunks-${n}`), { samplesPerChunk: 10, chunkRangeMs: 7_200_000 })
   const shard = new Shard(0, head, new ExemplarRing(0), silentLogger)
   let offset = 0
-  const apply = ({ publisher, sequence }, bytes) => shard.apply(++offset, publisher, sequence, bytes, new Float64Array(countsLength), [])
+  const apply = ({ publisher, sequence }, bytes) =>
+    shard.apply(++offset, publisher, sequence, bytes, new Float64Array(countsLength), [])
   const record = (timeMs) => {
     const labels = new ByteWriter(100)
     encodeLabels(['__name__', 'm'], labels)

@@ -29,7 +29,13 @@ it.each([
   let isDropped = false
   const save = async () => ((isDropped = replica.includes('dropped')), true)
   const parts = { membership, log, clock, logger, random: { next: () => 0 }, request: away, save }
-  const changes = new LogChanges({ ...parts, discardedTo: () => 0, ackedTo: () => 0, newestMs: async () => 0, isTorn: () => false })
+  const changes = new LogChanges({
+    ...parts,
+    discardedTo: () => 0,
+    ackedTo: () => 0,
+    newestMs: async () => 0,
+    isTorn: () => false,
+  })
   void changes.continueLog(0, { log: 1, offset: 50 }, () => isDropped)
   await clock.advance(300_000)
   changes.stop()
@@ -53,9 +59,15 @@ it.each([
   const isPartitioned = title.includes('partitioned')
   const membership = { number: 1, table: { rows: [row], nodes: [], revision: 1 }, isPartitioned, isAlive: () => false }
   const created = []
-  const log = { refresh: async () => ({ first: 1, end: 0 }), isThere: async () => false, restart: async (_, first) => created.push(first) }
+  const log = {
+    refresh: async () => ({ first: 1, end: 0 }),
+    isThere: async () => false,
+    restart: async (_, first) => created.push(first),
+  }
   const request =
-    position === null ? away : () => clock.sleep(position.delayMs ?? 1).then(() => ({ applied: [0], acked: [0], places: [position] }))
+    position === null
+      ? away
+      : () => clock.sleep(position.delayMs ?? 1).then(() => ({ applied: [0], acked: [0], places: [position] }))
   const parts = { membership, log, clock, request, ackedTo: () => 0, begins: async () => {}, joined: () => {} }
   const changes = new LogChanges(parts)
   void changes.continueLog(0, { log: 1, offset: 50 }, () => false)
@@ -70,16 +82,28 @@ const at = (offset, log = 1) => ({ log, offset })
 const lost = { first: 1, end: 0, isThere: false }
 
 /**
- * Node 2 recovers its replica of `shard`, which ends at `replica`. `views` has what the responsive nodes report, and `nats` the state of
- * the stream. Each change takes 10 ms, and `winner` is a row that another node writes first.
+ * Node 2 recovers its replica of `shard`, which ends at `replica`. `views` has what the responsive nodes report, and
+ * `nats` the state of the stream. Each change takes 10 ms, and `winner` is a row that another node writes first.
  * The replica is dropped at `droppedMs`, and the node is partitioned until `partitionedMs`.
  */
 async function recover(row, views = {}, given = {}) {
-  const { shard = 0, replica = at(50), droppedMs = Infinity, partitionedMs = 0, nats = lost, parent = 'split', untilMs = 65_000 } = given
+  const {
+    shard = 0,
+    replica = at(50),
+    droppedMs = Infinity,
+    partitionedMs = 0,
+    nats = lost,
+    parent = 'split',
+    untilMs = 65_000,
+  } = given
   const clock = simulatedClock(1_000_000, afterPromises)
   const events = []
   const slowly = (event, effect?) => clock.sleep(10).then(() => (effect?.(), void events.push(event)))
-  const table = { rows: [{ learning: [], ...row }], nodes: [1, 2, 3, 4].map((number) => ({ number, state: 'left' })), ...given.table }
+  const table = {
+    rows: [{ learning: [], ...row }],
+    nodes: [1, 2, 3, 4].map((number) => ({ number, state: 'left' })),
+    ...given.table,
+  }
   const membership = {
     number: 2,
     table,
@@ -87,7 +111,8 @@ async function recover(row, views = {}, given = {}) {
       return clock.monotonicMs() < partitionedMs
     },
     isAlive: (node) => node === 2 || node in views,
-    changeLogs: (_, step) => slowly('table', () => (table.rows[shard] = given.winner ?? step(table.rows[shard]) ?? table.rows[shard])),
+    changeLogs: (_, step) =>
+      slowly('table', () => (table.rows[shard] = given.winner ?? step(table.rows[shard]) ?? table.rows[shard])),
     addShard: (step) => slowly('table', () => Object.assign(table, step(table))),
   }
   const request = async (node) => {
@@ -165,7 +190,11 @@ it.each([
   expect(position).toEqual(isReplaced ? started : at(50))
 })
 
-const continued = (base, ready = [3]) => ({ ready, learning: ready.includes(2) ? [] : [2], logs: [{ first: second, base }] })
+const continued = (base, ready = [3]) => ({
+  ready,
+  learning: ready.includes(2) ? [] : [2],
+  logs: [{ first: second, base }],
+})
 const empty = { first: second, end: second - 1 }
 
 // prettier-ignore
@@ -192,8 +221,13 @@ it.each([
 
 it('lists the nodes that may have more records than the base', async () => {
   const owing = async (row, views, deps?) => (await recover({ ready: [2], ...row }, views, { deps })).log.owed
-  expect(await owing({ partial: [4] }, { 1: { position: at(51) }, 3: { position: at(50) } })).toEqual({ nodes: [4, 1], toMs: 1_002_000 })
-  expect((await owing({}, { 1: { acked: 50, position: null }, 3: { acked: 51 } }, { ackedTo: () => 51 })).nodes).toEqual([2, 3])
+  expect(await owing({ partial: [4] }, { 1: { position: at(51) }, 3: { position: at(50) } })).toEqual({
+    nodes: [4, 1],
+    toMs: 1_002_000,
+  })
+  expect(
+    (await owing({}, { 1: { acked: 50, position: null }, 3: { acked: 51 } }, { ackedTo: () => 51 })).nodes,
+  ).toEqual([2, 3])
 })
 
 it.each([
@@ -201,7 +235,11 @@ it.each([
   ['this node has discarded', {}, { discardedTo: () => 52 }, 2],
   ['its replica may have lost in a crash', {}, { isTorn: () => true }, 0],
 ])('records the loss of records that %s', async (_, views, deps, records) => {
-  expect((await recover({ ready: [2] }, views, { deps })).log.gone).toEqual({ records, fromMs: 900_000, toMs: 1_002_000 })
+  expect((await recover({ ready: [2] }, views, { deps })).log.gone).toEqual({
+    records,
+    fromMs: 900_000,
+    toMs: 1_002_000,
+  })
 })
 
 it.each([
@@ -217,7 +255,9 @@ it('keeps polling after a failure of NATS, but not after a bug', async () => {
   let failures = 2
   const save = () => (failures-- > 0 ? away() : Promise.resolve(true))
   expect(await recover({ ready: [2] }, {}, { deps: { save } })).toMatchObject({ position: started, atMs: 4_030 })
-  await expect(recover({ ready: [2] }, {}, { deps: { save: () => Promise.reject(new Error('a bug')) } })).rejects.toThrow('a bug')
+  await expect(
+    recover({ ready: [2] }, {}, { deps: { save: () => Promise.reject(new Error('a bug')) } }),
+  ).rejects.toThrow('a bug')
 })
 
 const waits = { position: 'undecided', events: [] }
@@ -246,20 +286,30 @@ it('ends its recovery when it is stopped', async () => {
 
 it('does not stay in an intact log while it is partitioned, nor if it is dropped during the poll', async () => {
   const nats = { first: 1, end: 50 }
-  expect(await recover({ ready: [2] }, {}, { nats, partitionedMs: 1_500 })).toMatchObject({ position: at(50), atMs: 2_000 })
-  expect(await recover({ ready: [2] }, { 3: { delayMs: 10 } }, { nats, droppedMs: 5 })).toMatchObject({ position: null })
+  expect(await recover({ ready: [2] }, {}, { nats, partitionedMs: 1_500 })).toMatchObject({
+    position: at(50),
+    atMs: 2_000,
+  })
+  expect(await recover({ ready: [2] }, { 3: { delayMs: 10 } }, { nats, droppedMs: 5 })).toMatchObject({
+    position: null,
+  })
 })
 
 it.each([
   ['has another base', continued(60, [2])],
   ['has made it a learner', continued(50)],
 ])('does not create the stream if another node was faster, and its log %s', async (_, winner) => {
-  expect(await recover({ ready: [2] }, {}, { winner, untilMs: 2_500 })).toMatchObject({ position: 'undecided', events: ['table'] })
+  expect(await recover({ ready: [2] }, {}, { winner, untilMs: 2_500 })).toMatchObject({
+    position: 'undecided',
+    events: ['table'],
+  })
 })
 
 it('reports no crash of its own as a loss when it becomes the base of an existing log', async () => {
   const { table } = await recover(continued(40), {}, { nats: empty, deps: { isTorn: () => true } })
-  expect(table.rows[0].logs).toMatchObject([{ first: second, base: 50, gone: undefined, stray: { nodes: [3], base: 40 } }])
+  expect(table.rows[0].logs).toMatchObject([
+    { first: second, base: 50, gone: undefined, stray: { nodes: [3], base: 40 } },
+  ])
 })
 
 it.each([
@@ -279,5 +329,8 @@ it.each([
 it('waits for an unresponsive replica from the time at which the table gets the child', async () => {
   let polls = 0
   const parentOf = () => (++polls > 100 ? 'outdated' : 'waiting')
-  expect(await recover({ ready: [2, 3] }, {}, { shard: 1, deps: { parentOf } })).toMatchObject({ atMs: 15_040, log: { base: 50 } })
+  expect(await recover({ ready: [2, 3] }, {}, { shard: 1, deps: { parentOf } })).toMatchObject({
+    atMs: 15_040,
+    log: { base: 50 },
+  })
 })

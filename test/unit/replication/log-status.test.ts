@@ -6,7 +6,10 @@ import { LogStatus } from '../../../src/replication/writing/log-status.ts'
 async function node() {
   const clock = simulatedClock(1.7e12)
   await clock.advance(60_000)
-  const nats = { isDown: false, refresh: () => (nats.isDown ? Promise.reject(new Error('down')) : Promise.resolve({ first: 1, end: 5 })) }
+  const nats = {
+    isDown: false,
+    refresh: () => (nats.isDown ? Promise.reject(new Error('down')) : Promise.resolve({ first: 1, end: 5 })),
+  }
   const status = new LogStatus(nats, clock)
   return { clock, nats, status, append: (kind) => status.noteAppend({ kind }, clock.monotonicMs()) }
 }

@@ -9,7 +9,10 @@ import { ulidFrom } from '../../../src/tsdb/block/ulid.ts'
 const nowMs = 1.7e12
 const hourMs = 3_600_000
 
-/** Returns when a deletion that was requested at `requestedMs` is repeated. `newestMs` is the time of the replica's newest sample. */
+/**
+ * Returns when a deletion that was requested at `requestedMs` is repeated. `newestMs` is the time of the replica's
+ * newest sample.
+ */
 async function repeats({ requestedMs = nowMs, newestMs = nowMs, wantedMs = Infinity, failure = null }) {
   const clock = simulatedClock(nowMs, afterPromises)
   const ledger = [{ endMs: 5 }, { endMs: 5, matchers: [], request: { id: ulidFrom(requestedMs, 'a'), endMs: 5 } }]
@@ -25,7 +28,11 @@ async function repeats({ requestedMs = nowMs, newestMs = nowMs, wantedMs = Infin
 }
 
 it.each([
-  ['less than an hour before the newest sample', { newestMs: nowMs - hourMs, requestedMs: nowMs - 2 * hourMs + 1 }, [2_000]],
+  [
+    'less than an hour before the newest sample',
+    { newestMs: nowMs - hourMs, requestedMs: nowMs - 2 * hourMs + 1 },
+    [2_000],
+  ],
   ['an hour before the newest sample', { newestMs: nowMs - hourMs, requestedMs: nowMs - 2 * hourMs }, []],
   ['just now, although samples are in the future', { newestMs: nowMs + 2 * hourMs }, [2_000]],
   ['by a node whose clock is ahead', { requestedMs: nowMs + 9_999 }, [2_000]],

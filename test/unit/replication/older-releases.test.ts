@@ -27,5 +27,7 @@ it.each([
 })
 
 it.each(['window', 'gossip', 'verify', 'pushgateway'])('fails the unknown request %s', (kind) => {
-  expect(() => currentResponse(2, { kind, step: 'digests' }, undefined)).toThrow(expect.objectContaining({ code: 'UNAVAILABLE' }))
+  expect(() => currentResponse(2, { kind, step: 'digests' }, undefined)).toThrow(
+    expect.objectContaining({ code: 'UNAVAILABLE' }),
+  )
 })

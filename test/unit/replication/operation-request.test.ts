@@ -7,11 +7,14 @@ import { operations } from '../../../src/storage/shared/operations.ts'
 
 const read = { shards: [1], total: 2, offsets: [7], isLookedUp: true }
 
-it.each([{}, { isPartial: false }, { isPartial: true, accepted: [] }])('a request with %o has the bytes that release 0.4 sends', (rest) => {
-  const request = operationRequest(operations.status, null, { ...read, isLastAttempt: true, ...rest })
-  const released = { kind: 'ask', operation: 'status', question: null, ...read, isPatient: true, ...rest }
-  expect(Buffer.from(encodePeerMessage(request))).toEqual(Buffer.from(encodePeerMessage(released)))
-})
+it.each([{}, { isPartial: false }, { isPartial: true, accepted: [] }])(
+  'a request with %o has the bytes that release 0.4 sends',
+  (rest) => {
+    const request = operationRequest(operations.status, null, { ...read, isLastAttempt: true, ...rest })
+    const released = { kind: 'ask', operation: 'status', question: null, ...read, isPatient: true, ...rest }
+    expect(Buffer.from(encodePeerMessage(request))).toEqual(Buffer.from(encodePeerMessage(released)))
+  },
+)
 
 it.each([true, false])('the responding replica learns that isLastAttempt is %s', async (isLastAttempt) => {
   const reservation = { handOver: (work) => work(), reserve() {} }

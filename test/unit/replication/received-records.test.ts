@@ -9,13 +9,20 @@ import { afterPromises } from '../../../src/ports/node/turn.ts'
 import { afterPowerCut } from '../../support/storage/disk-checks.ts'
 import { recordingLogger } from '../../support/hive/recorded-lines.ts'
 
-const recordOf = (offset) => ({ offset, publisher: 2 ** 40 + 7, sequence: offset + 0.5, bytes: new Uint8Array(500).fill(offset) })
-const offsets = async (received, shard, from) => (await Array.fromAsync(received.read(shard, from))).map(({ offset }) => offset)
+const recordOf = (offset) => ({
+  offset,
+  publisher: 2 ** 40 + 7,
+  sequence: offset + 0.5,
+  bytes: new Uint8Array(500).fill(offset),
+})
+const offsets = async (received, shard, from) =>
+  (await Array.fromAsync(received.read(shard, from))).map(({ offset }) => offset)
 
 it('has what came until a tenth of a second before a power cut, up to the first gap, until a snapshot has it', async () => {
   const disk = simulatedDisk(seededRng(1))
   const clock = simulatedClock(1.7e12)
-  const open = () => new ReceivedRecords({ disk, directory: '/received', clock, logger: silentLogger, fileBytes: 4_000 })
+  const open = () =>
+    new ReceivedRecords({ disk, directory: '/received', clock, logger: silentLogger, fileBytes: 4_000 })
   const before = open()
   expect(before.isNew).toBe(true)
   for (const offset of [5, 6, 7]) before.take(0, recordOf(offset))
@@ -34,7 +41,11 @@ it('has what came until a tenth of a second before a power cut, up to the first 
   const received = open()
   expect(received.isNew).toBe(false)
   expect(await Array.fromAsync(received.read(0, 6))).toEqual([6, 7, 8].map(recordOf))
-  expect([await offsets(received, 0, 4), await offsets(received, 0, 10), await offsets(received, 1, 2)]).toEqual([[], [10], []])
+  expect([await offsets(received, 0, 4), await offsets(received, 0, 10), await offsets(received, 1, 2)]).toEqual([
+    [],
+    [10],
+    [],
+  ])
   for (let offset = 11; offset < 30; offset++) {
     received.take(0, recordOf(offset))
     await received.write()
@@ -101,15 +112,18 @@ it.each([
   [0, false, []],
   [1, false, [1]],
   [1, true, []],
-])('writes %i bytes more than 1 MiB at once, unless the last write has failed (%s)', async (moreBytes, hasFailed, expected) => {
-  const { disk, clock, received, write, durable } = node()
-  disk.failing = () => (hasFailed ? 'I/O error' : null)
-  await write(1, 1)
-  disk.failing = null
-  received.take(0, { ...recordOf(1), bytes: new Uint8Array((1 << 20) - 40 + moreBytes) })
-  await clock.settle()
-  expect(await durable()).toEqual(expected)
-})
+])(
+  'writes %i bytes more than 1 MiB at once, unless the last write has failed (%s)',
+  async (moreBytes, hasFailed, expected) => {
+    const { disk, clock, received, write, durable } = node()
+    disk.failing = () => (hasFailed ? 'I/O error' : null)
+    await write(1, 1)
+    disk.failing = null
+    received.take(0, { ...recordOf(1), bytes: new Uint8Array((1 << 20) - 40 + moreBytes) })
+    await clock.settle()
+    expect(await durable()).toEqual(expected)
+  },
+)
 
 it.each([
   ['the creation of a file', 'create', 1],
@@ -119,7 +133,8 @@ it.each([
 ])('keeps its records if %s fails, and those that arrive meanwhile', async (_, failingVerb, nth) => {
   const { disk, clock, received, write, durable, openFiles } = node()
   let count = 0
-  disk.failing = (verb) => (verb === failingVerb && ++count === nth ? (received.take(0, recordOf(2)), 'I/O error') : null)
+  disk.failing = (verb) =>
+    verb === failingVerb && ++count === nth ? (received.take(0, recordOf(2)), 'I/O error') : null
   await write(0, 1)
   expect(openFiles.size).toBe(0)
   await clock.advance(100)
@@ -152,7 +167,10 @@ it('stores a record once, also if it is read again after a restart', async () =>
   await restarted.write()
   expect(files().map((number) => disk.stat(`/received/0000000${number}.records`).sizeBytes)).toEqual([548, 548])
   restarted.take(0, recordOf(3))
-  expect([await offsets(restarted, 0, 1), files()]).toEqual([[1, 2, 3], [1, 2, 3]]) // prettier-ignore
+  expect([await offsets(restarted, 0, 1), files()]).toEqual([
+    [1, 2, 3],
+    [1, 2, 3],
+  ])
 })
 
 it('reads only the records of one shard, and only the files that have them', async () => {
@@ -161,7 +179,7 @@ it('reads only the records of one shard, and only the files that have them', asy
   for (const offset of [1, 2, 3]) await write(0, offset)
   await write(1, 2)
   expect(disk.stat('/received/00000001.records').sizeBytes).toBe(1_088 + 540)
-  expect([await offsets(received, 1, 2), await offsets(received, 1, 1)]).toEqual([[2], [1, 2]]) // prettier-ignore
+  expect([await offsets(received, 1, 2), await offsets(received, 1, 1)]).toEqual([[2], [1, 2]])
   disk.failing = (verb, path) => (path.includes('1.records') ? 'I/O error' : null)
   expect(await offsets(received, 0, 3)).toEqual([3])
 })
@@ -176,7 +194,13 @@ it('removes a file when snapshots cover its records of all shards, unless it is 
   await write(0, 4)
   await write(0, 5)
   const after = (shard, offset) => (received.saved(shard, offset), files())
-  expect([after(2, 9), after(0, 3), after(1, 1), after(0, 4), after(0, 5)]).toEqual([[1, 3, 4], [1, 3, 4], [3, 4], [4], [4]])
+  expect([after(2, 9), after(0, 3), after(1, 1), after(0, 4), after(0, 5)]).toEqual([
+    [1, 3, 4],
+    [1, 3, 4],
+    [3, 4],
+    [4],
+    [4],
+  ])
   await write(0, 6)
   await write(0, 7)
   received.forget(0)

@@ -17,7 +17,12 @@ it('the leader of a shard tells its writers', async () => {
   const nodes = [1, 2, 3].map((number) => {
     const bus = { publish: (subject) => told.push(`${number} tells ${subject}`), subscribe: () => () => {} }
     const table = { rows: [{ ready: [1, 2], learning: [3] }] }
-    return new RecordAcks(bus, { number, table, isAlive: (node) => !dead.has(node), ...unfenced, isClaimed: () => false }, clock, answering)
+    return new RecordAcks(
+      bus,
+      { number, table, isAlive: (node) => !dead.has(node), ...unfenced, isClaimed: () => false },
+      clock,
+      answering,
+    )
   })
   const applied = async (offset) => {
     for (const node of nodes) node.applied(0, offset, null, 3 * publisherEpochs + 1)
@@ -38,11 +43,24 @@ it('the leader of a shard tells its writers', async () => {
 it('a writer learns that an ack is that of a partial replica', async () => {
   const clock = simulatedClock(1.7e12)
   const listeners = new Map()
-  const bus = { publish: (subject, message) => listeners.get(subject)(message), subscribe: (subject, hear) => listeners.set(subject, hear) }
-  const table = { rows: [{ ready: [1], learning: [], partial: [2] }, { ready: [2], learning: [] }] } // prettier-ignore
+  const bus = {
+    publish: (subject, message) => listeners.get(subject)(message),
+    subscribe: (subject, hear) => listeners.set(subject, hear),
+  }
+  const table = {
+    rows: [
+      { ready: [1], learning: [], partial: [2] },
+      { ready: [2], learning: [] },
+    ],
+  }
   const [holder, writer] = [2, 3].map(
     (number) =>
-      new RecordAcks(bus, { number, table, isAlive: (node) => node !== 1, ...unfenced, isClaimed: () => false }, clock, answering),
+      new RecordAcks(
+        bus,
+        { number, table, isAlive: (node) => node !== 1, ...unfenced, isClaimed: () => false },
+        clock,
+        answering,
+      ),
   )
   const told = []
   writer.onAck((shard, _offset, _refusals, isPartial) => told.push({ shard, isPartial }))
@@ -122,7 +140,8 @@ it('reports records in order, also those that have waited', async () => {
   expect(told).toEqual([1, 2])
 })
 
-// The writer has epoch 5. Acks are cumulative, so one for a newer process would also cover the writer's refused records.
+// The writer has epoch 5. Acks are cumulative, so one for a newer process would also cover the writer's refused
+// records.
 it.each([
   ['its own record is applied', 5, null, true],
   ['a record from before its restart is refused because of itself', 4, Uint32Array.of(5, superseded), true],
@@ -171,21 +190,39 @@ it('no ack overtakes one of its shard that waits for the disk', async () => {
   expect(offsets).toEqual([100, 1, 2, 3])
 })
 
-/** Node 1 has the replicas of `rows`, and node 2 writes. `acks` has what node 2 gets, and `messages` the bytes of rejections in each. */
+/**
+ * Node 1 has the replicas of `rows`, and node 2 writes. `acks` has what node 2 gets, and `messages` the bytes of
+ * rejections in each.
+ */
 function leaderAndWriter(rows = [{ ready: [1, 2] }], log = answering) {
   const clock = simulatedClock(1.7e12, afterPromises)
   const bus = embeddedBus(clock)
   const acks = []
   const messages = []
-  bus.subscribe('hive.applied.*', ({ body }) => messages.push(body.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0)))
-  const membership = { number: 1, table: { rows }, isAlive: () => true, isClaimed: () => false, isPartitioned: false, ...unfenced }
-  const writing = { ...membership, number: 2, noteEpoch: (epoch) => epoch > 1 && (writing.fence = { kind: 'superseded' }) }
+  bus.subscribe('hive.applied.*', ({ body }) =>
+    messages.push(body.refusals.reduce((sum, [, { byteLength }]) => sum + byteLength, 0)),
+  )
+  const membership = {
+    number: 1,
+    table: { rows },
+    isAlive: () => true,
+    isClaimed: () => false,
+    isPartitioned: false,
+    ...unfenced,
+  }
+  const writing = {
+    ...membership,
+    number: 2,
+    noteEpoch: (epoch) => epoch > 1 && (writing.fence = { kind: 'superseded' }),
+  }
   const [leader, writer] = [membership, writing].map((one) => new RecordAcks(bus, one, clock, log))
   writer.onAck((shard, offset, refusals, isPartial, modulus) =>
     acks.push({ shard, offset, refusals, isPartial, modulus, atMs: clock.monotonicMs() }),
   )
-  const apply = (offset, { shard = 0, refusals = null, publisher = 2 * publisherEpochs + 1, modulus = 1, written } = {}) =>
-    leader.applied(shard, offset, refusals, publisher, modulus, written)
+  const apply = (
+    offset,
+    { shard = 0, refusals = null, publisher = 2 * publisherEpochs + 1, modulus = 1, written } = {},
+  ) => leader.applied(shard, offset, refusals, publisher, modulus, written)
   const times = () => acks.map(({ offset, atMs }) => `${offset} at ${atMs}`)
   return { clock, membership, leader, writer, acks, messages, apply, times }
 }
@@ -294,13 +331,16 @@ it.each([
   [5_000, [1], true],
   [0, [1, 2], true],
   [0, [2], true],
-])('the preferred leader, sure of NATS for %i ms and with heartbeats of %j, acks at once: %s', async (sureMs, alive, isAcked) => {
-  const { clock, membership, acks, apply } = leaderAndWriter(undefined, { sinceFailureMs: 0, sureMs })
-  membership.isAlive = (node) => alive.includes(node)
-  apply(1)
-  await clock.settle()
-  expect(acks).toHaveLength(isAcked ? 1 : 0)
-})
+])(
+  'the preferred leader, sure of NATS for %i ms and with heartbeats of %j, acks at once: %s',
+  async (sureMs, alive, isAcked) => {
+    const { clock, membership, acks, apply } = leaderAndWriter(undefined, { sinceFailureMs: 0, sureMs })
+    membership.isAlive = (node) => alive.includes(node)
+    apply(1)
+    await clock.settle()
+    expect(acks).toHaveLength(isAcked ? 1 : 0)
+  },
+)
 
 it('no ack overtakes the second of two that wait for the disk', async () => {
   const { clock, apply, times } = leaderAndWriter()

@@ -28,12 +28,20 @@ function node(manifest = null, deps = {}) {
   const world = { reads: new Set(), events: [], failing: '', progress: null }
   const put = (path, length) => {
     makeDurableDirectory(disk, path.slice(0, path.lastIndexOf('/')))
-    replaceFile(disk, path, Uint8Array.from({ length }, (_, i) => i + 1)) // prettier-ignore
+    replaceFile(
+      disk,
+      path,
+      Uint8Array.from({ length }, (_, i) => i + 1),
+    )
   }
   /** Writes a block from the time 10 to 19. Its series has the given name. */
   const block = (directory, ulid, shard = own, name = 'm') => {
     makeDurableDirectory(disk, directory)
-    writeBlock(disk, directory, [{ labels: { __name__: name }, samples: [[10, name.length]] }], { ulid, shard, maxTime: 20 })
+    writeBlock(disk, directory, [{ labels: { __name__: name }, samples: [[10, name.length]] }], {
+      ulid,
+      shard,
+      maxTime: 20,
+    })
   }
   put('/source/shard/snapshot-1', 500)
   if (manifest !== null) writeManifest(disk, '/source/shard', { ...emptyManifest, ...manifest })
@@ -57,7 +65,12 @@ function node(manifest = null, deps = {}) {
   const fetcher = new ReplicaFetcher({ ...parts, bytesPerSecond: Infinity, importsBlocks: () => false, ...deps })
   /** Resolves with the state at the moment at which the fetcher has finished. */
   const make = async (reusesBlocks?, clear = () => slowly('dropped')) => {
-    const state = (made) => ({ ...made, durable: afterPowerCut(disk), events: [...world.events], atMs: clock.monotonicMs() })
+    const state = (made) => ({
+      ...made,
+      durable: afterPowerCut(disk),
+      events: [...world.events],
+      atMs: clock.monotonicMs(),
+    })
     const made = fetcher.make(0, 2, clear, reusesBlocks).then(state, (error) => state({ error }))
     return (await Promise.all([made, clock.advance(10_000)]))[0]
   }

@@ -1,11 +1,15 @@
-// The complete transition table of a replica's life cycle, as in docs/internals/replication.md. A dot means that the state stays.
+// The complete transition table of a replica's life cycle, as in docs/internals/replication.md. A dot means that the
+// state stays.
 import { expect, it } from 'vitest'
 import { replicaMachine } from '../../../src/replication/replicas/replica-machine.ts'
 import { transitionTable } from '../../support/hive/transition-table.ts'
 
 const roles = ['ready', 'learning', 'partial', 'spare', 'none']
 const tableOf = (held, mayCopy = true) =>
-  transitionTable(replicaMachine, Object.fromEntries(roles.map((role) => [role, { type: 'reconcile', role, held, mayCopy }])))
+  transitionTable(
+    replicaMachine,
+    Object.fromEntries(roles.map((role) => [role, { type: 'reconcile', role, held, mayCopy }])),
+  )
 /** Leaves out the states in which nothing happens. */
 const changesOf = (table) => table.replaceAll(/\n\w+( +\.)+$/gm, '')
 

@@ -1,4 +1,5 @@
-// A query has no warning if some node is sure of the end of a log. A node without a replica must not mistake a lost log for a short one.
+// A query has no warning if some node is sure of the end of a log. A node without a replica must not mistake a lost log
+// for a short one.
 import { expect, it } from 'vitest'
 import { ReplicaResponder } from '../../../src/replication/reading/replica-responder.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
@@ -18,7 +19,11 @@ it.each([
     workers: { holds: () => false, isFollowing: () => true, positionOf: () => null },
     log: { isThere: async () => isThere },
     hiveLog: {
-      status: { endOf: async () => end, unsureMs: 0, confirmed: { firstEnd: () => undefined, completeMs: () => -Infinity } },
+      status: {
+        endOf: async () => end,
+        unsureMs: 0,
+        confirmed: { firstEnd: () => undefined, completeMs: () => -Infinity },
+      },
       writer: () => ({ written, discardedTo: 0, ackedTo: 0 }),
       newestSpooled: async () => [],
     },

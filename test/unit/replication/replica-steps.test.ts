@@ -1,5 +1,6 @@
-// The steps in which a node copies, replaces and drops a replica. None begins before the previous one has succeeded, so a replica is never
-// in-sync before it is complete, nor dropped before others have its records. shard-replicas.test.ts covers which work is selected.
+// The steps in which a node copies, replaces and drops a replica. None begins before the previous one has succeeded, so
+// a replica is never in-sync before it is complete, nor dropped before others have its records. shard-replicas.test.ts
+// covers which work is selected.
 import { expect, it } from 'vitest'
 import { slowRetryMs } from '../../../actors/membership/timers.ts'
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
@@ -11,17 +12,30 @@ import { recordingLogger } from '../../support/hive/recorded-lines.ts'
 
 const second = 2 ** 32
 const current = { log: 1, offset: 50 }
-const defaults = { end: 50, until: 50, alive: [1, 2, 3], responsive: [1, 3], full: [], isPartial: false, fits: true, admits: true }
+const defaults = {
+  end: 50,
+  until: 50,
+  alive: [1, 2, 3],
+  responsive: [1, 3],
+  full: [],
+  isPartial: false,
+  fits: true,
+  admits: true,
+}
 
 /**
- * Node 2, with `replica` of shard 0. `steps` lists what it begins to do; each step takes 10 ms, and the one at `failsAt` fails. `end` is
- * the end of the log, and `until` that of the source's replica.
+ * Node 2, with `replica` of shard 0. `steps` lists what it begins to do; each step takes 10 ms, and the one at
+ * `failsAt` fails. `end` is the end of the log, and `until` that of the source's replica.
  */
 function node(row, replica?, given = {}) {
   const clock = simulatedClock(1.7e12, afterPromises)
   const logger = recordingLogger()
   const world = { ...defaults, ...given, held: structuredClone(given.held ?? [replica]) }
-  const table = { rows: [{ learning: [], partial: [], ...row }], nodes: [1, 2, 3].map((number) => ({ number })), ...given.table }
+  const table = {
+    rows: [{ learning: [], partial: [], ...row }],
+    nodes: [1, 2, 3].map((number) => ({ number })),
+    ...given.table,
+  }
   const steps = []
   const handlers = new Set<() => void>()
   const step = async (name, effect?) => {
@@ -48,14 +62,16 @@ function node(row, replica?, given = {}) {
     dropPartial: () => step('yield', () => changeRow(() => ({ partial: [] }))),
     changeLogs: (_, change) => step('table', () => changeRow(change)),
   }
-  const open = (log = table.rows[0].logs?.at(-1).first ?? 1) => (world.held[0] = { log, offset: world.end, ...world.opened })
+  const open = (log = table.rows[0].logs?.at(-1).first ?? 1) =>
+    (world.held[0] = { log, offset: world.end, ...world.opened })
   const workers = {
     losses: new KnownLosses(),
     headBytes: 0,
     holds: (shard) => world.held[shard] !== undefined,
     positionOf: (shard) => (world.held[shard]?.isOpening ? null : (world.held[shard] ?? world.stale ?? null)),
     receivedTo: (shard) => world.held[shard]?.offset ?? 0,
-    modulusOf: (shard) => (world.held[shard]?.isSplitting ? null : (world.held[shard]?.modulus ?? modulusOf(shard, table.rows.length))),
+    modulusOf: (shard) =>
+      world.held[shard]?.isSplitting ? null : (world.held[shard]?.modulus ?? modulusOf(shard, table.rows.length)),
     awaitsSplit: () => world.awaitsSplit ?? false,
     hold: (_, log) => step('open', () => open(log)),
     drop: (_, keepsBlocks) => step(keepsBlocks ? 'drop head' : 'drop all', () => (world.held[0] = undefined)),
@@ -77,7 +93,10 @@ function node(row, replica?, given = {}) {
     writer: () => ({ hasResent: () => world.hasResent }),
   }
   const handOver = async (_, offset, isWanted) =>
-    step(`hand over after ${offset}`, () => ((world.wasWanted = isWanted()), { samples: 1, fromMs: 1_000, toMs: 2_000 }))
+    step(
+      `hand over after ${offset}`,
+      () => ((world.wasWanted = isWanted()), { samples: 1, fromMs: 1_000, toMs: 2_000 }),
+    )
   const log = { end: () => world.end, refresh: () => step('refresh') }
   const diskRoom = { admits: () => world.admits, keeps: async () => world.fits }
   const parts = { membership, workers, fetcher, hiveLog, log, handOver, diskRoom, clock, logger }
@@ -221,22 +240,27 @@ it.each([
   expect([world.wasWanted ?? false, clock.pending, logger.lines, handlers.size]).toEqual([false, 0, [], 0])
 })
 
-it.each([undefined, inSecond])('reports that it owes no samples only when it has resent its records (replica: %j)', async (replica) => {
-  const { after, world, row, replicas } = node({ ...lostLog, ready: replica === undefined ? [1] : [1, 2] }, replica)
-  replicas.joined()
-  expect(await after(499)).toEqual([])
-  world.hasResent = true
-  expect(await after(5)).toEqual(['table'])
-  // The log is replaced again while the table is changed
-  world.hasResent = false
-  await after(100)
-  expect(row.logs[0].owed).toEqual({ nodes: [2] })
-  world.hasResent = true
-  expect([await after(), row.logs[0].owed]).toEqual([['table'], undefined])
-})
+it.each([undefined, inSecond])(
+  'reports that it owes no samples only when it has resent its records (replica: %j)',
+  async (replica) => {
+    const { after, world, row, replicas } = node({ ...lostLog, ready: replica === undefined ? [1] : [1, 2] }, replica)
+    replicas.joined()
+    expect(await after(499)).toEqual([])
+    world.hasResent = true
+    expect(await after(5)).toEqual(['table'])
+    // The log is replaced again while the table is changed
+    world.hasResent = false
+    await after(100)
+    expect(row.logs[0].owed).toEqual({ nodes: [2] })
+    world.hasResent = true
+    expect([await after(), row.logs[0].owed]).toEqual([['table'], undefined])
+  },
+)
 
 it('starts the work that has waited for its replica to follow the current log', async () => {
-  const { after, world, replicas } = node({ ready: [1], logs: [{ first: second, base: 50 }] }, current, { end: inSecond.offset })
+  const { after, world, replicas } = node({ ready: [1], logs: [{ first: second, base: 50 }] }, current, {
+    end: inSecond.offset,
+  })
   expect([await after(), replicas.isSwitching(0), replicas.isSwitching(1)]).toEqual([[], true, false])
   world.held[0] = inSecond
   expect(replicas.isSwitching(0)).toBe(false)
@@ -250,7 +274,10 @@ it('checks every two seconds whether it can yield, serves queries meanwhile, and
   expect([replicas.isMoving(0), replicas.movesOf(0), clock.pending]).toEqual([false, 0, 1])
   world.responsive = [1]
   replicas.renew(0)
-  expect([await after(), replicas.movesOf(0)]).toEqual([['demote', 'table', 'drop all', 'open', 'yield', 'drop all'], 3])
+  expect([await after(), replicas.movesOf(0)]).toEqual([
+    ['demote', 'table', 'drop all', 'open', 'yield', 'drop all'],
+    3,
+  ])
 })
 
 const splitting = { table: { split: { from: 1, to: 2 } } }

@@ -1,6 +1,12 @@
 // A node that brings its samples to a hive removes only what it has sealed.
 import { expect, it } from 'vitest'
-import { broughtDirectory, isSealed, placeSealed, seal, startOver } from '../../../src/replication/replicas/sealed-blocks.ts'
+import {
+  broughtDirectory,
+  isSealed,
+  placeSealed,
+  seal,
+  startOver,
+} from '../../../src/replication/replicas/sealed-blocks.ts'
 import { seededRng } from '../../../src/base/rng.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
 import { makeDurableDirectory } from '../../../src/ports/disk.ts'
@@ -35,7 +41,8 @@ it.each(['meta.json', 'index'])('keeps recovered blocks, and a block with a dama
 })
 
 const shard = { shard: 0, shards: 1, generation: 1 }
-const blockAt = (disk, directory, minTime, meta = {}) => writeBlock(disk, directory, rowAt(minTime), { minTime, ...meta }).ulid
+const blockAt = (disk, directory, minTime, meta = {}) =>
+  writeBlock(disk, directory, rowAt(minTime), { minTime, ...meta }).ulid
 /** The start of each block in /data, and its shard. */
 const blocksOf = (disk) =>
   blockNames(disk, '/data')
@@ -43,7 +50,10 @@ const blocksOf = (disk) =>
     .map((meta) => `${meta.minTime} ${meta.shard}`)
     .sort()
 
-/** A data directory with foreign blocks at the times 1 and 2, a shard's block at 3, and a block from an earlier join at 4. */
+/**
+ * A data directory with foreign blocks at the times 1 and 2, a shard's block at 3, and a block from an earlier join at
+ * 4.
+ */
 function dataDirectory(labels = []) {
   const disk = simulatedDisk(seededRng(1))
   for (const name of ['shards', 'brought/blocks']) makeDurableDirectory(disk, `/data/promhive/${name}`)
@@ -54,7 +64,12 @@ function dataDirectory(labels = []) {
     linkBlock(disk, `/data/${linked}`, `${directory}/${linked}`)
     blockAt(disk, directory, 3, { shard })
   }
-  const deps = { disk, random: simulatedRandom(1), dataDirectory: '/data', origin: async () => ({ labels, deletions: [] }) }
+  const deps = {
+    disk,
+    random: simulatedRandom(1),
+    dataDirectory: '/data',
+    origin: async () => ({ labels, deletions: [] }),
+  }
   return { disk, deps, sealAll: () => seal(deps, write) }
 }
 const sealedBlocks = ['1 null', '2 null', '3 null', '4 null']
@@ -75,7 +90,8 @@ it('has all samples once, as foreign blocks, after a power cut at any point afte
 
 it('discards what an interrupted attempt has written', async () => {
   const { disk, deps, sealAll } = dataDirectory()
-  const interrupted = async (directory) => Promise.reject(new Error(`cannot write more than ${blockAt(disk, directory, 9)}`))
+  const interrupted = async (directory) =>
+    Promise.reject(new Error(`cannot write more than ${blockAt(disk, directory, 9)}`))
   await expect(seal(deps, interrupted)).rejects.toThrow('cannot write')
   await sealAll()
   expect(blockNames(disk, '/data/promhive/sealed/blocks')).toHaveLength(sealedBlocks.length)
@@ -88,9 +104,13 @@ it('has durably removed the old files before it ends the sealed state', async ()
   const damaged = blockNames(disk, '/data').at(-1)
   disk.remove(`/data/${damaged}/index`)
   let before
-  disk.onOperation = (operation, path) => operation === 'rename' && path.endsWith('/sealed') && (before = afterPowerCut(disk))
+  disk.onOperation = (operation, path) =>
+    operation === 'rename' && path.endsWith('/sealed') && (before = afterPowerCut(disk))
   startOver(disk, '/data')
-  expect([before.list('/data'), before.list('/data/promhive')]).toEqual([[`damaged-${damaged}`, 'promhive'], ['sealed']])
+  expect([before.list('/data'), before.list('/data/promhive')]).toEqual([
+    [`damaged-${damaged}`, 'promhive'],
+    ['sealed'],
+  ])
   expect(afterPowerCut(disk).list('/data/promhive')).toEqual(['brought'])
 })
 

@@ -11,7 +11,11 @@ function logs() {
   let hear = () => {}
   let begin = 1
   const kept = []
-  const hiveLog = { listen: (_, listener) => ((hear = listener), () => {}), writer: () => ({ logStart: begin }), keepFrom: () => {} }
+  const hiveLog = {
+    listen: (_, listener) => ((hear = listener), () => {}),
+    writer: () => ({ logStart: begin }),
+    keepFrom: () => {},
+  }
   const log = {
     end: () => kept.at(-1)?.offset ?? 0,
     async *read(_, from) {

@@ -1,4 +1,5 @@
-// What a node does with its replica of a shard, for each thing that the table of the hive may say and each replica that the node may have.
+// What a node does with its replica of a shard, for each thing that the table of the hive may say and each replica that
+// the node may have.
 import { modulusOf } from '../../../protocols/bus/shard-numbers.ts'
 import { expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
@@ -45,7 +46,8 @@ function node(rows, held, changes = {}) {
     appliedTo: () => 5,
     receivedTo: () => 5,
     sendDeferred: () => {},
-    requestAbout: (_, { name }) => clock.sleep(10).then(() => (name === 'lacking' ? [changes.lacking ?? []] : ['an answer'])),
+    requestAbout: (_, { name }) =>
+      clock.sleep(10).then(() => (name === 'lacking' ? [changes.lacking ?? []] : ['an answer'])),
   }
   const fetcher = {
     progress: new Map(),
@@ -56,10 +58,24 @@ function node(rows, held, changes = {}) {
       return { release: async () => void done.push(`release ${shard}`) }
     },
   }
-  const hiveLog = { forget() {}, status: { refresh: async () => ({ end: 5 }), sureMs: Infinity, confirmed: { completeMs: () => 0 } } }
+  const hiveLog = {
+    forget() {},
+    status: { refresh: async () => ({ end: 5 }), sureMs: Infinity, confirmed: { completeMs: () => 0 } },
+  }
   const log = { end: () => 5, refresh: async () => {} }
   const peers = { request: async () => [] }
-  const parts = { membership, workers, fetcher, hiveLog, log, peers, clock, logger: silentLogger, isTorn: () => false, ...changes }
+  const parts = {
+    membership,
+    workers,
+    fetcher,
+    hiveLog,
+    log,
+    peers,
+    clock,
+    logger: silentLogger,
+    isTorn: () => false,
+    ...changes,
+  }
   parts.diskRoom = { admits: () => true, keeps: async () => true }
   return { ...parts, replicas: new ShardReplicas(parts), done }
 }
@@ -145,7 +161,8 @@ it('gives no answer that lacks a replica which was dropped meanwhile', async () 
   await expect(during).rejects.toMatchObject({ code: 'UNAVAILABLE' })
 })
 
-// how long ago: the logs paused, heartbeats paused, another node claimed the shard, the servers confirmed the end of its log
+// how long ago: the logs paused, heartbeats paused, another node claimed the shard, the servers confirmed the end of
+// its log
 it.each([
   ['little is written', 0, 600_000, 600_000, 60_000, 'answers'],
   ['another node is away', 600_000, 0, 600_000, 60_000, 'answers'],
@@ -154,16 +171,25 @@ it.each([
   ['the end was confirmed while another node still acknowledged records', 30_000, 30_000, 600_000, 25_000, 'refuses'],
   ['the end was confirmed after that', 30_000, 30_000, 600_000, 15_000, 'answers'],
   ['others have not heard this node', 1_000, 600_000, 1_000, 60_000, 'refuses'],
-])('the first node of a shard whose log has no leader, when %s', async (_, sureMs, steadyMs, unclaimedMs, completeMs, expected) => {
-  const { clock, membership, ...parts } = node([{ ready: [1, 2], learning: [] }], [1])
-  Object.assign(membership, { steadyMs, unclaimedMs: () => unclaimedMs })
-  const endOf = () => Promise.reject(new Error('refuses'))
-  Object.assign(parts.hiveLog.status, { sureMs, endOf, confirmed: { completeMs: () => clock.monotonicMs() - completeMs } })
-  const answers = new ReplicaResponder({ clock, membership, ...parts })
-  const outcome = answers.request({}, null, { shards: [0], offsets: [5], isLookedUp: false, isLastAttempt: false }).then(
-    () => 'answers',
-    ({ message }) => message,
-  )
-  await clock.advance(100)
-  expect(await outcome).toBe(expected)
-})
+])(
+  'the first node of a shard whose log has no leader, when %s',
+  async (_, sureMs, steadyMs, unclaimedMs, completeMs, expected) => {
+    const { clock, membership, ...parts } = node([{ ready: [1, 2], learning: [] }], [1])
+    Object.assign(membership, { steadyMs, unclaimedMs: () => unclaimedMs })
+    const endOf = () => Promise.reject(new Error('refuses'))
+    Object.assign(parts.hiveLog.status, {
+      sureMs,
+      endOf,
+      confirmed: { completeMs: () => clock.monotonicMs() - completeMs },
+    })
+    const answers = new ReplicaResponder({ clock, membership, ...parts })
+    const outcome = answers
+      .request({}, null, { shards: [0], offsets: [5], isLookedUp: false, isLastAttempt: false })
+      .then(
+        () => 'answers',
+        ({ message }) => message,
+      )
+    await clock.advance(100)
+    expect(await outcome).toBe(expected)
+  },
+)

@@ -26,7 +26,8 @@ it.each([
 ])('%s: %j', (expected, differences) => expect(nextStep({ ...view, ...differences })).toBe(expected))
 
 /**
- * Node 1 with a replica of the only shard. `stored` is the value at the servers, `kept` what the node has written to its disk at its end.
+ * Node 1 with a replica of the only shard. `stored` is the value at the servers, `kept` what the node has written to
+ * its disk at its end.
  */
 function sender(ready, stored = null) {
   const clock = simulatedClock(1.7e12)
@@ -96,9 +97,15 @@ it('stores the end of a request at once, and other progress without a request ev
   let stored = null
   let version = 0
   const value = { write: async (bytes) => ((stored = decodeSent(bytes)), ++version) }
-  const positions = await SentPositions.take({ shard: 0, node: 1, epoch: 1, value, clock, allows: async () => true }, null)
+  const positions = await SentPositions.take(
+    { shard: 0, node: 1, epoch: 1, value, clock, allows: async () => true },
+    null,
+  )
   const at = (done, sending = done) => ({ done: [Float64Array.of(done, 0)], sending: [Float64Array.of(sending, 0)] })
-  const saved = async (progress) => (await positions.write(new Map([['one', progress]]), false), stored.endpoints.get('one'))
+  const saved = async (progress) => (
+    await positions.write(new Map([['one', progress]]), false),
+    stored.endpoints.get('one')
+  )
   await positions.note('one', at(1, 5))
   expect(await saved(at(5))).toEqual(at(5))
   await clock.advance(29_000)

@@ -6,7 +6,8 @@ import { seededRng } from '../../../src/base/rng.ts'
 import { numberedWriter } from '../../support/hive/writer.ts'
 
 const unavailable = { kind: 'unavailable', why: '' }
-const spooledIn = ({ spoolLog }, shard = 0) => Array.fromAsync(spoolLog.read(shard, spoolLog.first(shard)), ({ bytes }) => bytes[99])
+const spooledIn = ({ spoolLog }, shard = 0) =>
+  Array.fromAsync(spoolLog.read(shard, spoolLog.first(shard)), ({ bytes }) => bytes[99])
 
 describe('an append', () => {
   it('is repeated after 50, 100, 200 and 400 ms, and then spooled', async () => {
@@ -159,7 +160,8 @@ describe('an ack', () => {
 })
 
 describe('a new log', () => {
-  // A: acked at once. U: unacked. S: spooled during an outage, and acked afterwards. W: waits in the spool when the log is lost.
+  // A: acked at once. U: unacked. S: spooled during an outage, and acked afterwards. W: waits in the spool when the log
+  // is lost.
   it.each(['AW', 'AAWW', 'AU', 'S', 'SW', 'ASAW', 'SASAS'])('gets all recent records in order: %s', async (history) => {
     const node = await numberedWriter()
     const { clock, nats, write, ack } = node
@@ -298,34 +300,38 @@ describe('a new log', () => {
     expect(sequences[0]).toBeGreaterThan(3)
   })
 
-  // The record before announces a series and is no longer kept, so every new log needs an announcement and then all later records
-  it.each(Array.from({ length: 60 }, (_, i) => i + 1))('is complete wherever losses interrupt the sending: seed %i', async (seed) => {
-    const rng = seededRng(seed)
-    const { clock, nats, faults, hiveLog, announce, append, write, ack, loseLog, applied } = await numberedWriter()
-    announce(0)
-    await write()
-    ack()
-    await clock.advance(recentMs + 1)
-    nats.delayMs = 10
-    faults.spoolMs = rng.below(2) * 15
-    const stored = []
-    for (let number = 2; number < 8; number++) {
-      let kind
-      void append().then((outcome) => (kind = outcome))
-      while (kind === undefined) {
-        faults.isFull = rng.chance((seed % 3) / 2)
-        if (number > 2 && rng.chance(0.1)) loseLog()
-        await clock.advance(5)
+  // The record before announces a series and is no longer kept, so every new log needs an announcement and then all
+  // later records
+  it.each(Array.from({ length: 60 }, (_, i) => i + 1))(
+    'is complete wherever losses interrupt the sending: seed %i',
+    async (seed) => {
+      const rng = seededRng(seed)
+      const { clock, nats, faults, hiveLog, announce, append, write, ack, loseLog, applied } = await numberedWriter()
+      announce(0)
+      await write()
+      ack()
+      await clock.advance(recentMs + 1)
+      nats.delayMs = 10
+      faults.spoolMs = rng.below(2) * 15
+      const stored = []
+      for (let number = 2; number < 8; number++) {
+        let kind
+        void append().then((outcome) => (kind = outcome))
+        while (kind === undefined) {
+          faults.isFull = rng.chance((seed % 3) / 2)
+          if (number > 2 && rng.chance(0.1)) loseLog()
+          await clock.advance(5)
+        }
+        if (kind !== 'full') stored.push(number)
+        if (number === 2 || rng.chance(0.5)) ack()
       }
-      if (kind !== 'full') stored.push(number)
-      if (number === 2 || rng.chance(0.5)) ack()
-    }
-    if (nats.starts[0] === 1) loseLog()
-    await clock.advance(500)
-    void hiveLog.isFlushed()
-    await clock.advance(500)
-    expect([await hiveLog.isFlushed(), applied()]).toEqual([true, ['series', ...stored]])
-  })
+      if (nats.starts[0] === 1) loseLog()
+      await clock.advance(500)
+      void hiveLog.isFlushed()
+      await clock.advance(500)
+      expect([await hiveLog.isFlushed(), applied()]).toEqual([true, ['series', ...stored]])
+    },
+  )
 })
 
 describe('after a restart', () => {
@@ -354,7 +360,13 @@ describe('after a restart', () => {
     await after.write()
     expect(after.applied()).toEqual(['series', 2, 3])
     const unapplied = await after.writer.unapplied()
-    expect(unapplied.map(({ publisher, sequence }) => `${publisher}:${sequence}`)).toEqual(['1:3.5', '1:4', '1:6', '2:3', '2:5'])
+    expect(unapplied.map(({ publisher, sequence }) => `${publisher}:${sequence}`)).toEqual([
+      '1:3.5',
+      '1:4',
+      '1:6',
+      '2:3',
+      '2:5',
+    ])
   })
 
   it('series are announced again where the spool lacks a record', async () => {

@@ -1,4 +1,5 @@
-// Remote write drops samples of unknown type in its stateless modes, so the metadata that shards share must never be older than the call.
+// Remote write drops samples of unknown type in its stateless modes, so the metadata that shards share must never be
+// older than the call.
 import { expect, it } from 'vitest'
 import { sharedRequest } from '../../../src/replication/reading/shared-request.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'

@@ -28,7 +28,8 @@ async function spooler(isDown = false) {
   const spool = open()
   const finish = async (work) => (await Promise.all([work, clock.advance(20)]))[0]
   const keep = (sequence, taken?) => finish(spool.keep(0, record.slice(), idOf(sequence), taken))
-  const unapplied = async (after = 0) => (await Array.fromAsync(spool.unapplied(0, after))).map(({ sequence }) => sequence)
+  const unapplied = async (after = 0) =>
+    (await Array.fromAsync(spool.unapplied(0, after))).map(({ sequence }) => sequence)
   return { clock, logger, log, world, open, spool, finish, keep, unapplied }
 }
 
@@ -71,7 +72,10 @@ it('passes on a failure of its disk, and does not count the record', async () =>
   const { log, spool, finish, keep } = await spooler()
   await keep(1, 101)
   log.refusal = { kind: 'full', why: 'disk full' }
-  expect([await keep(2), await finish(spool.keepCopy(0, { bytes: record, ...idOf(3) }))]).toEqual([log.refusal, log.refusal])
+  expect([await keep(2), await finish(spool.keepCopy(0, { bytes: record, ...idOf(3) }))]).toEqual([
+    log.refusal,
+    log.refusal,
+  ])
   expect([spool.holds(0), await spool.newest(0)]).toEqual([false, idOf(1)])
 })
 
@@ -80,7 +84,10 @@ it('removes a record ten seconds after its ack, and keeps the record after the a
   for (const sequence of [1, 2, 3]) await keep(sequence)
   await clock.advance(1_000)
   spool.applied(0, 100)
-  expect([await unapplied(), await unapplied(1)]).toEqual([[1, 2, 3], [2, 3]]) // prettier-ignore
+  expect([await unapplied(), await unapplied(1)]).toEqual([
+    [1, 2, 3],
+    [2, 3],
+  ])
   spool.applied(0, 102)
   expect(await unapplied(1)).toEqual([3])
   await clock.advance(recentMs + 19)
@@ -109,17 +116,20 @@ it.each([
   expect(await unapplied()).toEqual(resent.slice(1))
 })
 
-it.each([false, true])('starts over if the log is replaced while it sends a record (NATS is down: %s)', async (isDown) => {
-  const { clock, world, spool, keep } = await spooler()
-  for (const sequence of [1, 2]) await keep(sequence)
-  await clock.advance(100)
-  world.isDown = isDown
-  spool.again(0)
-  await clock.advance(100)
-  world.isDown = false
-  await clock.advance(1_000)
-  expect(world.accepted).toEqual(isDown ? [1, 1, 2] : [1, 2, 1, 2])
-})
+it.each([false, true])(
+  'starts over if the log is replaced while it sends a record (NATS is down: %s)',
+  async (isDown) => {
+    const { clock, world, spool, keep } = await spooler()
+    for (const sequence of [1, 2]) await keep(sequence)
+    await clock.advance(100)
+    world.isDown = isDown
+    spool.again(0)
+    await clock.advance(100)
+    world.isDown = false
+    await clock.advance(1_000)
+    expect(world.accepted).toEqual(isDown ? [1, 1, 2] : [1, 2, 1, 2])
+  },
+)
 
 it('does not send the backup of a record that NATS has, unless an earlier record is waiting', async () => {
   const { clock, world, spool, keep } = await spooler()

@@ -97,10 +97,23 @@ it.each([
   [recentMs + 1, []],
 ])('a spooled record was applied %i ms before its log is lost: sent again are %j', async (afterMs, expected) => {
   const clock = simulatedClock(1.7e12)
-  const log = await openEmbeddedLog({ disk: simulatedDisk(seededRng(1)), directory: '/kept', pause: () => Promise.resolve() })
+  const log = await openEmbeddedLog({
+    disk: simulatedDisk(seededRng(1)),
+    directory: '/kept',
+    pause: () => Promise.resolve(),
+  })
   const sent = []
   const send = async (_shard, _bytes, { sequence }) => ({ kind: 'ok', offset: sent.push(sequence) })
-  const spool = new Spool({ log, bytes: () => 0, bytesMax: 1e9, shards: 1, show: async () => {}, clock, logger: silentLogger, send })
+  const spool = new Spool({
+    log,
+    bytes: () => 0,
+    bytesMax: 1e9,
+    shards: 1,
+    show: async () => {},
+    clock,
+    logger: silentLogger,
+    send,
+  })
   await spool.keep(0, new Uint8Array(100), { publisher: 1, sequence: 1 })
   await clock.advance(1)
   spool.applied(0, 1)
@@ -132,13 +145,19 @@ it.each([
 it.each([
   { waitedDays: 1, windowDays: 7 },
   { waitedDays: 30, windowDays: 31 },
-])('lets a record that has waited for $waitedDays days be $windowDays days late', async ({ waitedDays, windowDays }) => {
-  const dayMs = 86_400_000
-  const { clock, nats, hiveLog } = await writer()
-  const append = vi.spyOn(nats, 'append')
-  nats.isDown = true
-  void hiveLog.append(0, new WriteBatchBuilder().encode(clock.nowMs() - waitedDays * dayMs), { publisher: 1, sequence: 1 })
-  await clock.advance(2_000)
-  const { outOfOrderWindowMs } = decodeWriteBatch(append.mock.lastCall[1], new BatchColumns())
-  expect(outOfOrderWindowMs / dayMs).toBeCloseTo(windowDays)
-})
+])(
+  'lets a record that has waited for $waitedDays days be $windowDays days late',
+  async ({ waitedDays, windowDays }) => {
+    const dayMs = 86_400_000
+    const { clock, nats, hiveLog } = await writer()
+    const append = vi.spyOn(nats, 'append')
+    nats.isDown = true
+    void hiveLog.append(0, new WriteBatchBuilder().encode(clock.nowMs() - waitedDays * dayMs), {
+      publisher: 1,
+      sequence: 1,
+    })
+    await clock.advance(2_000)
+    const { outOfOrderWindowMs } = decodeWriteBatch(append.mock.lastCall[1], new BatchColumns())
+    expect(outOfOrderWindowMs / dayMs).toBeCloseTo(windowDays)
+  },
+)

@@ -23,7 +23,12 @@ async function node() {
   }
   /** Resolves with the entries of a publisher that a restart finds as soon as `work` has ended. */
   const storedAfter = async (work, shard, publisher) =>
-    (await Promise.all([work.then(async () => sequencesOf((await start()).earlier(shard, publisher))), clock.advance(100)]))[0]
+    (
+      await Promise.all([
+        work.then(async () => sequencesOf((await start()).earlier(shard, publisher))),
+        clock.advance(100),
+      ])
+    )[0]
   return { log, start, storedAfter }
 }
 
@@ -75,7 +80,8 @@ it('stores the later entries again when it removes those that were merged', asyn
 
 it('gives the child of a split the series of all earlier runs', async () => {
   const { start, storedAfter } = await node()
-  for (const publisher of [7, 8]) await storedAfter((await start()).save(0, publisher, announced([publisher]), false), 0, publisher)
+  for (const publisher of [7, 8])
+    await storedAfter((await start()).save(0, publisher, announced([publisher]), false), 0, publisher)
   const spooled = await start()
   expect(await storedAfter(spooled.inherit(0, 1), 1, 8)).toEqual([8])
   expect([7, 8].map((publisher) => sequencesOf(spooled.earlier(1, publisher)))).toEqual([[7], [8]])

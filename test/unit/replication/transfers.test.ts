@@ -12,7 +12,9 @@ import { writeBlock } from '../../support/tsdb/blocks.ts'
 it('keeps a block that it reuses, although the old replica compacts it away during the download', async () => {
   const disk = simulatedDisk(seededRng(1))
   disk.makeDirectory('/data')
-  const { ulid } = writeBlock(disk, '/data', [{ labels: { __name__: 'm' }, samples: [[1, 1]] }], { shard: { shard: 0, generation: 1 } })
+  const { ulid } = writeBlock(disk, '/data', [{ labels: { __name__: 'm' }, samples: [[1, 1]] }], {
+    shard: { shard: 0, generation: 1 },
+  })
   const meta = disk.read(`/data/${ulid}/meta.json`)
   const blockFiles = transferredFiles(disk, '/data').map(({ name, bytes }) => ({ name: `blocks/${name}`, bytes }))
   const files = [{ name: 'shard/snapshot', bytes: 1 }, ...blockFiles]
@@ -23,7 +25,13 @@ it('keeps a block that it reuses, although the old replica compacts it away duri
     disk.remove(`/data/${ulid}`)
     return new Uint8Array(1)
   }
-  const fetcher = new ReplicaFetcher({ peers: { request }, disk, clock: simulatedClock(), dataDirectory: '/data', bytesPerSecond: 1e9 })
+  const fetcher = new ReplicaFetcher({
+    peers: { request },
+    disk,
+    clock: simulatedClock(),
+    dataDirectory: '/data',
+    bytesPerSecond: 1e9,
+  })
   await fetcher.make(0, 2, async () => {})
   expect(fetched).toEqual(['shard/snapshot'])
   expect(disk.read(`/data/${ulid}/meta.json`)).toEqual(meta)
@@ -34,7 +42,14 @@ it('removes a transfer that nobody reads', async () => {
   const clock = simulatedClock()
   const workers = { receivedTo: () => 0, requestOwner: async () => [] }
   const replicas = { isInUse: () => true }
-  const responder = new PeerResponder({ workers, replicas, disk, clock, random: simulatedRandom(1), dataDirectory: '/data' })
+  const responder = new PeerResponder({
+    workers,
+    replicas,
+    disk,
+    clock,
+    random: simulatedRandom(1),
+    dataDirectory: '/data',
+  })
   const { copy } = await responder.respond({ kind: 'copy', shard: 0 })
   await clock.advance(abandonedMs)
   expect(disk.list('/data/promhive/outgoing')).toEqual([copy])

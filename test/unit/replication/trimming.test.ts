@@ -13,7 +13,12 @@ async function actions(row, needs, { fenced = 0, stopped = 0, downMs = {} } = {}
   const done = []
   for (const number of [1, 2, 3]) {
     const table = { rows: [{ learning: [], ...row }] }
-    const membership = { number, table, fence: number === fenced ? {} : null, sinceHeartbeatMs: (node) => downMs[node] ?? 0 }
+    const membership = {
+      number,
+      table,
+      fence: number === fenced ? {} : null,
+      sinceHeartbeatMs: (node) => downMs[node] ?? 0,
+    }
     const trim = async (_, before) => done.push(`${number} trims to ${before}`)
     const log = { first: () => 10, trim, refresh: async () => done.push(`${number} refreshes`) }
     const stop = trimLogs({ bus, clock, membership, log, needed: () => needs[number - 1] })

@@ -48,7 +48,10 @@ it('does not read the whole list to add, resend or ack one record', () => {
   const { list, acked } = listOf()
   const count = 1_000
   let reads = 0
-  const records = Array.from({ length: count }, (_, i) => new Proxy(sent(i).record, { get: (record, key) => (reads++, record[key]) }))
+  const records = Array.from(
+    { length: count },
+    (_, i) => new Proxy(sent(i).record, { get: (record, key) => (reads++, record[key]) }),
+  )
   records.forEach((record, i) => list.add({ record, offset: 1 + i, sentMs: 0 }))
   list.lose([])
   records.forEach((record, i) => list.resent({ record, offset: 1 + count + i, sentMs: 0 }))

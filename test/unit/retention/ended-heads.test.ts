@@ -34,7 +34,8 @@ it.each([
     asked.push(...shards)
     return shards.map((shard) => {
       const ulid = ulidFrom(2, `${shard}`)
-      if (!disk.exists(`${directory}/${ulid}`)) writeBlock(disk, directory, [{ labels: { __name__: 'a' }, samples: [[1, 1]] }], { ulid })
+      if (!disk.exists(`${directory}/${ulid}`))
+        writeBlock(disk, directory, [{ labels: { __name__: 'a' }, samples: [[1, 1]] }], { ulid })
       return [ulid]
     })
   }
@@ -44,7 +45,8 @@ it.each([
     clock: { nowMs: () => 1000 * minute },
     workers: { requestAll },
   })
-  const states = (rows) => rows.map(([fromMs, newestMs], shard) => ({ shard, fromMs: fromMs * minute, newestMs: newestMs * minute }))
+  const states = (rows) =>
+    rows.map(([fromMs, newestMs], shard) => ({ shard, fromMs: fromMs * minute, newestMs: newestMs * minute }))
   await heads.write(states(before))
   expect(asked).toEqual([])
   const found = await heads.write(states(now))
@@ -56,7 +58,11 @@ it.each([
 it('a copy has the samples that a shard has cut after its blocks were listed', async () => {
   const disk = simulatedDisk(seededRng(1))
   for (const path of [directory, '/waiting']) disk.makeDirectory(path)
-  const heads = [live, [360, 400]].map(([fromMs, newestMs], shard) => ({ shard, fromMs: fromMs * minute, newestMs: newestMs * minute }))
+  const heads = [live, [360, 400]].map(([fromMs, newestMs], shard) => ({
+    shard,
+    fromMs: fromMs * minute,
+    newestMs: newestMs * minute,
+  }))
   const block = (ulid) => ({
     meta: { ulid, minTime: 360 * minute, maxTime: 480 * minute, shard: { shard: 0 }, compaction: { hints: [] } },
     sizeBytes: 1,
@@ -76,7 +82,10 @@ it('a copy has the samples that a shard has cut after its blocks were listed', a
   const options = { dataDirectory: '/data', chunkRangeMs: 120 * minute, wholeBlocksDirectory: '/waiting' }
   const clock = { nowMs: () => 1000 * minute, monotonicMs: () => 0 }
   const maintenance = new Maintenance({ options, disk, clock, workers, logFiles: { size: () => ({ bytes: 0 }) } })
-  const settings = { blocks: { retentionMs: 0, retentionBytes: 0, retentionPercentage: 0 }, staleSeriesCompactionThreshold: 0 }
+  const settings = {
+    blocks: { retentionMs: 0, retentionBytes: 0, retentionPercentage: 0 },
+    staleSeriesCompactionThreshold: 0,
+  }
   await maintenance.run(settings)
   await maintenance.run(settings)
   expect(plans).toEqual(['others,cut'])

@@ -7,7 +7,9 @@ const noticeMs = 100
 it('removes only what is in the bucket, some time after queries have begun to read it there', () => {
   let nowMs = 0
   const leaving = new LeavingBlocks({ monotonicMs: () => nowMs })
-  const blocks = [10, 20, 30, 40].map((maxTime) => ({ ulid: `b${maxTime}`, maxTime, compaction: { sources: [] } }) as BlockMeta)
+  const blocks = [10, 20, 30, 40].map(
+    (maxTime) => ({ ulid: `b${maxTime}`, maxTime, compaction: { sources: [] } }) as BlockMeta,
+  )
   const allowed = (beyondTime: string[], beyondSize: string[], uploadedUntilMs: number): string =>
     Object.values(
       leaving.allowed(
@@ -33,6 +35,10 @@ it('a merged block waits for the notice of its newest source', () => {
   let nowMs = 0
   const leaving = new LeavingBlocks({ monotonicMs: () => (nowMs += noticeMs) })
   const allowed = (...sources) =>
-    leaving.allowed({ beyondTime: ['b'], beyondSize: [] }, [{ ulid: 'b', maxTime: 1, compaction: { sources } }], noticeMs).beyondTime
+    leaving.allowed(
+      { beyondTime: ['b'], beyondSize: [] },
+      [{ ulid: 'b', maxTime: 1, compaction: { sources } }],
+      noticeMs,
+    ).beyondTime
   expect([allowed('old'), allowed('old', 'late'), allowed('old', 'late')]).toEqual([[], [], ['b']])
 })

@@ -1,4 +1,5 @@
-// The workers are threads in production. Here they are a list of blocks, which have the names of their hours, such as `0-2`.
+// The workers are threads in production. Here they are a list of blocks, which have the names of their hours, such as
+// `0-2`.
 import { describe, expect, it } from 'vitest'
 import { silentLogger } from '../../../src/base/logger.ts'
 import { seededRng } from '../../../src/base/rng.ts'
@@ -30,7 +31,14 @@ const settingsOf = ({ hours = 0, bytes = 0, percentage = 0, threshold = 0 } = {}
 function storage({ hive, shipping = null, copies = '', losses = [], logBytes = 0, ...state } = {}) {
   const clock = simulatedClock(8 * hour, promisesOnly())
   const disk = Object.assign(simulatedDisk(seededRng(1)), { space: () => ({ totalBytes: 1000 }) })
-  const worker = { blocks: [block(0, 2), block(2, 4), block(4, 6)], heads: [head(0)], headBytes: 0, series: 10, staleSeries: 0, ...state }
+  const worker = {
+    blocks: [block(0, 2), block(2, 4), block(4, 6)],
+    heads: [head(0)],
+    headBytes: 0,
+    series: 10,
+    staleSeries: 0,
+    ...state,
+  }
   const idleWorker = { blocks: [], heads: [], headBytes: 0, series: 0, staleSeries: 0, cutIsNear: false }
   const seen = { warnings: 0, published: [], cutUntil: [], requests: [] }
   /** By operation: what its request waits for. */
@@ -39,19 +47,34 @@ function storage({ hive, shipping = null, copies = '', losses = [], logBytes = 0
     if (name === 'maintain') return [{ ...worker }, idleWorker]
     seen.requests.push([name, body])
     await delays[name]
-    if (name === 'dropBlocks') worker.blocks = worker.blocks.filter(({ meta }) => !Object.values(body).flat().includes(meta.ulid))
+    if (name === 'dropBlocks')
+      worker.blocks = worker.blocks.filter(({ meta }) => !Object.values(body).flat().includes(meta.ulid))
     return []
   }
-  const horizon = { fromMs: (limit) => hive.roomFrom?.[limit] ?? -Infinity, publish: (...given) => seen.published.push(given) }
+  const horizon = {
+    fromMs: (limit) => hive.roomFrom?.[limit] ?? -Infinity,
+    publish: (...given) => seen.published.push(given),
+  }
   const maintenance = new Maintenance({
     options: { dataDirectory: '/data', chunkRangeMs: 2 * hour, ...(copies && { wholeBlocksDirectory: copies }) },
     disk,
     clock,
     logger: { ...silentLogger, warn: () => seen.warnings++ },
-    workers: { losses: { all: losses }, requestAll: request, request: (_, operation, body) => request(operation, body) },
+    workers: {
+      losses: { all: losses },
+      requestAll: request,
+      request: (_, operation, body) => request(operation, body),
+    },
     appender: { shards: 1, cutStaleSeries: (isChosen) => request({ name: 'cutStaleSeries' }, [0, 1].filter(isChosen)) },
     logFiles: { size: () => ({ bytes: logBytes }) },
-    hive: hive && { isClockDoubted: false, importsBlocks: false, horizon, isLeader: () => true, serves: () => true, ...hive },
+    hive: hive && {
+      isClockDoubted: false,
+      importsBlocks: false,
+      horizon,
+      isLeader: () => true,
+      serves: () => true,
+      ...hive,
+    },
   })
   const bucket = shipping && {
     onCut: (untilMs) => seen.cutUntil.push(untilMs / hour),
@@ -67,7 +90,10 @@ function storage({ hive, shipping = null, copies = '', losses = [], logBytes = 0
   if (bucket !== null) maintenance.shipping = bucket
   const bodies = (operation) => seen.requests.flatMap(([name, body]) => (name === operation ? [body] : []))
   /** Returns the names of the blocks that are left. */
-  const run = async (given) => (await maintenance.run(settingsOf(given)), worker.blocks.map(({ meta }) => meta.ulid).join(' '))
+  const run = async (given) => (
+    await maintenance.run(settingsOf(given)),
+    worker.blocks.map(({ meta }) => meta.ulid).join(' ')
+  )
   return { maintenance, clock, disk, bucket, seen, delays, bodies, run }
 }
 
@@ -80,11 +106,31 @@ describe('retention', () => {
     ['keeps what just fits', { headBytes: 30, logBytes: 20 }, { bytes: 350 }, '0-2 2-4 4-6'],
     ['counts heads and log', { headBytes: 30, logBytes: 20, heads: [head(0), head(1)] }, { bytes: 349 }, '2-4 4-6'],
     ['prefers a percentage of the disk', {}, { bytes: 900, percentage: 20 }, '2-4 4-6'],
-    ['ignores the time while the hive doubts the clock', { hive: { isClockDoubted: true } }, { hours: 1, bytes: 200 }, '2-4 4-6'],
+    [
+      'ignores the time while the hive doubts the clock',
+      { hive: { isClockDoubted: true } },
+      { hours: 1, bytes: 200 },
+      '2-4 4-6',
+    ],
     ['follows a node with the same limit', { hive: { roomFrom: { 900: 2 * hour } } }, { bytes: 900 }, '2-4 4-6'],
-    ['follows a node with the same percentage', { hive: { roomFrom: { '90%': 2 * hour } } }, { percentage: 90 }, '2-4 4-6'],
-    ['ignores the blocks of a replica in transit', { hive: { serves }, blocks: withOther(1) }, { bytes: 200 }, '0-2 2-4 2-4/1'],
-    ['ignores its head too', { hive: { serves }, heads: [head(0), head(1)], headBytes: 100 }, { bytes: 350 }, '0-2 2-4 4-6'],
+    [
+      'follows a node with the same percentage',
+      { hive: { roomFrom: { '90%': 2 * hour } } },
+      { percentage: 90 },
+      '2-4 4-6',
+    ],
+    [
+      'ignores the blocks of a replica in transit',
+      { hive: { serves }, blocks: withOther(1) },
+      { bytes: 200 },
+      '0-2 2-4 2-4/1',
+    ],
+    [
+      'ignores its head too',
+      { hive: { serves }, heads: [head(0), head(1)], headBytes: 100 },
+      { bytes: 350 },
+      '0-2 2-4 4-6',
+    ],
     ['counts foreign blocks', { hive: {}, blocks: withOther(null) }, { bytes: 200 }, '2-4 2-4/null'],
     [
       'ignores them until they are imported',
@@ -156,7 +202,12 @@ describe('with a bucket', () => {
     ['nothing without limits', { shipping: {} }, {}, -Infinity],
     ['what expires within two minutes', { shipping: {} }, { hours: 3 }, 5 * hour + 2 * minute],
     ['no more than is uploaded', { shipping: { inBucketUntilMs: () => hour } }, { hours: 3 }, hour],
-    ['what another node has no room for', { shipping: { uploaded: () => [] }, hive: { roomFrom: { 900: hour } } }, { bytes: 900 }, hour],
+    [
+      'what another node has no room for',
+      { shipping: { uploaded: () => [] }, hive: { roomFrom: { 900: hour } } },
+      { bytes: 900 },
+      hour,
+    ],
   ])('queries read there %s', async (_, state, settings, untilMs) => {
     const { maintenance, run } = storage(state)
     await run(settings)
@@ -184,7 +235,8 @@ describe('with a bucket', () => {
     expect(maintenance.refusal()).toEqual(areRefused ? expect.stringContaining('last 500 bytes') : null)
   })
 
-  it('no append is refused before the first run', () => expect(storage({ shipping: {} }).maintenance.refusal()).toBeNull())
+  it('no append is refused before the first run', () =>
+    expect(storage({ shipping: {} }).maintenance.refusal()).toBeNull())
 
   it('the size limit deletes no history', () => {
     const bytesMax = (shipping) => storage({ shipping }).maintenance.historyBytesMax(settingsOf({ bytes: 70 }))
@@ -216,7 +268,9 @@ describe('copies of whole windows', () => {
   ])('%s', async (_, state, settings, starts) => {
     const { run, bodies } = storage({ copies: '/copies', ...state })
     await run(settings)
-    expect(bodies('writeWholeBlocks').map(({ plan }) => plan.missing.map(({ startMs }) => startMs / hour))).toEqual(starts)
+    expect(bodies('writeWholeBlocks').map(({ plan }) => plan.missing.map(({ startMs }) => startMs / hour))).toEqual(
+      starts,
+    )
   })
 
   it('are removed with their blocks', async () => {
@@ -254,5 +308,8 @@ it.each(steps)('a run waits for %s, and fails with it', async (step) => {
   delays[step] = clock.sleep(minute).then(() => Promise.reject(new Error('the worker has ended')))
   const outcome = run({ hours: 4, threshold: 1 }).catch(({ message }) => message)
   await clock.advance(minute)
-  expect([await outcome, seen.requests.map(([name]) => name)]).toEqual(['the worker has ended', steps.slice(0, steps.indexOf(step) + 1)])
+  expect([await outcome, seen.requests.map(([name]) => name)]).toEqual([
+    'the worker has ended',
+    steps.slice(0, steps.indexOf(step) + 1),
+  ])
 })

@@ -59,7 +59,11 @@ function start(more = {}) {
     ...more,
   }
   const texts = new AlertTexts('A', vectorOf([{}, 1], [{}, 2]), evaluation, 4 * 1024)
-  return { texts, query, expand: async (text, index = 0) => (await texts.expand(compileTexts('A', ['name', text]), index))[1] }
+  return {
+    texts,
+    query,
+    expand: async (text, index = 0) => (await texts.expand(compileTexts('A', ['name', text]), index))[1],
+  }
 }
 const counting = (...exprs) => exprs.map((expr) => `{{ query "${expr}" | len }}`).join('')
 

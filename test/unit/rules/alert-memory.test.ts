@@ -13,8 +13,11 @@ import { RuleMetrics } from '../../../src/rules/rule-metrics.ts'
 import { RecordingAppender, vectorOf } from '../../support/rules.ts'
 
 const totalBytes = 1 << 20
-const pods = (count, value = 1) => vectorOf(...Array.from({ length: count }, (_, i) => [{ pod: `p${1000 + count - i}` }, value]))
-const listing = (count) => ({ annotations: ['all', `{{ range query "${count}" }}{{ .Labels.pod }} is down; {{ end }}`] })
+const pods = (count, value = 1) =>
+  vectorOf(...Array.from({ length: count }, (_, i) => [{ pod: `p${1000 + count - i}` }, value]))
+const listing = (count) => ({
+  annotations: ['all', `{{ range query "${count}" }}{{ .Labels.pod }} is down; {{ end }}`],
+})
 const age = { labels: ['age', '{{ $value }}'] }
 
 /** A group with one rule. The query of a template is the number of pods that it returns. */
@@ -24,7 +27,9 @@ function rigOf(rule = {}, alertMemory = new AlertMemory(totalBytes), tenant = 's
   const appender = new RecordingAppender()
   const open = appender.open.bind(appender)
   appender.open = (labels, isExempt) => (rig.exemptions.push(isExempt), open(labels))
-  const rules = [{ kind: 'alert', name: 'A', expr: 'x', forMs: 0, keepFiringForMs: 0, labels: [], annotations: [], ...rule }]
+  const rules = [
+    { kind: 'alert', name: 'A', expr: 'x', forMs: 0, keepFiringForMs: 0, labels: [], annotations: [], ...rule },
+  ]
   const options = {
     name: 'g',
     file: 'f',
@@ -59,7 +64,10 @@ const changing = (evaluations, count) => Array.from({ length: evaluations }, (_,
 it('shortens annotations only while they do not fit, and queries once for all alerts', async () => {
   const rig = rigOf(listing(200))
   const many = await rig.evaluate(pods(100))
-  expect([many.health, many.lastError]).toEqual(['ok', 'annotations are shortened to 256 characters to fit the memory limit'])
+  expect([many.health, many.lastError]).toEqual([
+    'ok',
+    'annotations are shortened to 256 characters to fit the memory limit',
+  ])
   expect([rig.sent.length, rig.queries]).toEqual([100, 1])
   expect(rig.sent[0].annotations[1]).toMatch(/^(?=.{256}$)p1200 is down; .*\[shortened to fit the memory limit\]$/)
   const few = await rig.evaluate(pods(10))
@@ -76,7 +84,11 @@ it('drops new alerts at the limit, and keeps the known ones', async () => {
   const full = await rig.evaluate(pods(157))
   expect([full.health, full.alerts.length]).toEqual(['ok', 157])
   const over = await rig.evaluate(pods(158))
-  expect([over.health, over.lastError, over.alerts]).toEqual(['err', expect.stringContaining('1 new alerts are dropped'), full.alerts])
+  expect([over.health, over.lastError, over.alerts]).toEqual([
+    'err',
+    expect.stringContaining('1 new alerts are dropped'),
+    full.alerts,
+  ])
 })
 
 it('leaves room for other tenants and other rules, and returns it when groups end', async () => {

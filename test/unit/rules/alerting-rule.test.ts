@@ -1,4 +1,5 @@
-// The alerts of one rule: unknown results, records of other nodes, downtimes, validity and memory. rules.test.ts has the ordinary cases.
+// The alerts of one rule: unknown results, records of other nodes, downtimes, validity and memory. rules.test.ts has
+// the ordinary cases.
 import { describe, expect, it } from 'vitest'
 import { labelsKey } from '../../../src/model/labels.ts'
 import { AlertMemory, labelBytesOf } from '../../../src/rules/alert-memory.ts'
@@ -8,9 +9,13 @@ import { vectorOf } from '../../support/rules.ts'
 const labelsOf = (job) => ['alertname', 'Down', 'job', job]
 const pending = (seenAtMs, more = {}, job = 'a') => ({ ...pendingAlert(labelsOf(job), [], 0, 0), seenAtMs, ...more })
 const firing = (seenAtMs, more = {}, job = 'a') => pending(seenAtMs, { state: 'firing', firedAtMs: 0, ...more }, job)
-const resolved = (resolvedAtMs, more = {}, job = 'a') => firing(resolvedAtMs - 1, { state: 'inactive', resolvedAtMs, ...more }, job)
+const resolved = (resolvedAtMs, more = {}, job = 'a') =>
+  firing(resolvedAtMs - 1, { state: 'inactive', resolvedAtMs, ...more }, job)
 const alertsOf = (rule) => [...rule.active.values()]
-const jobsOf = (rule) => alertsOf(rule).map(({ labels }) => labels.at(-1)).join('') // prettier-ignore
+const jobsOf = (rule) =>
+  alertsOf(rule)
+    .map(({ labels }) => labels.at(-1))
+    .join('')
 
 function ruleOf(options = {}, alerts = [], memory) {
   const defaults = { kind: 'alert', name: 'Down', expr: 'x', forMs: 0, keepFiringForMs: 0, labels: [], annotations: [] }
@@ -40,16 +45,46 @@ describe('evaluations', () => {
   it.each([
     ['every change of state is recorded', 20, 0, '+ + + + - -', 'pending! pending firing! firing inactive! inactive'],
     ['so is the end of a pending alert', 20, 0, '+ - -', 'pending! none! none'],
-    ['a resolved alert begins again', 10, 0, '+ + - + - + +', 'pending! firing! inactive! pending! inactive! pending! firing!'],
-    ['keep_firing_for begins again at each absence', 0, 20, '+ - + - - -', 'firing! firing! firing! firing! firing inactive!'],
+    [
+      'a resolved alert begins again',
+      10,
+      0,
+      '+ + - + - + +',
+      'pending! firing! inactive! pending! inactive! pending! firing!',
+    ],
+    [
+      'keep_firing_for begins again at each absence',
+      0,
+      20,
+      '+ - + - - -',
+      'firing! firing! firing! firing! firing inactive!',
+    ],
     ['keep_firing_for keeps no pending alert', 20, 20, '+ -', 'pending! none!'],
-    ['unknown slots do not count towards for', 20, 0, '+ partial- partial+ + +', 'pending! pending pending pending firing!'],
-    ['nor towards keep_firing_for', 0, 20, '+ partial- - partial- - -', 'firing! firing firing! firing firing inactive!'],
+    [
+      'unknown slots do not count towards for',
+      20,
+      0,
+      '+ partial- partial+ + +',
+      'pending! pending pending pending firing!',
+    ],
+    [
+      'nor towards keep_firing_for',
+      0,
+      20,
+      '+ partial- - partial- - -',
+      'firing! firing firing! firing firing inactive!',
+    ],
     ['a partial result begins only alerts that are sure', 0, 0, 'partial+ sure+', 'none firing!'],
     ['a warm-up keeps an alert from before it', 0, 0, '+ warm- warm- -', 'firing! firing firing inactive!'],
     ['also if old samples have confirmed it', 0, 0, '+ warm+ warm-', 'firing! firing firing'],
     ['but its absence does not count towards for', 20, 0, '+ warm- warm+ +', 'pending! pending pending firing!'],
-    ['a new alert begins, fires and ends during a warm-up', 10, 0, '- warm+ warm+ warm-', 'none pending! firing! inactive!'],
+    [
+      'a new alert begins, fires and ends during a warm-up',
+      10,
+      0,
+      '- warm+ warm+ warm-',
+      'none pending! firing! inactive!',
+    ],
   ])('%s', async (_, forMs, keepFiringForMs, script, want) => {
     const rule = ruleOf({ forMs, keepFiringForMs })
     const states = []
@@ -129,7 +164,12 @@ describe('evaluations', () => {
 
   it('the state of the rule is that of its most urgent alert, and only live alerts have series', () => {
     const alerts = [resolved(10), pending(10, { activeAtMs: 2_500 }, 'b'), firing(10, { activeAtMs: 7_000 }, 'c')]
-    expect([0, 1, 2, 3].map((count) => ruleOf({}, alerts.slice(0, count)).state())).toEqual(['inactive', 'inactive', 'pending', 'firing'])
+    expect([0, 1, 2, 3].map((count) => ruleOf({}, alerts.slice(0, count)).state())).toEqual([
+      'inactive',
+      'inactive',
+      'pending',
+      'firing',
+    ])
     expect([...ruleOf({}, alerts).samples().values]).toEqual([1, 2, 1, 7])
   })
 })
@@ -147,11 +187,14 @@ describe('a record of another node', () => {
     ['a pending alert after an end that it has not heard of', pending(30), resolved(20)],
     ['an end after a pending alert', resolved(20, { seenAtMs: 5 }), pending(10)],
   ])('both nodes choose %s', (_, winner, loser) => {
-    for (const [own, other] of [[winner, loser], [loser, winner]]) {
+    for (const [own, other] of [
+      [winner, loser],
+      [loser, winner],
+    ]) {
       const rule = ruleOf({}, [own])
       rule.load([other], 30)
       expect(alertsOf(rule)).toEqual([winner])
-    } // prettier-ignore
+    }
   })
 
   it.each([firing(10), resolved(10)])('an alert that is already known as $state is not sent again', (alert) => {
@@ -196,7 +239,12 @@ describe('a downtime of 25 until 100', () => {
     ['a grace period as long as `for`', pending(0), 50, { activeAtMs: 100 }],
     ['no grace period above `for`', pending(0), 51, { activeAtMs: 20 }],
     ['keep_firing_for', firing(0, { keepFiringSinceMs: 5 }), 50, { activeAtMs: 0, keepFiringSinceMs: 25 }],
-    ['nothing for a resolved alert', resolved(10, { keepFiringSinceMs: 5 }), 50, { activeAtMs: 0, keepFiringSinceMs: 5 }],
+    [
+      'nothing for a resolved alert',
+      resolved(10, { keepFiringSinceMs: 5 }),
+      50,
+      { activeAtMs: 0, keepFiringSinceMs: 5 },
+    ],
   ])('is added to the waits: %s', (_, alert, graceMs, want) => {
     expect(skip(alert, { toleranceMs: 60, graceMs })).toMatchObject([want])
   })
@@ -212,7 +260,11 @@ describe('sending', () => {
   ])('%s', (_, alert, extendsUnknown, validUntilMs, hasExpired) => {
     const rule = ruleOf({}, [alert])
     const [sent] = rule.takeUnsent(100, 5, 20, 110, extendsUnknown)
-    expect([sent.validUntilMs, sent.hasExpired, alertsOf(rule)[0].validUntilMs]).toEqual([190, hasExpired, validUntilMs])
+    expect([sent.validUntilMs, sent.hasExpired, alertsOf(rule)[0].validUntilMs]).toEqual([
+      190,
+      hasExpired,
+      validUntilMs,
+    ])
   })
 
   it('unknown alerts are extended by default', () => {
@@ -222,11 +274,14 @@ describe('sending', () => {
   it.each([
     [20, 1],
     [21, 0],
-  ])('an alert that is confirmed at 20 and valid until %i is sent at once only if it has expired', async (validUntilMs, count) => {
-    const rule = ruleOf({}, [firing(10, { lastSentAtMs: 10, validUntilMs })])
-    await evaluate(rule, 20, 'a')
-    expect(rule.takeUnsent(20, 60, 10)).toHaveLength(count)
-  })
+  ])(
+    'an alert that is confirmed at 20 and valid until %i is sent at once only if it has expired',
+    async (validUntilMs, count) => {
+      const rule = ruleOf({}, [firing(10, { lastSentAtMs: 10, validUntilMs })])
+      await evaluate(rule, 20, 'a')
+      expect(rule.takeUnsent(20, 60, 10)).toHaveLength(count)
+    },
+  )
 
   it.each([
     [firing, 100, []],
@@ -234,10 +289,13 @@ describe('sending', () => {
     [firing, 130, [180]],
     [firing, 131, []],
     [resolved, 130, []],
-  ])('without evaluations, firing alerts are extended in their last step and a half: %#', (alertOf, validUntilMs, want) => {
-    const expiring = ruleOf({}, [alertOf(10, { validUntilMs })]).takeExpiring(100, 5, 20)
-    expect(expiring.map((alert) => alert.validUntilMs)).toEqual(want)
-  })
+  ])(
+    'without evaluations, firing alerts are extended in their last step and a half: %#',
+    (alertOf, validUntilMs, want) => {
+      const expiring = ruleOf({}, [alertOf(10, { validUntilMs })]).takeExpiring(100, 5, 20)
+      expect(expiring.map((alert) => alert.validUntilMs)).toEqual(want)
+    },
+  )
 
   it('a step of the clock moves all times, and the alerts are recorded and sent again', () => {
     const rule = Object.assign(ruleOf({}, [pending(30, { lastSentAtMs: 30, replaced: resolved(20) })]), { slotMs: 30 })
@@ -273,13 +331,19 @@ describe('memory', () => {
   })
 
   it('resolved alerts and absent pending ones leave their room to new alerts', async () => {
-    const rule = ruleOf({ keepFiringForMs: 50 }, [resolved(5), resolved(5, {}, 'b'), pending(5, {}, 'c')], roomFor(alertBytes))
+    const rule = ruleOf(
+      { keepFiringForMs: 50 },
+      [resolved(5), resolved(5, {}, 'b'), pending(5, {}, 'c')],
+      roomFor(alertBytes),
+    )
     await evaluate(rule, 10, 'ab')
     expect(alertsOf(rule).map(({ state }) => state)).toEqual(['firing', 'inactive'])
   })
 
   it('dropped alerts count against the limit', async () => {
-    await expect(evaluate(ruleOf({}, [], roomFor(0)), 10, 'ab', { limit: 1 })).rejects.toThrow('limit of 1 with 2 alerts')
+    await expect(evaluate(ruleOf({}, [], roomFor(0)), 10, 'ab', { limit: 1 })).rejects.toThrow(
+      'limit of 1 with 2 alerts',
+    )
   })
 
   it.each([
@@ -300,9 +364,16 @@ describe('memory', () => {
 
   it('an annotation that has become short is not reported as shortened, and names never are', async () => {
     const name = 'n'.repeat(300)
-    const rule = ruleOf({ annotations: [name, 'x'] }, [firing(0, long), firing(0, { annotations: [name, 'x'] }, 'b')], roomFor(0))
+    const rule = ruleOf(
+      { annotations: [name, 'x'] },
+      [firing(0, long), firing(0, { annotations: [name, 'x'] }, 'b')],
+      roomFor(0),
+    )
     await evaluate(rule, 10, 'a', { lacks: [], isSureWhereSeen: true })
-    expect([alertsOf(rule).map(({ annotations }) => annotations), rule.omissions.shortenedTo]).toEqual([Array(2).fill([name, 'x']), 0])
+    expect([alertsOf(rule).map(({ annotations }) => annotations), rule.omissions.shortenedTo]).toEqual([
+      Array(2).fill([name, 'x']),
+      0,
+    ])
   })
 
   it('is taken while texts are expanded, so that other rules cannot take it too', async () => {

@@ -30,6 +30,7 @@ it('waits only once for all rules of an evaluation', async () => {
     sleep: async (ms) => void (waitedMs += ms),
   })
   for (const timeMs of [0, 15_000])
-    for (const expr of 'abcde') await expect(query(expr, timeMs, new AbortController().signal)).rejects.toThrow(duplicateText)
+    for (const expr of 'abcde')
+      await expect(query(expr, timeMs, new AbortController().signal)).rejects.toThrow(duplicateText)
   expect(waitedMs).toBe(6_500)
 })

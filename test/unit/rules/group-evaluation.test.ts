@@ -29,7 +29,10 @@ const record = { kind: 'record', name: 'r', expr: 'x', labels: [] }
 const lastSamples = (...times) => ({ ...vectorOf(...times.map(() => [{ __name__: 'r', a: '1' }, 1])), times })
 const unreadable = { ...lastSamples(), lacks: ['shard down'] }
 /** The series of an alert that has been active for half an hour at the start. */
-const forState = (lastMs) => ({ ...vectorOf([{ __name__: 'ALERTS_FOR_STATE', a: '1', alertname: 'A' }, at(-30) / 1000]), times: [lastMs] })
+const forState = (lastMs) => ({
+  ...vectorOf([{ __name__: 'ALERTS_FOR_STATE', a: '1', alertname: 'A' }, at(-30) / 1000]),
+  times: [lastMs],
+})
 const inHive = { isMoving: () => false }
 
 /** Queries give `rig.result` and selections `rig.selected`, or reject with them. Each takes `rig.readMs`. */
@@ -112,14 +115,33 @@ describe('reports', () => {
     })
     expect(rig.lines).toMatchObject([{ alert: 'A' }])
     const times = { evaluationMs: 250, lastEvaluationMs: at(1) }
-    expect(rig.rule()).toStrictEqual({ kind: 'recording', name: 'r', query: 'x', labels: [], health: 'ok', lastError: '', ...times })
+    expect(rig.rule()).toStrictEqual({
+      kind: 'recording',
+      name: 'r',
+      query: 'x',
+      labels: [],
+      health: 'ok',
+      lastError: '',
+      ...times,
+    })
     rig.reload({ rules: [] })
-    expect(rig.group.status()).toStrictEqual({ name: 'g', file: 'f', intervalMs: minute, limit: 0, ...times, evaluationMs: 500, rules: [] })
+    expect(rig.group.status()).toStrictEqual({
+      name: 'g',
+      file: 'f',
+      intervalMs: minute,
+      limit: 0,
+      ...times,
+      evaluationMs: 500,
+      rules: [],
+    })
   })
 
   it('shows its owner, but not among the labels of its rules', () => {
     const options = { owner: ['team', 'a'], saved: { namespace: 'n' } }
-    expect(start([alert], { options }).group.status()).toMatchObject({ ...options, rules: [{ labels: [], state: 'unknown' }] })
+    expect(start([alert], { options }).group.status()).toMatchObject({
+      ...options,
+      rules: [{ labels: [], state: 'unknown' }],
+    })
   })
 
   it.each([
@@ -145,7 +167,10 @@ describe('reports', () => {
     const rig = start([record])
     rig.appender.failure = broken
     await rig.evaluate(one)
-    expect(await rig.metrics()).toMatchObject({ 'rule_group_last_evaluation_samples f;g': 0, 'rule_evaluation_failures_total f;g': 1 })
+    expect(await rig.metrics()).toMatchObject({
+      'rule_group_last_evaluation_samples f;g': 0,
+      'rule_evaluation_failures_total f;g': 1,
+    })
   })
 
   it.each([
@@ -185,7 +210,9 @@ describe('reports', () => {
 describe('alerts', () => {
   it('numbers rules with the same name and labels, and sends only what is durable', async () => {
     const tasks = []
-    const rig = start([alert, alert, alert], { store: { ...memoryRuleStore(), whenDurable: (task) => tasks.push(task) } })
+    const rig = start([alert, alert, alert], {
+      store: { ...memoryRuleStore(), whenDurable: (task) => tasks.push(task) },
+    })
     await rig.evaluate(none, one)
     expect(rig.sent).toEqual([])
     for (const task of tasks) task()
@@ -231,16 +258,22 @@ describe('alerts', () => {
     [heartbeat, inHive, unavailable, 'inactive', 2],
     [heartbeat, {}, unreadable, 'firing', 0],
     [alert, inHive, unreadable, 'firing', 0],
-  ])('only heartbeats of a hive need all shards, which are asked once per slot: %#', async (rule, environment, selected, state, reads) => {
-    const rig = Object.assign(start([rule, rule], environment), { selected })
-    await rig.evaluate(one, one)
-    expect([rig.rule().state, rig.selectLast.mock.calls.length]).toEqual([state, reads])
-  })
+  ])(
+    'only heartbeats of a hive need all shards, which are asked once per slot: %#',
+    async (rule, environment, selected, state, reads) => {
+      const rig = Object.assign(start([rule, rule], environment), { selected })
+      await rig.evaluate(one, one)
+      expect([rig.rule().state, rig.selectLast.mock.calls.length]).toEqual([state, reads])
+    },
+  )
 
   it('only records while the clock is wrong', async () => {
     const rig = start([alert, record], { store: { ...memoryRuleStore(), clockProblem: () => 'wrong clock' } })
     await rig.evaluate(one)
-    expect([rig.rule().lastError, rig.appender.take()]).toEqual(['alerts stay as they are: wrong clock', [`${at(1)} r{a="1"} 1`]])
+    expect([rig.rule().lastError, rig.appender.take()]).toEqual([
+      'alerts stay as they are: wrong clock',
+      [`${at(1)} r{a="1"} 1`],
+    ])
   })
 
   it.each([
@@ -266,7 +299,10 @@ describe('alerts', () => {
     rig.appender.take()
     pausedUntilMs = at(9)
     await rig.evaluate(none)
-    expect(rig.appender.take().map((line) => line.split('{')[0])).toEqual([`${at(2) - 7} ALERTS`, `${at(2) - 7} ALERTS_FOR_STATE`])
+    expect(rig.appender.take().map((line) => line.split('{')[0])).toEqual([
+      `${at(2) - 7} ALERTS`,
+      `${at(2) - 7} ALERTS_FOR_STATE`,
+    ])
     rig.appender.failure = broken
     await rig.evaluate(none)
     rig.group.stop()
@@ -323,7 +359,11 @@ describe('alerts of an earlier program', () => {
       await rig.evaluate(none)
       if (reloads) rig.reload()
       await rig.evaluate(none)
-      expect([rig.selectLast.mock.calls.length, rig.lines.length, rig.store.noteEarlierWork.mock.calls]).toEqual([searches, errors, []])
+      expect([rig.selectLast.mock.calls.length, rig.lines.length, rig.store.noteEarlierWork.mock.calls]).toEqual([
+        searches,
+        errors,
+        [],
+      ])
       expect(await rig.metrics()).toMatchObject({ 'rule_group_last_restore_duration_seconds f;g': 0.25 })
     }
   })
@@ -334,15 +374,18 @@ describe('alerts of an earlier program', () => {
     [[at(2), at(9)], at(1)],
     [[at(1.5), at(1.5)], at(1)],
     [[at(1.5), at(9)], at(-30)],
-  ])('they replace a record only if they were written in an unrecorded time after it: %j', async (unrecorded, activeAtMs) => {
-    const rig = start([alert])
-    await rig.evaluate(one)
-    Object.assign(rig.store, { unrecorded: () => unrecorded, noteEarlierWork: vi.fn() })
-    Object.assign(rig, { selected: forState(at(1.75)), group: rig.open({}, true) })
-    await rig.evaluate(one)
-    expect(rig.rule().alerts).toMatchObject([{ activeAtMs }])
-    expect(rig.store.noteEarlierWork.mock.calls).toEqual(activeAtMs === at(1) ? [] : [[at(1.75)]])
-  })
+  ])(
+    'they replace a record only if they were written in an unrecorded time after it: %j',
+    async (unrecorded, activeAtMs) => {
+      const rig = start([alert])
+      await rig.evaluate(one)
+      Object.assign(rig.store, { unrecorded: () => unrecorded, noteEarlierWork: vi.fn() })
+      Object.assign(rig, { selected: forState(at(1.75)), group: rig.open({}, true) })
+      await rig.evaluate(one)
+      expect(rig.rule().alerts).toMatchObject([{ activeAtMs }])
+      expect(rig.store.noteEarlierWork.mock.calls).toEqual(activeAtMs === at(1) ? [] : [[at(1.75)]])
+    },
+  )
 
   it.each([lastSamples(), unavailable])('a record stays without proof of later work: %#', async (selected) => {
     const rig = start([alert])
@@ -356,7 +399,11 @@ describe('alerts of an earlier program', () => {
 })
 
 describe('warm-ups', () => {
-  const warmUp = (untilMs, downMs = at(-2) + 1) => ({ downtime: { startMs: downMs, endMs: at(-1) }, lengthMs: minute, untilMs })
+  const warmUp = (untilMs, downMs = at(-2) + 1) => ({
+    downtime: { startMs: downMs, endMs: at(-1) },
+    lengthMs: minute,
+    untilMs,
+  })
 
   it.each([
     [alert, null, [one], undefined],
@@ -378,15 +425,27 @@ describe('warm-ups', () => {
     ['its next slot is at the end of the warm-up', { slotMs: at(-1) + catchUpMs }, true],
     ['its next slot is earlier', { slotMs: at(-1) + catchUpMs - 1 }, false],
     ['its last slot has samples', { selected: lastSamples(at(-0.5)) }, false],
-    ['the downtime took a whole interval', { selected: lastSamples(at(-0.5)), current: warmUp(startMs + catchUpMs, at(-2)) }, true],
+    [
+      'the downtime took a whole interval',
+      { selected: lastSamples(at(-0.5)), current: warmUp(startMs + catchUpMs, at(-2)) },
+      true,
+    ],
     ['its last slot saw new scrapes', { slotMs: startMs }, false],
     ['its last slot was before the downtime', { current: warmUp(startMs + catchUpMs, at(-0.5)) }, false],
     ['scrapes are still to come', { current: warmUp(startMs + catchUpMs + 1) }, false],
     ['there is no warm-up', { current: null }, false],
     ['it records nothing', { rules: [alert] }, false],
   ])('decides once about an extra evaluation if %s', async (_, given, expected) => {
-    const { rules = [alert, record], current = warmUp(startMs + catchUpMs), slotMs = at(-0.5), selected = lastSamples() } = given
-    const rig = start(rules, { warmUpAt: (timeMs) => (timeMs === startMs ? current : null), options: { queryOffsetMs: 7 } })
+    const {
+      rules = [alert, record],
+      current = warmUp(startMs + catchUpMs),
+      slotMs = at(-0.5),
+      selected = lastSamples(),
+    } = given
+    const rig = start(rules, {
+      warmUpAt: (timeMs) => (timeMs === startMs ? current : null),
+      options: { queryOffsetMs: 7 },
+    })
     Object.assign(rig, { selected, nowMs: startMs + 7 })
     expect([await rig.group.hasMissed(slotMs + 7), await rig.group.hasMissed(slotMs + 7)]).toEqual([expected, false])
   })

@@ -43,7 +43,8 @@ describe('queries', () => {
     [[{}, dependent, {}, dependent, dependent], '| ac | bd | e'],
   ])('of %j run as %s', async (rules, steps) => expect(await start(rules).run()).toBe(steps))
 
-  it('run alone after a failed batch', async () => expect(await start([{}, {}, {}], { fails: true }).run()).toBe('| abc a | b | c'))
+  it('run alone after a failed batch', async () =>
+    expect(await start([{}, {}, {}], { fails: true }).run()).toBe('| abc a | b | c'))
 
   it.each([
     [1, '| a b'],
@@ -62,7 +63,10 @@ describe('queries', () => {
   ])('are retried once for each time, expression and tenant: %#', async (policy, fail, waitMs) => {
     let nowMs = 1_000
     const query = vi.fn(fail)
-    const retrying = withRetries(query, policy, { monotonicMs: () => nowMs, sleep: (ms) => Promise.resolve().then(() => (nowMs += ms)) })
+    const retrying = withRetries(query, policy, {
+      monotonicMs: () => nowMs,
+      sleep: (ms) => Promise.resolve().then(() => (nowMs += ms)),
+    })
     const waitOf = async (expr, timeMs, { scope, aborted = false } = {}) => {
       const startMs = nowMs
       await retrying(expr, timeMs, { aborted }, undefined, scope).catch(() => {})
@@ -121,7 +125,8 @@ describe('waits for the disk', () => {
   ])('%j is written before %j is queued: %s', async (first, second, expected) => {
     const writes = new GroupWrites(() => 0, undefined)
     let isWritten = false
-    for (const given of [first, second]) await writes.add(writeOf(() => new Promise(setImmediate).then(() => (isWritten = true)), given))
+    for (const given of [first, second])
+      await writes.add(writeOf(() => new Promise(setImmediate).then(() => (isWritten = true)), given))
     expect(isWritten).toBe(expected)
   })
 })

@@ -33,7 +33,11 @@ function hiveOf(flags = defaultRuleFlags) {
     async function evaluate(jobs, afterMs = 0) {
       const timeMs = (hive.nowMs += afterMs)
       group.load()
-      await rule.alerting?.evaluate(vectorOf(...Array.from(jobs, (job) => [{ job }, 0])), { timeMs, limit: 0, expanded: () => {} })
+      await rule.alerting?.evaluate(vectorOf(...Array.from(jobs, (job) => [{ job }, 0])), {
+        timeMs,
+        limit: 0,
+        expanded: () => {},
+      })
       for (const one of opened) group.save(one, timeMs)
       return hive.written.splice(0).map(({ alerts }) => jobsOf(alerts))
     }
@@ -46,13 +50,16 @@ describe('writing', () => {
   it.each([
     [10_000, 60_000],
     [90_000, 90_000],
-  ])('with an interval of %i ms, a record is written at each change, and with alerts every %i ms', async (intervalMs, refreshMs) => {
-    const { evaluate } = hiveOf().open({ intervalMs })
-    const written = []
-    for (const [jobs, afterMs] of [['', 0], ['', refreshMs], ['a', 1], ['a', refreshMs - 1], ['a', 1], ['ab', 1]])
+  ])(
+    'with an interval of %i ms, a record is written at each change, and with alerts every %i ms',
+    async (intervalMs, refreshMs) => {
+      const { evaluate } = hiveOf().open({ intervalMs })
+      const written = []
+      for (const [jobs, afterMs] of [['', 0], ['', refreshMs], ['a', 1], ['a', refreshMs - 1], ['a', 1], ['ab', 1]])
       written.push(await evaluate(jobs, afterMs)) // prettier-ignore
-    expect(written).toEqual([[''], [], ['a'], [], ['a'], ['ab']])
-  })
+      expect(written).toEqual([[''], [], ['a'], [], ['a'], ['ab']])
+    },
+  )
 
   it.each([
     [250_000, 1, 1],
@@ -125,24 +132,30 @@ describe('loading', () => {
   ])('alerts are outdated after %s', async (_, intervalMs, validMs, downMs) => {
     const hive = hiveOf({ ...defaultRuleFlags, resendDelayMs: 1_000 })
     await hive.open({ intervalMs }).evaluate('a')
-    const jobsAfter = (afterMs) => Object.assign(hive, { nowMs: startMs + afterMs, downMs }).open().jobs() // prettier-ignore
+    const jobsAfter = (afterMs) =>
+      Object.assign(hive, { nowMs: startMs + afterMs, downMs })
+        .open()
+        .jobs()
     expect([jobsAfter(validMs), jobsAfter(validMs + 1)]).toEqual(['a', ''])
   })
 
   it.each([
     [240_000, 'ab'],
     [240_001, 'b'],
-  ])('a node that was frozen for %i ms merges its alerts with the record, unless they are outdated', async (frozenMs, want) => {
-    const hive = hiveOf()
-    const frozen = hive.open()
-    const other = hive.open()
-    await frozen.evaluate('a')
-    hive.nowMs += frozenMs
-    await other.rule.alerting.evaluate(vectorOf([{ job: 'b' }, 0]), { timeMs: hive.nowMs, limit: 0 })
-    other.group.save(other.rule, hive.nowMs)
-    frozen.group.close()
-    expect(jobsOf(hive.written.at(-1).alerts)).toBe(want)
-  })
+  ])(
+    'a node that was frozen for %i ms merges its alerts with the record, unless they are outdated',
+    async (frozenMs, want) => {
+      const hive = hiveOf()
+      const frozen = hive.open()
+      const other = hive.open()
+      await frozen.evaluate('a')
+      hive.nowMs += frozenMs
+      await other.rule.alerting.evaluate(vectorOf([{ job: 'b' }, 0]), { timeMs: hive.nowMs, limit: 0 })
+      other.group.save(other.rule, hive.nowMs)
+      frozen.group.close()
+      expect(jobsOf(hive.written.at(-1).alerts)).toBe(want)
+    },
+  )
 
   it('a rule that has found alerts before its first record arrives writes both', async () => {
     const hive = hiveOf()
@@ -186,7 +199,12 @@ describe('loading', () => {
   ])('times that are %i ms ahead are moved to the present if the clock was set back', (aheadMs, slotMs, seenAtMs) => {
     const { group, rule } = hiveOf().open()
     const recordedMs = startMs + aheadMs
-    group.apply(rule, { slotMs: recordedMs, lackedMs: recordedMs - 5, alerts: [pendingAlert([], [], 0, recordedMs)], series: [] })
+    group.apply(rule, {
+      slotMs: recordedMs,
+      lackedMs: recordedMs - 5,
+      alerts: [pendingAlert([], [], 0, recordedMs)],
+      series: [],
+    })
     expect([...rule.alerting.active.values()]).toMatchObject([{ activeAtMs: slotMs, seenAtMs }])
     expect([rule.alerting.slotMs, rule.lackedMs, rule.loadedMs]).toEqual([slotMs, slotMs - 5, startMs])
   })
@@ -241,7 +259,9 @@ describe('the end of a group', () => {
     await old.evaluate('')
     const next = hive.open({ rules: [{ ...down, name: 'New' }, recording] })
     await next.evaluate('')
-    const pairs = next.group.pairs(old.group).map(([rule, before]) => [next.rules.indexOf(rule), old.rules.indexOf(before)])
+    const pairs = next.group
+      .pairs(old.group)
+      .map(([rule, before]) => [next.rules.indexOf(rule), old.rules.indexOf(before)])
     expect([pairs, old.rules.map((rule) => old.group.isContinued(rule))]).toEqual([[[1, 1]], [false, true]])
   })
 })

@@ -64,10 +64,15 @@ it('a replaced group does not resolve alerts for two intervals after samples wer
 
 it('unreadable samples resolve no alert through recording rules, and hide no new one', async () => {
   const recording = (name, expr) => ({ kind: 'record', name, expr, labels: [] })
-  const rig = rigOf([recording('month', 'raw'), recording('budget', 'month'), { ...alert, expr: 'sum by (a) (budget)' }])
+  const rig = rigOf([
+    recording('month', 'raw'),
+    recording('budget', 'month'),
+    { ...alert, expr: 'sum by (a) (budget)' },
+  ])
   const { query } = rig.environment
   let isAway = false
-  rig.environment.query = async (expr) => (isAway && expr === 'raw' ? { ...none, lacks: ['the bucket is away'] } : query())
+  rig.environment.query = async (expr) =>
+    isAway && expr === 'raw' ? { ...none, lacks: ['the bucket is away'] } : query()
   const status = () => rig.group.status().rules[2]
   await rig.evaluate(one)
   isAway = true

@@ -10,12 +10,23 @@ const rule = { options: { kind: 'record', name: 'm' }, labels: [], alerting: nul
 const series = ['__name__', 'm']
 
 /** Ends a series whose last sample is at `lastMs`. */
-async function end({ lastMs = sampleMs - 60_000, value = 1, isListed = true, lacks, appender = new RecordingAppender() }) {
+async function end({
+  lastMs = sampleMs - 60_000,
+  value = 1,
+  isListed = true,
+  lacks,
+  appender = new RecordingAppender(),
+}) {
   const select = async ([{ value: metric }], startMs, endMs) => {
     const isFound = metric === 'm' && startMs <= lastMs && lastMs <= endMs
     return { labels: isFound ? [series] : [], times: Float64Array.of(lastMs), values: Float64Array.of(value), lacks }
   }
-  const later = await endLeftSeries(rule, new Set([isListed ? hashOf(series) : 0]), { sampleMs, intervalMs: 10_000, select, appender })
+  const later = await endLeftSeries(rule, new Set([isListed ? hashOf(series) : 0]), {
+    sampleMs,
+    intervalMs: 10_000,
+    select,
+    appender,
+  })
   return [appender.take().map((line) => Number.parseInt(line)), later.has(hashOf(series))]
 }
 
@@ -42,5 +53,7 @@ it.each([
   ['record', ['__name__=m', 'alertname=other', 'team=a', 'who={{ $labels.job }}']],
 ])('selects the series of a rule of kind %s by the labels that all of them have', (kind, want) => {
   const labels = ['__unit__', 'seconds', 'alertname', 'other', 'team', 'a', 'who', '{{ $labels.job }}']
-  expect(writtenMatchers({ options: { kind, name: 'Down' }, labels }, 'm').map(({ name, value }) => `${name}=${value}`)).toEqual(want)
+  expect(
+    writtenMatchers({ options: { kind, name: 'Down' }, labels }, 'm').map(({ name, value }) => `${name}=${value}`),
+  ).toEqual(want)
 })

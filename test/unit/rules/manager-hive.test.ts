@@ -32,10 +32,21 @@ function start({ isHive = false, ...deps } = {}) {
   const clock = simulatedClock(startMs)
   const metrics = new MetricsRegistry()
   const listeners = new Set()
-  const rig = { clock, listeners, queryMs: 0, isOwn: true, store: memoryRuleStore(), appender: new RecordingAppender(), send: vi.fn() }
+  const rig = {
+    clock,
+    listeners,
+    queryMs: 0,
+    isOwn: true,
+    store: memoryRuleStore(),
+    appender: new RecordingAppender(),
+    send: vi.fn(),
+  }
   const query = vi.fn(() => clock.sleep(rig.queryMs).then(() => ({ ...vectorOf([{}, 1]), cost: 100, canBatch: true })))
   const selectLast = vi.fn(async () => ({ ...vectorOf(), times: [] }))
-  const share = { isOwn: () => rig.isOwn, onChange: (listener) => (listeners.add(listener), () => listeners.delete(listener)) }
+  const share = {
+    isOwn: () => rig.isOwn,
+    onChange: (listener) => (listeners.add(listener), () => listeners.delete(listener)),
+  }
   const manager = new RuleManager({
     ...rig,
     query,
@@ -53,7 +64,8 @@ function start({ isHive = false, ...deps } = {}) {
     manager,
     query,
     selectLast,
-    apply: (groups = [groupOf()], intervalMs = 10_000) => manager.apply({ groups, intervalMs, queryOffsetMs: 0, externalLabels: [] }),
+    apply: (groups = [groupOf()], intervalMs = 10_000) =>
+      manager.apply({ groups, intervalMs, queryOffsetMs: 0, externalLabels: [] }),
     own(isOwn) {
       rig.isOwn = isOwn
       for (const listener of listeners) listener()
@@ -103,7 +115,10 @@ it.each([
   [false, 0],
   [true, 1],
 ])('looks for earlier alerts of a group that a reload adds: %s', async (restoreNewRuleGroups, searches) => {
-  const { clock, apply, selectLast, slots } = start({ isHive: true, flags: { ...defaultRuleFlags, restoreNewRuleGroups } })
+  const { clock, apply, selectLast, slots } = start({
+    isHive: true,
+    flags: { ...defaultRuleFlags, restoreNewRuleGroups },
+  })
   await apply([])
   await clock.advance(2_000)
   await apply()

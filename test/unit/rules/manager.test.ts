@@ -10,7 +10,13 @@ import { labelsFromObject, labelsToObject } from '../../../src/model/labels.ts'
 import type { SimulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { allFeatures } from '../../../src/promql/parse/parse.ts'
-import type { AlertingRuleOptions, RuleFlags, RuleGroup, RuleManagerOptions, RuleOptions } from '../../../src/rules/options.ts'
+import type {
+  AlertingRuleOptions,
+  RuleFlags,
+  RuleGroup,
+  RuleManagerOptions,
+  RuleOptions,
+} from '../../../src/rules/options.ts'
 import { defaultRuleFlags } from '../../../src/rules/options.ts'
 import type { LastSamples, QueryVector } from '../../../src/rules/querying.ts'
 import { groupPhaseMs } from '../../../src/rules/slots.ts'
@@ -22,14 +28,40 @@ import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 // Groups under a virtual clock: slots, reloads, staleness, restore, sending.
 
 const position = { line: 1, column: 1 }
-const record = (name: string, expr: string, labels: string[] = []): RuleOptions => ({ kind: 'record', name, expr, labels, position })
+const record = (name: string, expr: string, labels: string[] = []): RuleOptions => ({
+  kind: 'record',
+  name,
+  expr,
+  labels,
+  position,
+})
 const alert = (name: string, expr: string, more: Partial<AlertingRuleOptions> = {}): RuleOptions => ({
-  kind: 'alert', name, expr, forMs: 0, keepFiringForMs: 0, labels: [], annotations: [], position, ...more,
-}) // prettier-ignore
+  kind: 'alert',
+  name,
+  expr,
+  forMs: 0,
+  keepFiringForMs: 0,
+  labels: [],
+  annotations: [],
+  position,
+  ...more,
+})
 const group = (name: string, rules: RuleOptions[], more: Partial<RuleGroup> = {}): RuleGroup => ({
-  name, file: '/rules.yml', intervalMs: null, queryOffsetMs: null, limit: 0, labels: [], rules, ...more,
-}) // prettier-ignore
-const options = (...groups: RuleGroup[]): RuleManagerOptions => ({ groups, intervalMs: 10_000, queryOffsetMs: 0, externalLabels: [] })
+  name,
+  file: '/rules.yml',
+  intervalMs: null,
+  queryOffsetMs: null,
+  limit: 0,
+  labels: [],
+  rules,
+  ...more,
+})
+const options = (...groups: RuleGroup[]): RuleManagerOptions => ({
+  groups,
+  intervalMs: 10_000,
+  queryOffsetMs: 0,
+  externalLabels: [],
+})
 
 const startMs = 1_700_000_000_000
 const phaseMs = groupPhaseMs('/rules.yml', 'g', 10_000)
@@ -50,7 +82,13 @@ type Setup = {
   failures: string[]
 }
 
-function setUp(flags: Partial<RuleFlags> = {}, logger = silentLogger, share?, disk = new MemoryDisk(), nowMs = startMs): Setup {
+function setUp(
+  flags: Partial<RuleFlags> = {},
+  logger = silentLogger,
+  share?,
+  disk = new MemoryDisk(),
+  nowMs = startMs,
+): Setup {
   const failures: string[] = []
   const clock = simulatedClock(nowMs)
   const store = startedRuleStore(clock, disk)
@@ -104,7 +142,12 @@ it('evaluates at the slots of the group, in order, and writes at the slot', asyn
   manager.start()
   await clock.advance(30_000)
   const slots = [firstMs + 30_000, firstMs + 40_000, firstMs + 50_000]
-  expect(asked).toEqual(slots.flatMap((slot) => [['up', slot], ['r', slot]])) // prettier-ignore
+  expect(asked).toEqual(
+    slots.flatMap((slot) => [
+      ['up', slot],
+      ['r', slot],
+    ]),
+  )
   expect(appender.take()).toEqual(slots.map((slot) => `${slot} r{job="a", x="y"} 1`))
   expect(appender.opened).toBe(1)
   const [status] = manager.groups()
@@ -188,7 +231,10 @@ it('leaves unchanged groups alone and hands alerts of changed ones over', async 
   expect(activeAt()).toBe(firstMs)
   await clock.advance(10_000)
   expect(sent).toHaveLength(1)
-  expect(sent[0]![0]).toMatchObject({ startsAtMs: firstMs + 20_000, generatorUrl: 'http://prom/graph?g0.expr=up+%3D%3D+0&g0.tab=1' })
+  expect(sent[0]![0]).toMatchObject({
+    startsAtMs: firstMs + 20_000,
+    generatorUrl: 'http://prom/graph?g0.expr=up+%3D%3D+0&g0.tab=1',
+  })
   await manager.stop()
 })
 
@@ -239,32 +285,37 @@ it('takes the latest slot after an evaluation that was too slow, and counts the 
   slow.ms = 0
   await clock.advance(45_000)
   expect(asked.map(([, timeMs]) => timeMs - firstMs)).toEqual([0, 30_000, 40_000])
-  expect(await metric(registry, 'prometheus_rule_group_iterations_missed_total')).toEqual({ 'rule_group,/rules.yml;g': 2 })
+  expect(await metric(registry, 'prometheus_rule_group_iterations_missed_total')).toEqual({
+    'rule_group,/rules.yml;g': 2,
+  })
   expect(await metric(registry, 'prometheus_rule_group_iterations_total')).toEqual({ 'rule_group,/rules.yml;g': 5 })
   await manager.stop()
 })
 
-it.each([-10 * 3_600_000, -25_000, -8_000, 300, 60_000, 10 * 3_600_000])('follows a clock that is set by %i ms', async (byMs) => {
-  const { clock, asked, answers, sent, manager } = setUp()
-  answers.set('down', vectorOf([{ job: 'a' }, 1]))
-  manager.start()
-  await manager.apply(options(group('g', [alert('Down', 'down', { forMs: 60_000 })])))
-  await clock.advance(25_000)
-  const before = asked.length
-  clock.jumpWall(byMs)
-  await clock.advance(100_000)
-  const times = asked.slice(before).map(([, timeMs]) => timeMs)
-  // no slot is missing, but for one where the clock stood still over it, and none lies in the future
-  expect(times.length).toBeGreaterThanOrEqual(8)
-  expect(times.at(-1)! - clock.nowMs()).toBeLessThanOrEqual(0)
-  expect(times.at(-1)! - clock.nowMs()).toBeGreaterThan(-10_000)
-  // it fires after a minute, not at once and not after hours
-  expect(sent.length).toBeGreaterThan(0)
-  const firedMs = sent[0]![0]!.startsAtMs
-  // the 25 s in which the server has run before come again, and do not count
-  expect(Math.abs(clock.nowMs() - 65_000 + (byMs === -25_000 ? 25_000 : 0) - firedMs)).toBeLessThanOrEqual(25_000)
-  await manager.stop()
-})
+it.each([-10 * 3_600_000, -25_000, -8_000, 300, 60_000, 10 * 3_600_000])(
+  'follows a clock that is set by %i ms',
+  async (byMs) => {
+    const { clock, asked, answers, sent, manager } = setUp()
+    answers.set('down', vectorOf([{ job: 'a' }, 1]))
+    manager.start()
+    await manager.apply(options(group('g', [alert('Down', 'down', { forMs: 60_000 })])))
+    await clock.advance(25_000)
+    const before = asked.length
+    clock.jumpWall(byMs)
+    await clock.advance(100_000)
+    const times = asked.slice(before).map(([, timeMs]) => timeMs)
+    // no slot is missing, but for one where the clock stood still over it, and none lies in the future
+    expect(times.length).toBeGreaterThanOrEqual(8)
+    expect(times.at(-1)! - clock.nowMs()).toBeLessThanOrEqual(0)
+    expect(times.at(-1)! - clock.nowMs()).toBeGreaterThan(-10_000)
+    // it fires after a minute, not at once and not after hours
+    expect(sent.length).toBeGreaterThan(0)
+    const firedMs = sent[0]![0]!.startsAtMs
+    // the 25 s in which the server has run before come again, and do not count
+    expect(Math.abs(clock.nowMs() - 65_000 + (byMs === -25_000 ? 25_000 : 0) - firedMs)).toBeLessThanOrEqual(25_000)
+    await manager.stop()
+  },
+)
 
 it('shows failures of queries, limits and appends as the health of the rule', async () => {
   const { clock, appender, answers, manager, registry } = setUp()
@@ -387,7 +438,9 @@ it('evaluates a group of a hive at the same times wherever a node keeps its file
 
 it('goes on sending the end of alerts after a restart', async () => {
   const disk = new MemoryDisk()
-  const groups = options(group('g', [alert('Down', 'up == 0', { annotations: ['summary', '{{ $labels.job }} is down'] })]))
+  const groups = options(
+    group('g', [alert('Down', 'up == 0', { annotations: ['summary', '{{ $labels.job }} is down'] })]),
+  )
   const { clock, answers, manager } = setUp({}, silentLogger, undefined, disk)
   answers.set('up == 0', vectorOf([{ job: 'a' }, 0], [{ job: 'b' }, 0]))
   await manager.apply(groups)
@@ -411,7 +464,10 @@ it.each([
   ['group is renamed and its expression edited', (rule) => [group('new', [{ ...rule, expr: 'b' }])]],
   ['group loses it to another one', (rule) => [group('g', [record('r', 'x')]), group('h', [rule])]],
   ['group gets a rule of its name before it', (rule) => [group('g', [{ ...rule, expr: 'x' }, rule])]],
-  ['group gets a namesake', (rule) => [group('g', [{ ...rule, expr: 'x' }], { file: '/stage/rules.yml' }), group('g', [rule])]],
+  [
+    'group gets a namesake',
+    (rule) => [group('g', [{ ...rule, expr: 'x' }], { file: '/stage/rules.yml' }), group('g', [rule])],
+  ],
 ])('a rule keeps its alert and its series when its %s', async (_, changed) => {
   const { clock, appender, answers, manager, sent } = setUp()
   for (const expr of 'ab') answers.set(expr, vectorOf([{ job: 'a' }, 0]))
@@ -438,7 +494,11 @@ it('does not trust a record if another program has evaluated the rule since', as
   const { clock, answers, last, manager } = setUp({}, silentLogger, undefined, disk, startMs + 1_800_000)
   answers.set('a', vectorOf([{ job: 'a' }, 0]))
   const labels = [labelsFromObject({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', job: 'a' })]
-  Object.assign(last, { labels, times: Float64Array.of(startMs + 1_790_000), values: Float64Array.of(startMs / 1000 + 100) })
+  Object.assign(last, {
+    labels,
+    times: Float64Array.of(startMs + 1_790_000),
+    values: Float64Array.of(startMs / 1000 + 100),
+  })
   await manager.apply(groups)
   manager.start()
   await clock.advance(10_000)
@@ -565,9 +625,13 @@ it.each([
 ])('of groups with equal names below %s, an order for %s pauses %j', async (directory, one, teams) => {
   const { manager } = setUp()
   const fileOf = (team) => `${directory}/${team}/alerts`
-  await manager.apply(options(...['bank', 'shop'].map((team) => group('g', [record('r', 'up')], { file: fileOf(team) }))))
+  await manager.apply(
+    options(...['bank', 'shop'].map((team) => group('g', [record('r', 'up')], { file: fileOf(team) }))),
+  )
   const paused = () => manager.groups().flatMap(({ file, pausedUntilMs }) => (pausedUntilMs ? file : []))
-  expect(manager.pause({ kind: 'group', of: 'g', one, untilMs: startMs + 1_000, orderedMs: startMs })).toHaveLength(teams.length)
+  expect(manager.pause({ kind: 'group', of: 'g', one, untilMs: startMs + 1_000, orderedMs: startMs })).toHaveLength(
+    teams.length,
+  )
   expect(paused()).toEqual(teams.map(fileOf))
   manager.pause({ kind: 'group', of: 'g', one: fileOf('shop'), untilMs: 0, orderedMs: startMs + 1 })
   expect(paused()).toEqual(teams.filter((team) => team !== 'shop').map(fileOf))
@@ -576,7 +640,9 @@ it.each([
 it('a group gets no alerts from its namesake in another namespace', async () => {
   const disk = new MemoryDisk()
   const node = (nowMs) => setUp({}, silentLogger, undefined, disk, nowMs)
-  const groups = ['bank', 'shop'].map((team) => group('g', [alert('Down', team)], { file: `prometheusRule/${team}/alerts` }))
+  const groups = ['bank', 'shop'].map((team) =>
+    group('g', [alert('Down', team)], { file: `prometheusRule/${team}/alerts` }),
+  )
   const first = node(startMs)
   first.answers.set('shop', vectorOf([{ job: 'shop' }, 1]))
   await first.manager.apply(options(...groups))

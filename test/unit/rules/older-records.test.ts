@@ -13,10 +13,24 @@ const minute = 60_000
 const queryOffsetMs = 7
 const labels = ['a', '1', 'alertname', 'A']
 
-/** An alert with `for: 10m` has been active since minute 50. Its series end at `last`, and its expression has a result at `seen`. */
-function recordOf({ now = 100, last = [60], stale = -1, seen = last, keepFiringForMs = 0, stored = [], lacksAlerts = false, lacks }) {
+/**
+ * An alert with `for: 10m` has been active since minute 50. Its series end at `last`, and its expression has a result
+ * at `seen`.
+ */
+function recordOf({
+  now = 100,
+  last = [60],
+  stale = -1,
+  seen = last,
+  keepFiringForMs = 0,
+  stored = [],
+  lacksAlerts = false,
+  lacks,
+}) {
   const flags = { ...defaultRuleFlags, resendDelayMs: 2 * minute }
-  const rules = [{ kind: 'alert', name: 'A', expr: 'x', forMs: 10 * minute, keepFiringForMs, labels: [], annotations: [] }]
+  const rules = [
+    { kind: 'alert', name: 'A', expr: 'x', forMs: 10 * minute, keepFiringForMs, labels: [], annotations: [] },
+  ]
   const [rule] = finishSteps(openRules({ labels: [], rules }, { features: allFeatures, flags }))
   const selectLast = async (_, startMs) => {
     const times = last.map((at) => at * minute - queryOffsetMs).filter((timeMs) => timeMs >= startMs)
@@ -27,7 +41,14 @@ function recordOf({ now = 100, last = [60], stale = -1, seen = last, keepFiringF
     ...(seen.includes((timeMs + queryOffsetMs) / minute) ? vectorOf([{ a: '1' }, 1]) : vectorOf()),
     lacks,
   })
-  const evaluation = { ...ruleSettings([], queryOffsetMs), timeMs: now * minute, intervalMs: minute, limit: 0, query, monotonicMs: () => 0 }
+  const evaluation = {
+    ...ruleSettings([], queryOffsetMs),
+    timeMs: now * minute,
+    intervalMs: minute,
+    limit: 0,
+    query,
+    monotonicMs: () => 0,
+  }
   return olderRecord(rule, evaluation, stored, { selectLast, flags, ownAlertmanager: { lacksAlerts } })
 }
 
@@ -57,5 +78,9 @@ it.each([
 })
 
 it('a partial result makes the record incomplete', async () => {
-  expect(await recordOf({ seen: [], lacks: ['shard down'] })).toMatchObject({ slotMs: 60 * minute, isComplete: false, alerts: [] })
+  expect(await recordOf({ seen: [], lacks: ['shard down'] })).toMatchObject({
+    slotMs: 60 * minute,
+    isComplete: false,
+    alerts: [],
+  })
 })

@@ -88,7 +88,10 @@ it.each(['shop', '{{ 1 }}'])('a group of the tenant %s reads, writes and restore
   const appender = new RecordingAppender()
   const group = new GroupState({ ...(await complete({})).groups[0], owner: ['team', tenant] }, 1_000, true, {
     query: async (_expr, _timeMs, _signal, _origin, scope) => (reads.push(scope), vectorOf([{ team: 'bank' }, 1])),
-    selectLast: async (...request) => (reads.push(request[4]), { labels: [], times: new Float64Array(0), values: new Float64Array(0) }),
+    selectLast: async (...request) => (
+      reads.push(request[4]),
+      { labels: [], times: new Float64Array(0), values: new Float64Array(0) }
+    ),
     appender,
     notify: () => {},
     nowMs: () => 0,
@@ -106,38 +109,53 @@ it.each(['shop', '{{ 1 }}'])('a group of the tenant %s reads, writes and restore
 
 it('shows a tenant only errors and empty selectors that cannot quote others', async () => {
   const failing = [{ kind: 'recording', labels: ['team', 'shop'], lastError: 'secret', emptySelectors: ['secret'] }]
-  const refused = (by) => ({ lastError: causeText({ by, value: 'shop', seriesMax: 1, source: { metric: 'secret', share: 1, label: '' } }) })
+  const refused = (by) => ({
+    lastError: causeText({ by, value: 'shop', seriesMax: 1, source: { metric: 'secret', share: 1, label: '' } }),
+  })
   const backend = {
     queries: {},
     dashboards: { over: () => null },
-    rules: { groups: async () => [undefined, ['team', 'shop'], ['team', 'bank']].map((owner) => ({ owner, rules: failing })) },
+    rules: {
+      groups: async () => [undefined, ['team', 'shop'], ['team', 'bank']].map((owner) => ({ owner, rules: failing })),
+    },
     targets: { active: async () => ['job', '__total__', '__memory__', 'team'].map(refused) },
   }
   const { rules: own, targets } = scopedBackend(backend, new Scope([equals('team', 'shop')]))
-  expect((await own.groups()).map((group) => group.rules[0].lastError)).toEqual([expect.stringContaining('hidden'), 'secret'])
+  expect((await own.groups()).map((group) => group.rules[0].lastError)).toEqual([
+    expect.stringContaining('hidden'),
+    'secret',
+  ])
   expect((await own.groups()).map((group) => group.rules[0].emptySelectors)).toEqual([undefined, ['secret']])
-  expect((await targets.active({})).map(({ lastError }) => lastError.includes('secret'))).toEqual([false, false, false, true])
+  expect((await targets.active({})).map(({ lastError }) => lastError.includes('secret'))).toEqual([
+    false,
+    false,
+    false,
+    true,
+  ])
 })
 
 it.each([
   [6, 10_000, []],
   [5, 10_000, ['a: the tenant "shop" would have 6 rules, and its limit is 5']],
   [0, 11_000, ['a: the interval of the tenant "shop" must be at least 11s']],
-])('leaves out the newest PrometheusRules beyond %i rules, and those below %i ms', async (rulesMax, ruleIntervalMsMin, expected) => {
-  const spec = { groups: [{ name: 'g', interval: '10s', rules }] }
-  const resources = [
-    { ...resource, name: 'a', createdAt: '2026-02-01T00:00:00Z', spec },
-    { ...resource, name: 'b', createdAt: '2026-01-01T00:00:00Z' },
-    { ...resource, namespace: 'bank' },
-    { ...resource, namespace: 'monitoring', spec },
-  ]
-  const documents = [{ owner: 'shop', name: 'n/g', text: JSON.stringify({ name: 'g', rules }) }]
-  const { groups, teams } = await complete({
-    resources,
-    documents,
-    tenantLimits: { usual: { rulesMax, ruleIntervalMsMin }, except: new Map() },
-  })
-  const rejected = teams.withRejections({ resources }).resources.filter(({ state }) => state === 'rejected')
-  expect(rejected.map(({ name, reason }) => `${name}: ${reason}`)).toEqual(expected)
-  expect(groups).toHaveLength(5 - expected.length)
-})
+])(
+  'leaves out the newest PrometheusRules beyond %i rules, and those below %i ms',
+  async (rulesMax, ruleIntervalMsMin, expected) => {
+    const spec = { groups: [{ name: 'g', interval: '10s', rules }] }
+    const resources = [
+      { ...resource, name: 'a', createdAt: '2026-02-01T00:00:00Z', spec },
+      { ...resource, name: 'b', createdAt: '2026-01-01T00:00:00Z' },
+      { ...resource, namespace: 'bank' },
+      { ...resource, namespace: 'monitoring', spec },
+    ]
+    const documents = [{ owner: 'shop', name: 'n/g', text: JSON.stringify({ name: 'g', rules }) }]
+    const { groups, teams } = await complete({
+      resources,
+      documents,
+      tenantLimits: { usual: { rulesMax, ruleIntervalMsMin }, except: new Map() },
+    })
+    const rejected = teams.withRejections({ resources }).resources.filter(({ state }) => state === 'rejected')
+    expect(rejected.map(({ name, reason }) => `${name}: ${reason}`)).toEqual(expected)
+    expect(groups).toHaveLength(5 - expected.length)
+  },
+)

@@ -1,10 +1,16 @@
-// Rules while a part of the samples cannot be read: what is seen may be believed or not, and what is not seen may be there.
+// Rules while a part of the samples cannot be read: what is seen may be believed or not, and what is not seen may be
+// there.
 import { expect, it } from 'vitest'
 import { AlertingRule } from '../../../src/rules/alerting-rule.ts'
 import { isSureWhereSeen } from '../../../src/rules/partial-data.ts'
 import { readExpression } from '../../../src/rules/expression.ts'
 
-const features = { experimentalFunctions: true, extendedRangeSelectors: false, binopFillModifiers: true, delayedNameRemoval: false }
+const features = {
+  experimentalFunctions: true,
+  extendedRangeSelectors: false,
+  binopFillModifiers: true,
+  delayedNameRemoval: false,
+}
 
 it.each([
   ['up == 0', true],
@@ -49,10 +55,21 @@ it('alerts neither end nor begin by what is missing, and are sent again', async 
   const evaluate = async (seen: readonly string[], lacks?: readonly string[], isSure = true) => {
     const labels = seen.map((instance) => ['__name__', 'up', 'instance', instance])
     const evaluation = {
-      timeMs: (timeMs += 60_000), queryOffsetMs: 0, isSureWhereSeen: isSure, limit: 0, externalLabels: new Map(), externalUrl: '', pathPrefix: '',
-      signal: new AbortController().signal, monotonicMs: () => 0, expanded: () => {},
-    } // prettier-ignore
-    await rule.evaluate({ labels, values: new Float64Array(seen.length), warnings: [], ...(lacks && { lacks }) }, evaluation)
+      timeMs: (timeMs += 60_000),
+      queryOffsetMs: 0,
+      isSureWhereSeen: isSure,
+      limit: 0,
+      externalLabels: new Map(),
+      externalUrl: '',
+      pathPrefix: '',
+      signal: new AbortController().signal,
+      monotonicMs: () => 0,
+      expanded: () => {},
+    }
+    await rule.evaluate(
+      { labels, values: new Float64Array(seen.length), warnings: [], ...(lacks && { lacks }) },
+      evaluation,
+    )
     return rule
       .takeUnsent(timeMs, 30_000, 60_000)
       .map(({ labels: of, resolvedAtMs }) => `${of.at(-1)} ${resolvedAtMs === null ? 'fires' : 'is over'}`)
@@ -72,7 +89,17 @@ it.each([
     [true, true, true],
   ],
   [
-    ['max(a)', '+max(a)', '-min(a)', 'count(min(a))', 'max(max(a))', 'max(a) and b', '1 < max(a)', 'max(a) >= min(b)', 'min(a) <= bool 1'],
+    [
+      'max(a)',
+      '+max(a)',
+      '-min(a)',
+      'count(min(a))',
+      'max(max(a))',
+      'max(a) and b',
+      '1 < max(a)',
+      'max(a) >= min(b)',
+      'min(a) <= bool 1',
+    ],
     [true, true, false],
   ],
   [
@@ -84,11 +111,28 @@ it.each([
     [true, false, false],
   ],
   [
-    ['a or on () b', 'a or ignoring (l) b', 'sum(a) or b', 'a or sum(b)', 'a unless b', 'a and sum(b)', 'sum(a) > bool 1'],
+    [
+      'a or on () b',
+      'a or ignoring (l) b',
+      'sum(a) or b',
+      'a or sum(b)',
+      'a unless b',
+      'a and sum(b)',
+      'sum(a) > bool 1',
+    ],
     [false, false, false],
   ],
   [
-    ['max(min(a))', 'min(max(a))', 'group(sum(a))', 'abs(max(a))', 'avg_over_time(max(a)[1m:])', 'min(a) == 1', '1 > max(a)', '1 < min(a)'],
+    [
+      'max(min(a))',
+      'min(max(a))',
+      'group(sum(a))',
+      'abs(max(a))',
+      'avg_over_time(max(a)[1m:])',
+      'min(a) == 1',
+      '1 > max(a)',
+      '1 < min(a)',
+    ],
     [false, false, false],
   ],
   [

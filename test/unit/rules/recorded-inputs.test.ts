@@ -28,7 +28,11 @@ it.each([
 
 it('other nodes know of the failure until it expires, or the rule has written samples', () => {
   const other = new RuleRecords()
-  const records = new RuleRecords({ publish: (entry) => other.merge(entry), isShared: true, hasOlderNodes: () => false })
+  const records = new RuleRecords({
+    publish: (entry) => other.merge(entry),
+    isShared: true,
+    hasOlderNodes: () => false,
+  })
   const { id } = records.write(addressOf(), null, record, 100)
   expect([99, 100].map((timeMs) => other.incompleteAt(timeMs).length)).toEqual([1, 0])
   records.write(addressOf(), id, record)
@@ -37,6 +41,8 @@ it('other nodes know of the failure until it expires, or the rule has written sa
 
 it('a missing sample counts for the lookback and at most two minutes more', () => {
   const rule = { incompleteUntilMs: 0 }
-  const times = [0, 60_000, 75_000].map((sampleMs) => (rule.incompleteUntilMs = afterMissingSample(rule, sampleMs, 300_000)))
+  const times = [0, 60_000, 75_000].map(
+    (sampleMs) => (rule.incompleteUntilMs = afterMissingSample(rule, sampleMs, 300_000)),
+  )
   expect(times).toEqual([420_000, 420_000, 495_000])
 })

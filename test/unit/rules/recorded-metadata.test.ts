@@ -24,12 +24,18 @@ it.each([
   expect(['a', 'sum(a)'].map((inner) => keeps(text.replace('X', inner)))).toEqual([true, false])
 })
 
-it.each(['1', '-a', 'a + 1', 'a > bool 1', 'a > b', 'abs(a)', 'label_join(a, "__name__", "", "m")', 'label_join(a, "__unit__", "", "m")'])(
-  '%s makes new series',
-  (text) => {
-    expect(keeps(text)).toBe(false)
-  },
-)
+it.each([
+  '1',
+  '-a',
+  'a + 1',
+  'a > bool 1',
+  'a > b',
+  'abs(a)',
+  'label_join(a, "__name__", "", "m")',
+  'label_join(a, "__unit__", "", "m")',
+])('%s makes new series', (text) => {
+  expect(keeps(text)).toBe(false)
+})
 
 const labelled = { __name__: 'a_total', __type__: 'summary', __unit__: 'bytes' }
 const given = (type, unit = '') => ({ given: { type, unit, help: '' } })
@@ -50,7 +56,13 @@ it.each([
   [given('gaugehistogram'), {}, 'unknown', 'gaugehistogram', ''],
 ])('the rule %j gives %j with the histogram %s the type %s', (rule, labels, reset, type, unit) => {
   const histogram = reset && { counterReset: counterReset[reset] }
-  expect(recordedMetadata({ given: null, keepsSeries: true, isLabelled: true, ...rule }, labelsFromObject(labels), histogram)).toEqual({
+  expect(
+    recordedMetadata(
+      { given: null, keepsSeries: true, isLabelled: true, ...rule },
+      labelsFromObject(labels),
+      histogram,
+    ),
+  ).toEqual({
     type,
     unit,
     help: '',

@@ -7,22 +7,36 @@ import { addressesOf, addressSteps, RuleRecords } from '../../../src/rules/recor
 const mebibyte = 1 << 20
 /** `g1` is the rule in group g with expression 1. */
 const rule = (name, identity = 'Down') => ({ identity, place: name[0], exprHash: Number(name[1]) })
-const record = (slotMs, more = {}) => ({ slotMs, refreshMs: 0, lackedMs: 0, alerts: [], series: new Float64Array(0), ...more })
+const record = (slotMs, more = {}) => ({
+  slotMs,
+  refreshMs: 0,
+  lackedMs: 0,
+  alerts: [],
+  series: new Float64Array(0),
+  ...more,
+})
 const entry = (name, id, version = 1, body = Uint8Array.of(1)) => ({ kind: 'record', ...rule(name), id, version, body })
 const idsOf = (records) => records.published().map(({ id }) => id)
 
 function nodeOf(isShared = true) {
   const node = { sent: [], hasOlderNodes: false }
-  node.records = new RuleRecords({ publish: (one) => node.sent.push(one), isShared, hasOlderNodes: () => node.hasOlderNodes })
+  node.records = new RuleRecords({
+    publish: (one) => node.sent.push(one),
+    isShared,
+    hasOlderNodes: () => node.hasOlderNodes,
+  })
   return node
 }
 
 describe('addresses', () => {
   const down = { kind: 'alert', name: 'Down', expr: 'up', labels: [] }
-  const addressOf = (group, changes = {}) => addressesOf({ labels: [], rules: [{ ...down, ...changes }], ...group }, 'g')[0]
+  const addressOf = (group, changes = {}) =>
+    addressesOf({ labels: [], rules: [{ ...down, ...changes }], ...group }, 'g')[0]
 
   it('tenant, kind, name and labels identify a rule, and its expression does not', () => {
-    const rules = [{}, { kind: 'record' }, { name: 'Up' }, { labels: ['a', 'b'] }].map((changes) => addressOf({}, changes))
+    const rules = [{}, { kind: 'record' }, { name: 'Up' }, { labels: ['a', 'b'] }].map((changes) =>
+      addressOf({}, changes),
+    )
     expect(new Set([...rules, addressOf({ owner: ['team', 'a'] })].map(({ identity }) => identity)).size).toBe(5)
     expect(addressOf({ labels: ['a', 'b'] })).toEqual(rules[3])
     expect(addressOf({}, { expr: 'other' }).identity).toBe(rules[0].identity)
@@ -111,7 +125,9 @@ describe('between nodes', () => {
 
   it('each write has a higher version, also if its slot is older', () => {
     const records = new RuleRecords()
-    expect([10, 10, 5, 20].map((slotMs) => records.write(rule('g1'), 7, record(slotMs)).version)).toEqual([10, 11, 12, 20])
+    expect([10, 10, 5, 20].map((slotMs) => records.write(rule('g1'), 7, record(slotMs)).version)).toEqual([
+      10, 11, 12, 20,
+    ])
   })
 
   it.each([
@@ -213,23 +229,35 @@ describe('limits', () => {
     expect(unpackRecord(body).alerts[0].annotations.length).toBe(texts)
   })
 
-  it.each([false, true])('a record above 32 MiB stays in the memory of its node (written before an upgrade: %s)', (hasOlderNodes) => {
-    const node = Object.assign(nodeOf(), { hasOlderNodes })
-    node.records.write(rule('g1'), 7, record(1, { series: new Float64Array(4 * mebibyte) }))
-    node.hasOlderNodes = false
-    node.records.publishAfterUpgrade()
-    node.records.merge(entry('h2', 8, 1, new Uint8Array(32 * mebibyte)))
-    expect([node.sent.length, idsOf(node.records), node.records.find(rule('g1'), 7).version]).toEqual([0, [8], 1])
-  })
+  it.each([false, true])(
+    'a record above 32 MiB stays in the memory of its node (written before an upgrade: %s)',
+    (hasOlderNodes) => {
+      const node = Object.assign(nodeOf(), { hasOlderNodes })
+      node.records.write(rule('g1'), 7, record(1, { series: new Float64Array(4 * mebibyte) }))
+      node.hasOlderNodes = false
+      node.records.publishAfterUpgrade()
+      node.records.merge(entry('h2', 8, 1, new Uint8Array(32 * mebibyte)))
+      expect([node.sent.length, idsOf(node.records), node.records.find(rule('g1'), 7).version]).toEqual([0, [8], 1])
+    },
+  )
 })
 
 describe('when the record of the other side of a partition wins', () => {
-  const firing = { ...pendingAlert(['alertname', 'Down'], [], 1, 1_000), state: 'firing', firedAtMs: 1_000, validUntilMs: 241_000 }
+  const firing = {
+    ...pendingAlert(['alertname', 'Down'], [], 1, 1_000),
+    state: 'firing',
+    firedAtMs: 1_000,
+    validUntilMs: 241_000,
+  }
   const resolvedAt = (resolvedAtMs) => ({ ...firing, state: 'inactive', seenAtMs: resolvedAtMs - 1, resolvedAtMs })
 
   it.each([
     { name: 'an alert that it lacks is added', winner: record(2_000), states: ['firing'] },
-    { name: 'an earlier resolution is replaced', winner: record(2_000, { alerts: [resolvedAt(500)] }), states: ['firing'] },
+    {
+      name: 'an earlier resolution is replaced',
+      winner: record(2_000, { alerts: [resolvedAt(500)] }),
+      states: ['firing'],
+    },
     { name: 'a later resolution stays', winner: record(2_000, { alerts: [resolvedAt(1_500)] }), states: ['inactive'] },
     { name: 'an alert that has expired is left out', winner: record(241_000), states: [] },
   ])('$name', ({ winner, states }) => {

@@ -35,7 +35,11 @@ it('rules of a hive wait for whoever has the samples, all of them together for 2
 
 it('rules that lack samples for long delay their group once, while other rules succeed', async () => {
   const clock = simulatedClock(0)
-  const query = withRetries(async (expr) => (expr === 'up' ? {} : { lacks: ['the bucket is down'] }), onIncomplete, clock)
+  const query = withRetries(
+    async (expr) => (expr === 'up' ? {} : { lacks: ['the bucket is down'] }),
+    onIncomplete,
+    clock,
+  )
   const { signal } = new AbortController()
   const tookMs: number[] = []
   const evaluate = async () => {

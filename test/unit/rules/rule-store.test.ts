@@ -17,11 +17,18 @@ const newClock = () => simulatedClock(startMs, promisesOnly())
 const write = ({ records }, slotMs, id = 7) => records.write(rule, id, { slotMs, alerts: [] })
 const versionsOf = ({ records }) => records.published().map(({ version }) => version)
 /** In seconds since the start. */
-const periodsOf = ({ uptime }) => uptime.entry(true).periods.map((period) => period.map((timeMs) => (timeMs - startMs) / 1_000))
+const periodsOf = ({ uptime }) =>
+  uptime.entry(true).periods.map((period) => period.map((timeMs) => (timeMs - startMs) / 1_000))
 
 /** A server with one rule, which has not started yet. */
 function serverOf(more = {}) {
-  const defaults = { logger: silentLogger, dataDirectory: '/data', hive: null, hasReceivers: false, hasTargets: () => true }
+  const defaults = {
+    logger: silentLogger,
+    dataDirectory: '/data',
+    hive: null,
+    hasReceivers: false,
+    hasTargets: () => true,
+  }
   const deps = { ...defaults, clock: newClock(), disk: simulatedDisk(seededRng(1)), ...more }
   const store = new DurableRuleStore(deps)
   store.records.configure([rule])
@@ -193,7 +200,10 @@ describe('uptime', () => {
     await clock.advance(9_000)
     if (isStoredAgain) store.noteScrape(true)
     await clock.advance(seconds * 1_000 - 10_000)
-    expect(periodsOf(store)).toEqual([[0, 1], [seconds, seconds]]) // prettier-ignore
+    expect(periodsOf(store)).toEqual([
+      [0, 1],
+      [seconds, seconds],
+    ])
   })
 
   it.each([
@@ -201,15 +211,18 @@ describe('uptime', () => {
     [7_001, 0, 7_001],
     [-7_001, 0, -7_001],
     [1, 7_001, 1],
-  ])('the process has resumed if the wall clock moves by %i ms, and the monotonic one by %i ms', (wallMs, frozenMs, resumedMs) => {
-    const clock = newClock()
-    let monotonicMs = 50
-    const { store } = startedServer({ clock: { ...clock, monotonicMs: () => monotonicMs } })
-    clock.jumpWall(wallMs)
-    monotonicMs += frozenMs
-    void store.whenCurrent()
-    expect(store.resumedMs).toBe(startMs + resumedMs)
-  })
+  ])(
+    'the process has resumed if the wall clock moves by %i ms, and the monotonic one by %i ms',
+    (wallMs, frozenMs, resumedMs) => {
+      const clock = newClock()
+      let monotonicMs = 50
+      const { store } = startedServer({ clock: { ...clock, monotonicMs: () => monotonicMs } })
+      clock.jumpWall(wallMs)
+      monotonicMs += frozenMs
+      void store.whenCurrent()
+      expect(store.resumedMs).toBe(startMs + resumedMs)
+    },
+  )
 })
 
 describe('the time without records', () => {
@@ -232,7 +245,13 @@ describe('the time without records', () => {
     store.noteEarlierWork(startMs + 60_000)
     expect(store.unrecorded()).toEqual([startMs + 10_000, Infinity])
     store.start()
-    expect([store.unrecorded(), periodsOf(store)]).toEqual([[startMs + 10_000, startMs + 100_000], [[0, 60], [100, 100]]]) // prettier-ignore
+    expect([store.unrecorded(), periodsOf(store)]).toEqual([
+      [startMs + 10_000, startMs + 100_000],
+      [
+        [0, 60],
+        [100, 100],
+      ],
+    ])
     clock.jumpWall(50_000)
     void store.whenCurrent()
     expect(store.unrecorded()).toEqual([startMs + 110_000, startMs + 150_000])
@@ -241,18 +260,24 @@ describe('the time without records', () => {
   it.each([
     [true, startMs + 50_000],
     [false, -Infinity],
-  ])('another program may have received samples in it if the server has receivers: %s', async (hasReceivers, receivedMs) => {
-    const { store } = await restarted({ hasReceivers })
-    for (const untilMs of [startMs, startMs + 50_000]) store.noteEarlierWork(untilMs)
-    expect(store.uptime.receivedMs).toBe(receivedMs)
-  })
+  ])(
+    'another program may have received samples in it if the server has receivers: %s',
+    async (hasReceivers, receivedMs) => {
+      const { store } = await restarted({ hasReceivers })
+      for (const untilMs of [startMs, startMs + 50_000]) store.noteEarlierWork(untilMs)
+      expect(store.uptime.receivedMs).toBe(receivedMs)
+    },
+  )
 })
 
 describe('in a hive', () => {
   /** Two nodes, whose requests take `delayMs`. */
   function hiveOf() {
     const clock = newClock()
-    const table = { revision: 1, nodes: [0, 1].map((number) => ({ number, state: 'member', reads: recordFormats.ruleRecords })) }
+    const table = {
+      revision: 1,
+      nodes: [0, 1].map((number) => ({ number, state: 'member', reads: recordFormats.ruleRecords })),
+    }
     const hive = { clock, table, delayMs: 0, requested: new Set() }
     const handlers = []
     async function request(node, message) {
@@ -307,7 +332,11 @@ describe('in a hive', () => {
     write(here.store, 1)
     hive.table.nodes.push(joining)
     await hive.clock.advance(900)
-    expect([versionsOf(there.store), there.store.whenCurrent(), there.store.resumedMs]).toEqual([[1], undefined, startMs])
+    expect([versionsOf(there.store), there.store.whenCurrent(), there.store.resumedMs]).toEqual([
+      [1],
+      undefined,
+      startMs,
+    ])
   })
 
   it('a rule gets no record of a namesake that only another node has', () => {
@@ -321,18 +350,21 @@ describe('in a hive', () => {
   it.each([
     [50, 60, [1]],
     [10_000, 3_000, []],
-  ])('rules wait for a node that responds after %i ms, for at most three seconds', async (delayMs, waitMs, versions) => {
-    const hive = hiveOf()
-    const [here, there] = await hive.start()
-    expect(here.store.whenCurrent()).toBe(undefined)
-    there.store.broadcast = () => {}
-    write(there.store, 1)
-    hive.delayMs = delayMs
-    hive.clock.jumpWall(60_000)
-    const current = here.store.whenCurrent().then(() => [hive.clock.monotonicMs() - 100, versionsOf(here.store)])
-    await hive.clock.advance(3_100)
-    expect([await current, here.store.whenCurrent()]).toEqual([[waitMs, versions], undefined])
-  })
+  ])(
+    'rules wait for a node that responds after %i ms, for at most three seconds',
+    async (delayMs, waitMs, versions) => {
+      const hive = hiveOf()
+      const [here, there] = await hive.start()
+      expect(here.store.whenCurrent()).toBe(undefined)
+      there.store.broadcast = () => {}
+      write(there.store, 1)
+      hive.delayMs = delayMs
+      hive.clock.jumpWall(60_000)
+      const current = here.store.whenCurrent().then(() => [hive.clock.monotonicMs() - 100, versionsOf(here.store)])
+      await hive.clock.advance(3_100)
+      expect([await current, here.store.whenCurrent()]).toEqual([[waitMs, versions], undefined])
+    },
+  )
 
   it.each([
     ['is fenced', { fence: {} }],
@@ -350,7 +382,9 @@ describe('in a hive', () => {
   it('a node with a wrong clock trusts no result, until the clock is corrected', async () => {
     const hive = hiveOf()
     const [{ store, membership }] = await hive.start()
-    const problems = ['ahead', null].map((problem) => ((membership.clocks = { problem }), store.clockProblem(hive.clock.nowMs())))
+    const problems = ['ahead', null].map(
+      (problem) => ((membership.clocks = { problem }), store.clockProblem(hive.clock.nowMs())),
+    )
     expect(problems).toEqual(['ahead', null])
   })
 

@@ -70,7 +70,9 @@ it.each([
 
 it('fills a key without a value, and changes no other rule through an anchor', async () => {
   const annotations = Object.entries({ a: 'b', null: 'c', '1.0': 'd' })
-  expect(parse(await edited(`${written}    annotations:\n`, { annotations })).rules[0].annotations).toEqual(Object.fromEntries(annotations))
+  expect(parse(await edited(`${written}    annotations:\n`, { annotations })).rules[0].annotations).toEqual(
+    Object.fromEntries(annotations),
+  )
   const shared = `${written.replace('labels:\n', 'labels: &l\n')}  - { alert: B, expr: x, labels: *l }\n`
   expect(await edited(shared, {})).toBe(shared)
   await expect(edited(shared, { labels: [] })).rejects.toThrow('anchors')
@@ -85,14 +87,17 @@ it("counts a tenant's PrometheusRules against its limit", async () => {
 
 it.each(['', '  ', '     '])('changes only the lines of one rule, whose dash is after %j', async (indent) => {
   const rule = (name, expr) => `${indent}- alert: ${name}\n${indent}  expr: ${expr}\n`
-  const text = (middle) => `name:   g\nrules:\n${rule('B', '  "x\n > 1"')}# about A\n${middle}\n  # about C\n${rule('C', 'x')}limit:  5`
+  const text = (middle) =>
+    `name:   g\nrules:\n${rule('B', '  "x\n > 1"')}# about A\n${middle}\n  # about C\n${rule('C', 'x')}limit:  5`
   const draft = { ...shown, expr: 'y', for: '', labels: [] }
   const ruler = open()
   await ruler.save(address, text(rule('A', `|\n${indent}    x\n${indent}    # > 1`)))
   await ruler.saveRule(address, ruleGroup(draft), 1)
   expect(ruler.source(address).text).toBe(text(rule('A', "'y'")))
   await ruler.saveRule(address, 'name: g\nrules:\n- record: d\n  expr: z', null)
-  expect(ruler.source(address).text).toBe(text(rule('A', "'y'")).replace('limit', `${indent}- record: d\n${indent}  expr: z\nlimit`))
+  expect(ruler.source(address).text).toBe(
+    text(rule('A', "'y'")).replace('limit', `${indent}- record: d\n${indent}  expr: z\nlimit`),
+  )
 })
 
 it('keeps a comment out of a text of several lines that now ends the rule before it', async () => {
@@ -124,7 +129,10 @@ it('answers about other groups during a long save', async () => {
 it('keeps simultaneous saves within the limit of their tenant', async () => {
   const ruler = open({ groups: [], tenantLimits: { usual: { rulesMax: 500 }, except: new Map() } })
   const results = await Promise.allSettled(['g', 'h'].map((name) => ruler.save(address, large(name))))
-  expect(results).toMatchObject([{ status: 'fulfilled' }, { reason: { message: expect.stringContaining('would have 600 rules') } }])
+  expect(results).toMatchObject([
+    { status: 'fulfilled' },
+    { reason: { message: expect.stringContaining('would have 600 rules') } },
+  ])
 })
 
 it('stores nothing of the saves that a shutdown interrupts', async () => {

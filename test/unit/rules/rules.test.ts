@@ -45,7 +45,12 @@ it.each([
 })
 
 it('records under the rule name and labels', () => {
-  const samples = recordSamples('job:up', ['job', 'api', 'old', ''], vectorOf([{ __name__: 'up', job: 'x', old: '1', z: '1' }, 5]), 0)
+  const samples = recordSamples(
+    'job:up',
+    ['job', 'api', 'old', ''],
+    vectorOf([{ __name__: 'up', job: 'x', old: '1', z: '1' }, 5]),
+    0,
+  )
   expect(samples.labels.map(printSeries)).toEqual(['job:up{job="api", z="1"}'])
   expect([...samples.values]).toEqual([5])
 })
@@ -120,7 +125,10 @@ const down = vectorOf([{ __name__: 'up', job: 'a' }, 0])
 const nothing = vectorOf()
 
 /** States after each step of `minutes: vector`. */
-async function states(rule: AlertingRule, steps: readonly (readonly [minutes: number, vector: QueryVector])[]): Promise<string[]> {
+async function states(
+  rule: AlertingRule,
+  steps: readonly (readonly [minutes: number, vector: QueryVector])[],
+): Promise<string[]> {
   const out: string[] = []
   for (const [minutes, vector] of steps) {
     await rule.evaluate(vector, evaluation(minutes * minute))
@@ -154,14 +162,25 @@ it('the retention is longer than 15 minutes after resolution, not after firing',
 
 it('goes back to pending where the hold time has grown', async () => {
   const before = alert({ forMs: minute })
-  await states(before, [[0, down], [1, down]]) // prettier-ignore
+  await states(before, [
+    [0, down],
+    [1, down],
+  ])
   const after = alert({ forMs: 5 * minute })
   for (const [key, each] of before.active) after.active.set(key, each)
-  expect(await states(after, [[2, down], [5, down]])).toEqual(['pending', 'firing']) // prettier-ignore
+  expect(
+    await states(after, [
+      [2, down],
+      [5, down],
+    ]),
+  ).toEqual(['pending', 'firing'])
 })
 
 it('writes ALERTS and ALERTS_FOR_STATE with expanded labels', async () => {
-  const rule = alert({ labels: ['gone', '{{ $labels.nope }}', 'severity', '{{ if eq $value 0.0 }}page{{ end }}'], forMs: minute })
+  const rule = alert({
+    labels: ['gone', '{{ $labels.nope }}', 'severity', '{{ if eq $value 0.0 }}page{{ end }}'],
+    forMs: minute,
+  })
   await rule.evaluate(down, evaluation(90_500))
   const samples = rule.samples()
   expect(samples.labels.map((labels, i) => `${printSeries(labels)} ${samples.values[i]}`)).toEqual([
@@ -179,8 +198,12 @@ it('describes alerts without the type and unit of their metric, and finds what o
     'ALERTS_FOR_STATE{alertname="Down", job="a", severity="page"}',
   ])
   expect(writtenMatchers(rule, 'ALERTS').map(({ name }) => name)).toEqual(['__name__', 'alertname', 'severity'])
-  const written = (labels) => labelsFromObject({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', job: 'a', severity: 'page', ...labels })
-  const series = { labels: [written({}), written({ __type__: 'gauge' })], times: Float64Array.of(9 * minute, 9 * minute) }
+  const written = (labels) =>
+    labelsFromObject({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', job: 'a', severity: 'page', ...labels })
+  const series = {
+    labels: [written({}), written({ __type__: 'gauge' })],
+    times: Float64Array.of(9 * minute, 9 * minute),
+  }
   const { alerts } = await olderOf(rule, { ...series, values: Float64Array.of(120, staleNaN) }, typed, 10 * minute)
   expect(alerts).toMatchObject([{ state: 'pending', activeAtMs: 2 * minute, seenAtMs: 9 * minute }])
 })
@@ -230,7 +253,9 @@ it('keeps its alerts as they are if the end of the group cancels the query of a 
   const abort = new AbortController()
   await rule.evaluate(vectorOf([{}, 1]), evaluation(0, { query: async () => vectorOf([{}, 42]) }))
   const query = async () => (abort.abort(), Promise.reject(new Error('query was canceled')))
-  await expect(rule.evaluate(vectorOf([{}, 1]), evaluation(minute, { query, signal: abort.signal }))).rejects.toThrow('canceled')
+  await expect(rule.evaluate(vectorOf([{}, 1]), evaluation(minute, { query, signal: abort.signal }))).rejects.toThrow(
+    'canceled',
+  )
   expect([...rule.active.values()].map(({ annotations }) => annotations)).toEqual([['a', '42']])
 })
 
@@ -258,7 +283,8 @@ it('sends the end of an alert again after it was pending once more', async () =>
 it('sends firing alerts again after the delay and resolved ones at once', async () => {
   const rule = alert()
   await rule.evaluate(down, evaluation(0))
-  const sent = (timeMs: number): string[] => rule.takeUnsent(timeMs, minute, 15_000).map((each) => `${each.state} ${each.validUntilMs}`)
+  const sent = (timeMs: number): string[] =>
+    rule.takeUnsent(timeMs, minute, 15_000).map((each) => `${each.state} ${each.validUntilMs}`)
   expect(sent(0)).toEqual(['firing 240000'])
   expect(sent(minute)).toEqual([])
   expect(sent(minute + 1)).toEqual(['firing 300001'])
@@ -301,7 +327,8 @@ function olderOf(rule, series, result, nowMs, selections = []) {
 
 it('builds a first record from the series that have not ended, and that the expression has returned', async () => {
   const rule = alert({ forMs: 20 * minute, labels: ['severity', 'page', 'who', '{{ $labels.job }}'] })
-  const series = (job) => labelsFromObject({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', job, severity: 'page', who: job })
+  const series = (job) =>
+    labelsFromObject({ __name__: 'ALERTS_FOR_STATE', alertname: 'Down', job, severity: 'page', who: job })
   const found = {
     labels: ['pending', 'firing', 'ended', 'of another rule'].map(series),
     times: new Float64Array(4).fill(50 * minute),
@@ -327,7 +354,11 @@ it('does not count unknown alerts against the limit', async () => {
   expect([...rule.active.values()].map(({ state }) => state)).toEqual(['firing', 'firing', 'firing'])
 })
 
-const dependent = (kind: 'record' | 'alert', name: string, expr: string) => ({ kind, name, expr: readExpression(expr, allFeatures).expr })
+const dependent = (kind: 'record' | 'alert', name: string, expr: string) => ({
+  kind,
+  name,
+  expr: readExpression(expr, allFeatures).expr,
+})
 
 it.each([
   ['independent', [dependent('record', 'a', 'x'), dependent('record', 'b', 'y')], [-1, -1]],
@@ -346,6 +377,9 @@ it.each([
 }) // prettier-ignore
 
 it('knows dependencies inside subqueries, calls and parameters', () => {
-  const rules = [dependent('record', 'a', 'x'), dependent('record', 'b', 'topk(scalar(a), max_over_time((-y)[5m:1m])) + on() z')]
+  const rules = [
+    dependent('record', 'a', 'x'),
+    dependent('record', 'b', 'topk(scalar(a), max_over_time((-y)[5m:1m])) + on() z'),
+  ]
   expect(rules.map(dependencyFinder())).toEqual([-1, 0])
 })

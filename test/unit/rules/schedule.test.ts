@@ -1,4 +1,5 @@
-// Which slots a group evaluates or misses. The interval is 10 s, the start is at 1005 s, and all times in tables are seconds.
+// Which slots a group evaluates or misses. The interval is 10 s, the start is at 1005 s, and all times in tables are
+// seconds.
 import { expect, it } from 'vitest'
 import { createActor } from 'xstate'
 import { ruleGroup } from '../../../actors/rule-group/machine.ts'
@@ -20,7 +21,16 @@ function start({ takes = [], last = null, canCatchUp = false, ...input } = {}) {
     stop: () => seen.stops++,
   }
   const actor = createActor(ruleGroup, {
-    input: { work, intervalMs: 10_000, phaseMs: 0, nowMs: () => clock.nowMs(), before: null, takenOverMs: null, isShared: false, ...input },
+    input: {
+      work,
+      intervalMs: 10_000,
+      phaseMs: 0,
+      nowMs: () => clock.nowMs(),
+      before: null,
+      takenOverMs: null,
+      isShared: false,
+      ...input,
+    },
     clock: { setTimeout: (task, ms) => clock.after(ms, task), clearTimeout: (timer) => timer.cancel() },
   }).start()
   return { actor, seen, until: (seconds) => clock.advance(1000 * seconds - clock.nowMs()) }
@@ -40,7 +50,14 @@ it.each([
   ['stalled while another node went on', { ...shared, takes: [25], last: 1020 }, 1040, [1010, 1030, 1040], [], [975]],
   ['stalled twice', { ...shared, takes: [20, 0, 0, 20] }, 1060, [1010, 1020, 1030, 1040, 1050, 1060], [], [970, 1000]],
   ['always slow', { ...shared, takes: [20, 20, 20, 20] }, 1090, [1010, 1020, 1030, 1070, 1090], [3, 1], [970]],
-  ['slow for lack of samples', { ...shared, takes: [20, 20], canCatchUp: true }, 1050, [1010, 1020, 1030, 1040, 1050], [], [970, 990]],
+  [
+    'slow for lack of samples',
+    { ...shared, takes: [20, 20], canCatchUp: true },
+    1050,
+    [1010, 1020, 1030, 1040, 1050],
+    [],
+    [970, 990],
+  ],
 ])('a group that is %s', async (_, given, end, slots, missed, lookups) => {
   const { actor, seen, until } = start(given)
   await until(end)

@@ -1,4 +1,5 @@
-// When selectors are checked, and for which rules their findings count. test/sim/empty-selectors.test.ts tests the diagnoses.
+// When selectors are checked, and for which rules their findings count. test/sim/empty-selectors.test.ts tests the
+// diagnoses.
 import { afterEach, expect, it, vi } from 'vitest'
 import { SelectorChecks } from '../../../actors/rule-group/selector-checks.ts'
 import { PromhiveError } from '../../../src/base/errors.ts'
@@ -41,7 +42,15 @@ function start(group, { others = [], intervalMs = 100, readsRemote = false, diag
   const configure = (...own) => checks.configure({ groups: [...own, ...others], intervalMs, queryOffsetMs: 20 }, own)
   configure(group)
   checks.start()
-  return { checks, clock, check, finding, lines, configure, published: () => metricValues(metrics, vanishedMetricsName) }
+  return {
+    checks,
+    clock,
+    check,
+    finding,
+    lines,
+    configure,
+    published: () => metricValues(metrics, vanishedMetricsName),
+  }
 }
 
 it.each([

@@ -39,7 +39,14 @@ it.each([
   ['http_requests_total', ['http_request_total', 'http_server_requests_total']],
   ['up', []],
 ])('%s may have become %j', (name, expected) => {
-  const names = ['http_server_requests_total', 'http_request_total', 'http_responses_total', 'node_cpu_seconds_total', 'exporter_up', 'up']
+  const names = [
+    'http_server_requests_total',
+    'http_request_total',
+    'http_responses_total',
+    'node_cpu_seconds_total',
+    'exporter_up',
+    'up',
+  ]
   expect(renamedNames(name, names)).toEqual(expected)
 })
 
@@ -58,10 +65,20 @@ it.each([
 })
 
 /** Checks the rule `missing` on a storage without series. @returns its empty selectors, and the number of reads. */
-async function checked({ lacks = [], readsRemote = false, minutes = 5, nativeAsClassic = false, hasSeries = () => false }) {
+async function checked({
+  lacks = [],
+  readsRemote = false,
+  minutes = 5,
+  nativeAsClassic = false,
+  hasSeries = () => false,
+}) {
   const clock = simulatedClock(1.7e12)
   let reads = 0
-  const list = async (selection, read) => (reads++, read.note({ lacks }), selection.matchers.some(hasSeries) ? ['x'] : [])
+  const list = async (selection, read) => (
+    reads++,
+    read.note({ lacks }),
+    selection.matchers.some(hasSeries) ? ['x'] : []
+  )
   const queryable = { series: list, labelTexts: (_, ...request) => list(...request) }
   const checks = new SelectorChecks({
     reads: (signal) => selectorReads(queryable, signal),

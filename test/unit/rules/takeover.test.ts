@@ -15,7 +15,15 @@ import { PromhiveError } from '../../../src/base/errors.ts'
 import { memoryRuleStore, RecordingAppender, vectorOf } from '../../support/rules.ts'
 
 const intervalMs = 10_000
-const alert = (expr, forMs = 0) => ({ kind: 'alert', name: 'Down', expr, forMs, keepFiringForMs: 0, labels: [], annotations: [] })
+const alert = (expr, forMs = 0) => ({
+  kind: 'alert',
+  name: 'Down',
+  expr,
+  forMs,
+  keepFiringForMs: 0,
+  labels: [],
+  annotations: [],
+})
 
 /** @param holds whether an expression has a result in a slot. Slots are counted from 0. */
 function hive(rules, holds, ownAlertmanager) {
@@ -54,7 +62,12 @@ function hive(rules, holds, ownAlertmanager) {
       const matches = ({ labels }) => matchers.every(({ name, value }) => labelsToObject(labels)[name] === value)
       const found = away.alerts ? [] : lastSamples(endMs).filter((one) => matches(one) && one.timeMs >= startMs)
       const column = (name) => Float64Array.from(found, (one) => (Number.isNaN(one[name]) ? staleNaN : one[name]))
-      return { labels: found.map(({ labels }) => labels), times: column('timeMs'), values: column('value'), ...lacksIf(away.alerts) }
+      return {
+        labels: found.map(({ labels }) => labels),
+        times: column('timeMs'),
+        values: column('value'),
+        ...lacksIf(away.alerts),
+      }
     },
     appender,
     notify: (_, alerts) => sent.push(...alerts.map(({ state, hasExpired }) => (hasExpired ? 'expired' : state))),
@@ -91,7 +104,11 @@ function hive(rules, holds, ownAlertmanager) {
   const markers = () => ended.splice(0).sort()
   /** Another node has the group at the same time. */
   const beside = () =>
-    new GroupState(options, intervalMs, true, { ...environment, notify: () => {}, query: async () => vectorOf([{ job: 'a' }, 0]) })
+    new GroupState(options, intervalMs, true, {
+      ...environment,
+      notify: () => {},
+      query: async () => vectorOf([{ job: 'a' }, 0]),
+    })
   /** Lets slots pass in which only the timer runs. */
   function wait(slots) {
     sent = []
@@ -174,10 +191,13 @@ it('an alert goes on firing at once on a node that can read nothing', async () =
 
 it('for later rules, recorded series end at once', async () => {
   let seen
-  const { takeOver, markers } = hive([{ kind: 'record', name: 'r', expr: 'a', labels: [] }, alert('r')], (slot, expr) => {
-    if (expr === 'r') seen = markers()
-    return expr === 'a' && slot < 4
-  })
+  const { takeOver, markers } = hive(
+    [{ kind: 'record', name: 'r', expr: 'a', labels: [] }, alert('r')],
+    (slot, expr) => {
+      if (expr === 'r') seen = markers()
+      return expr === 'a' && slot < 4
+    },
+  )
   await takeOver(4)
   await takeOver(1)
   expect(seen).toEqual(['40000 r{job="a"} stale'])
@@ -269,10 +289,13 @@ describe.each([false, true])('with nodes that write no records: %s', (hasOlderNo
 
   it('a pending alert fires in the first slot after a move, and its series ends before later rules read it', async () => {
     let seen
-    const { takeOver, markers } = mixed([alert('a', 4 * intervalMs), { ...alert('ALERTS'), name: 'Over' }], (_, expr) => {
-      if (expr === 'ALERTS') seen = markers()
-      return expr === 'a'
-    })
+    const { takeOver, markers } = mixed(
+      [alert('a', 4 * intervalMs), { ...alert('ALERTS'), name: 'Over' }],
+      (_, expr) => {
+        if (expr === 'ALERTS') seen = markers()
+        return expr === 'a'
+      },
+    )
     expect([await takeOver(4), await takeOver(1)]).toEqual([[], ['firing']])
     expect(seen).toEqual(['40000 ALERTS{alertname="Down", alertstate="pending", job="a"} stale'])
   })
@@ -283,11 +306,14 @@ describe.each([false, true])('with nodes that write no records: %s', (hasOlderNo
     expect(await takeOver(4)).toEqual(['inactive'])
   })
 
-  it.each([0, intervalMs])('repeated slots do not page for an alert that has ended since (for: %d ms)', async (forMs) => {
-    const { takeOver } = mixed([alert('a', forMs)], (slot) => slot < 6)
-    await takeOver(7)
-    expect(await takeOver(5, 3)).toEqual(hasOlderNodes ? [] : ['inactive'])
-  })
+  it.each([0, intervalMs])(
+    'repeated slots do not page for an alert that has ended since (for: %d ms)',
+    async (forMs) => {
+      const { takeOver } = mixed([alert('a', forMs)], (slot) => slot < 6)
+      await takeOver(7)
+      expect(await takeOver(5, 3)).toEqual(hasOlderNodes ? [] : ['inactive'])
+    },
+  )
 
   it('nor for one that has ended and is pending again', async () => {
     const { takeOver } = mixed([alert('a', 5 * intervalMs)], (slot) => slot !== 7)
@@ -305,8 +331,17 @@ describe.each([false, true])('with nodes that write no records: %s', (hasOlderNo
 })
 
 it('without a record or readable samples, an alert continues from the embedded Alertmanager of release 0.4', async () => {
-  const stored = { labels: ['alertname', 'Down', 'job', 'a'], annotations: [], activeAtMs: 0, firedAtMs: 20_000, seenAtMs: 30_000 }
-  const { takeOver, goOn, away } = hive([alert('a', 2 * intervalMs)], () => false, { firing: () => [stored], lacksAlerts: false })
+  const stored = {
+    labels: ['alertname', 'Down', 'job', 'a'],
+    annotations: [],
+    activeAtMs: 0,
+    firedAtMs: 20_000,
+    seenAtMs: 30_000,
+  }
+  const { takeOver, goOn, away } = hive([alert('a', 2 * intervalMs)], () => false, {
+    firing: () => [stored],
+    lacksAlerts: false,
+  })
   away.samples = away.alerts = true
   expect(await takeOver(1, -4)).toEqual(['firing'])
   away.samples = away.alerts = false

@@ -1,10 +1,18 @@
-// The periods in which a server or its hive was scraping, through pauses, steps of the clock and reports of other nodes.
+// The periods in which a server or its hive was scraping, through pauses, steps of the clock and reports of other
+// nodes.
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 import { Uptime } from '../../../src/rules/uptime.ts'
 
 const dayMs = 86_400_000
-const entryOf = (periods, more = {}) => ({ kind: 'uptime', periods, repeated: [], receivedMs: -Infinity, isWorking: true, ...more })
+const entryOf = (periods, more = {}) => ({
+  kind: 'uptime',
+  periods,
+  repeated: [],
+  receivedMs: -Infinity,
+  isWorking: true,
+  ...more,
+})
 const periodsOf = (uptime) => uptime.entry(true).periods
 
 /** A server that has read these periods from its file. It has not worked yet. */
@@ -33,12 +41,20 @@ it.each([
 }) // prettier-ignore
 
 it('the last downtime is open until the server works', () => {
-  const { uptime } = startedAt(100, [[10, 20], [50, 60]]) // prettier-ignore
-  const earlier = [{ startMs: -Infinity, endMs: 10 }, { startMs: 20, endMs: 50 }] // prettier-ignore
+  const { uptime } = startedAt(100, [
+    [10, 20],
+    [50, 60],
+  ])
+  const earlier = [
+    { startMs: -Infinity, endMs: 10 },
+    { startMs: 20, endMs: 50 },
+  ]
   expect(uptime.downtimes()).toEqual([...earlier, { startMs: 60, endMs: Infinity }])
   uptime.extend()
   expect(uptime.downtimes()).toEqual([...earlier, { startMs: 60, endMs: 100 }])
-  expect([uptime.downMs(10, 20), uptime.downMs(30, 40), uptime.downMs(45, 70), uptime.downMs(0, 200)]).toEqual([0, 10, 15, 80])
+  expect([uptime.downMs(10, 20), uptime.downMs(30, 40), uptime.downMs(45, 70), uptime.downMs(0, 200)]).toEqual([
+    0, 10, 15, 80,
+  ])
 })
 
 it.each([
@@ -117,7 +133,12 @@ function node() {
     for (time.wall = from; time.wall <= to; time.wall++, time.monotonic++) uptime.extend()
     time.wall = to
   }
-  return { uptime, time, work, downtimes: () => uptime.downtimes().map(({ startMs: from, endMs }) => `${from / 1000}..${endMs / 1000}`) }
+  return {
+    uptime,
+    time,
+    work,
+    downtimes: () => uptime.downtimes().map(({ startMs: from, endMs }) => `${from / 1000}..${endMs / 1000}`),
+  }
 }
 
 it('a downtime of one node is none if another one has worked meanwhile', () => {

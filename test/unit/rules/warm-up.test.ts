@@ -47,9 +47,16 @@ it.each([
   [5_000, 60_000, 6_000],
   [60_000, 3_000, 8_000],
   [60_000, 60_000, 20_000],
-])('with a lookback of %i ms and an interval of %i ms, results confirm alerts from %i ms on', (lookbackMs, intervalMs, fromMs) => {
-  const environment = { warmUpAt: () => ({ downtime: { startMs: 1_000, endMs: 2_000 }, untilMs: 30_000 }), lookbackMs, ownAlertmanager: {} }
-  expect([fromMs - 1, fromMs].map((timeMs) => mayBeOutdated(timeMs, intervalMs, environment))).toEqual([true, false])
-  for (const lacking of ['warmUpAt', 'ownAlertmanager'])
-    expect(mayBeOutdated(fromMs - 1, intervalMs, { ...environment, [lacking]: undefined })).toBe(false)
-})
+])(
+  'with a lookback of %i ms and an interval of %i ms, results confirm alerts from %i ms on',
+  (lookbackMs, intervalMs, fromMs) => {
+    const environment = {
+      warmUpAt: () => ({ downtime: { startMs: 1_000, endMs: 2_000 }, untilMs: 30_000 }),
+      lookbackMs,
+      ownAlertmanager: {},
+    }
+    expect([fromMs - 1, fromMs].map((timeMs) => mayBeOutdated(timeMs, intervalMs, environment))).toEqual([true, false])
+    for (const lacking of ['warmUpAt', 'ownAlertmanager'])
+      expect(mayBeOutdated(fromMs - 1, intervalMs, { ...environment, [lacking]: undefined })).toBe(false)
+  },
+)

@@ -58,7 +58,10 @@ class Rig {
     body: readonly ProtoFamily[] | string,
     contentType = typeof body === 'string' ? 'text/plain' : protobuf,
   ): Promise<{ samples: string[]; error: string }> {
-    this.#answer = { body: typeof body === 'string' ? new TextEncoder().encode(body) : encodeFamilies(body), contentType }
+    this.#answer = {
+      body: typeof body === 'string' ? new TextEncoder().encode(body) : encodeFamilies(body),
+      contentType,
+    }
     const before = this.appender.batches.length
     this.appender.histograms.length = this.appender.exemplars.length = 0
     const { error } = await this.scrape.scrape((this.#slotMs += 1000))
@@ -105,8 +108,14 @@ const native = (count: number, buckets = 1): ProtoFamily => ({
 })
 const gauge = (value: number): ProtoFamily => ({ name: 'g', type: protoTypes.gauge, metrics: [{ value }] })
 
-const sent = '# HELP sent_total Sent.\n# TYPE sent_total counter\nsent_total 5\nsent_total{to="x"} 6\n# TYPE load gauge\nload 1\nplain 1\n'
-const renamed = relabelRule({ sourceLabels: ['__name__'], regex: 'sent_(.*)', targetLabel: '__name__', replacement: 'out_$1' })
+const sent =
+  '# HELP sent_total Sent.\n# TYPE sent_total counter\nsent_total 5\nsent_total{to="x"} 6\n# TYPE load gauge\nload 1\nplain 1\n'
+const renamed = relabelRule({
+  sourceLabels: ['__name__'],
+  regex: 'sent_(.*)',
+  targetLabel: '__name__',
+  replacement: 'out_$1',
+})
 const noGauge = relabelRule({ sourceLabels: ['__name__'], regex: 'load', action: 'drop' })
 
 it.each([
@@ -169,7 +178,10 @@ it('a target may begin to speak OpenMetrics 2.0', async () => {
   const wait =
     '# TYPE wait histogram\nwait {count:3,sum:4.5,schema:0,zero_threshold:0,zero_count:0,positive_spans:[0:1],positive_buckets:[3]}\n'
   expect(await rig.take('g 1\n')).toEqual({ error: '', samples: ['g 1'] })
-  expect(await rig.take(`g 2\n${wait}# EOF\n`, second)).toMatchObject({ error: '', samples: ['g 2', 'wait histogram 3'] })
+  expect(await rig.take(`g 2\n${wait}# EOF\n`, second)).toMatchObject({
+    error: '',
+    samples: ['g 2', 'wait histogram 3'],
+  })
   expect(await rig.take('g 3\n# EOF\n', second)).toEqual({ error: '', samples: ['g 3', 'wait stale'] })
   expect((await rig.take('g 3\n', second)).error).toContain('data does not end with # EOF')
   rig.scrape.release()
@@ -191,9 +203,12 @@ describe('native histograms', () => {
     const rig = new Rig({ nativeHistogramBucketLimit: 2 })
     expect(await rig.take([native(1, 8)])).toEqual({ error: '', samples: ['h histogram 8'] })
     const converting = new Rig({ nativeHistogramBucketLimit: 2, convertClassicHistogramsToNhcb: true })
-    const body = '# TYPE h histogram\nh_bucket{le="1"} 1\nh_bucket{le="2"} 2\nh_bucket{le="+Inf"} 3\nh_count 3\nh_sum 1\n'
+    const body =
+      '# TYPE h histogram\nh_bucket{le="1"} 1\nh_bucket{le="2"} 2\nh_bucket{le="+Inf"} 3\nh_count 3\nh_sum 1\n'
     expect(await converting.take(body)).toEqual({ error: 'histogram bucket limit exceeded', samples: [] })
-    expect((await converting.registry.gather()).find(({ name }) => name.includes('bucket_limit'))?.samples[0]?.value).toBe(1)
+    expect(
+      (await converting.registry.gather()).find(({ name }) => name.includes('bucket_limit'))?.samples[0]?.value,
+    ).toBe(1)
     expect(converting.appender.open_.size).toBe(5)
   })
   it.each([
@@ -222,7 +237,9 @@ it('a target that turns from protobuf to text keeps what both have', async () =>
 
 it('zero samples at start times, once for each start', async () => {
   const rig = new Rig({}, { createdTimestampZeroIngestion: true })
-  const counter = (startMs: number): ProtoFamily[] => [{ name: 'c_total', type: protoTypes.counter, metrics: [{ value: 5, startMs }] }]
+  const counter = (startMs: number): ProtoFamily[] => [
+    { name: 'c_total', type: protoTypes.counter, metrics: [{ value: 5, startMs }] },
+  ]
   expect((await rig.take(counter(500_000))).samples).toEqual(['c_total 0@500000', 'c_total 5'])
   expect((await rig.take(counter(500_000))).samples).toEqual(['c_total 5'])
   expect((await rig.take(counter(1_002_500))).samples).toEqual(['c_total 0@1002500', 'c_total 5'])
@@ -262,8 +279,18 @@ it('st-synthesis: the first sample says where counting begins, and a reset is th
     `# TYPE c_total counter\nc_total ${c}\n# TYPE g gauge\ng ${c}\n# TYPE s summary\ns{quantile="0.5"} 7\ns_count ${s}\n`
   const quantile = 's{quantile="0.5"} 7'
   expect((await rig.take(body(100, 7))).samples).toEqual(['g 100', quantile])
-  expect((await rig.take(body(103, 9))).samples).toEqual(['c_total 3 since 1001000', 'g 103', quantile, 's_count 2 since 1001000'])
-  expect((await rig.take(body(2, 9))).samples).toEqual(['c_total 2 since 1002999', 'g 2', quantile, 's_count 2 since 1001000'])
+  expect((await rig.take(body(103, 9))).samples).toEqual([
+    'c_total 3 since 1001000',
+    'g 103',
+    quantile,
+    's_count 2 since 1001000',
+  ])
+  expect((await rig.take(body(2, 9))).samples).toEqual([
+    'c_total 2 since 1002999',
+    'g 2',
+    quantile,
+    's_count 2 since 1001000',
+  ])
   expect((await rig.take(body(5, 9))).samples[0]).toBe('c_total 5 since 1002999')
   expect((await rig.take([native(3)])).samples).not.toContain('h histogram 3')
   expect((await rig.take([native(8)])).samples).toEqual(['h histogram 5 since 1005000'])
@@ -274,7 +301,9 @@ it('st-synthesis: the first sample says where counting begins, and a reset is th
 
 it('exemplars without a time get the sample’s, but only outside of native histograms', async () => {
   const rig = new Rig()
-  await rig.take([{ name: 'c_total', type: protoTypes.counter, metrics: [{ value: 5, exemplar: { labels: { id: 'x' }, value: 1 } }] }])
+  await rig.take([
+    { name: 'c_total', type: protoTypes.counter, metrics: [{ value: 5, exemplar: { labels: { id: 'x' }, value: 1 } }] },
+  ])
   expect(rig.appender.exemplars).toMatchObject([{ labels: ['id', 'x'], timeMs: 1_001_000, hasTime: false }])
   const long = { labels: { id: 'x'.repeat(127) }, value: 1 }
   await rig.take([{ name: 'c_total', type: protoTypes.counter, metrics: [{ value: 5, exemplar: long }] }])

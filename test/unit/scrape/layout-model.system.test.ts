@@ -27,7 +27,13 @@ function target(kind: 'layout' | 'keyed' | 'protobuf') {
   const cache =
     kind === 'layout'
       ? new LayoutScrape(labels, appender, rules)
-      : new KeyedScrape(labels, appender, { ...rules, schemaMax: 8, bucketLimit: 0, reading: plainReading, zeroAtStart: false })
+      : new KeyedScrape(labels, appender, {
+          ...rules,
+          schemaMax: 8,
+          bucketLimit: 0,
+          reading: plainReading,
+          zeroAtStart: false,
+        })
   const ingest = (lines: readonly string[]) => {
     buffers.batch.begin(1)
     const counts = { scraped: 0, kept: 0, added: 0, duplicates: 0, outOfBounds: 0 }
@@ -43,7 +49,8 @@ function target(kind: 'layout' | 'keyed' | 'protobuf') {
   return { appender, cache, ingest, scrape }
 }
 
-// 256: changed lines in a step; 8,192: copied entries; 32,768: unchanged lines; 65,535: bytes that a line shares with the one before
+// 256: changed lines in a step; 8,192: copied entries; 32,768: unchanged lines; 65,535: bytes that a line shares with
+// the one before
 it.each([
   ['layout', 257, 0],
   ['layout', 8193, 0],

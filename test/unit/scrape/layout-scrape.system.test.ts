@@ -1,4 +1,5 @@
-// The layout-cached scrape must be indistinguishable from parsing every body afresh, whatever happens from body to body.
+// The layout-cached scrape must be indistinguishable from parsing every body afresh, whatever happens from body to
+// body.
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { compileRelabel } from '../../../src/relabel/relabel.ts'
@@ -48,7 +49,15 @@ class Side {
     let error = ''
     this.batch.begin(timeMs)
     try {
-      finishSteps(this.cache.ingest(typeof body === 'string' ? new TextEncoder().encode(body) : body, format, buffers, timeMs, counts))
+      finishSteps(
+        this.cache.ingest(
+          typeof body === 'string' ? new TextEncoder().encode(body) : body,
+          format,
+          buffers,
+          timeMs,
+          counts,
+        ),
+      )
     } catch (thrown) {
       error = (thrown as Error).message
       this.cache.markStale(this.batch)
@@ -65,12 +74,18 @@ const labelText = 'instance="a:1", job="j"'
 describe('scrape by scrape', () => {
   const layout = new Side('layout')
   let timeMs = 0
-  const check = (body: string, samples: string[], counts: Partial<ScrapeCounts> = {}, error: string | RegExp = ''): void => {
+  const check = (
+    body: string,
+    samples: string[],
+    counts: Partial<ScrapeCounts> = {},
+    error: string | RegExp = '',
+  ): void => {
     const got = layout.scrape(body, (timeMs += 1000))
     if (typeof error === 'string') expect(got.error).toBe(error)
     else expect(got.error).toMatch(error)
     // the target's own labels are in all of them
-    const plain = (line: string): string => line.replace(`{${labelText}}`, '').replace(`${labelText}, `, '').replace(/@\d+$/, '')
+    const plain = (line: string): string =>
+      line.replace(`{${labelText}}`, '').replace(`${labelText}, `, '').replace(/@\d+$/, '')
     expect(got.samples.map(plain)).toEqual(samples)
     expect(got.counts).toMatchObject(counts)
   }
@@ -127,7 +142,10 @@ it.each(['layout', 'keyed'] as const)('ends no series that is written in another
   const side = new Side(kind)
   side.scrape('a{x="1",y="2"} 1\nb 1\n', 1000)
   const series = (name: string, more = ''): string => `${name}{${labelText}${more}}`
-  expect(side.scrape('a{y="2",x="1"} 2\n', 2000).samples).toEqual([`${series('a', ', x="1", y="2"')} 2@2000`, `${series('b')} stale@2000`])
+  expect(side.scrape('a{y="2",x="1"} 2\n', 2000).samples).toEqual([
+    `${series('a', ', x="1", y="2"')} 2@2000`,
+    `${series('b')} stale@2000`,
+  ])
   expect(side.scrape('a{ x="1", y="2", } 3\n', 3000).samples).toEqual([`${series('a', ', x="1", y="2"')} 3@3000`])
   // explicit times say that nobody looks after its end
   expect(side.scrape('a{x="1",y="2"} 4 7\n', 4000).samples).toEqual([
@@ -176,8 +194,12 @@ describe.each(['layout', 'keyed'] as const)('%s', (kind) => {
     const side = new Side(kind)
     const added = (body: string): number => side.scrape(body, 1000).counts.added
     const bad = 'b{x="1} 1\n'
-    expect([added(`a 1\n${bad}`), added(`a 1\n${bad}`), added(`a 1\nc 1\n${bad}`), added(`a 1\n${bad}`)]).toEqual([1, 0, 1, 0])
-    expect([added('a 1\nd 1\n'), added('a 1\nd 1\n'), added(`a 1\ne 1\n${bad}`), added('a 1\nd 1\ne 1\n')]).toEqual([1, 0, 1, 0])
+    expect([added(`a 1\n${bad}`), added(`a 1\n${bad}`), added(`a 1\nc 1\n${bad}`), added(`a 1\n${bad}`)]).toEqual([
+      1, 0, 1, 0,
+    ])
+    expect([added('a 1\nd 1\n'), added('a 1\nd 1\n'), added(`a 1\ne 1\n${bad}`), added('a 1\nd 1\ne 1\n')]).toEqual([
+      1, 0, 1, 0,
+    ])
     expect(added('a 1\n') + added('a 1\nd 1\n')).toBe(1)
   })
 
@@ -200,7 +222,8 @@ describe.each(['layout', 'keyed'] as const)('%s', (kind) => {
   it('one series with labels beyond the limits does not cost the others', () => {
     const side = new Side(kind)
     const long = (bytes: number): string => `long{x="${'y'.repeat(bytes)}"} 1\n`
-    const wide = (labels: number): string => `wide{${Array.from({ length: labels }, (_, i) => `l${i}="1"`).join(',')}} 1\n`
+    const wide = (labels: number): string =>
+      `wide{${Array.from({ length: labels }, (_, i) => `l${i}="1"`).join(',')}} 1\n`
     const names = (body: string): string[] => side.scrape(body, 1000).samples.map((line) => line.split('{')[0]!)
     expect(names(`a 1\n${long(261_000)}${wide(990)}b 1\n`)).toEqual(['a', 'b', 'long', 'wide'])
     side.scrape('a 1\nb 1\n', 1000)
@@ -266,7 +289,9 @@ const line = fc.oneof(
       fc.constantFrom('1', '2.5', '-3e3', 'NaN', '+Inf', '12345678901234567890', '0.1'),
     )
     .map(([name, i, value]) => `${name}{l="${i}"} ${value}`),
-  fc.tuple(fc.constantFrom('a', 'ab', 'abc', 'dropped_a'), fc.constantFrom('1', '7', '007')).map(([name, value]) => `${name} ${value}`),
+  fc
+    .tuple(fc.constantFrom('a', 'ab', 'abc', 'dropped_a'), fc.constantFrom('1', '7', '007'))
+    .map(([name, value]) => `${name} ${value}`),
   fc.tuple(fc.constantFrom('t', 'u'), fc.nat(3), fc.nat(50)).map(([name, i, time]) => `${name}{l="${i}"} 1 ${time}`),
   fc.constantFrom(
     '# HELP a help',
@@ -317,7 +342,12 @@ it('property: any sequence of bodies', () => {
 })
 
 it('property: one body that changes a little each time', () => {
-  const edit = fc.record({ at: fc.nat(60), kind: fc.constantFrom('insert', 'remove', 'swap', 'value', 'move'), line, to: fc.nat(60) })
+  const edit = fc.record({
+    at: fc.nat(60),
+    kind: fc.constantFrom('insert', 'remove', 'swap', 'value', 'move'),
+    line,
+    to: fc.nat(60),
+  })
   fc.assert(
     fc.property(fc.array(fc.array(edit, { maxLength: 4 }), { minLength: 2, maxLength: 8 }), (rounds) => {
       let lines = Array.from({ length: 60 }, (_, i) => `m_${i % 7}{a="${i}",b="c"} ${i}`)
@@ -354,14 +384,25 @@ it('property: OpenMetrics with exemplars', () => {
         fc.constantFrom('', ' # {t="1"} 2', ' # {t="2",u="x"} 3 4.5'),
       )
       .map(([name, i, value, time, exemplar]) => `${name}{l="${i}"} ${value}${time}${exemplar}`),
-    fc.constantFrom('# TYPE a counter', '# HELP a text', '# UNIT a_seconds seconds', 'ab  1', '# nothing', '{"q",l="1"} 1', '"x" 1'),
+    fc.constantFrom(
+      '# TYPE a counter',
+      '# HELP a text',
+      '# UNIT a_seconds seconds',
+      'ab  1',
+      '# nothing',
+      '{"q",l="1"} 1',
+      '"x" 1',
+    ),
   )
   fc.assert(
     fc.property(
-      fc.array(fc.tuple(fc.array(omLine, { maxLength: 12 }), fc.constantFrom('# EOF\n', '# EOF\n', '# EOF', '', '# EOF\n\n')), {
-        minLength: 2,
-        maxLength: 5,
-      }),
+      fc.array(
+        fc.tuple(fc.array(omLine, { maxLength: 12 }), fc.constantFrom('# EOF\n', '# EOF\n', '# EOF', '', '# EOF\n\n')),
+        {
+          minLength: 2,
+          maxLength: 5,
+        },
+      ),
       (all) => {
         compare(
           all.map(([lines, last]) => lines.map((text) => `${text}\n`).join('') + last),

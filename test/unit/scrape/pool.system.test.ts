@@ -24,7 +24,9 @@ class Rig {
   readonly registry = new MetricsRegistry()
   readonly requests: HttpRequest[] = []
   readonly failures: Readonly<Record<string, unknown>>[] = []
-  page: (url: string) => Partial<HttpResponse> & { text?: string; fails?: PromhiveError; takesMs?: number } = () => ({ text: 'a 1\n' })
+  page: (url: string) => Partial<HttpResponse> & { text?: string; fails?: PromhiveError; takesMs?: number } = () => ({
+    text: 'a 1\n',
+  })
   readonly actorFailures: string[] = []
   readonly warnings: unknown[][] = []
   /** The only target of this node, if it shares them with others. */
@@ -62,7 +64,13 @@ class Rig {
           if (takesMs > 0) await this.clock.sleep(takesMs)
           if (fails !== undefined) throw fails
           const body = new TextEncoder().encode(text)
-          return { status: 200, headers: { 'content-type': 'text/plain; version=0.0.4' }, body, wireBytes: body.length, ...answer }
+          return {
+            status: 200,
+            headers: { 'content-type': 'text/plain; version=0.0.4' },
+            body,
+            wireBytes: body.length,
+            ...answer,
+          }
         },
         close: async () => {},
       }),
@@ -153,7 +161,9 @@ it('ends the series of a paused target, and goes on by itself', async () => {
   expect(rig.manager.activeTargets().map(({ health }) => health)).toEqual(['unknown', 'up'])
   await rig.clock.advance(2 * intervalMs)
   expect(rig.requests.filter(({ url }) => url === 'http://h:1/metrics').length).toBeGreaterThan(0)
-  expect(rig.manager.activeTargets().map(({ health, pausedUntilMs }) => [health, pausedUntilMs])).toEqual(Array(2).fill(['up', undefined]))
+  expect(rig.manager.activeTargets().map(({ health, pausedUntilMs }) => [health, pausedUntilMs])).toEqual(
+    Array(2).fill(['up', undefined]),
+  )
 })
 
 it('aligned samples keep the slot though the timer is late or the scrape slow', async () => {
@@ -170,8 +180,18 @@ it('aligned samples keep the slot though the timer is late or the scrape slow', 
 describe('failures end all series and say why', () => {
   const rows: [string, ReturnType<Rig['page']>, string, number][] = [
     ['status', { status: 404, text: 'x' }, 'server returned HTTP status 404 Not Found', 0],
-    ['refused', { fails: new PromhiveError('UNAVAILABLE', 'connect ECONNREFUSED') }, 'Get "http://h:1/metrics": connect ECONNREFUSED', 0],
-    ['timeout', { fails: new PromhiveError('QUERY_TIMEOUT', 'x') }, 'Get "http://h:1/metrics": context deadline exceeded', 0],
+    [
+      'refused',
+      { fails: new PromhiveError('UNAVAILABLE', 'connect ECONNREFUSED') },
+      'Get "http://h:1/metrics": connect ECONNREFUSED',
+      0,
+    ],
+    [
+      'timeout',
+      { fails: new PromhiveError('QUERY_TIMEOUT', 'x') },
+      'Get "http://h:1/metrics": context deadline exceeded',
+      0,
+    ],
     ['too large', { fails: new PromhiveError('TOO_LARGE', 'x') }, 'body size limit exceeded', -1],
     ['broken', { text: 'a 1\nb\n' }, 'expected value after metric while parsing: "b\\n" (line 2, offset 5)', 6],
     [
@@ -322,7 +342,10 @@ it('target_limit counts a target once that discovery reports twice, also in a hi
 it('drops, keeps and counts dropped targets; reports wrong ones', async () => {
   const rig = new Rig()
   await rig.manager.applyConfig([
-    rig.job({ keepDroppedTargets: 1, relabelRules: [relabelRule({ sourceLabels: ['__address__'], regex: 'drop.*', action: 'drop' })] }),
+    rig.job({
+      keepDroppedTargets: 1,
+      relabelRules: [relabelRule({ sourceLabels: ['__address__'], regex: 'drop.*', action: 'drop' })],
+    }),
   ])
   rig.manager.updateTargets('j', [group('drop:1', 'drop:2', 'h:1', 'h:1', 'bad/address')])
   expect(rig.manager.droppedCounts()).toEqual({ j: 2 })
@@ -338,7 +361,14 @@ it('counts what the storage refuses, and survives an append that fails', async (
   await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
   rig.page = () => ({ text: 'a 1\na 2\n' })
-  rig.appender.answer = () => ({ ...appended, outOfOrder: 2, duplicate: 3, outOfBounds: 4, tooOld: 1, exemplarsOutOfOrder: 5 })
+  rig.appender.answer = () => ({
+    ...appended,
+    outOfOrder: 2,
+    duplicate: 3,
+    outOfBounds: 4,
+    tooOld: 1,
+    exemplarsOutOfOrder: 5,
+  })
   await rig.clock.advance(intervalMs)
   expect(await rig.metric('prometheus_target_scrapes_sample_out_of_order_total')).toBe(3)
   expect(await rig.metric('prometheus_target_scrapes_sample_duplicate_timestamp_total')).toBe(4)
@@ -355,7 +385,9 @@ it('counts samples too far in the future and says so in the log, as Prometheus',
   const rig = new Rig()
   await rig.manager.applyConfig([rig.job()])
   rig.manager.updateTargets('j', [group('h:1')])
-  rig.page = () => ({ text: `a 1 ${rig.clock.nowMs() + 600_000}\nb 2 ${rig.clock.nowMs() + 600_001}\nc 3 9223372036854775807\n` })
+  rig.page = () => ({
+    text: `a 1 ${rig.clock.nowMs() + 600_000}\nb 2 ${rig.clock.nowMs() + 600_001}\nc 3 9223372036854775807\n`,
+  })
   await rig.clock.advance(intervalMs)
   expect(rig.appends()).toEqual(['a 1'])
   expect(await rig.metric('prometheus_target_scrapes_sample_out_of_bounds_total')).toBe(2)
@@ -378,7 +410,9 @@ it('a stopped manager writes nothing more', async () => {
   await rig.clock.advance(5 * intervalMs)
   expect(rig.appender.batches.length).toBe(before)
   expect(rig.appender.open_.size).toBe(0)
-  expect(rig.registry.families().filter(({ samples }) => samples.some(({ labels }) => labels.includes('j')))).toEqual([])
+  expect(rig.registry.families().filter(({ samples }) => samples.some(({ labels }) => labels.includes('j')))).toEqual(
+    [],
+  )
 })
 
 it('metadata, by target', async () => {
@@ -388,7 +422,10 @@ it('metadata, by target', async () => {
   rig.manager.updateTargets('j', [group('h:1')])
   await rig.clock.advance(intervalMs)
   expect([...rig.manager.metadata('a')]).toEqual([
-    { target: ['instance', 'h:1', 'job', 'j'], entries: [{ metric: 'a', type: 'gauge', help: 'Some\nhelp', unit: '' }] },
+    {
+      target: ['instance', 'h:1', 'job', 'j'],
+      entries: [{ metric: 'a', type: 'gauge', help: 'Some\nhelp', unit: '' }],
+    },
   ])
   expect([...rig.manager.metadata()][0]!.entries).toHaveLength(2)
   expect(await rig.metric('prometheus_target_metadata_cache_entries')).toBe(2)
@@ -460,7 +497,10 @@ describe('a target that was handed over, before its new owner has scraped it,', 
 
 it.each([
   ['a reload', (rig) => rig.manager.applyConfig([rig.job({ metricsPath: '/new' })])],
-  ['discovery', (rig) => rig.manager.updateTargets('j', [{ ...group('h:1', 'h:2'), labels: ['__metrics_path__', '/new'] }])],
+  [
+    'discovery',
+    (rig) => rig.manager.updateTargets('j', [{ ...group('h:1', 'h:2'), labels: ['__metrics_path__', '/new'] }]),
+  ],
 ])('makes up for a missed slot of a target that it takes over, but not of one that %s creates', async (_, change) => {
   const rig = new Rig()
   rig.own = 'http://h:1/new'
@@ -535,7 +575,9 @@ describe('many new targets', () => {
   })
 
   it('otherwise start in steps, each once and under the limit for all', async () => {
-    const rig = rigWith([...pods(targetsPerStep + 1), group('pod-0:1', `pod-${targetsPerStep}:1`)], { targetLimit: targetsPerStep })
+    const rig = rigWith([...pods(targetsPerStep + 1), group('pod-0:1', `pod-${targetsPerStep}:1`)], {
+      targetLimit: targetsPerStep,
+    })
     expect(started(rig)).toBe(0)
     await rig.clock.advance(1)
     expect(started(rig)).toBe(targetsPerStep)
@@ -543,7 +585,9 @@ describe('many new targets', () => {
     expect(await rig.metric('prometheus_target_scrape_pool_targets')).toBe(targetsPerStep + 1)
     const scraping = rig.manager.scrapeNow({ scrapePool: 'j', scrapeUrl: `http://pod-${targetsPerStep}:1/metrics` })
     await rig.clock.advance(100)
-    expect((await scraping).map(({ lastError }) => lastError)).toEqual([expect.stringContaining('target_limit exceeded')])
+    expect((await scraping).map(({ lastError }) => lastError)).toEqual([
+      expect.stringContaining('target_limit exceeded'),
+    ])
   })
 
   it.each([0, 1])('do not start if another node has taken them over after %d steps', async (steps) => {

@@ -23,12 +23,27 @@ it.each([
   ['not beyond a hundredth of the interval', 5_000, 151, slotMs + 151],
 ])('%s', async (_, timestampToleranceMs, lateMs, expected) => {
   const appender = new MemoryAppender()
-  const clock = { nowMs: () => slotMs + lateMs, monotonicMs: () => 5, sleep: async () => {}, after: () => ({ cancel: () => {} }) }
+  const clock = {
+    nowMs: () => slotMs + lateMs,
+    monotonicMs: () => 5,
+    sleep: async () => {},
+    after: () => ({ cancel: () => {} }),
+  }
   const deps = {
-    appender, clock, metrics: scrapeMetrics(new MetricsRegistry()), buffers: new BufferPool(), bodies: new BodyMemory(), userAgent: 'x',
+    appender,
+    clock,
+    metrics: scrapeMetrics(new MetricsRegistry()),
+    buffers: new BufferPool(),
+    bodies: new BodyMemory(),
+    userAgent: 'x',
     features: { ...defaultScrapeFeatures, timestampToleranceMs },
-  } // prettier-ignore
-  const answer = { status: 200, headers: { 'content-type': 'text/plain' }, body: new TextEncoder().encode('a 1\n'), wireBytes: 0 }
+  }
+  const answer = {
+    status: 200,
+    headers: { 'content-type': 'text/plain' },
+    body: new TextEncoder().encode('a 1\n'),
+    wireBytes: 0,
+  }
   const client = { request: async () => answer, close: async () => {} }
   const options = { ...defaultScrapeOptions, jobName: 'j', intervalMs: 15_000 }
   const { target } = populateTarget(options, compileRelabel([]), ['__address__', 'h'], [])

@@ -49,7 +49,8 @@ const body = (name: string, lines: number, value: number): string =>
 function target(address: string) {
   const state = { body: '' }
   const client = {
-    request: () => Promise.resolve({ status: 200, headers: {}, body: new TextEncoder().encode(state.body), wireBytes: 0 }),
+    request: () =>
+      Promise.resolve({ status: 200, headers: {}, body: new TextEncoder().encode(state.body), wireBytes: 0 }),
     close: () => Promise.resolve(),
   }
   const options = { ...defaultScrapeOptions, jobName: 'j', fallbackScrapeProtocol: 'PrometheusText0.0.4' as const }
@@ -73,7 +74,9 @@ it('lets other scrapes through, small ones at once and large ones after it', asy
   two.state.body = body('b', 3000, 2)
   small.state.body = body('c', 10, 3)
   const ended: string[] = []
-  const all = Object.entries({ one, two }).map(([name, { scrape }]) => scrape.scrape(1000).then(({ ok }) => ended.push(`${name} ${ok}`)))
+  const all = Object.entries({ one, two }).map(([name, { scrape }]) =>
+    scrape.scrape(1000).then(({ ok }) => ended.push(`${name} ${ok}`)),
+  )
   await clock.run(3)
   expect(await small.scrape.scrape(1000)).toMatchObject({ ok: true })
   expect(ended).toEqual([])
@@ -107,7 +110,8 @@ it('is given up where the target goes, and finishes with its rules where they ch
   gone.scrape.release()
   waits.scrape.release()
   await clock.run()
-  for (const { ok, error } of await Promise.all(scrapes)) expect({ ok, error }).toEqual({ ok: false, error: 'scrape was ended' })
+  for (const { ok, error } of await Promise.all(scrapes))
+    expect({ ok, error }).toEqual({ ok: false, error: 'scrape was ended' })
   expect(appender.open_.size).toBe(0)
   expect(values(0, 'e')).toEqual([])
 
@@ -117,7 +121,11 @@ it('is given up where the target goes, and finishes with its rules where they ch
   await clock.run(3)
   const rules = [relabelRule({ sourceLabels: ['i'], regex: '1.*', action: 'drop' })]
   changed.scrape.reconfigure(
-    { ...changed.job, options: { ...changed.job.options, metricRelabelRules: rules }, sampleRelabeling: compileRelabel(rules) },
+    {
+      ...changed.job,
+      options: { ...changed.job.options, metricRelabelRules: rules },
+      sampleRelabeling: compileRelabel(rules),
+    },
     changed.target,
   )
   await clock.run()

@@ -12,5 +12,7 @@ it.each([
 ])('a family whose series are stored as %j is reported as %j', (stored, expected) => {
   const names = new StoredNames()
   for (const name of stored) names.note('a', name)
-  expect(names.apply([{ family: 'a', type: 'gauge', help: '', unit: '' }]).map(({ family }) => family)).toEqual(expected)
+  expect(names.apply([{ family: 'a', type: 'gauge', help: '', unit: '' }]).map(({ family }) => family)).toEqual(
+    expected,
+  )
 })

@@ -43,7 +43,11 @@ function rigOf({ features = {}, options = {}, memory = new ScrapeMemory() }) {
     bodies: new BodyMemory(),
   }
   const { target } = populateTarget(job.options, compileRelabel([]), ['__address__', 'h:1'], [])
-  const scrape = new TargetScrape({ ...deps, features: { ...defaultScrapeFeatures, ...features }, userAgent: '' }, job, target)
+  const scrape = new TargetScrape(
+    { ...deps, features: { ...defaultScrapeFeatures, ...features }, userAgent: '' },
+    job,
+    target,
+  )
   rig.scrape = async (afterMs = 1000) => {
     const before = appender.opened
     await scrape.scrape((rig.nowMs += afterMs))
@@ -58,10 +62,16 @@ it.each([{}, { typeAndUnitLabels: true }])(
     const rng = seededRng(1)
     const rig = rigOf({ features })
     const ids = Array.from({ length: 200 }, (_, i) => `${i * 7}`)
-    rig.body = ids.map((id, i) => `${i % 50 === 0 ? `# TYPE m${i} gauge\n` : ''}m${i - (i % 50)}{id="${id}"} ${id}\n`).join('')
+    rig.body = ids
+      .map((id, i) => `${i % 50 === 0 ? `# TYPE m${i} gauge\n` : ''}m${i - (i % 50)}{id="${id}"} ${id}\n`)
+      .join('')
     rig.refusedIds = new Set(ids.filter(() => rng.chance(0.5)))
     expect((await rig.scrape()).error).toBe('new series are refused, because job="j" is at its limit of 1 series')
-    const samples = () => rig.appender.batches.at(-1).slice(0, 200).map(({ series, value }) => [series, value]) // prettier-ignore
+    const samples = () =>
+      rig.appender.batches
+        .at(-1)
+        .slice(0, 200)
+        .map(({ series, value }) => [series, value])
     const first = samples()
     for (const seconds of [1, 2, 4, 8, 16, 30, 30]) {
       expect((await rig.scrape(seconds * 1000 - 1)).opened).toBe(0)
@@ -103,12 +113,21 @@ it.each([
   [2.5e6, 150, false],
   [4.5e6, 150, true],
   [1e9, 165, false],
-])('after a restart with a full head and %d bytes to spare, %d long lines are read: %s', async (freeBytes, lines, isRead) => {
-  const budget = { ...memoryBudget(2 ** 30), scrapeBytes: 1e6, headBytes: 6e6, queryBytes: 2e6 }
-  const rig = rigOf({ memory: new ScrapeMemory(budget, () => 6e6, () => freeBytes) }) // prettier-ignore
-  rig.body = Array.from({ length: lines }, (_, i) => `m{id="${i}",long="${'x'.repeat(10_000)}"} 1\n`).join('')
-  expect((await rig.scrape()).error).toMatch(isRead ? /^$/ : /too large/)
-})
+])(
+  'after a restart with a full head and %d bytes to spare, %d long lines are read: %s',
+  async (freeBytes, lines, isRead) => {
+    const budget = { ...memoryBudget(2 ** 30), scrapeBytes: 1e6, headBytes: 6e6, queryBytes: 2e6 }
+    const rig = rigOf({
+      memory: new ScrapeMemory(
+        budget,
+        () => 6e6,
+        () => freeBytes,
+      ),
+    })
+    rig.body = Array.from({ length: lines }, (_, i) => `m{id="${i}",long="${'x'.repeat(10_000)}"} 1\n`).join('')
+    expect((await rig.scrape()).error).toMatch(isRead ? /^$/ : /too large/)
+  },
+)
 
 it('a large target continues when others have filled the head, but cannot grow much', async () => {
   let headBytes = 0
@@ -118,7 +137,9 @@ it('a large target continues when others have filled the head, but cannot grow m
     rig.body = Array.from({ length: lines }, (_, i) => `m{id="${i}",long="${'x'.repeat(10_000)}"} 1\n`).join('')
     return (await rig.scrape()).error
   }
-  expect(await errorWith(165)).toMatch(/too large for the memory limit: stopped after 2 MiB with 165 series.* m, whose label id/)
+  expect(await errorWith(165)).toMatch(
+    /too large for the memory limit: stopped after 2 MiB with 165 series.* m, whose label id/,
+  )
   expect(await errorWith(150)).toBe('')
   headBytes = budget.headBytes
   expect(await errorWith(180)).toBe('')

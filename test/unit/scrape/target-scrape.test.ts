@@ -19,7 +19,11 @@ function rigOf(options = {}, features = {}) {
   const appender = new MemoryAppender()
   let body = ''
   let slotMs = 0
-  const request = async () => ({ status: 200, headers: { 'content-type': 'text/plain' }, body: Buffer.from(body, 'latin1') })
+  const request = async () => ({
+    status: 200,
+    headers: { 'content-type': 'text/plain' },
+    body: Buffer.from(body, 'latin1'),
+  })
   const jobOf = (changes) =>
     jobDependencies({ ...defaultScrapeOptions, jobName: 'j', ...options, ...changes }, { request }, null, silentLogger)
   const deps = {
@@ -52,22 +56,31 @@ function rigOf(options = {}, features = {}) {
 
 const dropId = { metricRelabelRules: [relabelRule({ action: 'labeldrop', regex: 'id' })] }
 
-describe.each([{}, { typeAndUnitLabels: true }])('with track_timestamps_staleness and %j, only ended series get a marker', (features) => {
-  it.each([
-    ['sample_limit changes', {}, { sampleLimit: 10 }, 'a 1 10', 'a 2 20'],
-    ['a relabelling rule is added', {}, dropId, 'a 1 10', 'a 2 20'],
-    ['one of two lines of a series disappears', dropId, {}, 'a{id="1"} 1 9\na{id="2"} 1 10', 'a{id="2"} 2 20'],
-    ['a bound is spelled differently', {}, {}, '# TYPE a summary\na{quantile="1"} 1 10', '# TYPE a summary\na{quantile="1.0"} 2 20'],
-  ])('%s', async (_, options, changes, first, second) => {
-    const rig = rigOf({ trackTimestampsStaleness: true, ...options }, features)
-    await rig.scrape(`${first}\nb 1 10\n`)
-    rig.reload(changes)
-    expect(await rig.scrape(second)).toEqual(['a 2@20', 'b stale@2000'])
-    expect(await rig.scrape('broken{')).toEqual(['a stale@3000'])
-    rig.state.release()
-    expect(rig.appender.open_.size).toBe(0)
-  })
-})
+describe.each([{}, { typeAndUnitLabels: true }])(
+  'with track_timestamps_staleness and %j, only ended series get a marker',
+  (features) => {
+    it.each([
+      ['sample_limit changes', {}, { sampleLimit: 10 }, 'a 1 10', 'a 2 20'],
+      ['a relabelling rule is added', {}, dropId, 'a 1 10', 'a 2 20'],
+      ['one of two lines of a series disappears', dropId, {}, 'a{id="1"} 1 9\na{id="2"} 1 10', 'a{id="2"} 2 20'],
+      [
+        'a bound is spelled differently',
+        {},
+        {},
+        '# TYPE a summary\na{quantile="1"} 1 10',
+        '# TYPE a summary\na{quantile="1.0"} 2 20',
+      ],
+    ])('%s', async (_, options, changes, first, second) => {
+      const rig = rigOf({ trackTimestampsStaleness: true, ...options }, features)
+      await rig.scrape(`${first}\nb 1 10\n`)
+      rig.reload(changes)
+      expect(await rig.scrape(second)).toEqual(['a 2@20', 'b stale@2000'])
+      expect(await rig.scrape('broken{')).toEqual(['a stale@3000'])
+      rig.state.release()
+      expect(rig.appender.open_.size).toBe(0)
+    })
+  },
+)
 
 it('a native histogram with its own timestamps continues across a reload', async () => {
   const rig = rigOf({ trackTimestampsStaleness: true, convertClassicHistogramsToNhcb: true })
@@ -82,12 +95,16 @@ it('the series of extra_scrape_metrics end when it is switched off', async () =>
   const rig = rigOf({ extraScrapeMetrics: true })
   await rig.scrape('')
   rig.reload({ extraScrapeMetrics: false })
-  expect(await rig.scrape('')).toEqual(['timeout_seconds', 'sample_limit', 'body_size_bytes'].map((name) => `scrape_${name} stale@2000`))
+  expect(await rig.scrape('')).toEqual(
+    ['timeout_seconds', 'sample_limit', 'body_size_bytes'].map((name) => `scrape_${name} stale@2000`),
+  )
   expect([await rig.scrape(''), rig.appender.open_.size]).toEqual([[], 5])
 })
 
 it('a hashmod rule may have a modulus above 2^53', async () => {
-  const rig = rigOf({ metricRelabelRules: [relabelRule({ action: 'hashmod', targetLabel: 'h', modulus: 2n ** 64n - 1n })] })
+  const rig = rigOf({
+    metricRelabelRules: [relabelRule({ action: 'hashmod', targetLabel: 'h', modulus: 2n ** 64n - 1n })],
+  })
   expect(await rig.scrape('a 1')).toEqual(['a 1@1000'])
 })
 
@@ -101,7 +118,11 @@ it('metadata stays readable after a family name that is not UTF-8', async () => 
 it('with metadata-relabeling, a series without metadata is a family of its own', async () => {
   const rig = rigOf({}, { metadataRelabeling: true })
   await rig.scrape('first 1\n# TYPE load1 gauge\nload1 1\nload15 1\n')
-  expect(rig.state.metadata().map(({ family, type }) => `${family} ${type}`)).toEqual(['first unknown', 'load1 gauge', 'load15 unknown'])
+  expect(rig.state.metadata().map(({ family, type }) => `${family} ${type}`)).toEqual([
+    'first unknown',
+    'load1 gauge',
+    'load15 unknown',
+  ])
 })
 
 it('label_limit allows exactly that many labels', async () => {
@@ -121,23 +142,35 @@ it('samples keep their timestamps when a batch is appended in parts', () => {
 it('with metadata-relabeling, a longer name does not get the metadata of the family before it', async () => {
   const rig = rigOf({}, { metadataRelabeling: true })
   await rig.scrape('# TYPE jobs counter\njobs 1\njobs_waiting 1\n')
-  expect(rig.state.metadata().map(({ family, type }) => `${family} ${type}`)).toEqual(['jobs counter', 'jobs_waiting unknown'])
+  expect(rig.state.metadata().map(({ family, type }) => `${family} ${type}`)).toEqual([
+    'jobs counter',
+    'jobs_waiting unknown',
+  ])
 })
 
-describe.each([{}, { typeAndUnitLabels: true }])('with %j, a series that continues gets no marker beside its sample', (features) => {
-  it.each([
-    ['a limit changes', {}, { labelLimit: 10 }, 'a 1', 'a 2'],
-    ['honor_labels changes', {}, { honorLabels: true }, 'a 1', 'a 2'],
-    ['a relabelling rule is added', {}, dropId, 'a 1', 'a 2'],
-    ['one of two lines of a series disappears', dropId, {}, 'a{id="1"} 1\na{id="2"} 1', 'a{id="2"} 2'],
-    ['a bound is spelled differently', {}, {}, '# TYPE a summary\na{quantile="1"} 1', '# TYPE a summary\na{quantile="1.0"} 2'],
-  ])('%s', async (_, options, changes, first, second) => {
-    const rig = rigOf(options, features)
-    await rig.scrape(`${first}\nb 1\n`)
-    rig.reload(changes)
-    expect(await rig.scrape(second)).toEqual(['a 2@2000', 'b stale@2000'])
-  })
-})
+describe.each([{}, { typeAndUnitLabels: true }])(
+  'with %j, a series that continues gets no marker beside its sample',
+  (features) => {
+    it.each([
+      ['a limit changes', {}, { labelLimit: 10 }, 'a 1', 'a 2'],
+      ['honor_labels changes', {}, { honorLabels: true }, 'a 1', 'a 2'],
+      ['a relabelling rule is added', {}, dropId, 'a 1', 'a 2'],
+      ['one of two lines of a series disappears', dropId, {}, 'a{id="1"} 1\na{id="2"} 1', 'a{id="2"} 2'],
+      [
+        'a bound is spelled differently',
+        {},
+        {},
+        '# TYPE a summary\na{quantile="1"} 1',
+        '# TYPE a summary\na{quantile="1.0"} 2',
+      ],
+    ])('%s', async (_, options, changes, first, second) => {
+      const rig = rigOf(options, features)
+      await rig.scrape(`${first}\nb 1\n`)
+      rig.reload(changes)
+      expect(await rig.scrape(second)).toEqual(['a 2@2000', 'b stale@2000'])
+    })
+  },
+)
 
 it('st-synthesis: a first sample is not stored, so it needs no marker and does not count for the limit', async () => {
   const rig = rigOf({ sampleLimit: 1 }, { synthesizesStarts: true })

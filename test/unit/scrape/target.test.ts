@@ -74,11 +74,23 @@ describe('targets', () => {
   it.each<[string, Record<string, string>, string]>([
     ['no address', {}, 'no address'],
     ['slash', { __address__: 'http://h' }, '"http://h" is not a valid hostname'],
-    ['interval', { __address__: 'h', __scrape_interval__: 'x' }, 'error parsing scrape interval: not a valid duration string: "x"'],
+    [
+      'interval',
+      { __address__: 'h', __scrape_interval__: 'x' },
+      'error parsing scrape interval: not a valid duration string: "x"',
+    ],
     ['interval 0', { __address__: 'h', __scrape_interval__: '0s' }, 'scrape interval cannot be 0'],
-    ['timeout', { __address__: 'h', __scrape_timeout__: '1' }, 'error parsing scrape timeout: not a valid duration string: "1"'],
+    [
+      'timeout',
+      { __address__: 'h', __scrape_timeout__: '1' },
+      'error parsing scrape timeout: not a valid duration string: "1"',
+    ],
     ['timeout 0', { __address__: 'h', __scrape_timeout__: '0' }, 'scrape timeout cannot be 0'],
-    ['too long', { __address__: 'h', __scrape_timeout__: '2m' }, 'scrape timeout cannot be greater than scrape interval ("2m" > "1m")'],
+    [
+      'too long',
+      { __address__: 'h', __scrape_timeout__: '2m' },
+      'scrape timeout cannot be greater than scrape interval ("2m" > "1m")',
+    ],
     [
       'no boolean',
       { __address__: 'h', __always_scrape_classic_histograms__: 'yes' },
@@ -89,7 +101,9 @@ describe('targets', () => {
     expect(populate(own)).toEqual({ problem })
   })
   it('are dropped by rules', () => {
-    expect(populate({ __address__: 'h' }, {}, [{ sourceLabels: ['job'], regex: 'j', action: 'drop' }])).toHaveProperty('dropped')
+    expect(populate({ __address__: 'h' }, {}, [{ sourceLabels: ['job'], regex: 'j', action: 'drop' }])).toHaveProperty(
+      'dropped',
+    )
   })
   it('have an offset that depends on the target and the seed alone', () => {
     const at = (address: string, seed: bigint): number => {
@@ -113,13 +127,20 @@ describe('targets', () => {
 
 describe('sample labels', () => {
   const target = labelsFromObject({ instance: 'h', job: 'j', exported_x: 't', x: 't' })
-  const of = (exposed: Record<string, string>, parts: Partial<ScrapeOptions> = {}, rules: Partial<RelabelRule>[] = []): unknown => {
+  const of = (
+    exposed: Record<string, string>,
+    parts: Partial<ScrapeOptions> = {},
+    rules: Partial<RelabelRule>[] = [],
+  ): unknown => {
     const flat = Object.entries(exposed)
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .flat()
-    const labels = new SampleLabels(target, { ...defaultScrapeOptions, ...parts }, compileRelabel(rules.map(relabelRule)), () => {}).of(
-      flat,
-    )
+    const labels = new SampleLabels(
+      target,
+      { ...defaultScrapeOptions, ...parts },
+      compileRelabel(rules.map(relabelRule)),
+      () => {},
+    ).of(flat)
     return labels === null ? null : labelsToObject(labels)
   }
   const own = { instance: 'h', job: 'j', exported_x: 't', x: 't' }
@@ -134,12 +155,22 @@ describe('sample labels', () => {
     ],
     ['empty is no conflict', { __name__: 'a', job: '' }, {}, { __name__: 'a', ...own }],
     ['honoured', { __name__: 'a', job: '1' }, { honorLabels: true }, { __name__: 'a', ...own, job: '1' }],
-    ['honoured, empty', { __name__: 'a', job: '' }, { honorLabels: true }, { __name__: 'a', instance: 'h', exported_x: 't', x: 't' }],
+    [
+      'honoured, empty',
+      { __name__: 'a', job: '' },
+      { honorLabels: true },
+      { __name__: 'a', instance: 'h', exported_x: 't', x: 't' },
+    ],
   ])('%s', (_, exposed, parts, labels) => {
     expect(of(exposed, parts)).toEqual(labels)
   })
   it.each<[string, Record<string, string>, Partial<ScrapeOptions>, string]>([
-    ['count', { __name__: 'a', l: '1' }, { labelLimit: 5 }, 'label_limit exceeded (metric: a, number of labels: 6, limit: 5)'],
+    [
+      'count',
+      { __name__: 'a', l: '1' },
+      { labelLimit: 5 },
+      'label_limit exceeded (metric: a, number of labels: 6, limit: 5)',
+    ],
     [
       'name',
       { __name__: 'a', ['l'.repeat(60)]: '1' },
@@ -162,11 +193,15 @@ describe('sample labels', () => {
     expect(() => of(exposed, parts)).toThrow(error)
   })
   it('a name must stay', () => {
-    expect(() => of({ __name__: 'a' }, {}, [{ regex: '__name__', action: 'labeldrop' }])).toThrow('missing metric name (__name__ label)')
+    expect(() => of({ __name__: 'a' }, {}, [{ regex: '__name__', action: 'labeldrop' }])).toThrow(
+      'missing metric name (__name__ label)',
+    )
     expect(of({ __name__: 'a' }, {}, [{ sourceLabels: ['__name__'], regex: 'a', action: 'drop' }])).toBeNull()
   })
   it('a name comes once', () => {
     const labels = new SampleLabels([], defaultScrapeOptions, compileRelabel([]), () => {})
-    expect(() => labels.of(['__name__', 'a', 'x', '1', 'x', '2'])).toThrow('label name "x" is not unique: invalid sample')
+    expect(() => labels.of(['__name__', 'a', 'x', '1', 'x', '2'])).toThrow(
+      'label name "x" is not unique: invalid sample',
+    )
   })
 })

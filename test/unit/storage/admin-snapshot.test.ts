@@ -76,12 +76,19 @@ it('serves a backup in pieces for as long as it is read', async () => {
   }
   const admin = adminOf(disk, { snapshotTo }, clock)
   const { name, parts } = await admin.startBackup()
-  expect(parts).toEqual([{ node: '', files: ['larger', 'same'].map((file) => ({ path: `B/${file}`, bytes: sizes[file] })) }])
+  expect(parts).toEqual([
+    { node: '', files: ['larger', 'same'].map((file) => ({ path: `B/${file}`, bytes: sizes[file] })) },
+  ])
   const lengths = []
-  for (const [path, position] of [['B/same', 0], ['B/same', backupPieceBytes], ['B/larger', 0], ['B/larger', backupPieceBytes]]) {
+  for (const [path, position] of [
+    ['B/same', 0],
+    ['B/same', backupPieceBytes],
+    ['B/larger', 0],
+    ['B/larger', backupPieceBytes],
+  ]) {
     await clock.advance(backupIdleMsMax - 1)
     lengths.push((await admin.readBackup(name, '', path, position)).length)
-  } // prettier-ignore
+  }
   expect(lengths).toEqual([backupPieceBytes, 0, backupPieceBytes, 1])
   await expect(admin.readBackup(name, '', '../../lock', 0)).rejects.toThrow('has no file')
   await clock.advance(backupIdleMsMax)
@@ -100,7 +107,9 @@ it('fails a snapshot during which a shard has moved', async () => {
   const nodes = ['a', 'b'].map((name, number) => ({ name, number, state: 'member' }))
   const membership = { number: 0, isAlive: () => true, table: { nodes, rows: [{ ready: [0] }] } }
   const order = { kind: 'snapshot', name: 'n', skipHead: false }
-  expect([...(await orderOthers(order, undefined, membership, { request: () => Promise.resolve(null) }))]).toEqual([['b', null]])
+  expect([...(await orderOthers(order, undefined, membership, { request: () => Promise.resolve(null) }))]).toEqual([
+    ['b', null],
+  ])
   const moving = { request: () => Promise.resolve((membership.table = { nodes, rows: [{ ready: [1] }] })) }
   await expect(orderOthers(order, undefined, membership, moving)).rejects.toThrow('has just moved')
 })
@@ -110,7 +119,8 @@ it('backs up without a node that fails, unless no other has its shards', async (
   const membership = { number: 0, isAlive: () => true, table: { nodes, rows: [{ ready: [0, 1] }] } }
   const works = () => Promise.resolve([])
   const fails = () => Promise.reject(new Error('disk full'))
-  const run = (own, request, kind = 'startBackup') => orderOthers({ kind, name: 'n' }, undefined, membership, { request }, own())
+  const run = (own, request, kind = 'startBackup') =>
+    orderOthers({ kind, name: 'n' }, undefined, membership, { request }, own())
   expect((await run(works, fails)).get('b')).toEqual(new Error('disk full'))
   expect((await run(fails, works)).get('b')).toEqual([])
   await expect(run(fails, fails)).rejects.toThrow('complete snapshot: disk full')
@@ -118,14 +128,17 @@ it('backs up without a node that fails, unless no other has its shards', async (
   await expect(adminOf(simulatedDisk(seededRng(1)), { snapshotTo: fails }).startBackup()).rejects.toThrow('disk full')
 })
 
-it.each([true, false])('a snapshot is durable, and has the samples that were being appended (skipHead: %s)', async (skipHead) => {
-  const disk = simulatedDisk(seededRng(1))
-  const steps = []
-  const appender = { drain: () => new Promise(setImmediate).then(() => steps.push('drained')) }
-  const workers = { snapshotTo: async (_, skips) => steps.push(skips) }
-  const { name, warnings } = await adminOf(disk, workers, simulatedClock(), { appender }).snapshot(skipHead)
-  expect([steps, warnings, afterPowerCut(disk).list('data/snapshots')]).toEqual([['drained', skipHead], [], [name]])
-})
+it.each([true, false])(
+  'a snapshot is durable, and has the samples that were being appended (skipHead: %s)',
+  async (skipHead) => {
+    const disk = simulatedDisk(seededRng(1))
+    const steps = []
+    const appender = { drain: () => new Promise(setImmediate).then(() => steps.push('drained')) }
+    const workers = { snapshotTo: async (_, skips) => steps.push(skips) }
+    const { name, warnings } = await adminOf(disk, workers, simulatedClock(), { appender }).snapshot(skipHead)
+    expect([steps, warnings, afterPowerCut(disk).list('data/snapshots')]).toEqual([['drained', skipHead], [], [name]])
+  },
+)
 
 it.each([
   [false, [], ['appended', 'freed', 'published']],
@@ -144,7 +157,9 @@ it.each([
   await admin.deleteSeries([[]], 5, Infinity)
   expect(steps).toEqual(expected)
   // In the bucket, a deletion must not apply to samples that are written later
-  expect(appender.appendDeletion.mock.calls).toMatchObject([[{ request: { startMs: 5, endMs: 2_000, ofAllServers: false } }]])
+  expect(appender.appendDeletion.mock.calls).toMatchObject([
+    [{ request: { startMs: 5, endMs: 2_000, ofAllServers: false } }],
+  ])
   await admin.cleanTombstones()
   expect(steps.at(-1)).toBe('cleaned')
 })

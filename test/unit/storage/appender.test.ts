@@ -47,8 +47,18 @@ it('takes back more refs in one record than a call stack holds, also where the l
 it('waits once for word of a shard that is silent, and again when it has been heard', async () => {
   const clock = simulatedClock(1_000)
   let offset = 0
-  const log = { append: (): Promise<AppendOutcome> => Promise.resolve({ kind: 'ok', offset: ++offset }) } as unknown as Log
-  const appender = new LogAppender({ log, clock, shards: 1, publisher: 1, lingerMs: 1, appliedWaitMs: 2_000, outstandingBytesMax: 1 << 30 })
+  const log = {
+    append: (): Promise<AppendOutcome> => Promise.resolve({ kind: 'ok', offset: ++offset }),
+  } as unknown as Log
+  const appender = new LogAppender({
+    log,
+    clock,
+    shards: 1,
+    publisher: 1,
+    lingerMs: 1,
+    appliedWaitMs: 2_000,
+    outstandingBytesMax: 1 << 30,
+  })
   const handle = Uint32Array.of(appender.open(labelsFromObject({ i: '0' })))
   const waitedMs = async (): Promise<number> => {
     const startMs = clock.monotonicMs()
@@ -70,13 +80,28 @@ it.each(['is overdue', 'is overtaken', 'is that of a partial copy'])(
   async (what) => {
     const clock = simulatedClock(1.7e12)
     let offset = 0
-    const log = { append: (): Promise<AppendOutcome> => Promise.resolve({ kind: 'ok', offset: ++offset }) } as unknown as Log
-    const options = { shards: 1, publisher: 1, lingerMs: 1, appliedWaitMs: 2_000, outstandingBytesMax: 1 << 30, safeAgeMs: 60_000 }
+    const log = {
+      append: (): Promise<AppendOutcome> => Promise.resolve({ kind: 'ok', offset: ++offset }),
+    } as unknown as Log
+    const options = {
+      shards: 1,
+      publisher: 1,
+      lingerMs: 1,
+      appliedWaitMs: 2_000,
+      outstandingBytesMax: 1 << 30,
+      safeAgeMs: 60_000,
+    }
     const appender = new LogAppender({ log, clock, ...options })
     const handles = Uint32Array.of(appender.open(labelsFromObject({ i: '0' })))
     const outcomes = Promise.allSettled(
       [61_000, 59_000].map((ageMs) =>
-        appender.append({ length: 1, handles, values: Float64Array.of(1), times: Float64Array.of(clock.nowMs() - ageMs), timeMs: 0 }),
+        appender.append({
+          length: 1,
+          handles,
+          values: Float64Array.of(1),
+          times: Float64Array.of(clock.nowMs() - ageMs),
+          timeMs: 0,
+        }),
       ),
     )
     await clock.advance(100)
@@ -99,7 +124,15 @@ it('releases refs under a load that puts samples into every record', async () =>
       return { kind: 'ok', offset: records }
     },
   }
-  const appender = new LogAppender({ log, clock, shards: 1, publisher: 1, lingerMs: 1, appliedWaitMs: 2_000, outstandingBytesMax: 1 << 30 })
+  const appender = new LogAppender({
+    log,
+    clock,
+    shards: 1,
+    publisher: 1,
+    lingerMs: 1,
+    appliedWaitMs: 2_000,
+    outstandingBytesMax: 1 << 30,
+  })
   const handles = Uint32Array.of(appender.open(labelsFromObject({ i: 'kept' })))
   const ended: number[] = []
   // Two appends arrive during each write to the log, and each ends a series.
@@ -116,7 +149,15 @@ it('releases refs under a load that puts samples into every record', async () =>
 it('resolves a request to cut stale series that selects no shard', async () => {
   const clock = simulatedClock(1_000)
   const log = { append: (): Promise<AppendOutcome> => Promise.resolve({ kind: 'ok', offset: 1 }) }
-  const appender = new LogAppender({ log, clock, shards: 2, publisher: 1, lingerMs: 1, appliedWaitMs: 2_000, outstandingBytesMax: 1 << 30 })
+  const appender = new LogAppender({
+    log,
+    clock,
+    shards: 2,
+    publisher: 1,
+    lingerMs: 1,
+    appliedWaitMs: 2_000,
+    outstandingBytesMax: 1 << 30,
+  })
   let isResolved = false
   void appender.cutStaleSeries(() => false).then(() => (isResolved = true))
   await clock.advance(60_000)

@@ -1,4 +1,5 @@
-// What a backup has besides samples, from the files of several nodes. Saved documents are in test/sim/saved-documents.quick.test.ts.
+// What a backup has besides samples, from the files of several nodes. Saved documents are in
+// test/sim/saved-documents.quick.test.ts.
 import { expect, it } from 'vitest'
 import { splitDelimited } from '../../../protocols/alertmanager/delimited.ts'
 import { decodeNotification, encodeNotification } from '../../../protocols/alertmanager/notification.ts'
@@ -23,7 +24,8 @@ import { writeBlock } from '../../support/tsdb/blocks.ts'
 /** Backs up nodes with these sources, and restores them to /restored. */
 async function restore(disk, nodes, nowMs = 0) {
   const parts = nodes.map((_, i) => `/parts/${i}`)
-  for (const [i, sources] of nodes.entries()) copyState({ disk, dataDirectory: `/${i}`, alertmanagerDirectory: '', ...sources }, parts[i])
+  for (const [i, sources] of nodes.entries())
+    copyState({ disk, dataDirectory: `/${i}`, alertmanagerDirectory: '', ...sources }, parts[i])
   mergeState(disk, parts, '/backup')
   await restoreBackup('/backup', '/restored', { disk, progress() {}, nowMs })
 }
@@ -56,12 +58,17 @@ it.each([
     data: {},
   }
   for (const path of ['/0/alertmanager', '/backup']) disk.makeDirectory(path)
-  disk.write('/0/alertmanager/nflog', encodeNotification({ ...sent, sentAtNs: msToNs(takenMs), expiresAtNs: msToNs(2 * takenMs) }))
+  disk.write(
+    '/0/alertmanager/nflog',
+    encodeNotification({ ...sent, sentAtNs: msToNs(takenMs), expiresAtNs: msToNs(2 * takenMs) }),
+  )
   writeBlock(disk, '/backup', [{ labels: { __name__: 'up' }, samples: [[takenMs, 0]] }])
   await restore(disk, [{}], takenMs + minutes * 60_000)
   const entries = []
   splitDelimited(disk.read('/restored/alertmanager/nflog'), ({ message }) => entries.push(decodeNotification(message)))
-  expect(entries.map((entry) => [entry.firing, entry.sentAtNs < msToNs(takenMs - 120 * 3_600_000)])).toEqual([[firing, isDue]])
+  expect(entries.map((entry) => [entry.firing, entry.sentAtNs < msToNs(takenMs - 120 * 3_600_000)])).toEqual([
+    [firing, isDue],
+  ])
 })
 
 it.each([
@@ -85,7 +92,10 @@ it.each([
   expect(restored.matching(alert.identity.labels).map(({ createdBy }) => createdBy)).toEqual(authors)
 })
 
-/** The state of a node that has received only these changes: the time, the kind of change, the job, and the name of a metric. */
+/**
+ * The state of a node that has received only these changes: the time, the kind of change, the job, and the name of a
+ * metric.
+ */
 function pushedTo(node, changes) {
   const store = new PushStore(() => null, true)
   const versions = new Map()
@@ -93,19 +103,25 @@ function pushedTo(node, changes) {
     const labels = new Map([['job', job]])
     if (kind === 'deleted') store.delete(labels)
     else store.push(labels, readPushedText(utf8Bytes(`${name} 1\n`)), kind === 'replaced', timeMs)
-    versions.set(job, versionsAfter(versions.get(job) ?? noVersions(labels), name ? { kind, names: [name] } : { kind }, timeMs, node))
+    versions.set(
+      job,
+      versionsAfter(versions.get(job) ?? noVersions(labels), name ? { kind, names: [name] } : { kind }, timeMs, node),
+    )
   }
   return { pushedGroups: writeGroups(store.groups, [...versions.values()]) }
 }
 
-it.each([false, true])('merges the pushed groups of nodes that have missed changes; in reverse: %s', async (isReversed) => {
-  const disk = simulatedDisk(seededRng(1))
-  const nodes = [
+it.each([false, true])(
+  'merges the pushed groups of nodes that have missed changes; in reverse: %s',
+  async (isReversed) => {
+    const disk = simulatedDisk(seededRng(1))
+    const nodes = [
     pushedTo(1, [[1, 'added', 'deleted', 'a'], [1, 'added', 'replaced', 'a'], [1, 'added', 'added', 'a']]),
     pushedTo(2, [[2, 'deleted', 'deleted'], [2, 'replaced', 'replaced', 'b'], [2, 'added', 'added', 'b']]),
   ] // prettier-ignore
-  await restore(disk, isReversed ? nodes.toReversed() : nodes)
-  const { groups } = readGroups(disk.read('/restored/pushgateway/metrics'))
-  const names = groups.map(({ labels, families }) => [labels.get('job'), [...families.keys()]])
-  expect(Object.fromEntries(names)).toEqual({ replaced: ['b'], added: ['a', 'b'] })
-})
+    await restore(disk, isReversed ? nodes.toReversed() : nodes)
+    const { groups } = readGroups(disk.read('/restored/pushgateway/metrics'))
+    const names = groups.map(({ labels, families }) => [labels.get('job'), [...families.keys()]])
+    expect(Object.fromEntries(names)).toEqual({ replaced: ['b'], added: ['a', 'b'] })
+  },
+)

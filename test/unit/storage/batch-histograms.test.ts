@@ -7,7 +7,8 @@ import { counterOf, histogramRunArbitrary } from '../../support/tsdb/histograms.
 
 const writer = new HistogramListWriter()
 const reused = new ReusedBuckets()
-const samplesOf = (run) => run.map((histogram, i) => ({ ref: i * 2 ** 26, timeMs: 1.7e12 + i, startTimeMs: -i, histogram }))
+const samplesOf = (run) =>
+  run.map((histogram, i) => ({ ref: i * 2 ** 26, timeMs: 1.7e12 + i, startTimeMs: -i, histogram }))
 function bytesOf(samples) {
   for (const sample of samples) writer.add(sample)
   return writer.take()
@@ -34,11 +35,19 @@ it('so do numbers and lists of spans at the limits of their forms', () => {
   const one = counterOf(Float64Array.of(1))
   const numbers = [-0, 63, 64, 65, 66, 127, -1, 2 ** 31 - 1, 2 ** 31, -(2 ** 31), 2 ** 32, 0.5]
   check(numbers.map((zeroCount) => ({ ...one, zeroCount })))
-  check([0, 15, 16, 70].map((length) => ({ ...one, positiveSpans: Array.from({ length }, (_, i) => ({ offset: i - 2, length: i })) })))
+  check(
+    [0, 15, 16, 70].map((length) => ({
+      ...one,
+      positiveSpans: Array.from({ length }, (_, i) => ({ offset: i - 2, length: i })),
+    })),
+  )
 })
 
 it('a copy outlasts the next list, even one with more buckets than are reused', () => {
-  const custom = (count, length) => ({ ...counterOf(new Float64Array(length).fill(count)), customBounds: Float64Array.of(count) })
+  const custom = (count, length) => ({
+    ...counterOf(new Float64Array(length).fill(count)),
+    customBounds: Float64Array.of(count),
+  })
   const read = (run) => unpackedHistograms(bytesOf(samplesOf(run)), reused).map(({ histogram }) => histogram)
   const copy = unpooled(read([custom(1, 2)])[0])
   const next = read([custom(2, 2), custom(3, reusedBucketsMax - 2), custom(4, 2)])

@@ -1,4 +1,5 @@
-// Records are applied between the steps of a cut. Whichever step they follow, the blocks must have the samples of a plain Map.
+// Records are applied between the steps of a cut. Whichever step they follow, the blocks must have the samples of a
+// plain Map.
 import { expect, it } from 'vitest'
 import { countsLength } from '../../../src/storage/shared/counts.ts'
 import { BlockCut } from '../../../src/storage/worker/block-cut.ts'
@@ -36,7 +37,14 @@ function shardWithSamples(hasLate) {
   const apply = (fill) => {
     const builder = new WriteBatchBuilder()
     fill(builder)
-    shard.apply(shard.applied + 1, 1, shard.applied + 1, builder.encode(nowMs, 1000).slice(), new Float64Array(countsLength), [])
+    shard.apply(
+      shard.applied + 1,
+      1,
+      shard.applied + 1,
+      builder.encode(nowMs, 1000).slice(),
+      new Float64Array(countsLength),
+      [],
+    )
   }
   const write = (refs, fromMs, untilMs) => {
     for (let timeMs = fromMs; timeMs <= untilMs; timeMs += 2)
@@ -63,9 +71,11 @@ function shardWithSamples(hasLate) {
       read(columns)
       for (let i = 0; i < columns.length; i++) found.set(`${ref} at ${columns.times[i]}`, columns.values[i])
     }
-    for (const series of shard.members()) add(head.labels(series), (columns) => readSeries(head, series, 0, Infinity, columns))
+    for (const series of shard.members())
+      add(head.labels(series), (columns) => readSeries(head, series, 0, Infinity, columns))
     for (const { labels, chunks } of mergedSeries([...blocks.values()], 0, Infinity))
-      for (const { encoding, bytes } of chunks) add(labels, (columns) => decodeChunk(encoding, bytes, 0, Infinity, columns))
+      for (const { encoding, bytes } of chunks)
+        add(labels, (columns) => decodeChunk(encoding, bytes, 0, Infinity, columns))
     return found
   }
   write([1, 2, 3], 0, nowMs)
@@ -74,7 +84,8 @@ function shardWithSamples(hasLate) {
     directory: '/data',
     chunkRangeMs,
     present: (ulid) => blocks.has(ulid),
-    written: (ulid) => disk.exists(`/data/${ulid}`) && blocks.set(ulid, BlockReader.open(disk, new PageCache(0), `/data/${ulid}`)),
+    written: (ulid) =>
+      disk.exists(`/data/${ulid}`) && blocks.set(ulid, BlockReader.open(disk, new PageCache(0), `/data/${ulid}`)),
     hints: () => [],
   }
   const cut = new BlockCut({ disk, clock: simulatedClock(0), metrics: new BlockMetrics(), segmentBytesMax: 1 << 20 })

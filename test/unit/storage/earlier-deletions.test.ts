@@ -13,11 +13,16 @@ it.each([
   if (deletes) await world.run(storage.appender.deleteSeries([{ name: 'job', kind: '=', value: 'a' }], 0, 1))
   await world.run(storage.close())
   const path = '/data/promhive/layout.json'
-  world.disk.write(path, Buffer.from(JSON.stringify({ ...JSON.parse(Buffer.from(world.disk.read(path)).toString()), needs })))
+  world.disk.write(
+    path,
+    Buffer.from(JSON.stringify({ ...JSON.parse(Buffer.from(world.disk.read(path)).toString()), needs })),
+  )
   const logged = []
   for (let start = 0; start < 2; start++) {
     await world.run((await world.open()).close())
     logged.push(world.warnings)
   }
-  expect(logged.flat().filter((line) => line.includes('send these delete_series requests again'))).toHaveLength(warnings)
+  expect(logged.flat().filter((line) => line.includes('send these delete_series requests again'))).toHaveLength(
+    warnings,
+  )
 })

@@ -32,14 +32,25 @@ const directory = '/data/promhive/shards/0/hints'
 const writer = 2 ** 33
 
 function shardOf(disk, headOptions = options) {
-  return new Shard(0, new Head(new ChunkStore(disk, () => '', Infinity), headOptions), new ExemplarRing(0), silentLogger)
+  return new Shard(
+    0,
+    new Head(new ChunkStore(disk, () => '', Infinity), headOptions),
+    new ExemplarRing(0),
+    silentLogger,
+  )
 }
 
 const applyFromLog = (shard, { publisher, sequence, bytes }) =>
   shard.apply(shard.applied + 1, publisher, sequence, bytes, new Float64Array(countsLength), [])
 
 function hintsOf(disk, clock, main, hive = 'h') {
-  const setup = { dataDirectory: '/data', hive, residentBytesMax: 128, headSegmentBytes: 128, blockSegmentBytesMax: 1 << 20 }
+  const setup = {
+    dataDirectory: '/data',
+    hive,
+    residentBytesMax: 128,
+    headSegmentBytes: 128,
+    blockSegmentBytesMax: 1 << 20,
+  }
   const openBlock = (path) => BlockReader.open(disk, new PageCache(1 << 20), path)
   const hinted = new HintedRecords({
     disk,
@@ -85,7 +96,9 @@ it('prefers stored samples to hints, and applies deletions to hints', () => {
   expect(samples()).toBe('10=1 20=1 30=1 50=2')
 })
 
-/** 300 records of ten refs, whose series keep being replaced. The log has delivered the first. A head is full after 40. */
+/**
+ * 300 records of ten refs, whose series keep being replaced. The log has delivered the first. A head is full after 40.
+ */
 async function longOutage() {
   const rng = seededRng(1)
   const disk = simulatedDisk(rng.fork())

@@ -1,4 +1,5 @@
-// /federate reads the newest samples in steps. Samples that arrive in its pauses must not make the response a mix of two states.
+// /federate reads the newest samples in steps. Samples that arrive in its pauses must not make the response a mix of
+// two states.
 import { expect, it } from 'vitest'
 import { latestOf } from '../../../src/storage/worker/latest.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
@@ -14,7 +15,12 @@ it.each([
   [257, 1],
   [1300, 5],
 ])('%i series are read with %i pauses, as they were at the start', (count, pauses) => {
-  const chunks = new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20, () => {}) // prettier-ignore
+  const chunks = new ChunkStore(
+    new MemoryDisk(),
+    () => '/chunks',
+    1 << 20,
+    () => {},
+  )
   const head = new Head(chunks, { samplesPerChunk: 4, chunkRangeMs: 1000 })
   let scrapes = 0
   const scrape = () => {
@@ -28,7 +34,11 @@ it.each([
   }
   scrape()
   const none = { parts: () => [] }
-  const context = { shards: null, memory: { reserve: () => {}, release: () => {} }, pause: (freeze) => (freeze(), scrape(), true) }
+  const context = {
+    shards: null,
+    memory: { reserve: () => {}, release: () => {} },
+    pause: (freeze) => (freeze(), scrape(), true),
+  }
   const request = { matchers: [[{ name: '__name__', kind: '=', value: 'm' }]], startMs: 0, endMs: 1000, limit: 0 }
   const steps = latestOf({ head, blocks: none, hinted: none }, request, context)
   let step = steps.next()

@@ -1,4 +1,5 @@
-// What becomes of a valid snapshot that an older version has renamed. test/sim/snapshot-recovery.test.ts has whole servers.
+// What becomes of a valid snapshot that an older version has renamed. test/sim/snapshot-recovery.test.ts has whole
+// servers.
 import { expect, it } from 'vitest'
 import { recoverSnapshots } from '../../../src/data-directory/older-snapshots.ts'
 import { emptyManifest, writeManifest } from '../../../src/storage/shared/manifest-file.ts'
@@ -37,34 +38,49 @@ it.each([
   ['one with damaged progress of release 0.3', { progress: '{' }, [3], 'aside', ['warn']],
   ['one that really is damaged', { damaged: `damaged-${nameOf(2)}` }, ['renamed', 3], null, []],
   ['one on a full disk', { isFull: true }, ['renamed', 3], null, ['error']],
-])('%s', async (_, { renamed = [2], log = null, deletedUntil = 0, damaged, progress, isFull, forgetsChunks }, files, block, levels) => {
-  const { disk, clock, shard, snapshots } = startParts()
-  for (const timeMs of [1, 2, 3]) {
-    applyNext(shard, { names: timeMs === 1 ? ['a'] : [], samples: [[0, timeMs]] })
-    if (timeMs > 1) snapshots.now(shard)
-  }
-  for (const name of renamed.map(nameOf)) disk.rename(`${directory}/${name}`, `${directory}/damaged-${name}`)
-  writeManifest(disk, directory, { ...emptyManifest, deletedUntil })
-  if (damaged) disk.damage(`${directory}/${damaged}`, 20, Uint8Array.of(7, 7, 7))
-  if (progress) disk.write(`${directory}/deletions`, Buffer.from(progress))
-  if (isFull) disk.setFree(0)
-
-  const lines = []
-  const options = { dataDirectory: '/data', samplesPerChunk: 4, chunkRangeMs: windowMs, blockSegmentBytesMax: 1 << 20, forgetsChunks }
-  await recoverSnapshots(options, [0], { disk, clock, log, logger: loggerInto(lines) })
-
-  const crashed = afterPowerCut(disk)
-  const names = crashed.list(directory).filter((name) => name.includes('snapshot'))
-  expect(names.map((name) => (name.startsWith('damaged') ? 'renamed' : Number(name.at(-1))))).toEqual(files)
-  expect(['/data', '/data/promhive/recovered'].map((path) => blockNames(crashed, path).length > 0)).toEqual([
-    block === 'served',
-    block === 'aside',
-  ])
-  expect([lines.map(({ level }) => level), lines.some(({ message }) => message.includes('move these blocks'))]).toEqual([
+])(
+  '%s',
+  async (
+    _,
+    { renamed = [2], log = null, deletedUntil = 0, damaged, progress, isFull, forgetsChunks },
+    files,
+    block,
     levels,
-    block === 'aside',
-  ])
-})
+  ) => {
+    const { disk, clock, shard, snapshots } = startParts()
+    for (const timeMs of [1, 2, 3]) {
+      applyNext(shard, { names: timeMs === 1 ? ['a'] : [], samples: [[0, timeMs]] })
+      if (timeMs > 1) snapshots.now(shard)
+    }
+    for (const name of renamed.map(nameOf)) disk.rename(`${directory}/${name}`, `${directory}/damaged-${name}`)
+    writeManifest(disk, directory, { ...emptyManifest, deletedUntil })
+    if (damaged) disk.damage(`${directory}/${damaged}`, 20, Uint8Array.of(7, 7, 7))
+    if (progress) disk.write(`${directory}/deletions`, Buffer.from(progress))
+    if (isFull) disk.setFree(0)
+
+    const lines = []
+    const options = {
+      dataDirectory: '/data',
+      samplesPerChunk: 4,
+      chunkRangeMs: windowMs,
+      blockSegmentBytesMax: 1 << 20,
+      forgetsChunks,
+    }
+    await recoverSnapshots(options, [0], { disk, clock, log, logger: loggerInto(lines) })
+
+    const crashed = afterPowerCut(disk)
+    const names = crashed.list(directory).filter((name) => name.includes('snapshot'))
+    expect(names.map((name) => (name.startsWith('damaged') ? 'renamed' : Number(name.at(-1))))).toEqual(files)
+    expect(['/data', '/data/promhive/recovered'].map((path) => blockNames(crashed, path).length > 0)).toEqual([
+      block === 'served',
+      block === 'aside',
+    ])
+    expect([
+      lines.map(({ level }) => level),
+      lines.some(({ message }) => message.includes('move these blocks')),
+    ]).toEqual([levels, block === 'aside'])
+  },
+)
 
 it.each([0, 7])('the progress of deletions until %i is offered to release 0.3, and removed durably', (offset) => {
   const { disk } = startParts()

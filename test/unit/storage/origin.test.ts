@@ -1,7 +1,13 @@
 // What a storage passes on to its backups, and what it concludes about the origin of its own samples.
 import { expect, it, vi } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
-import { inheritDeletions, noteRunWithoutBucket, noteStart, originOf, unknownOriginOf } from '../../../src/data-directory/origin.ts'
+import {
+  inheritDeletions,
+  noteRunWithoutBucket,
+  noteStart,
+  originOf,
+  unknownOriginOf,
+} from '../../../src/data-directory/origin.ts'
 import { noIdentity, readIdentityFile, writeIdentityFile } from '../../../src/history/identity/identity-file.ts'
 import { makeDurableDirectory } from '../../../src/ports/disk.ts'
 import { simulatedDisk } from '../../../src/ports/simulated/disk.ts'
@@ -60,14 +66,17 @@ it.each([
   [{}, false, true, false],
   [{ labels }, true, false, false],
   [{ renewedMs: 1 }, true, false, false],
-])('with %j, samples: %s, in a hive: %s, the origin is unknown until it is settled: %s', (identity, hasSamples, isInHive, isUnknown) => {
-  const files = start({ identity })
-  const isRemembered = () => afterPowerCut(files.disk).exists(`${history}/unknown-origin`)
-  const unknown = unknownOriginOf(files, { hasSamples, isInHive, isAlone: !isInHive })
-  expect([unknown !== null, isRemembered()]).toEqual([isUnknown, isUnknown])
-  unknown?.settle()
-  expect(isRemembered()).toBe(false)
-})
+])(
+  'with %j, samples: %s, in a hive: %s, the origin is unknown until it is settled: %s',
+  (identity, hasSamples, isInHive, isUnknown) => {
+    const files = start({ identity })
+    const isRemembered = () => afterPowerCut(files.disk).exists(`${history}/unknown-origin`)
+    const unknown = unknownOriginOf(files, { hasSamples, isInHive, isAlone: !isInHive })
+    expect([unknown !== null, isRemembered()]).toEqual([isUnknown, isUnknown])
+    unknown?.settle()
+    expect(isRemembered()).toBe(false)
+  },
+)
 
 it.each([
   [{}, 'new'],
@@ -86,7 +95,11 @@ it.each([
 ])('forgets inherited deletions only if the log has them: %s', async (outcome, left, warnings) => {
   const files = start({ origin: { deletions } })
   const appendDeletion = vi.fn(() => (outcome === 'failed' ? Promise.reject(new Error('broken')) : Promise.resolve()))
-  await inheritDeletions(files, { appendDeletion, barrier: async () => ({ pending: outcome === 'pending' }) }, files.logger)
+  await inheritDeletions(
+    files,
+    { appendDeletion, barrier: async () => ({ pending: outcome === 'pending' }) },
+    files.logger,
+  )
   expect(appendDeletion.mock.calls).toMatchObject([[{ request: { id: 'd' } }]])
   expect([files.stored().deletions, files.lines.length]).toEqual([left, warnings])
 })

@@ -17,7 +17,9 @@ function start() {
   }
   const caps = (last, ...unfinished) => {
     const found = recent.capsOf([{ publisher: 1, sequences: [last], unfinished }])
-    return Object.fromEntries([0, 1, 2].map((series) => [series, found?.get(series) ?? Infinity]).filter(([, ms]) => ms !== Infinity))
+    return Object.fromEntries(
+      [0, 1, 2].map((series) => [series, found?.get(series) ?? Infinity]).filter(([, ms]) => ms !== Infinity),
+    )
   }
   return { clock, apply, caps }
 }

@@ -30,7 +30,13 @@ import {
 
 /** What NATS takes by default. */
 const recordBytesMax = (1 << 20) - 1024
-const nothing: SampleBatch = { length: 0, handles: new Uint32Array(0), values: new Float64Array(0), times: null, timeMs: 0 }
+const nothing: SampleBatch = {
+  length: 0,
+  handles: new Uint32Array(0),
+  values: new Float64Array(0),
+  times: null,
+  timeMs: 0,
+}
 
 function world() {
   const clock = simulatedClock(1e6)
@@ -65,7 +71,8 @@ function world() {
     if (!model.has(n)) model.set(n, { labels: numberedLabels(n), samples: new Map() })
     model.get(n)!.samples.set(time, sampleText(value))
   }
-  const open = (first: number, count: number) => Uint32Array.from({ length: count }, (_, i) => appender.open(numberedLabels(first + i)))
+  const open = (first: number, count: number) =>
+    Uint32Array.from({ length: count }, (_, i) => appender.open(numberedLabels(first + i)))
   const drain = () => Promise.all([appender.drain(), clock.advance(100)])
   return {
     appender,
@@ -130,7 +137,10 @@ it('more refs are released at once than fit into one record', async () => {
 })
 
 const sparse = (buckets: number) => Array.from({ length: buckets }, () => ({ offset: 1, length: 1 }))
-const bounds = (count: number) => ({ schema: customBucketsSchema, customBounds: Float64Array.from({ length: count }, (_, i) => i) })
+const bounds = (count: number) => ({
+  schema: customBucketsSchema,
+  customBounds: Float64Array.from({ length: count }, (_, i) => i),
+})
 it.each([
   ['3 buckets', 3000, flatHistogram(3, 1)],
   ['15 buckets with gaps', 3000, flatHistogram(15, 1, { positiveSpans: sparse(15) })],

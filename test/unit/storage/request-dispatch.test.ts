@@ -12,7 +12,14 @@ it.each([
   pool.open(1, priorities.client, 0)
   pool.open(2, priorities.rule, 0)
   const reservations = { first: 1, second: 1, status: 0, third: 1, rule: 2 }
-  const port = Object.entries(reservations).map(([body, reservation], id) => ({ id, op: 'work', body, reservation, shards: null, slot: 0 }))
+  const port = Object.entries(reservations).map(([body, reservation], id) => ({
+    id,
+    op: 'work',
+    body,
+    reservation,
+    shards: null,
+    slot: 0,
+  }))
   const turns = []
   const order = []
   let nowMs = 0

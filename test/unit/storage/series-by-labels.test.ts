@@ -25,6 +25,8 @@ it('gives the series of some shards, sorted as their labels are', () => {
   const expected = all.filter((series) => head.shards[series] !== 1)
   expect(sorted.toSorted((a, b) => a - b)).toEqual(expected)
   // Series of two shards may have equal labels, and then any order
-  expect(sorted.map((series) => head.labels(series))).toEqual(expected.map((series) => head.labels(series)).sort(compareLabels))
+  expect(sorted.map((series) => head.labels(series))).toEqual(
+    expected.map((series) => head.labels(series)).sort(compareLabels),
+  )
   expect(sorted.length).toBeGreaterThan(200)
 })

@@ -28,7 +28,10 @@ class Replica {
   disk = simulatedDisk(seededRng(1))
   shard = this.#open()
   #open() {
-    const head = new Head(new ChunkStore(this.disk, () => '/d/promhive/shards/0/chunks', Infinity), { samplesPerChunk: 8, chunkRangeMs })
+    const head = new Head(new ChunkStore(this.disk, () => '/d/promhive/shards/0/chunks', Infinity), {
+      samplesPerChunk: 8,
+      chunkRangeMs,
+    })
     const shard = new Shard(0, head, new ExemplarRing(0), silentLogger)
     const found = loadSnapshot(this.disk, '/d', {
       shard: 0,
@@ -58,20 +61,36 @@ class Replica {
     const refs = []
     const offset = this.shard.applied + 1
     this.shard.apply(offset, publisher, offset, record, new Float64Array(countsLength), refusals)
-    readRefusals(Uint32Array.from(refusals), (_, reason, why) => refs.push(reason === overLimit ? why().limited.ref : `outcome ${reason}`))
+    readRefusals(Uint32Array.from(refusals), (_, reason, why) =>
+      refs.push(reason === overLimit ? why().limited.ref : `outcome ${reason}`),
+    )
     return refs
   }
 }
 
-const limitsOf = (more) => () => ({ seriesMax: 0, labels: [], shards: 1, headBytesMax: Infinity, exempt: new Uint8Array(0), ...more })
+const limitsOf = (more) => () => ({
+  seriesMax: 0,
+  labels: [],
+  shards: 1,
+  headBytesMax: Infinity,
+  exempt: new Uint8Array(0),
+  ...more,
+})
 
-/** Six hours of records that open and release random series. Calls `each` with the record, its time, and what it opens and releases. */
+/**
+ * Six hours of records that open and release random series. Calls `each` with the record, its time, and what it opens
+ * and releases.
+ */
 function history(rng, limits, each, addSample = (builder, ref, timeMs) => builder.add(ref, timeMs, 1)) {
   const open = new Map()
   const builder = new WriteBatchBuilder()
   let nextRef = 0
   for (let timeMs = 10 * chunkRangeMs + rng.below(chunkRangeMs), step = 0; step < 180; step++, timeMs += 2 * minute) {
-    const opened = Array.from({ length: rng.below(12) }, () => [nextRef++, `j${rng.below(1 + rng.below(3))}`, `${rng.below(150)}`])
+    const opened = Array.from({ length: rng.below(12) }, () => [
+      nextRef++,
+      `j${rng.below(1 + rng.below(3))}`,
+      `${rng.below(150)}`,
+    ])
     for (const [ref, job, id] of opened) builder.announce(ref, labelBytes(['__name__', 'm', 'id', id, 'job', job]))
     // Some series are released without a sample, like those of a failed scrape
     for (const [ref] of opened) open.set(ref, rng.chance(0.85))
@@ -88,7 +107,20 @@ function history(rng, limits, each, addSample = (builder, ref, timeMs) => builde
 it.each([1, 2, 3])('limits of labels refuse what a plain model does, seed %d', (seed) => {
   const rng = seededRng(seed)
   const replica = new Replica()
-  const limits = { seriesMax: 70, labels: [{ by: 'job', seriesMax: 12, except: [['j0', 40], ['j1', 0]], isEnforced: true }] } // prettier-ignore
+  const limits = {
+    seriesMax: 70,
+    labels: [
+      {
+        by: 'job',
+        seriesMax: 12,
+        except: [
+          ['j0', 40],
+          ['j1', 0],
+        ],
+        isEnforced: true,
+      },
+    ],
+  }
   const refs = new Map()
   const lastMs = new Map()
   let newestMs = -Infinity
@@ -98,7 +130,8 @@ it.each([1, 2, 3])('limits of labels refuse what a plain model does, seed %d', (
     for (const [ref, job, id] of opened) {
       const active = new Set([...refs.values(), ...[...lastMs].filter(([, ms]) => ms >= fromMs).map(([key]) => key)])
       const ofJob = [...active].filter((key) => key.startsWith(job)).length
-      if (active.has(`${job} ${id}`) || (active.size < 70 && ofJob < { j0: 40, j1: Infinity, j2: 12 }[job])) refs.set(ref, `${job} ${id}`)
+      if (active.has(`${job} ${id}`) || (active.size < 70 && ofJob < { j0: 40, j1: Infinity, j2: 12 }[job]))
+        refs.set(ref, `${job} ${id}`)
     }
     for (const ref of sampled.filter((ref) => refs.has(ref))) lastMs.set(refs.get(ref), (newestMs = timeMs))
     const expected = sampled.filter((ref) => !refs.has(ref))
@@ -130,29 +163,35 @@ it.each([1, 2, 3])('all replicas refuse the same series for lack of memory, seed
   expect(prompt.shard.head.live).toBeLessThan(uncut.shard.head.live)
 })
 
-it.each([1, 2, 3, 4])('so they do with histograms of any size, and ended series that they retire at different moments, seed %d', (seed) => {
-  const rng = seededRng(seed)
-  const replicas = [new Replica(), new Replica(), new Replica()]
-  const [uncut, prompt, restless] = replicas
-  const addSample = (builder, ref, timeMs) => {
-    const histogram = counterOf(new Float64Array(rng.below(60)).fill(timeMs))
-    if (rng.chance(0.3)) builder.add(ref, timeMs, staleNaN)
-    else if (ref % 3 === 0) builder.addHistogram({ ref, timeMs, startTimeMs: 0, histogram })
-    else builder.add(ref, timeMs, 1)
-  }
-  let refused = 0
-  const apply = (record) => {
-    const [expected, ...others] = replicas.map((replica) => [replica.apply(record), replica.shard.limiter.state()?.memory])
-    expect(others).toEqual([expected, expected])
-    refused += expected[0].length
-    prompt.cut()
-    if (rng.chance(0.05)) restless.cut()
-    if (rng.chance(0.05)) restless.restart()
-  }
-  history(rng, { headBytesMax: 18_000, accounting: 2 }, apply, addSample)
-  expect(refused).toBeGreaterThan(20)
-  expect(uncut.shard.limiter.state().memory.retiredBytes).toBeGreaterThan(0)
-})
+it.each([1, 2, 3, 4])(
+  'so they do with histograms of any size, and ended series that they retire at different moments, seed %d',
+  (seed) => {
+    const rng = seededRng(seed)
+    const replicas = [new Replica(), new Replica(), new Replica()]
+    const [uncut, prompt, restless] = replicas
+    const addSample = (builder, ref, timeMs) => {
+      const histogram = counterOf(new Float64Array(rng.below(60)).fill(timeMs))
+      if (rng.chance(0.3)) builder.add(ref, timeMs, staleNaN)
+      else if (ref % 3 === 0) builder.addHistogram({ ref, timeMs, startTimeMs: 0, histogram })
+      else builder.add(ref, timeMs, 1)
+    }
+    let refused = 0
+    const apply = (record) => {
+      const [expected, ...others] = replicas.map((replica) => [
+        replica.apply(record),
+        replica.shard.limiter.state()?.memory,
+      ])
+      expect(others).toEqual([expected, expected])
+      refused += expected[0].length
+      prompt.cut()
+      if (rng.chance(0.05)) restless.cut()
+      if (rng.chance(0.05)) restless.restart()
+    }
+    history(rng, { headBytesMax: 18_000, accounting: 2 }, apply, addSample)
+    expect(refused).toBeGreaterThan(20)
+    expect(uncut.shard.limiter.state().memory.retiredBytes).toBeGreaterThan(0)
+  },
+)
 
 it.each([1, 2])('so they do if series return with samples from before their retirement, seed %d', (seed) => {
   const rng = seededRng(seed)
@@ -171,7 +210,13 @@ it.each([1, 2])('so they do if series return with samples from before their reti
       const ends = step > ref + 2 && rng.chance(0.3)
       if (ends && (!series.isOld || rng.chance(0.3))) builder.add(ref, atMs, staleNaN)
       else if (series.id % 5 > 0) builder.add(ref, atMs, rng.below(2))
-      else builder.addHistogram({ ref, timeMs: atMs, startTimeMs: 0, histogram: counterOf(new Float64Array(rng.below(20)).fill(1)) })
+      else
+        builder.addHistogram({
+          ref,
+          timeMs: atMs,
+          startTimeMs: 0,
+          histogram: counterOf(new Float64Array(rng.below(20)).fill(1)),
+        })
       if (!ends) continue
       builder.release(ref)
       open.delete(ref)
@@ -180,7 +225,8 @@ it.each([1, 2])('so they do if series return with samples from before their reti
     const record = builder.encode(timeMs, 0, limitsOf({ headBytesMax: 18_000, accounting: 2 }))
     const releases = builder.encode(timeMs)
     // Whether a repeated timestamp is reported may differ. Its first value counts either way.
-    const refusals = (replica) => [record, releases].flatMap((one) => replica.apply(one)).filter((refusal) => refusal !== 'outcome 1')
+    const refusals = (replica) =>
+      [record, releases].flatMap((one) => replica.apply(one)).filter((refusal) => refusal !== 'outcome 1')
     const [expected, ...others] = replicas.map((replica) => [refusals(replica), replica.shard.limiter.state().memory])
     expect(others).toEqual([expected, expected])
     prompt.cut()
@@ -296,7 +342,8 @@ it('hinted records add only the new series for which the main head leaves room, 
     return builder.encode(1000, 0, limitsOf({ headBytesMax: 1e6 }))
   }
   const stored = 3000 - replica.apply(recordOf(0, 3000)).length
-  const newHead = () => new TemporaryHead(0, replica.shard, new ChunkStore(replica.disk, () => ''), replica.shard.head.options)
+  const newHead = () =>
+    new TemporaryHead(0, replica.shard, new ChunkStore(replica.disk, () => ''), replica.shard.head.options)
   const hinted = newHead()
   hinted.apply({ publisher: 2, sequence: 1, bytes: recordOf(5000, 3000) })
   const { head } = hinted.shard
@@ -316,6 +363,15 @@ it('the shares of the shards allow for uneven hashing', () => {
 })
 
 it('names the metric and the label of a flood, not the buckets of a histogram', () => {
-  const flood = Array.from({ length: 9 }, (_, i) => ['__name__', 'took_bucket', 'job', 'a', 'le', `${i}`, 'user', `${i % 3}`])
+  const flood = Array.from({ length: 9 }, (_, i) => [
+    '__name__',
+    'took_bucket',
+    'job',
+    'a',
+    'le',
+    `${i}`,
+    'user',
+    `${i % 3}`,
+  ])
   expect(sourceOf([['__name__', 'other'], ...flood])).toEqual({ metric: 'took_bucket', share: 0.9, label: 'user' })
 })

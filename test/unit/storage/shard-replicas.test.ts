@@ -22,13 +22,14 @@ import { restoreSnapshot } from '../../../src/tsdb/head/snapshot-read.ts'
 import { smallWorld, StorageWorld } from '../../support/storage/world.ts'
 
 /**
- * `b15` is a record with a sample and an exemplar of replica b at 15 s. `|` is a restart from a snapshot, and `b=` announces the ref of b
- * again, without a replica.
+ * `b15` is a record with a sample and an exemplar of replica b at 15 s. `|` is a restart from a snapshot, and `b=`
+ * announces the ref of b again, without a replica.
  */
 function check(script: string, { windowMs = 0, isHistogram = false } = {}) {
   const disk = simulatedDisk(seededRng(1))
   disk.makeDirectory('/chunks')
-  const newHead = () => new Head(new ChunkStore(disk, () => '/chunks', 1 << 20), { samplesPerChunk: 120, chunkRangeMs: 7_200_000 })
+  const newHead = () =>
+    new Head(new ChunkStore(disk, () => '/chunks', 1 << 20), { samplesPerChunk: 120, chunkRangeMs: 7_200_000 })
   const exemplars = new ExemplarRing(100)
   let shard = new Shard(0, newHead(), exemplars, silentLogger)
   const builder = new WriteBatchBuilder()
@@ -70,7 +71,11 @@ function check(script: string, { windowMs = 0, isHistogram = false } = {}) {
 }
 
 it.each([false, true])('duplicates are counted and are no error; histograms: %s', (isHistogram) => {
-  expect(check('a0 b5 a15 b20 b35 b50 a30', { isHistogram })).toMatchObject({ stored: 'a0 a15 b50', duplicates: 4, refusals: [] })
+  expect(check('a0 b5 a15 b20 b35 b50 a30', { isHistogram })).toMatchObject({
+    stored: 'a0 a15 b50',
+    duplicates: 4,
+    refusals: [],
+  })
 })
 
 it('exemplars come from the active replica', () => expect(check('a0 b5 a15 b20').exemplars).toEqual(['a0', 'a15']))
@@ -82,7 +87,10 @@ it('a ref that is announced again loses its replica', () => expect(check('a0 b5 
 it.each([false, true])('late samples only fill gaps; histograms: %s', (isHistogram) => {
   const script = 'a0 a15 a30 a90 a105 b5 b20 b35 b50 b65 b80 b95 a45 a60'
   expect(check(script, { isHistogram })).toMatchObject({ stored: 'a0 a15 a30 a90 a105', refusals: [] })
-  expect(check(script, { isHistogram, windowMs: 600_000 })).toMatchObject({ stored: 'a0 a15 a30 b50 b65 b80 a90 a105', refusals: [] })
+  expect(check(script, { isHistogram, windowMs: 600_000 })).toMatchObject({
+    stored: 'a0 a15 a30 b50 b65 b80 a90 a105',
+    refusals: [],
+  })
 })
 
 it('a directory gets the version that earlier releases refuse only with replica tags, and keeps it', async () => {

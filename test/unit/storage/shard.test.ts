@@ -15,7 +15,12 @@ import { Head } from '../../../src/tsdb/head/head.ts'
 it('a record that comes twice is applied once, after a snapshot as well', () => {
   const open = (): Shard => {
     const chunks = new ChunkStore(simulatedDisk(seededRng(1)), () => '/chunks', 1 << 20)
-    return new Shard(0, new Head(chunks, { samplesPerChunk: 10, chunkRangeMs: 100_000 }), new ExemplarRing(0), silentLogger)
+    return new Shard(
+      0,
+      new Head(chunks, { samplesPerChunk: 10, chunkRangeMs: 100_000 }),
+      new ExemplarRing(0),
+      silentLogger,
+    )
   }
   const labels = new ByteWriter(64)
   encodeLabels(['__name__', 'm'], labels)
@@ -41,7 +46,12 @@ it('a record that comes twice is applied once, after a snapshot as well', () => 
 
 it('a copy that begins in the middle of the log lacks samples until its first record that has not waited on a disk', () => {
   const chunks = new ChunkStore(simulatedDisk(seededRng(1)), () => '/chunks', 1 << 20)
-  const shard = new Shard(0, new Head(chunks, { samplesPerChunk: 10, chunkRangeMs: 100_000 }), new ExemplarRing(0), silentLogger)
+  const shard = new Shard(
+    0,
+    new Head(chunks, { samplesPerChunk: 10, chunkRangeMs: 100_000 }),
+    new ExemplarRing(0),
+    silentLogger,
+  )
   const [kept, fresh] = [1_000, 60_000].map((appendedMs) => new WriteBatchBuilder().encode(appendedMs))
   markSpooled(kept, 3_600_000)
   shard.skip(10)

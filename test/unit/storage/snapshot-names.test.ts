@@ -10,7 +10,9 @@ async function firstBlock(workers: number) {
   const world = new StorageWorld(simulatedDisk(seededRng(1)), 0, { ...smallWorld, shards: 4, workers })
   const storage = await world.open()
   const handles = Uint32Array.from({ length: 40 }, (_, i) => storage.appender.open(['__name__', `m${i}`]))
-  await world.run(storage.appender.append({ length: 40, handles, values: new Float64Array(40), times: null, timeMs: 1 }))
+  await world.run(
+    storage.appender.append({ length: 40, handles, values: new Float64Array(40), times: null, timeMs: 1 }),
+  )
   world.disk.makeDirectory('/snapshot')
   await world.run(storage.workers.request(0, operations.snapshotTo, { directory: '/snapshot', skipHead: false }))
   await world.run(storage.close())

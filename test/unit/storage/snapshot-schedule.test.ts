@@ -2,7 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { SnapshotSchedule } from '../../../src/storage/worker/snapshot-schedule.ts'
 import { promisesOnly, simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
-/** A schedule over shards of so many series; snapshots taken are [shard, second]. A tail of a millisecond is worth one. */
+/**
+ * A schedule over shards of so many series; snapshots taken are [shard, second]. A tail of a millisecond is worth one.
+ */
 function rig(series: readonly number[], takes = true) {
   const clock = simulatedClock(0, promisesOnly())
   const taken: [shard: number, second: number][] = []
@@ -17,7 +19,8 @@ function rig(series: readonly number[], takes = true) {
 }
 
 describe('a snapshot by what replaying would take', () => {
-  // a snapshot of no series is taken to take 2 ms, one of 10,000 series 7 ms; a record 20 µs, a sample 0.15 µs, a new series 2.5 µs
+  // a snapshot of no series is taken to take 2 ms, one of 10,000 series 7 ms; a record 20 µs, a sample 0.15 µs, a new
+  // series 2.5 µs
   it.each<[string, number, number, number, number, [number, number][]]>([
     ['is taken when the shard is quiet', 0, 1, 10_000, 0, [[0, 1]]],
     ['is not taken for a tail that is short', 0, 1, 6_000, 0, []],

@@ -18,7 +18,10 @@ const range = 1_000
 const ulidOf = (name) => ulidFrom(1_700_000_000_000, name)
 const of = (shard) => ({ shard, generation: 1 })
 
-/** A worker with some of two shards. `files` are blocks: name, shard or null for another program's, window, and what differs. */
+/**
+ * A worker with some of two shards. `files` are blocks: name, shard or null for another program's, window, and what
+ * differs.
+ */
 function worker(shards, files, number = 0) {
   const disk = new MemoryDisk()
   const clock = simulatedClock(1.7e12)
@@ -38,7 +41,13 @@ function worker(shards, files, number = 0) {
     })
   }
   for (const file of files) write(...file)
-  const setup = { dataDirectory: '/data', shardsTotal: 2, worker: number, chunkRangeMs: range, blocks: { maxBlockMs: range * 10 } }
+  const setup = {
+    dataDirectory: '/data',
+    shardsTotal: 2,
+    worker: number,
+    chunkRangeMs: range,
+    blocks: { maxBlockMs: range * 10 },
+  }
   const open = new Map(shards.map((shard) => [shard, { id: shard, modulus: 1 }]))
   const metrics = new BlockMetrics()
   const jobs = new WorkerJobs(clock, 0)
@@ -55,7 +64,8 @@ function worker(shards, files, number = 0) {
       .flatMap((part) => Object.keys(readAll(part.select([], -Infinity, Infinity))))
       .map((labels) => /__name__="(\w+)"/.exec(labels)[1])
       .sort()
-  const served = () => blocks.inOrder().map(({ meta }) => names.get(meta.ulid) ?? `${meta.minTime / range}-${meta.maxTime / range}`)
+  const served = () =>
+    blocks.inOrder().map(({ meta }) => names.get(meta.ulid) ?? `${meta.minTime / range}-${meta.maxTime / range}`)
   const present = () => [...names].flatMap(([ulid, name]) => (disk.exists(`/data/${ulid}`) ? [name] : []))
   return { blocks, compaction, deletions, disk, clock, lines, manifests, metrics, open, write, served, present, read }
 }
@@ -90,7 +100,15 @@ it('notices blocks that come and go, and shards', () => {
 
 it('deletes what a crash has left beside the block that it was merged into', () => {
   const parents = ['a', 'b'].map((name) => ({ ulid: ulidOf(name), minTime: 0, maxTime: range }))
-  const { served, present } = worker([0], [['a', 0], ['b', 0, 1], ['merged', 0, 0, { parents }], ['empty', 0, 2, { deletable: true }]]) // prettier-ignore
+  const { served, present } = worker(
+    [0],
+    [
+      ['a', 0],
+      ['b', 0, 1],
+      ['merged', 0, 0, { parents }],
+      ['empty', 0, 2, { deletable: true }],
+    ],
+  )
   expect([served(), present()]).toEqual([['merged'], ['merged']])
 })
 
@@ -103,10 +121,16 @@ it('leaves a damaged block alone, names it once, and cuts it anew', () => {
   // the block that is open already goes on being served
   expect(served()).toEqual(['bad'])
   const again = new WorkerBlocks({
-    manifests, onReload: () => {},
-    disk, setup: { dataDirectory: '/data', shardsTotal: 2, worker: 0 }, shards: new Map([[0, {}]]), metrics: new BlockMetrics(),
-    views: { beforeRemoval: () => {} }, onChange: () => {}, log: { error: (_, line) => lines.push(line) },
-  }) // prettier-ignore
+    manifests,
+    onReload: () => {},
+    disk,
+    setup: { dataDirectory: '/data', shardsTotal: 2, worker: 0 },
+    shards: new Map([[0, {}]]),
+    metrics: new BlockMetrics(),
+    views: { beforeRemoval: () => {} },
+    onChange: () => {},
+    log: { error: (_, line) => lines.push(line) },
+  })
   again.reload()
   again.reload()
   expect(lines.filter((line) => line.includes('cannot open a block'))).toHaveLength(1)
@@ -135,7 +159,11 @@ it.each([
 it('lists labels of the blocks that a range meets', () => {
   const { blocks } = worker([0], [['early', 0, 0], ['late', 0, 5]]) // prettier-ignore
   const names = (...window) => [...blocks.labelValues('__name__', [], ...window)]
-  expect([names(0, range - 1), names(range, 4 * range), names(0, 9 * range)]).toEqual([['early'], [], ['early', 'late']])
+  expect([names(0, range - 1), names(range, 4 * range), names(0, 9 * range)]).toEqual([
+    ['early'],
+    [],
+    ['early', 'late'],
+  ])
   expect([...blocks.labelNames([], 0, 1)]).toEqual(['__name__', 'job'])
   expect([blocks.overlap(0, 0), blocks.overlap(range, 5 * range - 1)]).toEqual([true, false])
 })
@@ -143,7 +171,8 @@ it('lists labels of the blocks that a range meets', () => {
 it('announces the label values of one block at a time, so that a list stops when its memory is used up', () => {
   const { blocks } = worker([0], [['early', 0, 0], ['late', 0, 5]]) // prettier-ignore
   const events = []
-  for (const value of blocks.labelValues('__name__', [], 0, 9 * range, (count) => events.push(count))) events.push(value)
+  for (const value of blocks.labelValues('__name__', [], 0, 9 * range, (count) => events.push(count)))
+    events.push(value)
   expect(events).toEqual([1, 'early', 1, 'late'])
 })
 
@@ -154,7 +183,12 @@ it('merges blocks, but never one that lacks a deletion', async () => {
   disk.rename = () => {
     throw new Error('the disk is full')
   }
-  deletions.apply(0, 7, [{ matchers: [{ name: '__name__', kind: '=', value: 'w1' }], startMs: 0, endMs: 10 * range }], 0)
+  deletions.apply(
+    0,
+    7,
+    [{ matchers: [{ name: '__name__', kind: '=', value: 'w1' }], startMs: 0, endMs: 10 * range }],
+    0,
+  )
   compaction.start()
   await clock.advance(100)
   expect(served()).toEqual(['w0', 'w1', 'w2', 'w3'])
@@ -177,7 +211,12 @@ it('gives up a merge when one of its blocks is deleted', async () => {
 
 it('writes blocks anew without deleted samples', async () => {
   const { compaction, deletions, clock, served, present, read } = worker([0], [['kept', 0, 0], ['gone', 0, 5]]) // prettier-ignore
-  deletions.apply(0, 7, [{ matchers: [{ name: '__name__', kind: '=', value: 'gone' }], startMs: 0, endMs: 10 * range }], 0)
+  deletions.apply(
+    0,
+    7,
+    [{ matchers: [{ name: '__name__', kind: '=', value: 'gone' }], startMs: 0, endMs: 10 * range }],
+    0,
+  )
   expect(served()).toEqual(['kept', 'gone'])
   const cleaned = compaction.cleanTombstones()
   await expect(compaction.cleanTombstones()).rejects.toMatchObject({ code: 'UNAVAILABLE' })
@@ -189,7 +228,12 @@ it('writes blocks anew without deleted samples', async () => {
 it('goes on cleaning tombstones when retention deletes a block that is being merged', async () => {
   const windows = [0, 1, 2, 3].map((window) => [`w${window}`, 0, window])
   const { blocks, compaction, deletions, clock, served } = worker([0], windows)
-  deletions.apply(0, 7, [{ matchers: [{ name: '__name__', kind: '=~', value: 'w0|w3' }], startMs: 0, endMs: 10 * range }], 0)
+  deletions.apply(
+    0,
+    7,
+    [{ matchers: [{ name: '__name__', kind: '=~', value: 'w0|w3' }], startMs: 0, endMs: 10 * range }],
+    0,
+  )
   compaction.start()
   const cleaned = compaction.cleanTombstones().catch(({ message }) => message)
   await clock.step()
@@ -198,7 +242,10 @@ it('goes on cleaning tombstones when retention deletes a block that is being mer
   expect([await cleaned, served()]).toEqual([undefined, ['w1', 'w2']])
 })
 
-/** Runs `work`, and `other` before its disk operation number `at`, as another thread might. Returns whether there were so many. */
+/**
+ * Runs `work`, and `other` before its disk operation number `at`, as another thread might. Returns whether there were
+ * so many.
+ */
 function interleave(disk, at, work, other) {
   const names = ['list', 'stat', 'exists', 'read', 'open', 'link']
   let count = 0
@@ -222,7 +269,9 @@ it.each([
       write('foreign', shard)
       if (isKnown) blocks.reload()
       const replace = () => {
-        writeBlock(disk, '/data', [{ labels: { __name__: 'foreign', job: 'a' }, samples: [[0, 1]] }], { shard: shard && of(shard) })
+        writeBlock(disk, '/data', [{ labels: { __name__: 'foreign', job: 'a' }, samples: [[0, 1]] }], {
+          shard: shard && of(shard),
+        })
         deleteBlock(disk, '/data', ulidOf('foreign'))
       }
       isReached = interleave(disk, at, () => blocks.reload(), replace)

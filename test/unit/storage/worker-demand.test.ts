@@ -1,6 +1,12 @@
 import { expect, it } from 'vitest'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
-import { coldBacklogsMax, idleMs, usefulWorkers, WorkerDemand, workersForSeries } from '../../../src/storage/main/worker-demand.ts'
+import {
+  coldBacklogsMax,
+  idleMs,
+  usefulWorkers,
+  WorkerDemand,
+  workersForSeries,
+} from '../../../src/storage/main/worker-demand.ts'
 import { loadWindowMs, WorkerLoad } from '../../../src/storage/main/worker-load.ts'
 
 const eightCores = { workersMax: 8, shards: 8, cores: 8 }
@@ -65,12 +71,25 @@ function changes(seriesAt, loadAt) {
 }
 
 it('series that hover around the threshold change the number once', () => {
-  expect(changes((minute) => (minute % 100 === 1 ? 510_000 : 490_000), () => null)).toEqual([[1, 8]]) // prettier-ignore
+  expect(
+    changes(
+      (minute) => (minute % 100 === 1 ? 510_000 : 490_000),
+      () => null,
+    ),
+  ).toEqual([[1, 8]])
 })
 
 it('workers are given back when the series have halved', () => {
   const last = 99 + idleMs.ingestion.first / 60_000
-  expect(changes((minute) => (minute < 100 ? 600_000 : 240_000), () => null)).toEqual([[0, 8], [last, 1]]) // prettier-ignore
+  expect(
+    changes(
+      (minute) => (minute < 100 ? 600_000 : 240_000),
+      () => null,
+    ),
+  ).toEqual([
+    [0, 8],
+    [last, 1],
+  ])
 })
 
 const every = (minutes, window) => (minute, workers) =>
@@ -84,7 +103,10 @@ it.each([
 }) // prettier-ignore
 
 it('a heavy query every hour has its workers for three minutes each time', () => {
-  expect(changes(() => 1_000, every(60, heavyQuery)).slice(-2)).toEqual([[47 * 60, 8], [47 * 60 + 3, 1]]) // prettier-ignore
+  expect(changes(() => 1_000, every(60, heavyQuery)).slice(-2)).toEqual([
+    [47 * 60, 8],
+    [47 * 60 + 3, 1],
+  ])
 })
 
 it.each([
@@ -104,15 +126,22 @@ it.each([[60_000, 1], [61_000, 8]])('the next start after a second backlog %i ms
 }) // prettier-ignore
 
 it('a steady load keeps the workers that it needs, with a reserve', () => {
-  const loadAt = (minute) => (minute === 0 ? heavyQuery : { busy: 0.9, cores: 1.2, slowestMs: { query: 50, records: 5 } })
-  expect(changes(() => 1_000, loadAt)).toEqual([[0, 8], [3, 4]]) // prettier-ignore
+  const loadAt = (minute) =>
+    minute === 0 ? heavyQuery : { busy: 0.9, cores: 1.2, slowestMs: { query: 50, records: 5 } }
+  expect(changes(() => 1_000, loadAt)).toEqual([
+    [0, 8],
+    [3, 4],
+  ])
 })
 
 it('the load counts each busy worker once, and a task that is still running', async () => {
   const clock = simulatedClock(0)
   const load = new WorkerLoad(clock)
   const windows = []
-  load.listen(() => 2 * clock.monotonicMs(), (window) => windows.push(window)) // prettier-ignore
+  load.listen(
+    () => 2 * clock.monotonicMs(),
+    (window) => windows.push(window),
+  )
   const [endLong, ...endShort] = [load.begin(0, 'query'), load.begin(0, 'query'), load.begin(1, 'records')]
   await clock.advance(loadWindowMs / 2)
   for (const end of endShort) end()

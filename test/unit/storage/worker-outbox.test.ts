@@ -6,7 +6,9 @@ import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 function outbox() {
   const clock = simulatedClock()
   const sent = []
-  const box = new WorkerOutbox(clock, (records) => sent.push(records.map(({ shard, offset }) => `${shard}:${offset}`).join(' ')))
+  const box = new WorkerOutbox(clock, (records) =>
+    sent.push(records.map(({ shard, offset }) => `${shard}:${offset}`).join(' ')),
+  )
   const record = (shard, offset, bytes = 8) => ({ shard, offset, bytes: new Uint8Array(bytes) })
   return { box, clock, sent, record }
 }

@@ -19,7 +19,10 @@ async function begin() {
       starts.setup = setup
       const worker = await inner.start(starts.failing-- > 0 ? { ...entry, inline: dying } : entry, setup, onExit)
       // Messages of a real thread are delivered in a later turn of the event loop than the notice that it is ready.
-      return { ...worker, onMessage: (handler) => void world.clock.after(0, () => (starts.onReady(), worker.onMessage(handler))) }
+      return {
+        ...worker,
+        onMessage: (handler) => void world.clock.after(0, () => (starts.onReady(), worker.onMessage(handler))),
+      }
     },
   }
   const options = { ...smallWorld, workers: 1, compute, snapshotTailUs: 1e9 }

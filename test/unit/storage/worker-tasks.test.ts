@@ -73,7 +73,8 @@ describe('time slices', () => {
   it('medium work overtakes long work, long work goes on all the same, and of long ones only the oldest', async () => {
     const { run, work, turn, now } = rig()
     const ends: [string, number][] = []
-    const start = (name: string, ms: number): void => void run(work(name, ms), () => false).then((how) => ends.push([how, now()]))
+    const start = (name: string, ms: number): void =>
+      void run(work(name, ms), () => false).then((how) => ends.push([how, now()]))
     start('first', 4_000)
     start('second', 4_000)
     for (let i = 0; i < 400; i++) turn()

@@ -28,7 +28,12 @@ class FakeLog implements Log {
   record(offset: number): LogRecord {
     return { offset, publisher: 0, sequence: offset, bytes: new Uint8Array(this.#bytes) }
   }
-  follow(shard: number, from: number, handler: (record: LogRecord) => void, failed: (why: LogReadFailure) => void): () => void {
+  follow(
+    shard: number,
+    from: number,
+    handler: (record: LogRecord) => void,
+    failed: (why: LogReadFailure) => void,
+  ): () => void {
     void (async () => {
       for (let offset = from; offset <= this.#count; offset++) {
         await Promise.resolve() // each in a read of its own
@@ -58,7 +63,8 @@ async function started(
   const told: ToWorker[] = []
   const inline = (port: WorkerPort, setup: unknown): void => {
     const say = (message: FromWorker): void => port.send(message)
-    const applied = (offsets: readonly number[]): void => say({ kind: 'applied', offsets: Float64Array.from(offsets), refusals: null })
+    const applied = (offsets: readonly number[]): void =>
+      say({ kind: 'applied', offsets: Float64Array.from(offsets), refusals: null })
     for (const shard of (setup as WorkerSetup).shards) say({ kind: 'opened', shard, applied: 0, publisher: 0 })
     port.onMessage((given) => {
       const message = given as ToWorker
@@ -98,7 +104,8 @@ async function started(
 /** Offsets of a shard's records, and what else it was told, in order. */
 function toldOf(shard: number, told: readonly ToWorker[]): (number | string)[] {
   return told.flatMap((message): (number | string)[] => {
-    if (message.kind === 'records') return message.records.filter((record) => record.shard === shard).map(({ offset }) => offset)
+    if (message.kind === 'records')
+      return message.records.filter((record) => record.shard === shard).map(({ offset }) => offset)
     return 'shard' in message && message.shard === shard ? [message.kind] : []
   })
 }

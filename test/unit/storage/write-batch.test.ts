@@ -53,8 +53,8 @@ describe('columns', () => {
     [-1, 0, 1].flatMap((d) => [2 ** bits + d, -(2 ** bits) + d]),
   )
   const decimals = [
-    0.01, 0.1, 1.01, -0.01, 327.67, 327.68, -327.69, 21474836.47, 21474836.48, 0.001, 1.005, -2147483.648, 2147483.647, 2147483.648,
-    99999999999.99,
+    0.01, 0.1, 1.01, -0.01, 327.67, 327.68, -327.69, 21474836.47, 21474836.48, 0.001, 1.005, -2147483.648, 2147483.647,
+    2147483.648, 99999999999.99,
   ]
   const rows: readonly [what: string, values: readonly number[]][] = [
     ['nothing', []],
@@ -114,8 +114,16 @@ describe('columns', () => {
   })
   it('small where it can be', () => {
     const scrape = Array.from({ length: 1000 }, (_, i): Sample => [i + 100, 1.8e12, i % 3 === 0 ? 0 : i])
-    const backfill = Array.from({ length: 1000 }, (_, i): Sample => [Math.floor(i / 20), 1.8e12 + (i % 20) * 15_000, 1e9 + i * 250])
-    const noise = Array.from({ length: 1000 }, (_, i): Sample => [(i * 2654435761) >>> 0, Math.sin(i) * 1e12, Math.cos(i)])
+    const backfill = Array.from({ length: 1000 }, (_, i): Sample => [
+      Math.floor(i / 20),
+      1.8e12 + (i % 20) * 15_000,
+      1e9 + i * 250,
+    ])
+    const noise = Array.from({ length: 1000 }, (_, i): Sample => [
+      (i * 2654435761) >>> 0,
+      Math.sin(i) * 1e12,
+      Math.cos(i),
+    ])
     expect(encoded(scrape).length).toBeLessThan(64 + 3 * 1000)
     expect(encoded(backfill).length).toBeLessThan(64 + 3.5 * 1000)
     expect(encoded(noise).length).toBeLessThan(64 + 20.6 * 1000)
@@ -215,7 +223,12 @@ it('reads batches of the first version', () => {
   for (const record of [bytes, new Uint8Array([0, ...bytes]).subarray(1)]) {
     const batch = decodeWriteBatch(record)
     expect(samplesOf(batch)).toEqual(texts([[3, 5000, 1.5], [4, 5000, -2]])) // prettier-ignore
-    expect([batch.appendedMs, batch.outOfOrderWindowMs, batch.cutStaleSeries, ...batch.released]).toEqual([123, 60_000, true, 9])
+    expect([batch.appendedMs, batch.outOfOrderWindowMs, batch.cutStaleSeries, ...batch.released]).toEqual([
+      123,
+      60_000,
+      true,
+      9,
+    ])
     const announced: string[] = []
     readAnnouncements(batch.announcements, (ref, from, start, end) =>
       announced.push(`${ref} ${Buffer.from(from.subarray(start, end)).toString('hex')}`),
@@ -240,7 +253,8 @@ it('reads announcements without creation times', () => {
 describe('broken records', () => {
   const builder = new WriteBatchBuilder()
   for (let i = 0; i < 50; i++) builder.add(i * 3, 1000 + (i % 7) * 1000, i * i * 0.01)
-  for (const i of [1, 2, 3]) builder.announce(i, labelBytes(labelsFromObject({ __name__: 'up', instance: `host-${i}`, job: 'x' })))
+  for (const i of [1, 2, 3])
+    builder.announce(i, labelBytes(labelsFromObject({ __name__: 'up', instance: `host-${i}`, job: 'x' })))
   builder.release(5)
   const record = builder.encode(1)
   const attempt = (bytes: Uint8Array): void => {

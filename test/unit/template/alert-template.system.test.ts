@@ -2,15 +2,23 @@ import { readFileSync } from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { setLocalZone } from '../../../src/base/time-zone.ts'
 import { parseTestHistogram } from '../../../src/promql/promqltest/series-description.ts'
-import { alertTemplateData, labelsMap, parseAlertTemplate, templateValue } from '../../../src/template/alert-template.ts'
+import {
+  alertTemplateData,
+  labelsMap,
+  parseAlertTemplate,
+  templateValue,
+} from '../../../src/template/alert-template.ts'
 import { defaultExpandLimits, expand, expandNow } from '../../../src/template/expand.ts'
 import { queryResult } from '../../../src/template/functions.ts'
 import type { Expansion } from '../../../src/template/expand.ts'
 
-// The expected texts were written by Prometheus' own template package (Go text/template) for these templates and this data.
+// The expected texts were written by Prometheus' own template package (Go text/template) for these templates and this
+// data.
 
 type Row = { template: string; text?: string; error?: string }
-const rows = JSON.parse(readFileSync(new URL('../../golden/template/alert-templates.json', import.meta.url), 'utf8')) as Row[]
+const rows = JSON.parse(
+  readFileSync(new URL('../../golden/template/alert-templates.json', import.meta.url), 'utf8'),
+) as Row[]
 
 const data = alertTemplateData(
   ['html', `<b>"x" & 'y'</b>`, 'instance', 'host:9100', 'job', 'node'],
@@ -27,21 +35,32 @@ const answers = [
 async function run(text: string, limits = defaultExpandLimits): Promise<Expansion> {
   const parsed = parseAlertTemplate('X', text)
   if (parsed.kind === 'failed') return parsed
-  return expand(parsed.template, { env, data, answer: () => Promise.resolve(queryResult(answers)), monotonicMs: () => 0, limits })
+  return expand(parsed.template, {
+    env,
+    data,
+    answer: () => Promise.resolve(queryResult(answers)),
+    monotonicMs: () => 0,
+    limits,
+  })
 }
 
 it('has rows', () => expect(rows.length).toBeGreaterThan(150))
 
 it.each(rows)('$template', async ({ template, text, error }) => {
   const result = await run(template)
-  expect(result.kind === 'ok' ? { text: result.text } : { error: result.message }).toEqual(text === undefined ? { error } : { text })
+  expect(result.kind === 'ok' ? { text: result.text } : { error: result.message }).toEqual(
+    text === undefined ? { error } : { text },
+  )
 })
 
 it('expands without waiting where nothing is asked', () => {
   const parsed = parseAlertTemplate('X', '{{ $labels.job }} is {{ $value }}')
   expect(parsed.kind).toBe('ok')
   if (parsed.kind === 'ok') {
-    expect(expandNow(parsed.template, { env, data, monotonicMs: () => 0 })).toEqual({ kind: 'ok', text: 'node is 1.234567e+06' })
+    expect(expandNow(parsed.template, { env, data, monotonicMs: () => 0 })).toEqual({
+      kind: 'ok',
+      text: 'node is 1.234567e+06',
+    })
   }
 })
 
@@ -55,7 +74,10 @@ it('asks each question once and gives its failure to the template', async () => 
   }
   const result = await expand(parsed.template, { env, data, answer, monotonicMs: () => 0 })
   expect(asked).toEqual(['a', 'b'])
-  expect(result).toMatchObject({ kind: 'failed', message: expect.stringContaining('error calling query: storage is gone') })
+  expect(result).toMatchObject({
+    kind: 'failed',
+    message: expect.stringContaining('error calling query: storage is gone'),
+  })
 })
 
 it.each([
@@ -76,18 +98,29 @@ it('ends when time is up', async () => {
   let now = 0
   const parsed = parseAlertTemplate('X', '{{ range 1000000 }}x{{ end }}')
   if (parsed.kind === 'failed') throw new Error(parsed.message)
-  const result = await expand(parsed.template, { env, data, answer: () => Promise.resolve([]), monotonicMs: () => (now += 100) })
+  const result = await expand(parsed.template, {
+    env,
+    data,
+    answer: () => Promise.resolve([]),
+    monotonicMs: () => (now += 100),
+  })
   expect(result).toMatchObject({ kind: 'failed', message: expect.stringContaining('took too long') })
 })
 
 it('says where a text is broken', () => {
   const parsed = parseAlertTemplate('X', 'a\nb {{ foo }}')
-  expect(parsed).toMatchObject({ kind: 'failed', problems: [{ line: 2, column: 6, message: 'function "foo" not defined' }] })
+  expect(parsed).toMatchObject({
+    kind: 'failed',
+    problems: [{ line: 2, column: 6, message: 'function "foo" not defined' }],
+  })
 })
 
 it.each([
   ['{{ $t := toTime 0 }}{{ printf "%02d %d %s %.3v" $t.Month $t.Weekday $t.Month $t.Weekday }}', '01 4 January Thu'],
-  ['{{ $t := toTime 0 }}{{ eq $t.Weekday 4 }} {{ lt $t.Month 2 }} {{ $t.Weekday.String }} {{ $t.Month }}', 'true true Thursday January'],
+  [
+    '{{ $t := toTime 0 }}{{ eq $t.Weekday 4 }} {{ lt $t.Month 2 }} {{ $t.Weekday.String }} {{ $t.Month }}',
+    'true true Thursday January',
+  ],
   ['{{ ((toTime 90).Round 60e9).Unix }} {{ ((toTime 89).Round 60e9).Unix }}', '120 60'],
   ['{{ (toTime 0).Format "log_2006_01" }}', 'log_1970_01'],
   ['{{ printf "%.17g %.20e %.3g" 1e23 1e-7 1e23 }}', '9.9999999999999992e+22 9.99999999999999954748e-08 1e+23'],
@@ -97,7 +130,8 @@ it.each([
 })
 
 it('months and weekdays can also be used as their names', async () => {
-  const template = '{{ $t := toTime 0 }}{{ eq $t.Weekday "Thursday" }} {{ $t.Month | toUpper }} {{ slice $t.Month 0 3 }}'
+  const template =
+    '{{ $t := toTime 0 }}{{ eq $t.Weekday "Thursday" }} {{ $t.Month | toUpper }} {{ slice $t.Month 0 3 }}'
   expect(await run(template)).toEqual({ kind: 'ok', text: 'true JANUARY Jan' })
 })
 

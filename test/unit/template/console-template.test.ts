@@ -7,10 +7,13 @@ import { expand } from '../../../src/template/expand.ts'
 import { queryResult } from '../../../src/template/functions.ts'
 import type { Expansion } from '../../../src/template/expand.ts'
 
-// The expected pages were written by Prometheus' own template package (Go html/template) for these templates and this data.
+// The expected pages were written by Prometheus' own template package (Go html/template) for these templates and this
+// data.
 
 type Row = { template: string; text: string }
-const rows = JSON.parse(readFileSync(new URL('../../golden/template/html-templates.json', import.meta.url), 'utf8')) as Row[]
+const rows = JSON.parse(
+  readFileSync(new URL('../../golden/template/html-templates.json', import.meta.url), 'utf8'),
+) as Row[]
 const env = { nowMs: 1446724800123, externalUrl: 'http://testhost:9090/path/prefix', pathPrefix: '/path/prefix' }
 const answers = [
   { labels: new Map(Object.entries({ __name__: 'metric', __value__: 'B', instance: 'b' })), value: 21 },
@@ -25,7 +28,12 @@ const data = alertTemplateData(
 
 async function run(parsed: ReturnType<typeof parseHtml>, given: unknown = data): Promise<Expansion> {
   if (parsed.kind === 'failed') return parsed
-  return expand(parsed.template, { env, data: given, answer: () => Promise.resolve(queryResult(answers)), monotonicMs: () => 0 })
+  return expand(parsed.template, {
+    env,
+    data: given,
+    answer: () => Promise.resolve(queryResult(answers)),
+    monotonicMs: () => 0,
+  })
 }
 
 it('has rows', () => expect(rows.length).toBeGreaterThan(25))
@@ -62,7 +70,43 @@ it('runs a console with its libraries', async () => {
 }) // prettier-ignore
 
 it('never throws, and values never open a tag', async () => {
-  const parts = ['<a ', 'href=', '"', "'", '{{ .Labels.html }}', '>', '</a>', '<script>', '</script>', '<style>', '</style>', '<!--', '-->', '/*', '*/', '//', '\n', '`', '${', '}', '{', '{{ if .Value }}', '{{ else }}', '{{ end }}', 'x', '=', ' ', '/', '\\', 'url(', ')', '<title>', '</title>', 'onclick=', 'style='] // prettier-ignore
+  const parts = [
+    '<a ',
+    'href=',
+    '"',
+    "'",
+    '{{ .Labels.html }}',
+    '>',
+    '</a>',
+    '<script>',
+    '</script>',
+    '<style>',
+    '</style>',
+    '<!--',
+    '-->',
+    '/*',
+    '*/',
+    '//',
+    '\n',
+    '`',
+    '${',
+    '}',
+    '{',
+    '{{ if .Value }}',
+    '{{ else }}',
+    '{{ end }}',
+    'x',
+    '=',
+    ' ',
+    '/',
+    '\\',
+    'url(',
+    ')',
+    '<title>',
+    '</title>',
+    'onclick=',
+    'style=',
+  ]
   let pages = 0
   await fc.assert(
     fc.asyncProperty(fc.array(fc.constantFrom(...parts), { maxLength: 14 }), async (chosen) => {
@@ -82,6 +126,9 @@ it('URL parameters can be encoded again', async () => {
     ['b', ['x y', '&']],
     ['a', ['1']],
   ])
-  const page = await run(parseConsole('page', '{{ $rawParams.Encode }}', []), consoleData(params, 'page', labelsMap([])))
+  const page = await run(
+    parseConsole('page', '{{ $rawParams.Encode }}', []),
+    consoleData(params, 'page', labelsMap([])),
+  )
   expect(page).toEqual({ kind: 'ok', text: 'a=1&amp;b=x&#43;y&amp;b=%26' })
 })

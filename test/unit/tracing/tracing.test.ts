@@ -13,6 +13,9 @@ it.each([
   const clock = simulatedClock(0)
   const http = simulatedNetwork(clock, seededRng(1)).http('us')
   const tracing = new Tracing({ clock, http, logger: silentLogger, resource: {} })
-  await Promise.all([tracing.apply({ endpoint: '127.0.0.1:4318', headers: {}, samplingFraction: 1 }), interrupt(tracing)])
+  await Promise.all([
+    tracing.apply({ endpoint: '127.0.0.1:4318', headers: {}, samplingFraction: 1 }),
+    interrupt(tracing),
+  ])
   expect(tracing.isOn).toBe(isOn)
 })

@@ -7,7 +7,10 @@ import { compareExpression } from '../../../src/trial/comparing/expressions.ts'
 import { firstDifference, pointsOf } from '../../../src/trial/comparing/results.ts'
 import { seriesCountMetric, TargetComparison } from '../../../src/trial/comparing/targets.ts'
 
-const vector = (value, metric = {}) => ({ resultType: 'vector', result: value === null ? [] : [{ metric, value: [1, value] }] })
+const vector = (value, metric = {}) => ({
+  resultType: 'vector',
+  result: value === null ? [] : [{ metric, value: [1, value] }],
+})
 
 it.each([
   ['0.30000000000000004', '0.3', true],
@@ -32,17 +35,45 @@ const failing = (code) => () => {
 const unfiltered = (value) => (query) => (query === 'a' ? value : null)
 const subtraction = (b, result) => (query) => ({ a: '1798758496', b })[query] ?? result
 it.each([
-  ['magnified rounding', 'a - b', '3.1.0', subtraction('1798758476.0000002', '19.9999998'), subtraction('1798758476', '20'), 'unknown'],
+  [
+    'magnified rounding',
+    'a - b',
+    '3.1.0',
+    subtraction('1798758476.0000002', '19.9999998'),
+    subtraction('1798758476', '20'),
+    'unknown',
+  ],
   ['another operand', 'a - b', '3.1.0', subtraction('1798758477', '19'), subtraction('1798758476', '20'), 'different'],
-  ['a wrong subtraction', 'a - b', '3.1.0', subtraction('1798758476', '19'), subtraction('1798758476', '20'), 'different'],
+  [
+    'a wrong subtraction',
+    'a - b',
+    '3.1.0',
+    subtraction('1798758476', '19'),
+    subtraction('1798758476', '20'),
+    'different',
+  ],
   ['no data', 'a > 5', '3.1.0', () => null, () => null, 'unknown'],
   ['a quiet alert', 'a > 5', '3.1.0', unfiltered('1'), unfiltered('1'), 'equal'],
   ['a quiet alert with other values', 'a > 5', '3.1.0', unfiltered('1'), unfiltered('2'), 'different'],
   ['a failed read', 'a', '3.1.0', failing('UNAVAILABLE'), () => '1', 'unknown'],
   ['a failure of our engine', 'a', '3.1.0', failing('PROMQL_EXECUTION'), () => '1', 'different'],
   ['a failure of both', 'a', '3.1.0', failing('PROMQL_EXECUTION'), failing('PROMQL_EXECUTION'), 'unknown'],
-  ['the start of a range', 'count_over_time(a[5m])', '2.42.0', () => '5', (query) => (query.includes('[5m]') ? '6' : '5'), 'version'],
-  ['the same in version 3', 'count_over_time(a[5m])', '3.1.0', () => '5', (query) => (query.includes('[5m]') ? '6' : '5'), 'different'],
+  [
+    'the start of a range',
+    'count_over_time(a[5m])',
+    '2.42.0',
+    () => '5',
+    (query) => (query.includes('[5m]') ? '6' : '5'),
+    'version',
+  ],
+  [
+    'the same in version 3',
+    'count_over_time(a[5m])',
+    '3.1.0',
+    () => '5',
+    (query) => (query.includes('[5m]') ? '6' : '5'),
+    'different',
+  ],
   ['what no known change explains', 'topk(1, rate(a{b=~"."}[5m]))', '2.42.0', () => '5', () => '6', 'different'],
 ])('expressions: %s', async (_, query, version, ours, theirs, verdict) => {
   const engines = {
@@ -79,13 +110,23 @@ describe('with a check every 10 s', () => {
     ['Fl.....', 'FFFFFFF', 'different'],
   ])('the alerts %s and %s are %s', (ours, theirs, verdict) => {
     const comparison = new AlertComparison()
-    const times = (mark) => ({ activeAtMs: { l: 1e6, O: 20_000 }[mark] ?? 1, keepFiringSinceMs: { K: 1, L: 1e6 }[mark] ?? 0 })
+    const times = (mark) => ({
+      activeAtMs: { l: 1e6, O: 20_000 }[mark] ?? 1,
+      keepFiringSinceMs: { K: 1, L: 1e6 }[mark] ?? 0,
+    })
     const alerts = (mark) =>
-      mark === '.' ? [] : [{ labels: ['alertname', 'A'], state: 'pl'.includes(mark) ? 'pending' : 'firing', ...times(mark) }]
+      mark === '.'
+        ? []
+        : [{ labels: ['alertname', 'A'], state: 'pl'.includes(mark) ? 'pending' : 'firing', ...times(mark) }]
     for (let i = 0; i < ours.length; i++)
       if (theirs[i] === '!') comparison.noteOutage()
       else if (theirs[i] !== '?')
-        comparison.check(alerts(ours[i]), alerts(theirs[i]), { toleranceMs: () => 25_000, handicap: () => '' }, (i + 1) * 10_000)
+        comparison.check(
+          alerts(ours[i]),
+          alerts(theirs[i]),
+          { toleranceMs: () => 25_000, handicap: () => '' },
+          (i + 1) * 10_000,
+        )
     expect(comparison.list().map((one) => one.verdict)).toEqual([verdict])
   })
 
@@ -125,7 +166,10 @@ it('leaves reads and restarts out of the cost, and shows none for different work
       theirs: { cpuSeconds: theirs, memoryBytes: 1 },
       samplesRead,
     })
-  expect(cost.result().figures).toEqual({ ours: { cores: 0.2, memoryBytes: 2 }, theirs: { cores: 0.1, memoryBytes: 1 } })
+  expect(cost.result().figures).toEqual({
+    ours: { cores: 0.2, memoryBytes: 2 },
+    theirs: { cores: 0.1, memoryBytes: 1 },
+  })
   cost.note(null)
   expect(cost.result().figures).toBeNull()
 })

@@ -10,8 +10,21 @@ import { decodeSeries } from '../../../src/query/remote-read/reader.ts'
 import { columnsOf, remotePart } from '../../../src/query/remote-read/series-part.ts'
 import { encodeChunks } from '../../../src/tsdb/chunks/encode.ts'
 
-const noBuckets = { positiveSpans: [], negativeSpans: [], positiveBuckets: new Float64Array(), negativeBuckets: new Float64Array() }
-const emptyHistogram = { ...noBuckets, isFloat: false, schema: 0, zeroThreshold: 1, sum: 0, customBounds: null, counterReset: 0 }
+const noBuckets = {
+  positiveSpans: [],
+  negativeSpans: [],
+  positiveBuckets: new Float64Array(),
+  negativeBuckets: new Float64Array(),
+}
+const emptyHistogram = {
+  ...noBuckets,
+  isFloat: false,
+  schema: 0,
+  zeroThreshold: 1,
+  sum: 0,
+  customBounds: null,
+  counterReset: 0,
+}
 
 function contentOf(set) {
   const ids = new LabelIds()
@@ -23,7 +36,10 @@ function contentOf(set) {
     expect(Array.from(list.ids.subarray(0, list.length), (id) => ids.text(id))).toEqual(set.labels(index))
     set.read(index, columns)
     const { length, times, bits, histograms } = columns
-    return [set.labels(index), Array.from({ length }, (_, i) => [times[i], bits[2 * i], bits[2 * i + 1], histograms?.[i]?.count])]
+    return [
+      set.labels(index),
+      Array.from({ length }, (_, i) => [times[i], bits[2 * i], bits[2 * i + 1], histograms?.[i]?.count]),
+    ]
   })
 }
 
@@ -54,15 +70,20 @@ it('flat series give the samples of separate series that are within the range', 
     const shard = rng.below(2)
     const endMs = startMs + rng.below(20)
     const matchers = compileMatchers([[], [equals('__name__', 'a')], [equals('__name__', '')]][rng.below(3)])
-    const read = (partOf, series) => contentOf(partOf(series, 2, (one) => one === shard).select(matchers, startMs, endMs))
+    const read = (partOf, series) =>
+      contentOf(partOf(series, 2, (one) => one === shard).select(matchers, startMs, endMs))
     const wanted = read(remotePart, decoded)
       .map(([labels, samples]) => [
         labels,
-        samples.filter(([timeMs]) => timeMs >= Math.max(startMs, kept.startMs) && timeMs <= Math.min(endMs, kept.endMs)),
+        samples.filter(
+          ([timeMs]) => timeMs >= Math.max(startMs, kept.startMs) && timeMs <= Math.min(endMs, kept.endMs),
+        ),
       ])
       .filter(([, samples]) => samples.length > 0)
     // As in a block, a chunk may span the range without a sample in it
-    const found = read(flatPart, structuredClone(flattenSeries(chunked, kept))).filter(([, samples]) => samples.length > 0)
+    const found = read(flatPart, structuredClone(flattenSeries(chunked, kept))).filter(
+      ([, samples]) => samples.length > 0,
+    )
     expect(found, `seed ${seed}`).toEqual(wanted)
     compared += wanted.length
   }

@@ -26,7 +26,11 @@ async function read(statusOf = (_url) => 0, token = grafanaToken, served = conte
 it('reads all pages, nested folders and library panels, although every second request is refused', async () => {
   let count = 0
   const { all } = await read(() => (count++ % 2 === 0 ? 429 : 0))
-  expect(all.map(({ uid, json }) => `${json.folderTitle}/${uid}`)).toEqual(['Teams/Shop/a', 'Teams/Shop/b', 'Teams/Shop/c'])
+  expect(all.map(({ uid, json }) => `${json.folderTitle}/${uid}`)).toEqual([
+    'Teams/Shop/a',
+    'Teams/Shop/b',
+    'Teams/Shop/c',
+  ])
   expect(dashboardOf(all[0].json, {}).panels[0].queries[0].expr).toBe('up')
   expect(dashboardOf(all[1].json, {}).panels[0].missing).toMatch(/library/i)
 })

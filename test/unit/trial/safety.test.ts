@@ -59,7 +59,8 @@ it('the ports of a trial pass on only reads of targets, and writes to its direct
 })
 
 it('divides flags in all their forms', () => {
-  const line = '--web.enable-lifecycle url --storage.tsdb.path data --config.file a.yml --agent --no-auto-gomemlimit --old 5d --grafana=g'
+  const line =
+    '--web.enable-lifecycle url --storage.tsdb.path data --config.file a.yml --agent --no-auto-gomemlimit --old 5d --grafana=g'
   const { urls, ...flags } = divideArguments(line.split(' '))
   expect(urls).toEqual(['url'])
   expect(Object.entries(flags).map(([kind, all]) => `${kind} ${all.map(({ word }) => word).join(' ')}`)).toEqual([
@@ -71,9 +72,14 @@ it('divides flags in all their forms', () => {
 })
 
 it('removes the secrets of URLs', () => {
-  expect(withoutSecrets('Get "http://me:p@ss@a/b?token=x": refused by redis://:pw@c')).toBe('Get "http://a/b?…": refused by redis://c')
-  expect(withoutSecrets('amqp://me:p/w@a {instance="me:pw@tcp(b:3306)/"} me:pw@c:5432')).toBe('amqp://a {instance="tcp(b:3306)/"} c:5432')
-  for (const text of ['{image="app:1@sha256:ab"}', 'job:up @ 5', 'http://a:80/@me', 'me@a']) expect(withoutSecrets(text)).toBe(text)
+  expect(withoutSecrets('Get "http://me:p@ss@a/b?token=x": refused by redis://:pw@c')).toBe(
+    'Get "http://a/b?…": refused by redis://c',
+  )
+  expect(withoutSecrets('amqp://me:p/w@a {instance="me:pw@tcp(b:3306)/"} me:pw@c:5432')).toBe(
+    'amqp://a {instance="tcp(b:3306)/"} c:5432',
+  )
+  for (const text of ['{image="app:1@sha256:ab"}', 'job:up @ 5', 'http://a:80/@me', 'me@a'])
+    expect(withoutSecrets(text)).toBe(text)
 })
 
 it('takes a password with a percent sign, and does not quote one that breaks the URL', () => {
@@ -86,7 +92,10 @@ it('takes a password with a percent sign, and does not quote one that breaks the
 it('sends two requests at a time, and pauses after slow ones', async () => {
   const clock = fakeClock()
   const startsMs = []
-  const request = () => (startsMs.push(Date.now()), new Promise((resolve) => clock.after(3_000, () => resolve({ status: 200 }))))
+  const request = () => (
+    startsMs.push(Date.now()),
+    new Promise((resolve) => clock.after(3_000, () => resolve({ status: 200 })))
+  )
   const client = gentleClient({ request }, clock, () => {})
   await Promise.all([client.request({}), client.request({}), client.request({}), vi.runAllTimersAsync()])
   expect(startsMs).toEqual([0, 0, 6_000])

@@ -17,11 +17,13 @@ function verdictOf({ ours, theirs, version = '2.42.0', flags = {}, isSettled = t
 
   for (const round of [1, 2]) {
     const seriesOf = (side) =>
-      (Array.isArray(side) ? side : side(round)).map(({ name = 'a', timeMs = round, isHistogram = false, ...labels }) => ({
-        labels: labelsFromObject({ __name__: name, job: 'shop', instance: 'host', ...labels }),
-        timeMs,
-        isHistogram,
-      }))
+      (Array.isArray(side) ? side : side(round)).map(
+        ({ name = 'a', timeMs = round, isHistogram = false, ...labels }) => ({
+          labels: labelsFromObject({ __name__: name, job: 'shop', instance: 'host', ...labels }),
+          timeMs,
+          isHistogram,
+        }),
+      )
     const match = matchSeries({ ours: seriesOf(ours), theirs: seriesOf(theirs) })
     const context = seriesContext(state, () => changesByMetric(match))
     check.update(match, context, round)
@@ -35,7 +37,12 @@ it.each([
   { name: 'other values in the same number', ours: [{ id: '1' }], theirs: [{ id: '2' }], verdict: 'different' },
   { name: 'a series that arrives late', ours: (round) => (round === 1 ? [] : [{}]), theirs: [{}], verdict: 'equal' },
   { name: 'a series that ended without a marker', ours: [{}], theirs: [{}, { id: '1', timeMs: 0 }], verdict: 'equal' },
-  { name: 'a missing series among many ended ones', ours: [{}], theirs: [{}, ...manyEnded, { id: '1' }], verdict: 'different' },
+  {
+    name: 'a missing series among many ended ones',
+    ours: [{}],
+    theirs: [{}, ...manyEnded, { id: '1' }],
+    verdict: 'different',
+  },
   {
     name: 'new series at each scrape',
     ours: (round) => [{ id: `a${round}` }],
@@ -46,8 +53,19 @@ it.each([
   { name: 'a pushed series', ours: [], theirs: [{ job: 'far' }], flags: receiver, verdict: 'unknown' },
   { name: 'a scraped series of a receiver', ours: [], theirs: [{}], flags: receiver, verdict: 'different' },
   { name: 'dots', ours: [{ name: 'a.b' }], theirs: [{ name: 'a_b' }], verdict: 'version' },
-  { name: 'dots in version 3', ours: [{ name: 'a.b' }], theirs: [{ name: 'a_b' }], version: '3.0.0', verdict: 'different' },
-  { name: 'dots beside a missing metric', ours: [{ name: 'a.b' }], theirs: [{ name: 'a_b' }, {}], verdict: 'different' },
+  {
+    name: 'dots in version 3',
+    ours: [{ name: 'a.b' }],
+    theirs: [{ name: 'a_b' }],
+    version: '3.0.0',
+    verdict: 'different',
+  },
+  {
+    name: 'dots beside a missing metric',
+    ours: [{ name: 'a.b' }],
+    theirs: [{ name: 'a_b' }, {}],
+    verdict: 'different',
+  },
   { name: 'a default port', ours: [{}], theirs: [{ instance: 'host:80' }], verdict: 'version' },
   {
     name: 'a bound beside a new series',
@@ -55,7 +73,12 @@ it.each([
     theirs: (round) => [{ le: '1' }, { id: `new${round}` }],
     verdict: 'version',
   },
-  { name: 'a bound beside a missing one', ours: [{ le: '1.0' }], theirs: [{ le: '1' }, { le: '2' }], verdict: 'different' },
+  {
+    name: 'a bound beside a missing one',
+    ours: [{ le: '1.0' }],
+    theirs: [{ le: '1' }, { le: '2' }],
+    verdict: 'different',
+  },
   { name: 'another bound', ours: [{ le: '2.0' }], theirs: [{ le: '1' }], verdict: 'different' },
   { name: 'a native histogram', ours: [{ name: 'a_count' }], theirs: [{ isHistogram: true }], verdict: 'version' },
 ])('$name: $verdict', ({ verdict, ...servers }) => {

@@ -64,16 +64,19 @@ it('a writer replaces leftovers, and counts what it has written', () => {
   expect(() => writer.add(['a', '4'], [])).toThrow('block is finished')
 })
 
-it.each([null, 'chunks/000001', 'index', '/data'])('an aborted writer leaves nothing, also after a failed sync of %s', (failing) => {
-  const { disk, openFiles } = start()
-  const writer = new BlockWriter(disk, '/data', a)
-  writer.add(['a', '1'], xorChunks([[1, 1]]))
-  disk.failing = (verb, path) => (verb === 'sync' && path.endsWith(failing) ? 'broken' : null)
-  if (failing !== null) expect(() => writer.finish(description)).toThrow('broken')
-  writer.abort()
-  expect([disk.list('/data'), openFiles()]).toEqual([[], []])
-  expect(() => writer.add(['a', '2'], [])).toThrow('block is finished')
-})
+it.each([null, 'chunks/000001', 'index', '/data'])(
+  'an aborted writer leaves nothing, also after a failed sync of %s',
+  (failing) => {
+    const { disk, openFiles } = start()
+    const writer = new BlockWriter(disk, '/data', a)
+    writer.add(['a', '1'], xorChunks([[1, 1]]))
+    disk.failing = (verb, path) => (verb === 'sync' && path.endsWith(failing) ? 'broken' : null)
+    if (failing !== null) expect(() => writer.finish(description)).toThrow('broken')
+    writer.abort()
+    expect([disk.list('/data'), openFiles()]).toEqual([[], []])
+    expect(() => writer.add(['a', '2'], [])).toThrow('block is finished')
+  },
+)
 
 it('visits each block once, also one that replaces another meanwhile, and no file', () => {
   const { disk } = start()
@@ -100,16 +103,27 @@ it('opens blocks in order of time, and closes those that are gone or replaced', 
   const closes = before.map((block) => vi.spyOn(block, 'close'))
   disk.remove(`/data/${b}`)
   for (const ulid of [e, f]) disk.makeDirectory(`/data/${ulid}`)
-  write(d, { compaction: { ...newCompaction(d), deletable: true, parents: [a, e].map((ulid) => ({ ulid, minTime: 0, maxTime: 9 })) } })
+  write(d, {
+    compaction: {
+      ...newCompaction(d),
+      deletable: true,
+      parents: [a, e].map((ulid) => ({ ulid, minTime: 0, maxTime: 9 })),
+    },
+  })
   const { blocks, obsolete, broken } = openBlocks(disk, cache, '/data', before)
-  expect([blocks.map((block) => before.indexOf(block)), obsolete, broken.map(({ ulid }) => ulid)]).toEqual([[2], [a, d, e], [f]])
+  expect([blocks.map((block) => before.indexOf(block)), obsolete, broken.map(({ ulid }) => ulid)]).toEqual([
+    [2],
+    [a, d, e],
+    [f],
+  ])
   expect(closes.map(({ mock }) => mock.calls.length)).toEqual([1, 1, 0])
 })
 
 it('sweeps only unfinished blocks and their unfinished files', () => {
   const { disk } = start()
   const unfinished = [`${a}.tmp`, `${a}.tmp-for-creation`, `${a}.tmp-for-deletion`]
-  for (const name of [...unfinished, `${a}/index`, `${a}/meta.json.tmp`, `${a}.bak`, 'notes.tmp']) disk.makeDirectory(`/data/${name}`)
+  for (const name of [...unfinished, `${a}/index`, `${a}/meta.json.tmp`, `${a}.bak`, 'notes.tmp'])
+    disk.makeDirectory(`/data/${name}`)
   expect(sweepUnfinished(disk, '/data')).toEqual(unfinished)
   sweepBlockFiles(disk, '/data')
   expect([disk.list('/data'), disk.list(`/data/${a}`)]).toEqual([[a, `${a}.bak`, 'notes.tmp'], ['index']])
@@ -117,7 +131,8 @@ it('sweeps only unfinished blocks and their unfinished files', () => {
 
 it('deletes or sets aside a block despite the leftovers of an earlier attempt', () => {
   const { disk } = start()
-  for (const name of [`${a}/new`, `${a}.tmp-for-deletion/old`, `${b}/new`, `damaged-${b}/old`]) disk.makeDirectory(`/data/${name}`)
+  for (const name of [`${a}/new`, `${a}.tmp-for-deletion/old`, `${b}/new`, `damaged-${b}/old`])
+    disk.makeDirectory(`/data/${name}`)
   for (const ulid of [a, c]) deleteBlock(disk, '/data', ulid)
   setAsideBlock(disk, '/data', b)
   expect([disk.list('/data'), disk.list(`/data/damaged-${b}`)]).toEqual([[`damaged-${b}`], ['new']])
@@ -131,7 +146,11 @@ it.each([
   const { disk, write } = start()
   const path = `/data/${write(a, { shard: null }).ulid}`
   disk.remove(`${path}/${name}`)
-  expect([canLink(disk, { path, isDamaged: true }), canLink(disk, { path }), !isDamaged(disk, path)]).toEqual([expected, true, expected])
+  expect([canLink(disk, { path, isDamaged: true }), canLink(disk, { path }), !isDamaged(disk, path)]).toEqual([
+    expected,
+    true,
+    expected,
+  ])
   if (expected) linkBlock(disk, path, '/copy')
   expect(disk.list('/copy')).toEqual(expected ? disk.list(path) : [])
 })
@@ -160,5 +179,7 @@ it.each([
   write(a, { shard })
   linkBlock(disk, `/data/${a}`, `/snapshot/${a}`)
   finishSteps(makeForeign(disk, '/snapshot', storage))
-  expect(disk.list('/snapshot').map((name) => [name === a, readMeta(disk, `/snapshot/${name}`).shard])).toEqual([[keeps, null]])
+  expect(disk.list('/snapshot').map((name) => [name === a, readMeta(disk, `/snapshot/${name}`).shard])).toEqual([
+    [keeps, null],
+  ])
 })

@@ -18,7 +18,13 @@ it('members that a later version or another program adds to meta.json are no dam
   // what 0.1.0 writes and expects, whatever is added
   expect(json.promhive.check).toBe(590_488_995)
   const { stats, compaction, promhive } = json
-  const added = { ...json, thanos: { labels: {} }, stats: { ...stats, numNew: 1 }, compaction: { new: [1], ...compaction }, promhive: { ...promhive, new: 1 } } // prettier-ignore
+  const added = {
+    ...json,
+    thanos: { labels: {} },
+    stats: { ...stats, numNew: 1 },
+    compaction: { new: [1], ...compaction },
+    promhive: { ...promhive, new: 1 },
+  }
   expect(read(added)).toEqual(meta)
   expect(() => read({ ...added, maxTime: 7_200_001 })).toThrow('checksum of the block description does not match')
 })

@@ -50,7 +50,8 @@ function world() {
   return { open, write, compact: (all: BlockReader[]) => open(finishSteps(compactBlocks(disk, '/blocks', all))!.ulid) }
 }
 
-const samplesAt = (times: readonly number[], value: number) => new Map(times.map((time) => [time, String(value + time)]))
+const samplesAt = (times: readonly number[], value: number) =>
+  new Map(times.map((time) => [time, String(value + time)]))
 
 // 32: every such symbol and value is remembered; 4,096: entries written at once; 65,536: cached symbols
 it.each([1, 32, 33, 65, 4097, ...(isLong ? [4096, 70_000] : [])])(
@@ -60,7 +61,10 @@ it.each([1, 32, 33, 65, 4097, ...(isLong ? [4096, 70_000] : [])])(
     const rng = seededRng(modelSeed + count)
     const { open, write, compact } = world()
     const seriesOf = (first: number, times: number[]) =>
-      Array.from({ length: count }, (_, i) => ({ labels: numberedLabels(first + i), samples: samplesAt(times, first + i) }))
+      Array.from({ length: count }, (_, i) => ({
+        labels: numberedLabels(first + i),
+        samples: samplesAt(times, first + i),
+      }))
     const check = (block: BlockReader, model: readonly ModelSeries[]): void => {
       expectSelection(block, model, [{ name: 'all', kind: '=', value: 'yes' }])
       for (let i = 0; i < (count < 100 ? 40 : 6); i++)
@@ -71,9 +75,11 @@ it.each([1, 32, 33, 65, 4097, ...(isLong ? [4096, 70_000] : [])])(
     check(block, first)
     const ids = first.map(({ labels }) => labelValue(labels, 'id')).sort()
     expectSameLines(block.labelValues('id'), ids)
-    expect(ids.filter((id) => block.index.postingsOf('id', id).length !== 1 || block.index.postingsOf('id', `${id}!`).length > 0)).toEqual(
-      [],
-    )
+    expect(
+      ids.filter(
+        (id) => block.index.postingsOf('id', id).length !== 1 || block.index.postingsOf('id', `${id}!`).length > 0,
+      ),
+    ).toEqual([])
 
     block.delete([{ name: '__name__', kind: '=', value: 'm0' }], 0, 1)
     for (const [n, { samples }] of first.entries()) if (n % 2 === 0) samples.delete(1)
@@ -97,9 +103,13 @@ it('long labels, many labels and many chunks need more than the first read, and 
     samples: samplesAt([1], count),
   }))
   const deep = [64, 65, 900].map((count) => ({ labels: ['b', `${count}`], samples: samplesAt(times(count), 0.1) }))
-  // Two bytes for each name and value: more than 4 MB. With more than 4 million label pairs, the postings are written in several passes
+  // Two bytes for each name and value: more than 4 MB. With more than 4 million label pairs, the postings are written
+  // in several passes
   const shared = wide[2]!.labels
-  const many = times(isLong ? 4300 : 1100).map((n) => ({ labels: ['c', `${n}`, ...shared], samples: samplesAt([1], n) }))
+  const many = times(isLong ? 4300 : 1100).map((n) => ({
+    labels: ['c', `${n}`, ...shared],
+    samples: samplesAt([1], n),
+  }))
   const model = [...long, ...wide, ...deep, ...many]
   const block = world().write(model, 1)
   expectSelection(block, model, [{ name: 'c', kind: '=~', value: '|0|5..000|1099000' }])
@@ -111,7 +121,9 @@ it('a file is read as it was written, in pieces of any size', () => {
   const rng = seededRng(modelSeed)
   const disk = simulatedDisk(rng)
   const sizes = [0, 1, 16 << 10, pageBytes, 8 * pageBytes, 1 << 20].flatMap((size) => [size, size + 1])
-  const parts = sizes.toSorted(() => rng.next() - 0.5).map((size) => new Uint8Array(size).map((_, i) => (i * 31 + size) % 251))
+  const parts = sizes
+    .toSorted(() => rng.next() - 0.5)
+    .map((size) => new Uint8Array(size).map((_, i) => (i * 31 + size) % 251))
   const writer = new FileWriter(disk, '/file')
   for (const part of parts) writer.raw(part)
   finishSteps(writer.finish())

@@ -1,4 +1,5 @@
-// Chunk buffers, cached label values and the two ways to find the values of some series, on both sides of their thresholds.
+// Chunk buffers, cached label values and the two ways to find the values of some series, on both sides of their
+// thresholds.
 import { expect, it } from 'vitest'
 import { crc32c, viewBytesMin } from '../../../src/base/crc32c.ts'
 import { ByteWriter } from '../../../src/base/bytes.ts'
@@ -22,7 +23,9 @@ it('reads chunks that end before, at and behind the end of a buffer, in any orde
   const [{ bytes: data }] = xorChunks(samples)
   // A decoder ignores what follows the last sample
   const lengths = [readBytesMin, bufferBytes].flatMap((size) => Array.from({ length: 12 }, (_, i) => size - 10 + i))
-  const chunks = [...lengths, 3 * bufferBytes, data.length].map((length, i) => Buffer.concat([data, Buffer.alloc(length - data.length, i)]))
+  const chunks = [...lengths, 3 * bufferBytes, data.length].map((length, i) =>
+    Buffer.concat([data, Buffer.alloc(length - data.length, i)]),
+  )
   const writer = new ChunkSegmentsWriter(disk, '/chunks', 1 << 19)
   const refs = chunks.map((chunk) => writer.add(1, chunk))
   Array.from(writer.finish())
@@ -46,7 +49,9 @@ it.each([8, 9])('reads %i blocks in turn with eight buffers', (count) => {
   const blocks = Array.from({ length: count }, (_, n) => open(disk, cache, rowsOf(n), n))
   const bytesRead = ['x', 'y', 'z'].map((value, i) => {
     const before = disk.bytesRead
-    const found = blocks.map((block) => readAll(block.select({ matchers: [{ name: 'a', kind: '=', value }], startMs: 0, endMs: 0 })))
+    const found = blocks.map((block) =>
+      readAll(block.select({ matchers: [{ name: 'a', kind: '=', value }], startMs: 0, endMs: 0 })),
+    )
     expect(found).toEqual(blocks.map((_, n) => ({ [`{a="${value}"}`]: [[0, n * 10 + i]] })))
     return disk.bytesRead - before
   })
@@ -108,7 +113,9 @@ it('finds the values of some series in their entries if they are few, and otherw
       const chosen = rows.filter((_, i) => i % stride === 0).slice(-count)
       const matchers = [{ name: 'id', kind: '=~', value: chosen.map(({ labels }) => labels.id).join('|') }]
       entriesRead = 0
-      expect(block.labelValues('some', matchers)).toEqual([...new Set(chosen.flatMap(({ labels }) => labels.some ?? []))].sort())
+      expect(block.labelValues('some', matchers)).toEqual(
+        [...new Set(chosen.flatMap(({ labels }) => labels.some ?? []))].sort(),
+      )
       expect(entriesRead).toBe(count < seriesMin ? count : 0)
       expect(block.labelValues('none', matchers)).toEqual([])
     }

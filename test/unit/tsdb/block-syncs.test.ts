@@ -20,7 +20,10 @@ function writing() {
   makeDurableDirectory(disk, '/data')
   const writer = new BlockWriter(disk, '/data', ulid)
   writer.add(['a', 'b'], xorChunks([[1, 5]]))
-  return { disk, steps: writer.finishing(() => ({ minTime: 1, maxTime: 2, compaction: newCompaction(ulid), shard: null })) }
+  return {
+    disk,
+    steps: writer.finishing(() => ({ minTime: 1, maxTime: 2, compaction: newCompaction(ulid), shard: null })),
+  }
 }
 
 function samplesOn(disk, directory = '/data') {
@@ -38,7 +41,8 @@ it.each([
   ['with pauses', finishWithPauses],
 ])('a block that is finished %s is whole or absent after a crash, and whole in the end', async (_, finish) => {
   const { disk, steps } = writing()
-  for (const crashed of await crashesDuring(disk, () => finish(steps))) expect([[], whole]).toContainEqual(samplesOn(crashed))
+  for (const crashed of await crashesDuring(disk, () => finish(steps)))
+    expect([[], whole]).toContainEqual(samplesOn(crashed))
   for (const crashed of afterCrashes(disk)) expect(samplesOn(crashed)).toEqual(whole)
 })
 
@@ -48,5 +52,6 @@ it('a deleted block does not return after a crash, but its links stay', () => {
   makeDurableDirectory(disk, `/copy/${ulid}`)
   linkBlock(disk, `/data/${ulid}`, `/copy/${ulid}`)
   deleteBlock(disk, '/data', ulid)
-  for (const crashed of afterCrashes(disk)) expect([samplesOn(crashed), samplesOn(crashed, '/copy')]).toEqual([[], whole])
+  for (const crashed of afterCrashes(disk))
+    expect([samplesOn(crashed), samplesOn(crashed, '/copy')]).toEqual([[], whole])
 })

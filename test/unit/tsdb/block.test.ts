@@ -68,7 +68,9 @@ describe('a block', () => {
           for (const [series, samples] of Object.entries(got)) if (samples.length === 0) delete got[series]
           expect(got).toEqual(expected)
 
-          const passing = rows.filter(({ labels }) => compiled.every((matcher) => matcher.matches(labels[matcher.name] ?? '')))
+          const passing = rows.filter(({ labels }) =>
+            compiled.every((matcher) => matcher.matches(labels[matcher.name] ?? '')),
+          )
           const names = [...new Set(passing.flatMap(({ labels }) => Object.keys(labels)))].sort(compareText)
           expect(block.labelNames(matchers)).toEqual(names)
           for (const name of names) {
@@ -98,14 +100,20 @@ describe('a block', () => {
     const { ulid } = writeBlock(disk, '/data', rows)
     const cache = new PageCache(128 << 10)
     const block = BlockReader.open(disk, cache, `/data/${ulid}`)
-    const all = readAll(block.select({ matchers: [{ name: '__name__', kind: '=', value: 'm' }], startMs: 0, endMs: 1e9 }))
+    const all = readAll(
+      block.select({ matchers: [{ name: '__name__', kind: '=', value: 'm' }], startMs: 0, endMs: 1e9 }),
+    )
     expect(Object.keys(all).length).toBe(4000)
     expect(Object.values(all).every((samples) => samples.length === 20)).toBe(true)
     expect(cache.residentBytes).toBeLessThanOrEqual(128 << 10)
     // one series out of many is found without reading the block
     const before = disk.bytesRead
     const one = readAll(
-      block.select({ matchers: [{ name: 'instance', kind: '=', value: 'host-77.example:9100' }], startMs: 0, endMs: 1e9 }),
+      block.select({
+        matchers: [{ name: 'instance', kind: '=', value: 'host-77.example:9100' }],
+        startMs: 0,
+        endMs: 1e9,
+      }),
     )
     expect(Object.keys(one)).toEqual(['{__name__="m", instance="host-77.example:9100", job="j0"}'])
     expect(disk.bytesRead - before).toBeLessThan(512 << 10)
@@ -243,6 +251,8 @@ describe('a damaged block', () => {
     const disk = new MemoryDisk()
     const { ulid } = writeBlock(disk, '/data', rows)
     disk.remove(`/data/${ulid}/chunks/000001`)
-    expect(() => answer(disk, ulid)).toThrow(`cannot read /data/${ulid}/chunks/000001 at byte 8: the segment is missing`)
+    expect(() => answer(disk, ulid)).toThrow(
+      `cannot read /data/${ulid}/chunks/000001 at byte 8: the segment is missing`,
+    )
   })
 })

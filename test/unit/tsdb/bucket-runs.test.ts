@@ -9,7 +9,9 @@ import { PackedNumbers } from '../../../src/tsdb/chunks/packed-numbers.ts'
 import { addVarbitInts, putVarbitInt, putVarbitInts, readVarbitInt } from '../../../src/tsdb/chunks/varbit.ts'
 import { encodeFamilies, protoTypes } from '../../support/metric-family.ts'
 
-const aroundPowers = Array.from({ length: 50 }, (_, n) => [-1, 0, 1].flatMap((by) => [2 ** n + by, 0 - (2 ** n + by)])).flat()
+const aroundPowers = Array.from({ length: 50 }, (_, n) =>
+  [-1, 0, 1].flatMap((by) => [2 ** n + by, 0 - (2 ** n + by)]),
+).flat()
 const values = Float64Array.from([...aroundPowers, ...Array.from({ length: 4200 }, (_, i) => i - 2100), 0, 1, 0])
 
 it.each([0, 1, 2, 3, 4, 5, 6, 7])('varbit numbers from bit %i on', (start) => {
@@ -30,7 +32,9 @@ it.each([0, 1, 2, 3, 4, 5, 6, 7])('varbit numbers from bit %i on', (start) => {
 })
 
 it('packed runs of any width', () => {
-  const runs = [[], ...aroundPowers.map((value) => [1, value, -1, value]), [0.5, 1]].map((run) => Float64Array.from(run))
+  const runs = [[], ...aroundPowers.map((value) => [1, value, -1, value]), [0.5, 1]].map((run) =>
+    Float64Array.from(run),
+  )
   for (const run of [...runs, values]) {
     const packed = new PackedNumbers()
     const read = new Float64Array(run.length)
@@ -59,7 +63,9 @@ it.each([100, reusedBucketsMax, reusedBucketsMax * 10])('%i reused buckets of a 
   const buckets = new ReusedBuckets()
   for (let series = 0; series < 6; series++) {
     buckets.reset()
-    const taken = Array.from({ length: Math.ceil(total / 32) }, (_, i) => buckets.take(series < 2 ? 32 : 31 + rng.below(3)).fill(i))
+    const taken = Array.from({ length: Math.ceil(total / 32) }, (_, i) =>
+      buckets.take(series < 2 ? 32 : 31 + rng.below(3)).fill(i),
+    )
     expect(taken.findIndex((counts, i) => counts[0] !== i || counts.at(-1) !== i)).toBe(-1)
   }
 })

@@ -12,7 +12,8 @@ import { afterPowerCut, watchOpenFiles } from '../../support/storage/disk-checks
 
 const segment = 2 ** 32
 const dataOf = (length) => Buffer.alloc(length, 'abcdefg')
-const open = (disk, foreignEncoding = 0) => new ChunkSegmentsReader(disk, new PageCache(1 << 20), '/chunks', foreignEncoding)
+const open = (disk, foreignEncoding = 0) =>
+  new ChunkSegmentsReader(disk, new PageCache(1 << 20), '/chunks', foreignEncoding)
 
 function write(lengths, { bytesMax = 40, encoding = 1, end = (writer) => finishSteps(writer.finish()) } = {}) {
   const disk = simulatedDisk(seededRng(1))
@@ -67,7 +68,8 @@ it.each(['000001', '000002', '000003'])('names the missing segment %s', (name) =
 })
 
 it('accepts an unknown encoding only if the caller decodes it', () => {
-  for (const encoding of [0, 255]) expect(() => open(write([10], { encoding }).disk).verify(8)).toThrow(`encoding ${encoding} is unknown`)
+  for (const encoding of [0, 255])
+    expect(() => open(write([10], { encoding }).disk).verify(8)).toThrow(`encoding ${encoding} is unknown`)
   const reader = open(write([10], { encoding: 255 }).disk, 255)
   expect([reader.verify(8), reader.encoding]).toEqual([10, 255])
 })
@@ -96,7 +98,10 @@ it.each([0, 16_379, 16_383, 100_000, 262_139, 262_143, 262_144, 262_145])(
     file.align(16)
     file.patch(Uint8Array.of(9), 0)
     finishSteps(file.finish())
-    const expected = Buffer.concat([Buffer.of(9), dataOf(length), Buffer.of(127, 128, 1, 1, 2, 3, 4)], 16 * Math.ceil((length + 12) / 16))
+    const expected = Buffer.concat(
+      [Buffer.of(9), dataOf(length), Buffer.of(127, 128, 1, 1, 2, 3, 4)],
+      16 * Math.ceil((length + 12) / 16),
+    )
     expected.writeUInt32BE(crc32c(expected, 1, length + 8), length + 8)
     expect(expected.equals(disk.read('/file'))).toBe(true)
   },

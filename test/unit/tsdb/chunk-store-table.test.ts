@@ -24,7 +24,8 @@ function start(disk = simulatedDisk(seededRng(1)), residentBytesMax = Infinity) 
     disk,
     store,
     problems,
-    add: (shard, length = 28, timeMs = 100) => store.add(shard, 2, Buffer.alloc(length, 'abc'), timeMs, timeMs + 5, 0, 3) - 1,
+    add: (shard, length = 28, timeMs = 100) =>
+      store.add(shard, 2, Buffer.alloc(length, 'abc'), timeMs, timeMs + 5, 0, 3) - 1,
     save: (shard) => finishSteps(store.save(shard)).map(({ file, used }) => `${file}: ${used}`),
     files: (shard) => disk.list(`/${shard}`).map(Number),
   }
@@ -62,7 +63,10 @@ it.each([
 it('reuses released entries without their old samples', () => {
   const { store } = start()
   const add = (value) => store.add(0, 1, xorChunks([[1, value]])[0].bytes, 1, 1, 0) - 1
-  const read = (entry, into = new SampleColumns()) => (store.read(entry, 0, 9, into), [...into.values.subarray(0, into.length)])
+  const read = (entry, into = new SampleColumns()) => (
+    store.read(entry, 0, 9, into),
+    [...into.values.subarray(0, into.length)]
+  )
   expect([1, 2, 3].map(add)).toEqual([0, 1, 2])
   expect([0, 0, 0, 1, 2].flatMap((entry) => read(entry))).toEqual([1, 1, 1, 2, 3])
   for (const entry of [0, 1]) store.release(entry)
@@ -81,7 +85,16 @@ it.each(['add', 'restore', 'restoreAll'])('%s grows all columns', (method) => {
   const newest = new Uint32Array(2)
   if (method === 'add') newest[1] = store.add(0, 2, Buffer.from('ab'), 100, 105, 7, 3)
   else if (method === 'restore') newest[1] = store.restore(segment, 1, 100, 5, 7)
-  else store.restoreAll({ counts: [1], times: [100], places: [5, 0, 1], samples: [3], segments: [segment], newest, first: 1 })
+  else
+    store.restoreAll({
+      counts: [1],
+      times: [100],
+      places: [5, 0, 1],
+      samples: [3],
+      segments: [segment],
+      newest,
+      first: 1,
+    })
   store.sweep(0)
   expect([newest[1], store.live, store.maxTime(last), store.encoding(last), store.data(last).length]).toEqual([
     last + 1,
@@ -90,7 +103,10 @@ it.each(['add', 'restore', 'restoreAll'])('%s grows all columns', (method) => {
     2,
     2,
   ])
-  expect([store.previous[last], store.countedSamples(last)]).toEqual([method === 'restoreAll' ? 0 : 7, method === 'restore' ? 0 : 3])
+  expect([store.previous[last], store.countedSamples(last)]).toEqual([
+    method === 'restoreAll' ? 0 : 7,
+    method === 'restore' ? 0 : 3,
+  ])
 })
 
 it('reports the times of the live chunks of a damaged file once, and reads them as empty', () => {
@@ -103,7 +119,12 @@ it('reports the times of the live chunks of a damaged file once, and reads them 
   expect([[...store.verify(1)], problems]).toEqual([[], []])
   expect([[...store.verify(0)].length, [...store.verify(0)].length]).toEqual([2, 1])
   expect(
-    [1, 4].map((entry) => [store.isLost(entry), store.countedSamples(entry), store.encoding(entry), store.data(entry).length]),
+    [1, 4].map((entry) => [
+      store.isLost(entry),
+      store.countedSamples(entry),
+      store.encoding(entry),
+      store.data(entry).length,
+    ]),
   ).toEqual([
     [true, 0, 1, 2],
     [false, 3, 2, 12],
@@ -122,7 +143,8 @@ it('keeps a segment in memory if it cannot be written', () => {
 
 it("after a start, removes drafts at once and unused files with their shard's second snapshot, and reuses no number", () => {
   const { disk, store, add, save, files } = start()
-  for (const name of ['0/00000002', '0/00000005', '0/00000006.tmp', '0/99', '1/00000003']) disk.write(`/${name}`, new Uint8Array(16))
+  for (const name of ['0/00000002', '0/00000005', '0/00000006.tmp', '0/99', '1/00000003'])
+    disk.write(`/${name}`, new Uint8Array(16))
   store.restore(store.adopt(0, 2, 16), 0, 0, 0, 0)
   store.adopt(1, 3, 16)
   store.sweep(0)

@@ -8,7 +8,13 @@ import { openFilesMax } from '../../../src/tsdb/head/segments/segment-pool.ts'
 
 it('a file goes with the second snapshot that does not name it', () => {
   const disk = simulatedDisk(seededRng(1))
-  const store = new ChunkStore(disk, () => '/chunks', 1 << 20, () => {}, 64) // prettier-ignore
+  const store = new ChunkStore(
+    disk,
+    () => '/chunks',
+    1 << 20,
+    () => {},
+    64,
+  )
   const chunk = (fill: number): Uint8Array => new Uint8Array(40).fill(fill)
   const first = store.add(0, 1, chunk(1), 0, 10, 0)
   const second = store.add(0, 1, chunk(2), 20, 30, first)
@@ -78,8 +84,11 @@ function filled(segmentBytes, segments) {
       .map(([entry]) => entry)
   const restarted = () => {
     const next = newStore()
-    const indexes = new Map(finishSteps(store.save(0)).map(({ index, file, used }) => [index, next.adopt(0, file, used)]))
-    for (const place of store.places.subarray(0, chunks.length)) next.restore(indexes.get(place >>> 16), place & 0xffff, 0, 1, 0)
+    const indexes = new Map(
+      finishSteps(store.save(0)).map(({ index, file, used }) => [index, next.adopt(0, file, used)]),
+    )
+    for (const place of store.places.subarray(0, chunks.length))
+      next.restore(indexes.get(place >>> 16), place & 0xffff, 0, 1, 0)
     next.sweep(0)
     return next
   }
@@ -114,13 +123,16 @@ it('bounds its open files, and leaves neither these nor spilled files behind', (
   expect([seen.openFiles, disk.list('/chunks')]).toEqual([0, []])
 })
 
-it.each([0, 2, 255, 256, 4100])('never returns a chunk in which byte %i of the file has changed since it was written', (at) => {
-  const { disk, store, seen, wrongIn, flipBit } = filled(16 << 10, 4)
-  flipBit('/chunks/00000000.tmp', at)
-  expect(new Set(wrongIn(store).map((entry) => store.isLost(entry)))).toEqual(new Set([true]))
-  expect(seen.problems).toHaveLength(1)
-  expect(disk.list('/chunks')).toContain('damaged-00000000')
-})
+it.each([0, 2, 255, 256, 4100])(
+  'never returns a chunk in which byte %i of the file has changed since it was written',
+  (at) => {
+    const { disk, store, seen, wrongIn, flipBit } = filled(16 << 10, 4)
+    flipBit('/chunks/00000000.tmp', at)
+    expect(new Set(wrongIn(store).map((entry) => store.isLost(entry)))).toEqual(new Set([true]))
+    expect(seen.problems).toHaveLength(1)
+    expect(disk.list('/chunks')).toContain('damaged-00000000')
+  },
+)
 
 it('finds damage without a read, and writes a file again if its segment is in memory', () => {
   const { disk, store, seen, flipBit } = filled(16 << 10, 4)
@@ -171,20 +183,23 @@ it('reports a spilled file that was removed, instead of saving an empty one', ()
   expect(disk.list('/chunks')).not.toContain('00000000')
 })
 
-it.each([1, 2, 3])('keeps chunks that are added during and between snapshots, of which some are cancelled (seed %i)', (seed) => {
-  const rng = seededRng(seed)
-  const { store, chunks, seen, restarted } = filled(1024, 0)
-  const isIntact = (from) => chunks.every((chunk, entry) => chunk.equals(from.data(entry)))
-  let saving = store.save(0)
-  for (let step = 0; step < 60; step++) {
-    for (let left = rng.below(rng.chance(0.1) ? 20 : 3); left >= 0; left--) {
-      chunks.push(Buffer.alloc(2 + rng.below(300), String(rng.next())))
-      store.add(0, 1, chunks.at(-1), 0, 1, 0)
+it.each([1, 2, 3])(
+  'keeps chunks that are added during and between snapshots, of which some are cancelled (seed %i)',
+  (seed) => {
+    const rng = seededRng(seed)
+    const { store, chunks, seen, restarted } = filled(1024, 0)
+    const isIntact = (from) => chunks.every((chunk, entry) => chunk.equals(from.data(entry)))
+    let saving = store.save(0)
+    for (let step = 0; step < 60; step++) {
+      for (let left = rng.below(rng.chance(0.1) ? 20 : 3); left >= 0; left--) {
+        chunks.push(Buffer.alloc(2 + rng.below(300), String(rng.next())))
+        store.add(0, 1, chunks.at(-1), 0, 1, 0)
+      }
+      if (rng.chance(0.05)) saving.return()
+      for (let left = rng.below(5); left > 0; left--) if (saving.next().done) saving = store.save(0)
+      expect(isIntact(store)).toBe(true)
     }
-    if (rng.chance(0.05)) saving.return()
-    for (let left = rng.below(5); left > 0; left--) if (saving.next().done) saving = store.save(0)
-    expect(isIntact(store)).toBe(true)
-  }
-  saving.return()
-  expect([isIntact(restarted()), seen.problems]).toEqual([true, []])
-})
+    saving.return()
+    expect([isIntact(restarted()), seen.problems]).toEqual([true, []])
+  },
+)

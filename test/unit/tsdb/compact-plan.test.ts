@@ -17,14 +17,25 @@ function blocksOf(text) {
   return text.split(' ').map((ulid) => {
     const [times, ...marks] = ulid.split(',')
     const [minTime, maxTime] = times.split('-').map(Number)
-    const numberOf = (name, otherwise) => Number(marks.find((mark) => mark.startsWith(name))?.split('=')[1] ?? otherwise)
-    const flags = { failed: marks.includes('failed'), deletable: marks.includes('deletable'), level: numberOf('level', 1) }
+    const numberOf = (name, otherwise) =>
+      Number(marks.find((mark) => mark.startsWith(name))?.split('=')[1] ?? otherwise)
+    const flags = {
+      failed: marks.includes('failed'),
+      deletable: marks.includes('deletable'),
+      level: numberOf('level', 1),
+    }
     return {
       ulid,
       minTime,
       maxTime,
       stats: { numSeries: numberOf('series', 99), numTombstones: numberOf('tombstones', 0) },
-      compaction: { ...newCompaction(ulid, marks.flatMap((mark) => hints[mark] ?? [])), ...flags }, // prettier-ignore
+      compaction: {
+        ...newCompaction(
+          ulid,
+          marks.flatMap((mark) => hints[mark] ?? []),
+        ),
+        ...flags,
+      },
       shard: { shard: numberOf('shard', 0), generation: numberOf('generation', 1) },
     }
   })
@@ -52,7 +63,8 @@ it.each([
   ['a failed block does not', '0-54,tombstones=6 54-56,failed,tombstones=99 90-92', '0-54,tombstones=6'],
   ['a block without series and tombstones is not rewritten', '0-2,series=0 90-92', ''],
 ])('%s', (_, blocks, planned) => {
-  for (const group of [blocksOf(blocks), blocksOf(blocks).reverse()]) expect(textOf(planCompaction(group, [2, 6, 18, 54]))).toBe(planned)
+  for (const group of [blocksOf(blocks), blocksOf(blocks).reverse()])
+    expect(textOf(planCompaction(group, [2, 6, 18, 54]))).toBe(planned)
 })
 
 it('keeps the generations of a shard apart', () => {
@@ -66,12 +78,20 @@ it('a merged block is one level above its parents, and has a shard only if they 
     shard: { shard: 0, generation: 1 },
     compaction: { level: 4, deletable: false, failed: false, hints: [] },
   })
-  expect(['0-2 2-4,shard=1', '0-2 2-4,generation=2'].map((text) => mergedDescription(blocksOf(text)).shard)).toEqual([null, null])
+  expect(['0-2 2-4,shard=1', '0-2 2-4,generation=2'].map((text) => mergedDescription(blocksOf(text)).shard)).toEqual([
+    null,
+    null,
+  ])
 })
 
 it.each([
   ['the newest block stays, however old', '0-2', { nowMs: 99, retentionMs: 1 }, []],
-  ['blocks with the same end go in the order of their names', '1-2 0-2 2-4 0-2,shard=1', { retentionMs: 2 }, ['0-2', '0-2,shard=1', '1-2']],
+  [
+    'blocks with the same end go in the order of their names',
+    '1-2 0-2 2-4 0-2,shard=1',
+    { retentionMs: 2 },
+    ['0-2', '0-2,shard=1', '1-2'],
+  ],
   ['stale series wait for the longest block of their time', '0-1,stale 0-6 0-2 6-8', { retentionMs: 3 }, ['0-2']],
   ['but not for the next block', '0-2,stale 2-6 6-8', { retentionMs: 3 }, ['0-2,stale']],
   ['nor for another shard', '0-1,stale 0-6,shard=1 6-8', { retentionMs: 3 }, ['0-1,stale']],

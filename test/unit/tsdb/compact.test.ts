@@ -186,7 +186,9 @@ describe('a compaction plan', () => {
     ],
   ]
   for (const [name, blocks, expected] of rows) {
-    it(name, () => expect(hours(planCompaction(blocks.map(([from, to]) => meta(from, to)).reverse(), ranges))).toEqual(expected))
+    it(name, () =>
+      expect(hours(planCompaction(blocks.map(([from, to]) => meta(from, to)).reverse(), ranges))).toEqual(expected),
+    )
   }
   it('leaves blocks that overlap to others where it is told to', () => {
     const blocks = [meta(0, 2), meta(2, 4), meta(3, 4), meta(4, 6), meta(6, 8)]
@@ -248,19 +250,31 @@ describe('retention', () => {
     expect(planRetention([...blocks, future], { ...limits, nowMs: 0 }).beyondTime).toEqual([])
   })
   it('counts time back from the newest block', () => {
-    expect(planRetention(blocks, { retentionMs: 4 * hour, maxBytes: 0, headBytes: 0, nowMs }).beyondTime).toEqual([names[0]])
+    expect(planRetention(blocks, { retentionMs: 4 * hour, maxBytes: 0, headBytes: 0, nowMs }).beyondTime).toEqual([
+      names[0],
+    ])
     expect(planRetention(blocks, { retentionMs: 5 * hour, maxBytes: 0, headBytes: 0, nowMs }).beyondTime).toEqual([])
-    expect(planRetention(blocks, { retentionMs: 1, maxBytes: 0, headBytes: 0, nowMs }).beyondTime).toEqual([names[1], names[0]])
+    expect(planRetention(blocks, { retentionMs: 1, maxBytes: 0, headBytes: 0, nowMs }).beyondTime).toEqual([
+      names[1],
+      names[0],
+    ])
     expect(planRetention(blocks, { retentionMs: 0, maxBytes: 0, headBytes: 0, nowMs }).beyondTime).toEqual([])
   })
   it('counts size from the newest block, the head first', () => {
     expect(planRetention(blocks, { retentionMs: 0, maxBytes: 300, headBytes: 0, nowMs }).beyondSize).toEqual([])
     expect(planRetention(blocks, { retentionMs: 0, maxBytes: 300, headBytes: 1, nowMs }).beyondSize).toEqual([names[0]])
-    expect(planRetention(blocks, { retentionMs: 0, maxBytes: 50, headBytes: 0, nowMs }).beyondSize).toEqual([names[2], names[1], names[0]])
+    expect(planRetention(blocks, { retentionMs: 0, maxBytes: 50, headBytes: 0, nowMs }).beyondSize).toEqual([
+      names[2],
+      names[1],
+      names[0],
+    ])
     expect(retentionBytes(7, 50, 1000)).toBe(500)
   })
   it('takes a time from all shards or from none', () => {
-    const ofShards = [meta(0, 2), meta(0, 2), meta(0, 4), meta(2, 4), meta(4, 6), meta(4, 6)].map((m) => ({ meta: m, sizeBytes: 100 }))
+    const ofShards = [meta(0, 2), meta(0, 2), meta(0, 4), meta(2, 4), meta(4, 6), meta(4, 6)].map((m) => ({
+      meta: m,
+      sizeBytes: 100,
+    }))
     const kept = (maxBytes: number, roomFromMs = -Infinity): number => {
       const { beyondSize } = planRetention(ofShards, { retentionMs: 0, maxBytes, headBytes: 0, nowMs, roomFromMs })
       return ofShards.length - beyondSize.length
@@ -286,7 +300,9 @@ describe('deleted intervals', () => {
           for (let t = from; t <= from + length; t++) gone.add(t)
         }
         const covered = new Set(
-          intervals.flatMap(({ minTime, maxTime }) => Array.from({ length: maxTime - minTime + 1 }, (_, i) => minTime + i)),
+          intervals.flatMap(({ minTime, maxTime }) =>
+            Array.from({ length: maxTime - minTime + 1 }, (_, i) => minTime + i),
+          ),
         )
         expect(covered).toEqual(gone)
         intervals.forEach(({ minTime }, i) => expect(i === 0 || minTime > intervals[i - 1]!.maxTime + 1).toBe(true))
@@ -299,9 +315,16 @@ describe('columns in chunks', () => {
   it('come back, floats and histograms mixed', () => {
     fc.assert(
       fc.property(
-        fc.array(fc.oneof(fc.array(fc.double(), { maxLength: 200 }), histogramRunArbitrary(false), histogramRunArbitrary(true)), {
-          maxLength: 5,
-        }),
+        fc.array(
+          fc.oneof(
+            fc.array(fc.double(), { maxLength: 200 }),
+            histogramRunArbitrary(false),
+            histogramRunArbitrary(true),
+          ),
+          {
+            maxLength: 5,
+          },
+        ),
         (parts) => {
           const columns = new SampleColumns()
           let time = 0
@@ -320,7 +343,9 @@ describe('columns in chunks', () => {
           for (let i = 0; i < into.length; i++) {
             const got = into.histograms?.[i] ?? null
             const wanted = columns.histograms?.[i] ?? null
-            expect(got === null ? into.values[i] : essence(got)).toEqual(wanted === null ? columns.values[i] : essence(wanted))
+            expect(got === null ? into.values[i] : essence(got)).toEqual(
+              wanted === null ? columns.values[i] : essence(wanted),
+            )
           }
         },
       ),
@@ -351,9 +376,9 @@ describe('start times', () => {
           decodeChunk(chunk.encoding, chunk.bytes, -Infinity, Infinity, into)
         }
         expect(run.map((_, i) => into.startTimes?.[i] ?? 0)).toEqual(run.map((_, i) => starts[i]))
-        expect(run.map((value, i) => (typeof value === 'number' ? into.values[i] : essence(into.histograms![i]!)))).toEqual(
-          run.map((value) => (typeof value === 'number' ? value : essence(value))),
-        )
+        expect(
+          run.map((value, i) => (typeof value === 'number' ? into.values[i] : essence(into.histograms![i]!))),
+        ).toEqual(run.map((value) => (typeof value === 'number' ? value : essence(value))))
       }),
       { numRuns: 60 },
     )
@@ -392,7 +417,8 @@ describe('compacting blocks', () => {
         )
         const readers = openAll(disk)
         if (deletion !== null)
-          for (const reader of readers) reader.delete([{ name: 'a', kind: '=~', value: '1|2' }], deletion[0], deletion[0] + deletion[1])
+          for (const reader of readers)
+            reader.delete([{ name: 'a', kind: '=~', value: '1|2' }], deletion[0], deletion[0] + deletion[1])
         for (const reader of readers.toSorted(byRank)) {
           for (const [series, samples] of Object.entries(readAll(reader.select(everything)))) {
             const known = expected.get(series) ?? new Map<number, number>()
@@ -413,7 +439,10 @@ describe('compacting blocks', () => {
         const got = readAll(merged.select(everything))
         expect(got).toEqual(
           Object.fromEntries(
-            [...expected].map(([series, samples]): [string, Sample[]] => [series, [...samples].sort(([x], [y]) => x - y)]),
+            [...expected].map(([series, samples]): [string, Sample[]] => [
+              series,
+              [...samples].sort(([x], [y]) => x - y),
+            ]),
           ),
         )
         expect(done.stats.numSamples).toBe([...expected.values()].reduce((sum, samples) => sum + samples.size, 0))
@@ -434,8 +463,16 @@ describe('compacting blocks', () => {
   it('passes full chunks through that overlap nothing, and joins small ones', () => {
     const disk = new MemoryDisk()
     const rows = (from: number): Parameters<typeof writeBlock>[2] => [
-      { labels: { a: 'full' }, samples: Array.from({ length: 240 }, (_, i): Sample => [from + i, Math.sin(from + i)]), perChunk: 120 },
-      { labels: { a: 'small' }, samples: Array.from({ length: 50 }, (_, i): Sample => [from + i, Math.sqrt(i)]), perChunk: 7 },
+      {
+        labels: { a: 'full' },
+        samples: Array.from({ length: 240 }, (_, i): Sample => [from + i, Math.sin(from + i)]),
+        perChunk: 120,
+      },
+      {
+        labels: { a: 'small' },
+        samples: Array.from({ length: 50 }, (_, i): Sample => [from + i, Math.sqrt(i)]),
+        perChunk: 7,
+      },
     ]
     writeBlock(disk, '/data', rows(0), { ulid: ulidFrom(0, 'a'), shard: { shard: 2, generation: 1 } })
     writeBlock(disk, '/data', rows(500), { ulid: ulidFrom(0, 'b'), shard: { shard: 2, generation: 1 } })
@@ -497,7 +534,9 @@ describe('compacting blocks', () => {
     const bytes = disk.files.get(path)!
     bytes[12] = bytes[12]! ^ 4
     const readers = openAll(disk)
-    expect(() => finishSteps(compactBlocks(disk, '/data', readers))).toThrow(`cannot compact blocks ${ulid}: cannot read ${path} at byte 8`)
+    expect(() => finishSteps(compactBlocks(disk, '/data', readers))).toThrow(
+      `cannot compact blocks ${ulid}: cannot read ${path} at byte 8`,
+    )
     expect(disk.list('/data')).toEqual([ulid])
     expect(openAll(disk)[0]!.meta.compaction.failed).toBe(true)
   })

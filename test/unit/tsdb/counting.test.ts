@@ -20,7 +20,8 @@ import { repetitions } from '../../support/long-tests.ts'
 it.each(Array.from({ length: repetitions(20) }, (_, seed) => seed))('seed %i', (seed) => {
   const rng = seededRng(seed)
   const disk = simulatedDisk(rng)
-  const newHead = () => new Head(new ChunkStore(disk, () => '/chunks', 8 << 20), { samplesPerChunk: 6, chunkRangeMs: 60_000 })
+  const newHead = () =>
+    new Head(new ChunkStore(disk, () => '/chunks', 8 << 20), { samplesPerChunk: 6, chunkRangeMs: 60_000 })
   let head = newHead()
   let now = 0
   const add = () => {
@@ -28,14 +29,24 @@ it.each(Array.from({ length: repetitions(20) }, (_, seed) => seed))('seed %i', (
       now += rng.below(300)
       const bytes = labelBytes(labelsFromObject({ __name__: 'm', n: String(rng.below(8)) }))
       const series = head.series(bytes, 0, bytes.length, 0)
-      if (series === 0 && rng.chance(0.2)) head.appendHistogram(series, now, { ...staleHistogram, sum: 1, count: 1 }, -Infinity)
+      if (series === 0 && rng.chance(0.2))
+        head.appendHistogram(series, now, { ...staleHistogram, sum: 1, count: 1 }, -Infinity)
       else if (series < 5 && rng.chance(0.05)) appendFloat(head, series, now, [staleHigh, staleLow])
       else appendFloat(head, series, now, halves(rng.below(9)))
     }
     if (rng.chance(0.3)) head.outOfOrder.insert(0, 3, now - 20_000, { high: 1, low: 1, histogram: null })
   }
   add()
-  const state = { shard: 0, applied: 1, minTime: 0, maxTime: now, cutUntil: -Infinity, totals: [], publishers: [], exemplars: [] }
+  const state = {
+    shard: 0,
+    applied: 1,
+    minTime: 0,
+    maxTime: now,
+    cutUntil: -Infinity,
+    totals: [],
+    publishers: [],
+    exemplars: [],
+  }
   const file = snapshotBytes(head, state)
   head = newHead()
   restoreSnapshot(head, file)
@@ -53,7 +64,13 @@ it.each(Array.from({ length: repetitions(20) }, (_, seed) => seed))('seed %i', (
       defaultSubqueryStepMs: 60_000,
       features: { delayedNameRemoval: false, useStartTimestamps: false, typeAndUnitLabels: false },
     })
-    const budget = new Budget({ samplesMax: 1e9, deadlineMs: Infinity, nowMs: () => 0, isCanceled: () => false, pause: () => false })
+    const budget = new Budget({
+      samplesMax: 1e9,
+      deadlineMs: Infinity,
+      nowMs: () => 0,
+      isCanceled: () => false,
+      pause: () => false,
+    })
     const select: typeof source.select = (given) => {
       const set = source.select({ ...given, countsOnly: isCounting && given.countsOnly === true })
       const read: typeof set.read = (index, into) => {

@@ -14,7 +14,11 @@ it.each(['index', 'meta.json', 'tombstones', null])('closes all files of a block
   const open = (...given) => {
     const file = disk.open(...given)
     openFiles++
-    return { size: () => file.size(), read: (...range) => file.read(...range), close: () => (openFiles--, file.close()) }
+    return {
+      size: () => file.size(),
+      read: (...range) => file.read(...range),
+      close: () => (openFiles--, file.close()),
+    }
   }
   const watched = new Proxy(disk, { get: (_, method) => (method === 'open' ? open : disk[method].bind(disk)) })
   expect(isDamaged(watched, path)).toBe(name !== null)

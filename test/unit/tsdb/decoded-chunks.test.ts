@@ -1,4 +1,5 @@
-// Chunks that are read repeatedly are kept decoded: they read the same, bit for bit, in every range, and never as a chunk that was removed.
+// Chunks that are read repeatedly are kept decoded: they read the same, bit for bit, in every range, and never as a
+// chunk that was removed.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
@@ -12,7 +13,10 @@ import { readSeries } from '../../../src/tsdb/head/read.ts'
 import { staleNaN } from '../../../src/model/staleness.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 
-const shown = ({ times, bits, length }: SampleColumns) => [[...times.subarray(0, length)], [...bits.subarray(0, length * 2)]]
+const shown = ({ times, bits, length }: SampleColumns) => [
+  [...times.subarray(0, length)],
+  [...bits.subarray(0, length * 2)],
+]
 
 it.each([1, 2, 3, 4, 5, 6])('full chunks, seed %i', (seed) => {
   const rng = seededRng(seed)
@@ -50,7 +54,10 @@ it.each([1, 2, 3, 4, 5, 6])('full chunks, seed %i', (seed) => {
 
 it.each([1, 2, 3, 4, 5, 6])('open chunks that grow, close and begin anew, seed %i', (seed) => {
   const rng = seededRng(seed)
-  const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks'), { samplesPerChunk: 5 + rng.below(130), chunkRangeMs: 1e9 })
+  const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks'), {
+    samplesPerChunk: 5 + rng.below(130),
+    chunkRangeMs: 1e9,
+  })
   const values = [0, 1, 2, 2, 2, 3.5, 1e9, -0, NaN]
   const all = Array.from({ length: 4 }, (_, i) => {
     const bytes = labelBytes(['a', String(i)])

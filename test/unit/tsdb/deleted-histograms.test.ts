@@ -13,7 +13,11 @@ it('a counter reset is found although the first sample after it is deleted', () 
   for (const [time, count] of [100, 1, 2].entries()) columns.push(time, 0, counterOf(Float64Array.of(count)))
   const disk = new MemoryDisk()
   const rows = [{ labels: { a: 'b' }, samples: [], chunks: encodeChunks(columns) }]
-  const block = BlockReader.open(disk, new PageCache(0), `/data/${writeBlock(disk, '/data', rows, { minTime: 0, maxTime: 3 }).ulid}`)
+  const block = BlockReader.open(
+    disk,
+    new PageCache(0),
+    `/data/${writeBlock(disk, '/data', rows, { minTime: 0, maxTime: 3 }).ulid}`,
+  )
   block.delete([], 1, 1)
   block.select({ matchers: [], startMs: 0, endMs: 3 }).read(0, columns)
   expect(columns.length).toBe(2)

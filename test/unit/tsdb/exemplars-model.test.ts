@@ -23,7 +23,9 @@ it('the ring has the newest exemplars while it wraps around, is resized and forg
     }
     model = model.slice(Math.max(0, model.length - capacity))
     const wanted = model.filter((one) => one !== null)
-    expect(Array.from(ring.entries(), (entry) => ({ series: entry.series, timeMs: entry.exemplar.timeMs }))).toEqual(wanted)
+    expect(Array.from(ring.entries(), (entry) => ({ series: entry.series, timeMs: entry.exemplar.timeMs }))).toEqual(
+      wanted,
+    )
     expect([ring.size, ring.series]).toEqual([wanted.length, new Set(wanted.map((one) => one.series)).size])
   }
 })

@@ -3,7 +3,8 @@ import { ExemplarRing } from '../../../src/tsdb/head/exemplars.ts'
 
 it('keeps no exemplar with two labels of a name', () => {
   const ring = new ExemplarRing(10)
-  const add = (timeMs: number, ...labels: string[]): boolean => ring.add(1, { labels, value: 1, timeMs, hasTime: true }, 0)
+  const add = (timeMs: number, ...labels: string[]): boolean =>
+    ring.add(1, { labels, value: 1, timeMs, hasTime: true }, 0)
   expect([add(1, 'a', 'b', 'b', 'a'), add(2, 'a', '1', 'b', '2', 'a', '3'), add(3)]).toEqual([true, true, true])
   expect([...ring.entries()].map(({ exemplar }) => exemplar.timeMs)).toEqual([1, 3])
 })
@@ -11,7 +12,8 @@ it('keeps no exemplar with two labels of a name', () => {
 it('stores exemplars of one millisecond once, however often they are scraped', () => {
   const ring = new ExemplarRing(10)
   for (let scrape = 0; scrape < 3; scrape++)
-    for (const [id, value] of [1, 2, 2].entries()) ring.add(1, { labels: ['id', String(id)], value, timeMs: 5, hasTime: true }, 0)
+    for (const [id, value] of [1, 2, 2].entries())
+      ring.add(1, { labels: ['id', String(id)], value, timeMs: 5, hasTime: true }, 0)
   expect(ring.size).toBe(3)
 })
 

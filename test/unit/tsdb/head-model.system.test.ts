@@ -1,5 +1,5 @@
-// The head against a Map, with sizes on both sides of the thresholds of its tables, pages, arenas and caches, through snapshots,
-// removals and reuse.
+// The head against a Map, with sizes on both sides of the thresholds of its tables, pages, arenas and caches, through
+// snapshots, removals and reuse.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import type { Histogram } from '../../../src/model/histogram.ts'
@@ -72,7 +72,8 @@ class Twins {
     const bits = new Uint32Array(values.buffer)
     for (let i = 0; i < times.length; i++) {
       if (inRuns) i = this.head.appendRun(series, times, bits, i, times.length)
-      if (i < times.length && this.head.append(series, times, bits, i, true) !== outcome.appended) throw new Error('refused')
+      if (i < times.length && this.head.append(series, times, bits, i, true) !== outcome.appended)
+        throw new Error('refused')
     }
   }
 
@@ -127,7 +128,8 @@ class Twins {
 /** Shards of unequal size. */
 const shardOf = (n: number): number => Number(n % 5 === 4)
 
-// 256: first pages; 4,096: posting lists, steps of a snapshot; 16,384: kept selections and labels; 65,536 entries: pages of lists
+// 256: first pages; 4,096: posting lists, steps of a snapshot; 16,384: kept selections and labels; 65,536 entries:
+// pages of lists
 it.each([1, 17, 256, 257, 4097, ...(isLong ? [4096, 16_384, 16_385, 70_000] : [])])(
   '%i series come and go',
   { timeout: 600_000 },
@@ -180,7 +182,8 @@ it('series with up to 1,000 labels fill pages of lists, and their places are use
   twins.labelsOf = (n) =>
     Array.from({ length: [1000, 255, 256, 1, 999][n % 5]! }, (_, i) => [`l${1000 + i}`, i === 0 ? `${n}` : 'x']).flat()
   for (let round = 0; round < 3; round++) {
-    for (let n = round * 100; n < round * 100 + 140; n++) twins.floats(n, Float64Array.of(round * 2 * hourMs), Float64Array.of(n))
+    for (let n = round * 100; n < round * 100 + 140; n++)
+      twins.floats(n, Float64Array.of(round * 2 * hourMs), Float64Array.of(n))
     twins.drop(round * 2 * hourMs)
     if (round === 1) twins.restart()
     twins.expect([{ name: 'l1255', kind: round === 2 ? '!=' : '=', value: 'x' }])

@@ -46,12 +46,18 @@ function read(head: Head, series: number, from = -Infinity, to = Infinity): [num
   return Array.from({ length: into.length }, (_, i) => [into.times[i]!, into.values[i]!])
 }
 
-/** Random series: some constant, some counters, some noise, with gaps and staleness markers; the model is a plain list. */
+/**
+ * Random series: some constant, some counters, some noise, with gaps and staleness markers; the model is a plain list.
+ */
 function fill(head: Head, seed: number, seriesCount: number, samples: number): Map<number, [number, number][]> {
   const rng = seededRng(seed)
   const model = new Map<number, [number, number][]>()
   for (let s = 0; s < seriesCount; s++) {
-    const series = seriesOf(head, labelsFromObject({ __name__: `m${s % 7}`, job: `j${s % 3}`, instance: String(s) }), s % 2)
+    const series = seriesOf(
+      head,
+      labelsFromObject({ __name__: `m${s % 7}`, job: `j${s % 3}`, instance: String(s) }),
+      s % 2,
+    )
     const list: [number, number][] = []
     let time = 1_700_000_000_000 + rng.below(100_000)
     let value = rng.below(1000)
@@ -143,7 +149,8 @@ describe('head', () => {
     for (let scrape = 0; scrape < 1500; scrape++) {
       const columns = new SampleColumns()
       const listed: number[] = []
-      // a few scrapes are late, a few series are missing, listed twice, or older than their last sample; the last ref is not announced
+      // a few scrapes are late, a few series are missing, listed twice, or older than their last sample; the last ref
+      // is not announced
       const time = -9_000_000 + scrape * 15_000 + (rng.chance(0.02) ? rng.below(12_000) : 0)
       for (let ref = 0; ref <= values.length; ref++) {
         if (ref < values.length) values[ref] = kinds[ref % kinds.length]!(values[ref]!)
@@ -157,9 +164,11 @@ describe('head', () => {
       for (let i = 0; i < length;) {
         const reached = across.appendAcross(seriesByRef, { refs, times, bits, length }, i)
         taken += reached - i
-        for (; i < reached; i++) expect(one.append(seriesByRef[refs[i]!]! - 1, times, bits, i, true)).toBe(outcome.appended)
+        for (; i < reached; i++)
+          expect(one.append(seriesByRef[refs[i]!]! - 1, times, bits, i, true)).toBe(outcome.appended)
         const series = (seriesByRef[refs[i]!] ?? 0) - 1
-        if (series >= 0) expect(across.append(series, times, bits, i, true)).toBe(one.append(series, times, bits, i, true))
+        if (series >= 0)
+          expect(across.append(series, times, bits, i, true)).toBe(one.append(series, times, bits, i, true))
         i++
       }
       // as when a block is cut
@@ -202,10 +211,18 @@ describe('head', () => {
   it('finds the same series by the same labels and selects by matchers', () => {
     const head = newHead()
     for (let i = 0; i < 500; i++)
-      seriesOf(head, labelsFromObject({ __name__: 'up', job: `j${i % 5}`, instance: `i${i}`, ...(i % 2 ? { odd: 'yes' } : {}) }), i % 4)
+      seriesOf(
+        head,
+        labelsFromObject({ __name__: 'up', job: `j${i % 5}`, instance: `i${i}`, ...(i % 2 ? { odd: 'yes' } : {}) }),
+        i % 4,
+      )
     expect(head.live).toBe(500)
     for (let i = 0; i < 500; i++)
-      seriesOf(head, labelsFromObject({ __name__: 'up', job: `j${i % 5}`, instance: `i${i}`, ...(i % 2 ? { odd: 'yes' } : {}) }), i % 4)
+      seriesOf(
+        head,
+        labelsFromObject({ __name__: 'up', job: `j${i % 5}`, instance: `i${i}`, ...(i % 2 ? { odd: 'yes' } : {}) }),
+        i % 4,
+      )
     expect(head.live).toBe(500)
     const rows: [Parameters<typeof compileMatchers>[0], number][] = [
       [[{ name: '__name__', kind: '=', value: 'up' }], 500],
@@ -310,7 +327,8 @@ describe('head', () => {
     // freed numbers are used again and lists stay ascending
     truncate(head, head.shards[held]!, Infinity)
     expect(head.live).toBe(1)
-    for (let i = 0; i < 20; i++) append(head, seriesOf(head, labelsFromObject({ __name__: 'new', job: 'j9', n: String(i) })), 1000, i)
+    for (let i = 0; i < 20; i++)
+      append(head, seriesOf(head, labelsFromObject({ __name__: 'new', job: 'j9', n: String(i) })), 1000, i)
     const all = selectSeries(head, compileMatchers([{ name: 'job', kind: '=~', value: 'j.' }]), null)
     expect([...all]).toEqual([...all].sort((a, b) => a - b))
     expect(all).toHaveLength(21)
@@ -338,14 +356,17 @@ describe('head', () => {
         ['__name__', 'always', 'extra', 'pod', ...[0, 500, 1000].map((i) => `only_${round}_${i}`)].sort(),
       )
       for (const i of [0, 7, perRound - 1]) {
-        const matchers = (of: number) => compileMatchers([{ name: 'pod', kind: '=', value: `pod-${of}-${i}-with-a-long-tail` }])
+        const matchers = (of: number) =>
+          compileMatchers([{ name: 'pod', kind: '=', value: `pod-${of}-${i}-with-a-long-tail` }])
         const [found, ...more] = selectSeries(head, matchers(round), null)
         expect(more).toEqual([])
         expect(head.labels(found!)).toEqual(labels(round, i))
         expect(read(head, found!)).toEqual([[time, i]])
         expect(selectSeries(head, matchers(round - 1), null).length).toBe(0)
       }
-      expect(selectSeries(head, compileMatchers([{ name: 'always', kind: '=', value: 'here' }]), null).length).toBe(perRound)
+      expect(selectSeries(head, compileMatchers([{ name: 'always', kind: '=', value: 'here' }]), null).length).toBe(
+        perRound,
+      )
       sizes.push(Object.values(head.memory).reduce((sum, bytes) => sum + bytes, 0))
     }
     expect(Math.max(...sizes.slice(5))).toBe(Math.max(...sizes.slice(0, 5)))
@@ -409,21 +430,24 @@ it('a paused query does not see a new series that has the number of a removed on
   expect(into.length).toBe(0)
 })
 
-it.each(['close', 'advance'])('frees the times that views share only when none can use them (%s comes last)', (last) => {
-  const head = newHead()
-  const series = seriesOf(head, ['__name__', 'a'])
-  append(head, series, 20, 1)
-  const first = head.views.open()
-  const second = head.views.open()
-  first.freeze()
-  second.freeze()
-  const { caps } = first
-  if (last === 'close') head.views.advance()
-  first.close()
-  first.close()
-  expect(second.capOf(series)).toBe(20)
-  second.close()
-  expect(caps.buffer.detached).toBe(last === 'close')
-  head.views.advance()
-  expect(caps.buffer.detached).toBe(true)
-})
+it.each(['close', 'advance'])(
+  'frees the times that views share only when none can use them (%s comes last)',
+  (last) => {
+    const head = newHead()
+    const series = seriesOf(head, ['__name__', 'a'])
+    append(head, series, 20, 1)
+    const first = head.views.open()
+    const second = head.views.open()
+    first.freeze()
+    second.freeze()
+    const { caps } = first
+    if (last === 'close') head.views.advance()
+    first.close()
+    first.close()
+    expect(second.capOf(series)).toBe(20)
+    second.close()
+    expect(caps.buffer.detached).toBe(last === 'close')
+    head.views.advance()
+    expect(caps.buffer.detached).toBe(true)
+  },
+)

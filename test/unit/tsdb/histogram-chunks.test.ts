@@ -13,7 +13,8 @@ function chunksOf(run: readonly Histogram[], times: readonly number[]): OpenHist
   const chunks: OpenHistogramChunk[] = []
   run.forEach((histogram, i) => {
     const open = chunks.at(-1)
-    const next = open === undefined ? OpenHistogramChunk.start(times[i]!, histogram, null) : open.append(times[i]!, histogram)
+    const next =
+      open === undefined ? OpenHistogramChunk.start(times[i]!, histogram, null) : open.append(times[i]!, histogram)
     if (next !== open) chunks.push(next)
   })
   return chunks
@@ -67,7 +68,9 @@ for (const isFloat of [false, true]) {
                 found.push(essence(histogram))
                 foundTimes.push(columns.times[i]!)
                 if (isStale(histogram.sum)) continue
-                expect(histogram.counterReset).toBe(gauge ? counterReset.gauge : i > 0 ? counterReset.notReset : counterReset.unknown)
+                expect(histogram.counterReset).toBe(
+                  gauge ? counterReset.gauge : i > 0 ? counterReset.notReset : counterReset.unknown,
+                )
               }
               // a chunk that is opened again goes on as if it had never been closed
               const resumed = OpenHistogramChunk.resume(isFloat, chunk.bytes())
@@ -92,7 +95,9 @@ for (const isFloat of [false, true]) {
         for (let length = 0; length < bytes.length; length++) {
           const into = new SampleColumns()
           into.push(1, 2)
-          expect(() => decodeChunk(chunk!.encoding, bytes.subarray(0, length), -Infinity, Infinity, into)).toThrow(/cannot decode/)
+          expect(() => decodeChunk(chunk!.encoding, bytes.subarray(0, length), -Infinity, Infinity, into)).toThrow(
+            /cannot decode/,
+          )
           expect(into.length).toBe(1)
         }
       }
@@ -103,7 +108,11 @@ for (const isFloat of [false, true]) {
       const rows: [string, Partial<Histogram>, boolean, number?][] = [
         ['same again', {}, false],
         ['more of everything', { count: 12, zeroCount: 2, positiveBuckets: Float64Array.of(5, 5) }, false],
-        ['another bucket', { count: 11, positiveSpans: [{ offset: 0, length: 3 }], positiveBuckets: Float64Array.of(4, 5, 1) }, false],
+        [
+          'another bucket',
+          { count: 11, positiveSpans: [{ offset: 0, length: 3 }], positiveBuckets: Float64Array.of(4, 5, 1) },
+          false,
+        ],
         ['stale', { sum: staleNaN }, false],
         ['count fell', { count: 9 }, true, resetHeader.reset],
         ['zero count fell', { zeroCount: 0 }, true, resetHeader.reset],

@@ -7,8 +7,10 @@ import { isFloatChunk, OpenHistogramChunk } from '../../../src/tsdb/chunks/open-
 import { HistogramSlot, slotBytesFor } from '../../../src/tsdb/head/histogram-slot.ts'
 import { counterOf } from '../../support/tsdb/histograms.ts'
 
-const shrunk = (buckets: Float64Array) => buckets.map((count, i) => (i === buckets.length - 1 ? Math.max(0, count - 1) : count))
-const shifted = (spans: Histogram['positiveSpans']) => spans.map(({ offset, length }) => ({ offset: offset + 1, length }))
+const shrunk = (buckets: Float64Array) =>
+  buckets.map((count, i) => (i === buckets.length - 1 ? Math.max(0, count - 1) : count))
+const shifted = (spans: Histogram['positiveSpans']) =>
+  spans.map(({ offset, length }) => ({ offset: offset + 1, length }))
 
 /** Each changes one thing, so that no check of the fast path can stand in for another. */
 const changes: readonly ((before: Histogram) => Partial<Histogram>)[] = [
@@ -18,8 +20,12 @@ const changes: readonly ((before: Histogram) => Partial<Histogram>)[] = [
   ({ negativeBuckets }) => ({ negativeBuckets: shrunk(negativeBuckets) }),
   ({ positiveSpans }) => ({ positiveSpans: shifted(positiveSpans) }),
   ({ negativeSpans }) => ({ negativeSpans: shifted(negativeSpans) }),
-  ({ positiveBuckets: all }) => ({ positiveSpans: [{ offset: 0, length: all.length + 1 }], positiveBuckets: Float64Array.of(...all, 0) }),
-  ({ schema, customBounds }) => (customBounds === null ? { schema: schema - 1 } : { customBounds: customBounds.map((bound) => bound * 2) }),
+  ({ positiveBuckets: all }) => ({
+    positiveSpans: [{ offset: 0, length: all.length + 1 }],
+    positiveBuckets: Float64Array.of(...all, 0),
+  }),
+  ({ schema, customBounds }) =>
+    customBounds === null ? { schema: schema - 1 } : { customBounds: customBounds.map((bound) => bound * 2) },
   () => ({ zeroThreshold: 0.001 }),
   () => ({ counterReset: counterReset.reset }),
   (before) => ({ counterReset: counterReset.gauge - before.counterReset }),
@@ -34,14 +40,29 @@ function* samplesFrom(first: Histogram, stepMax: number, rng: Rng): Generator<Hi
   let now = first
   for (const change of changes) {
     for (let left = change === changes[0] ? 150 : 3 + rng.below(8); left > 0; left--) {
-      const buckets = { positiveBuckets: now.positiveBuckets.map(grown), negativeBuckets: now.negativeBuckets.map(grown) }
-      yield (now = { ...now, ...buckets, count: grown(now.count), zeroCount: grown(now.zeroCount), sum: grown(now.sum) })
+      const buckets = {
+        positiveBuckets: now.positiveBuckets.map(grown),
+        negativeBuckets: now.negativeBuckets.map(grown),
+      }
+      yield (now = {
+        ...now,
+        ...buckets,
+        count: grown(now.count),
+        zeroCount: grown(now.zeroCount),
+        sum: grown(now.sum),
+      })
     }
     yield { ...now, ...change(now) }
   }
 }
 
-const bothSides = { negativeSpans: [{ offset: -3, length: 1 }, { offset: 70, length: 1 }], negativeBuckets: Float64Array.of(4, 9) } // prettier-ignore
+const bothSides = {
+  negativeSpans: [
+    { offset: -3, length: 1 },
+    { offset: 70, length: 1 },
+  ],
+  negativeBuckets: Float64Array.of(4, 9),
+}
 const kinds = {
   integer: bothSides,
   positive: {},
@@ -51,28 +72,35 @@ const kinds = {
 }
 const sizes = [[0, 3], [2 ** 15 - 2000, 300], [2 ** 23 - 100, 5], [2 ** 31 - 100, 5], [2 ** 32, 2 ** 30], [2 ** 49, 9]] // prettier-ignore
 
-it.each(Object.keys(kinds).flatMap((kind) => sizes.map((size) => [kind, ...size])))('%s from %d in steps below %d', (kind, from, step) => {
-  const rng = seededRng(step)
-  const first = { ...counterOf(new Float64Array(10).fill(from)), ...kinds[kind] }
-  const fast = new HistogramSlot()
-  const general = new HistogramSlot()
-  const contentOf = (slot: HistogramSlot) => JSON.stringify(slot) + Buffer.from(slot.data()).toString('hex')
-  let time = 1.7e12
-  let chunk = OpenHistogramChunk.start(time, first, null)
-  for (const slot of [fast, general]) slot.store(chunk, slotBytesFor(first), true)
-  let inPlace = 0
-  for (const histogram of samplesFrom(first, step, rng)) {
-    time += 15_000 + rng.below(20)
-    const isAppended = fast.appendInPlace(time, histogram)
-    if (isAppended) inPlace++
-    else expect(contentOf(fast)).toBe(contentOf(general))
-    // A marker keeps the size, as if nothing else told that the chunk has ended
-    const bytes = slotBytesFor(histogram) || general.byteLength
-    if (chunk.isFloat !== isFloatChunk(histogram) || chunk.append(time, histogram) !== chunk || !general.store(chunk, bytes, false))
-      general.store((chunk = OpenHistogramChunk.start(time, histogram, null)), bytes, true)
-    if (!isAppended) fast.store(chunk, bytes, true)
-    expect(contentOf(fast)).toBe(contentOf(general))
-    expect(Buffer.compare(fast.load().bytes(), chunk.bytes())).toBe(0)
-  }
-  expect(inPlace).toBeGreaterThan(130)
-})
+it.each(Object.keys(kinds).flatMap((kind) => sizes.map((size) => [kind, ...size])))(
+  '%s from %d in steps below %d',
+  (kind, from, step) => {
+    const rng = seededRng(step)
+    const first = { ...counterOf(new Float64Array(10).fill(from)), ...kinds[kind] }
+    const fast = new HistogramSlot()
+    const general = new HistogramSlot()
+    const contentOf = (slot: HistogramSlot) => JSON.stringify(slot) + Buffer.from(slot.data()).toString('hex')
+    let time = 1.7e12
+    let chunk = OpenHistogramChunk.start(time, first, null)
+    for (const slot of [fast, general]) slot.store(chunk, slotBytesFor(first), true)
+    let inPlace = 0
+    for (const histogram of samplesFrom(first, step, rng)) {
+      time += 15_000 + rng.below(20)
+      const isAppended = fast.appendInPlace(time, histogram)
+      if (isAppended) inPlace++
+      else expect(contentOf(fast)).toBe(contentOf(general))
+      // A marker keeps the size, as if nothing else told that the chunk has ended
+      const bytes = slotBytesFor(histogram) || general.byteLength
+      if (
+        chunk.isFloat !== isFloatChunk(histogram) ||
+        chunk.append(time, histogram) !== chunk ||
+        !general.store(chunk, bytes, false)
+      )
+        general.store((chunk = OpenHistogramChunk.start(time, histogram, null)), bytes, true)
+      if (!isAppended) fast.store(chunk, bytes, true)
+      expect(contentOf(fast)).toBe(contentOf(general))
+      expect(Buffer.compare(fast.load().bytes(), chunk.bytes())).toBe(0)
+    }
+    expect(inPlace).toBeGreaterThan(130)
+  },
+)

@@ -12,7 +12,9 @@ import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 const rng = seededRng(1)
 const prefixes = ['a', 'pod', '\ufeff', '\uffee', '😀', 'é'.repeat(90)]
 const text = (range) => `${prefixes[rng.below(prefixes.length)]}${rng.below(range)}`
-const series = Array.from({ length: 3000 }, (_, i) => ['a', text(3), 'id', `${text(1e6)}-${i}`, 'pod', text(500)]).sort(compareLabels)
+const series = Array.from({ length: 3000 }, (_, i) => ['a', text(3), 'id', `${text(1e6)}-${i}`, 'pod', text(500)]).sort(
+  compareLabels,
+)
 
 function written(memoryBytes) {
   const disk = new MemoryDisk()

@@ -70,7 +70,10 @@ function asVersion1(block: BlockReader): Uint8Array {
     out.uvarint(entry.length)
     out.raw(entry.written())
     out.u32be(crc32c(entry.written()))
-    for (const key of ['\xff', ...Array.from({ length: labels.length / 2 }, (_, i) => `${labels[i * 2]}\xff${labels[i * 2 + 1]}`)]) {
+    for (const key of [
+      '\xff',
+      ...Array.from({ length: labels.length / 2 }, (_, i) => `${labels[i * 2]}\xff${labels[i * 2 + 1]}`),
+    ]) {
       postings.set(key, [...(postings.get(key) ?? []), at])
     }
   }
@@ -119,7 +122,12 @@ describe('index version 1', () => {
 
   it('passes the check in a bucket', async () => {
     const { bucket } = new HistoryWorld()
-    await uploadBlock(bucket, disk, path, older.meta, { labels: ['a', 'b'], source: 'sidecar', resolutionMs: 0, nowMs: 0 })
+    await uploadBlock(bucket, disk, path, older.meta, {
+      labels: ['a', 'b'],
+      source: 'sidecar',
+      resolutionMs: 0,
+      nowMs: 0,
+    })
     const { blocks } = await new CatalogReader(bucket, { nowMs: () => 0 }).read()
     expect(await findDamage(bucket, blocks[0])).toBeNull()
   })

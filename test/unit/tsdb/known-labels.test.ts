@@ -1,4 +1,5 @@
-// Label sets that are kept between queries: their JSON and their order stay right, also when the number of a removed series is used again.
+// Label sets that are kept between queries: their JSON and their order stay right, also when the number of a removed
+// series is used again.
 import { expect, it } from 'vitest'
 import { JsonBytes } from '../../../src/model/json-bytes.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
@@ -8,7 +9,8 @@ import { ChunkStore } from '../../../src/tsdb/head/chunk-store.ts'
 import { Head } from '../../../src/tsdb/head/head.ts'
 import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 
-const newHead = () => new Head(new ChunkStore(new MemoryDisk(), () => '/chunks'), { samplesPerChunk: 10, chunkRangeMs: 1000 })
+const newHead = () =>
+  new Head(new ChunkStore(new MemoryDisk(), () => '/chunks'), { samplesPerChunk: 10, chunkRangeMs: 1000 })
 function add(head: Head, labels: Record<string, string>): number {
   const bytes = labelBytes(labelsFromObject(labels))
   return head.series(bytes, 0, bytes.length, 0)
@@ -22,19 +24,24 @@ function jsonOf(sets: readonly Labels[], pageBytes = 1 << 14): unknown[] {
   })
 }
 
-it.each([1 << 14, 4096])('the JSON of a known label set is the same every time, with pages of %i bytes', (pageBytes) => {
-  const head = newHead()
-  const sets = Array.from({ length: 300 }, (_, i) => ({
-    __name__: 'm',
-    i: String(i),
-    text: 'é"\\\n\x7f😀\x7f\u{10ffff}'.repeat(i % 7),
-    long: 'x'.repeat((i % 5) ** 5),
-  }))
-  const known = sets.map((labels) => head.knownLabels.of(add(head, labels)))
-  const wanted = known.map(labelsToObject)
-  for (let round = 0; round < 4; round++) expect(jsonOf(known, pageBytes)).toEqual(wanted)
-  expect(sets.map((labels) => head.knownLabels.of(add(head, labels))).every((labels, i) => labels === known[i])).toBe(true)
-})
+it.each([1 << 14, 4096])(
+  'the JSON of a known label set is the same every time, with pages of %i bytes',
+  (pageBytes) => {
+    const head = newHead()
+    const sets = Array.from({ length: 300 }, (_, i) => ({
+      __name__: 'm',
+      i: String(i),
+      text: 'é"\\\n\x7f😀\x7f\u{10ffff}'.repeat(i % 7),
+      long: 'x'.repeat((i % 5) ** 5),
+    }))
+    const known = sets.map((labels) => head.knownLabels.of(add(head, labels)))
+    const wanted = known.map(labelsToObject)
+    for (let round = 0; round < 4; round++) expect(jsonOf(known, pageBytes)).toEqual(wanted)
+    expect(sets.map((labels) => head.knownLabels.of(add(head, labels))).every((labels, i) => labels === known[i])).toBe(
+      true,
+    )
+  },
+)
 
 it('the number of a removed series is used again with other labels', () => {
   const head = newHead()

@@ -11,7 +11,19 @@ function intern(pairs: LabelPairs, name: string, value: string): number {
 }
 
 it('knows the name of every pair, whatever came before it', () => {
-  const names = ['a', 'ab', 'abc', 'b', 'ä', '', 'n'.repeat(127), 'n'.repeat(128), 'n'.repeat(300), '__name__', '__name_']
+  const names = [
+    'a',
+    'ab',
+    'abc',
+    'b',
+    'ä',
+    '',
+    'n'.repeat(127),
+    'n'.repeat(128),
+    'n'.repeat(300),
+    '__name__',
+    '__name_',
+  ]
   const rng = seededRng(7)
   const pairs = new LabelPairs()
   const model = new Map<number, [name: string, value: string]>()

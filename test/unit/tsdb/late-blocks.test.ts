@@ -15,29 +15,37 @@ import { MemoryDisk } from '../../support/tsdb/memory-disk.ts'
 const hour = 3_600_000
 
 const series = { a: 'b' }
-it.each([1, 2, 3, 4, 5, 6, 7, 8])('late samples with the same time are the same before and after compactions, window %i', (window) => {
-  const disk = new MemoryDisk()
-  const minTime = window * hour
-  const maxTime = (window + 1) * hour
-  const late = (offset: number): BlockReader => {
-    const ulid = lateBlockUlid(3, minTime, maxTime, offset)
-    const compaction = newCompaction(ulid, ['from-out-of-order'])
-    writeBlock(disk, '/data', [{ labels: series, samples: [[minTime, offset]] }], { ulid, minTime, maxTime, compaction })
-    return BlockReader.open(disk, new PageCache(1 << 20), `/data/${ulid}`)
-  }
-  const compacted = (...blocks: BlockReader[]): BlockReader => {
-    const made = finishSteps(compactBlocks(disk, '/data', blocks))!
-    return BlockReader.open(disk, new PageCache(1 << 20), `/data/${made.ulid}`)
-  }
-  const first = late(10)
-  const second = late(20)
-  const third = late(30)
-  const both = compacted(second, first)
-  expect([both, third].sort(byRank)).toEqual([third, both])
-  expect(readAll(compacted(third, both).select({ matchers: [], startMs: -Infinity, endMs: Infinity }))).toEqual({
-    '{a="b"}': [[minTime, 10]],
-  })
-})
+it.each([1, 2, 3, 4, 5, 6, 7, 8])(
+  'late samples with the same time are the same before and after compactions, window %i',
+  (window) => {
+    const disk = new MemoryDisk()
+    const minTime = window * hour
+    const maxTime = (window + 1) * hour
+    const late = (offset: number): BlockReader => {
+      const ulid = lateBlockUlid(3, minTime, maxTime, offset)
+      const compaction = newCompaction(ulid, ['from-out-of-order'])
+      writeBlock(disk, '/data', [{ labels: series, samples: [[minTime, offset]] }], {
+        ulid,
+        minTime,
+        maxTime,
+        compaction,
+      })
+      return BlockReader.open(disk, new PageCache(1 << 20), `/data/${ulid}`)
+    }
+    const compacted = (...blocks: BlockReader[]): BlockReader => {
+      const made = finishSteps(compactBlocks(disk, '/data', blocks))!
+      return BlockReader.open(disk, new PageCache(1 << 20), `/data/${made.ulid}`)
+    }
+    const first = late(10)
+    const second = late(20)
+    const third = late(30)
+    const both = compacted(second, first)
+    expect([both, third].sort(byRank)).toEqual([third, both])
+    expect(readAll(compacted(third, both).select({ matchers: [], startMs: -Infinity, endMs: Infinity }))).toEqual({
+      '{a="b"}': [[minTime, 10]],
+    })
+  },
+)
 
 const described = (ulid, from, to, compaction = {}, stats = {}) => ({
   ulid,
@@ -62,5 +70,7 @@ it('a failed compaction does not stop those of other blocks', () => {
   expect(plan(...failed, ...later)).toEqual(['h3', 'h4', 'h5'])
   expect(plan(...failed, ...later, described('late', 4, 5))).toEqual(['h4', 'late'])
   const deleted = { numSeries: 1, numTombstones: 1 }
-  expect(plan(described('a', 0, 3, {}, deleted), described('b', 3, 6, { failed: true }, deleted), later[3])).toEqual(['a'])
+  expect(plan(described('a', 0, 3, {}, deleted), described('b', 3, 6, { failed: true }, deleted), later[3])).toEqual([
+    'a',
+  ])
 })

@@ -35,9 +35,9 @@ it.each(Array.from({ length: repetitions(30) }, (_, seed) => seed))('seed %i', (
     const rows = new Map<string, Row>()
     for (let k = rng.below(25); k >= 0; k--) {
       const labels = labelSet()
-      const times = [...new Set(Array.from({ length: 1 + rng.below(5) }, () => window * windowMs + rng.below(windowMs)))].sort(
-        (x, y) => x - y,
-      )
+      const times = [
+        ...new Set(Array.from({ length: 1 + rng.below(5) }, () => window * windowMs + rng.below(windowMs))),
+      ].sort((x, y) => x - y)
       const samples = times.map((time): Sample => [time, rng.below(1000)])
       rows.set(printLabels(labelsFromObject(labels)), { labels, samples })
     }
@@ -104,7 +104,11 @@ it('numbers label sets, each once', () => {
 
 it('has the series of several heads in the order in which they were created', () => {
   const heads = [0, 1].map(
-    (n) => new Head(new ChunkStore(new MemoryDisk(), () => `/chunks${n}`, 1 << 20), { samplesPerChunk: 4, chunkRangeMs: windowMs }),
+    (n) =>
+      new Head(new ChunkStore(new MemoryDisk(), () => `/chunks${n}`, 1 << 20), {
+        samplesPerChunk: 4,
+        chunkRangeMs: windowMs,
+      }),
   )
   const write = (head: Head, n: number): void => {
     const bytes = labelBytes(labelsFromObject({ __name__: 'm', n: String(n) }))
@@ -123,7 +127,10 @@ it('has the series of several heads in the order in which they were created', ()
 })
 
 it.each(['=~', '!~'] as const)('stops looking through values for %s when the query is canceled', (kind) => {
-  const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20), { samplesPerChunk: 4, chunkRangeMs: windowMs })
+  const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20), {
+    samplesPerChunk: 4,
+    chunkRangeMs: windowMs,
+  })
   for (let n = 0; n < 100; n++) {
     const bytes = labelBytes(labelsFromObject({ __name__: 'm', n: String(n) }))
     appendFloat(head, head.series(bytes, 0, bytes.length, 0), 1, halves(1))
@@ -143,7 +150,10 @@ it.each(['=~', '!~'] as const)('stops looking through values for %s when the que
 })
 
 it('makes the labels that are looked at, and no others', () => {
-  const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20), { samplesPerChunk: 4, chunkRangeMs: windowMs })
+  const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20), {
+    samplesPerChunk: 4,
+    chunkRangeMs: windowMs,
+  })
   const bytes = labelBytes(labelsFromObject({ __name__: 'm', a: '1', b: '2', c: '3' }))
   appendFloat(head, head.series(bytes, 0, bytes.length, 0), 1, halves(1))
   const labelsOf = (names?: readonly string[]) =>
@@ -156,7 +166,10 @@ it('makes the labels that are looked at, and no others', () => {
 
 describe('copies of labels', () => {
   const series = 20_000
-  const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20), { samplesPerChunk: 4, chunkRangeMs: windowMs })
+  const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20), {
+    samplesPerChunk: 4,
+    chunkRangeMs: windowMs,
+  })
   for (let n = 0; n < series; n++) {
     const bytes = labelBytes(['n', `${n}`])
     appendFloat(head, head.series(bytes, 0, bytes.length, 0, n), 1, halves(n))
@@ -184,7 +197,10 @@ describe('copies of labels', () => {
 
   it('are not read if their union cannot fit', () => {
     const part = headPart(head)
-    const unread = { ...part, select: (...given) => ({ ...part.select(...given), idReader: () => expect.unreachable() }) }
+    const unread = {
+      ...part,
+      select: (...given) => ({ ...part.select(...given), idReader: () => expect.unreachable() }),
+    }
     expect(() => select([unread], 50 * series)).toThrow('no room')
   })
 

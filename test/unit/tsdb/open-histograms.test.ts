@@ -9,7 +9,9 @@ import { slotBytesFor } from '../../../src/tsdb/head/histogram-slot.ts'
 import { OpenHistograms } from '../../../src/tsdb/head/open-histograms.ts'
 import { counterOf, essence, histogramRunArbitrary } from '../../support/tsdb/histograms.ts'
 
-/** Appends the runs in turns, so that the series share the encoders, and reads them back. Returns the number of chunks. */
+/**
+ * Appends the runs in turns, so that the series share the encoders, and reads them back. Returns the number of chunks.
+ */
 function check(runs, afterStep = (_) => {}) {
   const found = runs.map(() => new SampleColumns())
   let chunks = 0
@@ -27,16 +29,27 @@ function check(runs, afterStep = (_) => {}) {
   for (const [series, run] of runs.entries()) {
     open.close(series)
     const { times, histograms, length } = found[series]
-    expect(Array.from({ length }, (_, i) => [times[i], essence(histograms[i])])).toEqual(run.map((one, i) => [timeOf(i), essence(one)]))
+    expect(Array.from({ length }, (_, i) => [times[i], essence(histograms[i])])).toEqual(
+      run.map((one, i) => [timeOf(i), essence(one)]),
+    )
   }
   expect(open.byteLength).toBe(0)
   return chunks
 }
 
 it('series of any histograms keep their samples', () => {
-  const run = fc.array(fc.oneof(histogramRunArbitrary(false), histogramRunArbitrary(true)), { minLength: 1, maxLength: 2 })
-  const runs = fc.array(run.map((parts) => parts.flat()), { minLength: 3, maxLength: 3 }) // prettier-ignore
-  fc.assert(fc.property(runs, (drawn) => void check(drawn)), { seed: 1, numRuns: 25 }) // prettier-ignore
+  const run = fc.array(fc.oneof(histogramRunArbitrary(false), histogramRunArbitrary(true)), {
+    minLength: 1,
+    maxLength: 2,
+  })
+  const runs = fc.array(
+    run.map((parts) => parts.flat()),
+    { minLength: 3, maxLength: 3 },
+  )
+  fc.assert(
+    fc.property(runs, (drawn) => void check(drawn)),
+    { seed: 1, numRuns: 25 },
+  )
 })
 
 it.each([
@@ -49,13 +62,18 @@ it.each([
 ])('a series never outgrows its slot (floats: %s, %d buckets from %d on)', (isFloat, length, first) => {
   const rng = seededRng(1)
   let buckets = new Float64Array(length).fill(first)
-  const run = Array.from({ length: 130 }, () => ({ ...counterOf((buckets = buckets.map((count) => count + rng.below(10)))), isFloat }))
+  const run = Array.from({ length: 130 }, () => ({
+    ...counterOf((buckets = buckets.map((count) => count + rng.below(10)))),
+    isFloat,
+  }))
   const chunks = check([run], (open) => expect(open.byteLength).toBe(slotBytesFor(run[0])))
   expect(chunks).toSatisfy((count) => count > 1 && count < run.length / 10)
 })
 
 it('packed numbers keep their values', () => {
-  const numbers = [1, 63, 64, 8191, 8192, 2 ** 29 - 1, 2 ** 29, 2 ** 31, 2 ** 32, 2 ** 53, 0.1, Infinity, NaN].flatMap((x) => [x, -x, 0])
+  const numbers = [1, 63, 64, 8191, 8192, 2 ** 29 - 1, 2 ** 29, 2 ** 31, 2 ** 32, 2 ** 53, 0.1, Infinity, NaN].flatMap(
+    (x) => [x, -x, 0],
+  )
   const packed = new PackedNumbers()
   packed.reserve(numbers.length)
   for (const number of numbers) packed.put(number)

@@ -1,4 +1,5 @@
-// Late samples of the head against a plain map: floats, staleness markers and native histograms, snapshots, deletions, freezing.
+// Late samples of the head against a plain map: floats, staleness markers and native histograms, snapshots, deletions,
+// freezing.
 import { describe, expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { counterReset, type Histogram } from '../../../src/model/histogram.ts'
@@ -53,7 +54,10 @@ function read(head: Head, series: number, from = -Infinity, to = Infinity): stri
   })
 }
 function newHead(disk = simulatedDisk(seededRng(1))): Head {
-  return new Head(new ChunkStore(disk, (shard) => `/chunks/${shard}`, 8 << 20), { samplesPerChunk: 10, chunkRangeMs: 100_000 })
+  return new Head(new ChunkStore(disk, (shard) => `/chunks/${shard}`, 8 << 20), {
+    samplesPerChunk: 10,
+    chunkRangeMs: 100_000,
+  })
 }
 
 /** Samples in order at multiples of 10, late ones in between. */
@@ -117,7 +121,16 @@ describe.each([1, 2, 3, 4, 5, 6, 9, 12])('late samples, seed %i', (seed) => {
     const disk = simulatedDisk(seededRng(seed))
     const head = newHead(disk)
     const { series, model } = fill(head, seed)
-    const rest = { shard: 0, applied: 1, minTime: 0, maxTime: 1, cutUntil: 0, totals: [], publishers: [], exemplars: [] }
+    const rest = {
+      shard: 0,
+      applied: 1,
+      minTime: 0,
+      maxTime: 1,
+      cutUntil: 0,
+      totals: [],
+      publishers: [],
+      exemplars: [],
+    }
     const bytes = snapshotBytes(head, rest)
     const again = newHead(disk)
     restoreSnapshot(again, bytes)

@@ -71,11 +71,17 @@ describe('joined chunks', () => {
     ['a value that changes with the chunk', [0, 1, 2].map((k) => chunk(k * 120, 120, () => k)), 120, [360]],
     ['a single sample at the end', [chunk(0, 120, () => 7), chunk(120, 1, () => 7)], 120, [121]],
     ['what holds nothing is passed by', [empty, chunk(0, 3), chunk(3, 3)], 120, [0, 6]],
-    ['other encodings part them', [chunk(0, 120), chunk(120, 120), other, chunk(300, 5), chunk(310, 5)], 120, [240, 5, 10]],
+    [
+      'other encodings part them',
+      [chunk(0, 120), chunk(120, 120), other, chunk(300, 5), chunk(310, 5)],
+      120,
+      [240, 5, 10],
+    ],
   ]
   it('large ones are left alone, or joined up to four kibibytes if they are packed anyway', () => {
     const chunks = [0, 1, 2, 3, 4].map((k) => chunk(k * 120, 120, noise))
-    const countsOf = (packAll: boolean): number[] => joinChunks(chunks, 240, packAll).map(({ bytes }) => chunkSampleCount(bytes))
+    const countsOf = (packAll: boolean): number[] =>
+      joinChunks(chunks, 240, packAll).map(({ bytes }) => chunkSampleCount(bytes))
     expect([countsOf(false), countsOf(true)]).toEqual([[120, 120, 120, 120, 120], [480, 120]]) // prettier-ignore
   })
 

@@ -39,7 +39,8 @@ const changes: Record<string, (worker: PausingWorker) => void> = {
   'turns samples into late ones': (worker) => worker.head.rewind(worker.seriesOf(worker.head, worker.pods[0]!), 0),
   'replaces series': (worker) => replaceSeries(worker),
   'replaces hinted series': (worker) => replaceSeries(worker, worker.hinted),
-  'deletes other samples': ({ head }) => deleteSamples(head, 0, { matchers: [equals('zone', 'a')], startMs: 60_001, endMs: Infinity }),
+  'deletes other samples': ({ head }) =>
+    deleteSamples(head, 0, { matchers: [equals('zone', 'a')], startMs: 60_001, endMs: Infinity }),
   'adds tombstones': ({ blocks }) => blocks.forEach((block) => block.hide([equals('__name__', 'other')], 0, Infinity)),
   'writes chunks to files': ({ head }) => {
     finishSteps(head.chunks.save(0))
@@ -51,7 +52,8 @@ const changes: Record<string, (worker: PausingWorker) => void> = {
   },
   'compacts blocks': (worker) => worker.compact(),
   'empties its caches': ({ cache }) => {
-    for (const one of [cache, labelTexts, threadCaches.compiled, threadCaches.results, threadCaches.selections]) one.clear()
+    for (const one of [cache, labelTexts, threadCaches.compiled, threadCaches.results, threadCaches.selections])
+      one.clear()
   },
   'runs other queries': (worker) => {
     worker.query('load{zone="b",pod=~".+[0-9]",tier!~"x.+"} or latency * 3')

@@ -28,36 +28,41 @@ function expectSame(postings: Postings, model: readonly Set<number>[]) {
 }
 
 describe('posting lists', () => {
-  it.each(sizes)('are right after a restore whose first list has %i series, and while they grow and shrink', (first) => {
-    const rng = seededRng(first)
-    const lengths = [first, ...Array.from({ length: 24 }, () => sizes[rng.below(sizes.length)])]
-    let count = Math.max(...lengths)
-    const pairsOf = Array.from({ length: count }, (_, series) => [...lengths.keys()].filter((pair) => series < lengths[pair]))
-    const model = lengths.map((length) => new Set(Array.from({ length }, (_, series) => series)))
-    const postings = restored(pairsOf, lengths.length)
-    expectSame(postings, model)
-    for (let round = 0; round < 3; round++) {
-      const share = [0.001, 0.5, 0.99][rng.below(3)]
-      const keep = Uint8Array.from({ length: count }, () => (rng.chance(share) ? 0 : 1))
-      const free = [...keep.keys()].filter((series) => keep[series] === 0)
-      model.forEach((set, pair) => {
-        postings.filter(pair, keep)
-        for (const series of free) set.delete(series)
-      })
+  it.each(sizes)(
+    'are right after a restore whose first list has %i series, and while they grow and shrink',
+    (first) => {
+      const rng = seededRng(first)
+      const lengths = [first, ...Array.from({ length: 24 }, () => sizes[rng.below(sizes.length)])]
+      let count = Math.max(...lengths)
+      const pairsOf = Array.from({ length: count }, (_, series) =>
+        [...lengths.keys()].filter((pair) => series < lengths[pair]),
+      )
+      const model = lengths.map((length) => new Set(Array.from({ length }, (_, series) => series)))
+      const postings = restored(pairsOf, lengths.length)
       expectSame(postings, model)
-      // New series take the numbers of removed ones first, so lists grow out of order
-      const shares = model.map(() => rng.next() ** 3)
-      for (let added = rng.below(3000); added > 0; added--) {
-        const series = free.pop() ?? count++
+      for (let round = 0; round < 3; round++) {
+        const share = [0.001, 0.5, 0.99][rng.below(3)]
+        const keep = Uint8Array.from({ length: count }, () => (rng.chance(share) ? 0 : 1))
+        const free = [...keep.keys()].filter((series) => keep[series] === 0)
         model.forEach((set, pair) => {
-          if (!rng.chance(shares[pair])) return
-          postings.add(pair, series)
-          set.add(series)
+          postings.filter(pair, keep)
+          for (const series of free) set.delete(series)
         })
+        expectSame(postings, model)
+        // New series take the numbers of removed ones first, so lists grow out of order
+        const shares = model.map(() => rng.next() ** 3)
+        for (let added = rng.below(3000); added > 0; added--) {
+          const series = free.pop() ?? count++
+          model.forEach((set, pair) => {
+            if (!rng.chance(shares[pair])) return
+            postings.add(pair, series)
+            set.add(series)
+          })
+        }
+        expectSame(postings, model)
       }
-      expectSame(postings, model)
-    }
-  })
+    },
+  )
 
   it.each([31, 32, 33, 1000])('intersect when one is %i times as long as the other', (factor) => {
     const rng = seededRng(factor)

@@ -1,4 +1,5 @@
-// A query that pauses sees what was there at its first pause, whatever is appended, cut into blocks, removed or numbered anew meanwhile.
+// A query that pauses sees what was there at its first pause, whatever is appended, cut into blocks, removed or
+// numbered anew meanwhile.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { labelBytes } from '../../../src/model/label-bytes.ts'
@@ -81,7 +82,8 @@ it.each(Array.from({ length: repetitions(40) }, (_, seed) => seed))('seed %i', (
       const labels = head.labels(series)
       const own = blocks.get(labelsKey(labels)) ?? { labels, samples: [] }
       const known = new Set(own.samples.map(([at]) => at))
-      for (let k = 0; k < columns.length; k++) if (!known.has(columns.times[k]!)) own.samples.push([columns.times[k]!, columns.values[k]!])
+      for (let k = 0; k < columns.length; k++)
+        if (!known.has(columns.times[k]!)) own.samples.push([columns.times[k]!, columns.values[k]!])
       if (own.samples.length > 0) blocks.set(labelsKey(labels), own)
     }
     for (const removed of truncate(head, 0, until)) live.splice(live.indexOf(removed), 1)
@@ -121,7 +123,11 @@ it.each(Array.from({ length: repetitions(40) }, (_, seed) => seed))('seed %i', (
 })
 
 it('a query that begins after a shard was restored sees its samples, although no record has come since an earlier query', () => {
-  const newHead = () => new Head(new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20), { chunkRangeMs: 7_200_000, samplesPerChunk: 120 }) // prettier-ignore
+  const newHead = () =>
+    new Head(new ChunkStore(new MemoryDisk(), () => '/chunks', 1 << 20), {
+      chunkRangeMs: 7_200_000,
+      samplesPerChunk: 120,
+    })
   const from = newHead()
   const head = newHead()
   const labels = labelBytes(['a', 'b'])
@@ -132,6 +138,10 @@ it('a query that begins after a shard was restored sees its samples, although no
   head.index()
   const view = head.views.open()
   view.freeze()
-  const set = mergedSource(head, () => [], { view }).select({ matchers: [{ name: 'a', kind: '=', value: 'b' }], startMs: 0, endMs: 2_000 })
+  const set = mergedSource(head, () => [], { view }).select({
+    matchers: [{ name: 'a', kind: '=', value: 'b' }],
+    startMs: 0,
+    endMs: 2_000,
+  })
   expect(read(set, 0)[1]).toEqual([[1_000, 7]])
 })

@@ -1,4 +1,5 @@
-// Selections of blocks and their unions are cached. Repeated selectors are compared with a plain list of samples while the data changes.
+// Selections of blocks and their unions are cached. Repeated selectors are compared with a plain list of samples while
+// the data changes.
 import { afterEach, expect, it, vi } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { threadCaches } from '../../../src/base/memory/thread-caches.ts'
@@ -36,11 +37,16 @@ it.each([usualBytes, 64 << 10, 0])(
   (bytesMax) => {
     selections.bytesMax = bytesMax
     const rng = seededRng(1)
-    const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks'), { samplesPerChunk: 10, chunkRangeMs: 1000 })
+    const head = new Head(new ChunkStore(new MemoryDisk(), () => '/chunks'), {
+      samplesPerChunk: 10,
+      chunkRangeMs: 1000,
+    })
     const inHead = new Map()
     const stored = []
     const replaceBlock = (index) => {
-      const samples = range(10).flatMap((n) => (n === index || rng.below(2) === 0 ? [{ n, timeMs: index * 10 + rng.below(10) }] : []))
+      const samples = range(10).flatMap((n) =>
+        n === index || rng.below(2) === 0 ? [{ n, timeMs: index * 10 + rng.below(10) }] : [],
+      )
       stored[index] = { samples, block: blockOf(samples) }
     }
     const addOrRemove = (n) => {
@@ -67,7 +73,8 @@ it.each([usualBytes, 64 << 10, 0])(
       const expected = {}
       const ofShards = [...inHead.values()].filter(({ series }) => shards?.[head.shards[series]] !== 0)
       for (const { n, timeMs } of [...stored.flatMap(({ samples }) => samples), ...ofShards])
-        if (timeMs >= startMs && (kind === '=~' ? n < 5 : n >= 5)) (expected[printLabels(labelsOf(n))] ??= []).push([timeMs, n])
+        if (timeMs >= startMs && (kind === '=~' ? n < 5 : n >= 5))
+          (expected[printLabels(labelsOf(n))] ??= []).push([timeMs, n])
       const matchers = [equals('__name__', 'm'), { name: 'n', kind, value: '[0-4]' }]
       expect(readAll(mergedSource(head, parts, { shards }).select({ matchers, startMs, endMs: 99 }))).toEqual(expected)
     }
@@ -86,7 +93,8 @@ it.each([usualBytes, 64 << 10, 0])(
 
 it('selections and their unions are kept up to a size', () => {
   const block = blockOf(range(knownPostingsMax + 1).map((n) => ({ n, timeMs: 1 })))
-  const union = (value) => seriesUnion([block.select({ matchers: [{ name: 'n', kind: '!=', value }], startMs: 0, endMs: 1 })], () => {})
+  const union = (value) =>
+    seriesUnion([block.select({ matchers: [{ name: 'n', kind: '!=', value }], startMs: 0, endMs: 1 })], () => {})
   expect([union('0').merged.count, union('0') === union('0')]).toEqual([knownPostingsMax, true])
   expect([union('').merged.count, union('') === union('')]).toEqual([knownPostingsMax + 1, false])
 })
@@ -97,13 +105,22 @@ function blockWith(labelSets) {
   return BlockReader.open(disk, new PageCache(1 << 20), `/data/${writeBlock(disk, '/data', rows).ulid}`)
 }
 
-it.each([1, searchedSeriesMax, searchedSeriesMax + 1])('a list of %i series is intersected with a longer one', (count) => {
-  const block = blockWith(range(200).map((n) => ({ a: `${1_000 + n}`, few: `${n >= 200 - count}`, odd: `${n % 2}` })))
-  for (const odd of [0, 1]) {
-    const set = block.select({ matchers: [{ name: 'few', kind: '=~', value: 'true' }, equals('odd', `${odd}`)], startMs: 0, endMs: 0 })
-    expect(range(set.length).map((i) => set.labels(i)[1] - 1_000)).toEqual(range(200).filter((n) => n >= 200 - count && n % 2 === odd))
-  }
-})
+it.each([1, searchedSeriesMax, searchedSeriesMax + 1])(
+  'a list of %i series is intersected with a longer one',
+  (count) => {
+    const block = blockWith(range(200).map((n) => ({ a: `${1_000 + n}`, few: `${n >= 200 - count}`, odd: `${n % 2}` })))
+    for (const odd of [0, 1]) {
+      const set = block.select({
+        matchers: [{ name: 'few', kind: '=~', value: 'true' }, equals('odd', `${odd}`)],
+        startMs: 0,
+        endMs: 0,
+      })
+      expect(range(set.length).map((i) => set.labels(i)[1] - 1_000)).toEqual(
+        range(200).filter((n) => n >= 200 - count && n % 2 === odd),
+      )
+    }
+  },
+)
 
 it('a selector finds its series although another query runs while it tests a pattern', () => {
   const block = blockWith(range(20).map((n) => ({ __name__: `m${n}`, a: `${n}x`, b: `${n}x` })))
@@ -120,13 +137,20 @@ it('a selector finds its series although another query runs while it tests a pat
 it.each([
   { series: 512, readsIndex: false },
   { series: 513, readsIndex: true },
-])('a new selector of known pairs finds nothing; with a list of $series, it reads the index: $readsIndex', ({ series, readsIndex }) => {
-  const block = blockWith([{ __name__: 'up', host: 'a' }, ...range(series).map((n) => ({ __name__: `m${n}`, host: 'b' }))])
-  const count = (name, host) => block.select({ matchers: [equals('__name__', name), equals('host', host)], startMs: 0, endMs: 0 }).length
-  selections.clear()
-  expect([count('up', 'a'), count('m7', 'b')]).toEqual([1, 1])
+])(
+  'a new selector of known pairs finds nothing; with a list of $series, it reads the index: $readsIndex',
+  ({ series, readsIndex }) => {
+    const block = blockWith([
+      { __name__: 'up', host: 'a' },
+      ...range(series).map((n) => ({ __name__: `m${n}`, host: 'b' })),
+    ])
+    const count = (name, host) =>
+      block.select({ matchers: [equals('__name__', name), equals('host', host)], startMs: 0, endMs: 0 }).length
+    selections.clear()
+    expect([count('up', 'a'), count('m7', 'b')]).toEqual([1, 1])
 
-  const find = vi.spyOn(block.index.table, 'find')
-  expect([count('up', 'b'), count('m7', 'a')]).toEqual([0, 0])
-  expect(find.mock.calls.length > 0).toBe(readsIndex)
-})
+    const find = vi.spyOn(block.index.table, 'find')
+    expect([count('up', 'b'), count('m7', 'a')]).toEqual([0, 0])
+    expect(find.mock.calls.length > 0).toBe(readsIndex)
+  },
+)

@@ -51,7 +51,9 @@ class Rig {
     const { head, rng } = this
     const time = (this.#time += rng.below(400))
     const n = rng.below(60)
-    const bytes = labelBytes(labelsFromObject({ __name__: `m${n % 7}`, n: String(n), ...(rng.chance(0.005) && { more: String(time) }) }))
+    const bytes = labelBytes(
+      labelsFromObject({ __name__: `m${n % 7}`, n: String(n), ...(rng.chance(0.005) && { more: String(time) }) }),
+    )
     const shard = n % 2
     const series = head.series(bytes, 0, bytes.length, shard)
     this.refs[rng.below(400)] = shard === 0 && rng.chance(0.9) ? series + 1 : 0
@@ -66,7 +68,18 @@ class Rig {
     const exemplars = [{ series: 0, exemplar: { labels: ['t', '1'], value: -0, timeMs: 5, hasTime: true } }]
     const publishers = [{ id: 9, lastSequence: 4, refs: this.refs }]
     const arrivals = { from: 3, offsets: [], oldestMs: [] }
-    return { shard: 0, applied: 7, log: 1, arrivals, minTime, maxTime, cutUntil: -Infinity, totals: [1, 2], publishers, exemplars }
+    return {
+      shard: 0,
+      applied: 7,
+      log: 1,
+      arrivals,
+      minTime,
+      maxTime,
+      cutUntil: -Infinity,
+      totals: [1, 2],
+      publishers,
+      exemplars,
+    }
   }
 
   restored(...files: readonly Uint8Array[]): { head: Head; states: ShardState[] } {
@@ -87,7 +100,10 @@ function samplesOf(head: Head): Map<string, unknown[]> {
     if (head.shards[series] !== 0) continue
     const into = new SampleColumns()
     readSeries(head, series, -Infinity, Infinity, into)
-    const sums = Array.from({ length: into.length }, (_, i) => into.histograms?.[i]?.sum ?? into.bits.slice(i * 2, i * 2 + 2).join())
+    const sums = Array.from(
+      { length: into.length },
+      (_, i) => into.histograms?.[i]?.sum ?? into.bits.slice(i * 2, i * 2 + 2).join(),
+    )
     out.set(head.labels(series).join(), [...into.times.slice(0, into.length), ...sums])
   }
   return out
@@ -163,13 +179,34 @@ function sectionsOf(file: Uint8Array): Uint8Array[] {
 /** A file of version 2, which has the sections as they are. */
 function fileOf(head: Uint8Array, sections: readonly Uint8Array[]): Uint8Array {
   const parts = sections.flatMap((bytes) => [Uint32Array.of(bytes.length, 0), bytes, new Uint8Array(-bytes.length & 7)])
-  const file = Buffer.concat([head.subarray(0, snapshotHeadBytes), ...parts.map(({ buffer, byteOffset, byteLength }) => new Uint8Array(buffer, byteOffset, byteLength))]) // prettier-ignore
+  const file = Buffer.concat([
+    head.subarray(0, snapshotHeadBytes),
+    ...parts.map(({ buffer, byteOffset, byteLength }) => new Uint8Array(buffer, byteOffset, byteLength)),
+  ])
   file[4] = 2
   return new Uint8Array(Buffer.concat([file, new Uint8Array(Uint32Array.of(crc32(file)).buffer)]))
 }
 
 describe('a snapshot whose checksum is good and whose parts do not fit', () => {
-  const names = ['pairs', 'labels', 'hashes', 'firstTimes', 'counts', 'positions', 'times', 'deltas', 'windows', 'values', 'open', 'chunk counts', 'chunk times', 'chunk places', 'refs', 'created', 'meta'] // prettier-ignore
+  const names = [
+    'pairs',
+    'labels',
+    'hashes',
+    'firstTimes',
+    'counts',
+    'positions',
+    'times',
+    'deltas',
+    'windows',
+    'values',
+    'open',
+    'chunk counts',
+    'chunk times',
+    'chunk places',
+    'refs',
+    'created',
+    'meta',
+  ]
   const rig = new Rig(3)
   const whole = snapshotBytes(rig.head, rig.state)
   const sections = sectionsOf(whole)
@@ -192,7 +229,11 @@ describe('a snapshot whose checksum is good and whose parts do not fit', () => {
     const view = new DataView(whole.buffer, whole.byteOffset)
     for (const change of [4, 8]) {
       const file = whole.slice()
-      new DataView(file.buffer).setUint32(snapshotHeadBytes + change - 4, view.getUint32(snapshotHeadBytes + change - 4, true) + 8, true)
+      new DataView(file.buffer).setUint32(
+        snapshotHeadBytes + change - 4,
+        view.getUint32(snapshotHeadBytes + change - 4, true) + 8,
+        true,
+      )
       expect(() => restoreSnapshot(newHead(rig.disk), file)).toThrow(Error)
     }
   })
@@ -224,7 +265,8 @@ describe('a snapshot whose checksum is good and whose parts do not fit', () => {
 
   it('numbers in its meta that are none of its series', () => {
     const meta = snapshotCodec.unpack(sections.at(-1)!) as Record<string, unknown>
-    const with_ = (more: Record<string, unknown>): void => refuses([...sections.slice(0, -1), snapshotCodec.pack({ ...meta, ...more })])
+    const with_ = (more: Record<string, unknown>): void =>
+      refuses([...sections.slice(0, -1), snapshotCodec.pack({ ...meta, ...more })])
     for (const series of [-1, 0.5, 1e9, null]) {
       with_({ exemplars: [{ series, exemplar: {} }] })
       with_({ histograms: [{ series, isFloat: false, bytes: new Uint8Array(0) }] })

@@ -3,7 +3,13 @@ import { expect, it } from 'vitest'
 import { byPrecedence, newCompaction } from '../../../src/tsdb/block/meta.ts'
 import { planRetention } from '../../../src/tsdb/compact/plan.ts'
 
-const meta = (ulid, minTime, maxTime, ...hints) => ({ ulid, minTime, maxTime, shard: null, compaction: newCompaction(ulid, hints) })
+const meta = (ulid, minTime, maxTime, ...hints) => ({
+  ulid,
+  minTime,
+  maxTime,
+  shard: null,
+  compaction: newCompaction(ulid, hints),
+})
 const stale = 'from-stale-series'
 
 it('retention removes them together', () => {
@@ -16,6 +22,11 @@ it('retention removes them together', () => {
 })
 
 it('the samples that arrived first have precedence', () => {
-  const metas = [meta('a', 0, 1, stale), meta('b', 0, 2, stale), meta('c', 0, 6), meta('0'.repeat(26), 0, 6, 'from-out-of-order')]
+  const metas = [
+    meta('a', 0, 1, stale),
+    meta('b', 0, 2, stale),
+    meta('c', 0, 6),
+    meta('0'.repeat(26), 0, 6, 'from-out-of-order'),
+  ]
   expect(metas.toReversed().sort(byPrecedence)).toEqual(metas)
 })

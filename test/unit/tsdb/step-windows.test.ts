@@ -53,16 +53,24 @@ function chunksOf(rng, kind, startMs) {
   return chunks
 }
 
-/** Three blocks in a row, one that overlaps two of them, and a head. Some have deletions, or belong to a shard that has split. */
+/**
+ * Three blocks in a row, one that overlaps two of them, and a head. Some have deletions, or belong to a shard that has
+ * split.
+ */
 function sourceOf(rng) {
   const disk = new MemoryDisk()
   const cache = new PageCache(1 << 20)
   const parts = [0, blockMs, 2 * blockMs, blockMs / 2].map((minTime, i) => {
-    const rows = kinds.map((kind) => ({ labels: { __name__: 'm', kind }, samples: [], chunks: chunksOf(rng, kind, minTime) }))
+    const rows = kinds.map((kind) => ({
+      labels: { __name__: 'm', kind },
+      samples: [],
+      chunks: chunksOf(rng, kind, minTime),
+    }))
     const kept = rows.filter((_, k) => k === i || rng.chance(i < 3 ? 0.9 : 0.4))
     const { ulid } = writeBlock(disk, '/data', kept, { minTime, maxTime: minTime + blockMs, ulid: ulidFrom(i, '') })
     const block = BlockReader.open(disk, cache, `/data/${ulid}`)
-    for (let n = rng.below(3), fromMs = minTime; n > 0; n--) block.hide([], (fromMs += rng.below(150)), fromMs + rng.below(70))
+    for (let n = rng.below(3), fromMs = minTime; n > 0; n--)
+      block.hide([], (fromMs += rng.below(150)), fromMs + rng.below(70))
     const part = { block, minTime, maxTime: minTime + blockMs - 1, select: block.selectCompiled.bind(block) }
     return rng.chance(0.2) ? filteredPart(part, hashFilterOf([{ id: 0, modulus: 2 }], 1)) : part
   })
@@ -73,8 +81,11 @@ function sourceOf(rng) {
   return mergedSource(head, () => parts)
 }
 
-const rangeFunctions = `rate increase delta irate idelta resets changes deriv sum_over_time avg_over_time count_over_time min_over_time
-  max_over_time last_over_time first_over_time present_over_time stddev_over_time mad_over_time ts_of_max_over_time`.split(/\s+/)
+const rangeFunctions =
+  `rate increase delta irate idelta resets changes deriv sum_over_time avg_over_time count_over_time min_over_time
+  max_over_time last_over_time first_over_time present_over_time stddev_over_time mad_over_time ts_of_max_over_time`.split(
+    /\s+/,
+  )
 const queries = [
   ...rangeFunctions.map((name) => `${name}(m[RANGE])`),
   'm',
@@ -97,36 +108,48 @@ const queries = [
   'rate(m{kind="counter"}[RANGE] smoothed)',
 ]
 
-it.each(Array.from({ length: repetitions(12) }, (_, seed) => seed))('seed %i: queries give what they give with all samples', (seed) => {
-  const rng = seededRng(seed)
-  const source = sourceOf(rng)
-  const features = promqlFeatures(['promql-experimental-functions', ...(seed % 2 === 0 ? ['use-start-timestamps'] : [])])
-  const samplesRead = { skipping: 0, plain: 0 }
-  for (const template of queries) {
-    const stepMs = 20 + rng.below(120)
-    // Windows that just overlap, touch or leave a gap, and narrow ones
-    const widthMs = rng.chance(0.3) ? stepMs - 1 + rng.below(3) : 1 + rng.below(stepMs / 2)
-    const query = template.replace('RANGE', `${widthMs}ms`)
-    const startMs = rng.below(500) - 100
-    const times = { startMs, endMs: startMs + 400 + rng.below(900), stepMs, lookbackMs: widthMs, defaultSubqueryStepMs: 60 }
-    const run = (mode) => {
-      const select = (given) => {
-        const set = source.select(mode === 'plain' ? { ...given, windows: null } : given)
-        const read = (index, into) => (set.read(index, into), (samplesRead[mode] += into.length))
-        return { length: set.length, labels: (index) => set.labels(index), read }
+it.each(Array.from({ length: repetitions(12) }, (_, seed) => seed))(
+  'seed %i: queries give what they give with all samples',
+  (seed) => {
+    const rng = seededRng(seed)
+    const source = sourceOf(rng)
+    const features = promqlFeatures([
+      'promql-experimental-functions',
+      ...(seed % 2 === 0 ? ['use-start-timestamps'] : []),
+    ])
+    const samplesRead = { skipping: 0, plain: 0 }
+    for (const template of queries) {
+      const stepMs = 20 + rng.below(120)
+      // Windows that just overlap, touch or leave a gap, and narrow ones
+      const widthMs = rng.chance(0.3) ? stepMs - 1 + rng.below(3) : 1 + rng.below(stepMs / 2)
+      const query = template.replace('RANGE', `${widthMs}ms`)
+      const startMs = rng.below(500) - 100
+      const times = {
+        startMs,
+        endMs: startMs + 400 + rng.below(900),
+        stepMs,
+        lookbackMs: widthMs,
+        defaultSubqueryStepMs: 60,
       }
-      const planned = plan(parseExpr(query, features).expr, { ...times, features })
-      const { value, stats, annotations } = runQuery(planned, { select }, new Budget({ samplesMax: 1e9 }))
-      // Hints about counter resets are not part of a response
-      const text = JSON.stringify(matrixSeries(value), (key, one) =>
-        key === 'counterReset' ? 0 : typeof one === 'number' ? print(one) : one,
-      )
-      return { text, stats, notes: annotations.print(query, 100) }
+      const run = (mode) => {
+        const select = (given) => {
+          const set = source.select(mode === 'plain' ? { ...given, windows: null } : given)
+          const read = (index, into) => (set.read(index, into), (samplesRead[mode] += into.length))
+          return { length: set.length, labels: (index) => set.labels(index), read }
+        }
+        const planned = plan(parseExpr(query, features).expr, { ...times, features })
+        const { value, stats, annotations } = runQuery(planned, { select }, new Budget({ samplesMax: 1e9 }))
+        // Hints about counter resets are not part of a response
+        const text = JSON.stringify(matrixSeries(value), (key, one) =>
+          key === 'counterReset' ? 0 : typeof one === 'number' ? print(one) : one,
+        )
+        return { text, stats, notes: annotations.print(query, 100) }
+      }
+      expect(run('skipping'), `${query} ${JSON.stringify(times)}`).toEqual(run('plain'))
     }
-    expect(run('skipping'), `${query} ${JSON.stringify(times)}`).toEqual(run('plain'))
-  }
-  expect(samplesRead.skipping).toBeLessThan(samplesRead.plain * 0.9)
-})
+    expect(samplesRead.skipping).toBeLessThan(samplesRead.plain * 0.9)
+  },
+)
 
 const print = (number) => (Object.is(number, -0) ? '-0' : String(number))
 
@@ -140,7 +163,9 @@ it('reads ranges within one chunk and across two, after a filter and a deletion'
   const { ulid } = writeBlock(disk, '/data', rows)
   for (let startMs = 0; startMs < 20; startMs++) {
     const block = BlockReader.open(disk, new PageCache(0), `/data/${ulid}`)
-    const set = block.select({ matchers: [], startMs, endMs: startMs + 2 }).filtered((ref) => block.labelsOf(ref)[1] !== '3')
+    const set = block
+      .select({ matchers: [], startMs, endMs: startMs + 2 })
+      .filtered((ref) => block.labelsOf(ref)[1] !== '3')
     block.hide([], 9, 9)
     const isWanted = ([time]) => time >= startMs && time <= startMs + 2 && time !== 9
     const wanted = rows.slice(1).map(({ perChunk, samples }) => [`{perChunk="${perChunk}"}`, samples.filter(isWanted)])
@@ -156,8 +181,12 @@ it('keeps every sample of a window, and no chunk between two windows', () => {
   for (let firstEndMs = -40; firstEndMs < 10; firstEndMs++) {
     for (const widthMs of [0, 1, 7, 25]) {
       const windows = { firstEndMs, stepMs: 46, widthMs }
-      const found = readAll(block.select({ matchers: [], startMs: firstEndMs - widthMs, endMs: firstEndMs + 92, windows }))
-      const wanted = samples.filter(([time]) => [0, 46, 92].some((k) => time <= firstEndMs + k && time >= firstEndMs + k - widthMs))
+      const found = readAll(
+        block.select({ matchers: [], startMs: firstEndMs - widthMs, endMs: firstEndMs + 92, windows }),
+      )
+      const wanted = samples.filter(([time]) =>
+        [0, 46, 92].some((k) => time <= firstEndMs + k && time >= firstEndMs + k - widthMs),
+      )
       expect(found['{a="b"}'], JSON.stringify(windows)).toEqual(wanted)
     }
   }

@@ -1,4 +1,5 @@
-// Functions over long windows read summaries in place of chunks. Results, annotations and statistics must equal those of decoding.
+// Functions over long windows read summaries in place of chunks. Results, annotations and statistics must equal those
+// of decoding.
 import { expect, it, vi } from 'vitest'
 import { seededRng } from '../../../src/base/rng.ts'
 import { finishSteps } from '../../../src/base/steps.ts'
@@ -33,10 +34,17 @@ function storage(cacheBytes) {
   const disk = new MemoryDisk()
   disk.makeDirectory('/data')
   const cache = Object.assign(new PageCache(1 << 20), { summaries: new SummaryCache(cacheBytes) })
-  const head = new Head(new ChunkStore(disk, () => '/chunks', 8 << 20), { samplesPerChunk: 120, chunkRangeMs: 1_000 * stepMs })
+  const head = new Head(new ChunkStore(disk, () => '/chunks', 8 << 20), {
+    samplesPerChunk: 120,
+    chunkRangeMs: 1_000 * stepMs,
+  })
   const blocks = []
   const open = ({ ulid }) => BlockReader.open(disk, cache, `/data/${ulid}`)
-  const partOf = (block) => ({ minTime: block.meta.minTime, maxTime: block.meta.maxTime - 1, select: block.selectCompiled.bind(block) })
+  const partOf = (block) => ({
+    minTime: block.meta.minTime,
+    maxTime: block.meta.maxTime - 1,
+    select: block.selectCompiled.bind(block),
+  })
   const source = mergedSource(head, () => blocks.map(partOf))
   const counts = { omitted: 0 }
 
@@ -92,7 +100,8 @@ function randomRow(rng, shape, fromStep, toStep) {
       value = shapes[shape](rng, value)
       const histogram = isSpecial && shape === 'histograms' ? { ...staleHistogram, sum: value, count: 0 } : null
       columns.push(step * stepMs, value, histogram, isSpecial && shape === 'starts' ? step * stepMs - 1 : 0)
-      if (shape === 'stale' && rng.chance(isSpecial ? 1 : 0.2)) columns.bits.set([staleLow, staleHigh], (columns.length - 1) * 2)
+      if (shape === 'stale' && rng.chance(isSpecial ? 1 : 0.2))
+        columns.bits.set([staleLow, staleHigh], (columns.length - 1) * 2)
     }
     chunks.push(...encodeChunks(columns))
   }
@@ -108,7 +117,12 @@ it.each(Array.from({ length: repetitions(9) }, (_, seed) => seed))('summaries eq
     const rows = some.map((shape) => randomRow(rng, shape, fromStep, toStep))
     add(rows, { minTime: fromStep * stepMs, maxTime: toStep * stepMs })
   }
-  for (let step = 0; step < 120; step += 30) addBlock(step, step + 30, names.filter(() => rng.chance(0.9))) // prettier-ignore
+  for (let step = 0; step < 120; step += 30)
+    addBlock(
+      step,
+      step + 30,
+      names.filter(() => rng.chance(0.9)),
+    )
   for (const shape of names) {
     const bytes = labelBytes(labelsFromObject({ __name__: 'm', shape }))
     const series = head.series(bytes, 0, bytes.length, 0)
@@ -116,7 +130,8 @@ it.each(Array.from({ length: repetitions(9) }, (_, seed) => seed))('summaries eq
   }
   head.index()
   const events = [
-    (step) => blocks.forEach((block) => block.delete([equals('shape', pick(rng, names))], step * stepMs, (step + 5) * stepMs)),
+    (step) =>
+      blocks.forEach((block) => block.delete([equals('shape', pick(rng, names))], step * stepMs, (step + 5) * stepMs)),
     (step, round) => addBlock(step, step + 7 + round, ['gauge', pick(rng, ['counter', 'stale'])]),
     (step) => head.outOfOrder.insert(0, rng.below(names.length), step * stepMs, { high: 1, low: 1, histogram: null }),
     () => blocks.length > 1 && compact(rng.below(blocks.length - 1)),
@@ -132,7 +147,8 @@ it.each(Array.from({ length: repetitions(9) }, (_, seed) => seed))('summaries eq
       const query = `${func}(${range})`
       const usesStarts = rng.chance(0.5)
       const wanted = answer(query, timeMs, false, usesStarts)
-      for (const use of ['first', 'second']) expect(answer(query, timeMs, true, usesStarts), `${query}, ${use} use`).toBe(wanted)
+      for (const use of ['first', 'second'])
+        expect(answer(query, timeMs, true, usesStarts), `${query}, ${use} use`).toBe(wanted)
     }
     expect(cache.bytes).toBeLessThanOrEqual(cacheBytes)
     events[(seed + round) % events.length](rng.below(120), round)
@@ -146,16 +162,24 @@ it.each([
   { falls: 0, omitted: 998 },
   { falls: fallsMax, omitted: 998 - 2 * fallsMax },
   { falls: fallsMax + 1, omitted: 0 },
-])('a repeated rate over $falls resets omits $omitted of 1,000 samples, until it is no longer used', ({ falls, omitted }) => {
-  const { cache, blocks, counts, answer, add } = storage(1 << 20)
-  add([{ labels: { __name__: 'm' }, samples: Array.from({ length: 1_000 }, (_, i) => [i * stepMs, i <= falls * 10 ? i % 10 : i]) }])
-  const first = answer('rate(m[30d])', 1_000 * stepMs, true)
-  expect(counts.omitted).toBe(omitted)
-  const decode = vi.spyOn(blocks[0].chunks, 'decode')
-  expect(answer('rate(m[30d])', 1_000 * stepMs, true)).toBe(first)
-  expect(decode.mock.calls.length === 0).toBe(omitted > 0)
-  for (let i = 0; i < idleTrimsMax; i++) cache.trim()
-  expect(cache.bytes).toBeGreaterThan(0)
-  cache.trim()
-  expect(cache.bytes).toBe(0)
-})
+])(
+  'a repeated rate over $falls resets omits $omitted of 1,000 samples, until it is no longer used',
+  ({ falls, omitted }) => {
+    const { cache, blocks, counts, answer, add } = storage(1 << 20)
+    add([
+      {
+        labels: { __name__: 'm' },
+        samples: Array.from({ length: 1_000 }, (_, i) => [i * stepMs, i <= falls * 10 ? i % 10 : i]),
+      },
+    ])
+    const first = answer('rate(m[30d])', 1_000 * stepMs, true)
+    expect(counts.omitted).toBe(omitted)
+    const decode = vi.spyOn(blocks[0].chunks, 'decode')
+    expect(answer('rate(m[30d])', 1_000 * stepMs, true)).toBe(first)
+    expect(decode.mock.calls.length === 0).toBe(omitted > 0)
+    for (let i = 0; i < idleTrimsMax; i++) cache.trim()
+    expect(cache.bytes).toBeGreaterThan(0)
+    cache.trim()
+    expect(cache.bytes).toBe(0)
+  },
+)

@@ -93,7 +93,8 @@ describe('chunks of Prometheus 3.14', () => {
       expect([...into.values.subarray(0, into.length)]).toEqual(spread(values))
       expect(Array.from(into.startTimes?.subarray(0, into.length) ?? [])).toEqual(spread(startTimes))
       expect(into.histograms === null).toBe(encoding === 4)
-      if (encoding === 5) expect(into.histograms!.slice(0, count).every((h) => h!.count === (h!.sum === 0 ? 0 : 1))).toBe(true)
+      if (encoding === 5)
+        expect(into.histograms!.slice(0, count).every((h) => h!.count === (h!.sum === 0 ? 0 : 1))).toBe(true)
     })
     it(`are written the same: ${what}`, () => {
       const columns = new SampleColumns(2)
@@ -104,7 +105,11 @@ describe('chunks of Prometheus 3.14', () => {
         expect(own.length).toBeLessThanOrEqual(chunk.length)
         const again = new SampleColumns(2)
         decodeChunk(encoding, own, -Infinity, Infinity, again)
-        expect([again.length, again.values, again.startTimes]).toEqual([columns.length, columns.values, columns.startTimes])
+        expect([again.length, again.values, again.startTimes]).toEqual([
+          columns.length,
+          columns.values,
+          columns.startTimes,
+        ])
       } else expect(OpenHistogramChunk.resume(false, chunk, true).bytes()).toEqual(chunk)
     })
     it(`are read within a range: ${what}`, () => {
@@ -116,7 +121,9 @@ describe('chunks of Prometheus 3.14', () => {
     it(`never yield a wrong sample when cut short: ${what}`, () => {
       for (let length = 0; length < chunk.length; length++) {
         const into = new SampleColumns()
-        expect(() => decodeChunk(encoding, chunk.subarray(0, length), -Infinity, Infinity, into)).toThrow(/cannot decode/)
+        expect(() => decodeChunk(encoding, chunk.subarray(0, length), -Infinity, Infinity, into)).toThrow(
+          /cannot decode/,
+        )
         expect(into.length).toBe(0)
       }
     })

@@ -54,7 +54,10 @@ function run(disk: MemoryDisk, options: ImportOptions = {}): Imported {
       samples: (series, columns) => {
         for (let i = 0; i < columns.length; i++) {
           const histogram = columns.histograms?.[i] ?? null
-          out.series[names[series]!]!.push([columns.times[i]!, histogram === null ? columns.values[i]! : essence(histogram)])
+          out.series[names[series]!]!.push([
+            columns.times[i]!,
+            histogram === null ? columns.values[i]! : essence(histogram),
+          ])
           out.startTimes.push(columns.startTimes?.[i] ?? 0)
         }
       },
@@ -210,7 +213,9 @@ describe('the head of a Prometheus directory', () => {
       [1, 20, 2],
       [1, 30, 3],
     ])
-    const got = run(diskWith({ 'wal/00000000': logSegment([seriesRecord([[1, a]]), record, deletionRecord(1, 15, 25)]) }))
+    const got = run(
+      diskWith({ 'wal/00000000': logSegment([seriesRecord([[1, a]]), record, deletionRecord(1, 15, 25)]) }),
+    )
     expect(got.series).toEqual({
       '{__name__="a"}': [
         [10, 1],
@@ -222,7 +227,9 @@ describe('the head of a Prometheus directory', () => {
   it('has every kind of histogram', () => {
     fc.assert(
       fc.property(fc.oneof(histogramArbitrary(false), histogramArbitrary(true)), (histogram) => {
-        const got = run(diskWith({ 'wal/00000000': logSegment([seriesRecord([[1, a]]), histogramRecord(1, 77, histogram)]) }))
+        const got = run(
+          diskWith({ 'wal/00000000': logSegment([seriesRecord([[1, a]]), histogramRecord(1, 77, histogram)]) }),
+        )
         expect(got.series['{__name__="a"}']).toEqual([[77, essence(histogram)]])
       }),
     )
@@ -380,7 +387,9 @@ describe('a damaged log', () => {
     [1, i * 1000, i],
     [2, i * 1000, -i],
   ])
-  const long = seriesRecord(Array.from({ length: 2000 }, (_, i) => [100 + i, ['__name__', `long_${i}`, 'filler', 'x'.repeat(20)]]))
+  const long = seriesRecord(
+    Array.from({ length: 2000 }, (_, i) => [100 + i, ['__name__', `long_${i}`, 'filler', 'x'.repeat(20)]]),
+  )
   const intact = logSegment([
     seriesRecord([
       [1, a],
@@ -401,7 +410,8 @@ describe('a damaged log', () => {
         const bytes = cut ? intact.slice(0, at) : intact.slice()
         if (!cut) bytes[at] = bytes[at]! ^ (1 << bit)
         const { series, result } = run(diskWith({ 'wal/00000000': bytes }))
-        for (const [name, list] of Object.entries(series)) expect(list).toEqual(whole.series[name]!.slice(0, list.length))
+        for (const [name, list] of Object.entries(series))
+          expect(list).toEqual(whole.series[name]!.slice(0, list.length))
         // a cut between two records leaves a shorter, sound log
         if (result.damages.length === 0) {
           expect(cut || result.samples === 600).toBe(true)
@@ -425,7 +435,10 @@ describe('a damaged log', () => {
       const bytes = file.slice()
       bytes[at] = bytes[at]! ^ 1
       const got = run(
-        diskWith({ 'wal/00000000': logSegment([seriesRecord([[1, a]]), samplesRecord([[1, 3, 3]])]), 'chunks_head/000001': bytes }),
+        diskWith({
+          'wal/00000000': logSegment([seriesRecord([[1, a]]), samplesRecord([[1, 3, 3]])]),
+          'chunks_head/000001': bytes,
+        }),
       )
       const padding = at >= 5 && at < 8
       expect(got.series['{__name__="a"}']).toEqual(
@@ -446,7 +459,8 @@ describe('a damaged log', () => {
 
 describe('a series with two references', () => {
   const [first, second] = [1, 7].map((ref) => [seriesRecord([[ref, a]]), samplesRecord([[ref, ref * 10, 1]])])
-  const timesOf = (...records) => run(diskWith({ 'wal/00000000': logSegment(records) })).series['{__name__="a"}'].map(([time]) => time)
+  const timesOf = (...records) =>
+    run(diskWith({ 'wal/00000000': logSegment(records) })).series['{__name__="a"}'].map(([time]) => time)
 
   it('loses the deleted samples of both', () => {
     expect(timesOf(...first, ...second, deletionRecord(1, 50, 70))).toEqual([10])

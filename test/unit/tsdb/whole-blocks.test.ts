@@ -19,8 +19,13 @@ const parents = [{ ulid: ulidFrom(1, 'a'), minTime: 1000, maxTime: 2000 }]
 function whole(times: readonly number[], hints: readonly string[] = [], isDeleted = false): number {
   const disk = new MemoryDisk()
   const samples = [...inOrder, ...late].map((time) => [1, time, time] as const)
-  disk.write('/data/wal/00000000', logSegment([seriesRecord([[1, ['__name__', 'a', 'x', 'y']]]), samplesRecord(samples)]))
-  const rows = (from: readonly number[]) => [{ labels: { __name__: 'a', x: 'y' }, samples: from.map((time) => [time, time] as const) }]
+  disk.write(
+    '/data/wal/00000000',
+    logSegment([seriesRecord([[1, ['__name__', 'a', 'x', 'y']]]), samplesRecord(samples)]),
+  )
+  const rows = (from: readonly number[]) => [
+    { labels: { __name__: 'a', x: 'y' }, samples: from.map((time) => [time, time] as const) },
+  ]
   writeBlock(disk, '/data', rows([0, 500]), { minTime: 0, maxTime: 1000, ulid: ulidFrom(2, 'b') })
   const ulid = ulidFrom(3, 'c')
   const compaction = { ...newCompaction(ulid, hints), level: 2, parents }

@@ -24,7 +24,9 @@ describe('XOR2 chunks', () => {
         decodeXor2(encodeXor2(times, bits, startTimes, 0, times.length), -Infinity, Infinity, into)
         expect(into.times.subarray(0, into.length)).toEqual(times)
         expect(hex(new Uint8Array(into.bits.buffer, 0, into.length * 8))).toBe(hex(new Uint8Array(bits.buffer)))
-        expect(Array.from(times, (_, i) => into.startTimes?.[i] ?? 0)).toEqual(Array.from(times, (_, i) => startTimes?.[i] ?? 0))
+        expect(Array.from(times, (_, i) => into.startTimes?.[i] ?? 0)).toEqual(
+          Array.from(times, (_, i) => startTimes?.[i] ?? 0),
+        )
       }),
     )
   })
@@ -67,7 +69,9 @@ describe('XOR chunks', () => {
           expect([...into.values.subarray(0, into.length)]).toEqual([...values.subarray(from, to + 1)])
         }
       }
-      expect(() => decodeXor(chunk.subarray(0, chunk.length - 1), 0, Infinity, new SampleColumns())).toThrow(/^cannot decode /)
+      expect(() => decodeXor(chunk.subarray(0, chunk.length - 1), 0, Infinity, new SampleColumns())).toThrow(
+        /^cannot decode /,
+      )
     }
   })
 
@@ -144,4 +148,5 @@ describe('XOR chunks', () => {
   })
 })
 
-const upstreamChunk = '0007003ff000000000000098754000e137ffb7ffd80e800e0006bffb8668a36690000000000003e0000000000cc77c187ffff0000000000002'
+const upstreamChunk =
+  '0007003ff000000000000098754000e137ffb7ffd80e800e0006bffb8668a36690000000000003e0000000000cc77c187ffff0000000000002'

@@ -60,7 +60,10 @@ it('a percent sign in a link may stand for itself', () => {
 })
 
 it('a backslash in a regular expression need not be doubled, as in Alertmanager', () => {
-  expect(readMatchers(String.raw`a=~"10\.\d+", b=~"10\\.\"\n"`)?.map(({ value }) => value)).toEqual(['10\\.\\d+', '10\\."\n'])
+  expect(readMatchers(String.raw`a=~"10\.\d+", b=~"10\\.\"\n"`)?.map(({ value }) => value)).toEqual([
+    '10\\.\\d+',
+    '10\\."\n',
+  ])
 })
 
 it('a matcher keeps a backslash before a u that begins no code point', () => {

@@ -1,12 +1,26 @@
 // How /alerts stays quiet: the order of alerts, and which of them are one line.
 import { expect, it } from 'vitest'
-import { alertValue, alikeOf, linesOf, rowsOf, searchedText, spreadOf, spreadText } from '../../../src/ui/pages/alerts/alert-rows.ts'
+import {
+  alertValue,
+  alikeOf,
+  linesOf,
+  rowsOf,
+  searchedText,
+  spreadOf,
+  spreadText,
+} from '../../../src/ui/pages/alerts/alert-rows.ts'
 import { levelOf } from '../../../src/ui/alerts/severity.ts'
 import { activeFirst } from '../../../src/ui/incidents/incident-text.ts'
 import { shortened } from '../../../src/ui/text.ts'
 import { matches } from '../../../src/ui/text.ts'
 
-const alert = (labels, state = 'firing') => ({ labels, annotations: {}, state, activeAt: '2026-01-02T03:04:05Z', value: '1' })
+const alert = (labels, state = 'firing') => ({
+  labels,
+  annotations: {},
+  state,
+  activeAt: '2026-01-02T03:04:05Z',
+  value: '1',
+})
 const rule = (...alerts) => ({ type: 'alerting', query: 'up == 0', duration: 300, annotations: {}, alerts })
 const rows = (rules, sent = []) => rowsOf(rules, sent)
 
@@ -23,14 +37,26 @@ it('has the worst first, then what is pending, what wakes nobody, and what is si
     [rule(...labels.map((one) => alert(one)), alert({ alertname: 'Pending', severity: 'critical' }, 'pending'))],
     [silenced],
   )
-  expect(found.map((row) => row.alert.labels.alertname)).toEqual(['Critical', 'Warning', 'Unknown', 'Pending', 'Watchdog', 'Silenced'])
+  expect(found.map((row) => row.alert.labels.alertname)).toEqual([
+    'Critical',
+    'Warning',
+    'Unknown',
+    'Pending',
+    'Watchdog',
+    'Silenced',
+  ])
 })
 
 it('counts the time of a firing alert without the time for which it was pending', () => {
   const labels = { alertname: 'SiteDown' }
   const sent = { labels, startsAt: '2026-01-02T03:09:20Z', status: { silencedBy: [], inhibitedBy: [], mutedBy: [] } }
-  const since = (state, known) => new Date(rows([rule(alert(labels, state))], known)[0].sinceMs).toISOString().slice(11, 19)
-  expect([since('firing', [sent]), since('firing', []), since('pending', [sent])]).toEqual(['03:09:20', '03:09:05', '03:04:05'])
+  const since = (state, known) =>
+    new Date(rows([rule(alert(labels, state))], known)[0].sinceMs).toISOString().slice(11, 19)
+  expect([since('firing', [sent]), since('firing', []), since('pending', [sent])]).toEqual([
+    '03:09:20',
+    '03:09:05',
+    '03:04:05',
+  ])
 })
 
 it.each([
@@ -51,7 +77,9 @@ it('lists firing incidents first, and each state by the start that is shown', ()
 })
 
 it('makes one line of more than three alerts of a name, unless they are to stand alone', () => {
-  const disks = ['a', 'b', 'c', 'd'].map((device) => alert({ alertname: 'DiskFull', host: device < 'c' ? '1' : '2', device, job: 'node' }))
+  const disks = ['a', 'b', 'c', 'd'].map((device) =>
+    alert({ alertname: 'DiskFull', host: device < 'c' ? '1' : '2', device, job: 'node' }),
+  )
   const found = rows([rule(...disks, alert({ alertname: 'Down', host: '1' }), alert({ alertname: 'Down', host: '2' }))])
   expect(linesOf(found, true).map((line) => line.length)).toEqual([4, 1, 1])
   expect(linesOf(found, false)).toHaveLength(6)
@@ -98,7 +126,9 @@ it('tells which labels an alert shares with its siblings', () => {
 })
 
 it('names the first values in which alerts differ', () => {
-  expect(spreadText([10, 2, 1, 3, 11].map((i) => ({ job: 'node', host: `db-${i}` })))).toBe('host: db-1, db-2, db-3 and 2 more')
+  expect(spreadText([10, 2, 1, 3, 11].map((i) => ({ job: 'node', host: `db-${i}` })))).toBe(
+    'host: db-1, db-2, db-3 and 2 more',
+  )
 })
 
 it('reads infinite values', () => {
@@ -115,7 +145,13 @@ it.each([
 })
 
 it('takes the time of an alert from its incident', () => {
-  const incident = (alertname, state, firedMs) => ({ source: 'rule', labels: { alertname }, state, startMs: 1_000, firedMs })
+  const incident = (alertname, state, firedMs) => ({
+    source: 'rule',
+    labels: { alertname },
+    state,
+    startMs: 1_000,
+    firedMs,
+  })
   const rules = [rule(alert({ alertname: 'A' }), alert({ alertname: 'B' }, 'pending'))]
   const found = rowsOf(rules, [], [incident('A', 'firing', 7_000), incident('B', 'pending', null)])
   expect(found.map(({ sinceMs }) => sinceMs)).toEqual([7_000, 1_000])

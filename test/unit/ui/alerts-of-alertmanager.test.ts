@@ -1,6 +1,12 @@
 // What the pages conclude from an Alertmanager's groups and history.
 import { expect, it } from 'vitest'
-import { alertsOf, deadReceivers, finderOf, lostMessages, notificationTimes } from '../../../src/ui/alerts/alerts-of-alertmanager.ts'
+import {
+  alertsOf,
+  deadReceivers,
+  finderOf,
+  lostMessages,
+  notificationTimes,
+} from '../../../src/ui/alerts/alerts-of-alertmanager.ts'
 
 it('an alert is muted where all its groups are', () => {
   const group = (fingerprint, ...mutedBy) => ({ alerts: [{ fingerprint, status: { mutedBy } }] })
@@ -9,14 +15,28 @@ it('an alert is muted where all its groups are', () => {
 })
 
 it('a message is lost until a later one arrives at the same place', () => {
-  const one = (decision, receiver, ...names) => ({ decision, receiver, group: '{}', alerts: names.map((fingerprint) => ({ fingerprint })) })
-  const lost = lostMessages({ decisions: [one('failed', 'chat', 'a'), one('sent', 'pager', 'a', 'b'), one('failed', 'pager', 'b')] })
+  const one = (decision, receiver, ...names) => ({
+    decision,
+    receiver,
+    group: '{}',
+    alerts: names.map((fingerprint) => ({ fingerprint })),
+  })
+  const lost = lostMessages({
+    decisions: [one('failed', 'chat', 'a'), one('sent', 'pager', 'a', 'b'), one('failed', 'pager', 'b')],
+  })
   expect([...lost].map(([name, { receiver }]) => [name, receiver])).toEqual([['a', 'chat']])
 })
 
 it('a receiver that fails again and again is dead since its first failure, until it takes a message', () => {
-  const one = (decision, receiver, minute, fingerprint, times = 1) =>
-    ({ decision, receiver, group: fingerprint, at: `2026-01-02T03:0${minute}:00Z`, why: 'refused', times, alerts: [{ fingerprint }] }) // prettier-ignore
+  const one = (decision, receiver, minute, fingerprint, times = 1) => ({
+    decision,
+    receiver,
+    group: fingerprint,
+    at: `2026-01-02T03:0${minute}:00Z`,
+    why: 'refused',
+    times,
+    alerts: [{ fingerprint }],
+  })
   const decisions = [
     one('failed', 'chat', 5, 'a'),
     one('failed', 'chat', 3, 'b', 4),
@@ -33,7 +53,10 @@ it('a receiver that fails again and again is dead since its first failure, until
 })
 
 it('does not mistake an alert for one with an additional label', () => {
-  const sent = [{ labels: { alertname: 'A', region: 'north' } }, { labels: { alertname: 'A', region: 'north', disk: 'a' } }]
+  const sent = [
+    { labels: { alertname: 'A', region: 'north' } },
+    { labels: { alertname: 'A', region: 'north', disk: 'a' } },
+  ]
   for (const all of [sent, sent.toReversed()]) expect(finderOf(all)({ alertname: 'A' })).toBe(sent[0])
 })
 

@@ -8,7 +8,11 @@ it.each([
   ['a zero bucket alone', columns([3, '-0.001', '0.001', '2']), { low: -0.001, high: 0.001, isLog: false }],
   ['one without a width', columns([3, '0', '0', '2']), { low: -1, high: 1, isLog: false }],
   ['a bucket without ends', columns([3, '-Inf', '+Inf', '2']), { low: -1, high: 1, isLog: false }],
-  ['zeros beside others', columns([3, '0', '0', '2'], [0, '1', '2', '1'], [0, '2', '4', '1']), { low: 0.5, high: 4, isLog: true }],
+  [
+    'zeros beside others',
+    columns([3, '0', '0', '2'], [0, '1', '2', '1'], [0, '2', '4', '1']),
+    { low: 0.5, high: 4, isLog: true },
+  ],
 ])('the axis of a heat map has a height for %s', (_, of, bounds) => expect(boundsOf(of)).toEqual(bounds))
 
 it('lists buckets with their bounds and their share of the fullest', () => {

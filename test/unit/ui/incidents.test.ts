@@ -46,7 +46,10 @@ it.each([
 
 it.each([
   ['see https://a/b?c=1&d=2.', ['https://a/b?c=1&d=2']],
-  ['(http://a/b_(c)), [wiki](HTTP://[::1]:80/d) or <https://e|f>', ['http://a/b_(c)', 'HTTP://[::1]:80/d', 'https://e']],
+  [
+    '(http://a/b_(c)), [wiki](HTTP://[::1]:80/d) or <https://e|f>',
+    ['http://a/b_(c)', 'HTTP://[::1]:80/d', 'https://e'],
+  ],
   ['http://a/\u202egnp.exe', ['http://a/']],
   ['javascript:alert(1) data:text/html,a //a ftp://a http:// xhttp://a', []],
 ])('finds the links in %s', (text, links) => {

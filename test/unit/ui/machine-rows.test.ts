@@ -3,7 +3,10 @@ import { expect, it } from 'vitest'
 import { machinesOf } from '../../../src/ui/pages/overview/machine-rows.ts'
 
 const results = (instance, values, labels = {}) =>
-  Object.entries(values).map(([name, value]) => ({ metric: { instance, ...labels, promhive_expression: name }, value: [0, String(value)] }))
+  Object.entries(values).map(([name, value]) => ({
+    metric: { instance, ...labels, promhive_expression: name },
+    value: [0, String(value)],
+  }))
 const healthy = { seen: 240, age: 5, cpu: 0.1, memory: 0.2, disk: 0.3 }
 const alert = (labels, fate = 'active') => ({ alert: { labels }, fate })
 
@@ -20,7 +23,11 @@ it('puts the worst first', () => {
     m10: {},
   }
   const samples = Object.entries(changes).flatMap(([name, change]) => results(name, { ...healthy, ...change }))
-  const alerts = [alert({ instance: 'paged' }), alert({ instance: 'warned', severity: 'warning' }), alert({ instance: 'm10' }, 'silenced')]
+  const alerts = [
+    alert({ instance: 'paged' }),
+    alert({ instance: 'warned', severity: 'warning' }),
+    alert({ instance: 'm10' }, 'silenced'),
+  ]
   expect(machinesOf(samples.toReversed(), alerts).map(({ instance }) => instance)).toEqual(Object.keys(changes))
 })
 
@@ -33,11 +40,17 @@ it.each([
   [{ ...healthy, seen: 60, age: 181 }, 'missing', 0],
   [{ ...healthy, memory: NaN }, 'up', 2],
 ])('%j is %s with %i values', (values, state, count) => {
-  expect(machinesOf(results('a', values), []).map((one) => [one.state, Object.keys(one.usage).length])).toEqual([[state, count]])
+  expect(machinesOf(results('a', values), []).map((one) => [one.state, Object.keys(one.usage).length])).toEqual([
+    [state, count],
+  ])
 })
 
 it('keeps machines with one address apart, and their alerts', () => {
-  const samples = [...results('a', healthy, { team: 'x' }), ...results('a', { down: 0 }, { team: 'y' }), ...results('a', healthy)]
+  const samples = [
+    ...results('a', healthy, { team: 'x' }),
+    ...results('a', { down: 0 }, { team: 'y' }),
+    ...results('a', healthy),
+  ]
   const machines = machinesOf(samples, [alert({ instance: 'a', team: 'x' })])
   expect(machines.map(({ distinction, state, alerts }) => [distinction, state, alerts.length])).toEqual([
     [{ team: 'y' }, 'down', 0],
@@ -62,7 +75,12 @@ it.each([
   ['proxy:9101', ['proxy:9101']],
   [undefined, []],
 ])('an alert of %s is shown beside %j', (instance, expected) => {
-  const samples = ['web1:9100', '[::1]:9100', '10.0.0.1:9100', 'proxy:9101', 'proxy:9102'].flatMap((one) => results(one, healthy))
-  const machines = machinesOf([...samples, ...results('10.0.0.1:9100', { name: 1 }, { nodename: 'db' })], [alert({ instance, job: 'app' })])
+  const samples = ['web1:9100', '[::1]:9100', '10.0.0.1:9100', 'proxy:9101', 'proxy:9102'].flatMap((one) =>
+    results(one, healthy),
+  )
+  const machines = machinesOf(
+    [...samples, ...results('10.0.0.1:9100', { name: 1 }, { nodename: 'db' })],
+    [alert({ instance, job: 'app' })],
+  )
   expect(machines.filter(({ alerts }) => alerts.length > 0).map((one) => one.instance)).toEqual(expected)
 })

@@ -1,6 +1,13 @@
 // Queries that people name, and the file that takes them elsewhere.
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { exportedQueries, forgetQuery, importQueries, namedMax, namedQueries, nameQuery } from '../../../src/ui/queries/named-queries.ts'
+import {
+  exportedQueries,
+  forgetQuery,
+  importQueries,
+  namedMax,
+  namedQueries,
+  nameQuery,
+} from '../../../src/ui/queries/named-queries.ts'
 import { noteQuery, pastQueries } from '../../../src/ui/queries/query-history.ts'
 
 let kept: Map<string, string>
@@ -23,7 +30,10 @@ it('a name stands for one query, and goes with it', () => {
   expect(nameQuery({ name: 'b', exprs: ['up'] })).toBe(true)
   nameQuery({ name: 'a', exprs: ['x', 'y'] })
   nameQuery({ name: 'b', exprs: ['up == 0'] })
-  expect(namedQueries()).toEqual([{ name: 'a', exprs: ['x', 'y'] }, { name: 'b', exprs: ['up == 0'] }]) // prettier-ignore
+  expect(namedQueries()).toEqual([
+    { name: 'a', exprs: ['x', 'y'] },
+    { name: 'b', exprs: ['up == 0'] },
+  ])
   forgetQuery('a')
   expect(namedQueries().map(({ name }) => name)).toEqual(['b'])
   room = 10
@@ -50,13 +60,16 @@ it('a file brings them into another browser, beside what is there', () => {
   expect(pastQueries()).toEqual(['three', 'two', 'one'])
 })
 
-it.each(['', '[]', '{"named": 1}', '{"named": [{"name": "", "exprs": ["up"]}]}', '{"named": [{"name": "a", "exprs": []}]}'])(
-  'takes nothing of %j',
-  (text) => {
-    expect(importQueries(text)).toEqual(expect.any(String))
-    expect(namedQueries()).toEqual([])
-  },
-)
+it.each([
+  '',
+  '[]',
+  '{"named": 1}',
+  '{"named": [{"name": "", "exprs": ["up"]}]}',
+  '{"named": [{"name": "a", "exprs": []}]}',
+])('takes nothing of %j', (text) => {
+  expect(importQueries(text)).toEqual(expect.any(String))
+  expect(namedQueries()).toEqual([])
+})
 
 it('refuses queries past the limit, and loses none', () => {
   const named = Array.from({ length: namedMax }, (_, i) => ({ name: `q${i}`, exprs: ['up'] }))

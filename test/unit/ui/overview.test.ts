@@ -45,7 +45,10 @@ it('takes the status from the metric that has it, and spares jobs with very many
     'grpc_server_handled_total',
     'http_client_requests_total',
   ])
-  const sample = (name, job, value, labels = {}) => ({ metric: { [tag]: name, job, ...labels }, value: [0, String(value)] })
+  const sample = (name, job, value, labels = {}) => ({
+    metric: { [tag]: name, job, ...labels },
+    value: [0, String(value)],
+  })
   const services = servicesOf(sources, [
     sample('http_requests_total', 'plain', 7),
     sample('http_requests_total', 'web', 100),
@@ -56,7 +59,9 @@ it('takes the status from the metric that has it, and spares jobs with very many
     sample('series grpc_server_handled_total', 'large', 2_001),
     sample('http_client_requests_total', 'sender', 1),
   ])
-  expect(services.map((one) => [one.job, one.perSecond, one.errorShare, one.level, Object.keys(one.expressions)])).toEqual([
+  expect(
+    services.map((one) => [one.job, one.perSecond, one.errorShare, one.level, Object.keys(one.expressions)]),
+  ).toEqual([
     ['large', 4, 0.25, 'bad', []],
     ['web', 100, 0.02, 'warning', ['rate', 'errors', 'latency']],
     ['plain', 7, null, 'good', ['rate']],
@@ -79,7 +84,9 @@ it('lists alerts that begin together once, and leaves out what is outside of the
     incident('d', 40, null),
     incident('e', null, 50),
   ]
-  const changes = alertChanges(incidents, { startMs: 10 * minuteMs, endMs: 60 * minuteMs }).sort((a, b) => a.atMs - b.atMs)
+  const changes = alertChanges(incidents, { startMs: 10 * minuteMs, endMs: 60 * minuteMs }).sort(
+    (a, b) => a.atMs - b.atMs,
+  )
   expect(changes.map(({ atMs, text, detail }) => `${atMs / minuteMs} ${text}: ${detail}`)).toEqual([
     '15 resolved: a · after 14 min',
     '21 started firing: 2 alerts',

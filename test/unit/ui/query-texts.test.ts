@@ -16,7 +16,9 @@ it.each([
   ['-(a - b)', 'Negates each value.'],
   ['-1 - a', 'Subtracts the right side from the left side.'],
   ['acosh(a)', ''],
-])('describes %s', (expr, text) => expect(describePart(queryParts(parseExpr(expr, stableFeatures).expr!).whole)).toBe(text))
+])('describes %s', (expr, text) =>
+  expect(describePart(queryParts(parseExpr(expr, stableFeatures).expr!).whole)).toBe(text),
+)
 
 it.each([
   [[0.00042, 0.005778, 0.16, 0], '0.00042 0.00578 0.16000 0.00000'],

@@ -3,7 +3,10 @@ import { silenceTimes, timeFieldsOf } from '../../../src/ui/pages/silences/silen
 import { timeText } from '../../../src/ui/text.ts'
 
 const at = (hours: number) => Date.UTC(2026, 0, 10) + hours * 3_600_000
-const times = (start: number, end: number) => ({ startsAt: new Date(at(start)).toISOString(), endsAt: new Date(at(end)).toISOString() })
+const times = (start: number, end: number) => ({
+  startsAt: new Date(at(start)).toISOString(),
+  endsAt: new Date(at(end)).toISOString(),
+})
 
 it.each([
   ['a new silence', null, {}, times(0, 2)],

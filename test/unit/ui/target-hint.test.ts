@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest'
 import { targetHint } from '../../../src/ui/pages/targets/target-hint.ts'
 
-const html = 'received unsupported Content-Type "text/html; charset=utf-8" and no fallback_scrape_protocol specified for target'
+const html =
+  'received unsupported Content-Type "text/html; charset=utf-8" and no fallback_scrape_protocol specified for target'
 const refused = 'dial tcp: connect: connection refused'
 
 it.each([

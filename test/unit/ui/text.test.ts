@@ -1,6 +1,14 @@
 // Numbers and times as people read and type them.
 import { expect, it } from 'vitest'
-import { countText, durationText, readTime, seriesText, shortNumber, tickTexts, timeText } from '../../../src/ui/text.ts'
+import {
+  countText,
+  durationText,
+  readTime,
+  seriesText,
+  shortNumber,
+  tickTexts,
+  timeText,
+} from '../../../src/ui/text.ts'
 import { valueText } from '../../../src/ui/pages/query/query-value.ts'
 import { ticksWithUnit, loadUnits } from '../../../src/ui/graphs/values.ts'
 
@@ -34,15 +42,21 @@ it('reads the times it writes', () => {
   expect(readTime(timeText(summer))).toBe(summer)
   expect(readTime(timeText(summer).slice(0, 16))).toBe(summer - 56_000)
   expect(readTime('12:30')).not.toBeNull()
-  for (const text of ['', 'soon', '2026-02-30', '2026-04-31 10:00', '2026-13-01 00:00', '25 h']) expect(readTime(text)).toBeNull()
+  for (const text of ['', 'soon', '2026-02-30', '2026-04-31 10:00', '2026-13-01 00:00', '25 h'])
+    expect(readTime(text)).toBeNull()
 })
 
 it('a range in the table has floats and native histograms in the order of time', () => {
-  expect(valueText({ metric: {}, values: [[2, '7']], histograms: [[1, { count: '3', sum: '4' }]] })).toBe('count 3, sum 4 @1  7 @2')
+  expect(valueText({ metric: {}, values: [[2, '7']], histograms: [[1, { count: '3', sum: '4' }]] })).toBe(
+    'count 3, sum 4 @1  7 @2',
+  )
 })
 
-it.each([0.2, 10, 3600, 365 * 86_400])('timestamps on an axis that are %s s apart have different labels', async (step) => {
-  await loadUnits()
-  const ticks = [0, 1, 2].map((i) => 1_610_000_040 + i * step)
-  expect(new Set(ticksWithUnit(ticks, 'time')).size).toBe(3)
-})
+it.each([0.2, 10, 3600, 365 * 86_400])(
+  'timestamps on an axis that are %s s apart have different labels',
+  async (step) => {
+    await loadUnits()
+    const ticks = [0, 1, 2].map((i) => 1_610_000_040 + i * step)
+    expect(new Set(ticksWithUnit(ticks, 'time')).size).toBe(3)
+  },
+)

@@ -53,8 +53,9 @@ it.each([
   ['2026-03-02T09:30:00Z', false, '03-02T09:30'],
 ])('reads "%s" as an end: %s', (text, isEnd, expected) => expect(readEnd(text, isEnd)).toBe(end(expected)))
 
-it.each(['', 'soon', 'now-6x', 'May 3', '2026-02-30', '25:00', '9'.repeat(20), 'now+999999999d'])('refuses "%s"', (text) =>
-  expect(readEnd(text, false)).toBeNull(),
+it.each(['', 'soon', 'now-6x', 'May 3', '2026-02-30', '25:00', '9'.repeat(20), 'now+999999999d'])(
+  'refuses "%s"',
+  (text) => expect(readEnd(text, false)).toBeNull(),
 )
 
 it.each([
@@ -63,7 +64,9 @@ it.each([
   ['later, to a few seconds ago', range('03-30T08:29:55', '03-30T09:29:55'), 0.5, 0.5, range('now-1h', 'now')],
   ['out, at the present', range('now-1h', 'now'), -0.5, 0.5, range('now-2h', 'now')],
   ['out, to whole minutes', range('03-30T09:49:43', '03-30T09:59:50'), -0.5, 0.5, range('now-20m', 'now')],
-])('moves a range %s', (_, before, startBy, endBy, after) => expect(movedRange(before, startBy, endBy, now)).toEqual(after))
+])('moves a range %s', (_, before, startBy, endBy, after) =>
+  expect(movedRange(before, startBy, endBy, now)).toEqual(after),
+)
 
 const read = (address) => readRange((name) => new URLSearchParams(address).get(name) ?? '')
 

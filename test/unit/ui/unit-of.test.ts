@@ -5,7 +5,12 @@ import { queryParts } from '../../../src/query/query-parts.ts'
 import { unitOf } from '../../../src/ui/graphs/unit-of.ts'
 import { loadUnits, ticksWithUnit, valueText } from '../../../src/ui/graphs/values.ts'
 
-const features = { experimentalFunctions: false, binopFillModifiers: false, delayedNameRemoval: false, printsUnquotedNames: false }
+const features = {
+  experimentalFunctions: false,
+  binopFillModifiers: false,
+  delayedNameRemoval: false,
+  printsUnquotedNames: false,
+}
 
 it.each([
   ['node_memory_free_bytes', 'bytes'],

@@ -24,16 +24,23 @@ it.each([
 ])('%j', (text) => {
   const documents = parseAllDocuments(text, { schema: 'failsafe', prettyErrors: false, logLevel: 'silent' })
   const messages = (errors) => errors.map(({ message, pos }) => `${pos[0]}: ${message}`)
-  const expected = [described(documents[0].contents, ({ items }) => items), messages(documents[0].errors), documents.length]
+  const expected = [
+    described(documents[0].contents, ({ items }) => items),
+    messages(documents[0].errors),
+    documents.length,
+  ]
   for (let lexemesPerStep = 1; lexemesPerStep < 30; lexemesPerStep++) {
     const { contents, itemsOf, errors, count } = finishSteps(firstDocument(text, lexemesPerStep))
     expect([described(contents, itemsOf), messages(errors), count]).toEqual(expected)
   }
 })
 
-it.each([`a:\n- b:\n${'  - c\n'.repeat(2_000)}`, `{a: [{b: [${'c, '.repeat(2_000)}]}]}`])('leaves few items to the last step', (text) => {
-  const { contents, itemsOf } = finishSteps(firstDocument(text))
-  const list = contents.getIn(['a', 0, 'b'])
-  expect(itemsOf(list)).toHaveLength(2_000)
-  expect(list.items.length).toBeLessThan(300)
-})
+it.each([`a:\n- b:\n${'  - c\n'.repeat(2_000)}`, `{a: [{b: [${'c, '.repeat(2_000)}]}]}`])(
+  'leaves few items to the last step',
+  (text) => {
+    const { contents, itemsOf } = finishSteps(firstDocument(text))
+    const list = contents.getIn(['a', 0, 'b'])
+    expect(itemsOf(list)).toHaveLength(2_000)
+    expect(list.items.length).toBeLessThan(300)
+  },
+)

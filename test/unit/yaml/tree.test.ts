@@ -24,7 +24,11 @@ const rows: [what: string, text: string, expected: unknown][] = [
   ['a quote escaped in double quotes', 'a: "it\\\'s"', { a: "it's" }],
   ['a key in unquoted text over lines', 'a:\n  b\n  c: d\ne: f', null],
   ['unquoted text over lines', 'a: b\n  "c" [\n\n  d\ne: f', { a: 'b "c" [\nd', e: 'f' }],
-  ['quotes and brackets within unquoted text', "a: it's [b\nc: {d: e's f}\ng: h", { a: "it's [b", c: { d: "e's f" }, g: 'h' }],
+  [
+    'quotes and brackets within unquoted text',
+    "a: it's [b\nc: {d: e's f}\ng: h",
+    { a: "it's [b", c: { d: "e's f" }, g: 'h' },
+  ],
   [
     'block scalars',
     'a: |\n  x\n   y\n\nb: >-\n  x\n  y\n\n   z\n  w\nc: |+\n  x\n\nd: |2-\n    x\n',

@@ -49,7 +49,9 @@ function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
       url.searchParams.set('sign', btoa(Array.from(signature, (byte) => String.fromCharCode(byte)).join('')))
     }
     const namesOf = (templates: readonly string[]): string[] =>
-      plain === null ? templates.map((one) => texts.fill(one)) : templates.map((one) => texts.extra(one)).filter((name) => name !== '')
+      plain === null
+        ? templates.map((one) => texts.fill(one))
+        : templates.map((one) => texts.extra(one)).filter((name) => name !== '')
     const people = { atMobiles: namesOf(options.at_mobiles), atUserIds: namesOf(options.at_user_ids) }
     const at = { ...people, isAtAll: options.at_all }
     // DingTalk notifies only people who are also mentioned in the text
@@ -59,7 +61,10 @@ function open(options: DingTalkOptions, deps: IntegrationDependencies): Send {
       const bodyOf = (text: string): object => ({ msgtype: 'markdown', markdown: { title, text: text + named }, at })
       return bodyOf(texts.say(options.message, bodyBytes(20_000, bodyOf)))
     }
-    const json = plain === null ? fullMessage() : { msgtype: 'text', text: { content: plain.text({ escape: unchanged }) + named }, at }
+    const json =
+      plain === null
+        ? fullMessage()
+        : { msgtype: 'text', text: { content: plain.text({ escape: unchanged }) + named }, at }
     const { errcode, errmsg } = jsonObject((await post(deps.client, { url: url.href, json }, signal)).text)
     if (errcode === 0) return
     if (typeof errcode !== 'number') throw new SendFailure('the response of DingTalk has no error code', true)

@@ -43,7 +43,9 @@ function open(options: DiscordOptions, deps: IntegrationDependencies): Send {
   return async (attempt) => {
     const { plain, signal } = attempt
     const json =
-      plain === null ? fullMessage(options, attempt) : { content: plain.text({ limit: contentLimit }), allowed_mentions: { parse: [] } }
+      plain === null
+        ? fullMessage(options, attempt)
+        : { content: plain.text({ limit: contentLimit }), allowed_mentions: { parse: [] } }
     await post(deps.client, { url: hook(options, deps), json }, signal)
   }
 }

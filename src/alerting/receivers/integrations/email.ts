@@ -45,13 +45,15 @@ const section = struct(
       for (const [written, content] of Object.entries(value.headers)) {
         const name = canonicalHeader(written)
         // such a name would end the headers, or start another one
-        if (!/^[\x21-\x39\x3b-\x7e]+$/.test(name)) report(['headers', written], `${quote(written)} is not a valid header name`)
+        if (!/^[\x21-\x39\x3b-\x7e]+$/.test(name))
+          report(['headers', written], `${quote(written)} is not a valid header name`)
         if (headers.has(name)) report(['headers', written], `duplicate header ${quote(name)} in email config`)
         headers.set(name, content)
       }
       if (value.threading.enabled) {
         for (const name of ['References', 'In-Reply-To']) {
-          if (headers.has(name)) report('headers', `conflicting configuration: threading.enabled conflicts with custom ${name} header`)
+          if (headers.has(name))
+            report('headers', `conflicting configuration: threading.enabled conflicts with custom ${name} header`)
         }
         if (!['none', 'daily'].includes(value.threading.thread_by_date)) {
           report('threading', "threading.thread_by_date must be either 'none' or 'daily'")
@@ -86,7 +88,8 @@ function inherit(entry: EmailOptions, global: ReceiverGlobals, report: Report): 
 /** Connection settings for the mail server. Passwords are read from their files each time. */
 function mailServer(options: EmailOptions, { files }: IntegrationDependencies): MailServer {
   const address = parseAddress(options.smarthost)
-  if (address === null) throw new PromhiveError('CONFIG_INVALID', `cannot send mail by ${options.smarthost}: unknown port`)
+  if (address === null)
+    throw new PromhiveError('CONFIG_INVALID', `cannot send mail by ${options.smarthost}: unknown port`)
   return {
     ...address,
     hello: options.hello,
@@ -111,7 +114,10 @@ function mailServer(options: EmailOptions, { files }: IntegrationDependencies): 
  */
 function threadHeaders({ threading }: EmailOptions, notification: Notification): [string, string][] {
   if (!threading.enabled) return []
-  const day = threading.thread_by_date === 'none' ? '' : formatTime(BigInt(Math.trunc(notification.nowMs)) * 1_000_000n, '2006-01-02')
+  const day =
+    threading.thread_by_date === 'none'
+      ? ''
+      : formatTime(BigInt(Math.trunc(notification.nowMs)) * 1_000_000n, '2006-01-02')
   const root = `<alert-${groupHash(notification).slice(0, 16)}-${day}@alertmanager>`
   return [
     ['References', root],
@@ -123,10 +129,18 @@ function threadHeaders({ threading }: EmailOptions, notification: Notification):
 function mailOf(options: EmailOptions, { notification, texts, plain }: Attempt, sentAtMs: number): OutgoingMail {
   const from = texts.fill(options.from)
   const to = texts.fill(options.to)
-  const written = { Subject: '{{ template "email.default.subject" . }}', To: options.to, From: options.from, ...options.headers }
+  const written = {
+    Subject: '{{ template "email.default.subject" . }}',
+    To: options.to,
+    From: options.from,
+    ...options.headers,
+  }
   const headers: (readonly [string, string])[] =
     plain === null
-      ? Object.entries(written).map(([name, value]) => [name, name === 'Subject' ? texts.title(value) : texts.fill(value)])
+      ? Object.entries(written).map(([name, value]) => [
+          name,
+          name === 'Subject' ? texts.title(value) : texts.fill(value),
+        ])
       : // a header `To` may be there to hide the recipients from each other
         Object.entries({ Subject: plain.title, To: texts.extra(written.To) || 'undisclosed-recipients:;', From: from })
   return {
@@ -147,7 +161,11 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
   const deferredRecipients = new DeferredRecipients()
 
   /** @param remaining see MailAttempt */
-  const deliver = async (mail: OutgoingMail, remaining: readonly string[] | null, { signal }: Attempt): Promise<UnreachedRecipients> => {
+  const deliver = async (
+    mail: OutgoingMail,
+    remaining: readonly string[] | null,
+    { signal }: Attempt,
+  ): Promise<UnreachedRecipients> => {
     try {
       return await deps.mail.send({ ...mail, to: remaining?.join(', ') ?? mail.to }, mailServer(options, deps), signal)
     } catch (thrown) {
@@ -167,7 +185,9 @@ function open(options: EmailOptions, deps: IntegrationDependencies): Send {
     const { refused, deferred } = await deliver(mail, remaining, attempt)
     if (refused.length > 0) logger.error({ refused }, 'The mail server refused some of the recipients')
     // `unsure`, because those who have the mail must get the end of its alerts, even if the others are never reached
-    if (defer(deferred)) throw new SendFailure(`the mail server has deferred ${deferred.join(', ')}`, true, 'other', { unsure: true })
-    if (deferred.length > 0) logger.error({ deferred }, 'The mail server has deferred some of the recipients for an hour; giving up')
+    if (defer(deferred))
+      throw new SendFailure(`the mail server has deferred ${deferred.join(', ')}`, true, 'other', { unsure: true })
+    if (deferred.length > 0)
+      logger.error({ deferred }, 'The mail server has deferred some of the recipients for an hour; giving up')
   }
 }

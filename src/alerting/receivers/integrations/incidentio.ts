@@ -27,10 +27,16 @@ const section = struct(
       const hasToken = isGiven(value.alert_source_token) || value.alert_source_token_file !== ''
       const http = value.http_config
       if (http !== null && http.authorization !== null && hasToken) {
-        report(null, 'cannot specify alert_source_token or alert_source_token_file when using http_config.authorization')
+        report(
+          null,
+          'cannot specify alert_source_token or alert_source_token_file when using http_config.authorization',
+        )
       }
       if (http !== null && http.authorization === null && !hasToken) {
-        report(null, 'at least one of alert_source_token, alert_source_token_file or http_config.authorization must be configured')
+        report(
+          null,
+          'at least one of alert_source_token, alert_source_token_file or http_config.authorization must be configured',
+        )
       }
     },
   },
@@ -62,13 +68,16 @@ function open(options: IncidentIoOptions, { client, files, logger }: Integration
         : firstAlerts(plain.notification, Math.min(options.max_alerts || Infinity, plainAlertsMax))
     const texts = all.about(truncated)
     // the plain form keeps the metadata, by which incident.io may route the alert
-    const valueOf = (template: string): string => (plain === null ? texts.extra(template) : shortened(texts.extra(template)))
+    const valueOf = (template: string): string =>
+      plain === null ? texts.extra(template) : shortened(texts.extra(template))
     const written = Object.entries(options.metadata).sort(([a], [b]) => (a < b ? -1 : 1))
-    const metadata = written.length === 0 ? {} : { metadata: Object.fromEntries(written.map(([name, text]) => [name, valueOf(text)])) }
+    const metadata =
+      written.length === 0 ? {} : { metadata: Object.fromEntries(written.map(([name, text]) => [name, valueOf(text)])) }
     let body = webhookMessage(truncated, '1', cut, Infinity, metadata)
     if (utf8Length(body) > incidentBytesMax) {
       const alerts = truncated.alerts.toSorted((a, b) => Number(b.status === 'firing') - Number(a.status === 'firing'))
-      const listing = (count: number): string => webhookMessage({ ...truncated, alerts }, '1', cut + alerts.length - count, count, metadata)
+      const listing = (count: number): string =>
+        webhookMessage({ ...truncated, alerts }, '1', cut + alerts.length - count, count, metadata)
       const listed = Math.max(
         1,
         mostThatFit(alerts.length - 1, (count) => utf8Length(listing(count)) <= incidentBytesMax),

@@ -1,4 +1,5 @@
-// Jira: one issue per group, identified by a label. The issue is created, updated, closed and reopened. Source: alertmanager notify/jira.
+// Jira: one issue per group, identified by a label. The issue is created, updated, closed and reopened. Source:
+// alertmanager notify/jira.
 import {
   anything,
   bool,
@@ -83,7 +84,10 @@ function inherit(entry: JiraOptions, global: ReceiverGlobals, report: Report): P
   return { api_url }
 }
 
-type Issue = Readonly<{ key: string; fields?: Readonly<{ status?: Readonly<{ statusCategory?: Readonly<{ key?: string }> }> }> }>
+type Issue = Readonly<{
+  key: string
+  fields?: Readonly<{ status?: Readonly<{ statusCategory?: Readonly<{ key?: string }> }> }>
+}>
 
 /** Finds the issues of a group: open ones and, while the group fires, recently closed ones. */
 function query(options: JiraOptions, project: string, label: string, firing: boolean): string {
@@ -93,7 +97,9 @@ function query(options: JiraOptions, project: string, label: string, firing: boo
   return [
     // "not equal" alone would exclude issues without a resolution
     wontFix === '' ? '' : `(resolution is EMPTY or resolution != ${quote(wontFix)}) and `,
-    canReopen ? `(resolutiondate is EMPTY OR resolutiondate >= -${reopenMinutes}m) and ` : 'statusCategory != Done and ',
+    canReopen
+      ? `(resolutiondate is EMPTY OR resolutiondate >= -${reopenMinutes}m) and `
+      : 'statusCategory != Done and ',
     `project=${quote(project)} and labels=${quote(label)} order by status ASC,resolutiondate DESC`,
   ].join('')
 }
@@ -130,22 +136,34 @@ const summaryOf = (text: string): string => cutToFit(text.replace(/[\r\n]+/g, ' 
 /** What identifies an issue, and whether it exists already. */
 type Target = Readonly<{ project: string; label: string; exists: boolean }>
 
-function issueFields(options: JiraOptions, { texts, plain }: Attempt, { project, label, exists }: Target): Record<string, unknown> {
+function issueFields(
+  options: JiraOptions,
+  { texts, plain }: Attempt,
+  { project, label, exists }: Target,
+): Record<string, unknown> {
   const isV3 = /\/3\/*$/.test(new URL(options.api_url).pathname)
   const markup = isV3 ? noMarkup : jiraWikiMarkup
   const descriptionText =
-    plain?.text({ escape: markup.escape }) ?? texts.withMarkup(markup).say(options.description.template, isV3 ? documentLimit : textLimit)
+    plain?.text({ escape: markup.escape }) ??
+    texts.withMarkup(markup).say(options.description.template, isV3 ? documentLimit : textLimit)
   const text = isV3 ? descriptionText.trim() : descriptionText
   const priority = texts.extra(options.priority)
   // Jira refuses a label with a space
-  const plainLabel = (template: string): string[] => /^\S{1,255}$/.exec(texts.extra(template).replace(/\s+/g, '_')) ?? []
+  const plainLabel = (template: string): string[] =>
+    /^\S{1,255}$/.exec(texts.extra(template).replace(/\s+/g, '_')) ?? []
   const labels = plain === null ? options.labels.map((one) => texts.fill(one)) : options.labels.flatMap(plainLabel)
-  const own = { ...(priority !== '' && { priority: { name: priority } }), ...(fillStructure(options.fields, texts) as object) }
+  const own = {
+    ...(priority !== '' && { priority: { name: priority } }),
+    ...(fillStructure(options.fields, texts) as object),
+  }
   // A project may require any of these fields, so the plain form omits only those that Jira has named.
   // Without its security level, an issue would be visible to more people
-  const kept = Object.entries(own).filter(([name]) => plain === null || name === 'security' || !plain.cause.fields.includes(name))
+  const kept = Object.entries(own).filter(
+    ([name]) => plain === null || name === 'security' || !plain.cause.fields.includes(name),
+  )
   const fields: Record<string, unknown> = {
-    ...(text !== '' && (!exists || options.description.enable_update !== false) && { description: description(text, isV3) }),
+    ...(text !== '' &&
+      (!exists || options.description.enable_update !== false) && { description: description(text, isV3) }),
     issuetype: { name: texts.fill(options.issue_type) },
     labels: [...labels, label].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0)),
     project: { key: project },
@@ -163,7 +181,9 @@ const issueRules: StatusRules = { fields: (body) => Object.keys(jsonObject(body)
 
 function open(options: JiraOptions, { client }: IntegrationDependencies): Send {
   const base = options.api_url.replace(/\/+$/, '')
-  const isCloud = options.api_type === 'cloud' || (options.api_type === 'auto' && new URL(options.api_url).host.endsWith('atlassian.net'))
+  const isCloud =
+    options.api_type === 'cloud' ||
+    (options.api_type === 'auto' && new URL(options.api_url).host.endsWith('atlassian.net'))
   const searchUrl = isCloud ? `${base}/search/jql`.replace('/rest/api/2/', '/rest/api/3/') : `${base}/search`
 
   const ask = async (

@@ -1,5 +1,15 @@
 // Mattermost. Source: alertmanager notify/mattermost.
-import { address, bool, field, list, optional, struct, text, type Report, type ValueOf } from '../../../schema/schema.ts'
+import {
+  address,
+  bool,
+  field,
+  list,
+  optional,
+  struct,
+  text,
+  type Report,
+  type ValueOf,
+} from '../../../schema/schema.ts'
 import { filled, jsonText, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
 import { atMostOne, attachmentField, commonFields, secretOrFile, secretUrl, templated } from '../fields.ts'
@@ -73,7 +83,13 @@ type MattermostOptions = ValueOf<typeof section>
 export const mattermost: Integration<MattermostOptions> = { section, inherit, markup: markdown, open }
 
 function inherit(entry: MattermostOptions, global: ReceiverGlobals, report: Report): Partial<MattermostOptions> {
-  const url = orPair('webhook_url', 'webhook_url_file', entry, global.mattermost_webhook_url, global.mattermost_webhook_url_file)
+  const url = orPair(
+    'webhook_url',
+    'webhook_url_file',
+    entry,
+    global.mattermost_webhook_url,
+    global.mattermost_webhook_url_file,
+  )
   need(report, [url.webhook_url, url.webhook_url_file], 'missing webhook_url or webhook_url_file on mattermost_config')
   return url
 }
@@ -106,7 +122,10 @@ function mattermostAttachment(options: MattermostAttachment, texts: Texts): Reco
 }
 
 /** Drops flags that are not allowed with the priority, because Mattermost would reject the message. */
-function mattermostPriority(options: NonNullable<MattermostOptions['priority']>, texts: Texts): Record<string, unknown> {
+function mattermostPriority(
+  options: NonNullable<MattermostOptions['priority']>,
+  texts: Texts,
+): Record<string, unknown> {
   const wanted = texts.extra(options.priority).toLowerCase()
   const priority = mattermostPriorities.includes(wanted) ? wanted : 'standard'
   return filled({
@@ -128,7 +147,10 @@ function fullMessage(options: MattermostOptions, texts: Texts, channel: string):
     attachments: own.length > 0 ? own : [mattermostAttachment(options, texts)],
     type: texts.extra(options.type),
     props: options.props === null || options.props.card === '' ? null : { card: texts.say(options.props.card) },
-    priority: options.priority === null || options.priority.priority === '' ? null : mattermostPriority(options.priority, texts),
+    priority:
+      options.priority === null || options.priority.priority === ''
+        ? null
+        : mattermostPriority(options.priority, texts),
   }
 }
 

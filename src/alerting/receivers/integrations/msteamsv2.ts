@@ -21,7 +21,9 @@ function inherit(entry: MsTeamsV2Options, global: ReceiverGlobals): Partial<MsTe
   const own = entry.http_config
   const shared = global.http_config
   // the proxy is the only option of `http_config` that is inherited separately
-  return own !== null && shared !== null && own.proxy_url === '' ? { http_config: { ...own, proxy_url: shared.proxy_url } } : {}
+  return own !== null && shared !== null && own.proxy_url === ''
+    ? { http_config: { ...own, proxy_url: shared.proxy_url } }
+    : {}
 }
 
 function open(options: MsTeamsV2Options, deps: IntegrationDependencies): Send {

@@ -22,7 +22,10 @@ const responder = struct(
         report(null, `opsGenieConfig responder ${shown} has to have at least one of id, username or name specified`)
       }
       if (!value.type.includes('{{') && !responderTypes.includes(value.type.toLowerCase())) {
-        report('type', `opsGenieConfig responder ${shown} type does not match valid options ^(${responderTypes.join('|')})$`)
+        report(
+          'type',
+          `opsGenieConfig responder ${shown} type does not match valid options ^(${responderTypes.join('|')})$`,
+        )
       }
     },
   },
@@ -64,7 +67,11 @@ const messageMax = 130
 /** The default source is a URL, which may exceed the limit of 100 characters. */
 const plainSource = 'Alertmanager'
 
-const commaSeparated = (text: string): string[] => text.trim().split(',').filter((part) => part !== '') // prettier-ignore
+const commaSeparated = (text: string): string[] =>
+  text
+    .trim()
+    .split(',')
+    .filter((part) => part !== '')
 
 type Responder = Readonly<{ id?: unknown; name?: unknown; username?: unknown; type: string }>
 
@@ -127,9 +134,15 @@ function open(options: OpsGenieOptions, { client, files }: IntegrationDependenci
     const alias = groupHash(notification)
     const key = texts.fill(secretOf(options.api_key, options.api_key_file, files, 'api_key_file')).trim()
     const send = (method: 'POST' | 'PUT', path: string, json: object): Promise<unknown> =>
-      post(client, { method, url: `${options.api_url}v2/alerts${path}`, json, headers: { Authorization: `GenieKey ${key}` } }, signal)
+      post(
+        client,
+        { method, url: `${options.api_url}v2/alerts${path}`, json, headers: { Authorization: `GenieKey ${key}` } },
+        signal,
+      )
     if (statusOf(notification.alerts) === 'resolved') {
-      await send('POST', `/${alias}/close?identifierType=alias`, { source: plain === null ? texts.extra(options.source) : plainSource })
+      await send('POST', `/${alias}/close?identifierType=alias`, {
+        source: plain === null ? texts.extra(options.source) : plainSource,
+      })
       return
     }
     const alert = plain === null ? fullAlert(options, texts) : plainAlert(options, texts, plain)

@@ -1,5 +1,17 @@
 // PagerDuty. Source: alertmanager notify/pagerduty.
-import { address, always, anything, field, goDuration, list, map, struct, text, type Report, type ValueOf } from '../../../schema/schema.ts'
+import {
+  address,
+  always,
+  anything,
+  field,
+  goDuration,
+  list,
+  map,
+  struct,
+  text,
+  type Report,
+  type ValueOf,
+} from '../../../schema/schema.ts'
 import { statusOf } from '../../templates/data.ts'
 import { jsonObject } from '../response.ts'
 import { filled, groupHash, jsonText, post, secretOf } from '../exchange.ts'
@@ -31,8 +43,18 @@ const section = struct(
     client_url: templated('pagerduty.default.clientURL', address()),
     description: field(text(), '{{ template "pagerduty.default.description" .}}'),
     details: field(map(anything(true), 'map[string]interface {}')),
-    images: field(list(struct('pagerduty.PagerdutyImage', { src: field(text()), alt: field(text()), href: field(text()) }), '[]pagerduty.PagerdutyImage')), // prettier-ignore
-    links: field(list(struct('pagerduty.PagerdutyLink', { href: field(text()), text: field(text()) }), '[]pagerduty.PagerdutyLink')),
+    images: field(
+      list(
+        struct('pagerduty.PagerdutyImage', { src: field(text()), alt: field(text()), href: field(text()) }),
+        '[]pagerduty.PagerdutyImage',
+      ),
+    ),
+    links: field(
+      list(
+        struct('pagerduty.PagerdutyLink', { href: field(text()), text: field(text()) }),
+        '[]pagerduty.PagerdutyLink',
+      ),
+    ),
     source: field(text()),
     severity: field(text()),
     class: field(text()),
@@ -66,13 +88,17 @@ function inherit(entry: PagerDutyOptions, global: ReceiverGlobals, report: Repor
 
 const pagerdutyBytesMax = 512_000
 const pagerdutyV1 = 'https://events.pagerduty.com/generic/2010-04-15/create_event.json'
-const tooLarge = { error: 'Custom details have been removed because the original event exceeds the maximum size of 512KB' }
+const tooLarge = {
+  error: 'Custom details have been removed because the original event exceeds the maximum size of 512KB',
+}
 
 /** PagerDuty gives reasons only with status 400. */
 function pagerdutyDetails(status: number, body: string): string {
   if (status !== 400) return ''
   const { message, errors } = jsonObject(body)
-  return message === undefined && errors === undefined ? '' : `${String(message ?? '')}: ${Array.isArray(errors) ? errors.join(',') : ''}`
+  return message === undefined && errors === undefined
+    ? ''
+    : `${String(message ?? '')}: ${Array.isArray(errors) ? errors.join(',') : ''}`
 }
 
 const severities = ['critical', 'error', 'warning', 'info']
@@ -106,7 +132,9 @@ function open(options: PagerDutyOptions, { client, files }: IntegrationDependenc
     }
     const message = isV1 ? messageV1(event) : messageV2(event, options, texts, plain)
     const body =
-      plain === null ? fittingBody(message, options, texts, notification.alerts.length) : jsonText(message({ alerts: plain.text() }))
+      plain === null
+        ? fittingBody(message, options, texts, notification.alerts.length)
+        : jsonText(message({ alerts: plain.text() }))
     const statusRules = { ...(isV1 && { limitStatus: 403 }), details: pagerdutyDetails }
     await post(client, { url: isV1 ? pagerdutyV1 : options.url, body, timeoutMs: options.timeout }, signal, statusRules)
   }
@@ -136,7 +164,8 @@ function messageV1({ key, action, hash, summary, client, clientUrl }: Event): Me
 
 function messageV2(event: Event, options: PagerDutyOptions, texts: Texts, plain: PlainForm | null): Message {
   // the plain form keeps the fields by which PagerDuty may route an event
-  const valueOf = (template: string): string => (plain === null ? texts.extra(template) : shortened(texts.extra(template)).trim())
+  const valueOf = (template: string): string =>
+    plain === null ? texts.extra(template) : shortened(texts.extra(template)).trim()
   const payload = {
     summary: event.summary,
     // PagerDuty refuses an event without a source or a severity
@@ -144,9 +173,16 @@ function messageV2(event: Event, options: PagerDutyOptions, texts: Texts, plain:
     severity: texts.oneOf(options.severity, severities) ?? 'error',
     ...filled({ class: valueOf(options.class), component: valueOf(options.component), group: valueOf(options.group) }),
   }
-  const images = options.images.map(({ src, alt, href }) => ({ src: texts.extra(src), alt: texts.extra(alt), href: texts.extra(href) }))
+  const images = options.images.map(({ src, alt, href }) => ({
+    src: texts.extra(src),
+    alt: texts.extra(alt),
+    href: texts.extra(href),
+  }))
   const links = options.links.map(({ href, text }) => ({ href: texts.extra(href), text: texts.extra(text) }))
-  const attached = plain === null && { images: images.filter(({ src }) => src !== ''), links: links.filter(({ href }) => href !== '') }
+  const attached = plain === null && {
+    images: images.filter(({ src }) => src !== ''),
+    links: links.filter(({ href }) => href !== ''),
+  }
   return (details) => ({
     routing_key: event.key,
     dedup_key: event.hash,

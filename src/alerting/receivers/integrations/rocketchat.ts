@@ -1,5 +1,16 @@
 // Rocket.Chat. Source: alertmanager notify/rocketchat.
-import { address, always, bool, field, list, optional, struct, text, type Report, type ValueOf } from '../../../schema/schema.ts'
+import {
+  address,
+  always,
+  bool,
+  field,
+  list,
+  optional,
+  struct,
+  text,
+  type Report,
+  type ValueOf,
+} from '../../../schema/schema.ts'
 import { jsonObject } from '../response.ts'
 import { filled, post, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'

@@ -17,7 +17,16 @@ import type { ReceiverData } from '../../notification.ts'
 import { type ReceiverResponse, jsonObject } from '../response.ts'
 import { accept, requestedWaitMs, bearer, exchange, filled, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
-import { atMostOne, attachmentField, commonFields, isGiven, secretOrFile, secretUrl, templated, webUrl } from '../fields.ts'
+import {
+  atMostOne,
+  attachmentField,
+  commonFields,
+  isGiven,
+  secretOrFile,
+  secretUrl,
+  templated,
+  webUrl,
+} from '../fields.ts'
 import { need, or, orPair, type ReceiverGlobals, slackPostMessageUrl } from '../global.ts'
 import type { Integration, IntegrationDependencies, Send } from '../dependencies.ts'
 import { slackMarkup } from '../markup.ts'
@@ -119,7 +128,11 @@ function inherit(entry: SlackOptions, global: ReceiverGlobals, report: Report): 
   const url = orPair('api_url', 'api_url_file', entry, global.slack_api_url, global.slack_api_url_file)
   const hasToken = isGiven(token.app_token) || token.app_token_file !== ''
   need(report, [app_url], 'no global Slack App URL set')
-  need(report, [url.api_url, url.api_url_file, token.app_token, token.app_token_file], 'no Slack API URL nor App token set either inline or in a file') // prettier-ignore
+  need(
+    report,
+    [url.api_url, url.api_url_file, token.app_token, token.app_token_file],
+    'no Slack API URL nor App token set either inline or in a file',
+  )
   // messages sent with a token to app_url can be changed; of other URLs, only Slack's own method supports this
   for (const option of ['update_message', 'post_updates_to_thread'] as const) {
     if (!entry[option] || hasToken || url.api_url.reveal() === slackPostMessageUrl) continue
@@ -168,7 +181,12 @@ function slackAttachment(options: SlackOptions, texts: Texts): Record<string, un
     text: texts.say(options.text, attachmentTextLimit),
     fallback: texts.title(options.fallback),
     callback_id: texts.extra(options.callback_id),
-    ...filled({ fields, actions, image_url: texts.extra(options.image_url), thumb_url: texts.extra(options.thumb_url) }),
+    ...filled({
+      fields,
+      actions,
+      image_url: texts.extra(options.image_url),
+      thumb_url: texts.extra(options.thumb_url),
+    }),
     footer: texts.extra(options.footer),
     ...filled({
       color: texts.extra(options.color),
@@ -220,18 +238,30 @@ function open(options: SlackOptions, { client, files }: IntegrationDependencies)
       plain === null
         ? { ...(form === 'plain' && { text: '' }), ...fullMessage(options, texts) }
         : { text: plain.text(), mrkdwn: false, attachments: [] }
-    const newForm = options.update_message && (plain !== null || form === 'plain') && { form: plain === null ? 'full' : 'plain' }
+    const newForm = options.update_message &&
+      (plain !== null || form === 'plain') && { form: plain === null ? 'full' : 'plain' }
     const address = secretOf(options.api_url, options.api_url_file, files, 'api_url_file')
     const send = async (url: string, where: Readonly<Record<string, string>>): Promise<ReceiverData | null> => {
-      const response = await exchange(client, { url, json: { ...where, ...message }, timeoutMs: options.timeout }, signal)
+      const response = await exchange(
+        client,
+        { url, json: { ...where, ...message }, timeoutMs: options.timeout },
+        signal,
+      )
       const prefix = `channel "${where['channel'] ?? ''}": `
       accept(response, { prefix })
       return sentMessage(response, prefix)
     }
     const isFollowed = options.update_message || options.post_updates_to_thread
-    if (isFollowed && typeof threadTs === 'string' && typeof channelId === 'string' && threadTs !== '' && channelId !== '') {
+    if (
+      isFollowed &&
+      typeof threadTs === 'string' &&
+      typeof channelId === 'string' &&
+      threadTs !== '' &&
+      channelId !== ''
+    ) {
       try {
-        if (options.update_message) await send(address.replace(/chat\.postMessage$/, 'chat.update'), { channel: channelId, ts: threadTs })
+        if (options.update_message)
+          await send(address.replace(/chat\.postMessage$/, 'chat.update'), { channel: channelId, ts: threadTs })
         if (options.post_updates_to_thread) await send(address, { channel: channelId, thread_ts: threadTs })
         return newForm === false ? undefined : { ...notification.data, ...newForm }
       } catch (thrown) {
@@ -275,5 +305,7 @@ function sentMessage(response: ReceiverResponse, prefix: string): ReceiverData |
     throw refusal(error, `${prefix}error response from Slack: ${error}`, response)
   }
   const { ts, channel } = reply
-  return typeof ts === 'string' && typeof channel === 'string' && ts !== '' && channel !== '' ? { threadTs: ts, channelId: channel } : null
+  return typeof ts === 'string' && typeof channel === 'string' && ts !== '' && channel !== ''
+    ? { threadTs: ts, channelId: channel }
+    : null
 }

@@ -33,7 +33,8 @@ const section = struct(
   {
     check(value, report) {
       const given = [value.topic_arn, value.phone_number, value.target_arn].filter((to) => to !== '').length
-      if (given === 0 || given === 2) report(null, 'must provide either a Target ARN, Topic ARN, or Phone Number for SNS config')
+      if (given === 0 || given === 2)
+        report(null, 'must provide either a Target ARN, Topic ARN, or Phone Number for SNS config')
     },
   },
 )
@@ -52,8 +53,8 @@ const tag = (xml: string, name: string): string => new RegExp(`<${name}>([^<]*)<
 const loginTimeoutMs = 30_000
 
 /**
- * With `use_aws_http_client` or AWS_CA_BUNDLE, Alertmanager uses AWS' own client, which reads only TLS and proxies from `http_config`,
- * because a signed request needs no other credentials.
+ * With `use_aws_http_client` or AWS_CA_BUNDLE, Alertmanager uses AWS' own client, which reads only TLS and proxies from
+ * `http_config`, because a signed request needs no other credentials.
  * The bundle's authorities take the place of the system's; `ca` and `ca_file` come before it.
  */
 export function snsClient(
@@ -76,9 +77,10 @@ function subjectOf(text: string): string {
 }
 
 /**
- * A FIFO topic accepts a message with an id of the last five minutes, and drops it. So the id differs between notifications, even if a
- * repeat has the same text, and stays the same for a retry and between peers. The text itself would not do: it may have the current time
- * or the URL of a peer. Ids apply to the whole topic, to which several entries may publish.
+ * A FIFO topic accepts a message with an id of the last five minutes, and drops it. So the id differs between
+ * notifications, even if a repeat has the same text, and stays the same for a retry and between peers. The text itself
+ * would not do: it may have the current time or the URL of a peer. Ids apply to the whole topic, to which several
+ * entries may publish.
  */
 function deduplicationId({ message, subject, attributes }: SnsOptions, notification: Notification): string {
   const { groupKey, receiver, previousAtMs } = notification
@@ -90,7 +92,9 @@ type Attribute = readonly [name: string, value: string]
 
 /** The plain form keeps the valid attributes, because subscriptions may filter by them. */
 function validAttributes(options: SnsOptions, texts: Texts): Attribute[] {
-  const all = Object.entries(options.attributes).map(([name, value]) => [texts.extra(name), texts.extra(value)] as const)
+  const all = Object.entries(options.attributes).map(
+    ([name, value]) => [texts.extra(name), texts.extra(value)] as const,
+  )
   const isName = (name: string): boolean => name.length <= 256 && /^(?!aws\.|amazon\.)[\w-]+(?:\.[\w-]+)*$/i.test(name)
   return [...new Map(all.filter(([name, value]) => isName(name) && value !== '' && value.length <= 1024))]
 }

@@ -1,5 +1,16 @@
 // Telegram. Source: alertmanager notify/telegram.
-import { always, bool, field, filePath, goDuration, int, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
+import {
+  always,
+  bool,
+  field,
+  filePath,
+  goDuration,
+  int,
+  type Report,
+  struct,
+  text,
+  type ValueOf,
+} from '../../../schema/schema.ts'
 import { jsonObject } from '../response.ts'
 import { contentStatuses, exchange, filled, reasonOf, secretOf } from '../exchange.ts'
 import { SendFailure } from '../failure.ts'
@@ -26,10 +37,14 @@ const section = struct(
   {
     check(value, report) {
       atMostOne(value, report, 'bot_token', 'bot_token_file')
-      if (value.chat_id === 0 && value.chat_id_file === '') report(null, 'missing chat_id or chat_id_file on telegram_config')
+      if (value.chat_id === 0 && value.chat_id_file === '')
+        report(null, 'missing chat_id or chat_id_file on telegram_config')
       atMostOne(value, report, 'chat_id', 'chat_id_file')
       if (!['', 'Markdown', 'MarkdownV2', 'HTML'].includes(value.parse_mode)) {
-        report('parse_mode', 'unknown parse_mode on telegram_config, must be Markdown, MarkdownV2, HTML or empty string')
+        report(
+          'parse_mode',
+          'unknown parse_mode on telegram_config, must be Markdown, MarkdownV2, HTML or empty string',
+        )
       }
     },
   },
@@ -45,8 +60,8 @@ function inherit(entry: TelegramOptions, global: ReceiverGlobals, report: Report
 }
 
 /**
- * Length of a message without its markup, as Telegram counts it. Telegram knows four named character references, and numeric ones.
- * Other text counts as written.
+ * Length of a message without its markup, as Telegram counts it. Telegram knows four named character references, and
+ * numeric ones. Other text counts as written.
  */
 function shownLength(html: string): number {
   const text = html.replace(/<\/?[a-z][^<>]*>/gi, '')
@@ -56,7 +71,10 @@ function shownLength(html: string): number {
 const lengthMax = 4096
 const textLimit = characters(lengthMax)
 const markupBytesMax = 32_768
-const htmlLimit: SizeLimit = { max: lengthMax, sizeOf: (html) => (utf8Length(html) > markupBytesMax ? Infinity : shownLength(html)) }
+const htmlLimit: SizeLimit = {
+  max: lengthMax,
+  sizeOf: (html) => (utf8Length(html) > markupBytesMax ? Infinity : shownLength(html)),
+}
 
 /** Telegram has status 400 for these too, but another text would not help. */
 const wrongDestination = /chat not found|thread not found|topic_closed|not enough rights/i
@@ -66,8 +84,10 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
   const isHtml = options.parse_mode === 'HTML'
   return async ({ texts, plain, signal, logger }) => {
     const token = secretOf(options.bot_token, options.bot_token_file, files, 'bot_token_file')
-    const configured = options.chat_id === 0 ? secretOf('', options.chat_id_file, files, 'chat_id_file') : String(options.chat_id)
-    if (!/^-?\d+$/.test(configured)) throw new SendFailure(`cannot read chat_id_file: "${configured.slice(0, 50)}" is not a number`, true)
+    const configured =
+      options.chat_id === 0 ? secretOf('', options.chat_id_file, files, 'chat_id_file') : String(options.chat_id)
+    if (!/^-?\d+$/.test(configured))
+      throw new SendFailure(`cannot read chat_id_file: "${configured.slice(0, 50)}" is not a number`, true)
     const url = `${options.api_url.replace(/\/+$/, '')}/bot${token}/sendMessage`
     const send = async (text: string, mode: string, chat = configured): Promise<void> => {
       const json = filled({
@@ -81,7 +101,9 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
       const response = await exchange(client, { url, json, timeoutMs: options.timeout }, signal)
       const reply = jsonObject(response.text)
       if (reply['ok'] === true) return
-      const { retry_after: seconds, migrate_to_chat_id: moved } = (reply['parameters'] ?? {}) as Readonly<Record<string, unknown>>
+      const { retry_after: seconds, migrate_to_chat_id: moved } = (reply['parameters'] ?? {}) as Readonly<
+        Record<string, unknown>
+      >
       if (typeof moved === 'number' && chat === configured && String(moved) !== chat) {
         logger.warn({ chat_id: moved }, 'The Telegram group has become a supergroup; change chat_id to its new id')
         return send(text, mode, String(moved))
@@ -89,16 +111,24 @@ function open(options: TelegramOptions, { client, files }: IntegrationDependenci
       const code = typeof reply['error_code'] === 'number' ? reply['error_code'] : response.status
       const why = `telegram: ${String(reply['description'] ?? `unexpected status code ${response.status}`)} (${code})`
       const isContent = contentStatuses.includes(code) && !wrongDestination.test(why)
-      throw new SendFailure(why, true, reasonOf(code), { waitMs: typeof seconds === 'number' ? seconds * 1000 : 0, isContent })
+      throw new SendFailure(why, true, reasonOf(code), {
+        waitMs: typeof seconds === 'number' ? seconds * 1000 : 0,
+        isContent,
+      })
     }
     if (plain !== null) return send(plain.text(), '')
 
-    const { text, shortened, isFallback = false } = texts.fit(options.message, isHtml ? htmlLimit : textLimit, isHtml ? 'html' : 'text')
+    const {
+      text,
+      shortened,
+      isFallback = false,
+    } = texts.fit(options.message, isHtml ? htmlLimit : textLimit, isHtml ? 'html' : 'text')
     try {
       // Telegram would refuse Markdown whose markup was cut, and the unescaped punctuation of plain text
       await send(text, (shortened === 'cut' || isFallback) && !isHtml ? '' : options.parse_mode)
     } catch (thrown) {
-      // One unpaired underscore in a label is enough for this. Unlike the plain form, the text without formatting still has the annotations
+      // One unpaired underscore in a label is enough for this. Unlike the plain form, the text without formatting still
+      // has the annotations
       if (!(thrown instanceof SendFailure) || !/can't parse entities/i.test(thrown.message)) throw thrown
       await send(texts.say(options.message, textLimit), '')
       texts.fallBack({ reason: 'refused', message: thrown.message })

@@ -62,7 +62,10 @@ function open(options: VictorOpsOptions, { client, files }: IntegrationDependenc
     const url = `${options.api_url}${encodeURI(`${key}/${texts.fill(options.routing_key)}`).replace(/[?#]/g, encodeURIComponent)}`
     const type = texts.extra(options.message_type)
     const isResolved = statusOf(notification.alerts) === 'resolved'
-    const custom = Object.entries(plain === null ? options.custom_fields : {}).map(([name, value]) => [name, texts.say(value)])
+    const custom = Object.entries(plain === null ? options.custom_fields : {}).map(([name, value]) => [
+      name,
+      texts.say(value),
+    ])
     const message: Record<string, unknown> = {
       entity_display_name: plain?.title ?? texts.title(options.entity_display_name),
       entity_id: groupHash(notification),

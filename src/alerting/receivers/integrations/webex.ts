@@ -9,7 +9,12 @@ import { bytes } from '../size-limit.ts'
 
 const section = struct(
   'webex.plain',
-  { ...commonFields(true), api_url: field(webUrl()), message: templated('webex.default.message'), room_id: always(text()) },
+  {
+    ...commonFields(true),
+    api_url: field(webUrl()),
+    message: templated('webex.default.message'),
+    room_id: always(text()),
+  },
   {
     check(value, report) {
       if (value.room_id === '') report(null, 'missing room_id on webex_config')
@@ -32,7 +37,9 @@ function inherit(entry: WebexOptions, global: ReceiverGlobals, report: Report): 
 function open(options: WebexOptions, { client }: IntegrationDependencies): Send {
   return async ({ texts, plain, signal }) => {
     const content =
-      plain === null ? { markdown: texts.say(options.message, bytes(7439)) } : { text: plain.text({ escape: withoutMentions }) }
+      plain === null
+        ? { markdown: texts.say(options.message, bytes(7439)) }
+        : { text: plain.text({ escape: withoutMentions }) }
     const json = { ...content, ...filled({ roomId: texts.fill(options.room_id) }) }
     // 423: the room is locked for a moment
     await post(client, { url: options.api_url, json }, signal, { temporary: [408, 423] })

@@ -29,8 +29,20 @@ export const webhook: Integration<WebhookOptions> = { section, hasPlainForm: fal
  * @param cut number of omitted alerts
  * @param listedMax maximum number of alerts in the body
  */
-export function webhookMessage(notification: Notification, version: string, cut: number, listedMax = Infinity, more: object = {}): string {
-  return jsonText({ ...plainData(notification, listedMax), version, groupKey: notification.groupKey, truncatedAlerts: cut, ...more })
+export function webhookMessage(
+  notification: Notification,
+  version: string,
+  cut: number,
+  listedMax = Infinity,
+  more: object = {},
+): string {
+  return jsonText({
+    ...plainData(notification, listedMax),
+    version,
+    groupKey: notification.groupKey,
+    truncatedAlerts: cut,
+    ...more,
+  })
 }
 
 /** The notification with at most `max` alerts; 0 for all. */
@@ -43,7 +55,8 @@ function open(options: WebhookOptions, { client, files }: IntegrationDependencie
   return async ({ notification, texts: all, signal }) => {
     const { truncated, cut } = firstAlerts(notification, options.max_alerts)
     const texts = all.about(truncated)
-    const body = options.payload === null ? webhookMessage(truncated, '4', cut) : jsonText(fillStructure(options.payload, texts))
+    const body =
+      options.payload === null ? webhookMessage(truncated, '4', cut) : jsonText(fillStructure(options.payload, texts))
     const url = texts.fill(secretOf(options.url, options.url_file, files, 'url_file'))
     if (url === '') throw new SendFailure('webhook URL is empty after templating', false, 'configError')
     await post(client, { url, body, timeoutMs: options.timeout }, signal, { temporary: [] })

@@ -1,4 +1,5 @@
-// WeChat Work: requests a token, which is valid for two hours, then sends the message. Source: alertmanager notify/wechat.
+// WeChat Work: requests a token, which is valid for two hours, then sends the message. Source: alertmanager
+// notify/wechat.
 
 import { escapeQuery } from '../../../base/escapes.ts'
 import { field, type Report, struct, text, type ValueOf } from '../../../schema/schema.ts'
@@ -30,7 +31,10 @@ const section = struct(
       atMostOne(value, report, 'api_secret', 'api_secret_file')
       const message_type = value.message_type === '' ? 'text' : value.message_type
       if (!['text', 'markdown'].includes(message_type)) {
-        report('message_type', `weChat message type ${quote(message_type)} does not match valid options ^(text|markdown)$`)
+        report(
+          'message_type',
+          `weChat message type ${quote(message_type)} does not match valid options ^(text|markdown)$`,
+        )
       }
       return { ...value, message_type }
     },
@@ -45,7 +49,11 @@ function inherit(entry: WechatOptions, global: ReceiverGlobals, report: Report):
   const secret = orPair('api_secret', 'api_secret_file', entry, global.wechat_api_secret, global.wechat_api_secret_file)
   const corp_id = or(entry.corp_id, global.wechat_api_corp_id)
   need(report, [api_url], 'no global Wechat URL set')
-  need(report, [secret.api_secret, secret.api_secret_file], 'no global Wechat Api Secret set either inline or in a file')
+  need(
+    report,
+    [secret.api_secret, secret.api_secret_file],
+    'no global Wechat Api Secret set either inline or in a file',
+  )
   need(report, [corp_id], 'no global Wechat CorpID set')
   return { api_url, corp_id, ...secret }
 }
@@ -109,7 +117,11 @@ function open(options: WechatOptions, { client, clock, files }: IntegrationDepen
       msgtype: isMarkdown ? 'markdown' : 'text',
       markdown: isMarkdown ? content : { content: '' },
     }
-    const response = await exchange(client, { url: `${options.api_url}message/send?access_token=${escapeQuery(token)}`, json }, signal)
+    const response = await exchange(
+      client,
+      { url: `${options.api_url}message/send?access_token=${escapeQuery(token)}`, json },
+      signal,
+    )
     checkStatus(response.status)
     const reply = jsonObject(response.text)
     const { errcode, errmsg } = reply

@@ -19,11 +19,19 @@ export type RpcLimits = Readonly<{
 }>
 
 export type CallName = Readonly<{ service: string; name: string; isStream: boolean }>
-type Metrics = Readonly<{ running: Cell; refused: Cell; late: Cell | null; ended: (outcome: string, seconds: number) => void }>
+type Metrics = Readonly<{
+  running: Cell
+  refused: Cell
+  late: Cell | null
+  ended: (outcome: string, seconds: number) => void
+}>
 type Cell = ReturnType<ReturnType<MetricsRegistry['counter']>['labels']>
 
 /** Ends a call with an error. */
-export type Abort = (code: 'Canceled' | 'DeadlineExceeded' | 'ResourceExhausted' | 'Unavailable', message: string) => void
+export type Abort = (
+  code: 'Canceled' | 'DeadlineExceeded' | 'ResourceExhausted' | 'Unavailable',
+  message: string,
+) => void
 export type Call = Readonly<{
   /** Restarts the idle time of a stream, after a message. */
   touch: () => void
@@ -93,7 +101,11 @@ function callMetrics(metrics: MetricsRegistry): (service: string, name: string, 
   const labels = ['service', 'procedure']
   const start = 'alertmanager_api_connect_'
   const unary = {
-    running: metrics.gauge(`${start}unary_requests_in_flight`, 'Current number of admitted Connect API unary RPCs.', labels),
+    running: metrics.gauge(
+      `${start}unary_requests_in_flight`,
+      'Current number of admitted Connect API unary RPCs.',
+      labels,
+    ),
     refused: metrics.counter(
       `${start}unary_concurrency_limit_exceeded_total`,
       'Total number of Connect API unary RPCs rejected because the concurrency limit was reached.',
@@ -112,7 +124,11 @@ function callMetrics(metrics: MetricsRegistry): (service: string, name: string, 
     labels,
   )
   const streams = {
-    running: metrics.gauge(`${start}stream_requests_in_flight`, 'Current number of admitted Connect API streams.', labels),
+    running: metrics.gauge(
+      `${start}stream_requests_in_flight`,
+      'Current number of admitted Connect API streams.',
+      labels,
+    ),
     refused: metrics.counter(
       `${start}stream_concurrency_limit_exceeded_total`,
       'Total number of Connect API streams rejected because the concurrency limit was reached.',

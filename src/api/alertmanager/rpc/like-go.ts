@@ -1,4 +1,5 @@
-// Adjusts errors and headers where Connect's library for JavaScript differs from the one for Go, which Alertmanager uses.
+// Adjusts errors and headers where Connect's library for JavaScript differs from the one for Go, which Alertmanager
+// uses.
 import { Code, ConnectError } from '@connectrpc/connect'
 import type { UniversalServerResponse } from '@connectrpc/connect/protocol'
 import { quote } from '../../../model/labels.ts'
@@ -8,7 +9,9 @@ import type { ApiRequest } from '../../edge/routes.ts'
 export function checkUnaryRequest({ method, form, header }: ApiRequest): void {
   const invalid = (message: string): ConnectError => new ConnectError(message, Code.InvalidArgument)
   const [name, expected, version] =
-    method === 'GET' ? ['connect', 'v1', form.first('connect')] : ['Connect-Protocol-Version', '1', header('connect-protocol-version')]
+    method === 'GET'
+      ? ['connect', 'v1', form.first('connect')]
+      : ['Connect-Protocol-Version', '1', header('connect-protocol-version')]
   if (version !== '' && version !== expected) throw invalid(`${name} must be "${expected}": got ${quote(version)}`)
   if (method === 'GET' && form.all('message').length === 0) throw invalid('missing message parameter')
   if (method === 'POST' && header('content-length') === '0' && /json/i.test(header('content-type'))) {
@@ -38,10 +41,13 @@ export function withGoHeaders(
   error: ConnectError | null,
 ): UniversalServerResponse & { header: Headers } {
   const header = new Headers(response.header)
-  if (response.status === 200 && request.method === 'POST') header.set('Content-Type', request.header('content-type').toLowerCase())
+  if (response.status === 200 && request.method === 'POST')
+    header.set('Content-Type', request.header('content-type').toLowerCase())
   if (response.status === 415) {
     const codecs = ['json', 'json; charset=utf-8', 'proto']
-    const types = [isUnary ? '' : 'connect+', 'grpc+', 'grpc-web+'].flatMap((protocol) => codecs.map((codec) => protocol + codec))
+    const types = [isUnary ? '' : 'connect+', 'grpc+', 'grpc-web+'].flatMap((protocol) =>
+      codecs.map((codec) => protocol + codec),
+    )
     header.set(
       'Accept-Post',
       [...types, 'grpc', 'grpc-web']

@@ -13,7 +13,11 @@ const serving = 1
 const clusterStates: Readonly<Record<string, number>> = { disabled: 1, settling: 2, ready: 3 }
 
 /** The implementations by the names of their methods. @param touch is called for each message of a stream. */
-export function procedures(backend: AlertmanagerBackend, versionInfo: VersionInfo, touch: () => void): Readonly<Record<string, unknown>> {
+export function procedures(
+  backend: AlertmanagerBackend,
+  versionInfo: VersionInfo,
+  touch: () => void,
+): Readonly<Record<string, unknown>> {
   return {
     GetStatus(_: object, { responseHeader }: HandlerContext) {
       responseHeader.set('Cache-Control', 'no-store')

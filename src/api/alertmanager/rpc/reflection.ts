@@ -9,7 +9,9 @@ import { describedFiles, type ProtoFile } from '../../../../protocols/rpc/files.
 export type ReflectionRequest = Readonly<{ host: string; messageRequest: Readonly<{ case?: string; value?: unknown }> }>
 
 const registry = registryOf(describedFiles)
-const fileBySymbol = new Map<unknown, ProtoFile>(describedFiles.flatMap((file) => symbolsOf(file).map((symbol) => [symbol, file] as const)))
+const fileBySymbol = new Map<unknown, ProtoFile>(
+  describedFiles.flatMap((file) => symbolsOf(file).map((symbol) => [symbol, file] as const)),
+)
 const notFound = { case: 'errorResponse', value: { errorCode: Code.NotFound, errorMessage: 'proto: not found' } }
 
 /** Responds to the requests of one stream. Imported files that were already sent are omitted. */
@@ -19,11 +21,14 @@ export function reflector(services: readonly string[]): (request: ReflectionRequ
     if (file === undefined) return notFound
     const files = [file, ...file.imports.filter((imported) => !sent.has(imported))]
     for (const one of files) sent.add(one)
-    const fileDescriptorProto = files.map(({ name }) => toBinary(FileDescriptorProtoSchema, registry.getFile(name)!.proto))
+    const fileDescriptorProto = files.map(({ name }) =>
+      toBinary(FileDescriptorProtoSchema, registry.getFile(name)!.proto),
+    )
     return { case: 'fileDescriptorResponse', value: { fileDescriptorProto } }
   }
   const respond = ({ case: kind, value }: ReflectionRequest['messageRequest']): object => {
-    if (kind === 'listServices') return { case: 'listServicesResponse', value: { service: services.map((name) => ({ name })) } }
+    if (kind === 'listServices')
+      return { case: 'listServicesResponse', value: { service: services.map((name) => ({ name })) } }
     if (kind === 'fileByFilename') return describe(describedFiles.find(({ name }) => name === value))
     if (kind === 'fileContainingSymbol') return describe(fileBySymbol.get(value))
     // there are no extensions
@@ -31,16 +36,29 @@ export function reflector(services: readonly string[]): (request: ReflectionRequ
     if (kind === undefined) throw new ConnectError('invalid MessageRequest: <nil>', Code.InvalidArgument)
     return fileBySymbol.has(value) ? { case: 'allExtensionNumbersResponse', value: { baseTypeName: value } } : notFound
   }
-  return (request) => ({ validHost: request.host, originalRequest: request, messageResponse: respond(request.messageRequest) })
+  return (request) => ({
+    validHost: request.host,
+    originalRequest: request,
+    messageResponse: respond(request.messageRequest),
+  })
 }
 
 /** The full names of a file's services, methods, messages, fields, enums and enum values. */
 function symbolsOf(file: ProtoFile): string[] {
   const names = [
-    ...Object.entries(file.messages).flatMap(([name, fields]) => [name, ...Object.keys(fields).map((field) => `${name}.${field}`)]),
+    ...Object.entries(file.messages).flatMap(([name, fields]) => [
+      name,
+      ...Object.keys(fields).map((field) => `${name}.${field}`),
+    ]),
     // enum values are in the scope that contains their enum
-    ...Object.entries(file.enums).flatMap(([name, values]) => [name, ...values.map((value) => name.replace(/[^.]+$/, value))]),
-    ...Object.entries(file.services).flatMap(([name, methods]) => [name, ...Object.keys(methods).map((method) => `${name}.${method}`)]),
+    ...Object.entries(file.enums).flatMap(([name, values]) => [
+      name,
+      ...values.map((value) => name.replace(/[^.]+$/, value)),
+    ]),
+    ...Object.entries(file.services).flatMap(([name, methods]) => [
+      name,
+      ...Object.keys(methods).map((method) => `${name}.${method}`),
+    ]),
   ]
   return names.map((name) => `${file.package}.${name}`)
 }

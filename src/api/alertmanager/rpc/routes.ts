@@ -1,5 +1,5 @@
-// Alertmanager's experimental API of remote procedures. Clients of Connect and gRPC-Web use paths below /api/, those of gRPC paths at
-// the root, without the route prefix. The code that serves them is loaded with the first call.
+// Alertmanager's experimental API of remote procedures. Clients of Connect and gRPC-Web use paths below /api/, those of
+// gRPC paths at the root, without the route prefix. The code that serves them is loaded with the first call.
 // Source: alertmanager api/api.go.
 import { servedFiles } from '../../../../protocols/rpc/files.ts'
 import type { MetricsRegistry } from '../../../base/metrics.ts'
@@ -22,7 +22,14 @@ export function rpcRoutes(
   )
   const web = services.flatMap(([service, methods]) =>
     Object.entries(methods).map(([name, { serverStream = false, readsOnly = false }]): Route => {
-      const procedure = { service, name, limits, backend, versionInfo, admit: limiter({ service, name, isStream: serverStream }) }
+      const procedure = {
+        service,
+        name,
+        limits,
+        backend,
+        versionInfo,
+        admit: limiter({ service, name, isStream: serverStream }),
+      }
       return {
         methods: readsOnly ? ['GET', 'POST'] : ['POST'],
         readsOnly,

@@ -25,7 +25,10 @@ export type Procedure = Readonly<{
 const registry = registryOf(servedFiles)
 /** The largest limit that the library accepts. */
 const frameBytesMax = 0xffffffff
-/** The library parses messages itself, so they reserve nothing. A byte of JSON can take 50 bytes, in each of several calls at a time. */
+/**
+ * The library parses messages itself, so they reserve nothing. A byte of JSON can take 50 bytes, in each of several
+ * calls at a time.
+ */
 const memoryPerByte = 400
 
 /** Resolves when the response is closed. */
@@ -53,7 +56,11 @@ export async function serve(procedure: Procedure, request: ApiRequest, response:
   const affordableBytes = Math.floor(request.memory.roomBytes / memoryPerByte)
   const router = createConnectRouter({
     acceptCompression: [compressionGzip],
-    readMaxBytes: Math.min(limits.readBytesMax || bodyBytesMax || globalLimits.alertsBodyBytesMax, frameBytesMax, affordableBytes),
+    readMaxBytes: Math.min(
+      limits.readBytesMax || bodyBytesMax || globalLimits.alertsBodyBytesMax,
+      frameBytesMax,
+      affordableBytes,
+    ),
     writeMaxBytes: Math.min(limits.sendBytesMax || Infinity, frameBytesMax),
     requestGate({ signal, protocolName }: HandlerContext) {
       call = admit((code, message) => ending.abort(new ConnectError(message, Code[code])))
@@ -72,7 +79,9 @@ export async function serve(procedure: Procedure, request: ApiRequest, response:
     httpVersion: raw.httpVersion,
     method: request.method,
     url: `http://localhost/?${request.query}`,
-    header: new Headers(Object.keys(raw.headers).flatMap((name) => (name.startsWith(':') ? [] : [[name, request.header(name)]]))),
+    header: new Headers(
+      Object.keys(raw.headers).flatMap((name) => (name.startsWith(':') ? [] : [[name, request.header(name)]])),
+    ),
     body: chunksOf(raw, bodyBytesMax, ending.signal),
     signal: ending.signal,
   })
@@ -103,7 +112,8 @@ async function* chunksOf(raw: IncomingMessage, bytesMax: number, signal: AbortSi
       })
       if (value === undefined) return
       bytes += value.length
-      if (bytesMax > 0 && bytes > bytesMax) throw new ConnectError(`the body has more than ${bytesMax} bytes`, Code.ResourceExhausted)
+      if (bytesMax > 0 && bytes > bytesMax)
+        throw new ConnectError(`the body has more than ${bytesMax} bytes`, Code.ResourceExhausted)
       yield value
     }
   } finally {

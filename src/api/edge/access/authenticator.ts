@@ -1,4 +1,5 @@
-// Identifies the caller of a request under one version of the access file. The first kind of credentials that the request has decides:
+// Identifies the caller of a request under one version of the access file. The first kind of credentials that the
+// request has decides:
 //
 //   headers of a trusted proxy ─▶ Authorization (token, JWT or password) ─▶ session cookie ─▶ anonymous
 //
@@ -41,10 +42,12 @@ export class Authenticator {
   constructor(options: AccessOptions, deps: AuthenticatorDependencies) {
     this.options = options
     this.#deps = deps
-    this.sessions = options.singleSignOn && new Sessions(options.singleSignOn, options.grants, deps.externalUrl, deps.clock)
+    this.sessions =
+      options.singleSignOn && new Sessions(options.singleSignOn, options.grants, deps.externalUrl, deps.clock)
     this.#proxy = options.proxy === null ? null : new TrustedProxy(options.proxy)
     this.#anonymous = new Caller(options, 'anonymous', { name: '', groups: [] })
-    for (const [digest, name] of options.tokens) this.#tokens.set(digest, new Caller(options, 'token', { name, groups: [] }))
+    for (const [digest, name] of options.tokens)
+      this.#tokens.set(digest, new Caller(options, 'token', { name, groups: [] }))
   }
 
   /** Returns a promise only for a token that is not listed, and while a password is compared for the first time. */
@@ -81,8 +84,11 @@ export class Authenticator {
   async #checkJwt(request: IncomingMessage, bearer: string): Promise<Identified> {
     const { verifyJwt } = this.options
     if (verifyJwt === null) return this.#reject(request, '')
-    // Grafana forwards a user's access token, which may be opaque or meant for another service, and the ID token in a header of its own.
-    const tokens = [bearer, String(request.headers['x-id-token'] ?? '')].filter((token) => token.split('.').length === 3)
+    // Grafana forwards a user's access token, which may be opaque or meant for another service, and the ID token in a
+    // header of its own.
+    const tokens = [bearer, String(request.headers['x-id-token'] ?? '')].filter(
+      (token) => token.split('.').length === 3,
+    )
     let why: string | undefined
     for (const token of tokens) {
       try {
@@ -123,6 +129,8 @@ export class Authenticator {
   /** The response while this address has too many failed logins; otherwise null. */
   #blocked(client: string, user: string): ApiResponse | null {
     const seconds = Math.ceil(this.#deps.failures.blockedForMs(client, user) / 1000)
-    return seconds === 0 ? null : plainError(429, `too many failed logins; try again in ${seconds}s`, { 'Retry-After': String(seconds) })
+    return seconds === 0
+      ? null
+      : plainError(429, `too many failed logins; try again in ${seconds}s`, { 'Retry-After': String(seconds) })
   }
 }

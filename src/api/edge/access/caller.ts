@@ -69,11 +69,17 @@ export class Caller {
 
 const includes = (grant: Grant, right: Right): boolean => grant.rights.includes(right) || grant.rights.includes('admin')
 
-/** The names by which grants can refer to these groups. Keycloak sends paths: `/shop` is also `shop`, but `/bank/shop` is not. */
+/**
+ * The names by which grants can refer to these groups. Keycloak sends paths: `/shop` is also `shop`, but `/bank/shop`
+ * is not.
+ */
 export const groupNames = (groups: readonly string[]): ReadonlySet<string> =>
   new Set(groups.flatMap((group) => (group.startsWith('/') ? [group, group.slice(1)] : group)))
 
-/** Providers keep the case in which an address was typed. Only ASCII is folded, because the Kelvin sign would become a `k`. */
+/**
+ * Providers keep the case in which an address was typed. Only ASCII is folded, because the Kelvin sign would become a
+ * `k`.
+ */
 function isSameAddress(a: string, b: string): boolean {
   const folded = (text: string): string => text.replace(/[A-Z]/g, (letter) => letter.toLowerCase())
   return a.length === b.length && a.includes('@') && folded(a) === folded(b)

@@ -1,9 +1,12 @@
-// Limits how fast credentials can be guessed. Only different wrong credentials count: a sender that keeps repeating an outdated
-// password is not guessing, and must not lock out others at its address.
+// Limits how fast credentials can be guessed. Only different wrong credentials count: a sender that keeps repeating an
+// outdated password is not guessing, and must not lock out others at its address.
 import type { EdgeClock } from '../routes.ts'
 
 const windowMs = 60_000
-/** The number of different wrong credentials within a window: for one user name from one address, and from one address in total. */
+/**
+ * The number of different wrong credentials within a window: for one user name from one address, and from one address
+ * in total.
+ */
 export const failuresMax = { user: 10, address: 100 } as const
 /** If more addresses fail within a window, the oldest one is forgotten. */
 const addressesMax = 10_000
@@ -23,11 +26,16 @@ export class FailedLogins {
   blockedForMs(address: string, user: string): number {
     const window = this.#windows.get(address)
     if (window === undefined) return 0
-    const isBlocked = window.credentials.size >= failuresMax.address || (window.failuresByUser.get(keyOf(user)) ?? 0) >= failuresMax.user
+    const isBlocked =
+      window.credentials.size >= failuresMax.address ||
+      (window.failuresByUser.get(keyOf(user)) ?? 0) >= failuresMax.user
     return isBlocked ? Math.max(0, window.endMs - this.#clock.monotonicMs()) : 0
   }
 
-  /** Returns false if the address has already sent these credentials in this window. @param digest identifies the credentials. */
+  /**
+   * Returns false if the address has already sent these credentials in this window.
+   * @param digest identifies the credentials.
+   */
   record(address: string, user: string, digest: string): boolean {
     const nowMs = this.#clock.monotonicMs()
     for (const [other, { endMs }] of this.#windows) {

@@ -5,7 +5,15 @@ import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { withoutCredentials } from '../../../model/net/url.ts'
 import { type ApiResponse, plainError } from '../envelope.ts'
-import { prefixOf, type ApiRequest, type EdgeClock, type Handler, type Route, type Streaming, type Surface } from '../routes.ts'
+import {
+  prefixOf,
+  type ApiRequest,
+  type EdgeClock,
+  type Handler,
+  type Route,
+  type Streaming,
+  type Surface,
+} from '../routes.ts'
 import type { WebGuard } from '../web-security.ts'
 import { Authenticator, type AuthenticatorDependencies, type Identified } from './authenticator.ts'
 import { Caller } from './caller.ts'
@@ -19,7 +27,13 @@ const auditCharsMax = 2_000
 /** The name under which failed logins at the provider are counted. No user of basic authentication has a colon. */
 const providerUser = ':oidc'
 
-export type GuardDependencies = Readonly<{ source: AccessSource; surface: Surface; web: WebGuard; clock: EdgeClock; logger: Logger }>
+export type GuardDependencies = Readonly<{
+  source: AccessSource
+  surface: Surface
+  web: WebGuard
+  clock: EdgeClock
+  logger: Logger
+}>
 
 export class AccessGuard {
   readonly #source: AccessSource
@@ -31,7 +45,13 @@ export class AccessGuard {
   constructor({ source, surface, web, clock, logger }: GuardDependencies) {
     this.#source = source
     this.#prefix = prefixOf(surface)
-    this.#deps = { web, logger, clock, externalUrl: withoutCredentials(surface.externalUrl), failures: new FailedLogins(clock) }
+    this.#deps = {
+      web,
+      logger,
+      clock,
+      externalUrl: withoutCredentials(surface.externalUrl),
+      failures: new FailedLogins(clock),
+    }
     this.#audit = logger.child({}, { ignoresLevel: true })
   }
 
@@ -46,7 +66,9 @@ export class AccessGuard {
     return this.#authenticator.sessions
   }
 
-  /** Returns the caller, or the response that asks for credentials. A known caller's right is checked by `demandRight`. */
+  /**
+   * Returns the caller, or the response that asks for credentials. A known caller's right is checked by `demandRight`.
+   */
   identify(request: IncomingMessage, { right }: Pick<Route, 'right'>): Identified | Promise<Identified> {
     const authenticator = this.#authenticator
     const caller = authenticator.identify(request)
@@ -55,23 +77,34 @@ export class AccessGuard {
     return isOpen ? caller : (this.#towardsLogin(request) ?? this.challenge())
   }
 
-  /** Sends a browser that opens a page to the provider. Null for all other requests: a script would take a redirect for a network error. */
+  /**
+   * Sends a browser that opens a page to the provider. Null for all other requests: a script would take a redirect for
+   * a network error.
+   */
   #towardsLogin(request: IncomingMessage): ApiResponse | null {
     const { sessions } = this
     const to = (request.url ?? '').slice(this.#prefix.length)
     const isPage =
-      request.method === 'GET' && request.headers.accept?.includes('text/html') === true && !/^\/(mimir\/)?(alertmanager\/)?api\//.test(to)
+      request.method === 'GET' &&
+      request.headers.accept?.includes('text/html') === true &&
+      !/^\/(mimir\/)?(alertmanager\/)?api\//.test(to)
     if (sessions === null || !isPage) return null
     const location = sessions.loginUrl(to)
-    return sessions.userOf(request) === null ? loginPage(200, 'You are signed out.', location) : redirect({ location, cookies: [] })
+    return sessions.userOf(request) === null
+      ? loginPage(200, 'You are signed out.', location)
+      : redirect({ location, cookies: [] })
   }
 
-  /** Logs a few failures a minute for each address. Nobody is blocked for them: passwords are tried at the provider, not here. */
+  /**
+   * Logs a few failures a minute for each address. Nobody is blocked for them: passwords are tried at the provider, not
+   * here.
+   */
   noteFailedLogin(request: IncomingMessage, { message }: PromhiveError): void {
     const { failures, logger } = this.#deps
     const client = this.#authenticator.addressOf(request)
     if (failures.blockedForMs(client, providerUser) > 0) return
-    if (failures.record(client, providerUser, hash('sha256', message, 'base64'))) logger.warn({ client, err: message }, 'Login failed')
+    if (failures.record(client, providerUser, hash('sha256', message, 'base64')))
+      logger.warn({ client, err: message }, 'Login failed')
   }
 
   noteSession(
@@ -79,7 +112,10 @@ export class AccessGuard {
     { name: user, warning }: Pick<Identity, 'name' | 'warning'>,
     outcome: 'signed in' | 'signed out',
   ): void {
-    this.#audit.info({ user, credential: 'session', client: this.#authenticator.addressOf(request), outcome, warning }, 'Audit')
+    this.#audit.info(
+      { user, credential: 'session', client: this.#authenticator.addressOf(request), outcome, warning },
+      'Audit',
+    )
   }
 
   challenge(): ApiResponse {
@@ -90,7 +126,9 @@ export class AccessGuard {
   async reloadAfter(handled: ReturnType<Handler>): Promise<ApiResponse | Streaming> {
     const response = await handled
     const problem = typeof response !== 'function' && response.status === 200 ? this.#source.reload() : null
-    return problem === null ? response : plainError(500, `failed to reload the access file; the last valid one stays in force: ${problem}`)
+    return problem === null
+      ? response
+      : plainError(500, `failed to reload the access file; the last valid one stays in force: ${problem}`)
   }
 
   /** Runs a request that changes something, and logs its outcome, even if the client has gone by then. */
@@ -101,12 +139,18 @@ export class AccessGuard {
       this.#log(request, status === 403 ? 'refused' : status < 400 ? 'done' : 'failed', { status: String(status) })
       return response
     } catch (thrown) {
-      this.#log(request, thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN' ? 'refused' : 'failed', { err: messageOf(thrown) })
+      this.#log(request, thrown instanceof PromhiveError && thrown.code === 'FORBIDDEN' ? 'refused' : 'failed', {
+        err: messageOf(thrown),
+      })
       throw thrown
     }
   }
 
-  #log({ raw, caller, method, path, form, scope, audited }: ApiRequest, outcome: string, result: Readonly<Record<string, string>>): void {
+  #log(
+    { raw, caller, method, path, form, scope, audited }: ApiRequest,
+    outcome: string,
+    result: Readonly<Record<string, string>>,
+  ): void {
     const parameters = JSON.stringify(form.entries())
     const fields = {
       user: caller!.name,
@@ -120,6 +164,9 @@ export class AccessGuard {
       outcome,
       ...result,
     }
-    this.#audit.info(Object.fromEntries(Object.entries(fields).map(([name, text]) => [name, text.slice(0, auditCharsMax)])), 'Audit')
+    this.#audit.info(
+      Object.fromEntries(Object.entries(fields).map(([name, text]) => [name, text.slice(0, auditCharsMax)])),
+      'Audit',
+    )
   }
 }

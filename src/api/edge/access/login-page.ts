@@ -22,5 +22,10 @@ export function loginPage(status: number, message: string, loginUrl: string): Ap
 <title>Promhive</title><style>${style}</style></head>
 <body><main><h1>${logoHtml}Promhive</h1><p>${escapeHtml(message)}</p><p><a href="${escapeHtml(loginUrl)}">Sign in</a></p></main></body></html>
 `
-  return { status, contentType: 'text/html; charset=utf-8', body, headers: { ...noStore, 'Content-Security-Policy': policy } }
+  return {
+    status,
+    contentType: 'text/html; charset=utf-8',
+    body,
+    headers: { ...noStore, 'Content-Security-Policy': policy },
+  }
 }

@@ -11,7 +11,11 @@ import type { Sessions } from './sessions.ts'
 export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route[] {
   const get = { methods: ['GET'], needsReady: false }
   /** Shows a failure as a page. A redirect to the provider could loop. */
-  const step = async (sessions: Sessions, run: () => Promise<ApiResponse>, request: ApiRequest): Promise<ApiResponse> => {
+  const step = async (
+    sessions: Sessions,
+    run: () => Promise<ApiResponse>,
+    request: ApiRequest,
+  ): Promise<ApiResponse> => {
     try {
       return await run()
     } catch (thrown) {
@@ -22,11 +26,14 @@ export function loginRoutes(guard: AccessGuard, { externalUrl }: Surface): Route
   }
   const login = async (request: ApiRequest): Promise<ApiResponse> => {
     const { sessions } = guard
-    if (sessions !== null) return step(sessions, async () => redirect(await sessions.begin(request.raw, request.form.first('to'))), request)
+    if (sessions !== null)
+      return step(sessions, async () => redirect(await sessions.begin(request.raw, request.form.first('to'))), request)
     // If anonymous callers may read, no other page makes the browser ask for a password.
     const caller = await guard.identify(request.raw, { right: 'login' })
     if (!(caller instanceof Caller)) return caller
-    return caller.credential === 'anonymous' ? guard.challenge() : redirect({ location: `${pathOf(externalUrl)}/`, cookies: [] })
+    return caller.credential === 'anonymous'
+      ? guard.challenge()
+      : redirect({ location: `${pathOf(externalUrl)}/`, cookies: [] })
   }
   const callback = async (request: ApiRequest): Promise<ApiResponse> => {
     const { sessions } = guard

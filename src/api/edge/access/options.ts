@@ -36,14 +36,21 @@ export type LoginChecks = Readonly<{
   fewerScopes?: readonly string[]
 }>
 
-/** An OpenID provider. Both methods reject with UNAVAILABLE if it cannot be reached, and with FORBIDDEN if the login is refused. */
+/**
+ * An OpenID provider. Both methods reject with UNAVAILABLE if it cannot be reached, and with FORBIDDEN if the login is
+ * refused.
+ */
 export interface IdentityProvider {
   /**
    * The provider's page for signing in.
    * @param asksAgain the user must sign in even if the provider still has a session.
    * @param scopes `fewerScopes` of a refused login.
    */
-  begin(redirectUri: string, asksAgain: boolean, scopes?: readonly string[]): Promise<Readonly<{ url: string; checks: LoginChecks }>>
+  begin(
+    redirectUri: string,
+    asksAgain: boolean,
+    scopes?: readonly string[],
+  ): Promise<Readonly<{ url: string; checks: LoginChecks }>>
   /** @param url the redirect URI with the provider's parameters. */
   finish(url: string, checks: LoginChecks): Promise<Identity>
 }

@@ -29,7 +29,10 @@ export class RequestScopes {
     this.#logger = logger
   }
 
-  /** Null if the request is not restricted. Throws BAD_REQUEST, or FORBIDDEN if the route or a tenant is not open to the request. */
+  /**
+   * Null if the request is not restricted. Throws BAD_REQUEST, or FORBIDDEN if the route or a tenant is not open to the
+   * request.
+   */
   of(request: Request, { right, forTenants }: Route): Scope | null {
     if (right === 'none' || right === 'login') return null
     const { caller } = request
@@ -38,11 +41,15 @@ export class RequestScopes {
     const path = tenantOfPath(request.parameters['account'])
     if (path !== null && caller !== null && caller.scopeLabel !== '') tenants = chosen(caller, path.name, tenants)
     else if (path !== null) filters.push(equals('vm_account_id', path.account), equals('vm_project_id', path.project))
-    // Series that name their own tenants get a scope without conditions, so that their backlogs are accepted like those of other tenants
+    // Series that name their own tenants get a scope without conditions, so that their backlogs are accepted like those
+    // of other tenants
     if (tenants === null && filters.length === 0 && request.parameters['account'] !== 'multitenant') return null
     const scope = new Scope(tenants === null ? filters : [matcherOfValues(caller!.scopeLabel, tenants), ...filters])
     if (forTenants === true) return scope
-    throw new PromhiveError('FORBIDDEN', `this route concerns the whole server, but the request is restricted to ${scope.text}`)
+    throw new PromhiveError(
+      'FORBIDDEN',
+      `this route concerns the whole server, but the request is restricted to ${scope.text}`,
+    )
   }
 
   /** Null stands for all series, including those of no tenant. */
@@ -75,14 +82,17 @@ export class RequestScopes {
     }
     const matchers = labels.map(labelMatcher)
     if (selectors.length === 0) return matchers
-    if (selectors.length > 1) throw badRequest('several extra_filters[] would widen each other: send one, with a regular expression')
-    if (this.#parseSelector === undefined) throw badRequest('extra_filters[] is only supported by the API of Prometheus')
+    if (selectors.length > 1)
+      throw badRequest('several extra_filters[] would widen each other: send one, with a regular expression')
+    if (this.#parseSelector === undefined)
+      throw badRequest('extra_filters[] is only supported by the API of Prometheus')
     return [...matchers, ...this.#parseSelector(selectors[0]!)]
   }
 }
 
 /** Gateways send empty parameters for users without a restriction. */
-const nonEmpty = (form: Form, name: string): readonly string[] => form.all(name).filter((text) => !/^\s*(\{\s*\})?\s*$/.test(text))
+const nonEmpty = (form: Form, name: string): readonly string[] =>
+  form.all(name).filter((text) => !/^\s*(\{\s*\})?\s*$/.test(text))
 
 function labelMatcher(text: string): Matcher {
   const at = text.indexOf('=')
@@ -91,26 +101,32 @@ function labelMatcher(text: string): Matcher {
 }
 
 /**
- * The tenant in a write path of a VictoriaMetrics cluster: `account` or `account:project`. Null for the default tenant 0, and for
- * `multitenant`, whose series have the labels of their tenants already.
+ * The tenant in a write path of a VictoriaMetrics cluster: `account` or `account:project`. Null for the default tenant
+ * 0, and for `multitenant`, whose series have the labels of their tenants already.
  */
 function tenantOfPath(text: string | undefined): Readonly<{ name: string; account: string; project: string }> | null {
   if (text === undefined || text === 'multitenant') return null
   const [, account, project = '0'] = /^0*(\d{1,10})(?::0*(\d{1,10}))?$/.exec(text) ?? []
-  if (account === undefined) throw badRequest(`the tenant ${quote(text)} in the path is neither a number nor two numbers with a colon`)
+  if (account === undefined)
+    throw badRequest(`the tenant ${quote(text)} in the path is neither a number nor two numbers with a colon`)
   const name = project === '0' ? account : `${account}:${project}`
   return name === '0' ? null : { name, account, project }
 }
 
 /** The tenants that a header names, separated by vertical bars. */
 function chosen(caller: Caller, header: string, allowed: readonly string[] | null): readonly string[] {
-  if (header.length > conditionCharsMax) throw badRequest(`the tenant header has more than ${conditionCharsMax} characters`)
+  if (header.length > conditionCharsMax)
+    throw badRequest(`the tenant header has more than ${conditionCharsMax} characters`)
   const tenants = [...new Set(header.split('|').map((tenant) => tenant.trim()))]
   for (const tenant of tenants) {
     // An empty value would select the series of no tenant.
-    if (tenant === '' || Buffer.byteLength(tenant) > tenantBytesMax) throw badRequest(`a tenant must have 1 to ${tenantBytesMax} bytes`)
+    if (tenant === '' || Buffer.byteLength(tenant) > tenantBytesMax)
+      throw badRequest(`a tenant must have 1 to ${tenantBytesMax} bytes`)
     if (allowed?.includes(tenant) === false) {
-      throw new PromhiveError('FORBIDDEN', `${caller.toString()} may not use the tenant ${quote(tenant)} in this request`)
+      throw new PromhiveError(
+        'FORBIDDEN',
+        `${caller.toString()} may not use the tenant ${quote(tenant)} in this request`,
+      )
     }
   }
   return tenants

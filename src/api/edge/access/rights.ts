@@ -10,7 +10,10 @@ export function demandRight(caller: Caller, { right }: Route): void {
   throw new PromhiveError('FORBIDDEN', `${caller.toString()} does not have the right "${right}"`)
 }
 
-/** Whether a request belongs in the audit log: all changes do, except samples, pushes and alerts, which arrive too often. */
+/**
+ * Whether a request belongs in the audit log: all changes do, except samples, pushes and alerts, which arrive too
+ * often.
+ */
 export function isAudited({ right, readsOnly }: Route, method: string): boolean {
   if (right === 'write') return method === 'DELETE'
   return ['silence', 'edit', 'configure', 'admin'].includes(right) && isUnsafeMethod(method) && readsOnly !== true

@@ -18,6 +18,9 @@ export function scopedRoutes<R extends Route>(build: (scope: Scope | null) => re
   }
   return build(null).map((route) => {
     const isTwin = ({ path, methods }: Route): boolean => path === route.path && methods[0] === route.methods[0]
-    return { ...route, handler: (request) => (request.scope === null ? route : routesOf(request.scope).find(isTwin)!).handler(request) }
+    return {
+      ...route,
+      handler: (request) => (request.scope === null ? route : routesOf(request.scope).find(isTwin)!).handler(request),
+    }
   })
 }

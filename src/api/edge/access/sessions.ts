@@ -16,7 +16,10 @@ const loginMs = 15 * 60_000
 const signedOutMs = 30 * 86_400_000
 /** The page to return to is kept in a cookie. After a login from a longer URL, the user gets the first page. */
 const returnCharsMax = 2_000
-/** For the session cookie and the URL of the redirect together. By default, nginx refuses a response with more than 4 KiB of headers. */
+/**
+ * For the session cookie and the URL of the redirect together. By default, nginx refuses a response with more than 4
+ * KiB of headers.
+ */
 const headerBytesMax = 3_400
 
 /** The content of a session cookie. `hashes` replaces `groups` if their names are too long. */
@@ -33,7 +36,12 @@ export class Sessions {
   readonly #externalUrl: string
   readonly #isSecure: boolean
 
-  constructor(options: SingleSignOn, grants: AccessOptions['grants'], externalUrl: string, clock: Pick<EdgeClock, 'nowMs'>) {
+  constructor(
+    options: SingleSignOn,
+    grants: AccessOptions['grants'],
+    externalUrl: string,
+    clock: Pick<EdgeClock, 'nowMs'>,
+  ) {
     this.#options = options
     this.#grantedGroups = new Map(grants.flatMap(({ groups }) => groups).map((group) => [hashOf(group), group]))
     this.#cookies = new SignedCookies(options.cookieKey, clock)
@@ -69,12 +77,18 @@ export class Sessions {
    * Without a `user`, the step leads to the provider again, with fewer scopes. Rejects with FORBIDDEN or UNAVAILABLE.
    * @param query the provider's parameters.
    */
-  async finish(request: Pick<IncomingMessage, 'headers'>, query: string): Promise<LoginStep & Readonly<{ user?: Identity }>> {
+  async finish(
+    request: Pick<IncomingMessage, 'headers'>,
+    query: string,
+  ): Promise<LoginStep & Readonly<{ user?: Identity }>> {
     const parameters = new URLSearchParams(query)
     const purpose = purposeOf(parameters.get('state') ?? '')
     const pending = this.#cookies.read(request, purpose) as PendingLogin | undefined
     if (pending === undefined) {
-      throw new PromhiveError('FORBIDDEN', `this login has expired, or did not begin at ${this.#externalUrl} in this browser`)
+      throw new PromhiveError(
+        'FORBIDDEN',
+        `this login has expired, or did not begin at ${this.#externalUrl} in this browser`,
+      )
     }
     const ended = this.#cookies.write(purpose, null, 0, this.#isSecure)
     // The refusal is not remembered for other logins, because anybody can forge one.
@@ -89,7 +103,10 @@ export class Sessions {
     return { location, cookies: [session, ended], user: identity }
   }
 
-  /** The cookie that ends a session. It is not just deleted, because the provider would sign the user in again without asking. */
+  /**
+   * The cookie that ends a session. It is not just deleted, because the provider would sign the user in again without
+   * asking.
+   */
   end(): string {
     return this.#cookies.write('session', null, signedOutMs, this.#isSecure)
   }
@@ -98,16 +115,21 @@ export class Sessions {
     return `${this.#externalUrl}/login/callback`
   }
 
-  /** Keeps all groups if they fit, so that a new grant applies without another login; otherwise those that have grants. */
+  /**
+   * Keeps all groups if they fit, so that a new grant applies without another login; otherwise those that have grants.
+   */
   #sessionCookie({ claims = {}, ...user }: Identity, bytesWanted: number): string {
     const groups = [...groupNames(user.groups)].filter((group) => this.#grantedGroups.get(hashOf(group)) === group)
-    const warning = user.warning ?? `Of ${user.groups.length} groups, this session has only those with grants. New grants need a new login.`
+    const warning =
+      user.warning ??
+      `Of ${user.groups.length} groups, this session has only those with grants. New grants need a new login.`
     const granted = { name: user.name, groups, warning }
     const hashed = { ...granted, groups: [], hashes: groups.map(hashOf).join(' ') }
     const cookies = [user, granted, hashed]
       .flatMap((session): Session[] => [{ ...session, ...(Object.keys(claims).length > 0 && { claims }) }, session])
       .map((session) => this.#cookies.write('session', session, this.#options.sessionMs, this.#isSecure))
-    const cookie = cookies.find(({ length }) => length <= bytesWanted) ?? cookies.sort((a, b) => a.length - b.length)[0]!
+    const cookie =
+      cookies.find(({ length }) => length <= bytesWanted) ?? cookies.sort((a, b) => a.length - b.length)[0]!
     if (cookie.length <= cookieBytesMax) return cookie
     throw new PromhiveError('FORBIDDEN', 'the user has too many groups with grants to fit into a cookie')
   }

@@ -17,7 +17,10 @@ export class SignedCookies {
     this.#clock = clock
   }
 
-  /** The value of a Set-Cookie header. A lifetime of 0 deletes the cookie. @param isSecure the cookie is only sent over HTTPS. */
+  /**
+   * The value of a Set-Cookie header. A lifetime of 0 deletes the cookie.
+   * @param isSecure the cookie is only sent over HTTPS.
+   */
   write(purpose: string, value: unknown, lifetimeMs: number, isSecure: boolean): string {
     const text = Buffer.from(JSON.stringify({ value, untilMs: this.#clock.nowMs() + lifetimeMs })).toString('base64url')
     const name = this.#name(purpose)

@@ -22,7 +22,10 @@ export class TrustedProxy {
     return { name, groups: groups.map((group) => group.trim()) }
   }
 
-  /** The address that the proxy has appended to X-Forwarded-For. Earlier entries come from the client, and prove nothing. */
+  /**
+   * The address that the proxy has appended to X-Forwarded-For. Earlier entries come from the client, and prove
+   * nothing.
+   */
   clientOf(request: IncomingMessage): string | null {
     const last = headerText(request, 'x-forwarded-for').split(',').at(-1)!.trim()
     return isIP(last) !== 0 && this.#isSenderOf(request) ? last : null

@@ -1,5 +1,5 @@
-// Editing dashboards: previews of edits, saving and deleting, and earlier versions. A request with a scope reaches only the dashboards
-// of its tenants, and not the shared ones.
+// Editing dashboards: previews of edits, saving and deleting, and earlier versions. A request with a scope reaches only
+// the dashboards of its tenants, and not the shared ones.
 import {
   colorings,
   graphStyles,
@@ -59,7 +59,8 @@ export function dashboardEditRoutes({ backend }: Edge): Route[] {
     ownBody: true,
     handler: async (request) => {
       const { editing } = backend.dashboards
-      if (editing === null) throw new PromhiveError('FORBIDDEN', 'cannot edit dashboards: the server needs --web.enable-dashboard-editing')
+      if (editing === null)
+        throw new PromhiveError('FORBIDDEN', 'cannot edit dashboards: the server needs --web.enable-dashboard-editing')
       return handle(await editing(), request)
     },
   })
@@ -98,10 +99,16 @@ async function change(editing: DashboardEditing, request: ApiRequest): Promise<A
       'bad_data',
       'cannot change the dashboard: send If-Match with the ETag of its source, or If-None-Match: * for a new one',
     )
-  const text = method === 'DELETE' ? null : await documentText(request, limits.dashboardBytesMax, 'dashboard', parsingCosts.dashboard)
+  const text =
+    method === 'DELETE'
+      ? null
+      : await documentText(request, limits.dashboardBytesMax, 'dashboard', parsingCosts.dashboard)
   if (expected !== null) audited['replaces'] = expected
   const { uid, tenant } = addressOf(request)
-  const version = await editing.change({ uid, text, expected, resolves: form.first('resolve') === '1', author: caller?.name ?? '' }, tenant)
+  const version = await editing.change(
+    { uid, text, expected, resolves: form.first('resolve') === '1', author: caller?.name ?? '' },
+    tenant,
+  )
   if (text === null) return success({ version })
   audited['version'] = version
   return { ...success({ version }), headers: { ETag: `"${version}"` } }
@@ -111,7 +118,8 @@ const optional = <T>(shape: Shape<T>): Shape<T | undefined> => withDefault<T | u
 const numberOrNull: Shape<number | null> = (value, at) =>
   value === null || Number.isFinite(value) ? (value as number | null) : fail(at, 'not a number')
 const threshold = object({ color: text, value: numberOrNull })
-const oneOf = (names: readonly string[]): Shape<string> => textOf((name) => names.includes(name), `one of ${names.join(', ')}`)
+const oneOf = (names: readonly string[]): Shape<string> =>
+  textOf((name) => names.includes(name), `one of ${names.join(', ')}`)
 const mapping = object({
   kind: oneOf(['value', 'range', 'regex', 'special']),
   match: text,
@@ -122,7 +130,8 @@ const mapping = object({
 })
 const decimals: Shape<number | null> = (value, at) =>
   value === null || count(value, at) <= 20 ? (value as number | null) : fail(at, 'more than 20')
-const place: Shape<Place> = (value, at) => (list(count)(value, at).length === 4 ? (value as Place) : fail(at, 'not four numbers'))
+const place: Shape<Place> = (value, at) =>
+  list(count)(value, at).length === 4 ? (value as Place) : fail(at, 'not four numbers')
 
 const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
   dashboard: object({
@@ -132,7 +141,13 @@ const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
     folder: optional(text),
     time: optional(object({ from: text, to: text })),
   }),
-  add: object({ title: text, type: text, unit: text, exprs: atMost(editsMax, text), into: optional(object({ row: count, place })) }),
+  add: object({
+    title: text,
+    type: text,
+    unit: text,
+    exprs: atMost(editsMax, text),
+    into: optional(object({ row: count, place })),
+  }),
   panel: object({
     path: text,
     title: optional(text),
@@ -158,7 +173,12 @@ const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
   }),
   seriesColor: object({ path: text, name: text, color: text }),
   rightAxis: object({ path: text, name: text, isOn: flag, unit: optional(text) }),
-  repeat: object({ path: text, variable: optional(text), direction: optional(oneOf(['h', 'v'])), maxPerRow: optional(count) }),
+  repeat: object({
+    path: text,
+    variable: optional(text),
+    direction: optional(oneOf(['h', 'v'])),
+    maxPerRow: optional(count),
+  }),
   column: object({ path: text, name: text, title: optional(text), isHidden: optional(flag) }),
   query: object({ path: text, index: count, expr: optional(text), legend: optional(text) }),
   removeQuery: object({ path: text, index: count }),
@@ -176,7 +196,8 @@ const editShapes: Readonly<Record<DashboardEdit['kind'], Shape<object>>> = {
 }
 
 function atMost<T>(most: number, item: Shape<T>): Shape<T[]> {
-  return (value, at) => (Array.isArray(value) && value.length > most ? fail(at, `more than ${most} items`) : list(item)(value, at))
+  return (value, at) =>
+    Array.isArray(value) && value.length > most ? fail(at, `more than ${most} items`) : list(item)(value, at)
 }
 
 const edit: Shape<DashboardEdit> = (value, at) => {

@@ -20,6 +20,7 @@ export function labelLookups(series: SeriesBackend): LabelLookups {
   })
   return {
     labelNames: async (matchers) => (await series.labelNames(queryOf(matchers), new Cancel())).values,
-    labelValues: async (label, matchers, limit) => (await series.labelValues(label, queryOf(matchers, limit), new Cancel())).values,
+    labelValues: async (label, matchers, limit) =>
+      (await series.labelValues(label, queryOf(matchers, limit), new Cancel())).values,
   }
 }

@@ -1,4 +1,5 @@
-// Dashboards for the web application: the list, and single dashboards, for display, as a file for Grafana, or as they were written.
+// Dashboards for the web application: the list, and single dashboards, for display, as a file for Grafana, or as they
+// were written.
 import { createHash } from 'node:crypto'
 import type { RuleGroupStatus, TargetMetadata } from '../../../../protocols/bus/status.ts'
 import type { DashboardData, DashboardList } from '../../../../protocols/http/dashboards.ts'
@@ -17,7 +18,10 @@ export type DashboardSource = LabelLookups &
   }>
 
 export interface DashboardsBackend {
-  /** @param metrics returns only dashboards with at least one of these metrics, sorted by their number; [] for all dashboards. */
+  /**
+   * @param metrics returns only dashboards with at least one of these metrics, sorted by their number; [] for all
+   * dashboards.
+   */
   list(metrics: readonly string[]): Promise<DashboardList>
   /** Throws NOT_FOUND, like `file`. */
   open(uid: string): Promise<DashboardData>
@@ -63,7 +67,9 @@ export function dashboardRoutes({ backend }: Edge): Route[] {
           .digest('base64url')
           .slice(0, 22)}"`
         const headers = { ETag: tag, 'Cache-Control': 'no-cache' }
-        return header('if-none-match') === tag ? { status: 304, contentType: '', body: '', headers } : { ...response, headers }
+        return header('if-none-match') === tag
+          ? { status: 304, contentType: '', body: '', headers }
+          : { ...response, headers }
       },
     },
     {
@@ -72,15 +78,26 @@ export function dashboardRoutes({ backend }: Edge): Route[] {
       right: 'read',
       handler: async ({ form }) => {
         const { text, version } = await dashboards.source(form.first('uid'))
-        return { status: 200, contentType: 'application/json', body: text, headers: { ETag: `"${version}"`, 'Cache-Control': 'no-store' } }
+        return {
+          status: 200,
+          contentType: 'application/json',
+          body: text,
+          headers: { ETag: `"${version}"`, 'Cache-Control': 'no-store' },
+        }
       },
     },
   ]
 }
 
 /** A caller who may edit only for some tenants can save only copies of other dashboards. */
-function forCaller<T extends Pick<DashboardData, 'readOnly' | 'tenant'>>(dashboard: T, caller: ApiRequest['caller']): T {
+function forCaller<T extends Pick<DashboardData, 'readOnly' | 'tenant'>>(
+  dashboard: T,
+  caller: ApiRequest['caller'],
+): T {
   const tenants = caller?.tenants('edit') ?? []
   if (tenants.length === 0 || dashboard.readOnly !== '' || tenants.includes(dashboard.tenant ?? '')) return dashboard
-  return { ...dashboard, readOnly: dashboard.tenant === undefined ? 'all tenants share it' : 'it belongs to another tenant' }
+  return {
+    ...dashboard,
+    readOnly: dashboard.tenant === undefined ? 'all tenants share it' : 'it belongs to another tenant',
+  }
 }

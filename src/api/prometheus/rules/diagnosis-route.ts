@@ -30,7 +30,9 @@ export function diagnosisRoute(edge: EdgeOf<Readonly<{ diagnose: DiagnosisBacken
       const timeMs = timeOr(form, 'time', edge.clock.nowMs())
       if (query.length > queryLengthMax) throw invalidParameter('query', `is longer than ${queryLengthMax} characters`)
       memory.reserve(expansionBytes(query))
-      return success(await edge.backend.diagnose({ query, timeMs, scope, origin: originOf(edge, request) }, cancellation))
+      return success(
+        await edge.backend.diagnose({ query, timeMs, scope, origin: originOf(edge, request) }, cancellation),
+      )
     },
   }
 }

@@ -1,4 +1,5 @@
-// The record of incidents. protocols/http/incidents.ts describes the routes. The embedded Alertmanager has them too, for amtool.
+// The record of incidents. protocols/http/incidents.ts describes the routes. The embedded Alertmanager has them too,
+// for amtool.
 import {
   incidentsPath,
   incidentStates,
@@ -22,7 +23,8 @@ import type { QueryLanguage } from '../query-routes.ts'
 type Port = 'server' | 'alertmanager'
 
 /** The backend applies the scope, and withholds what the other port protects. */
-export type IncidentRequest = Pick<ApiRequest, 'scope' | 'cancellation'> & Readonly<{ port: Port; authorization?: string }>
+export type IncidentRequest = Pick<ApiRequest, 'scope' | 'cancellation'> &
+  Readonly<{ port: Port; authorization?: string }>
 export type WithWarnings<T> = Readonly<{ data: T; warnings: readonly string[] }>
 
 type Filter = Readonly<{
@@ -34,7 +36,11 @@ type Filter = Readonly<{
 }>
 
 export interface IncidentsBackend {
-  list(request: IncidentRequest, filter: Filter, page: Readonly<{ limit: number; after: string }>): Promise<WithWarnings<IncidentList>>
+  list(
+    request: IncidentRequest,
+    filter: Filter,
+    page: Readonly<{ limit: number; after: string }>,
+  ): Promise<WithWarnings<IncidentList>>
   summary(request: IncidentRequest, filter: Filter, zone: TimeZone): Promise<WithWarnings<IncidentSummary>>
   notifications(request: IncidentRequest, filter: Filter): Promise<WithWarnings<NotificationCount>>
   /** These two throw NOT_FOUND. */
@@ -62,14 +68,22 @@ export function incidentRoutes(
     serverOnly: true,
     async handler({ form, parameters, scope, cancellation, header }) {
       const authorization = header('authorization')
-      const { data, warnings } = await respond({ form: form.demand(), parameters, scope, cancellation, port, authorization })
+      const { data, warnings } = await respond({
+        form: form.demand(),
+        parameters,
+        scope,
+        cancellation,
+        port,
+        authorization,
+      })
       return success(data, warnings)
     },
   })
   return [
     route('', (request) => {
       const limit = limitOf(request.form) || limitDefault
-      if (limit > limitMax) throw invalidParameter('limit', `must be at most ${limitMax}; use "after" for further pages`)
+      if (limit > limitMax)
+        throw invalidParameter('limit', `must be at most ${limitMax}; use "after" for further pages`)
       return incidents.list(request, filterOf(request.form, language), { limit, after: request.form.first('after') })
     }),
     route('/summary', (request) => incidents.summary(request, filterOf(request.form, language), zoneOf(request.form))),
@@ -85,7 +99,8 @@ function filterOf(form: Form, language: QueryLanguage): Filter {
   if (endMs < startMs) throw invalidParameter('end', 'must not be before the start')
   const states = form.all('state').map((text) => {
     const state = incidentStates.find((one) => one === text)
-    if (state === undefined) throw invalidParameter('state', `${quote(text)} is not one of ${incidentStates.join(', ')}`)
+    if (state === undefined)
+      throw invalidParameter('state', `${quote(text)} is not one of ${incidentStates.join(', ')}`)
     return state
   })
   const selectors = selectorsOf(form.all('match[]'), language)
@@ -107,6 +122,7 @@ function selectorsOf(texts: readonly string[], language: QueryLanguage): Filter[
 
 function zoneOf(form: Form): TimeZone {
   const zone = timeZone(form.first('timezone'))
-  if (zone === null) throw invalidParameter('timezone', `${quote(form.first('timezone'))} is not a zone such as Europe/Berlin`)
+  if (zone === null)
+    throw invalidParameter('timezone', `${quote(form.first('timezone'))} is not a zone such as Europe/Berlin`)
   return zone
 }

@@ -12,7 +12,12 @@ import type { EdgeOf } from '../prometheus-edge.ts'
 /** `tenant` is '' for none. */
 export type GroupAddress = Readonly<{ tenant: string; namespace: string; name: string }>
 /** `expected` is the version that is replaced; null if there must be none; undefined for any. */
-export type GroupChange = Readonly<{ tenant: string; namespace: string; author: string; expected: string | null | undefined }>
+export type GroupChange = Readonly<{
+  tenant: string
+  namespace: string
+  author: string
+  expected: string | null | undefined
+}>
 type Saved = Readonly<{ name: string; version: string }>
 
 /** Changes reject with BAD_REQUEST, CONFLICT, TOO_LARGE or UNAVAILABLE. */
@@ -27,14 +32,20 @@ export interface RulerBackend {
   /** Throws NOT_FOUND. */
   earlier(address: GroupAddress, version: string): string
   save(change: GroupChange, text: string): Promise<Saved>
-  /** Takes a group with one rule. If that group exists, the rule replaces the one at a position, or with null is appended. */
+  /**
+   * Takes a group with one rule. If that group exists, the rule replaces the one at a position, or with null is
+   * appended.
+   */
   saveRule(change: GroupChange, text: string, replaced: number | null): Promise<Saved & SavedRuleData>
   remove(change: GroupChange, name: string): Promise<void>
 }
 
 type Handle = (ruler: RulerBackend, request: ApiRequest) => ApiResponse | Promise<ApiResponse>
 
-/** Grafana appends the first to the URL of its data source, and mimirtool the second to its address, which may end in /mimir. */
+/**
+ * Grafana appends the first to the URL of its data source, and mimirtool the second to its address, which may end in
+ * /mimir.
+ */
 const prefixes = ['/config/v1/rules', '/prometheus/config/v1/rules', '/mimir/prometheus/config/v1/rules']
 
 export function rulerRoutes({ backend, options }: EdgeOf<Readonly<{ ruler: RulerBackend }>>): Route[] {
@@ -47,7 +58,8 @@ export function rulerRoutes({ backend, options }: EdgeOf<Readonly<{ ruler: Ruler
     ownBody: true,
     async handler(request) {
       try {
-        if (!options.enableConfigApi) throw new PromhiveError('FORBIDDEN', 'cannot save rules: the server needs --web.enable-config-api')
+        if (!options.enableConfigApi)
+          throw new PromhiveError('FORBIDDEN', 'cannot save rules: the server needs --web.enable-config-api')
         return await handle(backend.ruler, request)
       } catch (thrown) {
         if (!(thrown instanceof PromhiveError)) throw thrown
@@ -75,7 +87,11 @@ export function rulerRoutes({ backend, options }: EdgeOf<Readonly<{ ruler: Ruler
       path: own,
       right: 'read',
       handler: async ({ scope, caller }) =>
-        success((await backend.ruler.list()).filter(({ tenant }) => scope?.includes([caller?.scopeLabel ?? '', tenant]) ?? true)),
+        success(
+          (await backend.ruler.list()).filter(
+            ({ tenant }) => scope?.includes([caller?.scopeLabel ?? '', tenant]) ?? true,
+          ),
+        ),
     },
   ]
 }
@@ -126,7 +142,11 @@ const saveRule: Handle = async (ruler, request) => {
   const position = request.form.first('index')
   if (position !== '' && (!/^\d+$/.test(position) || typeof change.expected !== 'string' || change.expected === '*'))
     throw badRequest('index must be the position of a rule in the version that If-Match names')
-  const { name, version, index } = await ruler.saveRule(change, await textOf(request), position === '' ? null : Number(position))
+  const { name, version, index } = await ruler.saveRule(
+    change,
+    await textOf(request),
+    position === '' ? null : Number(position),
+  )
   Object.assign(request.audited, { group: name, version })
   return success({ version, index } satisfies SavedRuleData)
 }
@@ -140,7 +160,8 @@ const deleteGroup: Handle = async (ruler, request) => {
 
 const deleteNamespace: Handle = async (ruler, request) => {
   const change = changeOf(request)
-  if (change.expected !== undefined && change.expected !== '*') throw badRequest('a namespace has no ETag: delete its groups one by one')
+  if (change.expected !== undefined && change.expected !== '*')
+    throw badRequest('a namespace has no ETag: delete its groups one by one')
   const groups = (await ruler.list(change.tenant)).filter(({ namespace }) => namespace === change.namespace)
   if (groups.length === 0) return plainError(404, 'group namespace does not exist')
   for (const { name } of groups) await ruler.remove(change, name)

@@ -1,5 +1,5 @@
-// Shows the administrator what each tenant has saved, and removes it. That is never automatic, because grants may come from a provider of
-// logins, and a mistake in the access file must not stop a team's alerts.
+// Shows the administrator what each tenant has saved, and removes it. That is never automatic, because grants may come
+// from a provider of logins, and a mistake in the access file must not stop a team's alerts.
 import { PromhiveError } from '../../../base/errors.ts'
 import { success } from '../../edge/envelope.ts'
 import type { Route } from '../../edge/routes.ts'
@@ -19,7 +19,11 @@ export interface DocumentsBackend {
 export function savedDocumentRoutes({ backend, options }: EdgeOf<Readonly<{ documents: DocumentsBackend }>>): Route[] {
   const shared = { path: '/api/promhive/saved_documents', right: 'admin', api: true, serverOnly: true } as const
   return [
-    { ...shared, methods: ['GET'], handler: ({ form }) => success(backend.documents.list(form.first('tenant') || undefined)) },
+    {
+      ...shared,
+      methods: ['GET'],
+      handler: ({ form }) => success(backend.documents.list(form.first('tenant') || undefined)),
+    },
     {
       ...shared,
       methods: ['DELETE'],
@@ -31,7 +35,8 @@ export function savedDocumentRoutes({ backend, options }: EdgeOf<Readonly<{ docu
             'cannot remove saved documents: the server needs --web.enable-config-api or --web.enable-admin-api',
           )
         const removed = backend.documents.list(tenant)
-        if (removed.length === 0) throw new PromhiveError('NOT_FOUND', `the tenant ${JSON.stringify(tenant)} has saved nothing`)
+        if (removed.length === 0)
+          throw new PromhiveError('NOT_FOUND', `the tenant ${JSON.stringify(tenant)} has saved nothing`)
         audited['tenant'] = tenant
         await backend.documents.removeAll(tenant, caller?.name ?? '')
         return success(removed)

@@ -1,4 +1,5 @@
-// Shows in the web application whose samples are refused as too old or out of order. Senders drop such samples, and only log it themselves.
+// Shows in the web application whose samples are refused as too old or out of order. Senders drop such samples, and
+// only log it themselves.
 import type { ApiRequest, EdgeClock } from '../../edge/routes.ts'
 import { notices, type Notifications } from '../notifications.ts'
 
@@ -21,20 +22,27 @@ export class LateSenders {
   }
 
   /** @param message the response to a write. */
-  note({ remoteAddress, header, scope }: Pick<ApiRequest, 'remoteAddress' | 'header' | 'scope'>, message: string): void {
+  note(
+    { remoteAddress, header, scope }: Pick<ApiRequest, 'remoteAddress' | 'header' | 'scope'>,
+    message: string,
+  ): void {
     const reason = lateRefusal.exec(message)?.[0]
     if (reason === undefined) return
     const agent = header('user-agent').slice(0, agentCharsMax) || 'a sender'
     const line = `${agent} at ${remoteAddress}${scope === null ? '' : ` for ${scope.text}`}: ${reason}`
     const { size } = this.#refusedMs
-    this.#refusedMs.set(size < sendersMax || this.#refusedMs.has(line) ? line : 'and further senders', this.#clock.monotonicMs())
+    this.#refusedMs.set(
+      size < sendersMax || this.#refusedMs.has(line) ? line : 'and further senders',
+      this.#clock.monotonicMs(),
+    )
     if (this.#refusedMs.size > size) this.#show()
     if (size === 0) this.#clock.after(expireEveryMs, () => this.#expire())
   }
 
   #expire(): void {
     const { size } = this.#refusedMs
-    for (const [line, atMs] of this.#refusedMs) if (this.#clock.monotonicMs() - atMs >= shownForMs) this.#refusedMs.delete(line)
+    for (const [line, atMs] of this.#refusedMs)
+      if (this.#clock.monotonicMs() - atMs >= shownForMs) this.#refusedMs.delete(line)
     if (this.#refusedMs.size < size) this.#show()
     if (this.#refusedMs.size > 0) this.#clock.after(expireEveryMs, () => this.#expire())
   }

@@ -21,7 +21,10 @@ export interface OtlpBackend {
 
 type Edge = EdgeOf<Readonly<{ otlp: OtlpBackend | null }>>
 
-/** By Prometheus' path, those of Mimir, Thanos Receive and VictoriaMetrics, so that their senders need only another host. */
+/**
+ * By Prometheus' path, those of Mimir, Thanos Receive and VictoriaMetrics, so that their senders need only another
+ * host.
+ */
 const otherPaths: Readonly<Record<string, readonly string[]>> = {
   '/api/v1/write': [
     '/api/v1/push',
@@ -33,7 +36,12 @@ const otherPaths: Readonly<Record<string, readonly string[]>> = {
     '/insert/:account/prometheus/api/v1/write',
     '/insert/:account/prometheus/api/v1/push',
   ],
-  '/api/v1/otlp/v1/metrics': ['/otlp/v1/metrics', '/api/v1/otlp', '/opentelemetry/v1/metrics', '/insert/:account/opentelemetry/v1/metrics'],
+  '/api/v1/otlp/v1/metrics': [
+    '/otlp/v1/metrics',
+    '/api/v1/otlp',
+    '/opentelemetry/v1/metrics',
+    '/insert/:account/opentelemetry/v1/metrics',
+  ],
 }
 
 /** For a decompressed message and its samples in columns. New series count for the limit of the head. */
@@ -41,7 +49,9 @@ const memoryPerByte = 5
 
 export function writeRoutes(edge: Edge): ApiRoute[] {
   const receiving = receivingRoutes(edge)
-  const others = receiving.flatMap(({ openapi: _, ...route }) => otherPaths[route.path]!.map((path) => ({ ...route, path })))
+  const others = receiving.flatMap(({ openapi: _, ...route }) =>
+    otherPaths[route.path]!.map((path) => ({ ...route, path })),
+  )
   return [...receiving, ...others].map((route) => ({ ...route, alsoAtRoot: true }))
 }
 
@@ -68,11 +78,13 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
       compress: false,
       handler: withPlainRefusals(async (request) => {
         const { header, scope, memory } = request
-        if (receiver === null) return plainError(404, 'remote write receiver needs to be enabled with --web.enable-remote-write-receiver')
+        if (receiver === null)
+          return plainError(404, 'remote write receiver needs to be enabled with --web.enable-remote-write-receiver')
         const message = receiver.accept(header('content-type'), header('content-encoding'))
         if (typeof message !== 'string') return plainError(message.status, message.message)
         const body = await readBody(request, limits.remoteWriteCompressedBytesMax)
-        if (body === null) return plainError(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
+        if (body === null)
+          return plainError(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
         const length = decompressedLength(body.bytes)
         await memory.acquire(length * memoryPerByte)
         const outcome = receiver.receive(message, body.bytes, scope)
@@ -117,8 +129,14 @@ function receivingRoutes(edge: Edge): ApiRoute[] {
         const outcome = await receiveOtlp(edge, request, contentType, header('content-encoding').toLowerCase())
         lateSenders.note(request, outcome.message)
         const { contentType: responseType, body } = otlpResponse(outcome, contentType)
-        const headers: Record<string, string> = outcome.retryAfterSeconds > 0 ? { 'Retry-After': String(outcome.retryAfterSeconds) } : {}
-        return { status: outcome.status, contentType: responseType, body: typeof body === 'string' ? body : [body], headers }
+        const headers: Record<string, string> =
+          outcome.retryAfterSeconds > 0 ? { 'Retry-After': String(outcome.retryAfterSeconds) } : {}
+        return {
+          status: outcome.status,
+          contentType: responseType,
+          body: typeof body === 'string' ? body : [body],
+          headers,
+        }
       },
     },
   ]
@@ -147,7 +165,12 @@ async function receiveOtlp(
   contentType: string,
   encoding: string,
 ): Promise<OtlpOutcome> {
-  const refused = (status: number, message: string): OtlpOutcome => ({ status, message, rejected: 0, retryAfterSeconds: 0 })
+  const refused = (status: number, message: string): OtlpOutcome => ({
+    status,
+    message,
+    rejected: 0,
+    retryAfterSeconds: 0,
+  })
   if (!options.enableOtlpReceiver || backend.otlp === null) {
     return refused(404, 'otlp write receiver needs to be enabled with --web.enable-otlp-receiver')
   }
@@ -156,8 +179,12 @@ async function receiveOtlp(
   let bytes: Uint8Array
   try {
     const body = await readBody({ raw, memory }, limits.remoteWriteCompressedBytesMax)
-    if (body === null) return refused(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
-    bytes = encoding === '' ? body.bytes : await decompress(encoding, body.bytes, limits.remoteWriteDecompressedBytesMax, memory)
+    if (body === null)
+      return refused(413, `request body exceeds the ${limits.remoteWriteCompressedBytesMax} bytes limit`)
+    bytes =
+      encoding === ''
+        ? body.bytes
+        : await decompress(encoding, body.bytes, limits.remoteWriteDecompressedBytesMax, memory)
     if (contentType === otlpTypes.json) await memory.acquireParsed(bytes, parsingCosts.otlpJson)
     else await memory.acquire(bytes.length * memoryPerByte)
   } catch (thrown) {

@@ -34,13 +34,18 @@ export function convertValues(file: Values): Readonly<{ values: Values; lost: re
     const mayBeEmpty = isMap(value) && (path.endsWith('.emptyDir') || path === 'alertmanager.config')
     if (counterpart !== null && isEmpty(value) && !mayBeEmpty) return
     // For the stack's templates, any text switches a part on
-    if (typeof counterpart === 'string') return put(values, counterpart, /\.(?:enabled|create)$/.test(path) ? Boolean(value) : value)
+    if (typeof counterpart === 'string')
+      return put(values, counterpart, /\.(?:enabled|create)$/.test(path) ? Boolean(value) : value)
     if (counterpart !== null) {
       try {
-        for (const [to, now] of counterpart(value as never, { siblings, leaveOut: (why) => report(path, why) })) put(values, to, now)
+        for (const [to, now] of counterpart(value as never, { siblings, leaveOut: (why) => report(path, why) }))
+          put(values, to, now)
       } catch (thrown) {
         if (!(thrown instanceof TypeError || thrown instanceof PromhiveError)) throw thrown
-        report(path, thrown instanceof TypeError ? 'its value has another type than the stack expects' : messageOf(thrown))
+        report(
+          path,
+          thrown instanceof TypeError ? 'its value has another type than the stack expects' : messageOf(thrown),
+        )
       }
       return
     }
@@ -53,7 +58,10 @@ export function convertValues(file: Values): Readonly<{ values: Values; lost: re
   return { values, lost }
 }
 
-/** Sets a value. The path is a list if a key has a dot in it. If several values have the same path, lists and maps are joined. */
+/**
+ * Sets a value. The path is a list if a key has a dot in it. If several values have the same path, lists and maps are
+ * joined.
+ */
 function put(values: Values, to: string | readonly string[], value: unknown): void {
   const path = typeof to === 'string' ? to.split('.') : to
   let place = values

@@ -7,9 +7,13 @@ import { parseYaml, type YamlNode } from '../../../yaml/tree.ts'
 
 export type Values = Record<string, unknown>
 
-export const isMap = (value: unknown): value is Values => typeof value === 'object' && value !== null && !Array.isArray(value)
+export const isMap = (value: unknown): value is Values =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
 
-/** The documents of a values file, merged. @throws PromhiveError CONFIG_INVALID with the position of the first problem. */
+/**
+ * The documents of a values file, merged.
+ * @throws PromhiveError CONFIG_INVALID with the position of the first problem.
+ */
 export function readValues(text: string, file: string): Values {
   let values: Values = {}
   let linesBefore = 0
@@ -17,7 +21,8 @@ export function readValues(text: string, file: string): Values {
     // Text before the first `---` may have only comments and directives, which is not a document
     const value = /^[ \t]*[^\s#%]/m.test(document) ? readYaml(document, file, linesBefore) : null
     if (isMap(value)) values = mergeValues(values, value)
-    else if (value !== null) throw new PromhiveError('CONFIG_INVALID', `${file}:${linesBefore + 1}: values must be a map of keys`)
+    else if (value !== null)
+      throw new PromhiveError('CONFIG_INVALID', `${file}:${linesBefore + 1}: values must be a map of keys`)
     linesBefore += document.split(/\r\n?|\n/).length - 1
   }
   return values
@@ -28,13 +33,17 @@ export function readYaml(text: string, file: string, linesBefore = 0): unknown {
   const { root, problems } = parseYaml(text, file)
   const [problem] = problems
   if (problem === undefined) return valueOf(root)
-  throw new PromhiveError('CONFIG_INVALID', printProblem({ ...problem, line: problem.line === 0 ? 0 : problem.line + linesBefore }))
+  throw new PromhiveError(
+    'CONFIG_INVALID',
+    printProblem({ ...problem, line: problem.line === 0 ? 0 : problem.line + linesBefore }),
+  )
 }
 
 /** Of two equal keys the last one wins. Integers that a number cannot hold are bigints. */
 function valueOf(node: YamlNode): unknown {
   if (node.kind === 'list') return node.items.map(valueOf)
-  if (node.kind === 'map') return Object.fromEntries(node.pairs.map(({ key, value }) => [String(valueOf(key)), valueOf(value)]))
+  if (node.kind === 'map')
+    return Object.fromEntries(node.pairs.map(({ key, value }) => [String(valueOf(key)), valueOf(value)]))
   const scalar = resolveScalar(node)
   if (scalar.tag === '!!null') return null
   return scalar.tag === '!!int' && Number.isSafeInteger(Number(scalar.value)) ? Number(scalar.value) : scalar.value
@@ -59,9 +68,9 @@ function dumpOf(value: unknown): Dump {
 }
 
 /**
- * Replaces the actions of a Helm template that only print a literal, which is how values escape the braces of other templates:
- * {{ "{{" }} or {{`…`}}.
- * `isComplete` is false if other actions remain, which only the other chart can evaluate.
+ * Replaces the actions of a Helm template that only print a literal, which is how values escape the braces of other
+ * templates: {{ "{{" }} or {{`…`}}. `isComplete` is false if other actions remain, which only the other chart can
+ * evaluate.
  */
 export function expandLiterals(value: unknown): Readonly<{ value: unknown; isComplete: boolean }> {
   let isComplete = true

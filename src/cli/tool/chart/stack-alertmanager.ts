@@ -1,12 +1,20 @@
-// The alertmanager.yml that kube-prometheus-stack 88 makes of its values. Helm merges `alertmanager.config` over the defaults of the chart,
-// so the result must contain the stack's defaults, and must override all of Promhive's.
+// The alertmanager.yml that kube-prometheus-stack 88 makes of its values. Helm merges `alertmanager.config` over the
+// defaults of the chart, so the result must contain the stack's defaults, and must override all of Promhive's.
 import { expandLiterals, isMap, mergeValues, readValues, type Values } from './helm-values.ts'
 
 const stackDefaults: Values = {
   global: { resolve_timeout: '5m' },
   inhibit_rules: [
-    { source_matchers: ['severity = critical'], target_matchers: ['severity =~ warning|info'], equal: ['namespace', 'alertname'] },
-    { source_matchers: ['severity = warning'], target_matchers: ['severity = info'], equal: ['namespace', 'alertname'] },
+    {
+      source_matchers: ['severity = critical'],
+      target_matchers: ['severity =~ warning|info'],
+      equal: ['namespace', 'alertname'],
+    },
+    {
+      source_matchers: ['severity = warning'],
+      target_matchers: ['severity = info'],
+      equal: ['namespace', 'alertname'],
+    },
     { source_matchers: ['alertname = InfoInhibitor'], target_matchers: ['severity = info'], equal: ['namespace'] },
     { target_matchers: ['alertname = InfoInhibitor'] },
   ],
@@ -22,13 +30,22 @@ const stackDefaults: Values = {
   templates: ['/etc/alertmanager/config/*.tmpl'],
 }
 /** The keys that have defaults in Promhive's chart. */
-const nothing: Values = { inhibit_rules: [], route: { receiver: 'null', group_by: [], routes: [] }, receivers: [{ name: 'null' }] }
+const nothing: Values = {
+  inhibit_rules: [],
+  route: { receiver: 'null', group_by: [], routes: [] },
+  receivers: [{ name: 'null' }],
+}
 
 /**
  * @param values the stack's values under `alertmanager`.
- * @returns null if they have no configuration. `isComplete` is false if it is a Helm template that needs the stack's chart.
+ * @returns null if they have no configuration. `isComplete` is false if it is a Helm template that needs the stack's
+ * chart.
  */
-export function alertmanagerConfig({ config, stringConfig, tplConfig }: Values): Readonly<{ config: Values; isComplete: boolean }> | null {
+export function alertmanagerConfig({
+  config,
+  stringConfig,
+  tplConfig,
+}: Values): Readonly<{ config: Values; isComplete: boolean }> | null {
   const isTemplate = tplConfig === true
   const written = isTemplate && typeof stringConfig === 'string' && stringConfig !== '' ? stringConfig : config
   if (typeof written !== 'string' && !isMap(written)) return null

@@ -1,4 +1,5 @@
-// Checks a flag from the values of kube-prometheus-stack, because a single unknown flag would keep the program from starting.
+// Checks a flag from the values of kube-prometheus-stack, because a single unknown flag would keep the program from
+// starting.
 import { parseAlertmanagerFlags } from '../../../config/alertmanager/alertmanager-flags.ts'
 import { parseFlags } from '../../../config/flag-parser.ts'
 import { serveFlagTable, unsupportedFlags, type ServeFlagName } from '../../../config/serve-flags.ts'
@@ -8,10 +9,17 @@ export type Program = 'server' | 'alertmanager'
 export type FlagValue = string | number | boolean
 
 /** The value for `extraArgs`, or why the program refuses the flag. */
-export function checkFlag(program: Program, name: string, given: FlagValue): Readonly<{ value: FlagValue } | { problem: string }> {
+export function checkFlag(
+  program: Program,
+  name: string,
+  given: FlagValue,
+): Readonly<{ value: FlagValue } | { problem: string }> {
   // The operator passes an empty value as a flag without a value
   const value = given === '' ? true : given
-  const problem = problemOf(program, typeof value === 'boolean' ? `--${value ? '' : 'no-'}${name}` : `--${name}=${value}`)
+  const problem = problemOf(
+    program,
+    typeof value === 'boolean' ? `--${value ? '' : 'no-'}${name}` : `--${name}=${value}`,
+  )
   if (problem === null) return { value }
   const isBoolean = (value === 'true' || value === 'false') && problemOf(program, `--no-${name}`) === null
   return isBoolean ? { value: value === 'true' } : { problem }
@@ -24,5 +32,8 @@ function problemOf(program: Program, argument: string): string | null {
   }
   const parsed = parseFlags(serveFlagTable, [argument])
   if (parsed.kind !== 'flags') return parsed.kind === 'problem' ? parsed.message : `${argument} ends the program`
-  return unsupportedFlags({ flags: parsed.flags, given: parsed.given as ReadonlySet<ServeFlagName> }, actedOnFlags)[0] ?? null
+  return (
+    unsupportedFlags({ flags: parsed.flags, given: parsed.given as ReadonlySet<ServeFlagName> }, actedOnFlags)[0] ??
+    null
+  )
 }

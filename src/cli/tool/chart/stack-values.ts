@@ -21,12 +21,16 @@ function rendered<T>(written: T, what: string, { leaveOut }: Context): T | null 
   if (!isComplete) leaveOut(`${what} ${isTemplate}`)
   return isComplete ? (value as T) : null
 }
-const template = (to: string) => (written: unknown, context: Context): Found => {
-  const value = rendered(written, 'the value', context)
-  return value === null ? [] : [[to, value]]
-} // prettier-ignore
+const template =
+  (to: string) =>
+  (written: unknown, context: Context): Found => {
+    const value = rendered(written, 'the value', context)
+    return value === null ? [] : [[to, value]]
+  }
 /** For values that the stack quotes, so that users may write them as numbers. */
-const asText = (to: string) => (value: FlagValue): Found => [[to, String(value)]] // prettier-ignore
+const asText =
+  (to: string) =>
+  (value: FlagValue): Found => [[to, String(value)]]
 
 const flag =
   (program: Program, name: string) =>
@@ -41,21 +45,35 @@ const flagIfSet =
   (name: string) =>
   (isOn: unknown): Found =>
     /^(?:true|yes|on|y)$/i.test(String(isOn)) ? [['server.extraFlags', ['web.enable-lifecycle', name]]] : []
-const argumentsOf = (program: Program) => (list: readonly Readonly<{ name: string; value?: FlagValue | null }>[], context: Context): Found =>
-  list.flatMap(({ name, value }) => flag(program, name)(value ?? '', context)) // prettier-ignore
+const argumentsOf =
+  (program: Program) =>
+  (list: readonly Readonly<{ name: string; value?: FlagValue | null }>[], context: Context): Found =>
+    list.flatMap(({ name, value }) => flag(program, name)(value ?? '', context))
 
 /** The name of a volume is a DNS label, which that of a Secret or ConfigMap need not be. */
 const volumeName = (name: string): string => name.replaceAll('.', '-').slice(0, 63).replace(/-+$/, '')
 /** Mounts Secrets and ConfigMaps at the paths where the operator mounts them. */
 const mounts = (from: string, to: Program, folder: string): Record<string, Counterpart> => ({
   [`${from}.secrets`]: (names: readonly string[], context) => [
-    [`${to}.extraSecretMounts`, (rendered(names, 'a name', context) ?? []).map((name) => ({ name: volumeName(`secret-${name}`), secretName: name, mountPath: `${folder}/secrets/${name}`, readOnly: true }))],
+    [
+      `${to}.extraSecretMounts`,
+      (rendered(names, 'a name', context) ?? []).map((name) => ({
+        name: volumeName(`secret-${name}`),
+        secretName: name,
+        mountPath: `${folder}/secrets/${name}`,
+        readOnly: true,
+      })),
+    ],
   ],
-  [`${from}.configMaps`]: (names: readonly string[], context) => (rendered(names, 'a name', context) ?? []).flatMap((name): Found => [
-    [`${to}.extraVolumes`, [{ name: volumeName(`configmap-${name}`), configMap: { name } }]],
-    [`${to}.extraVolumeMounts`, [{ name: volumeName(`configmap-${name}`), mountPath: `${folder}/configmaps/${name}`, readOnly: true }]],
-  ]),
-}) // prettier-ignore
+  [`${from}.configMaps`]: (names: readonly string[], context) =>
+    (rendered(names, 'a name', context) ?? []).flatMap((name): Found => [
+      [`${to}.extraVolumes`, [{ name: volumeName(`configmap-${name}`), configMap: { name } }]],
+      [
+        `${to}.extraVolumeMounts`,
+        [{ name: volumeName(`configmap-${name}`), mountPath: `${folder}/configmaps/${name}`, readOnly: true }],
+      ],
+    ]),
+})
 
 const ofOperator = new Set(['prometheus', 'alertmanager', 'config-reloader', 'init-config-reloader', 'thanos-sidecar'])
 /** Without the entries that patch containers of the operator. */
@@ -88,19 +106,25 @@ function ruleFiles(rules: Rules): Found {
 
 function configOfAlertmanager(_: unknown, { siblings, leaveOut }: Context): Found {
   const found = alertmanagerConfig(siblings)
-  if (found?.isComplete === false) leaveOut('it has actions of a Helm template, which were copied unchanged: write their results instead')
+  if (found?.isComplete === false)
+    leaveOut('it has actions of a Helm template, which were copied unchanged: write their results instead')
   return found === null ? [] : [['alertmanager.config', found.config]]
 }
 
 /** The stack serves its routes under routePrefix, by default at the root, whatever the path of the external URL is. */
-const routePrefix = (to: Program) => (_: unknown, context: Context): Found => {
-  const { externalUrl, routePrefix: prefix } = context.siblings as Readonly<{ externalUrl?: string | null; routePrefix?: string | null }>
-  const url = rendered(externalUrl ?? '', 'externalUrl', context) ?? ''
-  const trimmed = (path: string): string => path.replace(/^\/+|\/+$/g, '')
-  const isSame = trimmed(url.replace(/^\w+:\/\/[^/]*/, '')) === trimmed(prefix ?? '')
-  const found: Found = url === '' ? [] : [[`${to}.baseURL`, url]]
-  return isSame ? found : [...found, [[to, 'extraArgs', 'web.route-prefix'], prefix || '/']]
-} // prettier-ignore
+const routePrefix =
+  (to: Program) =>
+  (_: unknown, context: Context): Found => {
+    const { externalUrl, routePrefix: prefix } = context.siblings as Readonly<{
+      externalUrl?: string | null
+      routePrefix?: string | null
+    }>
+    const url = rendered(externalUrl ?? '', 'externalUrl', context) ?? ''
+    const trimmed = (path: string): string => path.replace(/^\/+|\/+$/g, '')
+    const isSame = trimmed(url.replace(/^\w+:\/\/[^/]*/, '')) === trimmed(prefix ?? '')
+    const found: Found = url === '' ? [] : [[`${to}.baseURL`, url]]
+    return isSame ? found : [...found, [[to, 'extraArgs', 'web.route-prefix'], prefix || '/']]
+  }
 
 const claim = (from: string, to: string): Record<string, Counterpart> => ({
   [`${from}.volumeClaimTemplate.spec.accessModes`]: `${to}.accessModes`,
@@ -118,7 +142,11 @@ const ingress = (from: string, to: string): Record<string, Counterpart> => ({
   },
 })
 const pod = (from: string, to: Program): Record<string, Counterpart> => ({
-  ...same(from, to, 'resources nodeSelector tolerations affinity topologySpreadConstraints priorityClassName securityContext'),
+  ...same(
+    from,
+    to,
+    'resources nodeSelector tolerations affinity topologySpreadConstraints priorityClassName securityContext',
+  ),
   [`${from}.podMetadata.annotations`]: `${to}.podAnnotations`,
   [`${from}.podMetadata.labels`]: `${to}.podLabels`,
   [`${from}.containers`]: (containers: readonly Container[], context) =>
@@ -176,7 +204,7 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   'prometheus.networkPolicy.enabled': 'networkPolicy.enabled',
   ...same('prometheus.serviceAccount', 'serviceAccounts.server', 'create name annotations'),
   [`${spec}.replicas`]: (count: number) =>
-    count > 1 ? [['hive.enabled', true], ['server.replicaCount', Math.max(3, count)]] : [['server.replicaCount', count]], // prettier-ignore
+    count > 1 ? [['hive.enabled', true], ['server.replicaCount', Math.max(3, count)]] : [['server.replicaCount', count]],
   [`${spec}.scrapeInterval`]: 'server.global.scrape_interval',
   [`${spec}.scrapeTimeout`]: 'server.global.scrape_timeout',
   [`${spec}.evaluationInterval`]: 'server.global.evaluation_interval',
@@ -217,7 +245,7 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
   [`${alertmanagerSpec}.alertmanagerConfigMatcherStrategy.type`]: (type: string) => [['alertmanager.configs.anyNamespace', type === 'None']],
   [`${alertmanagerSpec}.alertmanagerConfigSelector.matchLabels`]: (labels: Readonly<Record<string, string>>) => [
     ['alertmanager.configs.selector', Object.entries(labels).map((pair) => pair.join('=')).join(',')],
-  ], // prettier-ignore
+  ],
 
   'nodeExporter.enabled': 'prometheus-node-exporter.enabled',
   ...same('prometheus-node-exporter', 'prometheus-node-exporter', 'extraArgs resources tolerations nodeSelector affinity podAnnotations podLabels priorityClassName'),
@@ -240,9 +268,11 @@ export const counterparts: Readonly<Record<string, Counterpart>> = {
 } // prettier-ignore
 
 const asInFile = (section: string): string => `write it as in prometheus.yml, under extraConfig.${section}`
-const selectors = 'Promhive uses all resources; monitors.selector, monitors.namespaceSelector and monitors.prometheus select some of them'
+const selectors =
+  'Promhive uses all resources; monitors.selector, monitors.namespaceSelector and monitors.prometheus select some of them'
 const noOperator = 'there is no operator'
-const ownGrafana = "use Grafana's own chart with these values; its sidecar finds the dashboards and the data source of Promhive's chart"
+const ownGrafana =
+  "use Grafana's own chart with these values; its sidecar finds the dashboards and the data source of Promhive's chart"
 
 /** Why a key has no counterpart, and what to do instead. */
 export const leftOut: Readonly<Record<string, string>> = {
@@ -271,7 +301,8 @@ export const leftOut: Readonly<Record<string, string>> = {
   [`${spec}.shards`]: 'nodes of a hive share the targets by themselves: hive.enabled, server.replicaCount',
   [`${spec}.walCompression`]: 'the log of Promhive has no such choice',
   [`${spec}.podAntiAffinity`]: 'pods run on different machines if possible; server.affinity can change this',
-  [`${alertmanagerSpec}.podAntiAffinity`]: 'pods run on different machines if possible; alertmanager.affinity can change this',
+  [`${alertmanagerSpec}.podAntiAffinity`]:
+    'pods run on different machines if possible; alertmanager.affinity can change this',
   'prometheus.serviceMonitor': 'the job `promhive` scrapes servers and Alertmanagers',
   'alertmanager.serviceMonitor': 'the job `promhive` scrapes servers and Alertmanagers',
   [`${alertmanagerSpec}.useExistingSecret`]:

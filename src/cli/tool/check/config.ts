@@ -96,7 +96,8 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
   for (const { options: job, discovery } of config.scrapeJobs) {
     appendAll(problems, credentialProblems(job.http, `job ${quote(job.jobName)}`, io))
     for (const section of discovery) {
-      if (section.kind === 'kubernetes') appendAll(problems, credentialProblems(section.http, `job ${quote(job.jobName)}`, io))
+      if (section.kind === 'kubernetes')
+        appendAll(problems, credentialProblems(section.http, `job ${quote(job.jobName)}`, io))
       appendAll(
         problems,
         targetFileProblems(section, `scrape job ${quote(job.jobName)}`, (group) => jobProblems(job, group), io),
@@ -111,9 +112,15 @@ function checkOne(file: string, options: CheckConfigOptions, io: CheckIo): Check
   return { config, ruleFiles, problems: [...problems, ...staticProblems(config)] }
 }
 
-/** Problems with which a server starts, but cannot work: missing files with secrets, and addresses without http:// in front. */
+/**
+ * Problems with which a server starts, but cannot work: missing files with secrets, and addresses without http:// in
+ * front.
+ */
 function* likelyMistakes(config: PrometheusConfig, io: CheckIo): Generator<string> {
-  const remote = [...config.remoteWrite.map((one) => ({ ...one, of: 'remote_write' })), ...config.remoteRead.map((one) => ({ ...one, of: 'remote_read' }))] // prettier-ignore
+  const remote = [
+    ...config.remoteWrite.map((one) => ({ ...one, of: 'remote_write' })),
+    ...config.remoteRead.map((one) => ({ ...one, of: 'remote_read' })),
+  ]
   for (const { of, url } of remote)
     if (!/^https?:\/\/./i.test(url)) yield `${of}: ${quote(redactUrl(url))} is no URL with http:// or https://`
   const clients = [
@@ -139,7 +146,8 @@ function* staticProblems(config: PrometheusConfig): Generator<string> {
   for (const { options, discovery } of config.scrapeJobs) {
     for (const section of discovery) {
       if (section.kind !== 'static') continue
-      for (const group of section.groups) for (const why of jobProblems(options, group)) yield `job ${quote(options.jobName)}: ${why}`
+      for (const group of section.groups)
+        for (const why of jobProblems(options, group)) yield `job ${quote(options.jobName)}: ${why}`
     }
   }
   for (const [i, { discovery }] of config.alertmanagers.entries()) {
@@ -151,7 +159,10 @@ function* staticProblems(config: PrometheusConfig): Generator<string> {
 }
 
 /** Checks that the addresses are valid URLs after relabelling. */
-function alertmanagerProblems(options: PrometheusConfig['alerting']['alertmanagers'][number], group: TargetGroup): string[] {
+function alertmanagerProblems(
+  options: PrometheusConfig['alerting']['alertmanagers'][number],
+  group: TargetGroup,
+): string[] {
   const relabeling = compileRelabel(options.relabelConfigs)
   return group.targets.flatMap((own) => {
     const fixed: [string, string][] = [
@@ -167,7 +178,9 @@ function alertmanagerProblems(options: PrometheusConfig['alerting']['alertmanage
 type JobOptions = PrometheusConfig['scrapeJobs'][number]['options']
 
 function jobProblems(options: JobOptions, group: TargetGroup): readonly string[] {
-  return populateGroup(options, compileRelabel(options.relabelRules), group).flatMap((found) => ('problem' in found ? [found.problem] : []))
+  return populateGroup(options, compileRelabel(options.relabelRules), group).flatMap((found) =>
+    'problem' in found ? [found.problem] : [],
+  )
 }
 
 function credentialProblems(http: HttpClientOptions, of: string, io: CheckIo): string[] {
@@ -183,7 +196,12 @@ function credentialProblems(http: HttpClientOptions, of: string, io: CheckIo): s
   )
 }
 
-function targetFileProblems(section: DiscoveryConfig, of: string, check: (group: TargetGroup) => readonly string[], io: CheckIo): string[] {
+function targetFileProblems(
+  section: DiscoveryConfig,
+  of: string,
+  check: (group: TargetGroup) => readonly string[],
+  io: CheckIo,
+): string[] {
   if (section.kind !== 'file') return []
   return section.files.flatMap((pattern) => {
     const matches = io.glob(pattern)
@@ -191,7 +209,11 @@ function targetFileProblems(section: DiscoveryConfig, of: string, check: (group:
       io.print(`  WARNING: file ${quote(pattern)} for file_sd in ${of} does not exist`)
     return matches.flatMap((file) => {
       try {
-        const groups = parseTargetGroups(io.readFile(file), /\.json$/i.test(file) ? 'json' : 'yaml', (i) => `${file}:${i}`)
+        const groups = parseTargetGroups(
+          io.readFile(file),
+          /\.json$/i.test(file) ? 'json' : 'yaml',
+          (i) => `${file}:${i}`,
+        )
         return groups.flatMap(check).map((why) => `${of}: ${file}: ${why}`)
       } catch (thrown) {
         return [`checking SD file ${quote(file)}: ${messageOf(thrown)}`]
@@ -200,7 +222,10 @@ function targetFileProblems(section: DiscoveryConfig, of: string, check: (group:
   })
 }
 
-/** A pattern for an empty directory, such as `promhive init` creates, is no mistake. Beside files that it misses, it may be one. */
+/**
+ * A pattern for an empty directory, such as `promhive init` creates, is no mistake. Beside files that it misses, it may
+ * be one.
+ */
 function awaitsFirstFile(pattern: string, io: CheckIo): boolean {
   const directory = dirname(pattern)
   return pattern.includes('*') && io.exists(directory) && io.glob(`${directory}/*`).length === 0

@@ -9,7 +9,11 @@ import { dashboardFiles, decodeDashboardFile } from '../../../server/dashboard-f
 import { exitCodes, type CheckIo, type ExitCode } from './io.ts'
 
 /** @param paths files, or directories as for --web.dashboards. */
-export function checkDashboards(paths: readonly string[], { lintFatal }: Readonly<{ lintFatal: boolean }>, io: CheckIo): ExitCode {
+export function checkDashboards(
+  paths: readonly string[],
+  { lintFatal }: Readonly<{ lintFatal: boolean }>,
+  io: CheckIo,
+): ExitCode {
   let hasFailed = false
   let hasRemarks = false
   const check = (path: string): void => {
@@ -17,7 +21,8 @@ export function checkDashboards(paths: readonly string[], { lintFatal }: Readonl
       const stat = statSync(path)
       if (stat.isDirectory()) return filesIn(path).forEach(check)
       io.print(`Checking ${path}`)
-      if (stat.size > limits.dashboardBytesMax) throw new Error(`it has ${stat.size} bytes, and the limit is ${limits.dashboardBytesMax}`)
+      if (stat.size > limits.dashboardBytesMax)
+        throw new Error(`it has ${stat.size} bytes, and the limit is ${limits.dashboardBytesMax}`)
       hasRemarks = printRemarks(path, io) || hasRemarks
     } catch (thrown) {
       io.printError(`  FAILED: ${messageOf(thrown)}`)
@@ -50,7 +55,11 @@ function printRemarks(file: string, io: CheckIo): boolean {
 
   let hasRemarks = problem !== ''
   for (const { dashboard, name } of documents) {
-    const { title, missing, panels: all } = dashboardOf(dashboard, { uid: name || file, folder: '', isOwn: false, readOnly: '' })
+    const {
+      title,
+      missing,
+      panels: all,
+    } = dashboardOf(dashboard, { uid: name || file, folder: '', isOwn: false, readOnly: '' })
     const panels = all.filter(({ kind }) => kind !== 'row')
     const remarked = panels.filter((panel) => panel.missing !== '')
     if (remarked.length === 0 && missing === '') {

@@ -53,7 +53,8 @@ export function readFamilies(body: Uint8Array, dialect: 'text' | 'openmetrics'):
         family.type === 'histogram' ? bucketLabels : family.type === 'summary' ? quantileLabels : nameLabel,
       )
       const isPart =
-        (family.type === 'histogram' && suffix === '_bucket') || (family.type === 'summary' && labelValue(entry.labels, 'quantile') !== '')
+        (family.type === 'histogram' && suffix === '_bucket') ||
+        (family.type === 'summary' && labelValue(entry.labels, 'quantile') !== '')
       const key = labelsKey(labels)
       const at = compound ? positions.get(family)!.get(key) : undefined
       if (at !== undefined) {
@@ -81,7 +82,10 @@ function splitName(
   const type = match === null ? undefined : types.get(match[1]!)
   if (match === null || type === undefined) return { base: name, metadata: name, suffix: '' }
   const [, family, suffix] = match as unknown as [string, string, string]
-  if ((type === 'histogram' && /_(bucket|count|sum)$/.test(suffix)) || (type === 'summary' && /_(count|sum)$/.test(suffix))) {
+  if (
+    (type === 'histogram' && /_(bucket|count|sum)$/.test(suffix)) ||
+    (type === 'summary' && /_(count|sum)$/.test(suffix))
+  ) {
     return { base: family, metadata: family, suffix }
   }
   if (dialect === 'openmetrics') {

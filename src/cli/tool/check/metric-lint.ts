@@ -14,7 +14,10 @@ export function lintMetrics(families: readonly MetricFamily[]): LintProblem[] {
 
 const baseUnits: Readonly<Record<string, string>> = {
   ...Object.fromEntries(
-    ['amperes', 'bytes', 'celsius', 'grams', 'joules', 'kelvin', 'meters', 'metres', 'seconds', 'volts'].map((unit) => [unit, unit]),
+    ['amperes', 'bytes', 'celsius', 'grams', 'joules', 'kelvin', 'meters', 'metres', 'seconds', 'volts'].map((unit) => [
+      unit,
+      unit,
+    ]),
   ),
   minutes: 'seconds',
   hours: 'seconds',

@@ -26,15 +26,19 @@ export async function checkMetrics(options: CheckMetricsOptions, io: CheckIo): P
   }
   const body = await io.readStdin()
   const openMetrics =
-    options.format === 'openmetrics' || (options.format === 'auto' && /^# EOF/m.test(new TextDecoder('latin1').decode(body)))
+    options.format === 'openmetrics' ||
+    (options.format === 'auto' && /^# EOF/m.test(new TextDecoder('latin1').decode(body)))
   let families: MetricFamily[]
   try {
     if (openMetrics) {
       const problems = checkOpenMetrics(body)
-      for (const { line, message } of problems) io.printError(`error while linting: OpenMetrics, line ${line}: ${message}`)
+      for (const { line, message } of problems)
+        io.printError(`error while linting: OpenMetrics, line ${line}: ${message}`)
       if (problems.length > 0) return exitCodes.failure
     } else if (body.length > 0 && body.at(-1) !== 0x0a) {
-      io.printError('error while linting: text format parsing error: unexpected end of input, the last line must end with a line feed')
+      io.printError(
+        'error while linting: text format parsing error: unexpected end of input, the last line must end with a line feed',
+      )
       return exitCodes.failure
     }
     const problem = openMetrics ? null : checkText(body)

@@ -111,7 +111,10 @@ type RuleIdentity = Readonly<{ name: string; labels: Labels }>
 function findDuplicates(groups: readonly RuleGroup[]): RuleIdentity[] {
   const all = groups
     .flatMap((group) =>
-      group.rules.map(({ name, labels }) => ({ name, labels: labelsFrom([...labelPairs(group.labels), ...labelPairs(labels)]) })),
+      group.rules.map(({ name, labels }) => ({
+        name,
+        labels: labelsFrom([...labelPairs(group.labels), ...labelPairs(labels)]),
+      })),
     )
     .sort(compare)
   const twice = all.filter((rule, i) => i > 0 && compare(all[i - 1]!, rule) === 0)

@@ -15,7 +15,12 @@ export type CheckServerOptions = Readonly<{
   httpConfigFile: string
 }>
 
-export async function checkServer(what: 'healthy' | 'ready', options: CheckServerOptions, io: CheckIo, http: Http): Promise<ExitCode> {
+export async function checkServer(
+  what: 'healthy' | 'ready',
+  options: CheckServerOptions,
+  io: CheckIo,
+  http: Http,
+): Promise<ExitCode> {
   const fail = (why: string): ExitCode => {
     io.printError(`  FAILED: ${why}`)
     return exitCodes.failure
@@ -31,7 +36,8 @@ export async function checkServer(what: 'healthy' | 'ready', options: CheckServe
   const connection = http.client(client)
   try {
     const response = await connection.request({ method: 'GET', url, timeoutMs: 10_000, bodyBytesMax: 1 << 20 })
-    if (response.status !== 200) return fail(`check failed: URL=${base}, status=${response.status}${loginAdvice(response.status)}`)
+    if (response.status !== 200)
+      return fail(`check failed: URL=${base}, status=${response.status}${loginAdvice(response.status)}`)
     io.printError(`  SUCCESS:  ${new TextDecoder().decode(response.body)}`)
     return exitCodes.success
   } catch (thrown) {

@@ -27,9 +27,9 @@ export type CheckServiceDiscoveryOptions = Readonly<{
 }>
 
 /**
- * Prints a JSON list of targets with `discoveredLabels`, `labels` (empty if relabelling drops the target) and, if the target cannot be
- * scraped, the reason in `error`.
- * Ends when all sections have answered, at the latest after the timeout.
+ * Prints a JSON list of targets with `discoveredLabels`, `labels` (empty if relabelling drops the target) and, if the
+ * target cannot be scraped, the reason in `error`. Ends when all sections have answered, at the latest after the
+ * timeout.
  */
 export async function checkServiceDiscovery(
   options: CheckServiceDiscoveryOptions,
@@ -46,7 +46,11 @@ export async function checkServiceDiscovery(
     env: options.env ?? (() => undefined),
     expandsEnv: options.env !== undefined,
   })
-  if (config === null) return fail([`Cannot load config ${options.configFile}`, ...problems.map((problem) => `  ${printProblem(problem)}`)])
+  if (config === null)
+    return fail([
+      `Cannot load config ${options.configFile}`,
+      ...problems.map((problem) => `  ${printProblem(problem)}`),
+    ])
   const job = config.scrapeJobs.find((each) => each.options.jobName === options.jobName)
   if (job === undefined) {
     const names = config.scrapeJobs.map((each) => `\t${each.options.jobName}`)
@@ -54,7 +58,12 @@ export async function checkServiceDiscovery(
   }
   let mechanisms: Mechanism[]
   try {
-    const all: DiscoveryPorts = { ...ports, log: printingLogger(io), metrics: discoveryMetrics(new MetricsRegistry()), trouble: () => {} }
+    const all: DiscoveryPorts = {
+      ...ports,
+      log: printingLogger(io),
+      metrics: discoveryMetrics(new MetricsRegistry()),
+      trouble: () => {},
+    }
     mechanisms = job.discovery.map((section) => openMechanism(section, options.jobName, all))
   } catch (thrown) {
     return fail([`Could not create new discoverer: ${messageOf(thrown)}`])
@@ -66,7 +75,11 @@ export async function checkServiceDiscovery(
 }
 
 /** For each section, its groups in the order in which they first appeared. */
-function discover(mechanisms: readonly Mechanism[], timeoutMs: number, { clock }: Pick<DiscoveryPorts, 'clock'>): Promise<TargetGroup[][]> {
+function discover(
+  mechanisms: readonly Mechanism[],
+  timeoutMs: number,
+  { clock }: Pick<DiscoveryPorts, 'clock'>,
+): Promise<TargetGroup[][]> {
   const found = mechanisms.map(() => new Map<string, TargetGroup>())
   const pending = new Set(mechanisms)
   return new Promise((resolve) => {
@@ -89,7 +102,11 @@ function discover(mechanisms: readonly Mechanism[], timeoutMs: number, { clock }
   })
 }
 
-type Result = Readonly<{ discoveredLabels: Readonly<Record<string, string>>; labels: Readonly<Record<string, string>>; error?: string }>
+type Result = Readonly<{
+  discoveredLabels: Readonly<Record<string, string>>
+  labels: Readonly<Record<string, string>>
+  error?: string
+}>
 
 /** Results of one section. Like promtool, lists equal targets of a group only once. */
 function results(options: ScrapeOptions, groups: readonly TargetGroup[]): Result[] {

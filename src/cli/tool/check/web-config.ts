@@ -13,7 +13,9 @@ export function checkWebConfig(files: readonly string[], io: CheckIo): ExitCode 
     const unread: ConfigProblem[] = []
     const source = readText(file, io, unread)
     const problems =
-      source === null ? unread : parseWebConfig(source, file, { readFile: (path) => io.readFile(path), checkKeyPair }).problems
+      source === null
+        ? unread
+        : parseWebConfig(source, file, { readFile: (path) => io.readFile(path), checkKeyPair }).problems
     if (problems.length === 0) {
       io.printError(`${file} SUCCESS`)
       continue

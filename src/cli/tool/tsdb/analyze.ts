@@ -62,7 +62,10 @@ export function analyzeTsdb(disk: Disk, path: string, options: AnalyzeOptions, p
     const values = new Map(names.map((name) => [name, block.labelValues(name, matchers)]))
     list(
       'Label names with highest cumulative label value length',
-      Array.from(values, ([name, texts]) => ({ name, count: texts.reduce((sum, text) => sum + utf8Bytes(text).length, 0) })),
+      Array.from(values, ([name, texts]) => ({
+        name,
+        count: texts.reduce((sum, text) => sum + utf8Bytes(text).length, 0),
+      })),
     )
     list(
       'Highest cardinality labels',

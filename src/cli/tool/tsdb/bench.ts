@@ -1,5 +1,5 @@
-// `tsdb bench write`: writes simulated scrapes to a new storage, and prints the samples a second. Source: prometheus cmd/promtool/tsdb.go.
-// Prometheus also writes profiles; here, use `node --cpu-prof`.
+// `tsdb bench write`: writes simulated scrapes to a new storage, and prints the samples a second. Source: prometheus
+// cmd/promtool/tsdb.go. Prometheus also writes profiles; here, use `node --cpu-prof`.
 import { labelsFromObject, labelsKey, type Labels } from '../../../model/labels.ts'
 import { PromhiveError } from '../../../base/errors.ts'
 import type { Appender } from '../../../model/appender.ts'
@@ -45,7 +45,10 @@ export async function benchWrite({ metrics, scrapes }: BenchOptions, io: BenchIo
   }
 }
 
-/** Reads series such as `{"__name__":"m","a":"b"}`, one on each line, without duplicates and at most `most`. Throws BAD_REQUEST. */
+/**
+ * Reads series such as `{"__name__":"m","a":"b"}`, one on each line, without duplicates and at most `most`. Throws
+ * BAD_REQUEST.
+ */
 export function readBenchSeries(text: string, most: number): Labels[] {
   const out = new Map<string, Labels>()
   let line = 0
@@ -57,7 +60,12 @@ export function readBenchSeries(text: string, most: number): Labels[] {
     try {
       labels = labelsFromObject(JSON.parse(each) as Record<string, string>)
     } catch (thrown) {
-      throw new PromhiveError('BAD_REQUEST', `line ${line} is no series such as {"__name__":"m","a":"b"}`, { line }, thrown)
+      throw new PromhiveError(
+        'BAD_REQUEST',
+        `line ${line} is no series such as {"__name__":"m","a":"b"}`,
+        { line },
+        thrown,
+      )
     }
     out.set(labelsKey(labels), labels)
   }

@@ -3,13 +3,27 @@ import { type Command, Option } from 'commander'
 import { decodeText } from '../../../base/text-file.ts'
 import type { PromqlFeatures } from '../../../promql/ast.ts'
 import { exitCodes } from '../check/io.ts'
-import { gather, httpConfigHelp, matchOption, readDuration, readInteger, type Group, type Verb } from '../command-line.ts'
+import {
+  gather,
+  httpConfigHelp,
+  matchOption,
+  readDuration,
+  readInteger,
+  type Group,
+  type Verb,
+} from '../command-line.ts'
 import { newUlid, progressOf, textFile, toolPorts, type ToolIo } from '../tool-io.ts'
 import { defaultUrl } from '../../init/local-service.ts'
 
 const { clock, disk } = toolPorts
 
-export function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: () => PromqlFeatures, io: ToolIo): void {
+export function tsdbCommands(
+  tsdb: Command,
+  verb: Verb,
+  group: Group,
+  features: () => PromqlFeatures,
+  io: ToolIo,
+): void {
   const path = 'data/'
   verb(tsdb, 'list', 'Lists blocks.', async (directory: string | undefined, flags: { humanReadable: boolean }) => {
     const { listBlocks } = await import('./list.ts')
@@ -18,11 +32,16 @@ export function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: 
   })
     .argument('[directory]', `data directory, default ${path}`)
     .option('-r, --human-readable', 'print times and sizes in a readable format', false)
-  verb(tsdb, 'analyze', 'Shows churn, cardinality and the utilization of chunks.', async (directory: string | undefined, blockId: string | undefined, flags: AnalyzeFlags) => {
-    const { analyzeTsdb } = await import('./analyze.ts')
-    analyzeTsdb(disk, directory ?? path, { ...flags, blockId: blockId ?? '' }, io.print)
-    return exitCodes.success
-  }) // prettier-ignore
+  verb(
+    tsdb,
+    'analyze',
+    'Shows churn, cardinality and the utilization of chunks.',
+    async (directory: string | undefined, blockId: string | undefined, flags: AnalyzeFlags) => {
+      const { analyzeTsdb } = await import('./analyze.ts')
+      analyzeTsdb(disk, directory ?? path, { ...flags, blockId: blockId ?? '' }, io.print)
+      return exitCodes.success
+    },
+  )
     .argument('[directory]', `data directory, default ${path}`)
     .argument('[block]', 'default: the last one')
     .option('--limit <count>', 'number of items in each list', readInteger, 20)
@@ -32,7 +51,9 @@ export function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: 
     const command = verb(
       tsdb,
       name,
-      name === 'dump' ? 'Prints samples.' : 'Prints samples as OpenMetrics, without native histograms and stale markers.',
+      name === 'dump'
+        ? 'Prints samples.'
+        : 'Prints samples as OpenMetrics, without native histograms and stale markers.',
       async (directory: string | undefined, flags: DumpFlags) => {
         const [{ dumpTsdb, dumpOpenMetrics }, { decompressors }] = await Promise.all([
           import('./dump.ts'),
@@ -40,7 +61,14 @@ export function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: 
         ])
         const options = { minTimeMs: flags.minTime, maxTimeMs: flags.maxTime, match: flags.match }
         if (name === 'dump')
-          await dumpTsdb(disk, directory ?? path, { ...options, format: flags.format }, decompressors, io.print, io.printError)
+          await dumpTsdb(
+            disk,
+            directory ?? path,
+            { ...options, format: flags.format },
+            decompressors,
+            io.print,
+            io.printError,
+          )
         else await dumpOpenMetrics(disk, directory ?? path, options, decompressors, io.print, io.printError)
         return exitCodes.success
       },
@@ -49,8 +77,13 @@ export function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: 
       .option('--min-time <ms>', 'Unix milliseconds', readInteger, -Infinity)
       .option('--max-time <ms>', 'Unix milliseconds', readInteger, Infinity)
       .addOption(matchOption().default([], 'all series'))
-      .addOption(new Option('--sandbox-dir-root <directory>', 'accepted, but not needed: nothing is written').hideHelp())
-    if (name === 'dump') command.addOption(new Option('--format <format>', 'output format').choices(['prom', 'seriesjson']).default('prom'))
+      .addOption(
+        new Option('--sandbox-dir-root <directory>', 'accepted, but not needed: nothing is written').hideHelp(),
+      )
+    if (name === 'dump')
+      command.addOption(
+        new Option('--format <format>', 'output format').choices(['prom', 'seriesjson']).default('prom'),
+      )
   }
   const exportAction = async (directory: string, target: string | undefined): Promise<number> => {
     const { exportForPrometheus } = await import('./export.ts')
@@ -61,22 +94,30 @@ export function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: 
     .argument('<directory>', 'data directory of Promhive')
     .argument('[target]', 'a new directory, or that of a stopped Prometheus; default: the same directory')
   const bench = group(tsdb, 'bench', 'Measures the storage.')
-  verb(bench, 'write', 'Writes simulated scrapes into a new storage.', async (file: string | undefined, flags: BenchFlags) => {
-    const [{ benchWrite }, { openBenchStorage }] = await Promise.all([import('./bench.ts'), import('./bench-storage.ts')])
-    await benchWrite(
-      { metrics: flags.metrics, scrapes: flags.scrapes },
-      {
-        print: (line) => {
-          io.print(line)
-          io.flush()
+  verb(
+    bench,
+    'write',
+    'Writes simulated scrapes into a new storage.',
+    async (file: string | undefined, flags: BenchFlags) => {
+      const [{ benchWrite }, { openBenchStorage }] = await Promise.all([
+        import('./bench.ts'),
+        import('./bench-storage.ts'),
+      ])
+      await benchWrite(
+        { metrics: flags.metrics, scrapes: flags.scrapes },
+        {
+          print: (line) => {
+            io.print(line)
+            io.flush()
+          },
+          monotonicMs: () => clock.monotonicMs(),
+          read: () => decodeText(io.readFile(file ?? benchSeriesFile)),
+          open: () => openBenchStorage(flags.out),
         },
-        monotonicMs: () => clock.monotonicMs(),
-        read: () => decodeText(io.readFile(file ?? benchSeriesFile)),
-        open: () => openBenchStorage(flags.out),
-      },
-    )
-    return exitCodes.success
-  })
+      )
+      return exitCodes.success
+    },
+  )
     .argument('[file]', `file with series, one JSON object per line, default ${benchSeriesFile}`)
     .option('--out <directory>', 'directory of the new storage; files of an earlier run are deleted', 'benchout')
     .option('--metrics <count>', 'number of series to read', readInteger, 10_000)
@@ -87,22 +128,45 @@ export function tsdbCommands(tsdb: Command, verb: Verb, group: Group, features: 
     .addOption(new Option('--max-block-duration <duration>').argParser(readDuration).default(0).hideHelp())
     .addOption(new Option('--allow-incompatible-block-duration').default(false).hideHelp())
   const shared = (): CreateFlags => {
-    type Given = { humanReadable: boolean; quiet: boolean; maxBlockDuration: number; allowIncompatibleBlockDuration: boolean }
+    type Given = {
+      humanReadable: boolean
+      quiet: boolean
+      maxBlockDuration: number
+      allowIncompatibleBlockDuration: boolean
+    }
     const { humanReadable, quiet, maxBlockDuration, allowIncompatibleBlockDuration } = create.opts<Given>()
     return { humanReadable, quiet, maxBlockMs: maxBlockDuration, asGiven: allowIncompatibleBlockDuration }
   }
-  verb(create, 'openmetrics <file>', 'Reads an OpenMetrics text.', async (file: string, directory: string | undefined, flags: { label: string[] }) => {
-    const { createBlocksFromOpenMetrics, readLabelFlag } = await import('./create-blocks.ts')
-    const options = { ...shared(), outputDirectory: directory ?? path, labels: flags.label.map(readLabelFlag) }
-    createBlocksFromOpenMetrics(textFile(file), options, { disk, newUlid, print: io.print, progress: progressOf(io) })
-    return exitCodes.success
-  }) // prettier-ignore
+  verb(
+    create,
+    'openmetrics <file>',
+    'Reads an OpenMetrics text.',
+    async (file: string, directory: string | undefined, flags: { label: string[] }) => {
+      const { createBlocksFromOpenMetrics, readLabelFlag } = await import('./create-blocks.ts')
+      const options = { ...shared(), outputDirectory: directory ?? path, labels: flags.label.map(readLabelFlag) }
+      createBlocksFromOpenMetrics(textFile(file), options, { disk, newUlid, print: io.print, progress: progressOf(io) })
+      return exitCodes.success
+    },
+  )
     .argument('[directory]', `directory for the blocks, default ${path}`)
-    .addOption(new Option('--label <name=value>', 'label of every series; may be repeated').argParser(gather).default([], 'none'))
-  verb(create, 'rules <files...>', 'Evaluates recording rules over a past time range on a server.', async (files: string[], flags: CreateRulesFlags) => {
-    const { createFromRules } = await import('./create-from-rules.ts')
-    return createFromRules(files, { ...shared(), ...flags, httpConfigFile: flags['http.config.file'], features: features() }, io)
-  }) // prettier-ignore
+    .addOption(
+      new Option('--label <name=value>', 'label of every series; may be repeated')
+        .argParser(gather)
+        .default([], 'none'),
+    )
+  verb(
+    create,
+    'rules <files...>',
+    'Evaluates recording rules over a past time range on a server.',
+    async (files: string[], flags: CreateRulesFlags) => {
+      const { createFromRules } = await import('./create-from-rules.ts')
+      return createFromRules(
+        files,
+        { ...shared(), ...flags, httpConfigFile: flags['http.config.file'], features: features() },
+        io,
+      )
+    },
+  )
     .option('--url <url>', 'URL of the server with the data', defaultUrl(io))
     .option('--http.config.file <file>', httpConfigHelp, '')
     .requiredOption('--start <time>', 'RFC 3339 or Unix seconds')
@@ -115,4 +179,11 @@ type BenchFlags = { out: string; metrics: number; scrapes: number }
 type AnalyzeFlags = { limit: number; extended: boolean; match: string }
 type DumpFlags = { minTime: number; maxTime: number; match: string[]; format: 'prom' | 'seriesjson' }
 type CreateFlags = { humanReadable: boolean; quiet: boolean; maxBlockMs: number; asGiven: boolean }
-type CreateRulesFlags = { url: string; start: string; end: string; outputDir: string; evalInterval: number; 'http.config.file': string }
+type CreateRulesFlags = {
+  url: string
+  start: string
+  end: string
+  outputDir: string
+  evalInterval: number
+  'http.config.file': string
+}

@@ -38,8 +38,8 @@ function tryToLink(from: string, to: string): boolean {
 type BlockChanges = Readonly<{ name?: string; adjust?: (draft: string) => void }>
 
 /**
- * Copies a block between data directories, completely or not at all. Both programs replace the files of a block instead of changing them,
- * so directories with the same owner can share these files.
+ * Copies a block between data directories, completely or not at all. Both programs replace the files of a block instead
+ * of changing them, so directories with the same owner can share these files.
  */
 export function copyBlock(ulid: string, from: string, to: string, { name = ulid, adjust }: BlockChanges = {}): void {
   const draft = `${to}/${name}${creationSuffix}`

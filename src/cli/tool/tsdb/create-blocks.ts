@@ -40,8 +40,9 @@ const pieceBytes = 32 << 20
 const heldMax = 32 << 20
 
 /**
- * Reads an OpenMetrics text, and writes a block for each aligned range with samples. If the text has more than `samplesMax` samples, it is
- * read several times, each time for some of the blocks. Throws PromhiveError with the message that promtool prints.
+ * Reads an OpenMetrics text, and writes a block for each aligned range with samples. If the text has more than
+ * `samplesMax` samples, it is read several times, each time for some of the blocks. Throws PromhiveError with the
+ * message that promtool prints.
  */
 export function createBlocksFromOpenMetrics(
   input: TextSource,
@@ -61,7 +62,8 @@ export function createBlocksFromOpenMetrics(
     counts.set(start, (counts.get(start) ?? 0) + 1)
     if (++samples > samplesMax) all = null
     all?.add(sample)
-    if ((samples & 0xffff) === 0) progress(() => `read ${samples} samples${all === null ? '' : ` of ${all.series.length} series`}`)
+    if ((samples & 0xffff) === 0)
+      progress(() => `read ${samples} samples${all === null ? '' : ` of ${all.series.length} series`}`)
   }
   if (all !== null) blocks.write(all.series)
   else {
@@ -128,7 +130,8 @@ class HeldSeries {
 
   add({ key, labels, timeMs, value }: TimedSample): void {
     let found = this.#byExposed.get(key)
-    if (found === undefined) this.#byExposed.set(key, (found = this.#seriesOf(labelsFrom([...labelPairs(labels), ...this.#extra]))))
+    if (found === undefined)
+      this.#byExposed.set(key, (found = this.#seriesOf(labelsFrom([...labelPairs(labels), ...this.#extra]))))
     found.columns.push(timeMs, value)
   }
 
@@ -154,7 +157,8 @@ export class BackfillBlocks {
   constructor(options: CreateBlocksOptions, io: CreateBlocksIo) {
     this.#options = options
     this.#io = io
-    this.blockMs = options.asGiven === true ? Math.max(defaultBlockMs, options.maxBlockMs) : compatibleBlockMs(options.maxBlockMs)
+    this.blockMs =
+      options.asGiven === true ? Math.max(defaultBlockMs, options.maxBlockMs) : compatibleBlockMs(options.maxBlockMs)
   }
 
   /** Samples may be in any order. Among samples with the same time, the first one counts. */
@@ -185,7 +189,8 @@ export class BackfillBlocks {
         maxTime = Math.max(maxTime, columns.times[each.at - 1]!)
         writer.add(labels, encodeChunks(columns, from, each.at))
         this.#io.progress?.(
-          () => `writing the block from ${timeText(minTime, true)} on: series ${sorted.indexOf(each) + 1} of ${sorted.length}`,
+          () =>
+            `writing the block from ${timeText(minTime, true)} on: series ${sorted.indexOf(each) + 1} of ${sorted.length}`,
         )
       }
       const meta = writer.finish({ minTime, maxTime: maxTime + 1, compaction: newCompaction(writer.ulid), shard: null })
@@ -199,7 +204,11 @@ export class BackfillBlocks {
   #report(meta: BlockMeta): void {
     this.written.push(meta)
     if (this.#options.quiet) return
-    const block = BlockReader.open(this.#io.disk, new PageCache(1 << 20), `${this.#options.outputDirectory}/${meta.ulid}`)
+    const block = BlockReader.open(
+      this.#io.disk,
+      new PageCache(1 << 20),
+      `${this.#options.outputDirectory}/${meta.ulid}`,
+    )
     printBlocks([block], !this.#printed, this.#options.humanReadable, this.#io.print)
     block.close()
     this.#printed = true

@@ -32,12 +32,20 @@ export type CreateFromRulesOptions = Readonly<{
 }>
 
 /** Throws PromhiveError with the message that promtool prints. */
-export async function createFromRules(files: readonly string[], options: CreateFromRulesOptions, io: ToolIo): Promise<ExitCode> {
+export async function createFromRules(
+  files: readonly string[],
+  options: CreateFromRulesOptions,
+  io: ToolIo,
+): Promise<ExitCode> {
   const endMs = options.end === '' ? toolPorts.clock.nowMs() - 3 * 3_600_000 : readNamedTime('end', options.end)
   const startMs = readNamedTime('start', options.start)
   if (startMs >= endMs) throw new PromhiveError('BAD_REQUEST', 'start time is not before end time')
   const groups = files.flatMap((file) => groupsOf(file, options.features, io))
-  const client = new ApiClient({ url: options.url, httpConfigFile: options.httpConfigFile, headers: {} }, toolPorts.http, io)
+  const client = new ApiClient(
+    { url: options.url, httpConfigFile: options.httpConfigFile, headers: {} },
+    toolPorts.http,
+    io,
+  )
   try {
     const done = await createBlocksFromRules(
       groups,
@@ -70,8 +78,10 @@ export async function createFromRules(files: readonly string[], options: CreateF
 function groupsOf(file: string, features: PromqlFeatures, io: ToolIo): readonly RuleGroup[] {
   const unread: ConfigProblem[] = []
   const source = readText(file, io, unread)
-  const { groups, problems } = source === null ? { groups: [], problems: unread } : parseRuleFile(source, file, ruleChecks(features))
-  if (problems.length > 0) throw new PromhiveError('CONFIG_INVALID', `rule importer parse error: ${problems.map(printProblem).join('\n')}`)
+  const { groups, problems } =
+    source === null ? { groups: [], problems: unread } : parseRuleFile(source, file, ruleChecks(features))
+  if (problems.length > 0)
+    throw new PromhiveError('CONFIG_INVALID', `rule importer parse error: ${problems.map(printProblem).join('\n')}`)
   return groups
 }
 

@@ -19,7 +19,12 @@ export type CreateRulesOptions = CreateBlocksOptions &
   }>
 
 /** A series in the result of a range query. */
-export type RangeSeries = Readonly<{ labels: Labels; times: Float64Array; values: Float64Array; hasHistograms: boolean }>
+export type RangeSeries = Readonly<{
+  labels: Labels
+  times: Float64Array
+  values: Float64Array
+  hasHistograms: boolean
+}>
 
 export type CreateRulesIo = CreateBlocksIo &
   Readonly<{
@@ -34,7 +39,8 @@ export type CreateRulesIo = CreateBlocksIo &
   }>
 
 /**
- * Skips alerting rules. Prints errors, and continues with the other rules. Returns whether there were none. Throws if the range is empty.
+ * Skips alerting rules. Prints errors, and continues with the other rules. Returns whether there were none. Throws if
+ * the range is empty.
  */
 export async function createBlocksFromRules(
   groups: readonly RuleGroup[],
@@ -61,14 +67,23 @@ export async function createBlocksFromRules(
   return failures === 0
 }
 
-async function importRule(group: RuleGroup, rule: RecordingRuleOptions, options: CreateRulesOptions, io: CreateRulesIo): Promise<void> {
+async function importRule(
+  group: RuleGroup,
+  rule: RecordingRuleOptions,
+  options: CreateRulesOptions,
+  io: CreateRulesIo,
+): Promise<void> {
   const intervalMs = group.intervalMs ?? options.evalIntervalMs
   const phaseMs = groupPhaseMs(group.file, group.name, intervalMs)
   const blocks = new BackfillBlocks({ ...options, quiet: true }, io)
   const startMs = Math.floor(options.startMs / 1000) * 1000
   const endMs = Math.floor(options.endMs / 1000) * 1000
   let hasHistograms = false
-  for (let blockStart = Math.floor(startMs / blocks.blockMs) * blocks.blockMs; blockStart <= endMs; blockStart += blocks.blockMs) {
+  for (
+    let blockStart = Math.floor(startMs / blocks.blockMs) * blocks.blockMs;
+    blockStart <= endMs;
+    blockStart += blocks.blockMs
+  ) {
     const from = Math.max(blockStart, startMs)
     let first = slotBefore(from, intervalMs, phaseMs)
     if (first < from) first += intervalMs
@@ -86,15 +101,21 @@ async function importRule(group: RuleGroup, rule: RecordingRuleOptions, options:
     io.progress?.(() => `${rule.name}: ${response.series.length} series until ${timeText(last, true)}`)
   }
   // The query API shows the buckets of a native histogram, but not its schema
-  if (hasHistograms) throw new PromhiveError('BAD_REQUEST', `cannot record the native histograms of ${rule.name}: only floats were written`)
-  if (blocks.written.length === 0) io.printError(`WARNING: ${rule.name} has no result in this time, so no block was written`)
+  if (hasHistograms)
+    throw new PromhiveError(
+      'BAD_REQUEST',
+      `cannot record the native histograms of ${rule.name}: only floats were written`,
+    )
+  if (blocks.written.length === 0)
+    io.printError(`WARNING: ${rule.name} has no result in this time, so no block was written`)
 }
 
 /** Adds the name and labels of the rule to the series in a query result. Throws if two of them then collide. */
 function recorded(rule: RecordingRuleOptions, group: RuleGroup, response: readonly RangeSeries[]): BackfillSeries[] {
   const out = new Map<string, BackfillSeries>()
   const own: [string, string][] = []
-  for (const pairs of [group.labels, rule.labels]) for (let i = 0; i < pairs.length; i += 2) own.push([pairs[i]!, pairs[i + 1]!])
+  for (const pairs of [group.labels, rule.labels])
+    for (let i = 0; i < pairs.length; i += 2) own.push([pairs[i]!, pairs[i + 1]!])
   for (const { labels, times, values } of response) {
     const named = labelsFrom([...labelPairs(labels), ...own, [metricNameLabel, rule.name] as const])
     const key = labelsKey(named)

@@ -23,12 +23,16 @@ const cacheBytes = 64 << 20
 const attemptsMax = 2
 
 function requireDirectory(disk: Disk, path: string): void {
-  if (!disk.exists(path)) throw new PromhiveError('NOT_FOUND', `opening the db dir: stat ${path}: no such file or directory`)
+  if (!disk.exists(path))
+    throw new PromhiveError('NOT_FOUND', `opening the db dir: stat ${path}: no such file or directory`)
 }
 
 type OnDamagedBlock = (message: string) => void
 
-/** All blocks, sorted by start. Without `onDamaged`, throws for a damaged block, unless it was compacted into another one. */
+/**
+ * All blocks, sorted by start. Without `onDamaged`, throws for a damaged block, unless it was compacted into another
+ * one.
+ */
 export function openAllBlocks(disk: Disk, path: string, onDamaged?: OnDamagedBlock): BlockReader[] {
   requireDirectory(disk, path)
   const { blocks, broken } = openBlocks(disk, new PageCache(cacheBytes), path)
@@ -38,7 +42,9 @@ export function openAllBlocks(disk: Disk, path: string, onDamaged?: OnDamagedBlo
 
   for (const block of blocks) block.close()
   const isGone = broken.some(({ error }) => error.code === 'NOT_FOUND')
-  throw new PromhiveError(isGone ? 'NOT_FOUND' : 'STORAGE_CORRUPT', messages.join('\n'), { blocks: broken.map(({ ulid }) => ulid) })
+  throw new PromhiveError(isGone ? 'NOT_FOUND' : 'STORAGE_CORRUPT', messages.join('\n'), {
+    blocks: broken.map(({ ulid }) => ulid),
+  })
 }
 
 /** The block with this name; '' is the newest by name. */
@@ -64,7 +70,9 @@ export function readSelector(text: string): readonly Matcher[] {
 /** A series for the tools. `read` replaces the content of `into` by its samples in the range. */
 export type ToolSeries = Readonly<{ labels: Labels; read(into: SampleColumns): void }>
 
-/** A data directory of Prometheus or Promhive, with its blocks and heads. It is only read, and a server may be using it. */
+/**
+ * A data directory of Prometheus or Promhive, with its blocks and heads. It is only read, and a server may be using it.
+ */
 export class ToolDatabase {
   readonly blocks: readonly BlockReader[]
   readonly #head: readonly HeadSeries[]
@@ -73,10 +81,16 @@ export class ToolDatabase {
   readonly damages: readonly string[]
 
   /**
-   * Reads the heads of Promhive and Prometheus, if they exist. The head of Prometheus is read from the end of the newest block on, and not
-   * at all if Promhive has taken it over. If files disappear meanwhile, tries once more; then throws UNAVAILABLE.
+   * Reads the heads of Promhive and Prometheus, if they exist. The head of Prometheus is read from the end of the
+   * newest block on, and not at all if Promhive has taken it over. If files disappear meanwhile, tries once more; then
+   * throws UNAVAILABLE.
    */
-  static async open(disk: Disk, path: string, decompress: Decompressors, onDamagedBlock?: OnDamagedBlock): Promise<ToolDatabase> {
+  static async open(
+    disk: Disk,
+    path: string,
+    decompress: Decompressors,
+    onDamagedBlock?: OnDamagedBlock,
+  ): Promise<ToolDatabase> {
     requireDirectory(disk, path)
     const reading = readOnlyDisk(disk)
     for (let attempt = 1; ; attempt++) {
@@ -98,7 +112,11 @@ export class ToolDatabase {
       database?.close()
       if (attempt === attemptsMax) {
         const why = failure?.message ?? problems.find(({ isGone }) => isGone)!.message
-        throw new PromhiveError('UNAVAILABLE', `cannot read ${path}: files come and go while it is read, try again: ${why}`, { path })
+        throw new PromhiveError(
+          'UNAVAILABLE',
+          `cannot read ${path}: files come and go while it is read, try again: ${why}`,
+          { path },
+        )
       }
     }
   }
@@ -115,10 +133,13 @@ export class ToolDatabase {
     try {
       for (const block of blocks) {
         block.hold()
-        if (!disk.exists(block.path)) throw new PromhiveError('NOT_FOUND', `block ${block.meta.ulid} is not there any more`)
+        if (!disk.exists(block.path))
+          throw new PromhiveError('NOT_FOUND', `block ${block.meta.ulid} is not there any more`)
       }
       await own?.replay(blocks)
-      const { series, damages } = isTakenOver(disk, path) ? { series: [], damages: [] } : prometheusHead(disk, path, decompress, blocks)
+      const { series, damages } = isTakenOver(disk, path)
+        ? { series: [], damages: [] }
+        : prometheusHead(disk, path, decompress, blocks)
       for (const { message } of damages) problems.push({ message, isGone: false })
       const messages = problems.map(({ message }) => message)
       return new ToolDatabase(blocks, series, own, messages)
@@ -128,7 +149,12 @@ export class ToolDatabase {
     }
   }
 
-  private constructor(blocks: readonly BlockReader[], head: readonly HeadSeries[], own: OwnHead | null, damages: readonly string[]) {
+  private constructor(
+    blocks: readonly BlockReader[],
+    head: readonly HeadSeries[],
+    own: OwnHead | null,
+    damages: readonly string[],
+  ) {
     this.blocks = blocks
     this.#head = head
     this.#own = own
@@ -179,7 +205,8 @@ export class ToolDatabase {
     const readAll = own === undefined ? readFirst : readNewest
     for (;;) {
       let labels: Labels | null = null
-      for (const { current } of cursors) if (current !== null && (labels === null || compareLabels(current, labels) < 0)) labels = current
+      for (const { current } of cursors)
+        if (current !== null && (labels === null || compareLabels(current, labels) < 0)) labels = current
       if (labels === null) return
       const sources = cursors.filter(({ current }) => current !== null && labelsEqual(current, labels))
       yield { labels, read: (into) => readAll(sources, into) }
@@ -261,7 +288,10 @@ function readNewest(sources: readonly SeriesCursor[], into: SampleColumns): void
   }
 }
 
-/** Sorts samples by time, and keeps the first of those with the same time. Returns the same object if nothing has to be changed. */
+/**
+ * Sorts samples by time, and keeps the first of those with the same time. Returns the same object if nothing has to be
+ * changed.
+ */
 export function inOrder(columns: SampleColumns): SampleColumns {
   const { times, length } = columns
   let sorted = true
@@ -274,7 +304,8 @@ export function inOrder(columns: SampleColumns): SampleColumns {
 }
 
 function appendWithin(columns: SampleColumns, startMs: number, endMs: number, into: SampleColumns): void {
-  for (let i = 0; i < columns.length; i++) if (columns.times[i]! >= startMs && columns.times[i]! <= endMs) copySample(columns, i, into)
+  for (let i = 0; i < columns.length; i++)
+    if (columns.times[i]! >= startMs && columns.times[i]! <= endMs) copySample(columns, i, into)
 }
 
 function passes(matchers: readonly CompiledMatcher[], labels: Labels): boolean {

@@ -82,7 +82,9 @@ function printSamples(print: (line: string) => void): (series: ToolSeries) => vo
     const series = printLabels(labels)
     for (let i = 0; i < columns.length; i++) {
       const histogram = columns.histograms?.[i] ?? null
-      print(`${series} ${histogram === null ? formatFloatG(columns.values[i]!) : printHistogram(histogram)} ${columns.times[i]}`)
+      print(
+        `${series} ${histogram === null ? formatFloatG(columns.values[i]!) : printHistogram(histogram)} ${columns.times[i]}`,
+      )
     }
   }
 }
@@ -111,5 +113,7 @@ function openMetricsSeries(labels: Labels): string {
   for (const [name, value] of labelPairs(labels))
     if (name !== metricNameLabel) parts.push(`${isLegacyLabelName(name) ? name : quoted(name)}=${quoted(value)}`)
   const metric = metricName(labels)
-  return metric === '' || isLegacyMetricName(metric) ? `${metric}{${parts.join(',')}}` : `{${[quoted(metric), ...parts].join(',')}}`
+  return metric === '' || isLegacyMetricName(metric)
+    ? `${metric}{${parts.join(',')}}`
+    : `{${[quoted(metric), ...parts].join(',')}}`
 }

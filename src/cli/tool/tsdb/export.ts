@@ -1,11 +1,12 @@
-// `tsdb export`: gives Prometheus all samples of a stopped server. Prometheus reads Promhive's blocks, but not its heads.
+// `tsdb export`: gives Prometheus all samples of a stopped server. Prometheus reads Promhive's blocks, but not its
+// heads.
 //
 //   blocks ── linked or copied, unless the target has them ──▶ target
 //   heads  ── a new block for each two hours ────────────────▶ target
 //
-// Prometheus merges overlapping blocks, so an export can be repeated. But it takes everything before the end of its newest block as
-// complete: it skips that part of its log, and refuses such samples. So the target's own head becomes a block first, and no block may end
-// in the future.
+// Prometheus merges overlapping blocks, so an export can be repeated. But it takes everything before the end of its
+// newest block as complete: it skips that part of its log, and refuses such samples. So the target's own head becomes a
+// block first, and no block may end in the future.
 import { lchownSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { PromhiveError } from '../../../base/errors.ts'
 import { hasTakenOver } from '../../../data-directory/takeover.ts'
@@ -33,10 +34,20 @@ const histogramWarning =
 /** `source` and `target` are real paths, and may be the same. */
 type Export = Readonly<{ source: string; target: string; nowMs: number; warn: (message: string) => void }>
 
-/** Damage is reported, and everything else is exported. Throws UNAVAILABLE if a server has locked one of the directories. */
-export async function exportForPrometheus(from: string, to: string, io: Pick<ToolIo, 'print' | 'printError'>): Promise<void> {
+/**
+ * Damage is reported, and everything else is exported. Throws UNAVAILABLE if a server has locked one of the
+ * directories.
+ */
+export async function exportForPrometheus(
+  from: string,
+  to: string,
+  io: Pick<ToolIo, 'print' | 'printError'>,
+): Promise<void> {
   if (!disk.exists(`${from}/promhive`))
-    throw new PromhiveError('NOT_FOUND', `cannot export ${from}: it has no folder promhive, so it is not a data directory of Promhive`)
+    throw new PromhiveError(
+      'NOT_FOUND',
+      `cannot export ${from}: it has no folder promhive, so it is not a data directory of Promhive`,
+    )
   refuseHive(from)
   makeDurableDirectory(disk, to)
 
@@ -59,14 +70,18 @@ export async function exportForPrometheus(from: string, to: string, io: Pick<Too
   if (process.getuid?.() === 0) for (const ulid of blocks) giveToOwner(target, ulid)
 
   const newBlocks = blocks.filter((ulid) => !earlierBlocks.has(ulid))
-  if (newBlocks.some((ulid) => readMeta(disk, `${target}/${ulid}`).stats.numHistogramSamples > 0)) io.printError(histogramWarning)
+  if (newBlocks.some((ulid) => readMeta(disk, `${target}/${ulid}`).stats.numHistogramSamples > 0))
+    io.printError(histogramWarning)
   io.print(`Prometheus can open ${to}. New blocks: ${newBlocks.length}.`)
 }
 
 export function refuseHive(directory: string): void {
   if (!disk.exists(`${directory}/promhive/member.json`)) return
   const remedy = 'Use `promhive cluster backup` and `restore-backup` instead'
-  throw new PromhiveError('BAD_REQUEST', `cannot export ${directory}: a node of a hive may have only a part of the samples. ${remedy}`)
+  throw new PromhiveError(
+    'BAD_REQUEST',
+    `cannot export ${directory}: a node of a hive may have only a part of the samples. ${remedy}`,
+  )
 }
 
 async function exportAll(job: Export): Promise<void> {
@@ -81,7 +96,11 @@ async function exportAll(job: Export): Promise<void> {
   })
 }
 
-async function withDatabase(path: string, { warn }: Export, use: (database: ToolDatabase, isDamaged: boolean) => unknown): Promise<void> {
+async function withDatabase(
+  path: string,
+  { warn }: Export,
+  use: (database: ToolDatabase, isDamaged: boolean) => unknown,
+): Promise<void> {
   const damagedBlocks: string[] = []
   const database = await ToolDatabase.open(disk, path, decompressors, (message) => damagedBlocks.push(message))
   try {
@@ -105,10 +124,12 @@ function exportBlock(block: BlockReader, { source, target, nowMs, warn }: Export
   const adjust = (copy: string): void => {
     // After a crash, the latest deletions may be only in the log
     if (tombstones.count > 0) writeTombstones(disk, copy, tombstones)
-    if (exported !== meta || meta.maxTime > nowMs) writeMeta(disk, copy, { ...exported, maxTime: Math.min(meta.maxTime, nowMs) })
+    if (exported !== meta || meta.maxTime > nowMs)
+      writeMeta(disk, copy, { ...exported, maxTime: Math.min(meta.maxTime, nowMs) })
   }
   if (source === target) adjust(path)
-  else if (!disk.exists(`${target}/${exported.ulid}`)) copyBlock(meta.ulid, source, target, { name: exported.ulid, adjust })
+  else if (!disk.exists(`${target}/${exported.ulid}`))
+    copyBlock(meta.ulid, source, target, { name: exported.ulid, adjust })
 }
 
 function exportHeads(database: ToolDatabase, { target, nowMs, warn }: Export): void {

@@ -1,5 +1,6 @@
-// The identity of a block in the directory of a Prometheus. All Promhive servers name their blocks after their windows, whereas Prometheus
-// takes names as unique, and deletes each block that another one lists as a parent. So an exported block gets its name from its contents.
+// The identity of a block in the directory of a Prometheus. All Promhive servers name their blocks after their windows,
+// whereas Prometheus takes names as unique, and deletes each block that another one lists as a parent. So an exported
+// block gets its name from its contents.
 import type { Disk } from '../../../ports/disk.ts'
 import type { BlockMeta } from '../../../tsdb/block/meta.ts'
 import type { BlockReader } from '../../../tsdb/block/reader.ts'
@@ -8,7 +9,10 @@ import { derivedUlid } from '../../../tsdb/block/ulid.ts'
 /** Enough for the checksum of all label values in an index, and for that of the last chunk in a file of chunks. */
 const tailBytes = 64
 
-/** The same for each export of a block. It stays unchanged if Prometheus has written the block, or `target` already has a plain copy. */
+/**
+ * The same for each export of a block. It stays unchanged if Prometheus has written the block, or `target` already has
+ * a plain copy.
+ */
 export function exportedMeta(disk: Disk, { meta, path }: BlockReader, target: string): BlockMeta {
   if (meta.shard === null) return meta
 

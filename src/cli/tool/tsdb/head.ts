@@ -1,4 +1,5 @@
-// Reads the head of Promhive from ‹data›/promhive/, for tools. Nothing is changed, and a server may be using the directory.
+// Reads the head of Promhive from ‹data›/promhive/, for tools. Nothing is changed, and a server may be using the
+// directory.
 //
 //   load    newest valid snapshot and full chunks of each shard ─▶ one head in memory
 //   (then the caller opens the blocks: samples that leave the shards' heads later are in this head,
@@ -27,14 +28,24 @@ import { LogReader } from '../../../../cluster/embedded/log-read.ts'
 import { cutUntil, shardOf } from '../../../storage/worker/block-owners.ts'
 import { countsLength } from '../../../storage/shared/counts.ts'
 import { Shard } from '../../../storage/worker/shard.ts'
-import { FileBuffer, newestSnapshotOffset, readSnapshot, setAsideNames, shardDirectory } from '../../../storage/shared/shard-files.ts'
+import {
+  FileBuffer,
+  newestSnapshotOffset,
+  readSnapshot,
+  setAsideNames,
+  shardDirectory,
+} from '../../../storage/shared/shard-files.ts'
 import { loadManifest, type Manifest } from '../../../storage/shared/manifest-file.ts'
 
 /** Reports a problem. `isGone`: a file is missing, which a running server may have removed. */
 export type ReportProblem = (message: string, isGone: boolean) => void
 
 /** Series of the head, sorted by labels, with their samples. */
-export type HeadSet = Readonly<{ length: number; labels(index: number): Labels; append(index: number, into: SampleColumns): void }>
+export type HeadSet = Readonly<{
+  length: number
+  labels(index: number): Labels
+  append(index: number, into: SampleColumns): void
+}>
 
 /** Only affects how chunks are filled, not what is read. */
 const samplesPerChunk = 120
@@ -51,7 +62,10 @@ export class OwnHead {
   #blocks: readonly BlockReader[] = []
   #ranks: Uint32Array | null = null
 
-  /** Null if no Promhive has used the directory. `disk` may be read-only. Throws STORAGE_NEWER if a newer Promhive has used it. */
+  /**
+   * Null if no Promhive has used the directory. `disk` may be read-only. Throws STORAGE_NEWER if a newer Promhive has
+   * used it.
+   */
   static load(disk: Disk, path: string, report: ReportProblem): OwnHead | null {
     if (disk.list(`${path}/promhive/log`).length === 0 && disk.list(`${path}/promhive/shards`).length === 0) return null
     refuseNewerFormats(disk, `${path}/promhive`)
@@ -68,7 +82,8 @@ export class OwnHead {
       disk,
       (shard) => `${shardDirectory(path, shard)}/chunks`,
       Infinity,
-      (problem) => report(`head chunks are damaged, ${problem.chunks} are lost: ${problem.why}`, !disk.exists(problem.path)),
+      (problem) =>
+        report(`head chunks are damaged, ${problem.chunks} are lost: ${problem.why}`, !disk.exists(problem.path)),
     )
     this.#head = new Head(chunks, { samplesPerChunk, chunkRangeMs: chunkRange(disk, path) })
     const buffer = new FileBuffer()
@@ -84,15 +99,23 @@ export class OwnHead {
       head: this.#head,
       buffer,
       // After a refused downgrade, the only snapshots are those that the older version has renamed
-      ...(newestSnapshotOffset(this.#disk, this.#path, id) === 0 && { names: setAsideNames(this.#disk, this.#path, id) }),
+      ...(newestSnapshotOffset(this.#disk, this.#path, id) === 0 && {
+        names: setAsideNames(this.#disk, this.#path, id),
+      }),
       onDamaged: (name, problem) => {
         const path = `${shardDirectory(this.#path, id)}/${name}`
-        this.#report(`a head snapshot is damaged, the one before and the log are used: ${path}: ${problem}`, !this.#disk.exists(path))
+        this.#report(
+          `a head snapshot is damaged, the one before and the log are used: ${path}: ${problem}`,
+          !this.#disk.exists(path),
+        )
       },
     })
     if (found !== null) this.#shard(id).restore(found.state)
     const manifest = loadManifest(this.#disk, shardDirectory(this.#path, id), (path, problem) =>
-      this.#report(`the file is damaged, deletions of the log are repeated: ${path}: ${problem}`, !this.#disk.exists(path)),
+      this.#report(
+        `the file is damaged, deletions of the log are repeated: ${path}: ${problem}`,
+        !this.#disk.exists(path),
+      ),
     )
     this.#manifests.set(id, manifest)
   }
@@ -123,7 +146,8 @@ export class OwnHead {
       const span = reader.span(shard.id, next, end)
       if ('failure' in span) {
         const { failure } = span
-        const until = failure.kind === 'truncated' ? failure.first - 1 : failure.kind === 'corrupt' ? failure.offset : end
+        const until =
+          failure.kind === 'truncated' ? failure.first - 1 : failure.kind === 'corrupt' ? failure.offset : end
         const why = failure.kind === 'corrupt' ? failure.why : 'they are not there any more'
         const before = lost.at(-1)
         if (before !== undefined && before.until === next - 1 && before.why === why) before.until = until
@@ -160,7 +184,8 @@ export class OwnHead {
   }
 
   /**
-   * Handles the cut of stale series without writing a block: the series start anew, and their earlier samples are kept like late samples.
+   * Handles the cut of stale series without writing a block: the series start anew, and their earlier samples are kept
+   * like late samples.
    */
   #endSeries(shard: Shard): void {
     const head = this.#head
@@ -170,7 +195,11 @@ export class OwnHead {
       readInOrder(head, series, -Infinity, Infinity, columns)
       head.clearSamples(series)
       for (let i = 0; i < columns.length; i++) {
-        const given = { high: columns.bits[i * 2 + 1]!, low: columns.bits[i * 2]!, histogram: columns.histograms?.[i] ?? null }
+        const given = {
+          high: columns.bits[i * 2 + 1]!,
+          low: columns.bits[i * 2]!,
+          histogram: columns.histograms?.[i] ?? null,
+        }
         head.outOfOrder.insert(shard.id, series, columns.times[i]!, given)
       }
     }
@@ -217,7 +246,11 @@ function chunkRange(disk: Disk, path: string): number {
   return shortest === Infinity ? chunkRangeMsDefault : shortest
 }
 
-function lostText(path: string, shard: number, { from, until, why }: Readonly<{ from: number; until: number; why: string }>): string {
+function lostText(
+  path: string,
+  shard: number,
+  { from, until, why }: Readonly<{ from: number; until: number; why: string }>,
+): string {
   const records = from === until ? `record ${from}` : `records ${from} to ${until}`
   return `the log is damaged: ${path}/promhive/log: ${records} of shard ${shard}: ${why}`
 }

@@ -6,8 +6,11 @@ import { printDuration } from '../../../template/time.ts'
 /** Aligns lines of cells. The last cell of a line is not padded. */
 export function alignColumns(rows: readonly (readonly string[])[]): string[] {
   const widths: number[] = []
-  for (const row of rows) row.slice(0, -1).forEach((cell, i) => (widths[i] = Math.max(widths[i] ?? 13, cell.length + 2)))
-  return rows.map((row) => row.map((cell, i) => (i === row.length - 1 ? cell : cell + ' '.repeat(widths[i]! - cell.length))).join(''))
+  for (const row of rows)
+    row.slice(0, -1).forEach((cell, i) => (widths[i] = Math.max(widths[i] ?? 13, cell.length + 2)))
+  return rows.map((row) =>
+    row.map((cell, i) => (i === row.length - 1 ? cell : cell + ' '.repeat(widths[i]! - cell.length))).join(''),
+  )
 }
 
 /** `1h56m40.001s`. */

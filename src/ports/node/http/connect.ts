@@ -38,13 +38,19 @@ export type Proxy = Readonly<{
   headers: Readonly<Record<string, readonly string[]>>
 }>
 
-/** `dueMs`: performance.now() at which dialing fails. `handshakeMs`: the time for TLS and tunnels after that; Infinity: no limit. */
+/**
+ * `dueMs`: performance.now() at which dialing fails. `handshakeMs`: the time for TLS and tunnels after that; Infinity:
+ * no limit.
+ */
 type Timeouts = Readonly<{ dueMs: number; handshakeMs: number }>
 
 /** The TCP connection below each socket with layers. */
 const transports = new WeakMap<net.Socket, net.Socket>()
 
-/** Discards the bytes that the peer has not received. After an ordinary close, the kernel keeps sending them for minutes. */
+/**
+ * Discards the bytes that the peer has not received. After an ordinary close, the kernel keeps sending them for
+ * minutes.
+ */
 export function reset(socket: net.Socket): void {
   const transport = transports.get(socket) ?? socket
   const isOpenTcp = socket.writable && transport.localPort !== undefined
@@ -56,7 +62,13 @@ export function reset(socket: net.Socket): void {
  * @param done called once, never before this function returns, with a socket that is ready for HTTP.
  * @returns a function that cancels the connection. `done` is then not called.
  */
-export function connect(route: Route, dial: Dial, onread: net.OnReadOpts, { dueMs, handshakeMs }: Timeouts, done: Dialed): () => void {
+export function connect(
+  route: Route,
+  dial: Dial,
+  onread: net.OnReadOpts,
+  { dueMs, handshakeMs }: Timeouts,
+  done: Dialed,
+): () => void {
   const { endpoint, layers } = route
   if (layers === null) return dial(endpoint, onread, dueMs, done)
   let cancelled = false
@@ -68,7 +80,10 @@ export function connect(route: Route, dial: Dial, onread: net.OnReadOpts, { dueM
       if (!cancelled) done(thrown as Error, null)
       cancelled = true
     }
-    const timer = handshakeMs < 2 ** 31 ? setTimeout(() => fail(new Error('net/http: TLS handshake timeout')), handshakeMs) : undefined
+    const timer =
+      handshakeMs < 2 ** 31
+        ? setTimeout(() => fail(new Error('net/http: TLS handshake timeout')), handshakeMs)
+        : undefined
     cancel = () => {
       clearTimeout(timer)
       socket!.destroy()
@@ -99,10 +114,16 @@ async function build(first: net.Socket, { target, tls, http2, proxy }: Layers): 
   return tls === null ? socket : handshake(socket, tls, [target.host], http2 ? ['h2', 'http/1.1'] : ['http/1.1'])
 }
 
-async function connectTunnel(socket: net.Socket, proxy: URL, target: Address, headers: Proxy['headers']): Promise<void> {
+async function connectTunnel(
+  socket: net.Socket,
+  proxy: URL,
+  target: Address,
+  headers: Proxy['headers'],
+): Promise<void> {
   const authority = printAddress(target)
   let head = `CONNECT ${authority} HTTP/1.1\r\nHost: ${authority}\r\n`
-  for (const [name, values] of Object.entries(headers)) for (const value of values) head += `${name}: ${value.replace(/[\r\n]/g, ' ')}\r\n`
+  for (const [name, values] of Object.entries(headers))
+    for (const value of values) head += `${name}: ${value.replace(/[\r\n]/g, ' ')}\r\n`
   const authorization = proxyAuthorization(proxy)
   if (authorization !== null && !Object.keys(headers).some((name) => name.toLowerCase() === 'proxy-authorization'))
     head += `Proxy-Authorization: ${authorization}\r\n`
@@ -113,7 +134,8 @@ async function connectTunnel(socket: net.Socket, proxy: URL, target: Address, he
   })
   const [, status, reason] = /^HTTP\/1\.[01] (\d{3}) ?(.*)/.exec(response.toString('latin1')) ?? []
   if (status === undefined) throw new Error('malformed HTTP response from the proxy')
-  if (!status.startsWith('2')) throw new PromhiveError('UNAVAILABLE', reason || `proxy answered ${status}`, { status: Number(status) })
+  if (!status.startsWith('2'))
+    throw new PromhiveError('UNAVAILABLE', reason || `proxy answered ${status}`, { status: Number(status) })
 }
 
 /** RFC 1928 with RFC 1929 names and passwords. The proxy resolves the target's name, as in Go. */

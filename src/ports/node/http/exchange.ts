@@ -6,7 +6,12 @@ import type { Route } from './connect.ts'
 import { canceledError, deadlineError } from '../net/errors.ts'
 
 /** `packed`: the body is in gzip or zstd, and in this buffer, which has to be freed after decompression. */
-export type RawResponse = { status: number; headers: Record<string, string>; body: Uint8Array<ArrayBuffer>; packed?: BodyBuffer }
+export type RawResponse = {
+  status: number
+  headers: Record<string, string>
+  body: Uint8Array<ArrayBuffer>
+  packed?: BodyBuffer
+}
 
 /** Memory for compressed bodies. */
 export const packedMemory = new BodyMemory()
@@ -35,7 +40,10 @@ class DeadlineTimer {
   #set(dueMs: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer)
     this.#firesMs = dueMs
-    this.#timer = setTimeout(() => this.#fire(), Math.min(Math.max(1, Math.ceil(dueMs - performance.now())), 2 ** 31 - 1))
+    this.#timer = setTimeout(
+      () => this.#fire(),
+      Math.min(Math.max(1, Math.ceil(dueMs - performance.now())), 2 ** 31 - 1),
+    )
   }
 
   #fire(): void {
@@ -56,7 +64,9 @@ class DeadlineTimer {
 
 const deadlines = new DeadlineTimer()
 
-/** The deadline of a request, which includes connecting, credentials, redirects and the body. Has at most one listener. */
+/**
+ * The deadline of a request, which includes connecting, credentials, redirects and the body. Has at most one listener.
+ */
 export class Deadline {
   /** The error if the time is over or the request was cancelled, null before. */
   over: PromhiveError | null = null
@@ -99,7 +109,9 @@ export class Deadline {
   }
 }
 
-/** A request for sending. `head`: the first lines of HTTP/1.1, including the empty one. HTTP/2 uses the other members. */
+/**
+ * A request for sending. `head`: the first lines of HTTP/1.1, including the empty one. HTTP/2 uses the other members.
+ */
 export type WireRequest = Readonly<{
   method: string
   target: string
@@ -120,7 +132,8 @@ export type Exchange = {
   readonly into: BodyBuffer | undefined
   readonly deadline: Deadline
   /**
-   * Whether the request may be sent again if a kept connection turns out to be closed. Then nobody knows whether the server has read it.
+   * Whether the request may be sent again if a kept connection turns out to be closed. Then nobody knows whether the
+   * server has read it.
    */
   readonly repeatable: boolean
   readonly resolve: (response: RawResponse) => void

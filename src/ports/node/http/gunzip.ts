@@ -1,8 +1,8 @@
 // Decompresses gzip into existing memory, with a limit for the size of the result.
 //
-// Node's public functions create an inflater and output buffers for each body. On a server that scrapes all day, this would leave megabytes
-// to the garbage collector. So inflaters are reused, through the internal handle that zlib's synchronous functions use.
-// If a version of Node has no such handle, the public function is used.
+// Node's public functions create an inflater and output buffers for each body. On a server that scrapes all day, this
+// would leave megabytes to the garbage collector. So inflaters are reused, through the internal handle that zlib's
+// synchronous functions use. If a version of Node has no such handle, the public function is used.
 import { createGunzip, gunzip, type Gunzip } from 'node:zlib'
 import { constants } from 'node:zlib'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
@@ -31,7 +31,8 @@ export async function decompress(
   if (body.length === 0) return into.view()
   // gzip data ends with its uncompressed length. This may be wrong, so it is limited.
   // One more byte is reserved to detect that there is no more data
-  const claimed = body.length < 18 ? 0 : new DataView(body.buffer, body.byteOffset + body.length - 4, 4).getUint32(0, true)
+  const claimed =
+    body.length < 18 ? 0 : new DataView(body.buffer, body.byteOffset + body.length - 4, 4).getUint32(0, true)
   into.reserve(Math.min(Math.max(claimed + 1, 4096), bytesMax + 1, body.length * 64 + 1024))
   const inflater = Inflater.take()
   if (inflater === null) return decompressPublic(body, bytesMax, into)
@@ -48,10 +49,16 @@ export async function decompress(
   return into.view()
 }
 
-async function decompressPublic(body: Uint8Array, bytesMax: number, into: BodyBuffer): Promise<Uint8Array<ArrayBuffer>> {
+async function decompressPublic(
+  body: Uint8Array,
+  bytesMax: number,
+  into: BodyBuffer,
+): Promise<Uint8Array<ArrayBuffer>> {
   try {
     const out = await new Promise<Buffer>((resolve, reject) =>
-      gunzip(body, { maxOutputLength: bytesMax }, (error, result) => (error === null ? resolve(result) : reject(error))),
+      gunzip(body, { maxOutputLength: bytesMax }, (error, result) =>
+        error === null ? resolve(result) : reject(error),
+      ),
     )
     into.append(out, 0, out.length)
     return into.view()
@@ -98,8 +105,16 @@ class Inflater {
     const kept = Inflater.#kept.pop()
     if (kept !== undefined) return kept
     const stream = createGunzip()
-    const { _handle: handle, _writeState: left } = stream as unknown as { _handle?: Partial<Handle> | null; _writeState?: unknown }
-    if (typeof handle?.writeSync === 'function' && typeof handle.reset === 'function' && left instanceof Uint32Array && left.length === 2)
+    const { _handle: handle, _writeState: left } = stream as unknown as {
+      _handle?: Partial<Handle> | null
+      _writeState?: unknown
+    }
+    if (
+      typeof handle?.writeSync === 'function' &&
+      typeof handle.reset === 'function' &&
+      left instanceof Uint32Array &&
+      left.length === 2
+    )
       return new Inflater(stream, handle as Handle, left)
     stream.close()
     return null
@@ -113,7 +128,8 @@ class Inflater {
 
   /**
    * Appends the next piece.
-   * @returns whether it was the last one. After an exception (PromhiveError UNAVAILABLE), the inflater must not be used again.
+   * @returns whether it was the last one. After an exception (PromhiveError UNAVAILABLE), the inflater must not be used
+   * again.
    */
   step(into: BodyBuffer, bytesMax: number): boolean {
     if (into.length === into.bytes.length) into.reserve(Math.min(into.length * 2, bytesMax + 1))

@@ -1,10 +1,11 @@
-// The HTTP client of the program, with all options of Prometheus' clients: credentials, TLS, proxies, headers, redirects.
+// The HTTP client of the program, with all options of Prometheus' clients: credentials, TLS, proxies, headers,
+// redirects.
 //
 //   request ─ deadline ─▶ credentials (files, OAuth2) ─▶ route (proxy, TLS) ─▶ connection (pool.ts) ─▶ gunzip ─▶ response
 //                └─────────── redirect, at most 10 (http-request.ts) ◀────────────────────┘
 //
-// Connections are handled here, and not by Node's HTTP client, because responses must be read like in Go, for which Prometheus' targets are
-// made, and because scrapes must be cheap.
+// Connections are handled here, and not by Node's HTTP client, because responses must be read like in Go, for which
+// Prometheus' targets are made, and because scrapes must be cheap.
 // For repeated requests, everything that depends only on their headers is prepared once.
 import { limits } from '../../../base/limits.ts'
 import { PromhiveError } from '../../../base/errors.ts'
@@ -95,7 +96,10 @@ class NodeHttpClient implements HttpClient {
       options.connections,
     )
     this.#proxy = proxyRule(options, node.environment)
-    this.#tokenClient = options.oauth2 === undefined ? null : new NodeHttpClient(tokenClientOptions(options.oauth2, options), shared, name)
+    this.#tokenClient =
+      options.oauth2 === undefined
+        ? null
+        : new NodeHttpClient(tokenClientOptions(options.oauth2, options), shared, name)
     this.#tokens = options.oauth2 === undefined ? null : new TokenSource(options.oauth2, files, this.#tokenClient!)
     this.#preparable = this.#proxy === null && this.#tokens === null && !this.#tls.usesFiles && !usesFiles(options)
   }
@@ -174,7 +178,13 @@ class NodeHttpClient implements HttpClient {
     if (authorization !== null) list.push('proxy-authorization', authorization)
     const wire = wireRequest(method, url, whole, list, body)
     const prepared = { hop, text, compression, unixSocket, route, wire }
-    if (this.#preparable && !foreign && headers !== undefined && method === 'GET' && parseHttpUrl(text)?.href === url.href)
+    if (
+      this.#preparable &&
+      !foreign &&
+      headers !== undefined &&
+      method === 'GET' &&
+      parseHttpUrl(text)?.href === url.href
+    )
       this.#prepared.set(headers, prepared)
     return prepared
   }
@@ -199,11 +209,17 @@ class NodeHttpClient implements HttpClient {
       return { key: unixSocket === undefined ? url.host : `unix:${unixSocket}`, endpoint, layers: null }
     const tunnel = proxy !== null && (secure !== null || !proxy.protocol.startsWith('http'))
     // The client's TLS options also apply to the proxy, except for the name of the target
-    const { servername: _, ...proxyTls } = proxy?.protocol === 'https:' ? (tls ?? this.#currentTls()) : { servername: '' }
+    const { servername: _, ...proxyTls } =
+      proxy?.protocol === 'https:' ? (tls ?? this.#currentTls()) : { servername: '' }
     const through: Proxy | null =
       proxy === null
         ? null
-        : { url: proxy, tunnel, tls: 'secureContext' in proxyTls ? proxyTls : null, headers: this.#options.proxyConnectHeader ?? {} }
+        : {
+            url: proxy,
+            tunnel,
+            tls: 'secureContext' in proxyTls ? proxyTls : null,
+            headers: this.#options.proxyConnectHeader ?? {},
+          }
     return {
       key: `${tunnel || proxy === null ? url.origin : ''} ${unixSocket ?? proxy?.href ?? ''} ${this.#tlsVersion}`,
       endpoint,
@@ -228,7 +244,12 @@ class NodeHttpClient implements HttpClient {
     if (packed === undefined) return { status, headers, body: response.body, wireBytes }
     const unpack = isZstd(headers['content-encoding']) ? decompressZstd : decompress
     try {
-      return { status, headers, body: await unpack(response.body, bodyBytesMax(request), deadline, request.into), wireBytes }
+      return {
+        status,
+        headers,
+        body: await unpack(response.body, bodyBytesMax(request), deadline, request.into),
+        wireBytes,
+      }
     } catch (thrown) {
       throw thrown instanceof PromhiveError ? withStatus(thrown, status) : thrown
     } finally {
@@ -242,7 +263,9 @@ function withStatus(error: PromhiveError, status: number): PromhiveError {
 }
 
 function bodyBytesMax(request: HttpRequest): number {
-  return request.bodyBytesMax > 0 ? Math.min(request.bodyBytesMax, limits.scrapeBodyBytesMax) : limits.scrapeBodyBytesMax
+  return request.bodyBytesMax > 0
+    ? Math.min(request.bodyBytesMax, limits.scrapeBodyBytesMax)
+    : limits.scrapeBodyBytesMax
 }
 
 function usesFiles({ basicAuth, authorization, httpHeaders }: HttpClientOptions): boolean {

@@ -1,7 +1,8 @@
 // A connection with HTTP/1.1, which handles one request at a time. Most requests of a monitoring server use it.
 //
 // All plain sockets of the process read into the same buffer, and the data is processed before the next read.
-// So a scrape allocates neither buffers nor streams, and its body is written directly into the memory that the caller provides.
+// So a scrape allocates neither buffers nor streams, and its body is written directly into the memory that the caller
+// provides.
 import type * as net from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { ConnectionLimits } from '../../../model/http-options.ts'
@@ -32,7 +33,8 @@ export interface ConnectionOwner {
   /** Sends a request again on a new connection. */
   retry(exchange: Exchange): void
   /**
-   * Called if the other side speaks HTTP/2. `socket` can handle many requests at once, and is closed if there is already such a connection.
+   * Called if the other side speaks HTTP/2. `socket` can handle many requests at once, and is closed if there is
+   * already such a connection.
    */
   share(first: Connection, socket: TLSSocket, exchange: Exchange): void
 }
@@ -55,12 +57,21 @@ export class Connection {
     this.route = exchange.route
     sharedBuffer ??= Buffer.allocUnsafeSlow(readBytes)
     const onread: net.OnReadOpts = { buffer: sharedBuffer, callback: (length) => this.#read(sharedBuffer!, length) }
-    const dueMs = Math.min(exchange.deadline.dueMs, performance.now() + Math.min(connectTimeoutMs, pool.limits.connectTimeoutMs))
-    this.#cancel = connect(this.route, pool.dial, onread, { dueMs, handshakeMs: pool.limits.handshakeTimeoutMs }, (failed, socket) => {
-      this.#cancel = null
-      if (failed === null) this.#connected(socket!)
-      else this.fail(failed)
-    })
+    const dueMs = Math.min(
+      exchange.deadline.dueMs,
+      performance.now() + Math.min(connectTimeoutMs, pool.limits.connectTimeoutMs),
+    )
+    this.#cancel = connect(
+      this.route,
+      pool.dial,
+      onread,
+      { dueMs, handshakeMs: pool.limits.handshakeTimeoutMs },
+      (failed, socket) => {
+        this.#cancel = null
+        if (failed === null) this.#connected(socket!)
+        else this.fail(failed)
+      },
+    )
   }
 
   start(exchange: Exchange): void {
@@ -102,7 +113,9 @@ export class Connection {
     reader.body.clear()
     if (reader.hasHead) reader.packed.free()
     this.#pool.release(this, false)
-    exchange.reject(deadline.over === why && !reader.hasHead ? why : new ExchangeError(why, reader.hasHead ? reader.status : 0))
+    exchange.reject(
+      deadline.over === why && !reader.hasHead ? why : new ExchangeError(why, reader.hasHead ? reader.status : 0),
+    )
   }
 
   #connected(socket: net.Socket): void {
@@ -153,7 +166,8 @@ export class Connection {
       this.fail(thrown as Error)
       return false
     }
-    if (reader.done) this.#complete(exchange, reader, reader.keepAlive && taken === length && this.#socket!.writableLength === 0)
+    if (reader.done)
+      this.#complete(exchange, reader, reader.keepAlive && taken === length && this.#socket!.writableLength === 0)
     return true
   }
 
@@ -183,6 +197,7 @@ function idleMs(header: string | undefined): number {
   if (header === lastKeepAlive) return lastIdleMs
   const seconds = /(?:^|[,; ])timeout=(\d{1,9})/i.exec(header)
   lastKeepAlive = header
-  lastIdleMs = seconds === null ? idleMsMax : Math.min(idleMsMax, Math.max(0, Number(seconds[1]) * 1000 - keepAliveMarginMs))
+  lastIdleMs =
+    seconds === null ? idleMsMax : Math.min(idleMsMax, Math.max(0, Number(seconds[1]) * 1000 - keepAliveMarginMs))
   return lastIdleMs
 }

@@ -3,8 +3,8 @@
 //   usable ──a minute without data | a request timed out, and no data came meanwhile──▶ pinged ───ack────▶ usable
 //                                                                           └──15 s──▶ closed, with all its requests
 //
-// If a connection is dead (because a firewall dropped it, or the machine disappeared), writes succeed and no data arrives.
-// Without pings, all requests would wait until the kernel gives up.
+// If a connection is dead (because a firewall dropped it, or the machine disappeared), writes succeed and no data
+// arrives. Without pings, all requests would wait until the kernel gives up.
 import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2'
 import type { TLSSocket } from 'node:tls'
 import { BodyBuffer } from '../../body-buffer.ts'
@@ -21,8 +21,8 @@ const idleMsMax = 300_000
 /** Number of bytes that the other side may send before they are processed. Larger than most bodies. */
 const windowBytes = 4 << 20
 /**
- * Node counts unsent request bodies as memory of the session, and resets streams while that exceeds 10 MB. Callers limit their bodies, and
- * the window and the header limit bound what is received.
+ * Node counts unsent request bodies as memory of the session, and resets streams while that exceeds 10 MB. Callers
+ * limit their bodies, and the window and the header limit bound what is received.
  */
 const sessionMegabytesMax = 1 << 16
 /** Stream ids are never reused. At a thousand requests a second, they last for 12 days. */
@@ -222,7 +222,10 @@ class RequestStream {
     reject(deadline.over === why && !started ? why : new ExchangeError(why, this.#status))
   }
 
-  /** Handles an event of a running request. An exception fails the request, because in a listener it would end the process. */
+  /**
+   * Handles an event of a running request. An exception fails the request, because in a listener it would end the
+   * process.
+   */
   #guarded(handle: () => void): void {
     if (this.#settled) return
     try {
@@ -235,10 +238,13 @@ class RequestStream {
   #readHeaders(headers: Readonly<Record<string, unknown>>, raw: unknown): void {
     this.#status = Number(headers[':status'])
     // Uses the raw headers, to find the first value of a repeated one
-    const list = Array.isArray(raw) ? (raw as string[]) : Object.entries(headers).flatMap(([name, value]) => [name, String(value)])
+    const list = Array.isArray(raw)
+      ? (raw as string[])
+      : Object.entries(headers).flatMap(([name, value]) => [name, String(value)])
     for (let i = 0; i < list.length; i += 2) {
       const name = list[i]!
-      if (!name.startsWith(':') && this.#headers[name] === undefined) this.#headers[name] = headerText(String(list[i + 1]))
+      if (!name.startsWith(':') && this.#headers[name] === undefined)
+        this.#headers[name] = headerText(String(list[i + 1]))
     }
     const { bytesMax } = this.#exchange
     const announced = this.#headers['content-length']
@@ -284,8 +290,9 @@ class RequestStream {
 }
 
 /**
- * Calls `listener` when a frame with END_STREAM arrives. Node has no event for this: it emits `end` for RST_STREAM(NO_ERROR) too, which may
- * cut a body anywhere. Only END_STREAM ends the readable side before the stream is closed.
+ * Calls `listener` when a frame with END_STREAM arrives. Node has no event for this: it emits `end` for
+ * RST_STREAM(NO_ERROR) too, which may cut a body anywhere. Only END_STREAM ends the readable side before the stream is
+ * closed.
  */
 function onEndStream(stream: ClientHttp2Stream, listener: () => void): void {
   const push = stream.push.bind(stream)

@@ -158,7 +158,12 @@ function assertion(o: OAuth2Options, pem: string): string {
   try {
     key = createPrivateKey(pem)
   } catch (thrown) {
-    throw new PromhiveError('CONFIG_INVALID', `oauth2: cannot use client certificate key: ${messageOf(thrown)}`, {}, thrown)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `oauth2: cannot use client certificate key: ${messageOf(thrown)}`,
+      {},
+      thrown,
+    )
   }
   const algorithm = digests[o.signatureAlgorithm] === undefined ? 'RS256' : o.signatureAlgorithm
   const header: Record<string, string> = { alg: algorithm, typ: 'JWT' }

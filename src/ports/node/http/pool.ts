@@ -16,7 +16,12 @@ const sweepEveryMs = 15_000
 /** Limits of idle connections: for a client, and for one target. */
 const idleMax = 20_000
 const idlePerRouteMax = 1_000
-const noLimits: ConnectionLimits = { idleMs: Infinity, idlePerHostMax: Infinity, connectTimeoutMs: Infinity, handshakeTimeoutMs: Infinity }
+const noLimits: ConnectionLimits = {
+  idleMs: Infinity,
+  idlePerHostMax: Infinity,
+  connectTimeoutMs: Infinity,
+  handshakeTimeoutMs: Infinity,
+}
 
 export class ConnectionPool implements ConnectionOwner, SharedOwner {
   readonly dial: Dial

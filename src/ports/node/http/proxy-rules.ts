@@ -1,5 +1,5 @@
-// Finds the proxy for a request with the rules of Go's golang.org/x/net/http/httpproxy, which Prometheus uses for proxy_url with no_proxy
-// and for proxy_from_environment.
+// Finds the proxy for a request with the rules of Go's golang.org/x/net/http/httpproxy, which Prometheus uses for
+// proxy_url with no_proxy and for proxy_from_environment.
 import { BlockList, isIP } from 'node:net'
 import type { HttpClientOptions } from '../../../model/http-options.ts'
 import { splitHostPort } from '../../../model/net/address.ts'
@@ -10,7 +10,10 @@ export type ProxyRule = (url: URL) => URL | null
 export type ProxyOptions = Pick<HttpClientOptions, 'proxyUrl' | 'noProxy' | 'proxyFromEnvironment'>
 
 /** @param environment environment variables. Upper-case names win over lower-case ones. */
-export function proxyRule(options: ProxyOptions, environment: Readonly<Record<string, string | undefined>>): ProxyRule | null {
+export function proxyRule(
+  options: ProxyOptions,
+  environment: Readonly<Record<string, string | undefined>>,
+): ProxyRule | null {
   if (options.proxyFromEnvironment === true) {
     const value = (name: string): string => environment[name] || environment[name.toLowerCase()] || ''
     // In a CGI program, HTTP_PROXY comes from a header of the request, so it must be ignored
@@ -65,7 +68,9 @@ function exemption(noProxy: string): (url: URL) => boolean {
       continue
     }
     const bare = host.startsWith('*.') ? host.slice(1) : host
-    domains.push(bare.startsWith('.') ? { suffix: bare, port, itself: false } : { suffix: `.${bare}`, port, itself: true })
+    domains.push(
+      bare.startsWith('.') ? { suffix: bare, port, itself: false } : { suffix: `.${bare}`, port, itself: true },
+    )
   }
   return (url) => {
     const host = url.hostname
@@ -76,10 +81,17 @@ function exemption(noProxy: string): (url: URL) => boolean {
     if (host === 'localhost') return true
     const version = isIP(host)
     if (version !== 0) {
-      if (loopback.check(host, version === 4 ? 'ipv4' : 'ipv6') || networks.check(host, version === 4 ? 'ipv4' : 'ipv6')) return true
+      if (
+        loopback.check(host, version === 4 ? 'ipv4' : 'ipv6') ||
+        networks.check(host, version === 4 ? 'ipv4' : 'ipv6')
+      )
+        return true
       return addresses.some((a) => a.address === host && (a.port === '' || a.port === port))
     }
-    return domains.some((d) => (host.endsWith(d.suffix) || (d.itself && host === d.suffix.slice(1))) && (d.port === '' || d.port === port))
+    return domains.some(
+      (d) =>
+        (host.endsWith(d.suffix) || (d.itself && host === d.suffix.slice(1))) && (d.port === '' || d.port === port),
+    )
   }
 }
 

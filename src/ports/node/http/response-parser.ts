@@ -19,13 +19,28 @@ const headBytesMax = 10 << 20
 const headersMax = 10_000
 const trailerBytesMax = 64 << 10
 const chunkLineBytesMax = 4096
-/** Limit for overhead of chunk lines beyond 16 bytes and twice the data of each chunk. Ordinary servers never reach it. */
+/**
+ * Limit for overhead of chunk lines beyond 16 bytes and twice the data of each chunk. Ordinary servers never reach it.
+ */
 const chunkWasteBytesMax = 16 << 10
 
-const state = { status: 0, headers: 1, body: 2, untilEnd: 3, chunkSize: 4, chunkData: 5, chunkEnd: 6, trailers: 7, done: 8 } as const
+const state = {
+  status: 0,
+  headers: 1,
+  body: 2,
+  untilEnd: 3,
+  chunkSize: 4,
+  chunkData: 5,
+  chunkEnd: 6,
+  trailers: 7,
+  done: 8,
+} as const
 
 const LF = 10
-/** Name, colon, value. Control characters except the tab are not allowed. A name with spaces is accepted, but nobody asks for it. */
+/**
+ * Name, colon, value. Control characters except the tab are not allowed. A name with spaces is accepted, but nobody
+ * asks for it.
+ */
 const header = /^([!#$%&'*+\-.^_`|~0-9A-Za-z ]+):([\t\x20-\x7e\x80-\xff]*)$/
 const notAscii = /[\x80-\xff]/
 
@@ -72,7 +87,8 @@ export class ResponseReader {
   }
 
   /**
-   * Reads bytes[0, end). @returns how many of them belong to the response; less than `end` only at the end of the response.
+   * Reads bytes[0, end). @returns how many of them belong to the response; less than `end` only at the end of the
+   * response.
    * @throws PromhiveError TOO_LARGE, or an Error with the reason. Afterwards, `feed` must not be called again.
    */
   feed(bytes: Buffer, end: number): number {
@@ -125,9 +141,12 @@ export class ResponseReader {
     const length = this.#carryLength + lf - at
     const inHead = this.#state <= state.headers
     if (inHead) {
-      if (this.#headBytes + length > headBytesMax) throw new Error('net/http: server response headers exceeded the limit')
+      if (this.#headBytes + length > headBytesMax)
+        throw new Error('net/http: server response headers exceeded the limit')
     } else if (length > (this.#state === state.trailers ? trailerBytesMax : chunkLineBytesMax)) {
-      throw broken(this.#state === state.trailers ? 'http: suspiciously long trailer after chunked body' : 'header line too long')
+      throw broken(
+        this.#state === state.trailers ? 'http: suspiciously long trailer after chunked body' : 'header line too long',
+      )
     }
     if (lf === end) {
       this.#keep(bytes, at, end)
@@ -232,7 +251,8 @@ export class ResponseReader {
     if (encodings.length > 0) {
       // Like Go, accepts only one encoding, which wins over Content-Length
       if (encodings.length > 1) throw broken(`too many transfer encodings: ${JSON.stringify(encodings)}`)
-      if (encodings[0]!.toLowerCase() !== 'chunked') throw broken(`unsupported transfer encoding: ${JSON.stringify(encodings[0])}`)
+      if (encodings[0]!.toLowerCase() !== 'chunked')
+        throw broken(`unsupported transfer encoding: ${JSON.stringify(encodings[0])}`)
       this.#state = state.chunkSize
       return
     }
@@ -254,7 +274,9 @@ export class ResponseReader {
   #all(key: string): readonly string[] {
     const first = this.headers[key]
     if (first === undefined) return none
-    return this.#repeated.length === 0 ? [first] : [first, ...this.#repeated.filter((one) => one.key === key).map(({ text }) => text)]
+    return this.#repeated.length === 0
+      ? [first]
+      : [first, ...this.#repeated.filter((one) => one.key === key).map(({ text }) => text)]
   }
 
   #chunkLine(line: string): void {

@@ -33,7 +33,10 @@ export async function decompressZstd(
     while (reader.remaining() > 0) {
       if (deadline.over !== null) throw deadline.over
       const frame = readZstdFrame(reader)
-      const decompressor = createZstdDecompress({ chunkSize: pieceBytes, params: { [constants.ZSTD_d_windowLogMax]: windowLogMax } })
+      const decompressor = createZstdDecompress({
+        chunkSize: pieceBytes,
+        params: { [constants.ZSTD_d_windowLogMax]: windowLogMax },
+      })
       for await (const piece of decompressor.end(frame) as AsyncIterable<Buffer>) {
         if (deadline.over !== null) throw deadline.over
         if (into.length + piece.length > bytesMax) throw tooLarge(bytesMax)

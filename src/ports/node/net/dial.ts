@@ -1,5 +1,6 @@
-// Opens a TCP connection to a name like Go's net.Dialer (RFC 6555): tries the addresses of one family one after the other, and also those
-// of the other family when the first ones have failed or not answered for 300 ms. The available time is divided between the addresses.
+// Opens a TCP connection to a name like Go's net.Dialer (RFC 6555): tries the addresses of one family one after the
+// other, and also those of the other family when the first ones have failed or not answered for 300 ms. The available
+// time is divided between the addresses.
 import * as net from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Cancellation } from '../../../base/cancel.ts'
@@ -22,7 +23,13 @@ const options = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 
  * @param done called once, never before this function returns.
  * @returns a function that cancels the connection. `done` is then not called.
  */
-export function dial(to: Endpoint, lookup: HostLookup, onread: net.OnReadOpts | undefined, dueMs: number, done: Dialed): () => void {
+export function dial(
+  to: Endpoint,
+  lookup: HostLookup,
+  onread: net.OnReadOpts | undefined,
+  dueMs: number,
+  done: Dialed,
+): () => void {
   const read = onread === undefined ? {} : { onread }
   if ('path' in to) return attempt(() => net.connect({ path: to.path, ...read }), dueMs, done)
   const { port } = to
@@ -105,7 +112,12 @@ function attempt(connect: () => net.Socket, dueMs: number, done: Dialed): () => 
 const ignore = (): void => {}
 
 /** Exported for tests, because a single machine has no addresses that do not answer. */
-export function race(addresses: readonly string[], connect: (address: string) => net.Socket, dueMs: number, done: Dialed): () => void {
+export function race(
+  addresses: readonly string[],
+  connect: (address: string) => net.Socket,
+  dueMs: number,
+  done: Dialed,
+): () => void {
   const preferred = prefersVersion6(addresses) ? 6 : 4
   const first = addresses.filter((address) => net.isIP(address) === preferred)
   const second = addresses.filter((address) => net.isIP(address) !== preferred)
@@ -150,7 +162,10 @@ export function race(addresses: readonly string[], connect: (address: string) =>
   return cancel
 }
 
-/** A simplified RFC 6724: prefers IPv6 for addresses of this machine, and for global addresses if the machine has one itself. */
+/**
+ * A simplified RFC 6724: prefers IPv6 for addresses of this machine, and for global addresses if the machine has one
+ * itself.
+ */
 function prefersVersion6(addresses: readonly string[]): boolean {
   const found = addresses.filter((address) => net.isIP(address) === 6)
   if (found.length === 0 || found.length === addresses.length) return found.length > 0
@@ -158,7 +173,9 @@ function prefersVersion6(addresses: readonly string[]): boolean {
   const isGlobal = (address: string): boolean => /^[23]/.test(address)
   if (!found.some(isGlobal)) return false
   try {
-    return Object.values(networkInterfaces()).some((all) => all?.some(({ address, internal }) => !internal && isGlobal(address)) === true)
+    return Object.values(networkInterfaces()).some(
+      (all) => all?.some(({ address, internal }) => !internal && isGlobal(address)) === true,
+    )
   } catch {
     // Listing the interfaces needs a free file descriptor and a netlink socket, which a sandbox may forbid
     return false

@@ -1,5 +1,5 @@
-// Queries and responses of DNS (RFC 1035). Node's own client cannot offer EDNS (RFC 6891), without which servers such as Consul return only
-// a few records and do not say so.
+// Queries and responses of DNS (RFC 1035). Node's own client cannot offer EDNS (RFC 6891), without which servers such
+// as Consul return only a few records and do not say so.
 import { SocketAddress } from 'node:net'
 import { domainToASCII } from 'node:url'
 import type { RecordOf, RecordType } from '../../resolver.ts'
@@ -40,14 +40,16 @@ export function decodeResponse(message: Buffer, { id, name, type }: DnsQuestion)
     // A server that rejects a query need not repeat its question
     if (message.readUInt16BE(4) === 0) return response.code !== 0 || response.isTruncated ? response : null
     const asked = nameAt(message, headerBytes)
-    if (asked.name.toLowerCase() !== `${name.toLowerCase()}.` || message.readUInt16BE(asked.end) !== typeCodes[type]) return null
+    if (asked.name.toLowerCase() !== `${name.toLowerCase()}.` || message.readUInt16BE(asked.end) !== typeCodes[type])
+      return null
     let at = asked.end + 4
     for (let left = response.isTruncated ? 0 : message.readUInt16BE(6); left > 0; left--) {
       // After its name, a record has type, class, time to live, and the length of its data
       const fields = nameAt(message, at).end
       at = fields + 10 + message.readUInt16BE(fields + 8)
       if (at > message.length) return null
-      if (message.readUInt16BE(fields) === typeCodes[type]) records.push(recordAt(message.subarray(0, at), fields + 10, type))
+      if (message.readUInt16BE(fields) === typeCodes[type])
+        records.push(recordAt(message.subarray(0, at), fields + 10, type))
     }
     return response
   } catch {

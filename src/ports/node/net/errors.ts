@@ -64,14 +64,23 @@ const certificateReasons: Readonly<Record<string, string>> = {
   CERT_REVOKED: 'certificate has been revoked',
 }
 
-/** Certificates that Go may accept and OpenSSL does not. They are recognized by OpenSSL's message, because libraries replace the code. */
+/**
+ * Certificates that Go may accept and OpenSSL does not. They are recognized by OpenSSL's message, because libraries
+ * replace the code.
+ */
 const remedies: readonly (readonly [RegExp, string])[] = [
-  [/self.signed certificate(?! in)/, "its subject equals its issuer, so add the server's certificate itself to the CA file"],
+  [
+    /self.signed certificate(?! in)/,
+    "its subject equals its issuer, so add the server's certificate itself to the CA file",
+  ],
   [
     /certificate signature failure/,
     "if the CA file has several authorities of one name, put the server's first, or issue its certificate with an authorityKeyIdentifier",
   ],
-  [/(unsuitable|unsupported) certificate purpose/, 'issue it with keyUsage=digitalSignature and extendedKeyUsage=serverAuth'],
+  [
+    /(unsuitable|unsupported) certificate purpose/,
+    'issue it with keyUsage=digitalSignature and extendedKeyUsage=serverAuth',
+  ],
 ]
 
 /** What to append to a message about a refused certificate; '' for other messages. */
@@ -94,11 +103,14 @@ export function failureReason(thrown: unknown): string {
   }
   if (error.syscall === 'getaddrinfo') return `dial tcp: lookup ${error.hostname}: ${lookupReasons[code] ?? code}`
   const certificate = certificateReasons[code]
-  if (certificate !== undefined) return `tls: failed to verify certificate: x509: ${certificate}${certificateRemedy(error.message)}`
-  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return `tls: failed to verify certificate: x509: ${error.reason ?? error.message}`
+  if (certificate !== undefined)
+    return `tls: failed to verify certificate: x509: ${certificate}${certificateRemedy(error.message)}`
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return `tls: failed to verify certificate: x509: ${error.reason ?? error.message}`
   if (/wrong version number|http request/i.test(error.message) && /^(ERR_SSL|EPROTO$)/.test(code))
     return 'http: server gave HTTP response to HTTPS client'
-  if (code === 'ERR_HTTP2_STREAM_ERROR') return error.message.replace(/^.*NGHTTP2_(\w+)$/, 'stream error: $1; received from peer')
+  if (code === 'ERR_HTTP2_STREAM_ERROR')
+    return error.message.replace(/^.*NGHTTP2_(\w+)$/, 'stream error: $1; received from peer')
   if (code.startsWith('ERR_SSL_')) return `remote error: tls: ${error.reason ?? error.message}`
   if (code === 'ECONNRESET') return 'read: connection reset by peer'
   if (code === 'EPIPE') return 'write: broken pipe'

@@ -1,5 +1,5 @@
-// Reads credentials from files when they are used, so that a renewed secret or certificate is used for the next request.
-// A file is read again only if its stat has changed, which takes a few microseconds to check.
+// Reads credentials from files when they are used, so that a renewed secret or certificate is used for the next
+// request. A file is read again only if its stat has changed, which takes a few microseconds to check.
 import * as fs from 'node:fs'
 import { PromhiveError } from '../../../base/errors.ts'
 import { decodeText } from '../../../base/text-file.ts'
@@ -31,7 +31,12 @@ export class CredentialFiles implements Secrets {
     } catch (thrown) {
       this.#known.delete(path)
       const why = /^E[A-Z0-9]+: ([^,]+)/.exec((thrown as Error).message)?.[1] ?? String(thrown)
-      throw new PromhiveError('CONFIG_INVALID', `unable to read ${purpose}: unable to read file ${path}: ${why}`, { path }, thrown)
+      throw new PromhiveError(
+        'CONFIG_INVALID',
+        `unable to read ${purpose}: unable to read file ${path}: ${why}`,
+        { path },
+        thrown,
+      )
     }
   }
 

@@ -1,30 +1,51 @@
 // The client's side of TLS for all protocols: the name that is sent, and the names for which a certificate is valid.
-// OpenSSL verifies the chain. Sessions are never resumed, because that would skip the check whether the certificate has expired.
+// OpenSSL verifies the chain. Sessions are never resumed, because that would skip the check whether the certificate has
+// expired.
 import { isIP, SocketAddress, type Socket } from 'node:net'
-import { checkServerIdentity, connect, type ConnectionOptions, type PeerCertificate, type SecureContext, type TLSSocket } from 'node:tls'
+import {
+  checkServerIdentity,
+  connect,
+  type ConnectionOptions,
+  type PeerCertificate,
+  type SecureContext,
+  type TLSSocket,
+} from 'node:tls'
 import { unmapped } from '../../../model/net/address.ts'
 
 /** `servername` replaces the host's name. `known`: fingerprint of a certificate that needs no authority. */
-export type TlsConnect = Readonly<{ secureContext: SecureContext; rejectUnauthorized: boolean; servername?: string; known?: string }>
+export type TlsConnect = Readonly<{
+  secureContext: SecureContext
+  rejectUnauthorized: boolean
+  servername?: string
+  known?: string
+}>
 
 /**
  * Options of tls.connect, for libraries that call it themselves.
  * @param hosts the certificate must be valid for one of them. The first one is sent to the server.
  */
-export function handshakeOptions({ secureContext, rejectUnauthorized, servername }: TlsConnect, hosts: readonly string[]) {
+export function handshakeOptions(
+  { secureContext, rejectUnauthorized, servername }: TlsConnect,
+  hosts: readonly string[],
+) {
   const names = (servername === undefined ? hosts : [servername]).map(certifiedName)
   return {
     secureContext,
     rejectUnauthorized,
     servername: isIP(names[0]!) === 0 ? names[0]! : '',
     checkServerIdentity(_: string, certificate: PeerCertificate): Error | undefined {
-      const errors = names.map((name) => (isValidFor(name, certificate) ? undefined : checkServerIdentity(name, certificate)))
+      const errors = names.map((name) =>
+        isValidFor(name, certificate) ? undefined : checkServerIdentity(name, certificate),
+      )
       return errors.includes(undefined) ? undefined : errors[0]
     },
   } satisfies ConnectionOptions
 }
 
-/** Brackets, a zone and a final dot only say how to reach a host. Servers written in Go refuse the dot (RFC 6066, section 3). */
+/**
+ * Brackets, a zone and a final dot only say how to reach a host. Servers written in Go refuse the dot (RFC 6066,
+ * section 3).
+ */
 function certifiedName(host: string): string {
   const name = host.replace(/^\[|\]$|%.*$|\.$/g, '')
   return isIP(name) === 6 ? unmapped(new SocketAddress({ address: name, family: 'ipv6' }).address) : name
@@ -38,7 +59,12 @@ function isValidFor(name: string, { subjectaltname = '' }: PeerCertificate): boo
 }
 
 /** Switches a connected socket to TLS. To cancel, destroy the socket. @param protocols offered by ALPN. */
-export function handshake(socket: Socket, settings: TlsConnect, hosts: readonly string[], protocols?: string[]): Promise<TLSSocket> {
+export function handshake(
+  socket: Socket,
+  settings: TlsConnect,
+  hosts: readonly string[],
+  protocols?: string[],
+): Promise<TLSSocket> {
   const { known } = settings
   return new Promise((resolve, reject) => {
     const secured = connect({
@@ -56,7 +82,9 @@ export function handshake(socket: Socket, settings: TlsConnect, hosts: readonly 
     secured.once('error', fail).once('close', closed)
     secured.once('secureConnect', () => {
       if (known !== undefined && !secured.authorized && secured.getPeerCertificate().fingerprint256 !== known)
-        return fail(new Error(`the certificate is not the one that was expected, and ${String(secured.authorizationError)}`))
+        return fail(
+          new Error(`the certificate is not the one that was expected, and ${String(secured.authorizationError)}`),
+        )
       resolve(secured.off('error', fail).off('close', closed))
     })
   })

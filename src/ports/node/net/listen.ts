@@ -1,5 +1,5 @@
-// Binds sockets like Go's net.Listen: every wildcard address means all interfaces of both families, and a name means its IPv4 address,
-// if it has one.
+// Binds sockets like Go's net.Listen: every wildcard address means all interfaces of both families, and a name means
+// its IPv4 address, if it has one.
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -12,15 +12,25 @@ import { addressesOf } from './lookup.ts'
  * @param taken addresses that the caller listens on already. A name then means another of its addresses.
  * @returns the address with the selected port.
  */
-export async function listenTcp(server: Server, at: Address | Readonly<{ fd: number }>, taken: readonly string[] = []): Promise<Address> {
+export async function listenTcp(
+  server: Server,
+  at: Address | Readonly<{ fd: number }>,
+  taken: readonly string[] = [],
+): Promise<Address> {
   const listen = (options: object): Promise<unknown> => once(server.listen(options), 'listening')
   if ('fd' in at) await listen(at)
   else if (isWildcard(at.host)) {
-    // Without a host, Node binds both families, or IPv4 on a machine without IPv6. For 0.0.0.0, another socket may have the port on IPv6
-    await listen({ port: at.port }).catch((thrown: unknown) => (at.host === '0.0.0.0' ? listen(at) : Promise.reject(thrown)))
+    // Without a host, Node binds both families, or IPv4 on a machine without IPv6. For 0.0.0.0, another socket may have
+    // the port on IPv6
+    await listen({ port: at.port }).catch((thrown: unknown) =>
+      at.host === '0.0.0.0' ? listen(at) : Promise.reject(thrown),
+    )
   } else {
     const hosts = await addressesOf(at.host)
-    await listen({ port: at.port, host: hosts.find((host) => !taken.includes(printAddress({ ...at, host }))) ?? hosts[0] })
+    await listen({
+      port: at.port,
+      host: hosts.find((host) => !taken.includes(printAddress({ ...at, host }))) ?? hosts[0],
+    })
   }
   const { address, port } = server.address() as AddressInfo
   // Callers connect to the result, and `::` is unreachable where IPv6 is switched off

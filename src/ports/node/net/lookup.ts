@@ -1,7 +1,8 @@
 // Looks up the addresses of names like Go: in /etc/hosts, then with DNS.
 // DNS needs no thread, so names that nobody answers for do not delay others.
 // Names that DNS does not know are passed to the system (getaddrinfo also knows mDNS and the machine's own name).
-// This needs a thread of libuv's small pool, which the log also needs for writes and syncs, so only a few names are looked up at a time.
+// This needs a thread of libuv's small pool, which the log also needs for writes and syncs, so only a few names are
+// looked up at a time.
 import { Semaphore } from '../../../base/semaphore.ts'
 import { ifUsable } from '../../../base/file-errors.ts'
 import { lookup as getAddresses } from 'node:dns'
@@ -11,7 +12,10 @@ import { nameToResolve } from '../../http-url.ts'
 import type { Resolver } from '../../resolver.ts'
 import { nodeResolver } from '../resolver.ts'
 
-/** The addresses of a name, at least one. Throws an error like those of connections, with `syscall: getaddrinfo`, `hostname` and `code`. */
+/**
+ * The addresses of a name, at least one. Throws an error like those of connections, with `syscall: getaddrinfo`,
+ * `hostname` and `code`.
+ */
 export type HostLookup = (host: string) => Promise<readonly string[]>
 
 /** If a name server answers only one of the two questions, the other answer is awaited for this time. */
@@ -48,11 +52,14 @@ export async function addressesOf(host: string): Promise<string[]> {
 
 /** Asks for addresses of both families. Returns [] if the name does not exist. */
 async function askBoth(resolver: Resolver, host: string): Promise<readonly string[]> {
-  const ask = async (type: 'A' | 'AAAA'): Promise<readonly string[]> => (await resolver.resolve(host, type)).map(({ address }) => address)
+  const ask = async (type: 'A' | 'AAAA'): Promise<readonly string[]> =>
+    (await resolver.resolve(host, type)).map(({ address }) => address)
   const responses: (readonly string[])[] = []
   const asked = [ask('A'), ask('AAAA')].map(async (one) => void responses.push(await one))
   let timer: NodeJS.Timeout | undefined
-  const first = Promise.any(asked).then(() => new Promise<void>((resolve) => (timer = setTimeout(resolve, secondResponseMs).unref())))
+  const first = Promise.any(asked).then(
+    () => new Promise<void>((resolve) => (timer = setTimeout(resolve, secondResponseMs).unref())),
+  )
   const all = Promise.allSettled(asked)
   await Promise.race([all, first]).catch(() => {})
   // After an answer without addresses, continues to wait for the other one
@@ -80,7 +87,9 @@ function askSystem(host: string): Promise<readonly string[]> {
     () =>
       new Promise((resolve, reject) =>
         getAddresses(nameToResolve(host), { all: true }, (error, found) =>
-          error === null ? resolve(found.map(({ address }) => address)) : reject(Object.assign(error, { hostname: host })),
+          error === null
+            ? resolve(found.map(({ address }) => address))
+            : reject(Object.assign(error, { hostname: host })),
         ),
       ),
   )

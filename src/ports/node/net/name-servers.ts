@@ -1,11 +1,18 @@
-// Asks name servers one after the other. As in Go, the next one is asked if a server fails, refuses or does not respond.
-// Each query has a random ID and a socket of its own, whose random port makes responses hard to forge.
+// Asks name servers one after the other. As in Go, the next one is asked if a server fails, refuses or does not
+// respond. Each query has a random ID and a socket of its own, whose random port makes responses hard to forge.
 import { randomInt } from 'node:crypto'
 import { createSocket } from 'node:dgram'
 import { connect, isIPv6 } from 'node:net'
 import { printAddress, type Address } from '../../../model/net/address.ts'
 import type { RecordType } from '../../resolver.ts'
-import { decodeResponse, dnsName, encodeQuery, type DnsQuestion, type DnsRecord, type DnsResponse } from './dns-message.ts'
+import {
+  decodeResponse,
+  dnsName,
+  encodeQuery,
+  type DnsQuestion,
+  type DnsRecord,
+  type DnsResponse,
+} from './dns-message.ts'
 
 /** How long a server that did not answer is asked after the others. */
 const asideMs = 10_000
@@ -25,7 +32,10 @@ export class NameServers {
     this.#transport = isTcpOnly ? overTcp : overUdp
   }
 
-  /** Null if the name does not exist; [] if it has no such records. Rejects with the error of the first server that could be reached. */
+  /**
+   * Null if the name does not exist; [] if it has no such records. Rejects with the error of the first server that
+   * could be reached.
+   */
   async ask(text: string, type: RecordType): Promise<readonly DnsRecord[] | null> {
     const name = dnsName(text)
     if (name === null) throw dnsError('EBADNAME', 'invalid name')
@@ -57,16 +67,21 @@ export class NameServers {
         const response = decodeResponse(message, question)
         if (response !== null) resolve(response)
       }
-      const fail = ({ message }: Error): void => reject(dnsError('ECONNREFUSED', `cannot reach ${printAddress(server)}: ${message}`))
+      const fail = ({ message }: Error): void =>
+        reject(dnsError('ECONNREFUSED', `cannot reach ${printAddress(server)}: ${message}`))
       const close = transport(server, encodeQuery(question, withEdns), receive, fail)
-      const timer = setTimeout(() => reject(dnsError('ETIMEOUT', `no response from ${printAddress(server)}`)), timeoutMs)
+      const timer = setTimeout(
+        () => reject(dnsError('ETIMEOUT', `no response from ${printAddress(server)}`)),
+        timeoutMs,
+      )
       return promise.finally(() => {
         clearTimeout(timer)
         close()
       })
     }
     const sent = [send(this.#transport, true)]
-    // Some networks drop EDNS or fragmented datagrams, so the second attempt also uses TCP, which needs neither for a complete response
+    // Some networks drop EDNS or fragmented datagrams, so the second attempt also uses TCP, which needs neither for a
+    // complete response
     if (timeoutMs > this.#timeoutMs) sent.push(send(overTcp, false))
     let response = await Promise.any(sent).catch(() => sent[0]!)
     const knowsEdns = response.code !== codes.formatError && response.code !== codes.notImplemented
@@ -84,7 +99,12 @@ export class NameServers {
 }
 
 /** Sends a query. Returns a function that closes the socket. */
-type Transport = (to: Address, query: Buffer, receive: (message: Buffer) => void, fail: (error: Error) => void) => () => void
+type Transport = (
+  to: Address,
+  query: Buffer,
+  receive: (message: Buffer) => void,
+  fail: (error: Error) => void,
+) => () => void
 
 const overUdp: Transport = ({ host, port }, query, receive, fail) => {
   const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4', receive).on('error', fail)

@@ -1,5 +1,5 @@
-// Finds the certificate authorities that the system trusts, like Go on Linux: SSL_CERT_FILE or the first existing bundle of a distribution,
-// and the files in SSL_CERT_DIR or the usual directories.
+// Finds the certificate authorities that the system trusts, like Go on Linux: SSL_CERT_FILE or the first existing
+// bundle of a distribution, and the files in SSL_CERT_DIR or the usual directories.
 import { X509Certificate } from 'node:crypto'
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
@@ -23,12 +23,17 @@ export type SystemRoots = Readonly<{
   denied: readonly string[]
 }>
 
-/** Reads the files at every call. Throws UNAVAILABLE in a shortage, because a part of the authorities must not be taken for all. */
+/**
+ * Reads the files at every call. Throws UNAVAILABLE in a shortage, because a part of the authorities must not be taken
+ * for all.
+ */
 export function systemRoots(environment: Readonly<Record<string, string | undefined>>): SystemRoots {
   const found = new Set<string>()
   const denied: string[] = []
   const add = (path: string): void => {
-    for (const one of readFileSync(path, 'latin1').match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [])
+    for (const one of readFileSync(path, 'latin1').match(
+      /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g,
+    ) ?? [])
       found.add(one.replaceAll('\r', ''))
   }
   const addAll = (directory: string): void => {
@@ -40,7 +45,12 @@ export function systemRoots(environment: Readonly<Record<string, string | undefi
       return true
     } catch (thrown) {
       if (isShortage(thrown))
-        throw new PromhiveError('UNAVAILABLE', `cannot read the certificate authorities of the system: ${messageOf(thrown)}`, {}, thrown)
+        throw new PromhiveError(
+          'UNAVAILABLE',
+          `cannot read the certificate authorities of the system: ${messageOf(thrown)}`,
+          {},
+          thrown,
+        )
       if (isDenied(thrown)) denied.push(path)
       return false
     }
@@ -56,28 +66,35 @@ export function systemRoots(environment: Readonly<Record<string, string | undefi
 /** Files in a directory. Leaves out links to other files of the same directory, which are hashes of their contents. */
 function namesIn(directory: string): string[] {
   return readdirSync(directory, { withFileTypes: true })
-    .filter((entry) => entry.isFile() || (entry.isSymbolicLink() && readlinkSync(join(directory, entry.name)).includes('/')))
+    .filter(
+      (entry) => entry.isFile() || (entry.isSymbolicLink() && readlinkSync(join(directory, entry.name)).includes('/')),
+    )
     .map(({ name }) => name)
 }
 
 /** What `openssl x509 -addtrust serverAuth` appends to a certificate. */
 const trustedForServers = Buffer.from('300c300a06082b06010505070301', 'hex')
 
-/** The certificates of a `ca_file`, one by one: Go skips a damaged one, whereas OpenSSL would also ignore all that follow it. */
+/**
+ * The certificates of a `ca_file`, one by one: Go skips a damaged one, whereas OpenSSL would also ignore all that
+ * follow it.
+ */
 export function authoritiesIn(text: string): string[] {
-  return (text.match(/(?<=^(?:\xef\xbb\xbf)?)-----BEGIN [\w ]*CERTIFICATE-----[^-]+-----END [\w ]*CERTIFICATE-----/gm) ?? []).flatMap(
-    (pem) => {
-      try {
-        const { ca, subjectAltName, keyUsage: extendedUsage, raw } = new X509Certificate(pem)
-        if (!ca || subjectAltName === undefined || extendedUsage !== undefined || pem.includes('BEGIN TRUSTED')) return pem
-        // An authority with names may be the server itself. OpenSSL wants that stated if its key is marked only for signing certificates
-        const lines = Buffer.concat([raw, trustedForServers])
-          .toString('base64')
-          .replace(/.{1,64}/g, '$&\n')
-        return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----`
-      } catch {
-        return []
-      }
-    },
-  )
+  return (
+    text.match(/(?<=^(?:\xef\xbb\xbf)?)-----BEGIN [\w ]*CERTIFICATE-----[^-]+-----END [\w ]*CERTIFICATE-----/gm) ?? []
+  ).flatMap((pem) => {
+    try {
+      const { ca, subjectAltName, keyUsage: extendedUsage, raw } = new X509Certificate(pem)
+      if (!ca || subjectAltName === undefined || extendedUsage !== undefined || pem.includes('BEGIN TRUSTED'))
+        return pem
+      // An authority with names may be the server itself. OpenSSL wants that stated if its key is marked only for
+      // signing certificates
+      const lines = Buffer.concat([raw, trustedForServers])
+        .toString('base64')
+        .replace(/.{1,64}/g, '$&\n')
+      return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----`
+    } catch {
+      return []
+    }
+  })
 }

@@ -1,7 +1,13 @@
 // Converts the TLS options of a client to a secure context, and creates it again when one of its files changes.
 import { constants } from 'node:crypto'
 import { accessSync, constants as fileConstants } from 'node:fs'
-import { createSecureContext, DEFAULT_CIPHERS, type SecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls'
+import {
+  createSecureContext,
+  DEFAULT_CIPHERS,
+  type SecureContext,
+  type SecureContextOptions,
+  type SecureVersion,
+} from 'node:tls'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import { ifUsable } from '../../../base/file-errors.ts'
 import type { TlsOptions, TlsVersion } from '../../../model/http-options.ts'
@@ -10,14 +16,22 @@ import type { TlsConnect } from './handshake.ts'
 import type { CredentialFiles } from './files.ts'
 import { authoritiesIn, systemRoots } from './roots.ts'
 
-/** Settings for a connection. `version` increases when files change, so that connections with the old ones can be closed. */
+/**
+ * Settings for a connection. `version` increases when files change, so that connections with the old ones can be
+ * closed.
+ */
 export type TlsSettings = Readonly<{ version: number; options: TlsConnect }>
 
-const versions: Readonly<Record<TlsVersion, SecureVersion>> = { TLS10: 'TLSv1', TLS11: 'TLSv1.1', TLS12: 'TLSv1.2', TLS13: 'TLSv1.3' }
+const versions: Readonly<Record<TlsVersion, SecureVersion>> = {
+  TLS10: 'TLSv1',
+  TLS11: 'TLSv1.1',
+  TLS12: 'TLSv1.2',
+  TLS13: 'TLSv1.3',
+}
 
 /**
- * As in Go, clients never renegotiate, and connect to old devices that lack secure renegotiation (RFC 5746). The second option alone would
- * also allow insecure renegotiation. A function, so that a start does not load cryptography.
+ * As in Go, clients never renegotiate, and connect to old devices that lack secure renegotiation (RFC 5746). The second
+ * option alone would also allow insecure renegotiation. A function, so that a start does not load cryptography.
  */
 const secureOptions = (): number => constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_LEGACY_SERVER_CONNECT
 
@@ -48,7 +62,8 @@ export class Roots {
     const { certificates, denied } = systemRoots(this.#environment)
     this.#denied = denied
     const ciphers = ciphersAsInGo(DEFAULT_CIPHERS, '')
-    return (this.#options = certificates.length === 0 ? { ciphers } : { ciphers, ca: [...certificates], allowPartialTrustChain: true })
+    return (this.#options =
+      certificates.length === 0 ? { ciphers } : { ciphers, ca: [...certificates], allowPartialTrustChain: true })
   }
   /** The context for all clients without TLS options. */
   context(): SecureContext {
@@ -76,7 +91,8 @@ export class TlsSource {
     this.#options = options
     this.#roots = roots
     this.#files = files
-    this.#paths = options === undefined ? [] : [options.caFile, options.certFile, options.keyFile].filter((path) => path !== '')
+    this.#paths =
+      options === undefined ? [] : [options.caFile, options.certFile, options.keyFile].filter((path) => path !== '')
   }
 
   get usesFiles(): boolean {
@@ -84,7 +100,8 @@ export class TlsSource {
   }
 
   /**
-   * The present settings. Fast if no files are used. Throws PromhiveError CONFIG_INVALID if a certificate or key is invalid or unreadable.
+   * The present settings. Fast if no files are used. Throws PromhiveError CONFIG_INVALID if a certificate or key is
+   * invalid or unreadable.
    */
   current(): TlsSettings {
     let stamp = String(this.#roots.version())
@@ -111,13 +128,17 @@ export class TlsSource {
       context.ca = authoritiesIn(ca)
       if (context.ca.length === 0 && !(o.insecureSkipVerify && ca.includes('-----BEGIN ')))
         throw invalid(`unable to use specified CA cert ${where(o.caFile)}: it has no certificate in PEM format`)
-      // As in Go, any certificate in the file is trusted, including that of an intermediate authority or of the server itself
+      // As in Go, any certificate in the file is trusted, including that of an intermediate authority or of the server
+      // itself
       context.allowPartialTrustChain = true
     }
     // Authorities are not needed if certificates are not verified
     else if (!o.insecureSkipVerify) Object.assign(context, this.#roots.options(), { ciphers: context.ciphers })
     if (cert !== '') Object.assign(context, { cert, key })
-    const secureContext = make(context, `unable to use specified client cert (${where(o.certFile)}) & key (${where(o.keyFile)})`)
+    const secureContext = make(
+      context,
+      `unable to use specified client cert (${where(o.certFile)}) & key (${where(o.keyFile)})`,
+    )
     const known = o.knownCertificate === undefined ? {} : { known: o.knownCertificate }
     const options = { secureContext, rejectUnauthorized: !o.insecureSkipVerify, ...known }
     return o.serverName === '' ? options : { ...options, servername: o.serverName }

@@ -1,5 +1,5 @@
-// The checks of a new node, before it changes anything. Each refusal is one sentence with the cure. Its code is UNAVAILABLE if waiting may
-// help, and CONFIG_INVALID otherwise.
+// The checks of a new node, before it changes anything. Each refusal is one sentence with the cure. Its code is
+// UNAVAILABLE if waiting may help, and CONFIG_INVALID otherwise.
 import { toleranceMs } from '../../../../actors/membership/clock-check.ts'
 import { allAddresses, closedPorts, ReservedPorts } from '../../../../cluster/nats/managed/node-ports.ts'
 import { isBefore } from '../../../../cluster/nats/managed/program.ts'
@@ -50,16 +50,21 @@ export async function findMember(client: MemberClient, seed: Address): Promise<A
 export function checkApplicant(applicant: Applicant, introduction: Introduction): void {
   const { name, release, freeBytes } = applicant
   const nodes = currentNodes(tableOf(introduction))
-  const drain = (node: string): string => `run \`promhive cluster drain --dead ${node}\` on a member if that machine is gone`
+  const drain = (node: string): string =>
+    `run \`promhive cluster drain --dead ${node}\` on a member if that machine is gone`
 
   const withoutPatch = (version: string): string => version.split('.', 2).join('.')
   if (isBefore(withoutPatch(release), withoutPatch(introduction.release)))
-    throw refusal(`this is Promhive ${release} and the hive runs ${introduction.release}, so upgrade this machine first`)
+    throw refusal(
+      `this is Promhive ${release} and the hive runs ${introduction.release}, so upgrade this machine first`,
+    )
 
   const skewMs = applicant.nowMs - introduction.nowMs
   if (Math.abs(skewMs) > toleranceMs) {
     const skew = `${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'}`
-    throw refusal(`the clock of this machine is ${skew} the member's, so synchronize both, as with \`timedatectl set-ntp true\``)
+    throw refusal(
+      `the clock of this machine is ${skew} the member's, so synchronize both, as with \`timedatectl set-ntp true\``,
+    )
   }
 
   if (nodes.some((node) => node.name === name))
@@ -67,14 +72,20 @@ export function checkApplicant(applicant: Applicant, introduction: Introduction)
   const url = peerUrl(addressOf(applicant, introduction))
   const occupant = nodes.find(({ address }) => address === url)
   if (occupant !== undefined)
-    throw refusal(`the node ${occupant.name} has the address ${url}, so give another --cluster.address, or ${drain(occupant.name)}`)
+    throw refusal(
+      `the node ${occupant.name} has the address ${url}, so give another --cluster.address, or ${drain(occupant.name)}`,
+    )
 
   const neededBytes = introduction.usedBytes + spareBytes
   if (freeBytes < neededBytes)
-    throw refusal(`the data needs ${Math.ceil(neededBytes / 1e6)} MB and ${Math.floor(freeBytes / 1e6)} MB are free, so make room first`)
+    throw refusal(
+      `the data needs ${Math.ceil(neededBytes / 1e6)} MB and ${Math.floor(freeBytes / 1e6)} MB are free, so make room first`,
+    )
 
   if (!introduction.hasQuorum)
-    throw delay('NATS does not work in the hive at the moment, so see `promhive cluster status` on a member, and try again')
+    throw delay(
+      'NATS does not work in the hive at the moment, so see `promhive cluster status` on a member, and try again',
+    )
 }
 
 /** Tests all ports between this machine and every live member, in both directions. */
@@ -87,7 +98,9 @@ export async function checkPorts(client: MemberClient, node: NodeOptions, introd
   const check = async (member: Address, name: string): Promise<void> => {
     const theirs = await closedPorts(member)
     if (theirs.length > 0)
-      throw delay(`this machine cannot reach ${name} at ${member.host}, so open TCP port ${theirs.join(', ')} in the firewall there`)
+      throw delay(
+        `this machine cannot reach ${name} at ${member.host}, so open TCP port ${theirs.join(', ')} in the firewall there`,
+      )
 
     const ours = await client.send(member, 'probe', own)
     if (ours.length > 0)

@@ -1,4 +1,5 @@
-// Runs repeated tasks whose failure must not stop the node. A failure is logged once, and shown in the status until the task succeeds.
+// Runs repeated tasks whose failure must not stop the node. A failure is logged once, and shown in the status until the
+// task succeeds.
 import { messageOf } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 

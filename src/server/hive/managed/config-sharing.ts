@@ -1,5 +1,5 @@
-// What nodes exchange about their configuration: the targets of `promhive add`, a checksum of the rest, and on request the files of a
-// service.
+// What nodes exchange about their configuration: the targets of `promhive add`, a checksum of the rest, and on request
+// the files of a service.
 import { hash } from 'node:crypto'
 import { dirname, resolve } from 'node:path'
 import type { Greeting } from '../../../../protocols/bus/member-messages.ts'
@@ -57,7 +57,10 @@ export class ConfigSharing {
       if (['', this.#targets.digest].includes(greetings.of(contact.node)?.targetsDigest ?? '')) continue
       const theirs = await client.send(contact, 'targetFiles', null, timeoutMs).catch(() => [])
       for (const { path, base64 } of this.#targets.merge(theirs))
-        logger.info({ file: path, from: contact.host }, `Another node has ${base64 === null ? 'removed' : 'written'} a file of targets`)
+        logger.info(
+          { file: path, from: contact.host },
+          `Another node has ${base64 === null ? 'removed' : 'written'} a file of targets`,
+        )
     }
   }
 }

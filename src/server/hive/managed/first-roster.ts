@@ -82,7 +82,11 @@ function founded({ node, random }: StartDependencies): RosterState {
 }
 
 /** Null if this node may found a hive, and no member responds. */
-async function untilAdmitted(deps: StartDependencies, mayFound: boolean, interrupted: RosterState | null): Promise<RosterState | null> {
+async function untilAdmitted(
+  deps: StartDependencies,
+  mayFound: boolean,
+  interrupted: RosterState | null,
+): Promise<RosterState | null> {
   const { seeds, client, clock, random, logger } = deps
   const endMs = clock.monotonicMs() + joinMsMax
   const logged = new Set<string>()
@@ -95,7 +99,8 @@ async function untilAdmitted(deps: StartDependencies, mayFound: boolean, interru
         hasFoundMember = true
         return await admitted(member, deps, interrupted)
       } catch (thrown) {
-        if (!(thrown instanceof PromhiveError) || thrown.code === 'CONFIG_INVALID' || clock.monotonicMs() > endMs) throw thrown
+        if (!(thrown instanceof PromhiveError) || thrown.code === 'CONFIG_INVALID' || clock.monotonicMs() > endMs)
+          throw thrown
         if (!logged.has(thrown.message)) logger.warn({ why: thrown.message }, 'This node cannot join a hive yet')
         logged.add(thrown.message)
       }
@@ -106,16 +111,26 @@ async function untilAdmitted(deps: StartDependencies, mayFound: boolean, interru
   }
 }
 
-async function admitted(member: Address, deps: StartDependencies, interrupted: RosterState | null): Promise<RosterState> {
+async function admitted(
+  member: Address,
+  deps: StartDependencies,
+  interrupted: RosterState | null,
+): Promise<RosterState> {
   const { settings, node, client, clock, disk, directory } = deps
   const introduction = await client.send(member, 'introduce', { dialed: member.host })
   const { generation, contacts } = introduction.greeting
   if (introduction.hiveName !== settings.flags['cluster.hive'])
-    throw new PromhiveError('CONFIG_INVALID', `cannot join: the hive has another name, so give --cluster.hive=${introduction.hiveName}`)
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      `cannot join: the hive has another name, so give --cluster.hive=${introduction.hiveName}`,
+    )
 
   // An interrupted join has passed the checks, and may have put its own name into the table since
   if (interrupted?.generation.root !== generation.root) {
-    checkApplicant({ ...node, release: buildInfo.version, nowMs: clock.nowMs(), freeBytes: disk.space(directory).freeBytes }, introduction)
+    checkApplicant(
+      { ...node, release: buildInfo.version, nowMs: clock.nowMs(), freeBytes: disk.space(directory).freeBytes },
+      introduction,
+    )
     await checkPorts(client, node, introduction)
   }
   return { generation, own: { ...addressOf(node, introduction), node: 0, version: 1 }, contacts }

@@ -1,5 +1,5 @@
-// Exchanges greetings with the other nodes. They spread the newest generation and changed addresses without NATS, and show which nodes
-// could run a server.
+// Exchanges greetings with the other nodes. They spread the newest generation and changed addresses without NATS, and
+// show which nodes could run a server.
 import type { Contact, Greeting } from '../../../../protocols/bus/member-messages.ts'
 import { relationOf } from '../../../../protocols/bus/nats-generation.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -24,8 +24,10 @@ const patientMs = 10_000
 const conflictKeptMs = 60_000
 
 const conflictTexts = {
-  foreign: (host: string) => `${host} has the secret of this hive, but has founded another one: see "Two hives" in docs/hive.md`,
-  diverged: (host: string) => `The hive is split, because drain --dead was run both here and at ${host}: see "Two hives" in docs/hive.md`,
+  foreign: (host: string) =>
+    `${host} has the secret of this hive, but has founded another one: see "Two hives" in docs/hive.md`,
+  diverged: (host: string) =>
+    `The hive is split, because drain --dead was run both here and at ${host}: see "Two hives" in docs/hive.md`,
 }
 
 export class Greetings {
@@ -63,17 +65,24 @@ export class Greetings {
     await Promise.all([...contacts.map(greetContact), ...seeds.map((seed) => this.#greet(seed, quickMs))])
   }
 
-  /** The greetings of all nodes that respond, including this one. It waits long enough to tell a busy node from a dead one. */
+  /**
+   * The greetings of all nodes that respond, including this one. It waits long enough to tell a busy node from a dead
+   * one.
+   */
   async survey(): Promise<ReadonlyMap<NodeId, Greeting>> {
     const { roster, own } = this.#deps
     const responses = await Promise.all(roster.others.map((contact) => this.#greet(contact, patientMs)))
-    return new Map([...responses, own()].filter((greeting) => greeting !== null).map((greeting) => [greeting.node, greeting]))
+    return new Map(
+      [...responses, own()].filter((greeting) => greeting !== null).map((greeting) => [greeting.node, greeting]),
+    )
   }
 
   /** Null unless a node of this hive responds. */
   async #greet(address: Address, timeoutMs: number): Promise<Greeting | null> {
     const { client, own } = this.#deps
-    const response = await client.send(address, 'greet', { greeting: own(), dialed: address.host }, timeoutMs).catch(() => null)
+    const response = await client
+      .send(address, 'greet', { greeting: own(), dialed: address.host }, timeoutMs)
+      .catch(() => null)
     return response !== null && this.#hear(response.greeting, address.host, response.seenAs) ? response.greeting : null
   }
 

@@ -59,7 +59,9 @@ function* warningsOf(status: ClusterStatus, { roster, greetings, chores }: Statu
   const groups = Array.from(byRoutes.values(), (group) => group.map(({ name }) => name).join(', '))
   if (groups.length > 1) yield `These nodes have different configurations of the Alertmanager: ${groups.join(' | ')}`
 
-  const missing = nodes.filter(({ number }) => runsNats(roster.generation, number) && greetings.of(number) === undefined)
+  const missing = nodes.filter(
+    ({ number }) => runsNats(roster.generation, number) && greetings.of(number) === undefined,
+  )
   const names = missing.map(({ name }) => name)
   if (status.cutOff && names.length > 0)
     yield `NATS waits for ${names.join(', ')}. To give up a machine that is gone for good: promhive cluster drain --dead ${names.join(' ')}`

@@ -1,5 +1,5 @@
-// The parts that a node has if its hive manages NATS: the peer port, the roster, and possibly a NATS server. They start before the node
-// becomes a member, and end after it. Only loaded with --cluster.secret-file.
+// The parts that a node has if its hive manages NATS: the peer port, the roster, and possibly a NATS server. They start
+// before the node becomes a member, and end after it. Only loaded with --cluster.secret-file.
 import type { NodeMembership } from '../../../../actors/membership/node-membership.ts'
 import { clientTls, natsCredentials } from '../../../../cluster/nats/managed/certificates.ts'
 import { clientAddress, closedPorts, parsePeerAddress } from '../../../../cluster/nats/managed/node-ports.ts'
@@ -9,7 +9,12 @@ import { locally, NatsSupervisor } from '../../../../cluster/nats/managed/superv
 import type { ManagedServers } from '../../../../cluster/nats/options.ts'
 import { usedBytes } from '../../../../cluster/placement/disk-space.ts'
 import { encodeTable, nodeOf } from '../../../../protocols/bus/cluster-table.ts'
-import { lineageHeader, type Contact, type Greeting, type Introduction } from '../../../../protocols/bus/member-messages.ts'
+import {
+  lineageHeader,
+  type Contact,
+  type Greeting,
+  type Introduction,
+} from '../../../../protocols/bus/member-messages.ts'
 import { lineageOf, runsNats } from '../../../../protocols/bus/nats-generation.ts'
 import { currentNodes, hasLeft } from '../../../../protocols/http/node-states.ts'
 import type { ClusterBackend } from '../../../api/prometheus/cluster-routes.ts'
@@ -110,11 +115,16 @@ export class ManagedNode {
   }
 
   /** A member starts whatever the state of its ports and of NATS is. For a new node, this throws what is in the way. */
-  static async open(settings: Settings, ports: Pick<Dependencies, 'clock' | 'random' | 'disk' | 'logger'>): Promise<ManagedNode> {
+  static async open(
+    settings: Settings,
+    ports: Pick<Dependencies, 'clock' | 'random' | 'disk' | 'logger'>,
+  ): Promise<ManagedNode> {
     const { flags, dataDirectory } = settings
     const { disk, logger } = ports
     const node = nodeOptionsOf(flags)
-    const seeds = flags['cluster.join'].split(',').flatMap((seed) => (seed === '' ? [] : parsePeerAddress(seed, '--cluster.join')))
+    const seeds = flags['cluster.join']
+      .split(',')
+      .flatMap((seed) => (seed === '' ? [] : parsePeerAddress(seed, '--cluster.join')))
 
     const file = flags['cluster.secret-file']
     if (flags['cluster.init'] && !disk.exists(file) && !disk.exists(`${dataDirectory}/promhive/member.json`)) {
@@ -239,7 +249,9 @@ export class ManagedNode {
   }
 
   #saveRoster(): Promise<void> {
-    return this.#chores.run('save the addresses of the hive', () => this.#roster.save(this.#deps.disk, this.#deps.directory))
+    return this.#chores.run('save the addresses of the hive', () =>
+      this.#roster.save(this.#deps.disk, this.#deps.directory),
+    )
   }
 
   #share(): Promise<void> {
@@ -275,7 +287,8 @@ export class ManagedNode {
     const server = generation.servers.find(({ node }) => node === own.node)
     if (server === undefined) return null
 
-    const cluster = generation.servers.length === 1 ? null : { own: { host: own.host, port: own.port }, others: this.#otherServers }
+    const cluster =
+      generation.servers.length === 1 ? null : { own: { host: own.host, port: own.port }, others: this.#otherServers }
     return { generationId: generation.id, name: server.name, cluster }
   }
 
@@ -300,7 +313,14 @@ export class ManagedNode {
   #greeting(): Greeting {
     const { own, generation, all } = this.#roster
     const preparation = this.#member?.changes.preparation ?? null
-    return { node: own.node, generation, contacts: all, preparation, problem: this.#supervisor.problem, ...this.#sharing.digests }
+    return {
+      node: own.node,
+      generation,
+      contacts: all,
+      preparation,
+      problem: this.#supervisor.problem,
+      ...this.#sharing.digests,
+    }
   }
 
   async #introduction(membership: NodeMembership, seenAs: string): Promise<Introduction> {

@@ -1,7 +1,12 @@
 // Sends requests to the peer ports of nodes, with the certificate that the secret gives.
 import { once } from 'node:events'
 import { connect } from 'node:tls'
-import { clientTls, memberName, peerCredentials, type Credentials } from '../../../../cluster/nats/managed/certificates.ts'
+import {
+  clientTls,
+  memberName,
+  peerCredentials,
+  type Credentials,
+} from '../../../../cluster/nats/managed/certificates.ts'
 import { lineageHeader, memberPath } from '../../../../protocols/bus/member-messages.ts'
 import type { MemberMessages, MemberRequest, MemberResponse } from '../../../../protocols/bus/member-messages.ts'
 import { decodeFailure } from '../../../../protocols/bus/peer-message.ts'
@@ -47,15 +52,25 @@ export class MemberClient {
   }
 
   /** Finds out what listens at an address, by a handshake alone. `ip` is the address that has responded. */
-  async identify({ host, port }: Address): Promise<Readonly<{ kind: 'member' | 'otherSecret' | 'otherProgram'; ip: string }>> {
-    const socket = connect({ host, port, ...this.credentials, servername: memberName, rejectUnauthorized: false }).on('error', () => {})
+  async identify({
+    host,
+    port,
+  }: Address): Promise<Readonly<{ kind: 'member' | 'otherSecret' | 'otherProgram'; ip: string }>> {
+    const socket = connect({ host, port, ...this.credentials, servername: memberName, rejectUnauthorized: false }).on(
+      'error',
+      () => {},
+    )
     try {
       await once(socket, 'secureConnect', { signal: AbortSignal.timeout(identifyMs) })
       const ip = socket.remoteAddress ?? host
       if (socket.authorized) return { kind: 'member', ip }
-      return { kind: socket.getPeerX509Certificate()?.checkHost(memberName) === undefined ? 'otherProgram' : 'otherSecret', ip }
+      return {
+        kind: socket.getPeerX509Certificate()?.checkHost(memberName) === undefined ? 'otherProgram' : 'otherSecret',
+        ip,
+      }
     } catch (thrown) {
-      if ((thrown as NodeJS.ErrnoException).code?.startsWith('ERR_SSL_') === true) return { kind: 'otherProgram', ip: host }
+      if ((thrown as NodeJS.ErrnoException).code?.startsWith('ERR_SSL_') === true)
+        return { kind: 'otherProgram', ip: host }
       throw thrown
     } finally {
       socket.destroy()
@@ -65,7 +80,8 @@ export class MemberClient {
   /** The port through which `Peers` sends its requests. */
   forPeers(lineage: () => string): Http {
     const client: HttpClient = {
-      request: (request) => this.#client.request({ ...request, headers: { ...request.headers, [lineageHeader]: lineage() } }),
+      request: (request) =>
+        this.#client.request({ ...request, headers: { ...request.headers, [lineageHeader]: lineage() } }),
       close: async () => {},
     }
     return { client: () => client }

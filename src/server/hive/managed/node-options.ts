@@ -16,9 +16,15 @@ export type NodeFlags = Pick<ServeFlags, 'cluster.name' | 'cluster.listen-addres
 
 export function nodeOptionsOf(flags: NodeFlags): NodeOptions {
   const listen = parsePeerAddress(flags['cluster.listen-address'], '--cluster.listen-address')
-  const advertised = flags['cluster.address'] === '' ? listen : parsePeerAddress(flags['cluster.address'], '--cluster.address', listen.port)
+  const advertised =
+    flags['cluster.address'] === ''
+      ? listen
+      : parsePeerAddress(flags['cluster.address'], '--cluster.address', listen.port)
   if (advertised !== listen && isWildcard(advertised.host))
-    throw new PromhiveError('CONFIG_INVALID', 'cannot use --cluster.address: it must name a host that other nodes can reach')
+    throw new PromhiveError(
+      'CONFIG_INVALID',
+      'cannot use --cluster.address: it must name a host that other nodes can reach',
+    )
 
   return {
     name: flags['cluster.name'] || (listen.port === defaultPeerPort ? hostname() : `${hostname()}:${listen.port}`),

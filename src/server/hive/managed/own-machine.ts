@@ -1,5 +1,6 @@
-// Lets each node monitor itself and its machine under its own name, although all have the same files. `promhive init --service` writes
-// these targets with a loopback address and the name of the first machine. cluster/placement/work-owner.ts then leaves them to each node.
+// Lets each node monitor itself and its machine under its own name, although all have the same files.
+// `promhive init --service` writes these targets with a loopback address and the name of the first machine.
+// cluster/placement/work-owner.ts then leaves them to each node.
 import type { Loaded } from '../../../config/loaded.ts'
 import type { ScrapeJob } from '../../../config/scrape-config.ts'
 import { labelValue, withLabel } from '../../../model/labels.ts'
@@ -18,7 +19,9 @@ function machineOf({ targets, labels }: TargetGroup): string | undefined {
 export function withOwnMachine(loaded: Loaded, nodeName: string): Loaded {
   const { scrapeJobs } = loaded.config
   const sections = scrapeJobs.find(({ options }) => options.jobName === 'promhive')?.discovery ?? []
-  const [first, ...others] = sections.flatMap((one) => (one.kind === 'static' ? one.groups.flatMap((group) => machineOf(group) ?? []) : []))
+  const [first, ...others] = sections.flatMap((one) =>
+    one.kind === 'static' ? one.groups.flatMap((group) => machineOf(group) ?? []) : [],
+  )
   // With several machines in the file, the operator has named each one
   if (first === undefined || first === nodeName || others.length > 0) return loaded
 
@@ -29,7 +32,12 @@ export function withOwnMachine(loaded: Loaded, nodeName: string): Loaded {
   }
   const adapted = (job: ScrapeJob): ScrapeJob => {
     if (!jobsOfEveryNode.includes(job.options.jobName)) return job
-    return { ...job, discovery: job.discovery.map((one) => (one.kind === 'static' ? { ...one, groups: one.groups.map(renamed) } : one)) }
+    return {
+      ...job,
+      discovery: job.discovery.map((one) =>
+        one.kind === 'static' ? { ...one, groups: one.groups.map(renamed) } : one,
+      ),
+    }
   }
   return { ...loaded, config: { ...loaded.config, scrapeJobs: scrapeJobs.map(adapted) } }
 }

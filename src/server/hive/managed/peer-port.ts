@@ -3,7 +3,12 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import { createServer, type Server } from 'node:https'
 import type { Credentials } from '../../../../cluster/nats/managed/certificates.ts'
 import { listenOn } from '../../../../cluster/nats/managed/node-ports.ts'
-import { memberPath, type MemberMessages, type MemberRequest, type MemberResponse } from '../../../../protocols/bus/member-messages.ts'
+import {
+  memberPath,
+  type MemberMessages,
+  type MemberRequest,
+  type MemberResponse,
+} from '../../../../protocols/bus/member-messages.ts'
 import { encodeFailure, peerPath } from '../../../../protocols/bus/peer-message.ts'
 import { readBody } from '../../../api/edge/read-body.ts'
 import { RequestMemory } from '../../../api/edge/request-memory.ts'
@@ -28,7 +33,13 @@ export class PeerPort {
 
   constructor(address: Address, credentials: Credentials) {
     this.#address = address
-    const tls = { ...credentials, requestCert: true, rejectUnauthorized: true, minVersion: 'TLSv1.3', handshakeTimeout } as const
+    const tls = {
+      ...credentials,
+      requestCert: true,
+      rejectUnauthorized: true,
+      minVersion: 'TLSv1.3',
+      handshakeTimeout,
+    } as const
     // Clients close idle connections. If the server did, it could cut off a request that is just being sent
     const connections = { keepAliveTimeout: 0, keepAlive: true, keepAliveInitialDelay: 60_000 }
 
@@ -41,7 +52,10 @@ export class PeerPort {
     this.#server.on('error', () => {})
   }
 
-  handle<Name extends keyof MemberMessages>(name: Name, handler: Handler<MemberRequest<Name>, MemberResponse<Name>>): void {
+  handle<Name extends keyof MemberMessages>(
+    name: Name,
+    handler: Handler<MemberRequest<Name>, MemberResponse<Name>>,
+  ): void {
     this.#handlers.set(memberPath + name, handler)
   }
 
@@ -64,7 +78,9 @@ export class PeerPort {
       if (body === null) throw new PromhiveError('TOO_LARGE', 'the request is too large')
       const text = utf8Text(body.bytes)
       body.release()
-      response.end(JSON.stringify(await handler(JSON.parse(text) as never, unmapped(request.socket.remoteAddress ?? ''))))
+      response.end(
+        JSON.stringify(await handler(JSON.parse(text) as never, unmapped(request.socket.remoteAddress ?? ''))),
+      )
     } catch (thrown) {
       response.writeHead(500).end(encodeFailure(thrown))
     }

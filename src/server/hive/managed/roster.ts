@@ -1,5 +1,5 @@
-// What a node must know to find its hive without NATS: the current generation, and the addresses of the nodes. It is stored outside
-// ‹data›/promhive, which is emptied when a node brings samples into a hive.
+// What a node must know to find its hive without NATS: the current generation, and the addresses of the nodes. It is
+// stored outside ‹data›/promhive, which is emptied when a node brings samples into a hive.
 //
 //   ‹data›/cluster/roster.json   {generation, own, contacts, check}
 import { networkInterfaces } from 'node:os'
@@ -19,7 +19,9 @@ import { peerUrl } from './member-client.ts'
 export type RosterState = Readonly<{ generation: Generation; own: Contact; contacts: readonly Contact[] }>
 
 const contact = object({ node: count, host: text, port: count, version: count })
-const format: StateFormat<RosterState> = { shape: object({ generation: generationShape, own: contact, contacts: list(contact) }) }
+const format: StateFormat<RosterState> = {
+  shape: object({ generation: generationShape, own: contact, contacts: list(contact) }),
+}
 
 /** Null if the file is missing or damaged. */
 export function readRoster(disk: Disk, directory: string): RosterState | null {
@@ -81,14 +83,17 @@ export class Roster {
       this.#change({ own: { ...own, version: remembered.version + 1 } })
 
     const known = new Map(this.others.map((one) => [one.node, one]))
-    const newer = contacts.filter(({ node, version }) => node !== own.node && version > (known.get(node)?.version ?? -1))
+    const newer = contacts.filter(
+      ({ node, version }) => node !== own.node && version > (known.get(node)?.version ?? -1),
+    )
     for (const one of newer) known.set(one.node, one)
     if (newer.length > 0) this.#change({ contacts: [...known.values()] })
   }
 
   /**
-   * Takes note of a host under which another machine knows this one. The first node learns its address in this way, and so does a machine
-   * that has got a new one. An address that the machine still has is kept, because it may have several.
+   * Takes note of a host under which another machine knows this one. The first node learns its address in this way, and
+   * so does a machine that has got a new one. An address that the machine still has is kept, because it may have
+   * several.
    */
   noteOwnHost(host: string): void {
     const { host: current, port } = this.own

@@ -3,7 +3,8 @@
 //   after a join or a drain:   the planner writes it to the table ─▶ all stop appending ─▶ all save their records ─▶ they adopt it
 //   by `drain --dead`:         one node writes it to its own copy of the table, and adopts it ─▶ greetings spread it
 //
-// The new servers are empty. The hive then restores its table and begins new logs, as it does whenever NATS has lost its storage.
+// The new servers are empty. The hive then restores its table and begins new logs, as it does whenever NATS has lost
+// its storage.
 import { withDraining } from '../../../../actors/membership/drains.ts'
 import { randomHex } from '../../../../actors/membership/joining.ts'
 import { revisionsAhead } from '../../../../actors/membership/local-table.ts'
@@ -38,7 +39,9 @@ type Preparation = { readonly id: string; readonly sinceMs: number; state: 'due'
 
 /** How long a change waits for nodes to save their records. The old servers may have failed meanwhile. */
 const prepareMsMax = 15_000
-/** The table of a takeover must outrank that of the nodes which were given up, however often these have restored theirs. */
+/**
+ * The table of a takeover must outrank that of the nodes which were given up, however often these have restored theirs.
+ */
 const takeoverRevisions = 1000 * revisionsAhead
 
 export class ServerChanges {
@@ -49,7 +52,10 @@ export class ServerChanges {
     this.#deps = deps
   }
 
-  /** While this is set, the node spools its records. The old logs then stop growing, so that all replicas can reach their ends. */
+  /**
+   * While this is set, the node spools its records. The old logs then stop growing, so that all replicas can reach
+   * their ends.
+   */
   get preparation(): Greeting['preparation'] {
     const next = this.#next
     return next && { id: next.id, isSaved: this.#preparation?.id === next.id && this.#preparation.state === 'saved' }
@@ -79,10 +85,14 @@ export class ServerChanges {
       await membership.changeServers((table) => this.#planned(table))
   }
 
-  /** Drains nodes that are gone for good. If the quorum of NATS is gone with them, new servers start on the remaining nodes. */
+  /**
+   * Drains nodes that are gone for good. If the quorum of NATS is gone with them, new servers start on the remaining
+   * nodes.
+   */
   async drainDead(dead: readonly NodeId[]): Promise<void> {
     const { membership, roster, greetings } = this.#deps
-    const namesOf = (nodes: readonly NodeId[]): string => nodes.map((node) => nodeOf(membership.table, node)?.name ?? node).join(', ')
+    const namesOf = (nodes: readonly NodeId[]): string =>
+      nodes.map((node) => nodeOf(membership.table, node)?.name ?? node).join(', ')
     const refusal = (why: string): Error => new PromhiveError('BAD_REQUEST', `cannot give up ${namesOf(dead)}: ${why}`)
 
     const alive = await greetings.survey()
@@ -97,9 +107,12 @@ export class ServerChanges {
 
     const unnamed = missing.filter((node) => !dead.includes(node))
     if (unnamed.length > 0)
-      throw refusal(`NATS also runs on ${namesOf(unnamed)}, which does not respond. Bring it back, or name it too if it is gone for good`)
+      throw refusal(
+        `NATS also runs on ${namesOf(unnamed)}, which does not respond. Bring it back, or name it too if it is gone for good`,
+      )
     const connected = await this.#learnFrom(roster.others.filter(({ node }) => alive.has(node)))
-    if (connected.length > 0) throw refusal(`NATS still works for ${namesOf(connected)}. Check the network, or run this command there`)
+    if (connected.length > 0)
+      throw refusal(`NATS still works for ${namesOf(connected)}. Check the network, or run this command there`)
     if (roster.generation !== generation) throw refusal('NATS has just moved. Run this command again')
 
     // Nodes that are down must not delay the takeover. When they return, they may cause another change
@@ -129,7 +142,8 @@ export class ServerChanges {
     // The old servers may have the only copy of such a shard's newest records
     if (table.rows.some(({ ready }) => !ready.some(this.#responds))) return null
     // A new log would make copies begin again. But with a server missing, the next failure would end the quorum
-    const isCopying = plannedRows(membership, table) !== table.rows || table.rows.some(({ learning }) => learning.some(this.#responds))
+    const isCopying =
+      plannedRows(membership, table) !== table.rows || table.rows.some(({ learning }) => learning.some(this.#responds))
     if (isCopying && generation.servers.every(({ node }) => this.#responds(node))) return null
 
     const servers = chooseServers(table.nodes, generation, this.#isAble)
@@ -143,7 +157,8 @@ export class ServerChanges {
 
   #prepare(next: Generation): void {
     const { membership, storage, roster, greetings, clock } = this.#deps
-    if (this.#preparation?.id !== next.id) this.#preparation = { id: next.id, sinceMs: clock.monotonicMs(), state: 'due' }
+    if (this.#preparation?.id !== next.id)
+      this.#preparation = { id: next.id, sinceMs: clock.monotonicMs(), state: 'due' }
     const preparation = this.#preparation
 
     const responding = currentNodes(membership.table).flatMap(({ number }) => greetings.of(number) ?? [])
@@ -160,7 +175,9 @@ export class ServerChanges {
     if (haveSaved || clock.monotonicMs() - preparation.sinceMs > prepareMsMax) roster.adopt(next)
   }
 
-  /** False if NATS does not work although most servers are there, as when one has died before the streams were created. */
+  /**
+   * False if NATS does not work although most servers are there, as when one has died before the streams were created.
+   */
   async #drainsByTable(dead: readonly NodeId[]): Promise<boolean> {
     try {
       await this.#deps.membership.drain(dead)
@@ -174,7 +191,9 @@ export class ServerChanges {
   /** Adopts the newest table of these nodes. Returns those for which NATS works. */
   async #learnFrom(others: readonly Contact[]): Promise<NodeId[]> {
     const { membership, client } = this.#deps
-    const introductions = await Promise.all(others.map((contact) => client.send(contact, 'introduce', { dialed: contact.host })))
+    const introductions = await Promise.all(
+      others.map((contact) => client.send(contact, 'introduce', { dialed: contact.host })),
+    )
 
     for (const introduction of introductions) membership.learn(tableOf(introduction))
     return introductions.filter(({ hasQuorum }) => hasQuorum).map(({ greeting }) => greeting.node)

@@ -1,5 +1,6 @@
-// Keeps the files of `promhive add` equal on all nodes. Of each file, the version with the latest modification time wins. A removal is
-// recorded by renaming the file, and never inferred from its absence: a node with an empty directory must not end all monitoring.
+// Keeps the files of `promhive add` equal on all nodes. Of each file, the version with the latest modification time
+// wins. A removal is recorded by renaming the file, and never inferred from its absence: a node with an empty directory
+// must not end all monitoring.
 import { hash } from 'node:crypto'
 import { lstatSync, readdirSync, readFileSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
@@ -14,7 +15,9 @@ const isTargetName = (name: string): boolean => /^[^.].*\.yml$/.test(name)
 
 function isNewer(file: TargetFile, other: TargetFile | undefined): boolean {
   if (other === undefined) return true
-  return file.modifiedMs === other.modifiedMs ? (file.base64 ?? '') > (other.base64 ?? '') : file.modifiedMs > other.modifiedMs
+  return file.modifiedMs === other.modifiedMs
+    ? (file.base64 ?? '') > (other.base64 ?? '')
+    : file.modifiedMs > other.modifiedMs
 }
 
 export class SharedTargets {

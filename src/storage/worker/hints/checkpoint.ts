@@ -1,4 +1,5 @@
-// The file that lets a restarted replica keep the blocks of its hinted records. It is a cache: without it, writers send all again.
+// The file that lets a restarted replica keep the blocks of its hinted records. It is a cache: without it, writers send
+// all again.
 //
 //   ┌ CRC-32C of the rest <u32, little-endian> ┬ Checkpoint as MessagePack ┐
 import { msgpackCodec } from '../../../../protocols/msgpack.ts'

@@ -1,8 +1,9 @@
-// Makes hinted records visible to queries. These are records that writers have spooled while the log is down, and have sent directly to a
-// replica. Queries merge them with the stored samples (merged-source.ts), until the log has delivered them all.
+// Makes hinted records visible to queries. These are records that writers have spooled while the log is down, and have
+// sent directly to a replica. Queries merge them with the stored samples (merged-source.ts), until the log has
+// delivered them all.
 //
-// Writers keep these records, and send them again when a replica lacks them (hint-sender.ts). So hints that are damaged or outdated are
-// simply discarded.
+// Writers keep these records, and send them again when a replica lacks them (hint-sender.ts). So hints that are damaged
+// or outdated are simply discarded.
 import type { BatchDeletion } from '../../../../protocols/bus/batch-parts.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { damagedFileOf } from '../../../tsdb/block/corrupt.ts'
@@ -53,7 +54,10 @@ export class HintedRecords {
 
   /** Whether a record is already visible to queries, from the log or as a hint. */
   has(main: Shard, { publisher, sequence }: RecordId): boolean {
-    return main.hasPassed(publisher, sequence) || this.#shards.get(main.id)?.open.shard.hasPassed(publisher, sequence) === true
+    return (
+      main.hasPassed(publisher, sequence) ||
+      this.#shards.get(main.id)?.open.shard.hasPassed(publisher, sequence) === true
+    )
   }
 
   /** @param main the shard that follows the log. */
@@ -65,7 +69,8 @@ export class HintedRecords {
   applied(main: Shard): void {
     const hints = this.#shards.get(main.id)
     if (hints === undefined) return
-    for (const [publisher, { lastSequence }] of hints.open.shard.publishers) if (!main.hasPassed(publisher, lastSequence)) return
+    for (const [publisher, { lastSequence }] of hints.open.shard.publishers)
+      if (!main.hasPassed(publisher, lastSequence)) return
     this.forget(main.id)
   }
 
@@ -110,10 +115,13 @@ export class HintedRecords {
   }
 
   /**
-   * Like `parts`, without unfinished appends and later hints. The parts stay readable until `close`, even if they are discarded: the
-   * query's view of the main head does not show the records that the log has delivered meanwhile.
+   * Like `parts`, without unfinished appends and later hints. The parts stay readable until `close`, even if they are
+   * discarded: the query's view of the main head does not show the records that the log has delivered meanwhile.
    */
-  openParts(shards: Uint8Array | null, isolation: Isolation | undefined): Readonly<{ parts: SeriesPart[]; close: () => void }> {
+  openParts(
+    shards: Uint8Array | null,
+    isolation: Isolation | undefined,
+  ): Readonly<{ parts: SeriesPart[]; close: () => void }> {
     const closings = this.#among(shards).map((hints) => hints.hold())
     const openView = ({ head, recent }: Shard): ReadView => {
       const view = head.views.open(recent!.capsOf(isolation))
@@ -144,7 +152,9 @@ export class HintedRecords {
     return hints
   }
 
-  /** Blocks cannot be changed. Their records that the log has yet to deliver are sent again, and come after the change. */
+  /**
+   * Blocks cannot be changed. Their records that the log has yet to deliver are sent again, and come after the change.
+   */
   #change(shard: number, change: (hinted: Shard) => void): void {
     const hints = this.#shards.get(shard)
     if (hints?.isOneHead === true) change(hints.open.shard)
@@ -168,5 +178,9 @@ function partsOf({ heads, blocks }: ShardHints, viewOf: (shard: Shard) => ReadVi
 }
 
 function blockPart(block: BlockReader): SeriesPart {
-  return { minTime: block.meta.minTime, maxTime: block.meta.maxTime - 1, select: (...query) => block.selectCompiled(...query) }
+  return {
+    minTime: block.meta.minTime,
+    maxTime: block.meta.maxTime - 1,
+    select: (...query) => block.selectCompiled(...query),
+  }
 }

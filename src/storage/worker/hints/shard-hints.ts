@@ -1,8 +1,10 @@
-// The hinted records of one shard. NATS can be down for days, so they move from memory to the disk, as in a log-structured merge tree:
+// The hinted records of one shard. NATS can be down for days, so they move from memory to the disk, as in a
+// log-structured merge tree:
 //
 //   records ─▶ open head ──full──▶ frozen head ──a background job──▶ block ─▶ checkpoint
 //
-// Nothing is ever removed from a head or a block. Each is replaced as a whole, and stays readable for the queries that have it.
+// Nothing is ever removed from a head or a block. Each is replaced as a whole, and stays readable for the queries that
+// have it.
 import { messageOf } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Steps } from '../../../base/steps.ts'
@@ -37,7 +39,10 @@ export type ShardHintsDependencies = Readonly<{
   onDamage: (why: string) => void
 }>
 
-/** A head or a block with the folder of its files. `users` counts the open queries, and the shard while it has this layer. */
+/**
+ * A head or a block with the folder of its files. `users` counts the open queries, and the shard while it has this
+ * layer.
+ */
 type Layer = Readonly<{ folder: string }> & { users: number }
 type HeadLayer = Layer & Readonly<{ head: TemporaryHead }>
 type BlockLayer = Layer & Readonly<{ block: BlockReader }>
@@ -45,7 +50,8 @@ type BlockLayer = Layer & Readonly<{ block: BlockReader }>
 /** Smaller than the segments of the main head, because most outages are short. */
 const segmentBytesDefault = 128 << 10
 
-export const hintsDirectory = (dataDirectory: string, shard: number): string => `${shardDirectory(dataDirectory, shard)}/hints`
+export const hintsDirectory = (dataDirectory: string, shard: number): string =>
+  `${shardDirectory(dataDirectory, shard)}/hints`
 
 export class ShardHints {
   readonly directory: string
@@ -65,7 +71,9 @@ export class ShardHints {
     this.#addHead()
   }
 
-  /** The head that takes records. It knows the last sequence of each publisher whose hints the log has yet to deliver. */
+  /**
+   * The head that takes records. It knows the last sequence of each publisher whose hints the log has yet to deliver.
+   */
   get open(): TemporaryHead {
     return this.#heads.at(-1)!.head
   }
@@ -191,7 +199,12 @@ export class ShardHints {
     this.#release(this.#heads.shift()!)
 
     const blocks = this.#blocks.map((layer) => ({ folder: layer.folder, ulid: layer.block.meta.ulid }))
-    writeCheckpoint(disk, this.directory, { hive: setup.hive ?? '', modulus: this.#main.modulus, blocks, announcements })
+    writeCheckpoint(disk, this.directory, {
+      hive: setup.hive ?? '',
+      modulus: this.#main.modulus,
+      blocks,
+      announcements,
+    })
   }
 
   #release(layer: HeadLayer | BlockLayer): void {

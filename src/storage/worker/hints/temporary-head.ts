@@ -28,10 +28,13 @@ export class TemporaryHead {
   /** The shard's newest time when this head got its first sample. */
   #startMs = -Infinity
 
-  /** @param main the shard that follows the log, if it is on this node. It knows the series that were announced earlier. */
+  /**
+   * @param main the shard that follows the log, if it is on this node. It knows the series that were announced earlier.
+   */
   constructor(id: number, main: Shard | undefined, chunks: ChunkStore, options: HeadOptions) {
     this.#main = main
-    // Unknown refs are not logged: the hint that announced them may have been lost, and the log will deliver both records
+    // Unknown refs are not logged: the hint that announced them may have been lost, and the log will deliver both
+    // records
     this.shard = new Shard(id, new Head(chunks, options), new ExemplarRing(0), silentLogger)
     this.shard.modulus = main?.modulus ?? 1
     this.shard.limiter.writesBlocks = false
@@ -54,7 +57,10 @@ export class TemporaryHead {
     if (this.#startMs === -Infinity) this.#startMs = shard.maxTime
   }
 
-  /** For each publisher, a record with its last sequence that announces its open series. A new head continues from these records. */
+  /**
+   * For each publisher, a record with its last sequence that announces its open series. A new head continues from these
+   * records.
+   */
   announcements(): HintedRecord[] {
     const { head, publishers } = this.shard
     return Array.from(publishers, ([publisher, { refs, replicas, lastSequence }]) => {

@@ -1,5 +1,6 @@
-// Keeps a shard's decisions (../../shared/decisions.ts) for as long as the log has their records. The newest ones are only in memory,
-// because a replay makes them again. Before each snapshot they go to a file in the shard's directory, which new replicas copy too:
+// Keeps a shard's decisions (../../shared/decisions.ts) for as long as the log has their records. The newest ones are
+// only in memory, because a replay makes them again. Before each snapshot they go to a file in the shard's directory,
+// which new replicas copy too:
 //
 //   decisions-‹first offset›-‹last offset›   ┌ CRC-32C of the rest <u32 LE> │ a list of RecordDecisions as MessagePack ┐
 import { msgpackCodec } from '../../../../protocols/msgpack.ts'
@@ -35,7 +36,8 @@ export class DecisionJournal {
 
   /** Must be called for each applied record. @param decisions null if all entries were stored in order. */
   add(offset: number, decisions: Uint8Array | null): void {
-    if (this.#unsaved !== null && (offset !== this.#unsaved.until + 1 || this.#unsaved.bytes > unsavedBytesMax)) this.#saveOrDiscard()
+    if (this.#unsaved !== null && (offset !== this.#unsaved.until + 1 || this.#unsaved.bytes > unsavedBytesMax))
+      this.#saveOrDiscard()
     const unsaved = (this.#unsaved ??= { from: offset, until: offset, bytes: 0, records: [] })
     unsaved.until = offset
     if (decisions === null) return
@@ -71,7 +73,12 @@ export class DecisionJournal {
       file.close()
       this.#disk.remove(draft)
     }
-    const later = { from: until + 1, until: unsaved.until, bytes: unsaved.bytes - bytes, records: recordsFrom(records, until + 1) }
+    const later = {
+      from: until + 1,
+      until: unsaved.until,
+      bytes: unsaved.bytes - bytes,
+      records: recordsFrom(records, until + 1),
+    }
     this.#unsaved = unsaved.until === until ? null : later
     yield* syncDirectorySteps(this.#disk, this.#directory)
   }
@@ -83,7 +90,10 @@ export class DecisionJournal {
       return { until: unsaved.until, records: recordsFrom(unsaved.records, from) }
     const file = decisionFiles(this.#disk, this.#directory).find(({ until }) => until >= from)
     if (file === undefined || file.from > from) {
-      const nextKnown = Math.min(file?.from ?? Infinity, unsaved !== null && unsaved.from > from ? unsaved.from : Infinity)
+      const nextKnown = Math.min(
+        file?.from ?? Infinity,
+        unsaved !== null && unsaved.from > from ? unsaved.from : Infinity,
+      )
       return { until: Math.min(applied, nextKnown - 1), records: null }
     }
     const records = this.#try('read', () => recordsFrom(this.#readFile(this.#pathOf(file.from, file.until)), from))
@@ -128,7 +138,10 @@ export class DecisionJournal {
     try {
       return action()
     } catch (thrown) {
-      this.#log.error({ err: messageOf(thrown) }, `cannot ${verb} the list of rejected samples that is kept for remote write`)
+      this.#log.error(
+        { err: messageOf(thrown) },
+        `cannot ${verb} the list of rejected samples that is kept for remote write`,
+      )
       return null
     }
   }

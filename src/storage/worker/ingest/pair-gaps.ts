@@ -1,5 +1,6 @@
-// Finds the late samples of an HA pair that are no duplicates. Those of either server may fill a gap, but must not be mixed with their
-// partner's. They arrive when a server sends its backlog, and in a hive when a node sends the records that it spooled while NATS was down.
+// Finds the late samples of an HA pair that are no duplicates. Those of either server may fill a gap, but must not be
+// mixed with their partner's. They arrive when a server sends its backlog, and in a hive when a node sends the records
+// that it spooled while NATS was down.
 import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import { origin } from '../../../model/senders/sample-origin.ts'
 import { SampleColumns } from '../../../model/samples.ts'
@@ -20,8 +21,8 @@ type JudgedRecord = Readonly<{ batch: WriteBatch; bounds: Bounds; verdicts: Uint
 
 const nearby = new SampleColumns()
 /**
- * For each series, its hash and the last range that a block was found to cover. Without this, a backlog would search the blocks for each of
- * its samples.
+ * For each series, its hash and the last range that a block was found to cover. Without this, a backlog would search
+ * the blocks for each of its samples.
  */
 const coveredRanges = new WeakMap<Head, Float64Array>()
 const readAheadMs = 3_600_000
@@ -38,7 +39,8 @@ export function isCovered(
   const { batch, bounds, verdicts } = record
   if (verdicts === null) return false
   if (verdicts[entry] !== verdict.store) return !fillsGap(shard, record, entry, series, timeMs, isMarker)
-  // A series that has ended leaves the head with its row. The standby's backlog then looks like a series that the elected server lacks.
+  // A series that has ended leaves the head with its row. The standby's backlog then looks like a series that the
+  // elected server lacks.
   return batch.origins?.[entry] === origin.standby && timeMs < bounds.minValidMs && isInBlocks(shard, series, timeMs)
 }
 
@@ -46,21 +48,30 @@ export function isCovered(
 function isInBlocks({ head, blocks }: StoredShard, series: number, timeMs: number): boolean {
   const ranges = coveredRanges.get(head)
   const at = 3 * series
-  if (ranges !== undefined && ranges[at] === head.hashes[series] && ranges[at + 1]! <= timeMs && timeMs <= ranges[at + 2]!) return true
+  if (
+    ranges !== undefined &&
+    ranges[at] === head.hashes[series] &&
+    ranges[at + 1]! <= timeMs &&
+    timeMs <= ranges[at + 2]!
+  )
+    return true
   const stepMs = head.replicas.stepMs(series)
   const startMs = timeMs - standbyWaitMs(stepMs)
   const endMs = timeMs + standbyWaitMs(stepMs)
   const parts = blocks().filter(({ minTime, maxTime }) => minTime <= endMs && maxTime >= startMs)
   if (parts.length === 0) return false
   const labels = head.labels(series)
-  const matchers = compileMatchers(Array.from({ length: labels.length / 2 }, (_, i) => equals(labels[2 * i]!, labels[2 * i + 1]!)))
+  const matchers = compileMatchers(
+    Array.from({ length: labels.length / 2 }, (_, i) => equals(labels[2 * i]!, labels[2 * i + 1]!)),
+  )
   try {
     for (const set of parts.values().map((part) => part.select(matchers, startMs, endMs + readAheadMs)))
       for (let index = 0; index < set.length; index++) {
         if (set.labels(index).length !== labels.length) continue
         set.read(index, nearby)
         const last = nearby.times.subarray(0, nearby.length).findLastIndex((one) => one <= endMs)
-        if (last < 0 || (nearby.times[last]! < timeMs - stepMs * spacingSteps && !isStaleAt(nearby.bits, last))) continue
+        if (last < 0 || (nearby.times[last]! < timeMs - stepMs * spacingSteps && !isStaleAt(nearby.bits, last)))
+          continue
         noteCovered(head, series, timeMs, last)
         return true
       }
@@ -77,7 +88,8 @@ function noteCovered(head: Head, series: number, fromMs: number, index: number):
   const gapMs = 1.5 * head.replicas.stepMs(series, 0)
   while (index + 1 < length && times[index + 1]! - times[index]! <= gapMs) index++
   let ranges = coveredRanges.get(head) ?? new Float64Array(0)
-  if (3 * series >= ranges.length) coveredRanges.set(head, (ranges = growTo(ranges, 3 * Math.ceil(1.25 * (series + 1)))))
+  if (3 * series >= ranges.length)
+    coveredRanges.set(head, (ranges = growTo(ranges, 3 * Math.ceil(1.25 * (series + 1)))))
   ranges.set([head.hashes[series]!, fromMs, times[index]!], 3 * series)
 }
 
@@ -102,10 +114,12 @@ function fillsGap(
     return read(head, series, timeMs - stepMs / 2, timeMs + stepMs / 2) === 0
   }
   if (judged === verdict.duplicate) return false
-  if (judged === verdict.inGap) return read(head, series, timeMs - stepMs * spacingSteps, timeMs + stepMs * spacingSteps) === 0
+  if (judged === verdict.inGap)
+    return read(head, series, timeMs - stepMs * spacingSteps, timeMs + stepMs * spacingSteps) === 0
   // The range is a whole step long, so it has a sample wherever the other server's are stored
   const fromMs = timeMs - stepMs * spacingSteps
-  if (role === origin.elected) return !head.replicas.hasPartner(series) || read(head, series, fromMs, timeMs + stepMs * reachSteps) === 0
+  if (role === origin.elected)
+    return !head.replicas.hasPartner(series) || read(head, series, fromMs, timeMs + stepMs * reachSteps) === 0
   // The standby needs proof of a gap, and older samples may have left the head
   const toMs = timeMs + standbyWaitMs(stepMs)
   const oldestMs = bounds.minValidMs

@@ -1,5 +1,6 @@
-// Appends the floats and histograms of a shard's records to the head. It decides for each sample whether it is in order, late, a duplicate
-// or rejected. Samples in order take the head's fast paths, many in one call. Remote write follows these decisions.
+// Appends the floats and histograms of a shard's records to the head. It decides for each sample whether it is in
+// order, late, a duplicate or rejected. Samples in order take the head's fast paths, many in one call. Remote write
+// follows these decisions.
 import type { WriteBatch } from '../../../../protocols/bus/batch-parts.ts'
 import type { Histogram } from '../../../model/histogram.ts'
 import { origin } from '../../../model/senders/sample-origin.ts'
@@ -16,7 +17,13 @@ import type { PublisherRefs } from '../../../pairs/record-verdicts.ts'
 import { counted } from '../../shared/counts.ts'
 import { decision, receiverBoundMs, type Decision } from '../../shared/decisions.ts'
 import { HistogramOrder, orderKey } from '../../../../protocols/bus/histogram-order.ts'
-import { type OverLimitList, refusedBesideFloat, refusedBesideHistogram, refuseDuplicate, unannounced } from '../../shared/refusals.ts'
+import {
+  type OverLimitList,
+  refusedBesideFloat,
+  refusedBesideHistogram,
+  refuseDuplicate,
+  unannounced,
+} from '../../shared/refusals.ts'
 
 /** Staleness marker of a histogram series. */
 const staleMarker = { ...staleHistogram, isFloat: false, sum: staleNaN }
@@ -59,7 +66,10 @@ export class SampleIngester {
   histogramsAppended = 0
   /** Samples that were dropped in favour of the other server of their HA pair. */
   replicaDuplicates = 0
-  /** Called for every sample that is older than its series' newest one, with its distance from the newest sample of the head in ms. */
+  /**
+   * Called for every sample that is older than its series' newest one, with its distance from the newest sample of the
+   * head in ms.
+   */
   onLate: ((behindMs: number) => void) | null = null
   readonly #shard: IngestingShard
   /** Time of the oldest sample that was accepted from the record being applied. */
@@ -75,7 +85,9 @@ export class SampleIngester {
     const { batch, publisher } = applying
     this.#oldestMs = Infinity
     const order =
-      batch.histograms.length === 0 ? null : new HistogramOrder(batch.histograms, (index) => keyOf(publisher, batch.histograms[index]!.ref))
+      batch.histograms.length === 0
+        ? null
+        : new HistogramOrder(batch.histograms, (index) => keyOf(publisher, batch.histograms[index]!.ref))
     this.#floats(applying, order)
     order?.rest((index) => this.#histogram(applying, index))
     return this.#oldestMs
@@ -103,7 +115,8 @@ export class SampleIngester {
     const { minValidMs } = bounds
     let { maxTime } = this.#shard
     let oldestMs = Infinity
-    // The index after the current run of samples with the same ref. Remote write sends many samples of one series in a row.
+    // The index after the current run of samples with the same ref. Remote write sends many samples of one series in a
+    // row.
     let end = 0
     for (let i = 0; i < length;) {
       const ref = refs[i]!
@@ -117,7 +130,9 @@ export class SampleIngester {
         i++
         continue
       }
-      if (i >= end) for (end = i + 1; end < length && refs[end] === ref && (verdicts === null || verdicts[end] === verdict.store);) end++
+      if (i >= end)
+        for (end = i + 1; end < length && refs[end] === ref && (verdicts === null || verdicts[end] === verdict.store);)
+          end++
       let next = i
       if (order !== null) order.before(keyOf(publisher, ref), time, (index) => this.#histogram(applying, index))
       else if (!hasStarts && time >= minValidMs) {
@@ -138,14 +153,18 @@ export class SampleIngester {
     this.#oldestMs = Math.min(this.#oldestMs, oldestMs)
   }
 
-  /** The slow path, for a sample that may start a chunk, be late or be rejected. Returns whether it is now the newest of its series. */
+  /**
+   * The slow path, for a sample that may start a chunk, be late or be rejected. Returns whether it is now the newest of
+   * its series.
+   */
   #float(applying: Applying, series: number, i: number, hasStarts: boolean): boolean {
     const { batch, bounds, counts, refusals } = applying
     const { head } = this.#shard
     const { bits, times, startTimes } = batch
     const time = times[i]!
     let result: number
-    if (isStaleAt(bits, i) && head.isHistogram(series)) result = head.appendHistogram(series, time, staleMarker, bounds.minValidMs)
+    if (isStaleAt(bits, i) && head.isHistogram(series))
+      result = head.appendHistogram(series, time, staleMarker, bounds.minValidMs)
     else result = head.append(series, times, bits, i, time >= bounds.minValidMs)
     if (result === outcome.appended) {
       if (hasStarts) head.starts.append(series, times, startTimes, i)
@@ -163,7 +182,16 @@ export class SampleIngester {
     if (result === outcome.unchanged || result === outcome.appended) return false
     if (result !== outcome.duplicate) refusals.push(i, result)
     else if (head.isHistogram(series)) refuseDuplicate(refusals, i, refusedBesideHistogram, time, batch, 0, 0)
-    else refuseDuplicate(refusals, i, refusedBesideFloat, time, batch, head.xor.values[series * 2]!, head.xor.values[series * 2 + 1]!)
+    else
+      refuseDuplicate(
+        refusals,
+        i,
+        refusedBesideFloat,
+        time,
+        batch,
+        head.xor.values[series * 2]!,
+        head.xor.values[series * 2 + 1]!,
+      )
     return false
   }
 
@@ -187,7 +215,11 @@ export class SampleIngester {
     }
     if (result === outcome.outOfOrder || result === outcome.outOfBounds) this.#noteLate(time)
     if (this.#mayBeLate(applying, series)) {
-      result = this.#late(result, { entry: batch.length + index, series, time, given: { high: 0, low: 0, histogram } }, applying)
+      result = this.#late(
+        result,
+        { entry: batch.length + index, series, time, given: { high: 0, low: 0, histogram } },
+        applying,
+      )
       if (result === outcome.appended) {
         this.histogramsAppended++
         if (startTimeMs !== 0 || !starts.isEmpty) starts.insert(series, time, startTimeMs)
@@ -198,7 +230,10 @@ export class SampleIngester {
     if (result !== outcome.unchanged && result !== outcome.appended) refusals.push(batch.length + index, result)
   }
 
-  /** Whether an entry of the record is dropped in favour of the other server of its HA pair. This is counted, but is no error. */
+  /**
+   * Whether an entry of the record is dropped in favour of the other server of its HA pair. This is counted, but is no
+   * error.
+   */
   #isDuplicate(applying: Applying, entry: number, series: number, time: number, isMarker: boolean): boolean {
     if (!isCovered(this.#shard, applying, entry, series, time, isMarker)) return false
     this.decide(applying.batch, entry, decision.dropped)
@@ -207,10 +242,16 @@ export class SampleIngester {
   }
 
   /**
-   * Rejects a sample whose ref stands for no series. Either a limit has refused the series, or this replica never received the record that
-   * announced it. The writer then announces its series again. In a wide record, the series is another shard's, which gets the record too.
+   * Rejects a sample whose ref stands for no series. Either a limit has refused the series, or this replica never
+   * received the record that announced it. The writer then announces its series again. In a wide record, the series is
+   * another shard's, which gets the record too.
    */
-  #lack({ publisherId, isWide, overLimit, batch, counts, refusals }: Applying, index: number, ref: number, time: number): void {
+  #lack(
+    { publisherId, isWide, overLimit, batch, counts, refusals }: Applying,
+    index: number,
+    ref: number,
+    time: number,
+  ): void {
     const cause = this.#shard.limiter.refusalOf(publisherId, ref)
     // Other replicas may know a ref that this one lacks, and have stored the sample
     if (cause !== 0) this.decide(batch, index, decision.dropped)
@@ -232,24 +273,31 @@ export class SampleIngester {
   }
 
   /** Accepts or rejects a late sample, and returns the outcome. Source: prometheus tsdb/head_append.go (appendable). */
-  #late(refused: number, { entry, series, time, given }: LateSample, { batch, bounds, verdicts, counts }: Applying): number {
+  #late(
+    refused: number,
+    { entry, series, time, given }: LateSample,
+    { batch, bounds, verdicts, counts }: Applying,
+  ): number {
     const isReturning = this.#shard.limiter.usage.isInOrderElsewhere(series, time)
     const isResumed = isReturning && time >= bounds.minValidMs && Math.abs(time) < chunkTimeMax
     if (isResumed) this.#shard.limiter.usage.resume(series, time, given)
-    if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax)) return refused
+    if ((refused !== outcome.outOfOrder && refused !== outcome.outOfBounds) || !(Math.abs(time) < chunkTimeMax))
+      return refused
     const { head } = this.#shard
     if (batch.origins?.[entry] === origin.synthetic && !isResumed) {
       // A marker may have waited in a spool, or the clock may have been set back
       const isMarker = given.histogram === null ? isStaleAt(batch.bits, entry) : isStale(given.histogram.sum)
       if (!isMarker || !(time > head.xor.times[series]! || this.#isInTime(series, time, bounds))) return refused
     }
-    const isMissing = isReturning || time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
+    const isMissing =
+      isReturning || time > head.xor.times[series]! || (verdicts !== null && verdicts[entry] !== verdict.store)
     const newestMs = head.xor.times[series]!
     const isAgent = head.options.forgetsChunks === true
     // An agent compares a sample only with its own series. Source: prometheus tsdb/agent/db.go (minValidTime)
     const isInWindow = isAgent ? time > newestMs - batch.outOfOrderWindowMs : time >= bounds.oldestMs
     const isAccepted = isInWindow || isResumed || (isMissing && mayBeBacklog(batch, entry, time, bounds))
-    if (!isAccepted && !this.#isInTime(series, time, bounds)) return bounds.oldestMs < Infinity ? outcome.tooOld : refused
+    if (!isAccepted && !this.#isInTime(series, time, bounds))
+      return bounds.oldestMs < Infinity ? outcome.tooOld : refused
     if (isAgent) {
       // It keeps no late samples, but the series' newest one decides on the next, however old it is
       if (given.histogram === null) head.append(series, batch.times, batch.bits, entry, true)

@@ -1,5 +1,6 @@
-// Turns damaged and missing blocks into losses (docs/internals/repair.md). A damaged block stays in use without its unreadable series
-// until its loss ends. Setting it aside at once would make one flipped bit cost days of all series, where no other replica has them.
+// Turns damaged and missing blocks into losses (docs/internals/repair.md). A damaged block stays in use without its
+// unreadable series until its loss ends. Setting it aside at once would make one flipped bit cost days of all series,
+// where no other replica has them.
 import type { ForeignBlock, Loss, TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
@@ -45,7 +46,10 @@ export class BlockDamage {
     this.#deps = deps
   }
 
-  /** Notes the damage that an error shows. Returns whether it concerns an open block, which from now on skips what it cannot read. */
+  /**
+   * Notes the damage that an error shows. Returns whether it concerns an open block, which from now on skips what it
+   * cannot read.
+   */
   note(thrown: unknown): boolean {
     const { blocks, log } = this.#deps
     const file = damagedFileOf(thrown)
@@ -56,7 +60,10 @@ export class BlockDamage {
     if (thrown instanceof PromhiveError && thrown.code === 'NOT_FOUND' && !this.#lacksFile(block, file!)) return false
     block.isDamaged = true
     this.found++
-    log.error({ file, err: messageOf(thrown) }, 'a file of a block is damaged: reads use another replica, or get a warning')
+    log.error(
+      { file, err: messageOf(thrown) },
+      'a file of a block is damaged: reads use another replica, or get a warning',
+    )
     const { meta } = block
     this.#lose(isForeign(meta) ? null : shardOf(meta), meta.ulid, spanOf(meta), messageOf(thrown))
     this.#save()
@@ -85,7 +92,14 @@ export class BlockDamage {
         const { ulid, startMs, endMs } = listed
         if (blocks.get(ulid) !== undefined) continue
         if (this.#wasCompacted(shard, listed)) manifests.unlist(ulid)
-        else if (this.#lose(shard, ulid, { startMs, endMs }, blocks.broken.get(ulid)?.why ?? `block ${ulid} is missing or unreadable`))
+        else if (
+          this.#lose(
+            shard,
+            ulid,
+            { startMs, endMs },
+            blocks.broken.get(ulid)?.why ?? `block ${ulid} is missing or unreadable`,
+          )
+        )
           log.error({ shard, block: ulid }, 'a replica lacks a block: reads use another replica, or get a warning')
       }
     }
@@ -104,8 +118,9 @@ export class BlockDamage {
   }
 
   /**
-   * Outside a hive, an operator who removes a damaged block accepts its loss. A block without a readable meta.json counts as a loss of all
-   * shards here, but may turn out to be another worker's, which no scrub of this worker would heal.
+   * Outside a hive, an operator who removes a damaged block accepts its loss. A block without a readable meta.json
+   * counts as a loss of all shards here, but may turn out to be another worker's, which no scrub of this worker would
+   * heal.
    */
   #mayBeReadHere(ulid: string): boolean {
     const { disk, setup, shards } = this.#deps
@@ -118,7 +133,10 @@ export class BlockDamage {
     }
   }
 
-  /** Applies deletions to a hive's earlier foreign blocks. They are passed again and again, which also retries a failed write. */
+  /**
+   * Applies deletions to a hive's earlier foreign blocks. They are passed again and again, which also retries a failed
+   * write.
+   */
   deleteInForeign(deletions: readonly BatchDeletion[]): void {
     const { blocks, setup, log } = this.#deps
     for (const block of blocks.all().filter(({ meta }) => isForeign(meta) && setup.hive !== undefined)) {
@@ -132,7 +150,8 @@ export class BlockDamage {
           this.#applied.set(block, applied.add(json))
         } catch (thrown) {
           if (damagedFileOf(thrown) !== null) this.discard(block, thrown)
-          else log.debug({ block: block.meta.ulid, err: messageOf(thrown) }, 'cannot write tombstones of a foreign block')
+          else
+            log.debug({ block: block.meta.ulid, err: messageOf(thrown) }, 'cannot write tombstones of a foreign block')
         }
       }
     }
@@ -150,7 +169,10 @@ export class BlockDamage {
     }
   }
 
-  /** When this node first saw a foreign block. The time is stored in the block's directory, so that it lasts as long as this copy. */
+  /**
+   * When this node first saw a foreign block. The time is stored in the block's directory, so that it lasts as long as
+   * this copy.
+   */
   #arrivedMs(meta: BlockMeta): number {
     const { disk, clock, setup, manifests, log } = this.#deps
     if (this.#arrivals.has(meta)) return this.#arrivals.get(meta)!
@@ -165,7 +187,10 @@ export class BlockDamage {
     try {
       if (!isStored && setup.worker === foreignBlocksWorker) writeState(disk, path, arrivalFormat, { hive, arrivedMs })
     } catch (thrown) {
-      log.warn({ path, err: messageOf(thrown) }, 'cannot note the arrival of a foreign block: it counts as new after a restart')
+      log.warn(
+        { path, err: messageOf(thrown) },
+        'cannot note the arrival of a foreign block: it counts as new after a restart',
+      )
     }
     this.#arrivals.set(meta, arrivedMs)
     return arrivedMs
@@ -198,10 +223,19 @@ export class BlockDamage {
   expect(shard: number, foreign: readonly ForeignBlock[]): void {
     const { manifests } = this.#deps
     for (const { key, ulid, startMs, endMs, arrivedMs } of foreign)
-      manifests.addLoss(shard, { id: key, startMs, endMs, arrivedMs, isImport: true, cause: `block ${ulid} has yet to be imported` })
+      manifests.addLoss(shard, {
+        id: key,
+        startMs,
+        endMs,
+        arrivedMs,
+        isImport: true,
+        cause: `block ${ulid} has yet to be imported`,
+      })
   }
 
-  /** Called when a damaged block has passed a scrub, because its files were restored or have now been copied completely. */
+  /**
+   * Called when a damaged block has passed a scrub, because its files were restored or have now been copied completely.
+   */
   heal({ meta: { ulid } }: BlockReader): void {
     const { blocks, manifests, log } = this.#deps
     blocks.reopen(ulid)
@@ -222,16 +256,23 @@ export class BlockDamage {
     manifests.save(shard)
   }
 
-  /** @param shard null if the block may have series of all shards. In a hive, their pending imports stand for such a loss. */
+  /**
+   * @param shard null if the block may have series of all shards. In a hive, their pending imports stand for such a
+   * loss.
+   */
   #lose(shard: number | null, ulid: string, span: TimeSpan, cause: string): boolean {
     const { setup, shards, manifests } = this.#deps
     const all = setup.hive !== undefined ? [] : [...shards.keys()]
     let isNew = false
-    for (const id of shard === null ? all : [shard]) isNew = manifests.addLoss(id, { ...span, id: ulid, block: ulid, cause }) || isNew
+    for (const id of shard === null ? all : [shard])
+      isNew = manifests.addLoss(id, { ...span, id: ulid, block: ulid, cause }) || isNew
     return isNew
   }
 
-  /** A block with a loss that has just been opened counts as damaged until a scrub says otherwise, and may have missed deletions. */
+  /**
+   * A block with a loss that has just been opened counts as damaged until a scrub says otherwise, and may have missed
+   * deletions.
+   */
   #distrust(shard: number, ulid: string): void {
     const { blocks, manifests } = this.#deps
     const block = blocks.all().find(({ meta }) => meta.ulid === ulid)
@@ -253,7 +294,10 @@ export class BlockDamage {
       .some(({ meta }) => meta.minTime <= startMs && meta.maxTime > endMs && meta.compaction.sources.includes(source))
   }
 
-  /** Without its meta.json, all that is known of a block is that it ends before the time in its name, and normally before the heads. */
+  /**
+   * Without its meta.json, all that is known of a block is that it ends before the time in its name, and normally
+   * before the heads.
+   */
   #guessSpan(ulid: string): TimeSpan {
     const headsFromMs = this.#deps.shards.values().reduce((least, { minTime }) => Math.min(least, minTime), Infinity)
     return { startMs: -Infinity, endMs: Math.min(ulidTimeMs(ulid), headsFromMs) - 1 }
@@ -261,7 +305,9 @@ export class BlockDamage {
 
   #save(): void {
     const { shards, blocks, manifests } = this.#deps
-    manifests.cover(new Set(blocks.all().flatMap(({ meta, isDamaged }) => (isForeign(meta) && !isDamaged ? [importKey(meta)] : []))))
+    manifests.cover(
+      new Set(blocks.all().flatMap(({ meta, isDamaged }) => (isForeign(meta) && !isDamaged ? [importKey(meta)] : []))),
+    )
     for (const shard of shards.keys()) manifests.save(shard)
   }
 }

@@ -1,5 +1,6 @@
-// Measures what foreign blocks will take in each shard, by writing the blocks that the import and its compaction will leave. Their own
-// sizes do not tell: shards differ in size, each repeats a part of the index, and a backup has many samples once for each replica.
+// Measures what foreign blocks will take in each shard, by writing the blocks that the import and its compaction will
+// leave. Their own sizes do not tell: shards differ in size, each repeats a part of the index, and a backup has many
+// samples once for each replica.
 import type { ImportSizes } from '../../../../protocols/bus/repair-messages.ts'
 import { modulusOf, shardOfHash } from '../../../../protocols/bus/shard-numbers.ts'
 import type { Steps } from '../../../base/steps.ts'
@@ -20,18 +21,27 @@ import { cacheBytes, hintsOfAdded, seriesOf, seriesPerStep, withBlocks } from '.
 /** Returns the sizes by the keys of the blocks. */
 export function* importSizes(state: WorkerState, request: Measurement): Steps<[key: string, sizes: ImportSizes][]> {
   const { shards } = request
-  const find = (keys: readonly string[]) => (): BlockReader[] => state.blocks.foreign().filter(({ meta }) => keys.includes(importKey(meta)))
-  const metas = state.blocks.foreign().toSorted(byStart).map(({ meta }) => meta) // prettier-ignore
+  const find = (keys: readonly string[]) => (): BlockReader[] =>
+    state.blocks.foreign().filter(({ meta }) => keys.includes(importKey(meta)))
+  const metas = state.blocks
+    .foreign()
+    .toSorted(byStart)
+    .map(({ meta }) => meta)
   const series = new Map<string, Float64Array>()
-  for (const key of metas.map(importKey)) series.set(key, yield* withBlocks(state, find([key]), (blocks) => countSeries(blocks, shards)))
+  for (const key of metas.map(importKey))
+    series.set(key, yield* withBlocks(state, find([key]), (blocks) => countSeries(blocks, shards)))
   const sizes = new Map(metas.map((meta) => [importKey(meta), [] as [ShardId, number][]]))
   for (let shard = 0; shard < shards; shard++) {
     const ofShard = metas.filter((meta) => series.get(importKey(meta))![shard]! > 0)
-    for (const run of state.compaction.options.mergeOverlapping ? overlappingRuns(ofShard) : ofShard.map((meta) => [meta])) {
+    for (const run of state.compaction.options.mergeOverlapping
+      ? overlappingRuns(ofShard)
+      : ofShard.map((meta) => [meta])) {
       const keys = run.map(importKey)
       const bytes = yield* withBlocks(state, find(keys), (blocks) => mergedBytes(state, blocks, shard, request))
       // Blocks that are merged share the result by their numbers of samples in this shard
-      const weights = run.map(({ stats }, i) => (stats.numSamples * series.get(keys[i]!)![shard]!) / stats.numSeries || 1)
+      const weights = run.map(
+        ({ stats }, i) => (stats.numSamples * series.get(keys[i]!)![shard]!) / stats.numSeries || 1,
+      )
       const total = weights.reduce((sum, weight) => sum + weight, 0)
       keys.forEach((key, i) => sizes.get(key)!.push([shard, Math.ceil((bytes * weights[i]!) / total)]))
     }
@@ -52,19 +62,36 @@ function* countSeries(blocks: readonly BlockReader[], shards: number): Steps<Flo
 }
 
 /** The size of a block with a shard's series from all these blocks. */
-function* mergedBytes(state: WorkerState, blocks: readonly BlockReader[], id: ShardId, { shards, directory }: Measurement): Steps<number> {
+function* mergedBytes(
+  state: WorkerState,
+  blocks: readonly BlockReader[],
+  id: ShardId,
+  { shards, directory }: Measurement,
+): Steps<number> {
   if (blocks.length === 0) return 0
   const { ports, setup, compaction } = state
   const modulus = modulusOf(id, shards)
   const shard = { shard: id, generation: modulus, hive: setup.hive }
-  const parts = blocks.map(({ meta }) => ({ ...meta, shard, compaction: newCompaction(meta.ulid, hintsOfAdded(state, true)) }))
+  const parts = blocks.map(({ meta }) => ({
+    ...meta,
+    shard,
+    compaction: newCompaction(meta.ulid, hintsOfAdded(state, true)),
+  }))
   const { ulid, ...first } = parts[0]!
   const description = parts.length === 1 ? first : mergedDescription(parts)
   const writer = new BlockWriter(ports.disk, directory, ulid, setup.blockSegmentBytesMax)
   try {
     let series = 0
-    for (const { labels, chunks } of mergedSeries(blocks, description.minTime, description.maxTime, seriesOf(state, { id, modulus }))) {
-      writer.add(labels, parts.length === 1 ? chunks : joinChunks(chunks, undefined, false, compaction.options.floatEncoding))
+    for (const { labels, chunks } of mergedSeries(
+      blocks,
+      description.minTime,
+      description.maxTime,
+      seriesOf(state, { id, modulus }),
+    )) {
+      writer.add(
+        labels,
+        parts.length === 1 ? chunks : joinChunks(chunks, undefined, false, compaction.options.floatEncoding),
+      )
       if (++series % seriesPerStep === 0) yield
     }
     if ((yield* writer.finishing(() => description)) === null) return 0

@@ -1,12 +1,20 @@
-// The manifests of a storage worker's shards (../../shared/manifest-file.ts). A change takes effect at once, even on a full disk. `save`
-// makes it durable, and must succeed before anything that would hide a loss from the next start, such as a head snapshot.
+// The manifests of a storage worker's shards (../../shared/manifest-file.ts). A change takes effect at once, even on a
+// full disk. `save` makes it durable, and must succeed before anything that would hide a loss from the next start, such
+// as a head snapshot.
 import type { Loss } from '../../../../protocols/bus/repair-messages.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 import type { Disk } from '../../../ports/disk.ts'
 import type { BlockMeta } from '../../../tsdb/block/meta.ts'
 import { spanOf } from '../../shared/losses.ts'
-import { emptyManifest, loadManifest, writeManifest, type LedgerEntry, type Manifest, type StoredLoss } from '../../shared/manifest-file.ts'
+import {
+  emptyManifest,
+  loadManifest,
+  writeManifest,
+  type LedgerEntry,
+  type Manifest,
+  type StoredLoss,
+} from '../../shared/manifest-file.ts'
 import { shardDirectory } from '../../shared/shard-files.ts'
 import type { WorkerSetup } from '../../shared/worker-protocol.ts'
 import { distinct, withoutImplied } from '../../shared/ledger.ts'
@@ -86,18 +94,25 @@ export class Manifests {
     const { ulid, compaction } = meta
     const { blocks } = this.of(meta.shard.shard)
     if (blocks.some((block) => block.ulid === ulid)) return
-    this.change(meta.shard.shard, { blocks: [...blocks, { ulid, source: compaction.sources[0] ?? ulid, ...spanOf(meta) }] })
+    this.change(meta.shard.shard, {
+      blocks: [...blocks, { ulid, source: compaction.sources[0] ?? ulid, ...spanOf(meta) }],
+    })
   }
 
   expire(shard: number, untilMs: number): void {
-    if (this.#deps.setup.hive !== undefined && untilMs > this.of(shard).expiredMs) this.change(shard, { expiredMs: untilMs })
+    if (this.#deps.setup.hive !== undefined && untilMs > this.of(shard).expiredMs)
+      this.change(shard, { expiredMs: untilMs })
   }
 
-  /** To be called before a block is removed on purpose. Its losses stay, because a block that was compacted from it lacks the same. */
+  /**
+   * To be called before a block is removed on purpose. Its losses stay, because a block that was compacted from it
+   * lacks the same.
+   */
   unlist(ulid: string): void {
     const detached = ({ block: _, ...loss }: StoredLoss): StoredLoss => loss
     for (const [shard, { blocks, losses }] of this.#manifests) {
-      if (blocks.some((block) => block.ulid === ulid)) this.change(shard, { blocks: blocks.filter((block) => block.ulid !== ulid) })
+      if (blocks.some((block) => block.ulid === ulid))
+        this.change(shard, { blocks: blocks.filter((block) => block.ulid !== ulid) })
       if (losses.some(({ block }) => block === ulid))
         this.change(shard, { losses: losses.map((loss) => (loss.block === ulid ? detached(loss) : loss)) })
       this.save(shard)
@@ -133,7 +148,9 @@ export class Manifests {
 
   /** The deletions of some shards, each once. @param shards 1 for each shard that is meant; null: all. */
   ledger(shards: Uint8Array | null = null): LedgerEntry[] {
-    return distinct([...this.#manifests].flatMap(([shard, { ledger }]) => (shards === null || shards[shard] === 1 ? ledger : [])))
+    return distinct(
+      [...this.#manifests].flatMap(([shard, { ledger }]) => (shards === null || shards[shard] === 1 ? ledger : [])),
+    )
   }
 
   /** Sets the keys of the intact foreign blocks that this worker reads. */
@@ -145,7 +162,11 @@ export class Manifests {
   #publish(): void {
     const before = this.losses
     this.losses = [...this.#manifests].flatMap(([shard, { losses }]) =>
-      losses.map(({ deletions: _, ledgerLength: __, ...loss }) => ({ ...loss, shard, isCovered: this.#covered.has(loss.id) })),
+      losses.map(({ deletions: _, ledgerLength: __, ...loss }) => ({
+        ...loss,
+        shard,
+        isCovered: this.#covered.has(loss.id),
+      })),
     )
     if (before.length + this.losses.length > 0) this.#deps.onLosses(this.losses)
   }

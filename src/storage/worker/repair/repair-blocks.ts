@@ -1,5 +1,6 @@
-// The two ends of a repair or import: one node extracts a shard's samples in a time range as a block, and another adds that block to its
-// replica. Nothing is replaced, so two replicas with different damage can complete each other. Compaction removes the duplicates.
+// The two ends of a repair or import: one node extracts a shard's samples in a time range as a block, and another adds
+// that block to its replica. Nothing is replaced, so two replicas with different damage can complete each other.
+// Compaction removes the duplicates.
 import type { TimeSpan } from '../../../../protocols/bus/repair-messages.ts'
 import { smallest } from '../../../base/extremes.ts'
 import { stepsWhile, type Steps } from '../../../base/steps.ts'
@@ -31,7 +32,11 @@ export function headFromMs({ id, minTime, head }: Shard): number {
 }
 
 /** Writes the block, unless there are no samples. Returns the times in which it may be incomplete. */
-export async function extractFromReplica(state: WorkerState, shard: Shard, request: Extraction): Promise<readonly TimeSpan[]> {
+export async function extractFromReplica(
+  state: WorkerState,
+  shard: Shard,
+  request: Extraction,
+): Promise<readonly TimeSpan[]> {
   const { ports, cuts, scrub, manifests } = state
   const { span, directory } = request
   const lacking = (): TimeSpan[] => manifests.losses.filter((loss) => loss.shard === shard.id && overlaps(loss, span))
@@ -60,13 +65,20 @@ export function* extractFromForeign(state: WorkerState, key: string, request: Ex
   })
 }
 
-/** The number of samples in a shard's blocks, without duplicates and deleted ones. It does not depend on how they were compacted. */
+/**
+ * The number of samples in a shard's blocks, without duplicates and deleted ones. It does not depend on how they were
+ * compacted.
+ */
 export function countSamples(state: WorkerState, shard: Shard, span: TimeSpan): Steps<number> {
   const find = (): BlockReader[] => blocksIn(state, shard, span)
   return withBlocks(state, find, (blocks) => countSteps(blocks, span, seriesOf(state, shard)))
 }
 
-function* countSteps(blocks: readonly BlockReader[], span: TimeSpan, keeps: (labels: Labels) => boolean): Steps<number> {
+function* countSteps(
+  blocks: readonly BlockReader[],
+  span: TimeSpan,
+  keeps: (labels: Labels) => boolean,
+): Steps<number> {
   let samples = 0
   let series = 0
   for (const { chunks } of mergedSeries(blocks, span.startMs, span.endMs + 1, keeps)) {
@@ -96,7 +108,8 @@ function addBlock(state: WorkerState, shard: Shard, path: string, loss: StoredLo
   const { disk } = ports
   const block = BlockReader.open(disk, new PageCache(cacheBytes), path)
   try {
-    for (const { matchers, startMs, endMs } of deletionsFor(loss, manifests.of(shard.id).ledger)) block.delete(matchers, startMs, endMs)
+    for (const { matchers, startMs, endMs } of deletionsFor(loss, manifests.of(shard.id).ledger))
+      block.delete(matchers, startMs, endMs)
   } finally {
     block.close()
   }
@@ -108,15 +121,25 @@ function addBlock(state: WorkerState, shard: Shard, path: string, loss: StoredLo
   for (const { source } of manifests.of(shard.id).blocks) taken.add(source)
   while (taken.has(ulid) || disk.exists(`${setup.dataDirectory}/${ulid}`)) ulid = derivedUlid(ulid, '')
   const hints = hintsOfAdded(state, loss.isImport === true)
-  writeMeta(disk, path, { ...meta, ulid, shard: { ...meta.shard!, hive: setup.hive }, compaction: newCompaction(ulid, hints) })
+  writeMeta(disk, path, {
+    ...meta,
+    ulid,
+    shard: { ...meta.shard!, hive: setup.hive },
+    compaction: newCompaction(ulid, hints),
+  })
   disk.rename(path, `${setup.dataDirectory}/${ulid}`)
   blocks.addWritten(ulid)
   disk.syncDirectory(setup.dataDirectory)
 }
 
-/** Like a block of late samples, it may overlap the head and other blocks. Retention must not count duplicates that are about to go. */
+/**
+ * Like a block of late samples, it may overlap the head and other blocks. Retention must not count duplicates that are
+ * about to go.
+ */
 export function hintsOfAdded({ compaction }: WorkerState, isImport: boolean): string[] {
-  return isImport && !compaction.options.mergeOverlapping ? [blockHints.outOfOrder] : [blockHints.outOfOrder, repairHint]
+  return isImport && !compaction.options.mergeOverlapping
+    ? [blockHints.outOfOrder]
+    : [blockHints.outOfOrder, repairHint]
 }
 
 function blocksIn({ blocks }: WorkerState, shard: Shard, span: TimeSpan): BlockReader[] {
@@ -147,7 +170,10 @@ export function* withBlocks<T>(
   }
 }
 
-/** @param name determines the block's precedence. By default it wins over all late samples, like the in-order ones that it stands for. */
+/**
+ * @param name determines the block's precedence. By default it wins over all late samples, like the in-order ones that
+ * it stands for.
+ */
 function* writeSteps(state: WorkerState, blocks: readonly BlockReader[], request: Extraction, name?: string): Steps {
   const { ports, setup } = state
   const { shard, modulus, span, directory } = request

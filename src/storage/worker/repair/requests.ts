@@ -20,7 +20,10 @@ export type RepairHandlers = {
 export function repairRequests(state: WorkerState): RepairHandlers {
   const { setup, shards, blocks, manifests, damage, scrub, compaction, log } = state
   const done = { body: null }
-  const ifHere = async <T>(id: number, work: (shard: Shard) => T | Promise<T>): Promise<Readonly<{ body: T | null }>> => {
+  const ifHere = async <T>(
+    id: number,
+    work: (shard: Shard) => T | Promise<T>,
+  ): Promise<Readonly<{ body: T | null }>> => {
     const shard = shards.get(id)
     return { body: shard === undefined ? null : await work(shard) }
   }
@@ -58,7 +61,10 @@ export function repairRequests(state: WorkerState): RepairHandlers {
         damage.expect(shard, expected)
       }
       // Other nodes remove their blocks on this response, so it lists only what is durable.
-      const imported = Array.from(shards.keys(), (shard) => [shard, manifests.save(shard) ? manifests.of(shard).imported : []] as const)
+      const imported = Array.from(
+        shards.keys(),
+        (shard) => [shard, manifests.save(shard) ? manifests.of(shard).imported : []] as const,
+      )
       const pending = [...new Set(manifests.losses.filter(({ isImport }) => isImport).map(({ id }) => id))]
       const held = setup.worker === foreignBlocksWorker ? damage.foreignBlocks() : []
       const naming = manifests.ledger().flatMap((deletion) => {

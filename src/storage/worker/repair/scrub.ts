@@ -1,5 +1,5 @@
-// Reads all files of a storage worker's shards to find damage that no query has met: slowly once a day, and at full speed on request.
-// Head snapshots are left out, because they are replaced every few minutes.
+// Reads all files of a storage worker's shards to find damage that no query has met: slowly once a day, and at full
+// speed on request. Head snapshots are left out, because they are replaced every few minutes.
 import { messageOf, PromhiveError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger.ts'
 import { stepsWhile, type Steps } from '../../../base/steps.ts'
@@ -28,7 +28,10 @@ export type ScrubDependencies = Readonly<{
 
 export const firstScrubMs = 10 * 60_000
 export const scrubEveryMs = 24 * 3_600_000
-/** The share of the time in which any worker of a node scrubs. It includes waiting for the disk, and so limits both CPU and reads. */
+/**
+ * The share of the time in which any worker of a node scrubs. It includes waiting for the disk, and so limits both CPU
+ * and reads.
+ */
 const timeShare = 0.02
 
 export class Scrub {
@@ -73,7 +76,8 @@ export class Scrub {
   /** Checks the damaged blocks whose files have changed. */
   recheck(): void {
     const { disk, blocks } = this.#deps
-    const stats = (directory: string): unknown[] => disk.list(directory).map((name) => disk.stat(`${directory}/${name}`))
+    const stats = (directory: string): unknown[] =>
+      disk.list(directory).map((name) => disk.stat(`${directory}/${name}`))
     const check = async (block: BlockReader): Promise<void> => {
       const files = JSON.stringify([stats(block.path), stats(`${block.path}/chunks`)])
       if (this.#checked.get(block) === files) return
@@ -128,7 +132,8 @@ export class Scrub {
     const isOpen = (): boolean => blocks.isOpen(block)
     const wasDamaged = block.isDamaged
     try {
-      if (isOpen() && (yield* stepsWhile(verifyBlock(disk, block.path), isOpen)) !== null && wasDamaged) damage.heal(block)
+      if (isOpen() && (yield* stepsWhile(verifyBlock(disk, block.path), isOpen)) !== null && wasDamaged)
+        damage.heal(block)
     } catch (thrown) {
       if (!damage.note(thrown)) throw thrown
     }

@@ -2,9 +2,9 @@
 //
 //   file   ┌ bytes of the segment │ their CRC32C <u32 LE> ┐
 //
-// The file has one checksum, but a read must not cost a whole file. So the running value of that checksum after every 256 bytes is kept in
-// memory: any range can be checked by continuing from the value before it. Nothing else is cached, because a block cut reads more chunks
-// than any cache holds, and the operating system caches the files anyway.
+// The file has one checksum, but a read must not cost a whole file. So the running value of that checksum after every
+// 256 bytes is kept in memory: any range can be checked by continuing from the value before it. Nothing else is cached,
+// because a block cut reads more chunks than any cache holds, and the operating system caches the files anyway.
 import { crc32cOfView } from '../../../base/crc32c.ts'
 import { viewOf } from '../../../base/byte-ranges.ts'
 import { PromhiveError } from '../../../base/errors.ts'
@@ -12,7 +12,9 @@ import type { Disk, DiskFile } from '../../../ports/disk.ts'
 import { lookAheadBytes } from '../../chunks/xor.ts'
 
 const checkedBytes = 256
-/** Reading this much takes hardly longer than reading one chunk, and often fetches the chunks of the next series too. */
+/**
+ * Reading this much takes hardly longer than reading one chunk, and often fetches the chunks of the next series too.
+ */
 const readBytes = 4 << 10
 
 /** Entry `i` is the CRC of the first `i × checkedBytes` bytes; the last one is that of all `length` bytes. */
@@ -38,13 +40,18 @@ export function writeSegmentFile(file: DiskFile, bytes: Uint8Array, length: numb
  * Reads and checks a whole file. Throws STORAGE_CORRUPT, NOT_FOUND.
  * @param length the bytes that the caller needs. The file has more if it was written again for a later snapshot.
  */
-export function readSegmentFile(disk: Disk, path: string, length: number): Readonly<{ bytes: Uint8Array; checksums: Uint32Array }> {
+export function readSegmentFile(
+  disk: Disk,
+  path: string,
+  length: number,
+): Readonly<{ bytes: Uint8Array; checksums: Uint32Array }> {
   const bytes = disk.read(path)
   const end = bytes.length - 4
   if (end < length) throw damaged(path, `${bytes.length} bytes, expected ${length + 4}`)
   const checksums = runningChecksums(bytes, length)
   const view = viewOf(bytes)
-  if (view.getUint32(end, true) !== crc32cOfView(view, length, end, checksums.at(-1))) throw damaged(path, 'checksum does not match')
+  if (view.getUint32(end, true) !== crc32cOfView(view, length, end, checksums.at(-1)))
+    throw damaged(path, 'checksum does not match')
   return { bytes, checksums }
 }
 
@@ -67,7 +74,10 @@ export class SegmentReader {
     this.#checksums = checksums
   }
 
-  /** Makes a range of the file available in `bytes` until the next call, and returns its index there. Throws STORAGE_CORRUPT. */
+  /**
+   * Makes a range of the file available in `bytes` until the next call, and returns its index there. Throws
+   * STORAGE_CORRUPT.
+   */
   load(offset: number, length: number): number {
     if (offset >= this.#checkedStart && offset + length <= this.#checkedEnd) return offset - this.#start
     if (offset + length > this.#length) throw damaged(this.#file.path, `no chunk begins at ${offset}`)
@@ -89,7 +99,8 @@ export class SegmentReader {
 
   #fill(start: number, end: number): void {
     const capacity = Math.max(readBytes, end - start)
-    if (capacity + lookAheadBytes !== this.bytes.length) this.view = viewOf((this.bytes = new Uint8Array(capacity + lookAheadBytes)))
+    if (capacity + lookAheadBytes !== this.bytes.length)
+      this.view = viewOf((this.bytes = new Uint8Array(capacity + lookAheadBytes)))
     this.#start = this.#end = this.#checkedStart = this.#checkedEnd = start
     this.#end += this.#file.read(this.bytes, start)
     if (this.#end < end) throw damaged(this.#file.path, `the file ends after ${this.#end} bytes`)

@@ -1,7 +1,8 @@
-// The buffer pool of the head's chunk segments (../chunk-store.ts): keeps the newest in memory, up to a limit, and the others in files.
+// The buffer pool of the head's chunk segments (../chunk-store.ts): keeps the newest in memory, up to a limit, and the
+// others in files.
 //
-// A segment that leaves memory before a snapshot needs it is spilled: written to ‹file›.tmp without a sync, so that appends do not wait for
-// the disk. The log still has its samples. The next snapshot syncs and renames the file.
+// A segment that leaves memory before a snapshot needs it is spilled: written to ‹file›.tmp without a sync, so that
+// appends do not wait for the disk. The log still has its samples. The next snapshot syncs and renames the file.
 import { viewOf } from '../../../base/byte-ranges.ts'
 import { messageOf } from '../../../base/errors.ts'
 import type { Steps } from '../../../base/steps.ts'
@@ -212,7 +213,9 @@ export class SegmentPool {
     segment.memory = null
   }
 
-  /** Evicts the oldest full segments until `size` more bytes fit. Returns the memory of the last one, to be used again. */
+  /**
+   * Evicts the oldest full segments until `size` more bytes fit. Returns the memory of the last one, to be used again.
+   */
   #makeRoom(size: number): Uint8Array | null {
     let freed: Uint8Array | null = null
     for (const segment of this.#evictable) {

@@ -22,7 +22,9 @@ async function addTo(uid: string, edit: DashboardEdit): Promise<string> {
 
 export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; close: () => void }>) {
   const { answer } = useApi<DashboardList>('api/promhive/dashboards')
-  const editable = (answer?.data.dashboards ?? []).filter(({ readOnly }) => readOnly === '').sort((a, b) => a.title.localeCompare(b.title))
+  const editable = (answer?.data.dashboards ?? [])
+    .filter(({ readOnly }) => readOnly === '')
+    .sort((a, b) => a.title.localeCompare(b.title))
   const [{ chosen, tenant, dashboardTitle, title, type }, change, discard] = useForm(`add panel ${exprs.join()}`, {
     chosen: remembered('dashboard'),
     tenant: firstTenant('edit'),
@@ -34,27 +36,52 @@ export function AddPanel({ exprs, close }: Readonly<{ exprs: readonly string[]; 
   const unit = useUnit(exprs)
   const [savedUid, setSavedUid] = useState('')
   const add = async (): Promise<void> => {
-    // Grafana has no unit for seconds since 1970, and the axis of a heat map has the unit of its buckets, which the server finds
-    const edit = { kind: 'add', title: title.trim(), type, unit: unit === 'time' || type === 'heatmap' ? '' : unit, exprs } as const
+    // Grafana has no unit for seconds since 1970, and the axis of a heat map has the unit of its buckets, which the
+    // server finds
+    const edit = {
+      kind: 'add',
+      title: title.trim(),
+      type,
+      unit: unit === 'time' || type === 'heatmap' ? '' : unit,
+      exprs,
+    } as const
     const saved = await (uid === '' ? saveAsNew(tenant, '', dashboardTitle.trim(), [edit]) : addTo(uid, edit))
     remember('dashboard', saved)
     setSavedUid(saved)
   }
   if (savedUid !== '')
     return (
-      <FormDialog title="Add to dashboard" action="Open the dashboard" act={async () => goTo(dashboardLink(savedUid))} close={close} isDone>
+      <FormDialog
+        title="Add to dashboard"
+        action="Open the dashboard"
+        act={async () => goTo(dashboardLink(savedUid))}
+        close={close}
+        isDone
+      >
         <p role="status">The panel is saved.</p>
       </FormDialog>
     )
   if (answer === null) return null
-  const options = editable.map((one) => [one.uid, one.folder === '' ? one.title : `${one.title} (${one.folder})`] as const)
+  const options = editable.map(
+    (one) => [one.uid, one.folder === '' ? one.title : `${one.title} (${one.folder})`] as const,
+  )
   return (
     <FormDialog title="Add to dashboard" action="Add" act={add} close={close} discard={discard}>
       <label>
         Dashboard
-        <Choice value={uid} choose={(next) => change({ chosen: next })} options={[['', 'A new dashboard'], ...options]} />
+        <Choice
+          value={uid}
+          choose={(next) => change({ chosen: next })}
+          options={[['', 'A new dashboard'], ...options]}
+        />
       </label>
-      {uid === '' && <TitleInput label="Title of the dashboard" value={dashboardTitle} set={(next) => change({ dashboardTitle: next })} />}
+      {uid === '' && (
+        <TitleInput
+          label="Title of the dashboard"
+          value={dashboardTitle}
+          set={(next) => change({ dashboardTitle: next })}
+        />
+      )}
       {uid === '' && <TenantChoice right="edit" value={tenant} choose={(next) => change({ tenant: next })} />}
       <TitleInput label="Title of the panel" value={title} set={(next) => change({ title: next })} />
       <KindChoice needsQueries type={type} set={(next) => change({ type: next })} />

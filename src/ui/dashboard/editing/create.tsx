@@ -14,7 +14,10 @@ import { useForm } from '../../browser/drafts.ts'
 type Closable = Readonly<{ close: () => void }>
 
 export function NewDashboard({ close }: Closable) {
-  const [{ title, tenant }, change, discard] = useForm('new dashboard', { title: newDashboardTitle, tenant: firstTenant('edit') })
+  const [{ title, tenant }, change, discard] = useForm('new dashboard', {
+    title: newDashboardTitle,
+    tenant: firstTenant('edit'),
+  })
   const act = async (): Promise<void> => goTo(`${dashboardLink(await saveAsNew(tenant, '', title.trim()))}&edit=1`)
   return (
     <FormDialog title="New dashboard" action="Create" act={act} close={close} discard={discard}>
@@ -66,7 +69,13 @@ export function ImportDashboard({ close }: Closable) {
     goTo(dashboardLink(tenantUid(uid, tenant)))
   }
   return (
-    <FormDialog title="Import a dashboard" action={isTaken ? 'Import as a copy' : 'Import'} act={act} close={close} discard={discard}>
+    <FormDialog
+      title="Import a dashboard"
+      action={isTaken ? 'Import as a copy' : 'Import'}
+      act={act}
+      close={close}
+      discard={discard}
+    >
       <DropZone choose={load} />
       <Problem text={fileProblem} />
       <label>

@@ -21,7 +21,12 @@ import { nowMs } from '../../server/clock.ts'
 import { calendarRanges, rangeText } from '../../time/range-text.ts'
 import { Variables } from './settings/variables.tsx'
 
-export function DashboardSheet({ uid, draft, data: { dashboard, text }, close }: SheetProps & Readonly<{ uid: string }>) {
+export function DashboardSheet({
+  uid,
+  draft,
+  data: { dashboard, text },
+  close,
+}: SheetProps & Readonly<{ uid: string }>) {
   const [isDeleting, setDeleting] = useState(false)
   const [problem, setProblem] = useState('')
   const act = (): void =>
@@ -64,7 +69,11 @@ export function DashboardSheet({ uid, draft, data: { dashboard, text }, close }:
   return <Sheet label="Settings of the dashboard" tabs={tabs} close={close} />
 }
 
-function DashboardSettings({ draft, dashboard, uid }: Readonly<{ draft: Draft; dashboard: DashboardData; uid: string }>) {
+function DashboardSettings({
+  draft,
+  dashboard,
+  uid,
+}: Readonly<{ draft: Draft; dashboard: DashboardData; uid: string }>) {
   const { isBusy } = draft
   const setTags = (text: string): void =>
     draft.type({
@@ -76,8 +85,19 @@ function DashboardSettings({ draft, dashboard, uid }: Readonly<{ draft: Draft; d
     })
   return (
     <>
-      <TextField label="Title" value={dashboard.title} isBusy={isBusy} set={(title) => draft.type({ kind: 'dashboard', title })} />
-      <TextField label="Tags" placeholder="Separated by commas" value={dashboard.tags.join(', ')} isBusy={isBusy} set={setTags} />
+      <TextField
+        label="Title"
+        value={dashboard.title}
+        isBusy={isBusy}
+        set={(title) => draft.type({ kind: 'dashboard', title })}
+      />
+      <TextField
+        label="Tags"
+        placeholder="Separated by commas"
+        value={dashboard.tags.join(', ')}
+        isBusy={isBusy}
+        set={setTags}
+      />
       <Folder draft={draft} folder={dashboard.folder} uid={uid} />
       <DefaultRange draft={draft} dashboard={dashboard} />
       <Variables draft={draft} variables={dashboard.variables} />
@@ -89,7 +109,9 @@ function DashboardSettings({ draft, dashboard, uid }: Readonly<{ draft: Draft; d
 function Folder({ draft, folder, uid }: Readonly<{ draft: Draft; folder: string; uid: string }>) {
   const all = useApi<DashboardList>('api/promhive/dashboards').answer?.data.dashboards ?? []
   const tenant = all.find((one) => one.uid === uid)?.tenant
-  const folders = all.filter((one) => one.tenant === tenant).map((one) => one.folder.slice(tenant === undefined ? 0 : tenant.length + 1))
+  const folders = all
+    .filter((one) => one.tenant === tenant)
+    .map((one) => one.folder.slice(tenant === undefined ? 0 : tenant.length + 1))
   return (
     <>
       <TextField
@@ -120,7 +142,12 @@ function DefaultRange({ draft, dashboard: { from, to } }: Readonly<{ draft: Draf
   // Addresses have absolute times in ms, and files as dates
   const shown = (name: string): string | undefined =>
     parameters.get(name)?.replace(/^\d{10,14}$/, (ms) => new Date(Number(ms)).toISOString())
-  const offered = [...usualRanges, ...Object.values(calendarRanges), { from, to }, { from: shown('from') ?? from, to: shown('to') ?? to }]
+  const offered = [
+    ...usualRanges,
+    ...Object.values(calendarRanges),
+    { from, to },
+    { from: shown('from') ?? from, to: shown('to') ?? to },
+  ]
   const ranges = new Map(offered.map((range) => [`${range.from} ${range.to}`, range]))
   return (
     <ChoiceField
@@ -157,7 +184,12 @@ function Versions({ draft, uid }: Readonly<{ draft: Draft; uid: string }>) {
             {version === '' || version === draft.data?.version ? (
               <span class="quiet push">{version === '' ? 'deleted' : 'shown'}</span>
             ) : (
-              <Button isSmall class="push" aria-label={`Load the version of ${timeText(timeMs)}`} onClick={() => load(version)}>
+              <Button
+                isSmall
+                class="push"
+                aria-label={`Load the version of ${timeText(timeMs)}`}
+                onClick={() => load(version)}
+              >
                 Load
               </Button>
             )}

@@ -1,5 +1,5 @@
-// The unsaved state of a dashboard. Edits go to the server in order, one request at a time, and each response replaces the text.
-// The text is also kept in the browser's tab, so that it survives a reload.
+// The unsaved state of a dashboard. Edits go to the server in order, one request at a time, and each response replaces
+// the text. The text is also kept in the browser's tab, so that it survives a reload.
 import type { DashboardEdit, DraftData } from '../../../../protocols/http/dashboard-edits.ts'
 import { isPassing } from '../../server/api.ts'
 import { draft as keptDraft, keepDraft } from '../../browser/drafts.ts'
@@ -10,10 +10,13 @@ const undoStepsMax = 50
 
 /** Edits after which a path may name another panel, or a number another row. */
 const changesPaths = (edit: DashboardEdit): boolean =>
-  ['duplicate', 'remove', 'move', 'moveRow', 'removeRow'].includes(edit.kind) || (edit.kind === 'add' && edit.into !== undefined)
+  ['duplicate', 'remove', 'move', 'moveRow', 'removeRow'].includes(edit.kind) ||
+  (edit.kind === 'add' && edit.into !== undefined)
 /** Equal for edits that set the same value. */
 const targetOf = (edit: DashboardEdit): string =>
-  JSON.stringify(Object.entries(edit).map(([key, value]) => (['kind', 'path', 'index', 'name', 'row'].includes(key) ? value : key)))
+  JSON.stringify(
+    Object.entries(edit).map(([key, value]) => (['kind', 'path', 'index', 'name', 'row'].includes(key) ? value : key)),
+  )
 
 export class Draft {
   /** Null until the dashboard is loaded. Its `panel` is the selected one. */

@@ -47,7 +47,10 @@ export function Editor({ uid, parameters, close }: Props) {
   const dashboard = useMemo(() => data?.dashboard, [data?.version])
   const sections = useMemo(() => arranged(dashboard?.panels ?? [], {}, true).sections, [dashboard])
   const PanelSheet = useLater(data !== null, async () => (await import('./panel-sheet.tsx')).PanelSheet)
-  const DashboardSheet = useLater(sheet === 'dashboard', async () => (await import('./dashboard-sheet.tsx')).DashboardSheet)
+  const DashboardSheet = useLater(
+    sheet === 'dashboard',
+    async () => (await import('./dashboard-sheet.tsx')).DashboardSheet,
+  )
   const RowSheet = useLater(typeof sheet === 'number', async () => (await import('./row-sheet.tsx')).RowSheet)
   if (data === null || dashboard === undefined) return <Problem text={draft.problem} waits />
   const rows = titledRows(sections)
@@ -58,12 +61,21 @@ export function Editor({ uid, parameters, close }: Props) {
   }
   const addRow = (): void => {
     draft.apply({ kind: 'addRow', title: `Row ${rows.length + 1}` })
-    void draft.settled().then((isAdded) => isAdded && setSheet(draft.data!.dashboard.panels.filter(({ kind }) => kind === 'row').length))
+    void draft
+      .settled()
+      .then((isAdded) => isAdded && setSheet(draft.data!.dashboard.panels.filter(({ kind }) => kind === 'row').length))
   }
   const rowToolsOf = (row: number): ComponentChildren => {
     const section = rows.find(({ index }) => index === row)
     return (
-      section && <RowTools section={section} isSelected={sheet === row} addPanel={() => addPanel(section)} edit={() => setSheet(row)} />
+      section && (
+        <RowTools
+          section={section}
+          isSelected={sheet === row}
+          addPanel={() => addPanel(section)}
+          edit={() => setSheet(row)}
+        />
+      )
     )
   }
   const toolsOf: ToolsOf = (placed, section) => {
@@ -79,7 +91,9 @@ export function Editor({ uid, parameters, close }: Props) {
         section={section}
         isSelected={isSelected}
         edit={edit}
-        move={(place, row) => draft.apply(row === undefined ? { kind: 'place', path, place } : { kind: 'move', path, row, place })}
+        move={(place, row) =>
+          draft.apply(row === undefined ? { kind: 'place', path, place } : { kind: 'move', path, row, place })
+        }
       />
     )
   }
@@ -109,14 +123,23 @@ export function Editor({ uid, parameters, close }: Props) {
       <EditorSlots.Provider value={{ rowToolsOf, selectedPath, report }}>
         <Dashboard dashboard={dashboard} parameters={parameters} editor={{ bar, toolsOf }} />
       </EditorSlots.Provider>
-      {sheet === 'panel' && PanelSheet !== null && <PanelSheet key={selectedPath} sections={sections} result={result} {...common} />}
+      {sheet === 'panel' && PanelSheet !== null && (
+        <PanelSheet key={selectedPath} sections={sections} result={result} {...common} />
+      )}
       {sheet === 'dashboard' && DashboardSheet !== null && <DashboardSheet uid={uid} {...common} />}
-      {typeof sheet === 'number' && RowSheet !== null && <RowSheet row={sheet} rows={rows} select={setSheet} {...common} />}
+      {typeof sheet === 'number' && RowSheet !== null && (
+        <RowSheet row={sheet} rows={rows} select={setSheet} {...common} />
+      )}
     </>
   )
 }
 
-function SaveBar({ uid, draft, close, children }: Pick<Props, 'uid' | 'close'> & Readonly<{ draft: Draft; children: ComponentChildren }>) {
+function SaveBar({
+  uid,
+  draft,
+  close,
+  children,
+}: Pick<Props, 'uid' | 'close'> & Readonly<{ draft: Draft; children: ComponentChildren }>) {
   const [failure, setFailure] = useState<unknown>(null)
   const [isSaving, setSaving] = useState(false)
   const [isCancelling, setCancelling] = useState(false)
@@ -127,7 +150,8 @@ function SaveBar({ uid, draft, close, children }: Pick<Props, 'uid' | 'close'> &
       // Invalid text is only in its field, so saving the draft would drop it
       const invalid = document.querySelector<HTMLElement>('[data-sheet] textarea[aria-invalid="true"]')
       invalid?.focus()
-      if (invalid !== null) throw new Error('cannot save the dashboard: correct the JSON, or close the settings to discard it')
+      if (invalid !== null)
+        throw new Error('cannot save the dashboard: correct the JSON, or close the settings to discard it')
       if (!(await draft.settled())) return
       const next = await store(draft.data!)
       draft.discard()
@@ -139,7 +163,8 @@ function SaveBar({ uid, draft, close, children }: Pick<Props, 'uid' | 'close'> &
     }
   }
   const saveMine = (): void => void finish(async ({ text }) => (await save(uid, text, draft.base), close))
-  const replaceTheirs = (): void => void finish(async ({ text }) => (await save(uid, text, await newest(), true), close))
+  const replaceTheirs = (): void =>
+    void finish(async ({ text }) => (await save(uid, text, await newest(), true), close))
   /** Null if the dashboard was deleted. */
   const newest = (): Promise<string | null> =>
     sourceOf(uid).then(

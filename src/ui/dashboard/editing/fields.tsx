@@ -30,12 +30,17 @@ function useTyped(props: Omit<FieldProps, 'label'>) {
     value,
     onFocus: () => setFocus(true),
     onBlur: () => setFocus(false),
-    onInput: ({ currentTarget }: Readonly<{ currentTarget: HTMLInputElement | HTMLTextAreaElement }>) => set(currentTarget.value),
+    onInput: ({ currentTarget }: Readonly<{ currentTarget: HTMLInputElement | HTMLTextAreaElement }>) =>
+      set(currentTarget.value),
   }
 }
 
 /** A name and, beside it, its control. @param isGroup for buttons or several controls, which have their own names. */
-export function Setting({ label, isGroup = false, children }: Readonly<{ label: string; isGroup?: boolean; children: ComponentChildren }>) {
+export function Setting({
+  label,
+  isGroup = false,
+  children,
+}: Readonly<{ label: string; isGroup?: boolean; children: ComponentChildren }>) {
   const content = [<span>{label}</span>, <span>{children}</span>]
   return isGroup ? (
     <div class={styles.setting} role="group" aria-label={label} children={content} />
@@ -44,7 +49,8 @@ export function Setting({ label, isGroup = false, children }: Readonly<{ label: 
   )
 }
 
-type InputProps = Pick<ComponentProps<'input'>, 'placeholder' | 'inputMode' | 'onChange' | 'aria-invalid'> & Readonly<{ list?: string }>
+type InputProps = Pick<ComponentProps<'input'>, 'placeholder' | 'inputMode' | 'onChange' | 'aria-invalid'> &
+  Readonly<{ list?: string }>
 
 /** An input whose label is not shown. */
 export function TextInput({ label, value, isBusy, set, list, ...others }: FieldProps & InputProps) {
@@ -58,10 +64,13 @@ export const TextField = (props: FieldProps & InputProps) => (
   </Setting>
 )
 
-export const TextArea = (props: FieldProps) => <textarea class={styles.text} {...useTyped(props)} aria-label={props.label} />
+export const TextArea = (props: FieldProps) => (
+  <textarea class={styles.text} {...useTyped(props)} aria-label={props.label} />
+)
 
 /** Reads `0,5` like `0.5`; NaN for `1,000`, which has two meanings. */
-const numberOf = (text: string): number => (/^\s*-?[1-9]\d{0,2},\d{3}\s*$/.test(text) ? NaN : Number(text.replace(',', '.')))
+const numberOf = (text: string): number =>
+  /^\s*-?[1-9]\d{0,2},\d{3}\s*$/.test(text) ? NaN : Number(text.replace(',', '.'))
 
 type NumberProps = FieldProps<number | null> &
   Readonly<{
@@ -76,14 +85,21 @@ export function NumberInput({ value, set, countMax, ...others }: NumberProps) {
   const [refused, setRefused] = useState('')
   const read = (text: string): void => {
     const number = text.trim() === '' ? null : numberOf(text)
-    const isValid = number === null || (countMax === undefined ? Number.isFinite(number) : /^\s*\d+\s*$/.test(text) && number <= countMax)
+    const isValid =
+      number === null ||
+      (countMax === undefined ? Number.isFinite(number) : /^\s*\d+\s*$/.test(text) && number <= countMax)
     setRefused(isValid || text.trim() === '-' ? '' : text)
     if (isValid && (number !== null || others.placeholder !== undefined)) set(number)
   }
   const wanted = countMax === undefined ? 'a plain number, such as 1000 or 0.5' : `a whole number up to ${countMax}`
   return (
     <>
-      <TextInput {...others} value={String(value ?? '')} set={read} inputMode={countMax === undefined ? 'text' : 'numeric'} />
+      <TextInput
+        {...others}
+        value={String(value ?? '')}
+        set={read}
+        inputMode={countMax === undefined ? 'text' : 'numeric'}
+      />
       {refused !== '' && <Problem text={`"${refused}" was not applied. Write ${wanted}.`} />}
     </>
   )
@@ -98,7 +114,10 @@ export const NumberField = (props: NumberProps) => (
 type Options<T> = readonly (readonly [value: T, text: string, icon?: IconNode])[]
 
 /** A value that the options lack is offered too, so that it is kept. */
-export function ChoiceField({ options, ...props }: FieldProps & Readonly<{ options: readonly (readonly [string, string])[] }>) {
+export function ChoiceField({
+  options,
+  ...props
+}: FieldProps & Readonly<{ options: readonly (readonly [string, string])[] }>) {
   const [value, set] = usePending(props)
   return (
     <Setting label={props.label}>
@@ -112,7 +131,10 @@ export function ChoiceField({ options, ...props }: FieldProps & Readonly<{ optio
   )
 }
 
-export function SegmentsField<T extends string>({ options, ...props }: FieldProps<T> & Readonly<{ options: Options<T> }>) {
+export function SegmentsField<T extends string>({
+  options,
+  ...props
+}: FieldProps<T> & Readonly<{ options: Options<T> }>) {
   const [value, set] = usePending(props)
   return (
     <div class={styles.setting}>
@@ -123,17 +145,28 @@ export function SegmentsField<T extends string>({ options, ...props }: FieldProp
 }
 
 /** With children, these are shown in place of the label. */
-export function CheckField(props: FieldProps<boolean> & Readonly<{ isDisabled?: boolean; children?: ComponentChildren }>) {
+export function CheckField(
+  props: FieldProps<boolean> & Readonly<{ isDisabled?: boolean; children?: ComponentChildren }>,
+) {
   const [isChecked, set] = usePending(props)
   return (
     <label class={styles.check}>
-      <input type="checkbox" aria-label={props.label} checked={isChecked} disabled={props.isDisabled} onChange={() => set(!isChecked)} />
+      <input
+        type="checkbox"
+        aria-label={props.label}
+        checked={isChecked}
+        disabled={props.isDisabled}
+        onChange={() => set(!isChecked)}
+      />
       <span class="name">{props.children ?? props.label}</span>
     </label>
   )
 }
 
-/** Passes on only valid JSON. Invalid text stays in the field, with the reason. `hasFailed`: the last edit was not applied. */
+/**
+ * Passes on only valid JSON. Invalid text stays in the field, with the reason. `hasFailed`: the last edit was not
+ * applied.
+ */
 export function JsonField(props: FieldProps & Readonly<{ hasFailed: boolean }>) {
   const [problem, setProblem] = useState('')
   const [isEdited, setEdited] = useState(false)

@@ -54,7 +54,11 @@ export function FormDialog({ title, action, act, close, discard, isDone = false,
   )
 }
 
-export function TitleInput({ label, value, set }: Readonly<{ label: string; value: string; set: (text: string) => void }>) {
+export function TitleInput({
+  label,
+  value,
+  set,
+}: Readonly<{ label: string; value: string; set: (text: string) => void }>) {
   return (
     <label>
       {label}

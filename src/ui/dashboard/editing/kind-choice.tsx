@@ -15,7 +15,11 @@ export const kinds = [
   ['text', 'Text', Type],
 ] as const
 
-type Props = Readonly<{ type: string; set: (type: string) => void; /** Leaves out the text panel. */ needsQueries?: boolean }>
+type Props = Readonly<{
+  type: string
+  set: (type: string) => void
+  /** Leaves out the text panel. */ needsQueries?: boolean
+}>
 
 export const KindChoice = ({ type, set, needsQueries = false }: Props) => (
   <div class={styles.kinds} role="group" aria-label="Visualization">

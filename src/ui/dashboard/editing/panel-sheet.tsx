@@ -97,12 +97,18 @@ function PanelSettings(props: SettingsProps) {
     set: (wanted) => draft.derive((data) => editsForType(data, wanted, metrics ?? new Map())),
   })
   const kindName = kinds.find(([one]) => one === source.type)?.[1] ?? source.type
-  // The styles of an old table are matched in another way than overrides, so a conversion could change its columns in Grafana
+  // The styles of an old table are matched in another way than overrides, so a conversion could change its columns in
+  // Grafana
   const isOldTable = source.oldType.startsWith('table')
   return (
     <>
       <TextField label="Title" value={panel.title} isBusy={isBusy} set={(title) => type({ title })} />
-      <TextField label="Description" value={panel.description} isBusy={isBusy} set={(description) => type({ description })} />
+      <TextField
+        label="Description"
+        value={panel.description}
+        isBusy={isBusy}
+        set={(description) => type({ description })}
+      />
       {source.oldType !== '' && (
         <Notice kind="info">
           This panel has the old format of <code>{source.oldType}</code>.{' '}
@@ -115,8 +121,17 @@ function PanelSettings(props: SettingsProps) {
         <KindChoice type={kind} set={setKind} />
       </Group>
       {panel.kind === 'text' ? (
-        <Group title="Text" summary={{ html: 'HTML', code: 'Code' }[panel.options.mode ?? ''] ?? 'Markdown'} isOpenAtFirst>
-          <TextArea label="Content" value={panel.options.content ?? ''} isBusy={isBusy} set={(content) => type({ content })} />
+        <Group
+          title="Text"
+          summary={{ html: 'HTML', code: 'Code' }[panel.options.mode ?? ''] ?? 'Markdown'}
+          isOpenAtFirst
+        >
+          <TextArea
+            label="Content"
+            value={panel.options.content ?? ''}
+            isBusy={isBusy}
+            set={(content) => type({ content })}
+          />
         </Group>
       ) : (
         <Queries {...props} metrics={metrics} />

@@ -4,7 +4,8 @@ import { ApiFailure, formOf, type Parameters } from '../../server/api.ts'
 import { exchange } from '../../server/changes.ts'
 import { tenantUid } from '../../../../protocols/http/dashboards.ts'
 
-const url = (name: string, parameters: Parameters): string => `api/promhive/dashboard/${name}?${formOf(parameters).toString()}`
+const url = (name: string, parameters: Parameters): string =>
+  `api/promhive/dashboard/${name}?${formOf(parameters).toString()}`
 const json = { 'Content-Type': 'application/json' }
 
 /** @param text '' for a new dashboard. @param path of the panel that the response describes. */
@@ -14,7 +15,8 @@ export async function drafted(text: string, edits: readonly DashboardEdit[] = []
 }
 
 export const sourceOf = (uid: string): Promise<string> => exchange('GET', url('source', { uid }))
-export const earlierSource = (uid: string, version: string): Promise<string> => exchange('GET', url('versions', { uid, version }))
+export const earlierSource = (uid: string, version: string): Promise<string> =>
+  exchange('GET', url('versions', { uid, version }))
 
 /**
  * @param replaced the version that was edited; null for a new dashboard.
@@ -31,8 +33,16 @@ export async function remove(uid: string, version: string): Promise<void> {
   await exchange('DELETE', url('source', { uid }), null, { 'If-Match': `"${version}"` })
 }
 
-/** Saves a text as a new dashboard, and returns its uid, which is made from the title. @param tenant '' for that of the caller, or none. */
-export async function saveAsNew(tenant: string, text: string, title: string, edits: readonly DashboardEdit[] = []): Promise<string> {
+/**
+ * Saves a text as a new dashboard, and returns its uid, which is made from the title.
+ * @param tenant '' for that of the caller, or none.
+ */
+export async function saveAsNew(
+  tenant: string,
+  text: string,
+  title: string,
+  edits: readonly DashboardEdit[] = [],
+): Promise<string> {
   const words = title
     .normalize('NFKD')
     .toLowerCase()

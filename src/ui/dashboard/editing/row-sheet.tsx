@@ -8,7 +8,8 @@ import { RepeatChoice } from './settings/repeat.tsx'
 import { titledRows } from './titles.ts'
 import { Actions, Sheet, type SheetProps } from './sheet.tsx'
 
-type Props = SheetProps & Readonly<{ row: number; /** Those with a title. */ rows: readonly Section[]; select: (row: number) => void }>
+type Props = SheetProps &
+  Readonly<{ row: number; /** Those with a title. */ rows: readonly Section[]; select: (row: number) => void }>
 
 export function RowSheet({ draft, row, rows, select, close }: Props) {
   const at = rows.findIndex(({ index }) => index === row)
@@ -23,7 +24,11 @@ export function RowSheet({ draft, row, rows, select, close }: Props) {
     // Sections without a title may have come or gone
     void draft
       .settled()
-      .then((isMoved) => isMoved && select(titledRows(arranged(draft.data!.dashboard.panels, {}, true).sections)[at + step]?.index ?? to))
+      .then(
+        (isMoved) =>
+          isMoved &&
+          select(titledRows(arranged(draft.data!.dashboard.panels, {}, true).sections)[at + step]?.index ?? to),
+      )
   }
   const remove = (keepsPanels: boolean): void => {
     draft.apply({ kind: 'removeRow', row, keepsPanels })
@@ -31,7 +36,12 @@ export function RowSheet({ draft, row, rows, select, close }: Props) {
   }
   const settings = (
     <>
-      <TextField label="Title" value={data!.title} isBusy={isBusy} set={(title) => draft.type({ kind: 'row', row, title })} />
+      <TextField
+        label="Title"
+        value={data!.title}
+        isBusy={isBusy}
+        set={(title) => draft.type({ kind: 'row', row, title })}
+      />
       <Setting label="Position" isGroup>
         {/* A disabled button would lose the focus */}
         <Button icon={ArrowUp} aria-disabled={at === 0} onClick={() => move(-1)}>

@@ -16,7 +16,14 @@ export function RowTools({ section, isSelected, addPanel, edit }: Props) {
       <Button kind="plain" isSmall icon={Plus} label={`Add a panel to ${rowTitleOf(section)}`} onClick={addPanel}>
         <span class={styles.word}>Add a panel</span>
       </Button>
-      <Button kind="plain" isSmall icon={Pencil} label={`Edit the row ${rowTitleOf(section)}`} aria-pressed={isSelected} onClick={edit} />
+      <Button
+        kind="plain"
+        isSmall
+        icon={Pencil}
+        label={`Edit the row ${rowTitleOf(section)}`}
+        aria-pressed={isSelected}
+        onClick={edit}
+      />
     </span>
   )
 }

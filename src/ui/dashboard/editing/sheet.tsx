@@ -59,7 +59,12 @@ export function Group({ title, summary = '', isOpenAtFirst = false, isWide = fal
   const [isOpen, setOpen] = useState(opened.get(title) ?? isOpenAtFirst)
   const toggled = (isNowOpen: boolean): void => (opened.set(title, isNowOpen), setOpen(isNowOpen))
   return (
-    <details class={styles.group} data-wide={isWide || undefined} open={isOpen} onToggle={(event) => toggled(event.currentTarget.open)}>
+    <details
+      class={styles.group}
+      data-wide={isWide || undefined}
+      open={isOpen}
+      onToggle={(event) => toggled(event.currentTarget.open)}
+    >
       <Summary>
         <b>{title}</b> <span class={styles.summary}>{summary}</span>
       </Summary>
@@ -82,7 +87,11 @@ export const Card = ({ title, removeLabel, remove, children }: CardProps) => (
 )
 
 /** The controls of one entry in a list, side by side. */
-export const Entry = ({ children }: Readonly<{ children: ComponentChildren }>) => <div class={styles.entry}>{children}</div>
+export const Entry = ({ children }: Readonly<{ children: ComponentChildren }>) => (
+  <div class={styles.entry}>{children}</div>
+)
 
 /** The last row of a sheet. */
-export const Actions = ({ children }: Readonly<{ children: ComponentChildren }>) => <div class={styles.actions}>{children}</div>
+export const Actions = ({ children }: Readonly<{ children: ComponentChildren }>) => (
+  <div class={styles.actions}>{children}</div>
+)

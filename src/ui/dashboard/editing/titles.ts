@@ -7,6 +7,7 @@ export const newPanelTitle = 'New panel'
 export const textPanelTitle = 'Notes'
 
 /** Leaves out the panels above the first row, and those that follow a collapsed row without belonging to it. */
-export const titledRows = (sections: readonly Section[]): readonly Section[] => sections.filter(({ row }) => row?.isTransparent === false)
+export const titledRows = (sections: readonly Section[]): readonly Section[] =>
+  sections.filter(({ row }) => row?.isTransparent === false)
 
 export const rowTitleOf = ({ row }: Section): string => row?.title || 'Row'

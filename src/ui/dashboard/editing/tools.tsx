@@ -24,7 +24,9 @@ function changed([x, y, width, height]: Place, grip: Grip, right: number, down: 
     : [x, y, clamp(width + right, 2, gridColumns - x), clamp(height + down, 2, gridHeightMax)]
 }
 
-/** The lines to the top of the next panel above or below, with which the panel then changes places; 0 if there is none. */
+/**
+ * The lines to the top of the next panel above or below, with which the panel then changes places; 0 if there is none.
+ */
 function linesToNeighbour({ place: [x, y, width] }: Placed, { panels }: Section, direction: number): number {
   const distances = panels.flatMap(({ place }) =>
     place[0] < x + width && x < place[0] + place[2] && Math.sign(place[1] - y) === direction ? [place[1] - y] : [],
@@ -45,7 +47,10 @@ export function PanelTools({ placed, section, isSelected, edit, move }: Props) {
   const name = placed.panel.title || 'this panel'
   const element = useRef<HTMLSpanElement>(null)
   useEffect(() => {
-    if (isSelected) element.current?.closest('[data-panel]')?.scrollIntoView({ block: innerWidth < sheetBesidePx ? 'start' : 'nearest' })
+    if (isSelected)
+      element.current
+        ?.closest('[data-panel]')
+        ?.scrollIntoView({ block: innerWidth < sheetBesidePx ? 'start' : 'nearest' })
   }, [isSelected])
   return (
     <span
@@ -134,7 +139,13 @@ function Handle({
         title={`${grip} ${name}: drag, or use the arrow keys`}
         onPointerDown={({ pageX, pageY, clientX, clientY, pointerId, currentTarget }) => {
           currentTarget.setPointerCapture(pointerId)
-          setDrag({ pageX, pageY, clientX, clientY, columnPx: (currentTarget.closest('[data-grid]')!.clientWidth + gapPx) / gridColumns })
+          setDrag({
+            pageX,
+            pageY,
+            clientX,
+            clientY,
+            columnPx: (currentTarget.closest('[data-grid]')!.clientWidth + gapPx) / gridColumns,
+          })
         }}
         onPointerMove={({ clientX, clientY }) => drag !== null && setDrag({ ...drag, clientX, clientY })}
         onPointerUp={({ clientX, clientY }) => {
@@ -149,7 +160,9 @@ function Handle({
           if (right === 0 && down === 0) return
           event.preventDefault()
           focused.current = event.currentTarget
-          finish(changed(place, grip, right, grip === 'Move' && down !== 0 ? linesToNeighbour(placed, section, down) : down))
+          finish(
+            changed(place, grip, right, grip === 'Move' && down !== 0 ? linesToNeighbour(placed, section, down) : down),
+          )
         }}
       />
       {drag !== null && <Outline from={place} columnPx={drag.columnPx} drop={dropOf(drag, grip, place, section)} />}

@@ -13,7 +13,8 @@ const activeMs = ({ activeAt }: Alert): number => Date.parse(activeAt)
 const orders: Readonly<Record<AlertListOptions['order'], (a: Alert, b: Alert) => number>> = {
   name: (a, b) => ruleOf(a).localeCompare(ruleOf(b)),
   nameDescending: (a, b) => ruleOf(b).localeCompare(ruleOf(a)),
-  importance: (a, b) => Number(b.state === 'firing') - Number(a.state === 'firing') || rankOf(a.labels) - rankOf(b.labels),
+  importance: (a, b) =>
+    Number(b.state === 'firing') - Number(a.state === 'firing') || rankOf(a.labels) - rankOf(b.labels),
   oldest: (a, b) => activeMs(a) - activeMs(b),
   newest: (a, b) => activeMs(b) - activeMs(a),
 }
@@ -24,7 +25,10 @@ function matches({ labels }: Alert, { name, value, isRegex, isEqual }: Matcher):
 }
 
 /** Matchers that cannot be parsed hide no alert. */
-export function selectAlerts(alerts: readonly Alert[], { name, labels, states, order }: AlertListOptions): readonly Alert[] {
+export function selectAlerts(
+  alerts: readonly Alert[],
+  { name, labels, states, order }: AlertListOptions,
+): readonly Alert[] {
   const matchers = readMatchers(labels) ?? []
   return alerts
     .filter((alert) => states.includes(alert.state) && ruleOf(alert).toLowerCase().includes(name.toLowerCase()))

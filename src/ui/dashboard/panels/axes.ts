@@ -1,4 +1,5 @@
-// What the graphs, bar charts and heat maps of a dashboard have in common: the style of their axes, and one pointer for all of them.
+// What the graphs, bar charts and heat maps of a dashboard have in common: the style of their axes, and one pointer for
+// all of them.
 import type uPlot from 'uplot'
 import { axisFont, timeTicks } from '../../graphs/canvas.ts'
 import { largest } from '../../graphs/extremes.ts'
@@ -8,7 +9,12 @@ import type { Shown } from '../queries.ts'
 import type { PageColors } from '../theme-colors.ts'
 import type { Pointer } from '../../graphs/tooltip-card.tsx'
 
-const axisOf = (colors: PageColors): uPlot.Axis => ({ stroke: colors.quiet, font: axisFont, ticks: { show: false }, gap: 6 })
+const axisOf = (colors: PageColors): uPlot.Axis => ({
+  stroke: colors.quiet,
+  font: axisFont,
+  ticks: { show: false },
+  gap: 6,
+})
 
 /** Less would leave nothing between the axes. See also `.frame` in panel-plot.module.css. */
 export const plotHeightPx = (box: HTMLElement): number => Math.max(40, box.clientHeight)
@@ -31,7 +37,8 @@ export function timeAxis(colors: PageColors, { startMs, endMs, isRelative }: Sho
     grid: { stroke: colors.rule, width: 1 },
     space: (_self, _axis, _min, _max, widthPx) => (isRecent && widthPx < 200 ? 56 : 70),
     size: isRecent ? 22 : 36,
-    values: (...args: Parameters<typeof timeTicks>) => timeTicks(...args).map((text) => (isRecent ? text.split('\n')[0]! : text)),
+    values: (...args: Parameters<typeof timeTicks>) =>
+      timeTicks(...args).map((text) => (isRecent ? text.split('\n')[0]! : text)),
   }
 }
 

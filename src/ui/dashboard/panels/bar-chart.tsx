@@ -85,19 +85,35 @@ function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly
     plot.over.addEventListener('click', ({ offsetX, offsetY }) => {
       const x = plot.bbox.left + offsetX * devicePixelRatio
       const y = plot.bbox.top + offsetY * devicePixelRatio
-      const bar = bars.find(({ left, width, base, end }) => x >= left && x <= left + width && (y - base) * (y - end) <= 0)
+      const bar = bars.find(
+        ({ left, width, base, end }) => x >= left && x <= left + width && (y - base) * (y - end) <= 0,
+      )
       if (bar?.line.item.display.links !== undefined)
         latest.current.choose(
-          choiceOf(bar.line.item, bar.line.values[bar.group], groups.kind === 'rows' ? { name: names[bar.group]! } : {}),
+          choiceOf(
+            bar.line.item,
+            bar.line.values[bar.group],
+            groups.kind === 'rows' ? { name: names[bar.group]! } : {},
+          ),
         )
     })
     return fitted(plot, box, heightPx)
   }, [drawn, colors])
-  const described = names.slice(0, listedMax).map((name, i) => `${name}: ${valuesIn(lines, i).map(({ value }) => value).join(', ')}`) // prettier-ignore
+  const described = names.slice(0, listedMax).map(
+    (name, i) =>
+      `${name}: ${valuesIn(lines, i)
+        .map(({ value }) => value)
+        .join(', ')}`,
+  )
   const rows = pointed === null ? [] : valuesIn(lines, pointed.group)
   return (
     <div class={styles.frame} data-beside={isBeside(panel.options.legend, widthPx) || undefined}>
-      <div ref={place} class={styles.plot} role="img" aria-label={`Bar chart of ${names.length} groups. ${described.join('; ')}`} />
+      <div
+        ref={place}
+        class={styles.plot}
+        role="img"
+        aria-label={`Bar chart of ${names.length} groups. ${described.join('; ')}`}
+      />
       {pointed !== null && rows.length > 0 && (
         <TooltipCard
           pointer={pointed.pointer}
@@ -106,7 +122,14 @@ function VerticalBars({ panel, linking, widthPx, groups }: PanelProps & Readonly
           notes={rows.length > listedMax ? [`${rows.length - listedMax} more`] : []}
         />
       )}
-      <Legend linking={linking} widthPx={widthPx} lines={all.lines} options={panel.options} only={only} choose={choose} />
+      <Legend
+        linking={linking}
+        widthPx={widthPx}
+        lines={all.lines}
+        options={panel.options}
+        only={only}
+        choose={choose}
+      />
     </div>
   )
 }

@@ -32,7 +32,12 @@ export function Bars({ bars, count, linking, isUpright = false }: BarsProps) {
               {shortName.slice(0, 200)}
             </span>
             <span class={styles.track} title={name.slice(0, 1000)}>
-              <i style={{ '--share': `${share * 100}%`, background: visible(color, colors.theme, ratios.area) || colors.main }} />
+              <i
+                style={{
+                  '--share': `${share * 100}%`,
+                  background: visible(color, colors.theme, ratios.area) || colors.main,
+                }}
+              />
             </span>
             <b>
               <Linked choice={choiceOf(item, value, { name })} linking={linking}>
@@ -68,7 +73,10 @@ export function HistogramPanel({ panel, answer }: PanelProps) {
   )
   const first = items[0]
   if (first === undefined || values.length === 0) return null
-  const { min, max } = rangeOf({}, items.map(({ field }) => field)) // prettier-ignore
+  const { min, max } = rangeOf(
+    {},
+    items.map(({ field }) => field),
+  )
   const width = (max - min) / spans || 1
   const counts = new Array<number>(max === min ? 1 : spans).fill(0)
   for (const value of values) counts[Math.min(counts.length - 1, Math.floor((value - min) / width))]!++
@@ -92,7 +100,9 @@ export function HistogramPanel({ panel, answer }: PanelProps) {
           <span key={text}>{text}</span>
         ))}
       </p>
-      {items.length > 1 && panel.options.combinesSeries !== true && <p>not shown: a histogram for each of the {items.length} series</p>}
+      {items.length > 1 && panel.options.combinesSeries !== true && (
+        <p>not shown: a histogram for each of the {items.length} series</p>
+      )}
     </div>
   )
 }

@@ -46,19 +46,25 @@ export function useBody(kind: PanelKind, isWanted: boolean): Body | null {
   const [, setLoaded] = useState<PanelKind | null>(null)
   const body = loaded.get(kind) ?? null
   useEffect(() => {
-    if (isWanted && body === null) load(kind).then(() => setLoaded(kind), () => {}) // prettier-ignore
+    if (isWanted && body === null)
+      load(kind).then(
+        () => setLoaded(kind),
+        () => {},
+      )
   }, [isWanted, kind])
   return body
 }
 
 /**
- * Whether the panel shows a text of its own, such as `DOWN`, for an empty result. A failed query is no such result. Grafana gave all
- * old stats the text `N/A`, which says less than the reason why there is no data.
+ * Whether the panel shows a text of its own, such as `DOWN`, for an empty result. A failed query is no such result.
+ * Grafana gave all old stats the text `N/A`, which says less than the reason why there is no data.
  */
 export const mapsNoData = ({ kind, field }: PanelData, { problems }: PanelAnswer): boolean =>
   ['stat', 'gauge', 'bars'].includes(kind) &&
   problems.length === 0 &&
-  (field.mappings ?? []).some((one) => one.kind === 'special' && one.match.startsWith('null') && (one.text !== 'N/A' || one.color !== ''))
+  (field.mappings ?? []).some(
+    (one) => one.kind === 'special' && one.match.startsWith('null') && (one.text !== 'N/A' || one.color !== ''),
+  )
 
 /** Kinds of panels without queries. */
 export const hasNoQueries = (kind: PanelKind): boolean => ['text', 'alerts', 'dashboards', 'none', 'row'].includes(kind)
@@ -73,7 +79,8 @@ export const hasNoNumbers = ({ items }: PanelAnswer): boolean => {
   )
 }
 
-export const isEmpty = ({ frames }: PanelAnswer): boolean => !frames.some(({ fields }) => fields.some(({ values }) => values.length > 0))
+export const isEmpty = ({ frames }: PanelAnswer): boolean =>
+  !frames.some(({ fields }) => fields.some(({ values }) => values.length > 0))
 
 /** Explains why the first expression has no result, like the page /query. */
 export function WhyEmpty({ answer, shown }: { answer: PanelAnswer; shown: Shown }) {

@@ -24,8 +24,8 @@ export function useSize() {
 export const cellGapPx = 4
 
 /**
- * The number of columns with which content is largest, and the size of a cell. If the cells would be smaller than `least`, they
- * overflow downwards.
+ * The number of columns with which content is largest, and the size of a cell. If the cells would be smaller than
+ * `least`, they overflow downwards.
  * @param aspect the width of the content divided by its height.
  */
 export function cellsOf(area: Size, count: number, aspect: number, least: Size): Size & Readonly<{ columns: number }> {
@@ -33,7 +33,11 @@ export function cellsOf(area: Size, count: number, aspect: number, least: Size):
   let best = { columns: 1, width: area.width, height: share(area.height, Math.max(1, count)) }
   for (let columns = 2; columns <= count && share(area.width, columns) >= least.width; columns++) {
     const cell = { columns, width: share(area.width, columns), height: share(area.height, Math.ceil(count / columns)) }
-    if (best.height < least.height || Math.min(cell.width / aspect, cell.height) > Math.min(best.width / aspect, best.height)) best = cell
+    if (
+      best.height < least.height ||
+      Math.min(cell.width / aspect, cell.height) > Math.min(best.width / aspect, best.height)
+    )
+      best = cell
   }
   return count > 1 ? { ...best, height: Math.max(least.height, best.height) } : best
 }
@@ -45,7 +49,10 @@ const compactCountMax = 6
 /** Like `cellsOf`, but accepts smaller cells if all of them are then in view. Nobody scrolls within a small panel. */
 export function compactCellsOf(area: Size, count: number, aspect: number, least: Size): ReturnType<typeof cellsOf> {
   const usual = cellsOf(area, count, aspect, least)
-  const compact = cellsOf(area, count, aspect, { width: least.width * compactShare, height: least.height * compactShare })
+  const compact = cellsOf(area, count, aspect, {
+    width: least.width * compactShare,
+    height: least.height * compactShare,
+  })
 
   const fits = ({ columns, height }: typeof usual): boolean =>
     Math.ceil(count / columns) * (Math.floor(height) + cellGapPx) - cellGapPx <= area.height
@@ -59,7 +66,10 @@ export const stackedHeight = (count: number, columns: number, cellPx: number): s
 const nameCharacterPx = 6.2
 const namePaddingPx = 10
 
-/** Leaves out the middle of a name that is too long for its cell, because names often differ only in their end, such as a port. */
+/**
+ * Leaves out the middle of a name that is too long for its cell, because names often differ only in their end, such as
+ * a port.
+ */
 export function nameWithin(name: string, widthPx: number): string {
   const length = Math.max(9, Math.floor((widthPx - namePaddingPx) / nameCharacterPx))
   if (name.length <= length) return name

@@ -10,9 +10,17 @@ import styles from './panel-frame.module.css'
 
 export type LinkChoice = Readonly<{ links: readonly LinkData[]; row: Row }>
 /** `time` is `from=…&to=…`. `choose` opens a list of links, below `anchor` or the panel's title. */
-export type Linking = Readonly<{ scope: Scope; time: string; choose: (choice: LinkChoice, anchor?: HTMLElement) => void }>
+export type Linking = Readonly<{
+  scope: Scope
+  time: string
+  choose: (choice: LinkChoice, anchor?: HTMLElement) => void
+}>
 
-export const choiceOf = ({ display, field, name }: Item, value: Cell | undefined, more: Partial<Row> = {}): LinkChoice => ({
+export const choiceOf = (
+  { display, field, name }: Item,
+  value: Cell | undefined,
+  more: Partial<Row> = {},
+): LinkChoice => ({
   links: display.links ?? [],
   row: { value: String(value ?? ''), name, labels: field.labels, cells: [], ...more },
 })

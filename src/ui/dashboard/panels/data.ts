@@ -24,18 +24,30 @@ export type PanelAnswer = Readonly<{
   isCut: boolean
 }>
 /** `time` is the range as the user chose it, which a refresh does not change. */
-export type PanelInput = Readonly<{ panel: PanelData; shown: Shown; time: string; widthPx: number; scrapeMs: number; scope: Scope }>
+export type PanelInput = Readonly<{
+  panel: PanelData
+  shown: Shown
+  time: string
+  widthPx: number
+  scrapeMs: number
+  scope: Scope
+}>
 
 /** With a constant range, expressions differ only by what the user has chosen, such as the machine. */
 const anyRange: Shown = { startMs: 0, endMs: 3_600_000, isRelative: false }
 
 /** @param isInView panels that are not in view send no queries. */
-export function usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }: PanelInput, isInView: boolean): Loaded<PanelAnswer> {
-  const requestsFor = (range: Shown, width: number) => requestsOf(panel, range, width, scrapeMs, { ...scope, ...timesFor(range) })
+export function usePanelAnswer(
+  { panel, shown, time, widthPx, scrapeMs, scope }: PanelInput,
+  isInView: boolean,
+): Loaded<PanelAnswer> {
+  const requestsFor = (range: Shown, width: number) =>
+    requestsOf(panel, range, width, scrapeMs, { ...scope, ...timesFor(range) })
   const requests = requestsFor(shown, widthPx)
   // An answer depends on these settings, too, and they change with the file
   const settings = useMemo(
-    () => JSON.stringify([panel.kind, panel.queries, panel.transformations, panel.field, panel.overrides, panel.options]),
+    () =>
+      JSON.stringify([panel.kind, panel.queries, panel.transformations, panel.field, panel.overrides, panel.options]),
     [panel],
   )
   const load = async (signal: AbortSignal): Promise<PanelAnswer> => {
@@ -45,7 +57,9 @@ export function usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }:
     const failures = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
     // While the server cannot be reached, the previous data stays
     if (failures.some(isPassing)) throw failures.find(isPassing)
-    const answers = results.flatMap((result, i) => (result.status === 'fulfilled' ? [{ request: requests[i]!, ...result.value }] : []))
+    const answers = results.flatMap((result, i) =>
+      result.status === 'fulfilled' ? [{ request: requests[i]!, ...result.value }] : [],
+    )
     return {
       ...(await preparedFrames(panel, answers)),
       requests,
@@ -56,7 +70,9 @@ export function usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }:
   }
   const loaded = useLoadState(`${time} ${settings}`, load, {
     subject: JSON.stringify(requestsFor(anyRange, 100).map(({ expr }) => expr)),
-    tick: JSON.stringify(requests.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs])),
+    tick: JSON.stringify(
+      requests.map(({ expr, legend, kind, startMs, endMs, stepMs }) => [expr, legend, kind, startMs, endMs, stepMs]),
+    ),
     isPaused: !isInView,
   })
   useReportedAnswer(panel.path, loaded.answer)
@@ -65,8 +81,16 @@ export function usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }:
 
 /** The panel with the values of variables in its transformations and in the settings of its fields. */
 export function usePanelWithValues(panel: PanelData, scope: Scope): PanelData {
-  const names = useMemo(() => [...new Set(namesIn(JSON.stringify([panel.transformations, panel.field, panel.overrides])))], [panel])
-  const values = JSON.stringify(inSettings(names.map((name) => `$${name}`), scope)) // prettier-ignore
+  const names = useMemo(
+    () => [...new Set(namesIn(JSON.stringify([panel.transformations, panel.field, panel.overrides])))],
+    [panel],
+  )
+  const values = JSON.stringify(
+    inSettings(
+      names.map((name) => `$${name}`),
+      scope,
+    ),
+  )
   return useMemo(() => {
     const { transformations, field, overrides } = panel
     return names.length === 0 ? panel : { ...panel, ...inSettings({ transformations, field, overrides }, scope) }

@@ -1,4 +1,5 @@
-// Draws exemplars as points over a graph. A click on one shows its labels, such as the id of a trace, and the panel's data links.
+// Draws exemplars as points over a graph. A click on one shows its labels, such as the id of a trace, and the panel's
+// data links.
 import { createPortal } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
 import type uPlot from 'uplot'
@@ -19,12 +20,23 @@ import { linkAttributes, type Linking } from './data-links.tsx'
 import styles from './panel-exemplars.module.css'
 
 type ExemplarStyle = Readonly<{ color: string; display: FieldData; topPx: (value: number) => number }>
-/** A graph as it was last drawn. `locate` gets the letter of a query, and returns null if the graph does not show the series. */
+/**
+ * A graph as it was last drawn. `locate` gets the letter of a query, and returns null if the graph does not show the
+ * series.
+ */
 export type ExemplarPlace = Readonly<{ plot: uPlot; locate: (ref: string, series: LabelSet) => ExemplarStyle | null }>
 export type ExemplarProps = Readonly<{ requests: readonly PanelRequest[]; linking: Linking }>
 
 type Found = Readonly<{ ref: string; data: ExemplarsData | undefined }>
-type Point = Readonly<{ labels: LabelSet; series: LabelSet; value: number; timeMs: number; x: number; y: number; style: ExemplarStyle }>
+type Point = Readonly<{
+  labels: LabelSet
+  series: LabelSet
+  value: number
+  timeMs: number
+  x: number
+  y: number
+  style: ExemplarStyle
+}>
 
 /** Points keep this distance, so that each can be clicked. */
 const spacingPx = 24
@@ -41,13 +53,22 @@ function pointsOf(found: readonly Found[], { plot, locate }: ExemplarPlace): Poi
       return exemplars.map(({ labels, value, timestamp }): Point => {
         // A value beyond the axis stays at its end
         const y = Math.max(0, Math.min(clientHeight, style.topPx(Number(value))))
-        return { labels, series, value: Number(value), timeMs: timestamp * 1000, x: plot.valToPos(timestamp, 'x'), y, style }
+        return {
+          labels,
+          series,
+          value: Number(value),
+          timeMs: timestamp * 1000,
+          x: plot.valToPos(timestamp, 'x'),
+          y,
+          style,
+        }
       })
     }),
   )
   const kept: Point[] = []
   for (const point of all.filter(({ x, y }) => x >= 0 && x <= clientWidth && y >= 0).sort((a, b) => b.value - a.value))
-    if (kept.every(({ x, y }) => Math.abs(x - point.x) >= spacingPx || Math.abs(y - point.y) >= spacingPx)) kept.push(point)
+    if (kept.every(({ x, y }) => Math.abs(x - point.x) >= spacingPx || Math.abs(y - point.y) >= spacingPx))
+      kept.push(point)
   return kept
 }
 
@@ -60,7 +81,8 @@ export function ExemplarPoints({ requests, place, linking }: ExemplarProps & Rea
   const tick = JSON.stringify(requests.map(({ startMs, endMs }) => [startMs, endMs]))
   const { answer, problem } = useLoadState(JSON.stringify(requests.map(({ expr }) => expr)), load, { tick })
   // A failure must not replace the graph
-  const gaps = () => (problem === '' ? gapsIn(answer?.flatMap(({ warnings }) => warnings) ?? []) : [`cannot load exemplars: ${problem}`])
+  const gaps = () =>
+    problem === '' ? gapsIn(answer?.flatMap(({ warnings }) => warnings) ?? []) : [`cannot load exemplars: ${problem}`]
   useGaps(useMemo(gaps, [answer, problem]))
   const points = useMemo(() => pointsOf(answer ?? [], place), [answer, place])
   const [chosen, setChosen] = useState<Point | null>(null)
@@ -103,7 +125,12 @@ export function ExemplarPoints({ requests, place, linking }: ExemplarProps & Rea
 function Details({ point, linking: { scope, time } }: Readonly<{ point: Point; linking: Linking }>) {
   const { value, timeMs, series, style } = point
   const labels = { ...series, ...point.labels }
-  const row = { value: String(value), timeMs, labels, cells: Object.entries(labels).map(([name, text]) => ({ name, text })) }
+  const row = {
+    value: String(value),
+    timeMs,
+    labels,
+    cells: Object.entries(labels).map(([name, text]) => ({ name, text })),
+  }
   const links = (style.display.links ?? []).flatMap((link) => followed(link, scope, time, row) ?? [])
   return (
     <>

@@ -1,5 +1,5 @@
-// Exemplars in graphs and heat maps. Older versions of Grafana enabled them in every query, so their code is loaded only if the server
-// stores any.
+// Exemplars in graphs and heat maps. Older versions of Grafana enabled them in every query, so their code is loaded
+// only if the server stores any.
 import { storesExemplars, useFlags } from '../../server/flags.ts'
 import { later } from '../later.tsx'
 import type { ExemplarPlace, ExemplarProps } from './exemplar-points.tsx'

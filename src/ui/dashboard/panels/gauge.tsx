@@ -32,16 +32,26 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
       <div ref={place} class={styles.cells} style={style} tabIndex={singles.length > 1 ? 0 : undefined}>
         {singles.map(({ name, shortName, value, item }, i) => {
           const display =
-            item.display.max === undefined && item.display.unit === 'percentunit' ? { max: 1, min: 0, ...item.display } : item.display
+            item.display.max === undefined && item.display.unit === 'percentunit'
+              ? { max: 1, min: 0, ...item.display }
+              : item.display
           const all = { min: display.min ?? 0, max: display.max ?? Math.max(100, largestByUnit.get(display.unit)!) }
           const { text, color } = shownValue(value, display, all, item.index, colors.theme, 1)
-          const share = typeof value === 'number' && Number.isFinite(value) ? (value - all.min) / (all.max - all.min || 1) : 0
+          const share =
+            typeof value === 'number' && Number.isFinite(value) ? (value - all.min) / (all.max - all.min || 1) : 0
           return (
             <div key={i} class={styles.gauge} data-value>
               <div class={styles.dial} style={{ '--length': String(Math.max(5, lengthOf(text))) }}>
                 <svg viewBox="-50 -50 100 78" aria-hidden="true">
                   <path d={arc(0, 1, 40)} stroke={colors.rule} stroke-width="8" stroke-linecap="round" />
-                  {share > 0 && <path d={arc(0, share, 40)} stroke={painted(color, colors.main)} stroke-width="8" stroke-linecap="round" />}
+                  {share > 0 && (
+                    <path
+                      d={arc(0, share, 40)}
+                      stroke={painted(color, colors.main)}
+                      stroke-width="8"
+                      stroke-linecap="round"
+                    />
+                  )}
                   {rim(display, all).map(({ from, to, color: own }, at) => (
                     <path key={at} d={arc(from, to, 48)} stroke={painted(own, colors.rule)} stroke-width="1.5" />
                   ))}
@@ -67,8 +77,8 @@ export default function GaugePanel({ panel, answer, linking }: PanelProps) {
 }
 
 /**
- * Without a maximum, gauges of the same unit share one scale, so that their arcs can be compared. It ends at the peak of the time
- * range: with the present value, a single gauge would always be full.
+ * Without a maximum, gauges of the same unit share one scale, so that their arcs can be compared. It ends at the peak
+ * of the time range: with the present value, a single gauge would always be full.
  */
 function scaleEndsOf(singles: readonly Single[]): ReadonlyMap<string | undefined, number> {
   const ends = new Map<string | undefined, number>()
@@ -88,10 +98,17 @@ function arc(from: number, to: number, radius: number): string {
   return `M ${start} A ${radius} ${radius} 0 ${(shares[1]! - shares[0]!) * (toDegrees - fromDegrees) > 180 ? 1 : 0} 1 ${end}`
 }
 
-function rim({ thresholds }: FieldData, range: Range): readonly Readonly<{ from: number; to: number; color: string }>[] {
+function rim(
+  { thresholds }: FieldData,
+  range: Range,
+): readonly Readonly<{ from: number; to: number; color: string }>[] {
   const steps = thresholds?.steps ?? []
   const share = (value: number | null): number =>
-    value === null ? 0 : thresholds?.isPercentage === true ? value / 100 : (value - range.min) / (range.max - range.min || 1)
+    value === null
+      ? 0
+      : thresholds?.isPercentage === true
+        ? value / 100
+        : (value - range.min) / (range.max - range.min || 1)
   return steps
     .map(({ value, color }, i) => ({
       from: i === 0 ? 0 : Math.max(0, share(value)),

@@ -104,10 +104,15 @@ const exemplarPlaceIn = (plot: uPlot, lines: readonly Line[]): ExemplarPlace => 
   locate(ref, series) {
     const agrees = ([name, value]: readonly [string, string]): boolean => (series[name] ?? value) === value
     const line = lines.find(
-      ({ item }, i) => plot.series[i + 1]!.show && item.frame.ref === ref && Object.entries(item.field.labels).every(agrees),
+      ({ item }, i) =>
+        plot.series[i + 1]!.show && item.frame.ref === ref && Object.entries(item.field.labels).every(agrees),
     )
     if (line === undefined) return null
-    const { color, scale, item: { display } } = line // prettier-ignore
+    const {
+      color,
+      scale,
+      item: { display },
+    } = line
     return { color, display, topPx: (value) => plot.valToPos(display.isNegative === true ? -value : value, scale) }
   },
 })
@@ -118,14 +123,19 @@ const pointedMax = 12
 function eventsAt(marks: readonly Mark[], times: readonly number[], at: number): readonly string[] {
   const aroundMs = Math.max(1, ((times.at(-1) ?? 0) - times[0]!) * 10)
   const ms = times[at]! * 1000
-  return [...new Set(marks.filter(({ fromMs, toMs }) => fromMs - aroundMs <= ms && ms <= toMs + aroundMs).map(({ text }) => text))].slice(
-    0,
-    5,
-  )
+  return [
+    ...new Set(
+      marks.filter(({ fromMs, toMs }) => fromMs - aroundMs <= ms && ms <= toMs + aroundMs).map(({ text }) => text),
+    ),
+  ].slice(0, 5)
 }
 
 /** Shows the values at the time under the pointer, the largest first, and emphasizes the nearest line. */
-function Values({ drawn: { lines, times }, pointed, marks }: Readonly<{ drawn: Lines; pointed: Pointed; marks: readonly Mark[] }>) {
+function Values({
+  drawn: { lines, times },
+  pointed,
+  marks,
+}: Readonly<{ drawn: Lines; pointed: Pointed; marks: readonly Mark[] }>) {
   const rows = lines
     .map((line, i) => ({ line, i, value: line.values[pointed.at] }))
     .filter((row): row is { line: Line; i: number; value: number } => typeof row.value === 'number')
@@ -143,7 +153,10 @@ function Values({ drawn: { lines, times }, pointed, marks }: Readonly<{ drawn: L
         value: valueText(value, item.display),
         isNearest: i === pointed.near,
       }))}
-      notes={[...(rows.length > pointedMax ? [`${rows.length - pointedMax} more`] : []), ...eventsAt(marks, times, pointed.at)]}
+      notes={[
+        ...(rows.length > pointedMax ? [`${rows.length - pointedMax} more`] : []),
+        ...eventsAt(marks, times, pointed.at),
+      ]}
     />
   )
 }
@@ -168,7 +181,9 @@ function optionsOf(
     },
     axes: [timeAxis(colors, shown), ...sized],
     bands: lines.flatMap(({ below, color, item }, i) =>
-      below < 0 ? [] : [{ series: [i + 1, below + 1] as [number, number], fill: filled(color, item.display.fillOpacity) }],
+      below < 0
+        ? []
+        : [{ series: [i + 1, below + 1] as [number, number], fill: filled(color, item.display.fillOpacity) }],
     ),
     series: [{}, ...lines.map((line) => seriesOf(line, times.length, lines.length))],
     hooks: {
@@ -182,7 +197,10 @@ function optionsOf(
 const distanceOf = (plot: uPlot, _series: number, _at: number, linePx: number, pointerPx: number): number =>
   plot.over.matches(':hover') ? linePx - pointerPx : Infinity
 
-const filled = (color: string, opacity = 0): string => `${color}${Math.round(Math.max(0, Math.min(100, opacity)) * 2.55).toString(16).padStart(2, '0')}` // prettier-ignore
+const filled = (color: string, opacity = 0): string =>
+  `${color}${Math.round(Math.max(0, Math.min(100, opacity)) * 2.55)
+    .toString(16)
+    .padStart(2, '0')}`
 
 /** More gradients than this are slow to draw, and cannot be distinguished. */
 const fadedMax = 10
@@ -219,14 +237,16 @@ function seriesOf({ item: { display }, color, scale }: Line, points: number, lin
     width: isPoints ? 0 : lineWidth * (lineWidth === 1 && lines <= 30 ? 1.5 : 1),
     spanGaps: spansGaps,
     ...(isDashed && { dash: [6, 4] }),
-    ...(fillOpacity > 0 && !isPoints && { fill: isFaint && lines <= fadedMax ? faded(color, opacity, scale) : filled(color, opacity) }),
+    ...(fillOpacity > 0 &&
+      !isPoints && { fill: isFaint && lines <= fadedMax ? faded(color, opacity, scale) : filled(color, opacity) }),
     ...(drawStyle === 'bars' && { paths: uPlot.paths.bars!({ size: [spreadOf(points), 60] }) }),
     ...(isStepped && drawStyle === 'line' && { paths: uPlot.paths.stepped!({ align: 1 }) }),
     ...(isPoints && { paths: () => null }),
     points: {
       size: isPoints ? 5 : 4,
       ...(isPoints && { stroke: color, fill: color }),
-      show: (self, series) => isPoints || wanted === 'always' || (drawStyle === 'line' && lines < 100 && isSparse(self.data[series]!)),
+      show: (self, series) =>
+        isPoints || wanted === 'always' || (drawStyle === 'line' && lines < 100 && isSparse(self.data[series]!)),
     },
   }
 }

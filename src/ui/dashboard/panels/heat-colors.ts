@@ -5,8 +5,13 @@ import { useLater } from '../../navigation/later.ts'
 import { readColor } from '../colors.ts'
 import type { PageColors } from '../theme-colors.ts'
 
-/** Returns the colour for a share from 0 to 1. Without a scheme, or until it is loaded, one colour differs in opacity. */
-export function useHeatScale({ scheme, fill = '', isReversed = false }: HeatColors, page: PageColors): (share: number) => string {
+/**
+ * Returns the colour for a share from 0 to 1. Without a scheme, or until it is loaded, one colour differs in opacity.
+ */
+export function useHeatScale(
+  { scheme, fill = '', isReversed = false }: HeatColors,
+  page: PageColors,
+): (share: number) => string {
   const schemes = useLater(scheme !== undefined, () => import('./heat-schemes.ts'))
   return useMemo(() => {
     if (scheme !== undefined && schemes !== null) return schemes.schemeScale(scheme, isReversed, page.theme)

@@ -25,7 +25,9 @@ const summedByEdge = (buckets: readonly Bucket[]): Bucket[] =>
     same.reduce((sum, { counts }) => ({ ...sum, counts: sum.counts.map((count, i) => count + counts[i]!) })),
   ).sort(byEdge)
 
-/** Subtracts the lower buckets within each histogram before the histograms are added, because their bounds may differ. */
+/**
+ * Subtracts the lower buckets within each histogram before the histograms are added, because their bounds may differ.
+ */
 function nonCumulative(buckets: readonly Bucket[]): readonly Bucket[] {
   const all: Bucket[] = []
   for (const own of Map.groupBy(buckets, ({ histogram }) => histogram).values()) {
@@ -52,12 +54,20 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
       const { le, ...labels } = field.labels
       const name = le === '+Inf' ? le : (nameOf.get(field) ?? '')
       const histogram = JSON.stringify([frame.ref, labels])
-      return { edge: edgeOf(le ?? name), isNumeric: Number.isFinite(Number(le ?? name)), name, histogram, counts: columns[i]!.map(countOf) }
+      return {
+        edge: edgeOf(le ?? name),
+        isNumeric: Number.isFinite(Number(le ?? name)),
+        name,
+        histogram,
+        counts: columns[i]!.map(countOf),
+      }
     })
     const isSorted = rows.every(({ edge }) => !Number.isNaN(edge))
     if (isSorted) rows.sort(byEdge)
     const isCumulative =
-      isSorted && fields.every(({ field }) => 'le' in field.labels) && panel.queries.some(({ format }) => format === 'heatmap')
+      isSorted &&
+      fields.every(({ field }) => 'le' in field.labels) &&
+      panel.queries.some(({ format }) => format === 'heatmap')
     const buckets = isCumulative ? nonCumulative(rows) : rows
     const own = buckets.map(({ edge, isNumeric, name, counts }) => ({
       name: isSorted && isNumeric ? withUnit(edge, unit) : name,
@@ -69,12 +79,14 @@ export function heatOf({ panel, answer }: Pick<PanelProps, 'panel' | 'answer'>):
   let high = -Infinity
   for (const column of columns)
     for (const value of column)
-      if (typeof value === 'number' && Number.isFinite(value)) [low, high] = [Math.min(low, value), Math.max(high, value)]
+      if (typeof value === 'number' && Number.isFinite(value))
+        [low, high] = [Math.min(low, value), Math.max(high, value)]
   const step = (high - low) / spans || 1
   const counts = Array.from({ length: spans }, () => new Array<number>(times.length).fill(0))
   for (const column of columns)
     for (const [i, value] of column.entries())
-      if (typeof value === 'number' && Number.isFinite(value)) counts[Math.min(spans - 1, Math.floor((value - low) / step))]![i]!++
+      if (typeof value === 'number' && Number.isFinite(value))
+        counts[Math.min(spans - 1, Math.floor((value - low) / step))]![i]!++
   return {
     times: seconds,
     rows: counts.map((own, at) => ({ name: withUnit(low + at * step, unit), counts: own })),

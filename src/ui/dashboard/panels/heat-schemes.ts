@@ -6,10 +6,23 @@ import type { Theme } from '../colors.ts'
 const schemes = { ...d3, interpolateCubehelix: d3.interpolateCubehelixDefault }
 
 /** Schemes that begin with a dark colour. The others begin with a light one, except for those in `fromRed`. */
-const fromDark: readonly HeatScheme[] = ['Turbo', 'Cividis', 'Viridis', 'Magma', 'Inferno', 'Plasma', 'Warm', 'Cool', 'Cubehelix']
+const fromDark: readonly HeatScheme[] = [
+  'Turbo',
+  'Cividis',
+  'Viridis',
+  'Magma',
+  'Inferno',
+  'Plasma',
+  'Warm',
+  'Cool',
+  'Cubehelix',
+]
 const fromRed: readonly HeatScheme[] = ['Spectral', 'RdYlGn', 'Rainbow', 'Sinebow']
 
-/** Returns the colour for a share from 0 to 1. Low counts get the end of the scheme that is closer to the page's background. */
+/**
+ * Returns the colour for a share from 0 to 1. Low counts get the end of the scheme that is closer to the page's
+ * background.
+ */
 export function schemeScale(scheme: HeatScheme, isReversed: boolean, theme: Theme): (share: number) => string {
   const interpolate = schemes[`interpolate${scheme}`]
   const isInverted = (fromRed.includes(scheme) || fromDark.includes(scheme) === (theme === 'light')) !== isReversed

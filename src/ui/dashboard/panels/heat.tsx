@@ -35,7 +35,9 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
     const halfStep = ((times[1] ?? 60) - (times[0] ?? 0)) / 2
     const cells = times.flatMap((time, i) =>
       rows.flatMap(({ counts }, low) =>
-        counts[i]! > 0 ? [{ from: time - halfStep, to: time + halfStep, low, high: low + 1, share: shareOf(counts[i]!) }] : [],
+        counts[i]! > 0
+          ? [{ from: time - halfStep, to: time + halfStep, low, high: low + 1, share: shareOf(counts[i]!) }]
+          : [],
       ),
     )
     const every = Math.max(1, Math.ceil(rows.length / Math.max(2, box.clientHeight / 24)))
@@ -47,7 +49,10 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
         padding: [8, 8, 0, 0],
         cursor: { ...sharedCursor(), points: { show: false } },
         ...inChosenZone(),
-        scales: { x: { min: shown.startMs / 1000, max: shown.endMs / 1000 }, y: { range: [0, Math.max(1, rows.length)] } },
+        scales: {
+          x: { min: shown.startMs / 1000, max: shown.endMs / 1000 },
+          y: { range: [0, Math.max(1, rows.length)] },
+        },
         axes: [
           timeAxis(colors, shown),
           {
@@ -64,7 +69,9 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
             (self) => {
               const { idx, top = 0 } = self.cursor
               const isPointed = typeof idx === 'number' && self.over.matches(':hover')
-              setPointed(isPointed ? { at: idx, row: Math.floor(self.posToVal(top, 'y')), pointer: pointerOf(self) } : null)
+              setPointed(
+                isPointed ? { at: idx, row: Math.floor(self.posToVal(top, 'y')), pointer: pointerOf(self) } : null,
+              )
             },
           ],
           setSelect: zoomBy((startMs, endMs) => latest.current(startMs, endMs)),
@@ -102,7 +109,8 @@ export default function HeatPanel({ panel, answer, shown, zoom, linking }: Panel
       <Exemplars requests={answer.requests} place={exemplarPlace} linking={linking} />
       {legend?.isShown !== false && (
         <p class={styles.scale}>
-          {cellText(least)} <i style={{ backgroundImage: `linear-gradient(to right, ${stops.join(', ')})` }} /> {cellText(most)}
+          {cellText(least)} <i style={{ backgroundImage: `linear-gradient(to right, ${stops.join(', ')})` }} />{' '}
+          {cellText(most)}
         </p>
       )}
     </div>

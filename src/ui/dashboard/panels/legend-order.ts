@@ -10,7 +10,9 @@ export type LegendOrder = Readonly<{ column: string; isDescending: boolean }>
 /** Null if the file names no column of the legend. It may still name one that was removed. */
 export function legendOrderOf({ sortBy, legend }: PanelOptions): LegendOrder | null {
   if (sortBy === undefined) return null
-  const column = [nameColumn, ...(legend?.calcs ?? [])].find((one) => reducerTitle(one).toLowerCase() === sortBy.name.toLowerCase())
+  const column = [nameColumn, ...(legend?.calcs ?? [])].find(
+    (one) => reducerTitle(one).toLowerCase() === sortBy.name.toLowerCase(),
+  )
   return column === undefined ? null : { column, isDescending: sortBy.isDescending }
 }
 

@@ -1,4 +1,5 @@
-// The legend of a graph, with the figures that the file asks for. A click on a name shows only this line, and one on a heading sorts.
+// The legend of a graph, with the figures that the file asks for. A click on a name shows only this line, and one on a
+// heading sorts.
 import { ArrowDown, ArrowUp, Link } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import type { PanelOptions } from '../../../../protocols/http/dashboards.ts'
@@ -29,12 +30,15 @@ const figuresMax = 12
 /** The approximate width of a table with short names. */
 const tablePx = (calcs: readonly string[]): number => 80 + 64 * calcs.length
 
-/** Whether the legend is on the right of the graph. If its figures would take most of the panel there, it goes below. */
+/**
+ * Whether the legend is on the right of the graph. If its figures would take most of the panel there, it goes below.
+ */
 export function isBeside(options: PanelOptions['legend'], widthPx: number): boolean {
   return options?.placement === 'right' && tablePx(options.calcs) <= 0.55 * widthPx
 }
 
-const keyOf = ({ item: { frame, field, name } }: Line): string => JSON.stringify([frame.ref, field.name, field.labels, name])
+const keyOf = ({ item: { frame, field, name } }: Line): string =>
+  JSON.stringify([frame.ref, field.name, field.labels, name])
 
 /** The index of the one line that is shown, or null for all, and what a click on a name does. */
 export function useOnlyLine(lines: readonly Line[]): Pick<LegendProps, 'only' | 'choose'> {
@@ -47,11 +51,19 @@ export function useOnlyLine(lines: readonly Line[]): Pick<LegendProps, 'only' | 
   return { only, choose: (index) => setSelected(only === index ? null : keyOf(lines[index]!)) }
 }
 
-function Heading({ column, order, sort }: Readonly<{ column: string; order: LegendOrder | null; sort: (order: LegendOrder) => void }>) {
+function Heading({
+  column,
+  order,
+  sort,
+}: Readonly<{ column: string; order: LegendOrder | null; sort: (order: LegendOrder) => void }>) {
   const isSorted = order?.column === column
   const isDescending = isSorted ? !order.isDescending : column !== nameColumn
   return (
-    <Button kind="plain" title={`Sort ${isDescending ? 'descending' : 'ascending'}`} onClick={() => sort({ column, isDescending })}>
+    <Button
+      kind="plain"
+      title={`Sort ${isDescending ? 'descending' : 'ascending'}`}
+      onClick={() => sort({ column, isDescending })}
+    >
       {isSorted && <Icon of={order.isDescending ? ArrowDown : ArrowUp} />}
       {nameOf(column)}
     </Button>
@@ -63,9 +75,18 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
   const { isShown = true, calcs = [], mode = 'list', placement = 'bottom' } = options.legend ?? {}
   const [chosenOrder, setOrder] = useState<LegendOrder | null>(null)
   const order = chosenOrder ?? legendOrderOf(options)
-  const indexes = useMemo(() => sortedIndexes(lines.map(({ item }) => item), order), [lines, chosenOrder, options]) // prettier-ignore
+  const indexes = useMemo(
+    () =>
+      sortedIndexes(
+        lines.map(({ item }) => item),
+        order,
+      ),
+    [lines, chosenOrder, options],
+  )
   if (!isShown) return null
-  const all = indexes.map((index) => ({ line: lines[index]!, index })).filter(({ line }) => line.item.display.isOutOfLegend !== true)
+  const all = indexes
+    .map((index) => ({ line: lines[index]!, index }))
+    .filter(({ line }) => line.item.display.isOutOfLegend !== true)
   const figures = calcs.slice(0, figuresMax)
   const isTable = figures.length > 0 && (mode === 'table' || placement === 'right') && tablePx(figures) <= widthPx
   return (
@@ -114,7 +135,10 @@ export function Legend({ lines, options, only, choose, linking, widthPx }: Legen
                 {!isTable && <span class="quiet">{nameOf(calc)} </span>}
                 {value === null
                   ? '–'
-                  : valueText(value, calc === 'diffperc' ? { unit: 'percent' } : /count/i.test(calc) ? {} : item.display)}
+                  : valueText(
+                      value,
+                      calc === 'diffperc' ? { unit: 'percent' } : /count/i.test(calc) ? {} : item.display,
+                    )}
               </b>
             )
           })}

@@ -21,10 +21,15 @@ export type Line = Readonly<{
   /** Index of the line on which this one is stacked, or -1. */
   below: number
 }>
-export type Lines = Readonly<{ times: readonly number[]; lines: readonly Line[]; scales: ReadonlyMap<string, FieldData> }>
+export type Lines = Readonly<{
+  times: readonly number[]
+  lines: readonly Line[]
+  scales: ReadonlyMap<string, FieldData>
+}>
 
 /** Values with the same unit share an axis, unless the file puts some of them on the other side. */
-const scaleOf = ({ unit = '', axis = '', logBase = 0 }: FieldData): string => `${axis === 'right' ? 'right ' : ''}${unit} ${logBase}`
+const scaleOf = ({ unit = '', axis = '', logBase = 0 }: FieldData): string =>
+  `${axis === 'right' ? 'right ' : ''}${unit} ${logBase}`
 
 export function linesOf(items: readonly Item[], theme: Theme): Lines {
   const numbers = new Map(items.map((item) => [item.field, item]))
@@ -40,7 +45,10 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
     return [
       {
         item,
-        values: item.display.isConstant === true ? new Array<Cell>(times.length).fill(reduced(field.values, 'firstNotNull')) : columns[at]!,
+        values:
+          item.display.isConstant === true
+            ? new Array<Cell>(times.length).fill(reduced(field.values, 'firstNotNull'))
+            : columns[at]!,
       },
     ]
   })
@@ -53,12 +61,14 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
     if (item.display.stacking !== 'percent') continue
     const sums = totals.get(groupOf(item, values)) ?? new Float64Array(times.length)
     totals.set(groupOf(item, values), sums)
-    for (const [i, value] of values.entries()) if (typeof value === 'number' && Number.isFinite(value)) sums[i]! += value
+    for (const [i, value] of values.entries())
+      if (typeof value === 'number' && Number.isFinite(value)) sums[i]! += value
   }
   for (const { item, values } of shown) {
     const { display } = item
     const scale = scaleOf(display)
-    if (!scales.has(scale)) scales.set(scale, display.stacking === 'percent' ? { ...display, unit: 'percent', min: 0, max: 100 } : display)
+    if (!scales.has(scale))
+      scales.set(scale, display.stacking === 'percent' ? { ...display, unit: 'percent', min: 0, max: 100 } : display)
     const sign = display.isNegative === true ? -1 : 1
     const total = display.stacking === 'percent' ? totals.get(groupOf(item, values)) : undefined
     let column = values.map((value, i) => {
@@ -75,7 +85,8 @@ export function linesOf(items: readonly Item[], theme: Theme): Lines {
       // At a gap in this line, the next one is stacked on the lines below
       column = column.map((value, i) => (typeof value === 'number' ? (stack.sums[i]! += value) : value))
     }
-    const range = display.colorMode?.startsWith('continuous') === true ? rangeOf(display, [item.field]) : { min: 0, max: 100 }
+    const range =
+      display.colorMode?.startsWith('continuous') === true ? rangeOf(display, [item.field]) : { min: 0, max: 100 }
     const mode =
       display.colorMode === undefined || (display.colorMode === 'thresholds' && display.thresholds === undefined)
         ? 'palette-classic'
@@ -107,13 +118,19 @@ export function scalesOfLines({ lines, scales }: Lines): uPlot.Scales {
   )
 }
 
-/** The range of an axis: with some space around the lines, beginning at zero if they are near it, and within the limits of the file. */
+/**
+ * The range of an axis: with some space around the lines, beginning at zero if they are near it, and within the limits
+ * of the file.
+ */
 function axisRange(display: FieldData, hasGround: boolean, min: number | null, max: number | null): [number, number] {
   const finite = [min, max].filter((value): value is number => value !== null && Number.isFinite(value))
   let [low, high] =
     finite.length === 0
       ? [0, 1]
-      : [Math.min(smallest(finite), smallest(hasGround ? [0] : [])), Math.max(largest(finite), largest(hasGround ? [0] : []))]
+      : [
+          Math.min(smallest(finite), smallest(hasGround ? [0] : [])),
+          Math.max(largest(finite), largest(hasGround ? [0] : [])),
+        ]
   if (display.axisMin !== undefined) low = Math.min(low, display.axisMin)
   if (display.axisMax !== undefined) high = Math.max(high, display.axisMax)
   if (low === high) [low, high] = low === 0 ? [0, 1] : low > 0 ? [0, high * 1.2] : [low * 1.2, 0]

@@ -33,7 +33,9 @@ export function AlertsPanel({ panel, scope }: PanelProps) {
   const isKnown = isReliable(loaded) || alerts.length > 0
   return (
     <div class={styles.list} tabIndex={0} role="group" aria-label="Alerts">
-      {readMatchers(options.labels) === null && <p class="quiet small">not shown: the invalid filter {options.labels.slice(0, 200)}</p>}
+      {readMatchers(options.labels) === null && (
+        <p class="quiet small">not shown: the invalid filter {options.labels.slice(0, 200)}</p>
+      )}
       {options.showsCount ? (
         isKnown && (
           <b class={styles.count} title="Rules with matching alerts">
@@ -41,7 +43,9 @@ export function AlertsPanel({ panel, scope }: PanelProps) {
           </b>
         )
       ) : alerts.length === 0 ? (
-        isKnown && <Message icon={CircleCheck} title={active.length === 0 ? 'No alert is active.' : 'No alert matches.'} />
+        isKnown && (
+          <Message icon={CircleCheck} title={active.length === 0 ? 'No alert is active.' : 'No alert matches.'} />
+        )
       ) : (
         <AlertGroups alerts={alerts} rulesMax={options.rulesMax} groupBy={options.groupBy} />
       )}
@@ -49,7 +53,11 @@ export function AlertsPanel({ panel, scope }: PanelProps) {
   )
 }
 
-function AlertGroups({ alerts, rulesMax, groupBy }: Readonly<{ alerts: readonly Alert[]; rulesMax: number; groupBy: readonly string[] }>) {
+function AlertGroups({
+  alerts,
+  rulesMax,
+  groupBy,
+}: Readonly<{ alerts: readonly Alert[]; rulesMax: number; groupBy: readonly string[] }>) {
   const rules = new Set([...new Set(alerts.map(ruleOf))].slice(0, rulesMax || entriesMax))
   const listed = alerts.filter((alert) => rules.has(ruleOf(alert))).slice(0, entriesMax)
   const groups = Map.groupBy(listed, ({ labels }) => groupBy.map((name) => `${name}=${labels[name] ?? ''}`).join(', '))
@@ -88,7 +96,9 @@ export function DashboardsPanel({ panel, scope, time }: PanelProps) {
   const { answer } = useApi<DashboardList>('api/promhive/dashboards')
   const { search = '', tags = [], limit = 30, keepsTime = false, keepsVariables = false } = panel.options
   const found = (answer?.data.dashboards ?? []).filter(
-    (one) => tags.every((tag) => one.tags.includes(tag)) && one.title.toLowerCase().includes(readable(search, scope).toLowerCase()),
+    (one) =>
+      tags.every((tag) => one.tags.includes(tag)) &&
+      one.title.toLowerCase().includes(readable(search, scope).toLowerCase()),
   )
   const linkTo = (uid: string) =>
     followed({ title: '', url: `d/${encodeURIComponent(uid)}`, tags: [], keepsTime, keepsVariables }, scope, time)

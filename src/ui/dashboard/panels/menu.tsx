@@ -41,21 +41,28 @@ export function PanelMenu({ title, answer, panel, linking, shown, link, maximize
         </MenuItem>
       )}
       {exprs.length > 0 && (
-        <MenuItem icon={ChartLine} href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${whenText(shown)}`}>
+        <MenuItem
+          icon={ChartLine}
+          href={`${queryLink(exprs, panel.kind === 'table' ? 'table' : 'graph')}&${whenText(shown)}`}
+        >
           Open as a query
         </MenuItem>
       )}
       {exprs.slice(0, draftsMax).map((expr) => (
         <MenuItem key={expr} icon={BellPlus} href={`draft?${new URLSearchParams({ expr }).toString()}`}>
           <span title={expr.slice(0, 500)}>
-            Draft an alert{exprs.length > 1 && ` from ${answer!.requests.find((one) => one.expr.trim() === expr)!.query.ref}`}
+            Draft an alert
+            {exprs.length > 1 && ` from ${answer!.requests.find((one) => one.expr.trim() === expr)!.query.ref}`}
           </span>
         </MenuItem>
       ))}
       {(maximize !== null || exprs.length > 0) && <MenuRule />}
       <CopyLink link={link} close={close} />
       {items.length > 0 && (
-        <MenuItem icon={Download} onClick={() => (download(csvOf(items), 'text/csv', `${title || 'panel'}.csv`), close())}>
+        <MenuItem
+          icon={Download}
+          onClick={() => (download(csvOf(items), 'text/csv', `${title || 'panel'}.csv`), close())}
+        >
           Download CSV
         </MenuItem>
       )}
@@ -68,7 +75,12 @@ export function PanelMenu({ title, answer, panel, linking, shown, link, maximize
 type LinksProps = Readonly<{ linking: Linking; close: () => void }>
 
 /** Links that lead neither to a dashboard nor to a web address are named, too. */
-function LinkList({ links, row, linking: { scope, time }, close }: LinksProps & Readonly<{ links: readonly LinkData[]; row?: Row }>) {
+function LinkList({
+  links,
+  row,
+  linking: { scope, time },
+  close,
+}: LinksProps & Readonly<{ links: readonly LinkData[]; row?: Row }>) {
   return links.map((link, i) => {
     const found = followed(link, scope, time, row)
     return found === null ? (
@@ -76,14 +88,23 @@ function LinkList({ links, row, linking: { scope, time }, close }: LinksProps & 
         not shown: the link to {link.url.slice(0, 60)}
       </p>
     ) : (
-      <MenuItem key={i} icon={found.isElsewhere ? ExternalLink : LayoutDashboard} {...linkAttributes(found)} onClick={close}>
+      <MenuItem
+        key={i}
+        icon={found.isElsewhere ? ExternalLink : LayoutDashboard}
+        {...linkAttributes(found)}
+        onClick={close}
+      >
         {readable(found.title, scope)}
       </MenuItem>
     )
   })
 }
 
-export const ChosenLinks = ({ choice, anchor, ...others }: LinksProps & Readonly<{ choice: LinkChoice; anchor: HTMLElement }>) => (
+export const ChosenLinks = ({
+  choice,
+  anchor,
+  ...others
+}: LinksProps & Readonly<{ choice: LinkChoice; anchor: HTMLElement }>) => (
   <Popover anchor={{ current: anchor }} label="Links" close={others.close}>
     <MenuItems>
       <p class={styles.text}>{choice.row.name?.slice(0, 200)}</p>
@@ -96,5 +117,8 @@ export const ChosenLinks = ({ choice, anchor, ...others }: LinksProps & Readonly
 function whenText({ startMs, endMs, isRelative }: Shown): string {
   const range = `${Math.max(1, Math.round((endMs - startMs) / 1000))}s`
   const end = new Date(endMs).toISOString().slice(0, 19).replace('T', ' ')
-  return new URLSearchParams([['g0.range_input', range], ...(isRelative ? [] : [['g0.end_input', end] as [string, string]])]).toString()
+  return new URLSearchParams([
+    ['g0.range_input', range],
+    ...(isRelative ? [] : [['g0.end_input', end] as [string, string]]),
+  ]).toString()
 }

@@ -1,4 +1,5 @@
-// A panel with its title and menu. It sends its queries when it comes into view, and says which of its features are not supported.
+// A panel with its title and menu. It sends its queries when it comes into view, and says which of its features are not
+// supported.
 import { Bell, CircleSlash, EllipsisVertical, History, Info, Minimize2, type IconNode } from 'lucide'
 import type { ComponentChildren } from 'preact'
 import { useRef, useState } from 'preact/hooks'
@@ -57,14 +58,31 @@ const smallColumnsMax = 8
 const nothing: PanelAnswer = { requests: [], frames: [], items: [], problems: [], gaps: [], isCut: false }
 
 export function Panel(props: Props) {
-  const { placed, shown, scope: page, scrapeMs, pageWidthPx, zoom, marks, annotations, time, view, link, isOffline, isAlone } = props
+  const {
+    placed,
+    shown,
+    scope: page,
+    scrapeMs,
+    pageWidthPx,
+    zoom,
+    marks,
+    annotations,
+    time,
+    view,
+    link,
+    isOffline,
+    isAlone,
+  } = props
   const { place, key } = placed
   const scope = { ...page, ...placed.scope }
   const panel = usePanelWithValues(placed.panel, scope)
   const { place: element, isInView } = useInView()
   const wasSeen = useRef(false)
   wasSeen.current ||= isInView
-  const widthPx = Math.max(100, Math.round(isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * place[2]) / 24) - 24)
+  const widthPx = Math.max(
+    100,
+    Math.round(isAlone || pageWidthPx < narrowPx ? pageWidthPx : (pageWidthPx * place[2]) / 24) - 24,
+  )
   const loaded = usePanelAnswer({ panel, shown, time, widthPx, scrapeMs, scope }, isInView)
   const isLoading = isInView && loaded.state !== 'current' && loaded.problem === ''
   const isStale = loaded.answer !== null && (loaded.state === 'outdated' || isOffline) && panel.queries.length > 0
@@ -113,7 +131,9 @@ export function Panel(props: Props) {
         )}
         <span class="push" />
         {props.tools}
-        {isAlone && view !== null && <Button kind="plain" isSmall icon={Minimize2} label="Show all panels" onClick={() => view('')} />}
+        {isAlone && view !== null && (
+          <Button kind="plain" isSmall icon={Minimize2} label="Show all panels" onClick={() => view('')} />
+        )}
         <Dropdown
           label={`Menu of ${title || 'this panel'}`}
           align="end"
@@ -160,7 +180,9 @@ export function Panel(props: Props) {
           <WhyEmpty answer={found} shown={own} />
         ))
       ) : panel.kind === 'graph' && hasNoNumbers(found) ? (
-        <Message title="No numbers">All values are NaN, for example because there were no observations in this time.</Message>
+        <Message title="No numbers">
+          All values are NaN, for example because there were no observations in this time.
+        </Message>
       ) : (
         <LoadBoundary>
           <Body

@@ -72,5 +72,7 @@ function slice(from: number, to: number, inner: number): string {
   const end = to - from > 0.9999 ? from + 0.9999 : to
   const isLarge = end - from > 0.5 ? 1 : 0
   const outer = `${at(from, radius)} A ${radius} ${radius} 0 ${isLarge} 1 ${at(end, radius)}`
-  return inner === 0 ? `M 0 0 L ${outer} Z` : `M ${outer} L ${at(end, inner)} A ${inner} ${inner} 0 ${isLarge} 0 ${at(from, inner)} Z`
+  return inner === 0
+    ? `M 0 0 L ${outer} Z`
+    : `M ${outer} L ${at(end, inner)} A ${inner} ${inner} 0 ${isLarge} 0 ${at(from, inner)} Z`
 }

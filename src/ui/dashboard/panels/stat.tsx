@@ -26,7 +26,9 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   const { orientation, colorMode = 'value', graphMode = 'area', textMode = 'auto', showsChange = false } = panel.options
   const isFilled = colorMode.startsWith('background')
   const needsName =
-    singles.length > 1 || panel.field.displayName !== undefined || (panel.title === '' && hasOwnName(singles[0]!.item, panel))
+    singles.length > 1 ||
+    panel.field.displayName !== undefined ||
+    (panel.title === '' && hasOwnName(singles[0]!.item, panel))
   const showsName = textMode === 'value_and_name' || (textMode === 'auto' && needsName)
   const rangeOf = rangesOf(answer.items)
   const stats = singles.map((single) => {
@@ -37,18 +39,26 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
   })
   // In a list, each name stands beside its value
   const isList =
-    showsName && (stats.length > 1 ? orientation === 'horizontal' : size.height < namedCell.height && size.width > 2 * namedCell.width)
+    showsName &&
+    (stats.length > 1
+      ? orientation === 'horizontal'
+      : size.height < namedCell.height && size.width > 2 * namedCell.width)
   const cell = compactCellsOf(size, stats.length, 2.2, {
     width: isList ? Infinity : namedCell.width,
     height: showsName && !isList ? namedCell.height : 24,
   })
   const room = isList
     ? { ...cell, width: cell.width / 2 }
-    : { width: cell.width - (isFilled ? 8 : 0), height: cell.height - (Number(showsName) + Number(showsChange)) * namePx }
+    : {
+        width: cell.width - (isFilled ? 8 : 0),
+        height: cell.height - (Number(showsName) + Number(showsChange)) * namePx,
+      }
   const fontPx = fontSizeOf(room, largest(stats.map(({ text }) => lengthOf(text))))
   const isTiny = cell.width < namedCell.width
   const isScrolled =
-    size.height > 0 && stats.length > cell.columns && (Math.ceil(stats.length / cell.columns) - 0.5) * cell.height > size.height
+    size.height > 0 &&
+    stats.length > cell.columns &&
+    (Math.ceil(stats.length / cell.columns) - 0.5) * cell.height > size.height
   const style = {
     '--columns': String(cell.columns),
     '--cell': `${Math.floor(cell.height)}px`,
@@ -68,7 +78,9 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
               data-value
               data-filled={hasGround || undefined}
               data-tiny={isTiny || undefined}
-              data-wrapped={(textWidthPx(lengthOf(text), fontPx) > room.width && room.height > 2.3 * fontPx) || undefined}
+              data-wrapped={
+                (textWidthPx(lengthOf(text), fontPx) > room.width && room.height > 2.3 * fontPx) || undefined
+              }
               data-list={isList || undefined}
             >
               {showsName && (
@@ -83,7 +95,10 @@ export default function StatPanel({ panel, answer, linking }: PanelProps) {
               </b>
               {showsChange && <small>{changeText(item.field.values)}</small>}
               {graphMode === 'area' && !isList && room.height >= 48 && item.field.values.length > 2 && (
-                <Sparkline values={item.field.values} color={hasGround ? 'white' : visible(color || 'blue', colors.theme, ratios.area)} />
+                <Sparkline
+                  values={item.field.values}
+                  color={hasGround ? 'white' : visible(color || 'blue', colors.theme, ratios.area)}
+                />
               )}
             </div>
           )
@@ -104,12 +119,15 @@ const width = 100
 const height = 30
 
 function Sparkline({ values, color }: { values: readonly Cell[]; color: string }) {
-  const numbers = values.flatMap((value, i) => (typeof value === 'number' && Number.isFinite(value) ? [[i, value] as const] : []))
+  const numbers = values.flatMap((value, i) =>
+    typeof value === 'number' && Number.isFinite(value) ? [[i, value] as const] : [],
+  )
   if (numbers.length < 2) return null
   let low = Infinity
   let high = -Infinity
   for (const [, value] of numbers) [low, high] = [Math.min(low, value), Math.max(high, value)]
-  const y = (value: number): number => (high === low ? height / 2 : height - 5 - ((value - low) / (high - low)) * (height - 7))
+  const y = (value: number): number =>
+    high === low ? height / 2 : height - 5 - ((value - low) / (high - low)) * (height - 7)
   const x = (i: number): string => ((i / (values.length - 1)) * width).toFixed(1)
   const points = numbers.map(([i, value]) => `${x(i)},${y(value).toFixed(1)}`)
   return (

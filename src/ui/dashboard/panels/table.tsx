@@ -1,4 +1,5 @@
-// Shows a table. Series without transformations become one table, with a row for each series: its labels and its newest value.
+// Shows a table. Series without transformations become one table, with a row for each series: its labels and its newest
+// value.
 import { ChevronDown, ChevronUp } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import { reducerTitle } from '../../../../protocols/http/dashboard-reducers.ts'
@@ -27,7 +28,10 @@ const unbrokenMax = 60
 
 function asTables({ transformations }: PanelData, frames: readonly Frame[]): readonly Frame[] {
   // Grafana has a table for each series here, and shows one at a time
-  if (frames.length > 1 && transformations.some(({ id, options }) => id === 'labelsToFields' && options['mode'] !== 'rows'))
+  if (
+    frames.length > 1 &&
+    transformations.some(({ id, options }) => id === 'labelsToFields' && options['mode'] !== 'rows')
+  )
     return merged(eachField(frames, (field, frame) => ({ ...field, legend: nameOf(field, frame) })))
   const isSeries = ({ fields }: Frame): boolean =>
     fields.length === 2 && fields[0]!.kind === 'time' && Object.keys(fields[1]!.labels).length > 0
@@ -49,7 +53,10 @@ function asTables({ transformations }: PanelData, frames: readonly Frame[]): rea
   const isNeeded = ({ name, kind, values }: Field): boolean =>
     (kind === 'time' ? !isCurrent : name !== '__name__') || values.some((value) => value !== values[0])
   const valueLast = (a: Field, b: Field): number => Number(a.kind === 'number') - Number(b.kind === 'number')
-  return merged(labelsToFields(newest, {})).map((table) => ({ ...table, fields: table.fields.filter(isNeeded).sort(valueLast) }))
+  return merged(labelsToFields(newest, {})).map((table) => ({
+    ...table,
+    fields: table.fields.filter(isNeeded).sort(valueLast),
+  }))
 }
 
 export default function TablePanel({ panel, answer, linking }: PanelProps) {
@@ -65,7 +72,9 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
   const [filters, setFilters] = useState<ReadonlyMap<string, string>>(new Map())
   const colors = usePageColors()
   // Old table panels are sorted by a position, such as `#2`
-  const by = items.find(({ name }) => name === sort.name) ?? items.find(({ field }, i) => field.name === sort.name || `#${i}` === sort.name)
+  const by =
+    items.find(({ name }) => name === sort.name) ??
+    items.find(({ field }, i) => field.name === sort.name || `#${i}` === sort.name)
   const count = items[0]?.field.values.length ?? 0
   const sorted = useMemo(
     () => (by === undefined ? Array.from({ length: count }, (_, i) => i) : orderOf(by.field.values, sort.isDescending)),
@@ -93,9 +102,14 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
   }, [sorted, filters, items])
   const linksOf = (at: number, item: Item): LinkChoice =>
     choiceOf(item, item.field.values[at], {
-      cells: columns.map(({ field, name }) => ({ name, originalName: field.name, text: String(field.values[at] ?? '') })),
+      cells: columns.map(({ field, name }) => ({
+        name,
+        originalName: field.name,
+        text: String(field.values[at] ?? ''),
+      })),
     })
-  const endsWithOnlyNumber = items.length > 1 && items.findIndex(({ field }) => field.kind === 'number') === items.length - 1
+  const endsWithOnlyNumber =
+    items.length > 1 && items.findIndex(({ field }) => field.kind === 'number') === items.length - 1
   return (
     <>
       {tables.length > 1 && <TableChoice tables={tables} chosen={chosen} choose={choose} />}
@@ -114,7 +128,10 @@ export default function TablePanel({ panel, answer, linking }: PanelProps) {
                     <Button
                       kind="link"
                       onClick={() =>
-                        setSort({ name: item.name, isDescending: by === item ? !sort.isDescending : item.field.kind === 'number' })
+                        setSort({
+                          name: item.name,
+                          isDescending: by === item ? !sort.isDescending : item.field.kind === 'number',
+                        })
                       }
                     >
                       {item.name.slice(0, 200)}
@@ -186,15 +203,20 @@ function footerText(
   const values = rows.toSorted((a, b) => a - b).map((at) => field.values[at] ?? null)
   // A count does not have the unit of its column
   const textOf = (reducer: string): string =>
-    /count/i.test(reducer) ? String(reduced(values, reducer)) : valueText(reduced(values, reducer), { noValue: '', ...display }, field.kind)
+    /count/i.test(reducer)
+      ? String(reduced(values, reducer))
+      : valueText(reduced(values, reducer), { noValue: '', ...display }, field.kind)
   const own = display.footer?.filter((reducer) => field.kind === 'number' || /count|first|last|values/i.test(reducer))
   if (own !== undefined) return own.map((reducer) => `${reducerTitle(reducer)} ${textOf(reducer)}`).join(', ')
   if (footer?.reducer === 'countAll') return isFirst ? `Count ${rows.length}` : ''
   if (footer === undefined || field.kind !== 'number') return ''
-  return footer.fields.length === 0 || footer.fields.includes(name) || footer.fields.includes(field.name) ? textOf(footer.reducer) : ''
+  return footer.fields.length === 0 || footer.fields.includes(name) || footer.fields.includes(field.name)
+    ? textOf(footer.reducer)
+    : ''
 }
 
-type CellProps = ShownValue & Readonly<{ item: Item; value: Cell; range: Range; links: LinkChoice | null; linking: Linking; theme: Theme }>
+type CellProps = ShownValue &
+  Readonly<{ item: Item; value: Cell; range: Range; links: LinkChoice | null; linking: Linking; theme: Theme }>
 
 function TableCell({ item, value, text, color, range: { min, max }, links, linking, theme }: CellProps) {
   const { cell = 'auto' } = item.display
@@ -230,7 +252,15 @@ const ColumnFilter = ({ name, text, set }: { name: string; text: string; set: (t
   />
 )
 
-function TableChoice({ tables, chosen, choose }: { tables: readonly Frame[]; chosen: number; choose: (index: number) => void }) {
+function TableChoice({
+  tables,
+  chosen,
+  choose,
+}: {
+  tables: readonly Frame[]
+  chosen: number
+  choose: (index: number) => void
+}) {
   return (
     <div class={styles.choice}>
       <Choice

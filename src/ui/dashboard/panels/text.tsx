@@ -8,10 +8,15 @@ import type { PanelProps } from './props.ts'
 
 /** Null if the text cannot be formatted. */
 async function format(text: string, isHtml: boolean, scope: Scope, time: string): Promise<Sanitized | null> {
-  const [{ sanitize }, markdown] = await Promise.all([import('../sanitize.ts'), isHtml ? null : import('../markdown.ts')])
+  const [{ sanitize }, markdown] = await Promise.all([
+    import('../sanitize.ts'),
+    isHtml ? null : import('../markdown.ts'),
+  ])
   const html = markdown === null ? text : markdown.htmlOf(text)
   if (html === null) return null
-  return sanitize(html, (url) => followed({ title: '', url, tags: [], keepsTime: false, keepsVariables: false }, scope, time))
+  return sanitize(html, (url) =>
+    followed({ title: '', url, tags: [], keepsTime: false, keepsVariables: false }, scope, time),
+  )
 }
 
 export default function TextPanel({ panel, scope, time }: PanelProps) {
@@ -23,7 +28,9 @@ export default function TextPanel({ panel, scope, time }: PanelProps) {
     let isCurrent = true
     const show = (formatted: Sanitized | null): void => {
       if (!isCurrent) return
-      container.current?.replaceChildren(formatted?.nodes ?? Object.assign(document.createElement('pre'), { textContent: text }))
+      container.current?.replaceChildren(
+        formatted?.nodes ?? Object.assign(document.createElement('pre'), { textContent: text }),
+      )
       setMissing(formatted?.missing ?? [])
     }
     if (mode === 'code') show(null)

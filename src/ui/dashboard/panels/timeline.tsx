@@ -51,7 +51,9 @@ export default function TimelinePanel({ panel, answer, shown, widthPx }: PanelPr
                     background: color || colors.main,
                     color: color === 'transparent' ? colors.quiet : inkOn(color || colors.main),
                   }}
-                  onPointerMove={({ clientX: x, clientY: y }) => setPointed({ name: item.shortName, span, pointer: { x, y } })}
+                  onPointerMove={({ clientX: x, clientY: y }) =>
+                    setPointed({ name: item.shortName, span, pointer: { x, y } })
+                  }
                 >
                   {hasRoom && panel.options.showValue !== 'never' && text}
                 </i>
@@ -89,7 +91,8 @@ function spansOf(item: Item, merges: boolean, theme: Theme): readonly Span[] {
     const { text, color: opaque } = shownValue(value, display, range, index, theme, 1)
     const color = isTransparent(value, display, range) ? 'transparent' : opaque
     const last = spans.at(-1)
-    if (last !== undefined && merges && last.text === text && last.color === color && ms - last.toMs <= stepMs / 2) last.toMs = ms + stepMs
+    if (last !== undefined && merges && last.text === text && last.color === color && ms - last.toMs <= stepMs / 2)
+      last.toMs = ms + stepMs
     else spans.push({ text, color, fromMs: ms, toMs: ms + (stepMs || 1) })
   }
   return spans

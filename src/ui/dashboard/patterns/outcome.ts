@@ -3,7 +3,10 @@
 /** @param replacement null if the text is only searched. */
 export type Job = Readonly<{ source: string; flags: string; text: string; replacement: string | null }>
 export type Outcome = Readonly<{
-  finds: readonly Readonly<{ parts: readonly (string | undefined)[]; groups: Readonly<Record<string, string | undefined>> }>[]
+  finds: readonly Readonly<{
+    parts: readonly (string | undefined)[]
+    groups: Readonly<Record<string, string | undefined>>
+  }>[]
   replaced: string | null
 }>
 

@@ -1,5 +1,6 @@
-// Regular expressions in a dashboard's file must not block the page. A pattern that may take long runs in a worker, which is stopped after
-// a second. The first call then returns no result. `settlePatterns` waits for the worker, and the next call has the result.
+// Regular expressions in a dashboard's file must not block the page. A pattern that may take long runs in a worker,
+// which is stopped after a second. The first call then returns no result. `settlePatterns` waits for the worker, and
+// the next call has the result.
 import { outcomeOf, type Job, type Outcome } from './outcome.ts'
 
 /** Found parts of a text; a pattern with the flag `g` may find several. */
@@ -12,13 +13,17 @@ const outcomes = new Map<string, Outcome>()
 const wanted = new Map<string, Job>()
 const nothing: Outcome = { finds: [], replaced: null }
 
-/** Compiles a pattern: `/a part/i` with slashes, or any other text between `^` and `$`, as in Grafana. Null if it is invalid. */
+/**
+ * Compiles a pattern: `/a part/i` with slashes, or any other text between `^` and `$`, as in Grafana. Null if it is
+ * invalid.
+ */
 export function compile(pattern: string): RegExp | null {
   let found = compiled.get(pattern)
   if (found === undefined) {
     const between = betweenSlashes.exec(pattern)
     try {
-      found = between === null ? new RegExp(`^${pattern}$`) : new RegExp(between[1]!, between[2]!.replace(/[^gimsu]/g, ''))
+      found =
+        between === null ? new RegExp(`^${pattern}$`) : new RegExp(between[1]!, between[2]!.replace(/[^gimsu]/g, ''))
     } catch {
       found = null
     }
@@ -46,7 +51,8 @@ function run(pattern: string, text: string, replacement: string | null): Outcome
 export const tests = (pattern: string, text: string): boolean => run(pattern, text, null).finds.length > 0
 export const findsOf = (pattern: string, text: string): Finds => run(pattern, text, null).finds
 /** Returns the text itself while the result is unknown, or if nothing is found. */
-export const replacedBy = (pattern: string, text: string, replacement: string): string => run(pattern, text, replacement).replaced ?? text
+export const replacedBy = (pattern: string, text: string, replacement: string): string =>
+  run(pattern, text, replacement).replaced ?? text
 
 /** Waits for patterns that are running in the worker. @returns whether there were any. */
 export async function settlePatterns(): Promise<boolean> {
@@ -63,8 +69,8 @@ export async function settlePatterns(): Promise<boolean> {
 const stepsMax = 100_000
 
 /**
- * Whether a pattern is certainly fast. If a repeated group has a repetition or an alternative in it, the time may double with each letter.
- * Several unlimited repetitions in a row take a power of the length.
+ * Whether a pattern is certainly fast. If a repeated group has a repetition or an alternative in it, the time may
+ * double with each letter. Several unlimited repetitions in a row take a power of the length.
  */
 export function isQuick(source: string, length: number): boolean {
   const bare = source

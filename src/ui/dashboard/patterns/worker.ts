@@ -1,4 +1,5 @@
-// Runs regular expressions in a worker, which can be stopped. This file is both the code of the worker and that which starts it.
+// Runs regular expressions in a worker, which can be stopped. This file is both the code of the worker and that which
+// starts it.
 import { outcomeOf, type Job, type Outcome } from './outcome.ts'
 
 const timeoutMs = 1_000

@@ -15,17 +15,26 @@ const operators: Readonly<Record<string, (a: number, b: number) => number>> = {
   '**': (a, b) => a ** b,
 }
 const functions: Readonly<Record<string, (value: number, total: number) => number>> = {
-  abs: Math.abs, exp: Math.exp, ln: Math.log, floor: Math.floor, ceil: Math.ceil, round: Math.round, percent: (value, total) => value / (total || 1),
-} // prettier-ignore
+  abs: Math.abs,
+  exp: Math.exp,
+  ln: Math.log,
+  floor: Math.floor,
+  ceil: Math.ceil,
+  round: Math.round,
+  percent: (value, total) => value / (total || 1),
+}
 
 /** The fields with these names, or without names all numbers. */
 const inputsOf = (names: readonly string[], frame: Frame): readonly Field[] =>
-  frame.fields.filter((field) => (names.some((name) => name !== '') ? isNamed(names, field, frame) : field.kind === 'number'))
+  frame.fields.filter((field) =>
+    names.some((name) => name !== '') ? isNamed(names, field, frame) : field.kind === 'number',
+  )
 
 const call = (name: string, argument: string): string => (argument === '' ? name : `${name}(${argument})`)
 
 /** One side of a binary operation: the name of a column, or a number. Older files have it as a plain text. */
-const sideOf = (side: unknown): string => text(side) || text(record(record(side)['matcher'])['options']) || text(record(side)['fixed'])
+const sideOf = (side: unknown): string =>
+  text(side) || text(record(record(side)['matcher'])['options']) || text(record(side)['fixed'])
 
 function operandOf(side: unknown, frame: Frame): Field | undefined {
   const constant = Number.parseFloat(sideOf(side))
@@ -33,7 +42,12 @@ function operandOf(side: unknown, frame: Frame): Field | undefined {
   return field ?? (Number.isNaN(constant) ? undefined : columnOf('', rowsOf(frame), () => constant))
 }
 
-function binary(frame: Frame, left: Field | undefined, leftName: string, { operator, right: side }: Options): Field | null {
+function binary(
+  frame: Frame,
+  left: Field | undefined,
+  leftName: string,
+  { operator, right: side }: Options,
+): Field | null {
   const sign = text(operator) || '+'
   const right = operandOf(side, frame)
   if (left === undefined || right === undefined) return null
@@ -52,7 +66,12 @@ const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field |
     const empty = nullValueMode === 'null as zero' ? 0 : null
     // Unlike elsewhere, Grafana counts empty cells here
     const used = reducer === 'count' && nullValueMode !== 'connected' ? 'countAll' : reducer
-    return columnOf(reducerTitle(reducer), rowsOf(frame), (i) => reduced(inputs.map(({ values }) => values[i] ?? empty), used)) // prettier-ignore
+    return columnOf(reducerTitle(reducer), rowsOf(frame), (i) =>
+      reduced(
+        inputs.map(({ values }) => values[i] ?? empty),
+        used,
+      ),
+    )
   },
   binary(frame, options) {
     const own = record(options['binary'])
@@ -79,13 +98,23 @@ const modes: Readonly<Record<string, (frame: Frame, options: Options) => Field |
     })
   },
   windowFunctions(frame, options) {
-    const { field, reducer = 'mean', windowAlignment = 'trailing', windowSize, windowSizeMode } = record(options['window'])
+    const {
+      field,
+      reducer = 'mean',
+      windowAlignment = 'trailing',
+      windowSize,
+      windowSizeMode,
+    } = record(options['window'])
     const [input] = inputsOf([text(field)], frame)
     if (input === undefined) return null
     const size = Math.ceil((number(windowSize) ?? 0.1) * (windowSizeMode === 'fixed' ? 1 : input.values.length))
     const before = windowAlignment === 'centered' ? Math.floor(size / 2) : size - 1
     const name = call(`${text(windowAlignment)} moving ${text(reducer)}`, text(field))
-    return columnOf(name, rowsOf(frame), (i) => reduced(input.values.slice(Math.max(0, i - before), i - before + size), text(reducer)) ?? 0)
+    return columnOf(
+      name,
+      rowsOf(frame),
+      (i) => reduced(input.values.slice(Math.max(0, i - before), i - before + size), text(reducer)) ?? 0,
+    )
   },
   index(frame, options) {
     const rows = rowsOf(frame)
@@ -116,6 +145,8 @@ export const calculateField: Transform = (frames, options) => {
     }
     const made = modes[mode]!(frame, options)
     if (made === null) return replaces ? [] : [frame]
-    return [{ ...frame, fields: [...(replaces ? time : frame.fields), { ...made, name: alias || made.name, title: alias }] }]
+    return [
+      { ...frame, fields: [...(replaces ? time : frame.fields), { ...made, name: alias || made.name, title: alias }] },
+    ]
   })
 }

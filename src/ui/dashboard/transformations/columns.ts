@@ -5,7 +5,8 @@ import type { Options } from './options.ts'
 
 export type Transform = (frames: readonly Frame[], options: Options) => readonly Frame[]
 
-const kindOf = (values: readonly Cell[]): Field['kind'] => (values.some((value) => typeof value === 'string') ? 'string' : 'number')
+const kindOf = (values: readonly Cell[]): Field['kind'] =>
+  values.some((value) => typeof value === 'string') ? 'string' : 'number'
 
 export const column = (name: string, values: readonly Cell[], kind = kindOf(values)): Field => ({
   name,
@@ -15,14 +16,26 @@ export const column = (name: string, values: readonly Cell[], kind = kindOf(valu
   legend: '',
 })
 
-export const columnOf = <T>(name: string, rows: readonly T[], value: (row: T) => Cell | undefined, kind?: Field['kind']): Field =>
-  column(name, rows.map((row) => value(row) ?? null), kind) // prettier-ignore
+export const columnOf = <T>(
+  name: string,
+  rows: readonly T[],
+  value: (row: T) => Cell | undefined,
+  kind?: Field['kind'],
+): Field =>
+  column(
+    name,
+    rows.map((row) => value(row) ?? null),
+    kind,
+  )
 
 /** The indexes of all rows. */
 export const rowsOf = ({ fields }: Frame): number[] => Array.from(fields[0]?.values ?? [], (_, i) => i)
 
 /** An index outside of the column gives an empty cell. */
-export const atRows = (field: Field, rows: readonly number[]): Field => ({ ...field, values: rows.map((i) => field.values[i] ?? null) })
+export const atRows = (field: Field, rows: readonly number[]): Field => ({
+  ...field,
+  values: rows.map((i) => field.values[i] ?? null),
+})
 
 export const withRows = (frame: Frame, rows: readonly number[]): Frame => ({
   ...frame,
@@ -32,7 +45,8 @@ export const withRows = (frame: Frame, rows: readonly number[]): Frame => ({
 export const eachField = (frames: readonly Frame[], change: (field: Field, frame: Frame) => Field): readonly Frame[] =>
   frames.map((frame) => ({ ...frame, fields: frame.fields.map((field) => change(field, frame)) }))
 
-export const shownAs = (name: string, frame: Frame): Field | undefined => frame.fields.find((field) => nameOf(field, frame) === name)
+export const shownAs = (name: string, frame: Frame): Field | undefined =>
+  frame.fields.find((field) => nameOf(field, frame) === name)
 
 export const isTime = ({ kind }: Field): boolean => kind === 'time'
 

@@ -21,10 +21,15 @@ function timeIn(value: number | string, format: string): number | null {
 }
 
 const asTexts = (field: Field, format: string): Field =>
-  converted(field, 'string', (value) => (isTime(field) ? dateText(Number(value), format || 'YYYY-MM-DDTHH:mm:ssZ') : String(value)))
+  converted(field, 'string', (value) =>
+    isTime(field) ? dateText(Number(value), format || 'YYYY-MM-DDTHH:mm:ssZ') : String(value),
+  )
 
 const types: Readonly<Record<string, (field: Field, dateFormat: string) => Field>> = {
-  number: (field) => ({ ...converted(field, 'number', (value) => finite(number(String(value).replaceAll(',', '')))), isEmptyZero: true }),
+  number: (field) => ({
+    ...converted(field, 'number', (value) => finite(number(String(value).replaceAll(',', '')))),
+    isEmptyZero: true,
+  }),
   time: (field, format) => (isTime(field) ? field : converted(field, 'time', (value) => finite(timeIn(value, format)))),
   string: asTexts,
   boolean: (field) => ({ ...field, kind: 'string', values: field.values.map((value) => String(Boolean(value))) }),
@@ -34,7 +39,9 @@ export const convertFieldType: Transform = (frames, options) =>
   records(options['conversions']).reduce(
     (before, { targetField, destinationType, dateFormat }) =>
       eachField(before, (field, frame) =>
-        isNamed([text(targetField)], field, frame) ? (types[text(destinationType)]?.(field, text(dateFormat)) ?? field) : field,
+        isNamed([text(targetField)], field, frame)
+          ? (types[text(destinationType)]?.(field, text(dateFormat)) ?? field)
+          : field,
       ),
     frames,
   )
@@ -50,16 +57,22 @@ const textFormats: Readonly<Record<string, (value: string, options: Options) => 
   'Sentence Case': capitalized,
   'Title Case': (value) => titleWords(value).join(' '),
   'Pascal Case': (value) => titleWords(value).join(''),
-  'Camel Case': (value) => titleWords(value).join('').replace(/^./, (first) => first.toLowerCase()), // prettier-ignore
+  'Camel Case': (value) =>
+    titleWords(value)
+      .join('')
+      .replace(/^./, (first) => first.toLowerCase()),
   'Snake Case': (value) => value.toLowerCase().replaceAll(' ', '_'),
   'Kebab Case': (value) => value.toLowerCase().replaceAll(' ', '-'),
   Trim: (value) => value.trim(),
-  Substring: (value, { substringStart, substringEnd }) => value.substring(number(substringStart) ?? 0, number(substringEnd) ?? Infinity),
+  Substring: (value, { substringStart, substringEnd }) =>
+    value.substring(number(substringStart) ?? 0, number(substringEnd) ?? Infinity),
 }
 
 export const formatString: Transform = (frames, options) => {
   const format = textFormats[text(options['outputFormat']) || 'Upper Case']!
   return eachField(frames, (field, frame) =>
-    isNamed([text(options['stringField'])], field, frame) ? converted(field, 'string', (value) => format(String(value), options)) : field,
+    isNamed([text(options['stringField'])], field, frame)
+      ? converted(field, 'string', (value) => format(String(value), options))
+      : field,
   )
 }

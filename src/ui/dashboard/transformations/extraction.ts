@@ -7,16 +7,20 @@ import { boolean, text, type Options } from './options.ts'
 import { withinColumnLimit } from './reshaping.ts'
 
 const cellOf = (value: unknown): Cell =>
-  typeof value === 'number' || typeof value === 'string' || value === null || value === undefined ? (value ?? null) : JSON.stringify(value)
+  typeof value === 'number' || typeof value === 'string' || value === null || value === undefined
+    ? (value ?? null)
+    : JSON.stringify(value)
 
 /** Reads the parts of `{"a": 1}`, `[1, 2]` or labels such as `a="1", b=2`, or the named groups of a pattern. */
 function partsOf(source: Cell, { format, regExp }: Options): readonly (readonly [string, Cell])[] {
   const words = String(source ?? '')
-  if (format === 'regexp') return Object.entries(findsOf(text(regExp), words)[0]?.groups ?? {}).map(([name, part]) => [name, part ?? null])
+  if (format === 'regexp')
+    return Object.entries(findsOf(text(regExp), words)[0]?.groups ?? {}).map(([name, part]) => [name, part ?? null])
   if (format !== 'kvp') {
     try {
       const value = JSON.parse(words) as unknown
-      if (typeof value === 'object' && value !== null) return Object.entries(value).map(([name, one]) => [name, cellOf(one)])
+      if (typeof value === 'object' && value !== null)
+        return Object.entries(value).map(([name, one]) => [name, cellOf(one)])
     } catch {
       // it is no JSON
     }

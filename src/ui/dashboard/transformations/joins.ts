@@ -10,8 +10,13 @@ const joinedRowsMax = 1_000_000
 /** Adds each row to all earlier rows that it does not contradict, and appends it if there is none. */
 export function merged(frames: readonly Frame[]): readonly Frame[] {
   const tables = frames.filter(({ fields }) => fields.length > 0)
-  const byName = Map.groupBy(tables.flatMap(({ fields }) => fields), ({ name }) => name) // prettier-ignore
-  const common = [...byName.keys()].filter((name) => tables.every(({ fields }) => fields.some((field) => field.name === name)))
+  const byName = Map.groupBy(
+    tables.flatMap(({ fields }) => fields),
+    ({ name }) => name,
+  )
+  const common = [...byName.keys()].filter((name) =>
+    tables.every(({ fields }) => fields.some((field) => field.name === name)),
+  )
   if (frames.length < 2 || common.length === 0) return frames
   const columns = new Map(Array.from(byName.keys(), (name): [string, Cell[]] => [name, []]))
   const rowsByKey = new Map<string, number[]>()
@@ -23,7 +28,9 @@ export function merged(frames: readonly Frame[]): readonly Frame[] {
       const key = JSON.stringify(keys.map(({ values }) => values[i]))
       const candidates = rowsByKey.get(key) ?? []
       rowsByKey.set(key, candidates)
-      const rows = candidates.filter((row) => own.every(({ values, cells }) => (cells[row] ?? null) === null || cells[row] === values[i]))
+      const rows = candidates.filter((row) =>
+        own.every(({ values, cells }) => (cells[row] ?? null) === null || cells[row] === values[i]),
+      )
       if (rows.length === 0) {
         candidates.push(count)
         rows.push(count++)
@@ -43,13 +50,23 @@ export function merged(frames: readonly Frame[]): readonly Frame[] {
 /** The key column, and all others. */
 type Keyed = readonly [key: Field, ...rest: Field[]]
 
-/** Has one row for each key. Of a table's rows with the same key, the last one counts, unless all tables have identical keys. */
+/**
+ * Has one row for each key. Of a table's rows with the same key, the last one counts, unless all tables have identical
+ * keys.
+ */
 function aligned(tables: readonly Keyed[]): readonly Field[] {
   const first = tables[0]![0]
   const order = (a: Cell, b: Cell): number => Number(a) - Number(b)
-  if (tables.every(([{ values }]) => values.length === first.values.length && values.every((value, i) => value === first.values[i]))) {
+  if (
+    tables.every(
+      ([{ values }]) => values.length === first.values.length && values.every((value, i) => value === first.values[i]),
+    )
+  ) {
     const frame = { ref: '', fields: [first, ...tables.flatMap((table) => table.slice(1))] }
-    return withRows(frame, rowsOf(frame).sort((a, b) => order(first.values[a]!, first.values[b]!))).fields // prettier-ignore
+    return withRows(
+      frame,
+      rowsOf(frame).sort((a, b) => order(first.values[a]!, first.values[b]!)),
+    ).fields
   }
   const values = [...new Set(tables.flatMap(([key]) => key.values))].sort(order)
   const others = tables.flatMap(([key, ...rest]) => {
@@ -65,12 +82,14 @@ function paired([leftKey, ...left]: Keyed, [rightKey, ...right]: Keyed, isOuter:
   const partners = Map.groupBy(rightKey.values.keys(), (i) => rightKey.values[i] ?? null)
   const [leftRows, rightRows]: [number[], number[]] = [[], []]
   const add = (leftRow: number, rightRow: number): void => {
-    if (leftRows.length === joinedRowsMax) throw new Error(`cannot join by ${leftKey.name}: the result has more than ${joinedRowsMax} rows`)
+    if (leftRows.length === joinedRowsMax)
+      throw new Error(`cannot join by ${leftKey.name}: the result has more than ${joinedRowsMax} rows`)
     leftRows.push(leftRow)
     rightRows.push(rightRow)
   }
   const matched = new Set(leftKey.values.filter((key) => key !== null && partners.has(key)))
-  for (const [i, key] of leftKey.values.entries()) if (matched.has(key)) for (const row of partners.get(key)!) add(i, row)
+  for (const [i, key] of leftKey.values.entries())
+    if (matched.has(key)) for (const row of partners.get(key)!) add(i, row)
   if (isOuter) {
     for (const [i, key] of leftKey.values.entries()) if (!matched.has(key)) add(i, -1)
     for (const [key, rows] of partners) if (!matched.has(key)) for (const row of rows) add(-1, row)
@@ -90,7 +109,8 @@ export const joinByField: Transform = (frames, options) => {
     return key === undefined ? [] : [[key, ...frame.fields.filter((field) => field !== key)]]
   })
   if (tables.length === 0) return []
-  const fields = mode === 'outer' ? aligned(tables) : tables.reduce((left, right) => paired(left, right, mode === 'outerTabular'))
+  const fields =
+    mode === 'outer' ? aligned(tables) : tables.reduce((left, right) => paired(left, right, mode === 'outerTabular'))
   const frame = { ref: refOf('joinByField', frames), fields }
   return [mode === 'inner' && tables.length < frames.length ? withRows(frame, []) : frame]
 }
@@ -120,6 +140,8 @@ export const concatenate: Transform = (frames) => {
   if (frames.length < 2) return frames
   const longest = frames.map(rowsOf).reduce((a, b) => (b.length > a.length ? b : a))
   // Unlike after a join, times are not numbered
-  const fields = frames.flatMap((frame) => frame.fields.map((field) => (isTime(field) ? { ...field, legend: field.name } : field)))
+  const fields = frames.flatMap((frame) =>
+    frame.fields.map((field) => (isTime(field) ? { ...field, legend: field.name } : field)),
+  )
   return [withRows({ ref: '', fields }, longest)]
 }

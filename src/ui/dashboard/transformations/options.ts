@@ -1,4 +1,5 @@
-// Reads options of transformations. They come unchecked from the file, so each function returns a value of the expected type.
+// Reads options of transformations. They come unchecked from the file, so each function returns a value of the expected
+// type.
 
 export type Options = Readonly<Record<string, unknown>>
 

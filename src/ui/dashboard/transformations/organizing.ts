@@ -15,10 +15,14 @@ function matcherOf(rule: unknown, isByVariable: boolean): ((field: Field, frame:
 
 /** Later steps refer to a column as `job 2` even when `job 1` has been removed or moved. */
 const withLastingName = (field: Field, frame: Frame): Field =>
-  field.legend === '' && !field.title && nameOf(field, frame) !== field.name ? { ...field, legend: nameOf(field, frame) } : field
+  field.legend === '' && !field.title && nameOf(field, frame) !== field.name
+    ? { ...field, legend: nameOf(field, frame) }
+    : field
 
 export const filterFieldsByName: Transform = (frames, options) => {
-  const [include, exclude] = ['include', 'exclude'].map((name) => matcherOf(options[name], boolean(options['byVariable'])))
+  const [include, exclude] = ['include', 'exclude'].map((name) =>
+    matcherOf(options[name], boolean(options['byVariable'])),
+  )
   return eachField(frames, withLastingName).flatMap((frame) => {
     const fields = frame.fields.filter((field) => include?.(field, frame) !== false && exclude?.(field, frame) !== true)
     return fields.length === 0 ? [] : [{ ...frame, fields }]
@@ -27,14 +31,17 @@ export const filterFieldsByName: Transform = (frames, options) => {
 
 export const order: Transform = (frames, options) =>
   eachField(frames, withLastingName).map((frame) => {
-    const placeOf = (field: Field): number => number(record(options['indexByName'])[nameOf(field, frame)]) ?? Number.MAX_SAFE_INTEGER
-    if (options['orderByMode'] !== 'auto') return { ...frame, fields: frame.fields.toSorted((a, b) => placeOf(a) - placeOf(b)) }
+    const placeOf = (field: Field): number =>
+      number(record(options['indexByName'])[nameOf(field, frame)]) ?? Number.MAX_SAFE_INTEGER
+    if (options['orderByMode'] !== 'auto')
+      return { ...frame, fields: frame.fields.toSorted((a, b) => placeOf(a) - placeOf(b)) }
     const { compare } = new Intl.Collator('en', { sensitivity: 'base', numeric: true })
     const time = frame.fields.find(isTime)
     const byRules = (a: Field, b: Field): number =>
       records(options['orderBy']).reduce(
         (found, { type, name, desc }) => {
-          const keyOf = (field: Field): string => (type === 'name' ? nameOf(field, frame) : (field.labels[text(name)] ?? ''))
+          const keyOf = (field: Field): string =>
+            type === 'name' ? nameOf(field, frame) : (field.labels[text(name)] ?? '')
           return found || compare(keyOf(a), keyOf(b)) * (boolean(desc) ? -1 : 1)
         },
         Number(b === time) - Number(a === time),
@@ -49,8 +56,13 @@ export const rename: Transform = (frames, options) =>
   })
 
 export const organize: Transform = (frames, options) => {
-  const rule = (name: string) => ({ names: Object.entries(record(options[name])).flatMap(([key, isOn]) => (isOn ? [key] : [])) })
-  return rename(order(filterFieldsByName(frames, { include: rule('includeByName'), exclude: rule('excludeByName') }), options), options)
+  const rule = (name: string) => ({
+    names: Object.entries(record(options[name])).flatMap(([key, isOn]) => (isOn ? [key] : [])),
+  })
+  return rename(
+    order(filterFieldsByName(frames, { include: rule('includeByName'), exclude: rule('excludeByName') }), options),
+    options,
+  )
 }
 
 export const renameByRegex: Transform = (frames, { regex = '(.*)', renamePattern = '$1' }) =>

@@ -9,7 +9,9 @@ import { boolean, record, text, texts } from './options.ts'
 const kindAfter = (reducer: string, field: Field): 'time' | undefined =>
   isTime(field) && /^(first|last|min|max|mean|median)/.test(reducer) ? 'time' : undefined
 
-const labelNamesOf = (fields: readonly Field[]): string[] => [...new Set(fields.flatMap(({ labels }) => Object.keys(labels)))]
+const labelNamesOf = (fields: readonly Field[]): string[] => [
+  ...new Set(fields.flatMap(({ labels }) => Object.keys(labels))),
+]
 
 export const groupBy: Transform = (frames, options) => {
   const rules = record(options['fields'])
@@ -18,14 +20,21 @@ export const groupBy: Transform = (frames, options) => {
   return frames.flatMap((frame) => {
     const keys = frame.fields.filter((field) => isNamed(names, field, frame))
     if (keys.length === 0) return []
-    const groups = [...Map.groupBy(rowsOf(frame), (i) => JSON.stringify(keys.map(({ values }) => values[i] ?? ''))).values()]
+    const groups = [
+      ...Map.groupBy(rowsOf(frame), (i) => JSON.stringify(keys.map(({ values }) => values[i] ?? ''))).values(),
+    ]
     const results = frame.fields.flatMap((field) => {
       // Among several frames, Grafana does not use the legends here
       const name = frames.length > 1 ? field.title || field.name : nameOf(field, frame)
       const { operation, aggregations } = record(rules[name] ?? rules[field.name])
       const isWanted = operation === 'aggregate' || (operation === 'groupby' && texts(aggregations).join() === 'count')
       return texts(isWanted ? aggregations : []).map((reducer) =>
-        columnOf(`${name} (${reducer})`, groups, (rows) => reduced(atRows(field, rows).values, reducer), kindAfter(reducer, field)),
+        columnOf(
+          `${name} (${reducer})`,
+          groups,
+          (rows) => reduced(atRows(field, rows).values, reducer),
+          kindAfter(reducer, field),
+        ),
       )
     })
     const firstRows = groups.map(([first]) => first!)
@@ -40,14 +49,21 @@ export const reduce: Transform = (frames, options) => {
     const results = (field: Field): Field[] =>
       reducers.map((reducer) => {
         const { kind, values } = column('', [reduced(field.values, reducer)], kindAfter(reducer, field))
-        return { ...field, kind, values, labels: { ...field.labels, ...(reducers.length > 1 && { reducer: reducerTitle(reducer) }) } }
+        return {
+          ...field,
+          kind,
+          values,
+          labels: { ...field.labels, ...(reducers.length > 1 && { reducer: reducerTitle(reducer) }) },
+        }
       })
     const isWanted = (field: Field): boolean => !isTime(field) || boolean(options['includeTimeField'])
     return frames.map((frame) => ({ ...frame, fields: frame.fields.filter(isWanted).flatMap(results) }))
   }
   const hasLabels = boolean(options['labelsToFields'])
   const rows = frames.flatMap((frame) =>
-    frame.fields.filter((field) => !isTime(field)).map((field) => (hasLabels ? field : { ...field, name: nameOf(field, frame) })),
+    frame.fields
+      .filter((field) => !isTime(field))
+      .map((field) => (hasLabels ? field : { ...field, name: nameOf(field, frame) })),
   )
   const fields = [
     columnOf('Field', rows, ({ name }) => name),

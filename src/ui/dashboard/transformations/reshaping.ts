@@ -26,14 +26,21 @@ export const labelsToFields: Transform = (frames, options) => {
     return series.map(({ ref, name, labels }) => {
       const keys = kept.length > 0 ? kept : Object.keys(labels)
       const fields = [column('label', keys), columnOf('value', keys, (key) => labels[key], 'string')]
-      return { ref, fields: series.length === 1 ? fields : fields.map((field) => ({ ...field, legend: `${name} ${field.name}` })) }
+      return {
+        ref,
+        fields: series.length === 1 ? fields : fields.map((field) => ({ ...field, legend: `${name} ${field.name}` })),
+      }
     })
   }
   const isKept = (name: string): boolean => kept.length === 0 || kept.includes(name)
   return frames.map((frame) => {
-    const pairs = frame.fields.flatMap(({ labels }) => Object.entries(labels)).filter(([name]) => name !== valueLabel && isKept(name))
+    const pairs = frame.fields
+      .flatMap(({ labels }) => Object.entries(labels))
+      .filter(([name]) => name !== valueLabel && isKept(name))
     const added = [...Map.groupBy(pairs, ([name]) => name)].flatMap(([name, own]) =>
-      Array.from(new Set(own.map(([, value]) => value)), (value) => columnOf(name, rowsOf(frame), () => value, 'string')),
+      Array.from(new Set(own.map(([, value]) => value)), (value) =>
+        columnOf(name, rowsOf(frame), () => value, 'string'),
+      ),
     )
     const bare = (field: Field): Field =>
       column((isKept(valueLabel) ? field.labels[valueLabel] : null) ?? field.name, field.values, field.kind)
@@ -44,8 +51,10 @@ export const labelsToFields: Transform = (frames, options) => {
 /** One table with time, name and value, the newest first. */
 export const seriesToRows: Transform = (all) => {
   const frames = all.filter((frame) => rowsOf(frame).length > 0)
-  const isTimeAxis = (field: Field): boolean => isTime(field) && field.values.every((ms, i) => i === 0 || ms! > field.values[i - 1]!)
-  if (!frames.every(({ fields }) => fields.some(isTimeAxis) && fields.some(({ kind }) => kind === 'number'))) return frames
+  const isTimeAxis = (field: Field): boolean =>
+    isTime(field) && field.values.every((ms, i) => i === 0 || ms! > field.values[i - 1]!)
+  if (!frames.every(({ fields }) => fields.some(isTimeAxis) && fields.some(({ kind }) => kind === 'number')))
+    return frames
   const [times, names, values]: [Cell[], Cell[], Cell[]] = [[], [], []]
   for (const frame of frames) {
     const time = frame.fields.find(isTime)!
@@ -61,21 +70,32 @@ export const seriesToRows: Transform = (all) => {
     ref: refOf('seriesToRows', frames),
     fields: [column('Time', times, 'time'), column('Metric', names), column('Value', values)],
   }
-  return [withRows(table, rowsOf(table).sort((a, b) => Number(times[b]) - Number(times[a])))] // prettier-ignore
+  return [
+    withRows(
+      table,
+      rowsOf(table).sort((a, b) => Number(times[b]) - Number(times[a])),
+    ),
+  ]
 }
 
 /** A row for each value of one column, and a column for each value of another. */
 export const groupingToMatrix: Transform = (frames, options) => {
   const [frame] = frames
   if (frame === undefined || frames.length > 1) return frames
-  const names = [text(options['rowField']) || 'Time', text(options['columnField']) || 'Time', text(options['valueField']) || 'Value']
+  const names = [
+    text(options['rowField']) || 'Time',
+    text(options['columnField']) || 'Time',
+    text(options['valueField']) || 'Value',
+  ]
   const [rows, columns, cells] = names.map((name) => frame.fields.find((field) => isNamed([name], field, frame)))
   if (rows === undefined || columns === undefined || cells === undefined) return frames
   const keys = [...new Set(rows.values)]
-  const made = withinColumnLimit([...Map.groupBy(rowsOf(frame), (i) => String(columns.values[i] ?? 'Value'))]).map(([name, own]) => {
-    const byKey = new Map(own.map((i) => [rows.values[i], cells.values[i]]))
-    return columnOf(name, keys, (key) => byKey.get(key) ?? emptyValues[text(options['emptyValue'])], cells.kind)
-  })
+  const made = withinColumnLimit([...Map.groupBy(rowsOf(frame), (i) => String(columns.values[i] ?? 'Value'))]).map(
+    ([name, own]) => {
+      const byKey = new Map(own.map((i) => [rows.values[i], cells.values[i]]))
+      return columnOf(name, keys, (key) => byKey.get(key) ?? emptyValues[text(options['emptyValue'])], cells.kind)
+    },
+  )
   return [{ ref: '', fields: [{ ...rows, name: names.slice(0, 2).join('\\'), values: keys }, ...made] }]
 }
 
@@ -84,7 +104,8 @@ export const transpose: Transform = (frames, options) =>
     const header = frame.fields[0]?.kind === 'number' ? undefined : frame.fields[0]
     const rows = frame.fields.filter((field) => field !== header)
     const kind = new Set(rows.map((field) => field.kind)).size === 1 ? rows[0]!.kind : 'string'
-    const asText = (value: Cell = null): Cell | undefined => (value === null ? emptyValues[text(options['emptyValue'])] : String(value))
+    const asText = (value: Cell = null): Cell | undefined =>
+      value === null ? emptyValues[text(options['emptyValue'])] : String(value)
     const made = withinColumnLimit(rowsOf(frame)).map((i) => ({
       ...columnOf(
         text(options['restFieldsName']) || 'Value',
@@ -104,7 +125,8 @@ function partitioned(frame: Frame, keys: readonly Field[], keepsKeys: boolean): 
   const groups = [...Map.groupBy(rowsOf(frame), (i) => JSON.stringify(keys.map(({ values }) => values[i]))).values()]
   return withinColumnLimit(groups).map((rows) => {
     const labels = Object.fromEntries(keys.map(({ name, values }) => [name, String(values[rows[0]!] ?? '')]))
-    const labelled = (field: Field): Field => (isTime(field) ? field : { ...field, labels: { ...field.labels, ...labels } })
+    const labelled = (field: Field): Field =>
+      isTime(field) ? field : { ...field, labels: { ...field.labels, ...labels } }
     return { ...frame, fields: withRows(rest, rows).fields.map(labelled) }
   })
 }
@@ -117,12 +139,20 @@ export const partitionByValues: Transform = (frames, options) =>
 
 export const prepareTimeSeries: Transform = (frames, options) => {
   const series = frames.flatMap((frame) =>
-    isTimeSeries(frame) ? [frame] : partitioned(frame, frame.fields.filter(({ kind }) => kind === 'string'), false),
-  ) // prettier-ignore
+    isTimeSeries(frame)
+      ? [frame]
+      : partitioned(
+          frame,
+          frame.fields.filter(({ kind }) => kind === 'string'),
+          false,
+        ),
+  )
   if ((options['format'] ?? 'wide') === 'wide') return joinedByTime(series)
   return series.flatMap(({ ref, fields }) => {
     const time = fields.find(isTime)
-    return time === undefined ? [] : fields.filter(({ kind }) => kind === 'number').map((field) => ({ ref, fields: [time, field] }))
+    return time === undefined
+      ? []
+      : fields.filter(({ kind }) => kind === 'number').map((field) => ({ ref, fields: [time, field] }))
   })
 }
 
@@ -130,7 +160,9 @@ export const prepareTimeSeries: Transform = (frames, options) => {
 export const rowsToFields: Transform = (frames, options) =>
   frames.map((frame) => {
     const mapped = (use: string): Field[] =>
-      records(options['mappings']).flatMap((one) => (one['handlerKey'] === use ? (shownAs(text(one['fieldName']), frame) ?? []) : []))
+      records(options['mappings']).flatMap((one) =>
+        one['handlerKey'] === use ? (shownAs(text(one['fieldName']), frame) ?? []) : [],
+      )
     const fields = frame.fields.filter((field) => !mapped('__ignore').includes(field))
     const names = mapped('field.name')[0] ?? fields.find(({ kind }) => kind === 'string')
     const values = mapped('field.value')[0] ?? fields.find(({ kind }) => kind === 'number')

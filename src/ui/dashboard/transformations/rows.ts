@@ -11,7 +11,9 @@ export function orderOf(values: readonly Cell[], isDescending: boolean, isNatura
   const compare = (a: Cell, b: Cell): number => {
     if (!isPresent(a) || !isPresent(b)) return Number(isPresent(b)) - Number(isPresent(a))
     const found =
-      typeof a === 'number' && typeof b === 'number' ? a - b : Number(a === '') - Number(b === '') || collator.compare(String(a), String(b))
+      typeof a === 'number' && typeof b === 'number'
+        ? a - b
+        : Number(a === '') - Number(b === '') || collator.compare(String(a), String(b))
     return isDescending ? -found : found
   }
   return values.map((_, i) => i).sort((a, b) => compare(values[a]!, values[b]!) || a - b)
@@ -23,7 +25,14 @@ export const sortBy: Transform = (frames, options) => {
     const by = frame.fields[number(index) ?? -1] ?? shownAs(text(field), frame)
     if (by === undefined) return frame
     const empty = by.kind === 'string' ? '' : by.isEmptyZero === true ? 0 : null
-    return withRows(frame, orderOf(by.values.map((value) => value ?? empty), boolean(desc), false)) // prettier-ignore
+    return withRows(
+      frame,
+      orderOf(
+        by.values.map((value) => value ?? empty),
+        boolean(desc),
+        false,
+      ),
+    )
   })
 }
 
@@ -54,7 +63,8 @@ const conditions: Readonly<Record<string, (cell: Cell, amount: number, options: 
 }
 
 const meets = (field: Field | undefined, row: number, { id, options }: Options): boolean =>
-  field !== undefined && conditions[text(id)]?.(field.values[row] ?? null, numberAt(field, row), record(options)) === true
+  field !== undefined &&
+  conditions[text(id)]?.(field.values[row] ?? null, numberAt(field, row), record(options)) === true
 
 export const filterByValue: Transform = (frames, options) =>
   frames.map((frame) => {
@@ -65,5 +75,8 @@ export const filterByValue: Transform = (frames, options) =>
     if (filters.length === 0) return frame
     const matches = (row: number): boolean =>
       filters[options['match'] === 'all' ? 'every' : 'some'](({ field, config }) => meets(field, row, config))
-    return withRows(frame, rowsOf(frame).filter((row) => matches(row) !== (options['type'] === 'exclude'))) // prettier-ignore
+    return withRows(
+      frame,
+      rowsOf(frame).filter((row) => matches(row) !== (options['type'] === 'exclude')),
+    )
   })

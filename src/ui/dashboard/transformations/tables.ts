@@ -29,18 +29,44 @@ const isOfQuery = (selection: string, { ref }: Frame): boolean =>
 const filterByRefId: Transform = (frames, options) => {
   const include = text(options['include'])
   const exclude = text(options['exclude'])
-  return frames.filter((frame) => (include === '' || isOfQuery(include, frame)) && (exclude === '' || !isOfQuery(exclude, frame)))
+  return frames.filter(
+    (frame) => (include === '' || isOfQuery(include, frame)) && (exclude === '' || !isOfQuery(exclude, frame)),
+  )
 }
 
 export const transformations: Readonly<Record<string, Transform>> = {
-  calculateField, concatenate, convertFieldType, extractFields, filterByRefId, filterByValue, filterFieldsByName, formatString, formatTime,
-  groupBy, groupingToMatrix, joinByField, joinByLabels, labelsToFields, limit, order, organize, partitionByValues, prepareTimeSeries,
-  reduce, rename, renameByRegex, rowsToFields, seriesToRows, sortBy, timeSeriesTable, transpose,
+  calculateField,
+  concatenate,
+  convertFieldType,
+  extractFields,
+  filterByRefId,
+  filterByValue,
+  filterFieldsByName,
+  formatString,
+  formatTime,
+  groupBy,
+  groupingToMatrix,
+  joinByField,
+  joinByLabels,
+  labelsToFields,
+  limit,
+  order,
+  organize,
+  partitionByValues,
+  prepareTimeSeries,
+  reduce,
+  rename,
+  renameByRegex,
+  rowsToFields,
+  seriesToRows,
+  sortBy,
+  timeSeriesTable,
+  transpose,
   ensureColumns: joinedByTime,
   merge: merged,
   noop: (frames) => frames,
   seriesToColumns: joinByField,
-} // prettier-ignore
+}
 
 /** @throws if a result would be too large for a page. */
 export function transformed(frames: readonly Frame[], all: readonly TransformationData[]): readonly Frame[] {
@@ -49,9 +75,15 @@ export function transformed(frames: readonly Frame[], all: readonly Transformati
     // A transformation may apply only to the results of some queries
     const only = text(options['frames'])
     const isOther = (frame: Frame): boolean => only !== '' && !isOfQuery(only, frame)
-    const changed = transformations[id]!(result.filter((frame) => !isOther(frame)), options) // prettier-ignore
+    const changed = transformations[id]!(
+      result.filter((frame) => !isOther(frame)),
+      options,
+    )
     // Grafana puts the other frames back at this position, which decides the order of columns in a later join
-    const at = Math.max(0, result.findIndex((frame, i) => i > 0 && isOther(frame))) // prettier-ignore
+    const at = Math.max(
+      0,
+      result.findIndex((frame, i) => i > 0 && isOther(frame)),
+    )
     result = [...changed.slice(0, at), ...result.filter(isOther), ...changed.slice(at)]
   }
   return result

@@ -19,10 +19,14 @@ type Span = keyof typeof secondsOf
 function duration(own: Span, spans: readonly Span[], yearSeconds = year, yearsFromSeconds = year): Format {
   return (value, decimals) => {
     const inOwn = (seconds: number): number => Number((seconds / secondsOf[own]).toPrecision(12))
-    const isReached = (one: Span): boolean => Math.abs(value) >= inOwn(one === 'year' ? yearsFromSeconds : secondsOf[one])
+    const isReached = (one: Span): boolean =>
+      Math.abs(value) >= inOwn(one === 'year' ? yearsFromSeconds : secondsOf[one])
     const span = value === 0 ? own : (spans.findLast(isReached) ?? spans[0]!)
     const size = inOwn(span === 'year' ? yearSeconds : secondsOf[span])
-    const text = digits(size < 1 ? value * Math.round(1 / size) : value / size, value === 0 && own === 's' ? 0 : decimals)
+    const text = digits(
+      size < 1 ? value * Math.round(1 / size) : value / size,
+      value === 0 && own === 's' ? 0 : decimals,
+    )
     return `${text} ${span}${secondsOf[span] >= hour && text !== '1' ? 's' : ''}`
   }
 }
@@ -65,16 +69,25 @@ const clock: Format = (ms, decimals = 3) =>
     .join(':') || '000ms')
 
 const hms = (value: number): string =>
-  [value / hour, (value % hour) / minute, value % minute].map((part) => String(Math.floor(part)).padStart(2, '0')).join(':')
+  [value / hour, (value % hour) / minute, value % minute]
+    .map((part) => String(Math.floor(part)).padStart(2, '0'))
+    .join(':')
 
 /** Each unit is used while its rounded count is below the limit. */
-const roughUnits = [['minute', minute, 45], ['hour', hour, 22], ['day', day, 26], ['month', 2_629_746, 11], ['year', 31_556_952, Infinity]] as const // prettier-ignore
+const roughUnits = [
+  ['minute', minute, 45],
+  ['hour', hour, 22],
+  ['day', day, 26],
+  ['month', 2_629_746, 11],
+  ['year', 31_556_952, Infinity],
+] as const
 
 function fromNow(ms: number): string {
   const distance = Math.abs(ms - nowMs()) / 1000
   const [unit, size] = roughUnits.find(([, one, limit]) => Math.round(distance / one) < limit)!
   const count = Math.round(distance / size)
-  const text = distance < 44.5 ? 'a few seconds' : count > 1 ? `${count} ${unit}s` : `${unit === 'hour' ? 'an' : 'a'} ${unit}`
+  const text =
+    distance < 44.5 ? 'a few seconds' : count > 1 ? `${count} ${unit}s` : `${unit === 'hour' ? 'an' : 'a'} ${unit}`
   return ms > nowMs() ? `in ${text}` : `${text} ago`
 }
 

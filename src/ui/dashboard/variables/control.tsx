@@ -47,14 +47,19 @@ function Values({ held, label, choose }: LabelledProps) {
   const [pending, setPending] = useState<readonly string[] | null>(null)
   const apply = (): void => {
     setPending(null)
-    if (pending !== null && pending.join('\0') !== chosen.join('\0')) choose(pending.length === 0 && variable.hasAll ? [allValue] : pending)
+    if (pending !== null && pending.join('\0') !== chosen.join('\0'))
+      choose(pending.length === 0 && variable.hasAll ? [allValue] : pending)
   }
   const text = isAuto ? `auto (${chosen[0]})` : shownText(held).slice(0, 200) || 'None'
   return (
     <Dropdown
       label={label}
       button={{ class: styles.variable, 'aria-label': `${label}: ${text}` }}
-      text={[<span class={styles.label}>{label} </span>, <span class={styles.value}>{text}</span>, <Icon of={ChevronDown} />]}
+      text={[
+        <span class={styles.label}>{label} </span>,
+        <span class={styles.value}>{text}</span>,
+        <Icon of={ChevronDown} />,
+      ]}
       onClose={apply}
     >
       {(close) => (

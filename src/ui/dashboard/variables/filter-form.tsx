@@ -22,9 +22,17 @@ function useOffers(path: string, isWanted: boolean, { fixed = [] }: VariableData
 
 export function FilterForm({ variable, add }: Readonly<{ variable: VariableData; add: (filter: string) => void }>) {
   const id = useId()
-  const [wanted, setWanted, discard] = useForm<Filter>(`filter ${variable.name}`, { label: '', operator: '=', value: '' })
+  const [wanted, setWanted, discard] = useForm<Filter>(`filter ${variable.name}`, {
+    label: '',
+    operator: '=',
+    value: '',
+  })
   const labels = useOffers('api/v1/labels', true, variable)
-  const values = useOffers(`api/v1/label/${encodeURIComponent(wanted.label)}/values`, labels.includes(wanted.label), variable)
+  const values = useOffers(
+    `api/v1/label/${encodeURIComponent(wanted.label)}/values`,
+    labels.includes(wanted.label),
+    variable,
+  )
   const first = variable.options.map(({ value }) => value)
   const labelField = useRef<HTMLInputElement>(null)
   useEffect(() => labelField.current?.focus({ preventScroll: true }), [])

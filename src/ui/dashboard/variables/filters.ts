@@ -6,22 +6,29 @@ export const operators = ['=', '!=', '=~', '!~'] as const
 export type Filter = Readonly<{ label: string; operator: (typeof operators)[number]; value: string }>
 
 const escapes = { __gfp__: '|', __gfc__: ',', __gfh__: '#' } as const
-const decoded = (text: string): string => text.replace(/__gf[pch]__/g, (escape) => escapes[escape as keyof typeof escapes])
+const decoded = (text: string): string =>
+  text.replace(/__gf[pch]__/g, (escape) => escapes[escape as keyof typeof escapes])
 /** In an address, each part between two vertical lines may have a readable text after a comma. */
 const part = (text: string): string => decoded(text.split(',')[0]!)
 
-/** Reads `label|=|value` from an address of Grafana; `label|=\||one|other` has several values. Null for any other text. */
+/**
+ * Reads `label|=|value` from an address of Grafana; `label|=\||one|other` has several values. Null for any other text.
+ */
 export function readFilter(text: string): Filter | null {
   const [label = '', given = '', ...values] = text.split('|').map(part)
   if (label === '' || values.length === 0) return null
   const several = { '=|': '=~', '!=|': '!~' } as const
   const operator = operators.find((one) => one === given)
   if (operator !== undefined) return { label, operator, value: values[0]! }
-  return given in several ? { label, operator: several[given as keyof typeof several], value: values.map(escapedRegex).join('|') } : null
+  return given in several
+    ? { label, operator: several[given as keyof typeof several], value: values.map(escapedRegex).join('|') }
+    : null
 }
 
 export const printFilter = ({ label, operator, value }: Filter): string =>
-  [label, operator, value].map((text) => text.replaceAll('|', '__gfp__').replaceAll(',', '__gfc__').replaceAll('#', '__gfh__')).join('|')
+  [label, operator, value]
+    .map((text) => text.replaceAll('|', '__gfp__').replaceAll(',', '__gfc__').replaceAll('#', '__gfh__'))
+    .join('|')
 
 const matcherOf = ({ label, operator, value }: Filter): string =>
   `${/^[a-zA-Z_]\w*$/.test(label) ? label : JSON.stringify(label)}${operator}${JSON.stringify(value)}`

@@ -6,7 +6,8 @@ import { dateText } from '../../time/date-format.ts'
 export type Values = Readonly<{ name: string; values: readonly string[]; isList: boolean }>
 type Format = (given: Values, parameters: readonly string[]) => string
 
-const strictly = (encoded: string): string => encoded.replace(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`)
+const strictly = (encoded: string): string =>
+  encoded.replace(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`)
 const component = (text: string): string => strictly(encodeURIComponent(text))
 const braced = ({ values, isList }: Values): string => (isList ? `{${values.join()}}` : values.join())
 const entities: Readonly<Record<string, string>> = { '&': 'amp', '<': 'lt', '>': 'gt', '"': 'quot', "'": '#39' }
@@ -35,7 +36,9 @@ export const formats: Readonly<Record<Exclude<VariableFormat, 'text'>, Format>> 
     return escaped.length === 1 ? escaped[0]! : `(${escaped.join('|')})`
   },
   lucene({ values, isList }) {
-    const escaped = values.map((value) => (Number.isNaN(Number(value)) ? value.replace(/[-!*+=<>\s&|()[\]{}^~?:\\/"]/g, '\\$&') : value))
+    const escaped = values.map((value) =>
+      Number.isNaN(Number(value)) ? value.replace(/[-!*+=<>\s&|()[\]{}^~?:\\/"]/g, '\\$&') : value,
+    )
     return isList ? `("${escaped.join('" OR "')}")` : escaped.join()
   },
   date({ values }, parameters) {

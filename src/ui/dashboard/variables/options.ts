@@ -10,7 +10,9 @@ export type OptionsRequest = Readonly<{
 }>
 
 type Labels = Readonly<Record<string, string>>
-type Vector = Readonly<{ result: readonly Readonly<{ metric: Labels; value?: readonly [number, string] }>[] | readonly [number, string] }>
+type Vector = Readonly<{
+  result: readonly Readonly<{ metric: Labels; value?: readonly [number, string] }>[] | readonly [number, string]
+}>
 
 const labelValuesQuery = /^label_values\((?:(.+),)?\s*([a-zA-Z_$]\w*)\s*\)$/s
 
@@ -32,33 +34,48 @@ export function optionsRequestOf(query: string, startMs: number, endMs: number):
   }
   const names = /^label_names\((.*)\)$/s.exec(text)
   if (names !== null)
-    return { path: 'api/v1/labels', parameters: { ...range, ...(names[1]!.trim() !== '' && { 'match[]': names[1]! }) }, read: texts }
+    return {
+      path: 'api/v1/labels',
+      parameters: { ...range, ...(names[1]!.trim() !== '' && { 'match[]': names[1]! }) },
+      read: texts,
+    }
   const metrics = /^metrics\((.*)\)$/s.exec(text)
   if (metrics !== null) {
     const selector = `{__name__=~${JSON.stringify(`.*(?:${metrics[1]!}).*`)}}`
     return { path: 'api/v1/label/__name__/values', parameters: { ...range, 'match[]': selector }, read: texts }
   }
   const result = /^query_result\((.*)\)$/s.exec(text)
-  if (result !== null) return { path: 'api/v1/query', parameters: { query: result[1]!, time: range.end }, read: readResult }
-  return { path: 'api/v1/series', parameters: { ...range, 'match[]': text }, read: (data) => (data as readonly Labels[]).map(seriesOf) }
+  if (result !== null)
+    return { path: 'api/v1/query', parameters: { query: result[1]!, time: range.end }, read: readResult }
+  return {
+    path: 'api/v1/series',
+    parameters: { ...range, 'match[]': text },
+    read: (data) => (data as readonly Labels[]).map(seriesOf),
+  }
 }
 
 function seriesOf(labels: Labels): string {
   const { __name__: name = '', ...rest } = labels
-  return `${name}{${Object.entries(rest).map(([label, value]) => `${label}="${value}"`).join(',')}}` // prettier-ignore
+  return `${name}{${Object.entries(rest)
+    .map(([label, value]) => `${label}="${value}"`)
+    .join(',')}}`
 }
 
 /** Returns a line for each series: labels, value, and time in ms. Patterns of dashboards extract parts of it. */
 function readResult(data: unknown): readonly string[] {
   const { result } = data as Vector
-  const line = (labels: string, [seconds, value]: readonly [number, string]): string => `${labels} ${value} ${Math.round(seconds * 1000)}`
+  const line = (labels: string, [seconds, value]: readonly [number, string]): string =>
+    `${labels} ${value} ${Math.round(seconds * 1000)}`
   if (typeof result[0] === 'number') return [line('', result as readonly [number, string]).trim()]
   return (result as Exclude<Vector['result'], readonly [number, string]>).map(({ metric, value }) =>
     line(seriesOf(metric), value ?? [0, '']),
   )
 }
 
-/** The groups `value` and `text` of a match become value and text of an option. Without them, the first group is the option. */
+/**
+ * The groups `value` and `text` of a match become value and text of an option. Without them, the first group is the
+ * option.
+ */
 function optionsIn(finds: Finds, text: string): readonly Option[] {
   if (finds.length === 0) return []
   const value = finds.find(({ groups }) => groups['value'] !== undefined)?.groups['value']
@@ -70,17 +87,28 @@ function optionsIn(finds: Finds, text: string): readonly Option[] {
 }
 
 /** @param finds matches of the pattern in each answer; null if there is no pattern. */
-export function optionsOf(answers: readonly string[], finds: readonly Finds[] | null, sort: VariableData['sort']): readonly Option[] {
+export function optionsOf(
+  answers: readonly string[],
+  finds: readonly Finds[] | null,
+  sort: VariableData['sort'],
+): readonly Option[] {
   const all =
-    finds === null ? answers.map((text) => ({ text, value: text })) : answers.flatMap((text, i) => optionsIn(finds[i] ?? [], text))
+    finds === null
+      ? answers.map((text) => ({ text, value: text }))
+      : answers.flatMap((text, i) => optionsIn(finds[i] ?? [], text))
   const unique = [...new Map(all.map((one) => [one.value, one])).values()]
   return sorted(unique, sort)
 }
 
 /** Adds the options that the file lists beside the query. */
-export function withFixedOptions(found: readonly Option[], { options, optionsOrder, sort }: VariableData): readonly Option[] {
+export function withFixedOptions(
+  found: readonly Option[],
+  { options, optionsOrder, sort }: VariableData,
+): readonly Option[] {
   const others = found.filter(({ value }) => !options.some((one) => one.value === value))
-  return optionsOrder === 'after' ? [...others, ...options] : sorted([...options, ...others], optionsOrder === 'sorted' ? sort : 0)
+  return optionsOrder === 'after'
+    ? [...others, ...options]
+    : sorted([...options, ...others], optionsOrder === 'sorted' ? sort : 0)
 }
 
 const numberIn = (text: string): number => Number(/\d+/.exec(text)?.[0] ?? -1)
@@ -99,7 +127,11 @@ function sorted(options: readonly Option[], sort: number): readonly Option[] {
 }
 
 /** The options that a variable's pattern finds in these texts. @param pattern '' accepts all. */
-export async function matchingOptions(values: readonly string[], pattern: string, sort: number): Promise<readonly Option[]> {
+export async function matchingOptions(
+  values: readonly string[],
+  pattern: string,
+  sort: number,
+): Promise<readonly Option[]> {
   if (pattern === '') return optionsOf(values, null, sort)
   for (;;) {
     const finds = values.map((text) => findsOf(wholePattern(pattern), text))
@@ -108,8 +140,9 @@ export async function matchingOptions(values: readonly string[], pattern: string
 }
 
 /**
- * Values of variables that follow from labels, for links from an alert. A variable that lists the values of one of these labels gets that
- * value. One that lists another label of the same metric is looked up: an alert has a machine's `instance`, but not its `nodename`.
+ * Values of variables that follow from labels, for links from an alert. A variable that lists the values of one of
+ * these labels gets that value. One that lists another label of the same metric is looked up: an alert has a machine's
+ * `instance`, but not its `nodename`.
  * @param labelValues returns the values of a label in the series of a selector.
  * @returns names and values for the address.
  */

@@ -20,7 +20,12 @@ import {
   type Scope,
 } from './variables.ts'
 
-export type VariableState = Readonly<{ scope: Scope; held: readonly Held[]; problems: readonly string[]; gaps: readonly string[] }>
+export type VariableState = Readonly<{
+  scope: Scope
+  held: readonly Held[]
+  problems: readonly string[]
+  gaps: readonly string[]
+}>
 
 /** The value of `$datasource`. */
 const ownSource: readonly Option[] = [{ text: 'Promhive', value: 'Promhive' }]
@@ -31,10 +36,16 @@ const reloadEveryMs = 60_000
 /** The last response for each variable. Those of another `version` are outdated. */
 type OptionCache = Readonly<{
   version: string
-  responses: Map<string, Readonly<{ query: string; version: string; values: readonly string[]; gaps: readonly string[] }>>
+  responses: Map<
+    string,
+    Readonly<{ query: string; version: string; values: readonly string[]; gaps: readonly string[] }>
+  >
 }>
 
-/** Null until all variables have their options. @param changed names of variables that depend on one that the user has just changed. */
+/**
+ * Null until all variables have their options.
+ * @param changed names of variables that depend on one that the user has just changed.
+ */
 export function useVariables(
   dashboard: DashboardData,
   address: URLSearchParams,
@@ -50,10 +61,15 @@ export function useVariables(
   const given = dashboard.variables.map(({ name }) => address.getAll(`var-${name}`).join('\0')).join('\0\0')
   useEffect(() => {
     const own = new AbortController()
-    const isReload = loaded.current?.dashboard === dashboard && loaded.current.given === given && loaded.current.range === range
+    const isReload =
+      loaded.current?.dashboard === dashboard && loaded.current.given === given && loaded.current.range === range
     const load = async (): Promise<void> => {
       const rangeMs = shown.endMs - shown.startMs
-      const scope: Record<string, Held | string> = { ...timesFor(shown), __dashboard: dashboard.title, '__dashboard.uid': dashboard.uid }
+      const scope: Record<string, Held | string> = {
+        ...timesFor(shown),
+        __dashboard: dashboard.title,
+        '__dashboard.uid': dashboard.uid,
+      }
       const intervals = intervalsOf(dashboard, rangeMs)
       const problems: string[] = []
       for (const wave of inOrder(dashboard.variables)) {
@@ -61,16 +77,29 @@ export function useVariables(
           wave.map(async (variable) => {
             let options: readonly Option[] = []
             try {
-              options = await optionsFor(variable, { ...intervals, ...scope }, shown, { version, responses: cache.current }, own.signal)
+              options = await optionsFor(
+                variable,
+                { ...intervals, ...scope },
+                shown,
+                { version, responses: cache.current },
+                own.signal,
+              )
             } catch (thrown) {
               if (own.signal.aborted) throw thrown
               problems.push(`${variable.label || variable.name}: ${messageOf(thrown)}`)
             }
             const values = address.getAll(`var-${variable.name}`)
             // A refresh must not switch to another machine because one has appeared or is down
-            const before = isReload && variable.kind === 'query' ? state?.held.find((one) => one.variable === variable) : undefined
-            if (before !== undefined && before.chosen.length > 0 && state?.problems.length === 0) return { ...before, options }
-            const chosen = chosenOf(variable, options, values.length === 0 ? null : values, changed.current.has(variable.name))
+            const before =
+              isReload && variable.kind === 'query' ? state?.held.find((one) => one.variable === variable) : undefined
+            if (before !== undefined && before.chosen.length > 0 && state?.problems.length === 0)
+              return { ...before, options }
+            const chosen = chosenOf(
+              variable,
+              options,
+              values.length === 0 ? null : values,
+              changed.current.has(variable.name),
+            )
             return withAuto({ variable, options, chosen }, rangeMs)
           }),
         )
@@ -89,7 +118,10 @@ export function useVariables(
   useGaps(state?.gaps)
   // After a choice, the previous values stay until the variables that depend on it have their options
   const isPrevious = loaded.current?.given !== given
-  return useMemo(() => state && { ...state, isPrevious, scope: { ...state.scope, ...timesFor(shown) } }, [state, shown, isPrevious])
+  return useMemo(
+    () => state && { ...state, isPrevious, scope: { ...state.scope, ...timesFor(shown) } },
+    [state, shown, isPrevious],
+  )
 }
 
 /** The variables that follow from the time range. */
@@ -132,7 +164,10 @@ async function optionsFor(
       if (!isPassing(thrown) || response?.query !== query) throw thrown
     }
   }
-  return withFixedOptions(await matchingOptions(response.values, inPattern(variable.pattern, scope), variable.sort), variable)
+  return withFixedOptions(
+    await matchingOptions(response.values, inPattern(variable.pattern, scope), variable.sort),
+    variable,
+  )
 }
 
 /** The variables that depend on this one, directly or through others. */

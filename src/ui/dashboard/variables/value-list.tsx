@@ -1,4 +1,5 @@
-// The values of a variable, in a popover. In a long list, a typed text may also be used as a value or pattern, such as `web-.*`.
+// The values of a variable, in a popover. In a long list, a typed text may also be used as a value or pattern, such as
+// `web-.*`.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { Button } from '../../design/button.tsx'
 import { MenuItem, MenuItems } from '../../design/menu.tsx'
@@ -46,7 +47,9 @@ export function ValueList({ held, label, selected, select, close }: Props) {
     if (event.key !== 'Enter' || typed.trim() === '') return
     // The key would also press the button that gets the focus
     event.preventDefault()
-    toggle((matching.length === 1 ? matching[0] : matching.find(({ text }) => text === typed.trim()))?.value ?? typed.trim())
+    toggle(
+      (matching.length === 1 ? matching[0] : matching.find(({ text }) => text === typed.trim()))?.value ?? typed.trim(),
+    )
     setTyped('')
   }
   return (

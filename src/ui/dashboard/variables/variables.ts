@@ -34,9 +34,16 @@ export function chosenOf(
 ): readonly string[] {
   const { kind, current, hasAll, isMulti } = variable
   if (kind === 'text' || kind === 'constant')
-    return [(kind === 'text' ? (address?.[0] ?? (current[0] || undefined)) : undefined) ?? (variable.query || (current[0] ?? ''))]
+    return [
+      (kind === 'text' ? (address?.[0] ?? (current[0] || undefined)) : undefined) ??
+        (variable.query || (current[0] ?? '')),
+    ]
   const isThere = (value: string): boolean =>
-    value === allValue ? hasAll : value.startsWith('$__auto') ? variable.auto !== null : options.some((one) => one.value === value)
+    value === allValue
+      ? hasAll
+      : value.startsWith('$__auto')
+        ? variable.auto !== null
+        : options.some((one) => one.value === value)
   if (kind === 'filters') return address === null ? current : address.filter((value) => value !== '')
   if (address !== null && address.length > 0) {
     if (address.some((value) => value === allValue || value === 'All') && hasAll) return [allValue]
@@ -54,7 +61,11 @@ export function chosenOf(
 export function withAuto(held: Held, rangeMs: number): Held {
   const { auto } = held.variable
   if (auto === null || held.chosen[0]?.startsWith('$__auto') !== true) return held
-  return { ...held, chosen: [oneUnit(Math.max(roundStep(rangeMs / auto.count), durationMs(auto.min) ?? 0))], isAuto: true }
+  return {
+    ...held,
+    chosen: [oneUnit(Math.max(roundStep(rangeMs / auto.count), durationMs(auto.min) ?? 0))],
+    isAuto: true,
+  }
 }
 
 /** The values of a variable. */
@@ -64,7 +75,9 @@ export const valuesOf = ({ options, chosen }: Held): readonly string[] =>
 /** The filters of the dashboard and of these variables of sections, in the form of addresses. */
 export const allFilters = (scope: Scope, ofSections: readonly string[]): readonly string[] =>
   Object.values(scope).flatMap((held) =>
-    typeof held === 'string' || held.variable.kind !== 'filters' || (held.variable.isOfSection && !ofSections.includes(held.variable.name))
+    typeof held === 'string' ||
+    held.variable.kind !== 'filters' ||
+    (held.variable.isOfSection && !ofSections.includes(held.variable.name))
       ? []
       : held.chosen,
   )
@@ -78,7 +91,8 @@ export function shownText(held: Held | string): string {
 }
 
 /** Names of all variables that a text uses. */
-export const namesIn = (text: string): readonly string[] => Array.from(text.matchAll(reference), ([, a, b, , c]) => (a ?? b ?? c)!)
+export const namesIn = (text: string): readonly string[] =>
+  Array.from(text.matchAll(reference), ([, a, b, , c]) => (a ?? b ?? c)!)
 
 /** Replaces variables. Unknown ones stay unchanged. @param plain for those without a format. */
 function replaced(text: string, scope: Scope, plain: (held: Held) => string): string {
@@ -99,18 +113,29 @@ function replaced(text: string, scope: Scope, plain: (held: Held) => string): st
 export const readable = (text: string, scope: Scope): string => replaced(text, scope, shownText)
 
 /** Replaces variables in addresses by encoded values. */
-export const inAddress = (text: string, scope: Scope): string => replaced(text, scope, ({ chosen }) => encodeURIComponent(chosen.join(',')))
+export const inAddress = (text: string, scope: Scope): string =>
+  replaced(text, scope, ({ chosen }) => encodeURIComponent(chosen.join(',')))
 
-/** Replaces variables in all texts and keys of settings. Links are left out, because they encode their values when they are followed. */
+/**
+ * Replaces variables in all texts and keys of settings. Links are left out, because they encode their values when they
+ * are followed.
+ */
 export function inSettings<T>(settings: T, scope: Scope): T {
-  if (typeof settings === 'string') return replaced(settings, scope, ({ variable }) => formatted(variable.name, 'glob', scope)) as T
+  if (typeof settings === 'string')
+    return replaced(settings, scope, ({ variable }) => formatted(variable.name, 'glob', scope)) as T
   if (typeof settings !== 'object' || settings === null) return settings
   if (Array.isArray(settings)) return settings.map((one: unknown) => inSettings(one, scope)) as T
-  const entries = Object.entries(settings).map(([key, one]) => [inSettings(key, scope), key === 'links' ? one : inSettings(one, scope)])
+  const entries = Object.entries(settings).map(([key, one]) => [
+    inSettings(key, scope),
+    key === 'links' ? one : inSettings(one, scope),
+  ])
   return Object.fromEntries(entries) as T
 }
 
-/** Escapes a value for a PromQL string. Outside of strings, where `quote` is '', a value may be a whole matcher and keeps its quotes. */
+/**
+ * Escapes a value for a PromQL string. Outside of strings, where `quote` is '', a value may be a whole matcher and
+ * keeps its quotes.
+ */
 function escapedText(value: string, quote: string): string {
   if (quote === '`') return value
   const text = value.replaceAll('\\', '\\\\')
@@ -122,15 +147,20 @@ const isForRegex = (held: Held): boolean => held.variable.isMulti || held.variab
 
 function forRegex(held: Held, scope: Scope, quote: string): string {
   const { variable, chosen } = held
-  if (chosen[0] === allValue && variable.allValue !== '') return interpolated(variable.allValue, without(scope, variable.name), quote)
+  if (chosen[0] === allValue && variable.allValue !== '')
+    return interpolated(variable.allValue, without(scope, variable.name), quote)
   const values = valuesOf(held).map((value) => escapedText(escapedRegex(value), quote))
   return values.length === 1 ? values[0]! : values.length === 0 && chosen.length === 0 ? '' : `(${values.join('|')})`
 }
 
-const without = (scope: Scope, name: string): Scope => Object.fromEntries(Object.entries(scope).filter(([one]) => one !== name))
+const without = (scope: Scope, name: string): Scope =>
+  Object.fromEntries(Object.entries(scope).filter(([one]) => one !== name))
 
 /** Finds strings, each with the `=` or `!=` before it, comments, and variables outside of both. */
-const tokens = new RegExp(`(?:(!?=)(\\s*))?("(?:[^"\\\\]|\\\\.)*"|'(?:[^'\\\\]|\\\\.)*'|\`[^\`]*\`)|#.*|${reference.source}`, 'g')
+const tokens = new RegExp(
+  `(?:(!?=)(\\s*))?("(?:[^"\\\\]|\\\\.)*"|'(?:[^'\\\\]|\\\\.)*'|\`[^\`]*\`)|#.*|${reference.source}`,
+  'g',
+)
 const onlyVariable = /^(?:\$\w+|\$\{\w+\}|\[\[\w+\]\])$/
 
 /** Replaces variables in a PromQL expression. */
@@ -143,14 +173,17 @@ export function inExpression(text: string, scope: Scope): string {
     const held = operator !== '' && onlyVariable.test(content) ? scope[namesIn(content)[0]!] : undefined
     if (typeof held !== 'object' || !isForRegex(held)) return printed(operator, interpolated(content, scope, quote))
     // Grafana escapes even a single value as a pattern, so it would find nothing if the value has a dot
-    if (held.chosen[0] !== allValue && held.chosen.length === 1) return printed(operator, escapedText(held.chosen[0]!, quote))
+    if (held.chosen[0] !== allValue && held.chosen.length === 1)
+      return printed(operator, escapedText(held.chosen[0]!, quote))
     return printed(operator === '=' ? '=~' : '!~', forRegex(held, scope, quote))
   })
 }
 
 /** @param quote of the PromQL string that contains the text; '' outside of strings. */
 const interpolated = (text: string, scope: Scope, quote: string): string =>
-  replaced(text, scope, (held) => (isForRegex(held) ? forRegex(held, scope, quote) : escapedText(valuesOf(held)[0] ?? '', quote)))
+  replaced(text, scope, (held) =>
+    isForRegex(held) ? forRegex(held, scope, quote) : escapedText(valuesOf(held)[0] ?? '', quote),
+  )
 
 /** Replaces variables in a regular expression, in which backslashes are not doubled, as in a raw string. */
 export const inPattern = (text: string, scope: Scope): string => interpolated(text, scope, '`')
@@ -161,7 +194,8 @@ function formatted(name: string, format: string, scope: Scope): string {
   const [id = '', ...parameters] = format.split(':')
   if (id === 'text') return name === '__from' || name === '__to' ? timeText(Number(held)) : shownText(held)
   const known = Object.hasOwn(formats, id) ? (id as keyof typeof formats) : 'glob'
-  const write = (values: readonly string[], isList = false): string => formats[known]({ name, values, isList }, parameters)
+  const write = (values: readonly string[], isList = false): string =>
+    formats[known]({ name, values, isList }, parameters)
   // The parameters of an address are encoded already
   if (typeof held === 'string') return name === '__url_time_range' || name === '__all_variables' ? held : write([held])
   if (id === 'queryparam') return write(held.chosen)
@@ -171,7 +205,9 @@ function formatted(name: string, format: string, scope: Scope): string {
   return id === 'percentencode' ? write([custom]) : custom
 }
 
-/** Divides the variables into groups. Each variable depends only on earlier groups. Circular dependencies are ignored. */
+/**
+ * Divides the variables into groups. Each variable depends only on earlier groups. Circular dependencies are ignored.
+ */
 export function inOrder(variables: readonly VariableData[]): readonly (readonly VariableData[])[] {
   const left = new Map(variables.map((one) => [one.name, one]))
   const waves: (readonly VariableData[])[] = []
@@ -184,4 +220,5 @@ export function inOrder(variables: readonly VariableData[]): readonly (readonly 
   return waves
 }
 
-export const needsOf = ({ query, pattern, allValue: all }: VariableData): readonly string[] => namesIn(`${query} ${pattern} ${all}`)
+export const needsOf = ({ query, pattern, allValue: all }: VariableData): readonly string[] =>
+  namesIn(`${query} ${pattern} ${all}`)

@@ -1,4 +1,5 @@
-// The active incidents, which have the exact times of alerts: the API of rules lacks the time of firing, and a restart shifts its others.
+// The active incidents, which have the exact times of alerts: the API of rules lacks the time of firing, and a restart
+// shifts its others.
 import type { IncidentList, ListedIncident } from '../../../../protocols/http/incidents.ts'
 import { incidentsApi } from '../../incidents/incident-text.ts'
 import { callApi } from '../../server/api.ts'
@@ -9,6 +10,10 @@ import { useLoad } from '../../server/load.ts'
 export function useActiveIncidents(): readonly ListedIncident[] | undefined {
   // Without a start, the server would also search samples from before the record
   const load = (signal: AbortSignal) =>
-    callApi<IncidentList>(incidentsApi, { state: ['firing', 'pending'], start: String(nowMs() / 1000), limit: '1000' }, signal)
+    callApi<IncidentList>(
+      incidentsApi,
+      { state: ['firing', 'pending'], start: String(nowMs() / 1000), limit: '1000' },
+      signal,
+    )
   return useLoad('active incidents', load, { everyMs: 10_000 }).answer?.data.incidents
 }

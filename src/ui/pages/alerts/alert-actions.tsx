@@ -24,7 +24,9 @@ export function AlertActions({ labels, annotations, sent, isAcknowledged, change
   const isOwn = setsSilences(useFlags())
   return (
     <div class={styles.actions}>
-      {sent !== undefined && <AcknowledgeButton alert={sent} isAcknowledged={isAcknowledged(sent)} kind="primary" changed={changed} />}
+      {sent !== undefined && (
+        <AcknowledgeButton alert={sent} isAcknowledged={isAcknowledged(sent)} kind="primary" changed={changed} />
+      )}
       {isOwn && <SilenceButton labels={labels} changed={changed} />}
       {!isOwn && may('silence') && alertmanager !== undefined && (
         <LinkButton icon={BellOff} href={silenceLink(alertmanager, labels)} rel="noopener noreferrer">

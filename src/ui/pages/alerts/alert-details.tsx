@@ -11,7 +11,10 @@ import styles from './alert-details.module.css'
 
 type LayoutProps = Readonly<{ children: ComponentChildren; side: ComponentChildren; below?: ComponentChildren }>
 
-/** `side` stands at the right on a wide screen, and between the other two on a narrow one. If it is null, they take its room. */
+/**
+ * `side` stands at the right on a wide screen, and between the other two on a narrow one. If it is null, they take its
+ * room.
+ */
 export const DetailsLayout = ({ children, side, below }: LayoutProps) => (
   <div class={styles.container}>
     <div class={styles.layout}>

@@ -28,7 +28,11 @@ const keyOf = ({ alert }: Row): string => JSON.stringify(alert.labels)
 const statusOf = ({ alert: { state, labels }, fate }: Row) => ({ state, fate, labels })
 const moreText = (count: number): string => `${countText(count)} more: filter to see them.`
 
-export function AlertLines({ rows, isGrouped, ...shared }: Shared & Readonly<{ rows: readonly Row[]; isGrouped: boolean }>) {
+export function AlertLines({
+  rows,
+  isGrouped,
+  ...shared
+}: Shared & Readonly<{ rows: readonly Row[]; isGrouped: boolean }>) {
   const lines = useMemo(() => linesOf(rows, isGrouped), [rows, isGrouped])
   const linesMax = shownMax()
   return (
@@ -60,7 +64,12 @@ function ManyAlerts({ rows, ...shared }: Shared & Readonly<{ rows: readonly Row[
       <AlertRow
         status={statusOf(first)}
         title={
-          <Button kind="link" icon={isOpen ? ChevronDown : ChevronRight} aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+          <Button
+            kind="link"
+            icon={isOpen ? ChevronDown : ChevronRight}
+            aria-expanded={isOpen}
+            onClick={() => setOpen(!isOpen)}
+          >
             {first.alert.labels['alertname']}
           </Button>
         }
@@ -82,7 +91,10 @@ function ManyAlerts({ rows, ...shared }: Shared & Readonly<{ rows: readonly Row[
       >
         <Labels labels={common} without={['alertname', 'severity']} />
       </AlertRow>
-      {isOpen && rows.slice(0, linesMax).map((row) => <OneAlert key={keyOf(row)} row={row} common={Object.keys(common)} {...shared} />)}
+      {isOpen &&
+        rows
+          .slice(0, linesMax)
+          .map((row) => <OneAlert key={keyOf(row)} row={row} common={Object.keys(common)} {...shared} />)}
       {isOpen && rows.length > linesMax && <MoreRows>{moreText(rows.length - linesMax)}</MoreRows>}
     </>
   )
@@ -127,7 +139,9 @@ function Delivery({ rows, lost, notifiedMs, known }: Shared & Readonly<{ rows: r
   const names = [...new Set(sent.flatMap(({ receivers }) => receivers.map(({ name }) => name)))]
   const failure = sent.map(({ fingerprint }) => lost.get(fingerprint)).find((one) => one !== undefined)
   // An older notification was about an earlier incident
-  const times = sent.flatMap(({ fingerprint, startsAt }) => [notifiedMs?.get(fingerprint) ?? 0].filter((ms) => ms >= Date.parse(startsAt)))
+  const times = sent.flatMap(({ fingerprint, startsAt }) =>
+    [notifiedMs?.get(fingerprint) ?? 0].filter((ms) => ms >= Date.parse(startsAt)),
+  )
   return (
     <>
       <Receivers

@@ -32,9 +32,14 @@ export function AlertNotifications({ labels, known, isFiring, isMissing, inciden
   const groups = decided.answer?.data.groups ?? []
   const decisions = newestFirst(groups.flatMap((group) => group.decisions))
   const [isWhole, setWhole] = useState(false)
-  const incident = useApi<Incident>(hasAlertmanager(flags) && incidentId !== undefined ? `${incidentsApi}/${incidentId}` : '', {}, 10_000)
+  const incident = useApi<Incident>(
+    hasAlertmanager(flags) && incidentId !== undefined ? `${incidentsApi}/${incidentId}` : '',
+    {},
+    10_000,
+  )
   const recorded = incident.answer?.data
-  const events = recorded === undefined ? [] : recordedEvents(recorded, isShown).filter(({ isChange }) => isChange !== true)
+  const events =
+    recorded === undefined ? [] : recordedEvents(recorded, isShown).filter(({ isChange }) => isChange !== true)
   const list = <EventList events={events.toReversed()} shownMax={10} />
   const next = groups.flatMap(({ nextLookAt }) => (nextLookAt === null ? [] : [Date.parse(nextLookAt)]))
   if (flags !== null && !isShown) {
@@ -65,7 +70,9 @@ export function AlertNotifications({ labels, known, isFiring, isMissing, inciden
       {isMissing && isFiring && <p>The Alertmanager has not received this alert yet.</p>}
       {!isMissing && isFiring && events.length === 0 && isReliable(incident) && <p class="quiet">Nobody yet.</p>}
       {events.length === 0 && !isFiring && isReliable(incident) && (
-        <p class="quiet">{recorded?.source === 'samples' ? 'Unknown: it began before incidents were recorded.' : 'Nobody.'}</p>
+        <p class="quiet">
+          {recorded?.source === 'samples' ? 'Unknown: it began before incidents were recorded.' : 'Nobody.'}
+        </p>
       )}
       {list}
       {(decisions.length > 0 || next.length > 0) && (
@@ -79,7 +86,9 @@ export function AlertNotifications({ labels, known, isFiring, isMissing, inciden
         </div>
       )}
       {isWhole && <DecisionList decisions={decisions.slice(0, 100)} known={known} names={false} />}
-      {incidentId === undefined && decisions.length === 0 && isReliable(decided) && !isFiring && <p class="quiet">Nobody.</p>}
+      {incidentId === undefined && decisions.length === 0 && isReliable(decided) && !isFiring && (
+        <p class="quiet">Nobody.</p>
+      )}
     </>
   )
 }

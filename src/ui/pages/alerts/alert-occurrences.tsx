@@ -14,13 +14,17 @@ export function Occurrences({ list, labels, now }: { list: LoadedApi<IncidentLis
   const fired = incidents.filter(({ firedMs }) => firedMs !== null)
   const count = total - (incidents.length - fired.length)
   const isRecordShorter = recordedSinceMs > now - occurrenceDays * 86_400_000
-  const never = isRecordShorter ? `It has not fired since ${clockText(recordedSinceMs)}, when recording began.` : 'It did not fire.'
+  const never = isRecordShorter
+    ? `It has not fired since ${clockText(recordedSinceMs)}, when recording began.`
+    : 'It did not fire.'
   if (count === 0) return isReliable(list) ? <p class="quiet">{never}</p> : null
   return (
     <>
       <p class="quiet">
         It fired {count === 1 ? 'once' : `${countText(count)} times`}.{' '}
-        {count > shownMax && <a href={listLink({ search: selectorOf(labels), last: `${occurrenceDays}d` })}>Show all</a>}
+        {count > shownMax && (
+          <a href={listLink({ search: selectorOf(labels), last: `${occurrenceDays}d` })}>Show all</a>
+        )}
       </p>
       <IncidentRows incidents={fired.slice(0, shownMax)} now={now} without={Object.keys(labels)} />
     </>

@@ -36,9 +36,18 @@ export function rowsOf(
       // Incidents are loaded separately, so that of a new alert may still be missing
       const incident = incidentOf(alert.labels)
       const activeMs = incident?.state === 'pending' ? incident.startMs : Date.parse(alert.activeAt)
-      const firedMs = incident?.firedMs ?? (own === undefined ? activeMs + rule.duration * 1000 : Date.parse(own.startsAt))
+      const firedMs =
+        incident?.firedMs ?? (own === undefined ? activeMs + rule.duration * 1000 : Date.parse(own.startsAt))
       const quotesValue = /\$value|\.Value/.test(summaryTextOf(rule.annotations))
-      return { alert, expr: rule.query, sent: own, fate, place, sinceMs: alert.state === 'firing' ? firedMs : activeMs, quotesValue }
+      return {
+        alert,
+        expr: rule.query,
+        sent: own,
+        fate,
+        place,
+        sinceMs: alert.state === 'firing' ? firedMs : activeMs,
+        quotesValue,
+      }
     })
     .sort((a, b) => a.place - b.place || b.sinceMs - a.sinceMs)
 }
@@ -48,7 +57,10 @@ export const alertValue = (text: string): number => Number(text.replace('Inf', '
 
 /** What the filter searches. Labels are also written as `name=value` and `name="value"`, as users type them. */
 export const searchedText = ({ alert: { labels, annotations } }: Row): string =>
-  [JSON.stringify([labels, annotations]), ...Object.entries(labels).map(([name, value]) => `${name}=${value} ${name}="${value}"`)].join(' ')
+  [
+    JSON.stringify([labels, annotations]),
+    ...Object.entries(labels).map(([name, value]) => `${name}=${value} ${name}="${value}"`),
+  ].join(' ')
 
 export const statesOf = ({ alert, fate }: Row): readonly string[] => [alert.state, fate]
 
@@ -58,7 +70,8 @@ export const receiversOf = (sent: SentAlert | undefined): string =>
 /** More alerts with the same name are displayed as one line. */
 const apartMax = 3
 
-export const lineKeyOf = ({ alert, fate }: Row): string => `${alert.state} ${fate} ${alert.labels['severity']} ${alert.labels['alertname']}`
+export const lineKeyOf = ({ alert, fate }: Row): string =>
+  `${alert.state} ${fate} ${alert.labels['severity']} ${alert.labels['alertname']}`
 
 /** Groups rows to lines, which keep the order of their first rows. */
 export function linesOf(rows: readonly Row[], isGrouped: boolean): readonly (readonly Row[])[] {
@@ -68,7 +81,9 @@ export function linesOf(rows: readonly Row[], isGrouped: boolean): readonly (rea
 }
 
 /** The labels that several alerts share, and the number of values of the others: `500 host, 2,000 device`. */
-export function spreadOf(all: readonly LabelSet[]): Readonly<{ common: LabelSet; differing: readonly (readonly [string, number])[] }> {
+export function spreadOf(
+  all: readonly LabelSet[],
+): Readonly<{ common: LabelSet; differing: readonly (readonly [string, number])[] }> {
   const common = commonLabels(all)
   const differing = valueCounts(all).filter(([name]) => !(name in common))
   return { common, differing: differing.toSorted((a, b) => a[1] - b[1]) }
@@ -79,7 +94,9 @@ export function spreadText(all: readonly LabelSet[]): string {
   const [name] = spreadOf(all).differing[0] ?? []
   if (name === undefined) return ''
   // Shorter values come first, so that `db-2` is before `db-10`
-  const values = [...new Set(all.flatMap((labels) => labels[name] ?? []))].sort((a, b) => a.length - b.length || (a < b ? -1 : 1))
+  const values = [...new Set(all.flatMap((labels) => labels[name] ?? []))].sort(
+    (a, b) => a.length - b.length || (a < b ? -1 : 1),
+  )
   const shown = values.slice(0, apartMax).map((value) => (value.length > 40 ? `${value.slice(0, 40)}…` : value))
   return `${name}: ${shown.join(', ')}${values.length > apartMax ? ` and ${countText(values.length - apartMax)} more` : ''}`
 }

@@ -1,4 +1,5 @@
-// Other active alerts with the same name: the labels that they share show whether a disk, its machine or the whole zone is affected.
+// Other active alerts with the same name: the labels that they share show whether a disk, its machine or the whole zone
+// is affected.
 import type { AlertData, TargetsOverview } from '../../../../protocols/http/prometheus-responses.ts'
 import { useApi } from '../../server/load.ts'
 import { alikeOf } from './alert-rows.ts'
@@ -34,14 +35,21 @@ export function Where({ labels, siblings }: { labels: LabelSet; siblings: readon
 /** For alerts about `up`: the error of the target's last scrape. */
 export function ScrapeError({ labels }: { labels: LabelSet }) {
   const { instance = '', job = '' } = labels
-  const found = useApi<TargetsOverview>('api/v1/targets/overview', { health: 'down', search: `${job} ${instance}` }, 10_000).answer?.data
+  const found = useApi<TargetsOverview>(
+    'api/v1/targets/overview',
+    { health: 'down', search: `${job} ${instance}` },
+    10_000,
+  ).answer?.data
   const target = found?.pools
     .flatMap(({ targets }) => targets)
-    .find((one) => Object.entries(one.labels).every(([name, value]) => labels[name] === undefined || labels[name] === value))
+    .find((one) =>
+      Object.entries(one.labels).every(([name, value]) => labels[name] === undefined || labels[name] === value),
+    )
   if (target === undefined) return null
   return (
     <Notice>
-      The scrape of <a href={`targets?${new URLSearchParams({ search: target.scrapeUrl }).toString()}`}>{target.scrapeUrl}</a> fails:{' '}
+      The scrape of{' '}
+      <a href={`targets?${new URLSearchParams({ search: target.scrapeUrl }).toString()}`}>{target.scrapeUrl}</a> fails:{' '}
       {target.lastError.replace(/^Get "[^"]*": /, '')}
     </Notice>
   )

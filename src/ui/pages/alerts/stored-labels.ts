@@ -6,8 +6,8 @@ import { useApi } from '../../server/load.ts'
 import type { LabelSet } from '../../text.ts'
 
 /**
- * Removes the labels that ALERTS has for no alert of this name, such as the external labels in a link from an Alertmanager.
- * Null while they are loaded.
+ * Removes the labels that ALERTS has for no alert of this name, such as the external labels in a link from an
+ * Alertmanager. Null while they are loaded.
  */
 export function useStoredLabels(labels: LabelSet): LabelSet | null {
   const match = `ALERTS${selectorOf({ alertname: labels['alertname'] ?? '' })}`
@@ -15,5 +15,7 @@ export function useStoredLabels(labels: LabelSet): LabelSet | null {
   const { state, answer } = useApi<readonly string[]>('api/v1/labels', { 'match[]': match, start })
   if (state === 'loading') return null
   const names = answer?.data ?? []
-  return names.length === 0 ? labels : Object.fromEntries(Object.entries(labels).filter(([name]) => names.includes(name)))
+  return names.length === 0
+    ? labels
+    : Object.fromEntries(Object.entries(labels).filter(([name]) => names.includes(name)))
 }

@@ -27,7 +27,10 @@ export type ShardHealth = Readonly<{
   replicas: readonly ReplicaHealth[]
 }>
 
-export function shardHealth({ nodes, shards, copies }: ClusterStatus, reports: readonly ReplicaStatus[]): readonly ShardHealth[] {
+export function shardHealth(
+  { nodes, shards, copies }: ClusterStatus,
+  reports: readonly ReplicaStatus[],
+): readonly ShardHealth[] {
   const members = currentNodes({ nodes })
   const reportsByShard = Map.groupBy(reports, ({ shard }) => shard)
   return shards.map(({ ready, copying }, number) => {
@@ -38,7 +41,9 @@ export function shardHealth({ nodes, shards, copies }: ClusterStatus, reports: r
       if (report?.isDamaged === true) return { kind: 'bad', note: 'needs a repair' }
       if (!ready.includes(name)) return { kind: 'waiting', note: 'copying' }
       if (report === undefined) return { kind: 'off', note: 'lag unknown' }
-      return report.behind < behindMin ? { kind: 'good', note: '' } : { kind: 'waiting', note: `${countText(report.behind)} behind` }
+      return report.behind < behindMin
+        ? { kind: 'good', note: '' }
+        : { kind: 'waiting', note: `${countText(report.behind)} behind` }
     }
     const holders = members.filter(({ name }) => ready.includes(name) || copying.includes(name))
     const liveCount = holders.filter(({ name, alive }) => alive && ready.includes(name)).length

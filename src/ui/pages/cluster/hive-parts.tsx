@@ -26,7 +26,11 @@ export const Nodes = ({ status, replicas }: Props) => (
             <div>
               <b class="name">{name}</b>
               <State of={kind} isBadge>
-                {isDown(node) ? `down for ${roughly(node.silentSeconds * 1000)}` : state === 'member' ? (fault ?? 'up') : state}
+                {isDown(node)
+                  ? `down for ${roughly(node.silentSeconds * 1000)}`
+                  : state === 'member'
+                    ? (fault ?? 'up')
+                    : state}
               </State>
             </div>
             <p class="quiet small name">{[address, zone && `zone ${zone}`].filter(Boolean).join(', ')}</p>
@@ -47,7 +51,10 @@ export const Nodes = ({ status, replicas }: Props) => (
                   <>
                     <dt>Disk</dt>
                     <dd>
-                      <ShareBar shares={[[disk.hasRoom ? 'plain' : 'warning', disk.usedBytes]]} total={disk.capacityBytes} />
+                      <ShareBar
+                        shares={[[disk.hasRoom ? 'plain' : 'warning', disk.usedBytes]]}
+                        total={disk.capacityBytes}
+                      />
                       <span>
                         {bytesText(disk.usedBytes)} of {bytesText(disk.capacityBytes)}
                         {!disk.hasRoom && ', full'}
@@ -113,7 +120,10 @@ export function Moves({ status, replicas }: Props) {
 const shardStates = { unavailable: 'Unavailable', short: 'Under-replicated', damaged: 'Damaged', healthy: 'Healthy' }
 const shardKinds = { unavailable: 'bad', short: 'warning', damaged: 'bad', healthy: 'good' }
 
-export function Shards({ all, replicationFactor }: Readonly<{ all: readonly ShardHealth[]; replicationFactor: number }>) {
+export function Shards({
+  all,
+  replicationFactor,
+}: Readonly<{ all: readonly ShardHealth[]; replicationFactor: number }>) {
   const [chosen, choose] = useChoices('state')
   const shown = all.filter(({ state }) => chosen.length === 0 || chosen.includes(state))
   const chips = stateChips(

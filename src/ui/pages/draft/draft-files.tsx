@@ -19,7 +19,11 @@ type Kind = keyof typeof hints
 export function DraftFiles({ rule, firing }: { rule: DraftRule; firing: Firing | undefined }) {
   const [kind, setKind] = useState<Kind>('Rule file')
   const isTest = kind === 'Unit test'
-  const parameters = { rules: ruleFile(rule), time: String((firing?.firedAtMs ?? 0) / 1000), alert: seriesText(firing?.labels ?? {}) }
+  const parameters = {
+    rules: ruleFile(rule),
+    time: String((firing?.firedAtMs ?? 0) / 1000),
+    alert: seriesText(firing?.labels ?? {}),
+  }
   const test = useApiState<string>(isTest && firing !== undefined ? 'api/promhive/backtest/unit_test' : '', parameters)
   const text = isTest ? (test.answer?.data ?? '') : kind === 'Rule file' ? ruleFile(rule) : prometheusRule(rule)
   return (
@@ -27,11 +31,18 @@ export function DraftFiles({ rule, firing }: { rule: DraftRule; firing: Firing |
       <h2>Export</h2>
       <div class="box">
         <div class="bar">
-          <Segments label="Show as" value={kind} choose={setKind} options={(Object.keys(hints) as Kind[]).map((one) => [one, one])} />
+          <Segments
+            label="Show as"
+            value={kind}
+            choose={setKind}
+            options={(Object.keys(hints) as Kind[]).map((one) => [one, one])}
+          />
           <CopyButton class="push" text={text} disabled={text === ''} />
         </div>
         {isTest && firing === undefined && (
-          <p>A unit test is made from a time at which the rule fired. Choose a longer time range or another threshold.</p>
+          <p>
+            A unit test is made from a time at which the rule fired. Choose a longer time range or another threshold.
+          </p>
         )}
         <LoadBoundary of={[test]} />
         {text !== '' && (

@@ -10,7 +10,14 @@ import { compared, renamed, type DraftRule, type Pairs } from './draft-rule.ts'
 import { useForm } from '../../browser/drafts.ts'
 import styles from './draft-form.module.css'
 
-const operatorNames = { '>': 'Above', '>=': 'At least', '<': 'Below', '<=': 'At most', '==': 'Equal to', '!=': 'Not equal to' }
+const operatorNames = {
+  '>': 'Above',
+  '>=': 'At least',
+  '<': 'Below',
+  '<=': 'At most',
+  '==': 'Equal to',
+  '!=': 'Not equal to',
+}
 const operators = Object.entries(operatorNames).map(([operator, name]) => [operator, `${name} (${operator})`] as const)
 /** In place of an operator: every series of the query is an alert. */
 const anyResult = ''
@@ -38,8 +45,12 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
   })
   // Joining the parts again may spell them differently, so an untouched comparison keeps its text
   const ruleOf = ({ query, operator, threshold, ...rest }: Fields): DraftRule => {
-    const isUntouched = threshold !== '' && query === opened.query && operator === opened.operator && threshold === opened.threshold
-    return { ...rest, expr: isUntouched ? opened.expr : operator === anyResult ? query : compared(query, operator, threshold) }
+    const isUntouched =
+      threshold !== '' && query === opened.query && operator === opened.operator && threshold === opened.threshold
+    return {
+      ...rest,
+      expr: isUntouched ? opened.expr : operator === anyResult ? query : compared(query, operator, threshold),
+    }
   }
   const [submitted, setSubmitted] = useState(opened)
   // All fields are stored together, because after a reload the server may divide the expression differently
@@ -86,7 +97,11 @@ export function DraftForm({ rule: initial, comparison, isCondition, submit, setE
         <div class={styles.fields}>
           <label>
             Condition
-            <Choice value={operator} choose={(next) => change({ operator: next })} options={[...operators, [anyResult, 'Has a result']]} />
+            <Choice
+              value={operator}
+              choose={(next) => change({ operator: next })}
+              options={[...operators, [anyResult, 'Has a result']]}
+            />
           </label>
           {operator !== anyResult && (
             <label>

@@ -27,7 +27,16 @@ type Props = Readonly<{
 }>
 
 /** A graph of the query with the threshold, and of the times when any alert was pending or firing. */
-export function DraftGraph({ query, threshold, range: { startMs, endMs }, restriction, found, ruleLabels, unit, zoom }: Props) {
+export function DraftGraph({
+  query,
+  threshold,
+  range: { startMs, endMs },
+  restriction,
+  found,
+  ruleLabels,
+  unit,
+  zoom,
+}: Props) {
   const stepMs = Math.max(1_000, Math.ceil((endMs - startMs) / graphSteps / 1000) * 1000)
   // The last step is at the end, so that a server that has just started has a value to show
   const firstMs = endMs - Math.floor((endMs - startMs) / stepMs) * stepMs
@@ -56,7 +65,16 @@ export function DraftGraph({ query, threshold, range: { startMs, endMs }, restri
   const lineStyles = lines.map(({ hasFired }, i) =>
     firedCount === 0 ? { color: colorOf(i) } : hasFired ? { color: red, isStrong: true } : { color: grey },
   )
-  const data = useMemo(() => columnsOf(lines.map(({ values }) => values ?? []), firstMs, endMs, stepMs), [lines, firstMs, endMs]) // prettier-ignore
+  const data = useMemo(
+    () =>
+      columnsOf(
+        lines.map(({ values }) => values ?? []),
+        firstMs,
+        endMs,
+        stepMs,
+      ),
+    [lines, firstMs, endMs],
+  )
   const names = useMemo(() => {
     const common = new Set(Object.keys(commonLabels(lines.map(({ metric }) => metric))))
     return lines.map(({ metric }) => seriesText(metric, common).replace(/^\{(.+)\}$/, '$1'))
@@ -83,7 +101,9 @@ export function DraftGraph({ query, threshold, range: { startMs, endMs }, restri
             Other series
           </span>
         )}
-        {answer !== null && <span class="push">{all.length > linesMax ? `The first ${linesMax}` : all.length || 'No'} series</span>}
+        {answer !== null && (
+          <span class="push">{all.length > linesMax ? `The first ${linesMax}` : all.length || 'No'} series</span>
+        )}
       </p>
     </>
   )

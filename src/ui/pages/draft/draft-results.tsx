@@ -68,7 +68,9 @@ export function Firings({ firings, endMs, unit }: { firings: readonly Firing[]; 
                 for {durationText((endedAtMs ?? endMs) - firedAtMs)}
                 {endedAtMs === null && ', and still firing'}
               </span>
-              {value !== undefined && <span class="quiet push">value {valueText(Number(value.replace('Inf', 'Infinity')), unit)}</span>}
+              {value !== undefined && (
+                <span class="quiet push">value {valueText(Number(value.replace('Inf', 'Infinity')), unit)}</span>
+              )}
               <div>
                 <Labels labels={labels} without={['alertname']} />
               </div>
@@ -107,23 +109,24 @@ export function Notifications({ notifications }: Pick<Backtest, 'notifications'>
       {receivers.length > 0 && (
         <Table columns={['Receiver', '#Firing', '#Resolved']}>
           {receivers.flatMap(({ name, integrations }) =>
-            (integrations.length > 0 ? integrations : [{ integration: 'without integrations', notifications: 0, resolved: 0 }]).map(
-              (one) => (
-                <tr key={`${name} ${one.integration}`}>
-                  <td class="name">
-                    <b>{name}</b> <span class="quiet">{integrationText(one.integration)}</span>
-                  </td>
-                  <td class="number">{countText(one.notifications - one.resolved)}</td>
-                  <td class="number">{countText(one.resolved)}</td>
-                </tr>
-              ),
-            ),
+            (integrations.length > 0
+              ? integrations
+              : [{ integration: 'without integrations', notifications: 0, resolved: 0 }]
+            ).map((one) => (
+              <tr key={`${name} ${one.integration}`}>
+                <td class="name">
+                  <b>{name}</b> <span class="quiet">{integrationText(one.integration)}</span>
+                </td>
+                <td class="number">{countText(one.notifications - one.resolved)}</td>
+                <td class="number">{countText(one.resolved)}</td>
+              </tr>
+            )),
           )}
         </Table>
       )}
       <p class="hint small name">
-        {count === 0 ? 'Nobody would have been notified' : sent}, with the current routes of {origin}. Grouping, inhibition and time
-        intervals apply; silences do not.
+        {count === 0 ? 'Nobody would have been notified' : sent}, with the current routes of {origin}. Grouping,
+        inhibition and time intervals apply; silences do not.
       </p>
       {count > 0 && (
         <details>

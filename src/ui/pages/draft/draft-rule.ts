@@ -31,21 +31,40 @@ export const renamed = (rule: DraftRule, name: string): DraftRule => ({
 export function readDraft(parameters: URLSearchParams): DraftRule {
   const read = (name: string): string => parameters.get(name) ?? ''
   const pairs = (prefix: string): Pairs =>
-    [...parameters].flatMap(([name, value]) => (name.startsWith(prefix) ? [[name.slice(prefix.length), value] as const] : []))
+    [...parameters].flatMap(([name, value]) =>
+      name.startsWith(prefix) ? [[name.slice(prefix.length), value] as const] : [],
+    )
   const name = read('name') || 'NewAlert'
-  const suggestions = { for: '5m', labels: [['severity', 'warning']], annotations: [['summary', summaryOf(name)]] } as const
+  const suggestions = {
+    for: '5m',
+    labels: [['severity', 'warning']],
+    annotations: [['summary', summaryOf(name)]],
+  } as const
   return {
     name,
     expr: read('expr'),
     keepFiringFor: read('keep_firing_for'),
     group: read('group'),
     interval: read('interval'),
-    ...(parameters.has('for') ? { for: read('for'), labels: pairs('label.'), annotations: pairs('annotation.') } : suggestions),
+    ...(parameters.has('for')
+      ? { for: read('for'), labels: pairs('label.'), annotations: pairs('annotation.') }
+      : suggestions),
   }
 }
 
-export function draftParameters({ name, expr, keepFiringFor, labels, annotations, group, interval, ...rule }: DraftRule): URLSearchParams {
-  const optional = Object.entries({ keep_firing_for: keepFiringFor, group, interval }).filter(([, value]) => value !== '')
+export function draftParameters({
+  name,
+  expr,
+  keepFiringFor,
+  labels,
+  annotations,
+  group,
+  interval,
+  ...rule
+}: DraftRule): URLSearchParams {
+  const optional = Object.entries({ keep_firing_for: keepFiringFor, group, interval }).filter(
+    ([, value]) => value !== '',
+  )
   const prefixed = (prefix: string, pairs: Pairs): string[][] =>
     pairs.filter(([key]) => key !== '').map(([key, value]) => [prefix + key, value])
   return new URLSearchParams([
@@ -56,7 +75,10 @@ export function draftParameters({ name, expr, keepFiringFor, labels, annotations
   ])
 }
 
-/** Appends a comparison to a query. `and`, `or` and `unless` bind more loosely than it, so a query with them needs parentheses. */
+/**
+ * Appends a comparison to a query. `and`, `or` and `unless` bind more loosely than it, so a query with them needs
+ * parentheses.
+ */
 export function compared(query: string, operator: string, threshold: string): string {
   const code = query.replace(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*/g, (text) => (text[0] === '#' ? '#' : ''))
   let depth = 0
@@ -69,7 +91,8 @@ export function compared(query: string, operator: string, threshold: string): st
 
 /** A YAML scalar, without quotes where no version of YAML would read anything but this text. */
 function scalar(text: string): string {
-  const isPlain = /^[a-z_(][ -~]*$/i.test(text) && !/: | #|[: ]$|^(y|n|yes|no|on|off|true|false|null|_[\d_.]*)$/i.test(text)
+  const isPlain =
+    /^[a-z_(][ -~]*$/i.test(text) && !/: | #|[: ]$|^(y|n|yes|no|on|off|true|false|null|_[\d_.]*)$/i.test(text)
   if (isPlain || /^(\d+(ms|[smhdwy]))+$/.test(text)) return text
   // Some characters are line breaks or not allowed in YAML, although JSON does not escape them
   const special = /[\p{Cc}\u2028\u2029\ufeff\ufffe\uffff]/gu
@@ -80,7 +103,8 @@ function scalar(text: string): string {
 const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`)
 
 function singleGroupLines(rule: DraftRule): string[] {
-  const field = (name: string, value: string): string[] => (value.trim() === '' ? [] : [`${name}: ${scalar(value.trim())}`])
+  const field = (name: string, value: string): string[] =>
+    value.trim() === '' ? [] : [`${name}: ${scalar(value.trim())}`]
   const map = (name: string, pairs: Pairs): string[] =>
     pairs.length === 0 ? [] : [`${name}:`, ...indented(pairs.map(([key, value]) => `${scalar(key)}: ${scalar(value)}`))]
   const fields = [
@@ -90,7 +114,11 @@ function singleGroupLines(rule: DraftRule): string[] {
     ...map('labels', rule.labels),
     ...map('annotations', rule.annotations),
   ]
-  const group = [...field('interval', rule.interval), 'rules:', ...indented([`- alert: ${scalar(rule.name)}`, ...indented(fields)])]
+  const group = [
+    ...field('interval', rule.interval),
+    'rules:',
+    ...indented([`- alert: ${scalar(rule.name)}`, ...indented(fields)]),
+  ]
   return [`name: ${scalar(rule.group || rule.name)}`, ...group]
 }
 
@@ -109,15 +137,34 @@ export function prometheusRule(rule: DraftRule): string {
     .replace(/([a-z\d])([A-Z])/g, '$1-$2')
     .toLowerCase()
     .match(/[a-z\d]+/g) ?? ['alert']
-  const head = ['apiVersion: monitoring.coreos.com/v1', 'kind: PrometheusRule', 'metadata:', `  name: ${scalar(words.join('-'))}`, 'spec:']
+  const head = [
+    'apiVersion: monitoring.coreos.com/v1',
+    'kind: PrometheusRule',
+    'metadata:',
+    `  name: ${scalar(words.join('-'))}`,
+    'spec:',
+  ]
   return `${[...head, ...indented(groupLines(rule))].join('\n')}\n`
 }
 
 /** The parameters that open a rule as a draft, with the evaluation times of its group. */
-export function draftOfRule({ name: group, interval }: RulesData['groups'][number], rule: AlertingRuleData): URLSearchParams {
+export function draftOfRule(
+  { name: group, interval }: RulesData['groups'][number],
+  rule: AlertingRuleData,
+): URLSearchParams {
   const durationOf = (seconds: number): string =>
-    seconds === 0 ? '' : seconds % 60 === 0 ? `${seconds / 60}m` : seconds % 1 === 0 ? `${seconds}s` : `${Math.round(seconds * 1000)}ms`
-  const durations = { for: durationOf(rule.duration), keepFiringFor: durationOf(rule.keepFiringFor ?? 0), interval: durationOf(interval) }
+    seconds === 0
+      ? ''
+      : seconds % 60 === 0
+        ? `${seconds / 60}m`
+        : seconds % 1 === 0
+          ? `${seconds}s`
+          : `${Math.round(seconds * 1000)}ms`
+  const durations = {
+    for: durationOf(rule.duration),
+    keepFiringFor: durationOf(rule.keepFiringFor ?? 0),
+    interval: durationOf(interval),
+  }
   const texts = { labels: Object.entries(rule.labels), annotations: Object.entries(rule.annotations) }
   return draftParameters({ name: rule.name, expr: rule.query, group, ...durations, ...texts })
 }

@@ -57,7 +57,9 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
   const labels = useApi<readonly string[]>('api/v1/labels', { 'match[]': selectorOf(metric, filters) })
   const names = (labels.answer?.data ?? []).filter((name) => name !== '__name__' && name !== 'le')
   const keep = (name: string, value: string): void =>
-    setFilter(matchersText([...filters.filter((one) => one.name !== name), { name, value, isRegex: false, isEqual: true }]))
+    setFilter(
+      matchersText([...filters.filter((one) => one.name !== name), { name, value, isRegex: false, isEqual: true }]),
+    )
   const release = (gone: Matcher): void => setFilter(matchersText(filters.filter((one) => one !== gone)))
   return (
     <>
@@ -75,7 +77,12 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
             <Long text={expr} />
           </code>
           {metric.type === 'histogram' && (
-            <Segments label="Quantile" value={quantile} choose={setQuantile} options={Object.keys(quantiles).map((one) => [one, one])} />
+            <Segments
+              label="Quantile"
+              value={quantile}
+              choose={setQuantile}
+              options={Object.keys(quantiles).map((one) => [one, one])}
+            />
           )}
           <LinkButton icon={SquareCode} href={`${queryLink(expr)}&${times.toString()}`}>
             Open in Query
@@ -84,7 +91,12 @@ export function OneMetric({ metric, range, set }: RangeProps & Readonly<{ metric
         {(filters.length > 0 || by !== '') && (
           <div class="bar" data-undimmed>
             {filters.map((one) => (
-              <Removable key={one.name} title="Remove this filter" text={matchersText([one])} remove={() => release(one)} />
+              <Removable
+                key={one.name}
+                title="Remove this filter"
+                text={matchersText([one])}
+                remove={() => release(one)}
+              />
             ))}
             {by !== '' && <Removable title="Remove this grouping" text={`Grouped by ${by}`} remove={() => setBy('')} />}
           </div>

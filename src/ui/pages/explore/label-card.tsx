@@ -52,9 +52,18 @@ export function LabelCard({ name, metric, filters, quantile, range, endMs, isSpl
     <section class={styles.card}>
       <header>
         <h2 class="name">{name}</h2>
-        <span class="quiet small">{answer !== null && `${countText(all.length)} ${all.length === 1 ? 'value' : 'values'}`}</span>
+        <span class="quiet small">
+          {answer !== null && `${countText(all.length)} ${all.length === 1 ? 'value' : 'values'}`}
+        </span>
         {hasGraph && (
-          <Button class="push" isSmall icon={Split} aria-pressed={isSplit} aria-label={`Group by ${name}`} onClick={split}>
+          <Button
+            class="push"
+            isSmall
+            icon={Split}
+            aria-pressed={isSplit}
+            aria-label={`Group by ${name}`}
+            onClick={split}
+          >
             Group by
           </Button>
         )}
@@ -77,14 +86,22 @@ export function LabelCard({ name, metric, filters, quantile, range, endMs, isSpl
           </Button>
         ))}
       </div>
-      {all.length > valuesMax && <p class="quiet small">{countText(all.length - valuesMax)} more: group by this label to see them.</p>}
+      {all.length > valuesMax && (
+        <p class="quiet small">{countText(all.length - valuesMax)} more: group by this label to see them.</p>
+      )}
     </section>
   )
 }
 
 const valueName = (value: string): string => value.slice(0, 200) || '(none)'
 
-type GraphProps = Readonly<{ name: string; values: readonly string[]; expr: string; range: SampledRange; hovered: number | null }>
+type GraphProps = Readonly<{
+  name: string
+  values: readonly string[]
+  expr: string
+  range: SampledRange
+  hovered: number | null
+}>
 
 /** Its data is requested when it comes into view. */
 function LabelGraph({ name, values, expr, range, hovered }: GraphProps) {

@@ -35,7 +35,11 @@ export function MetricUses({ data, job }: { data: MetricUseData; job: string }) 
         <li>Last query: {queriedMs === null ? `none since ${clockText(data.queriesSinceMs)}` : agoText(queriedMs)}</li>
       </ul>
       <h2>How to drop it</h2>
-      {isGenerated ? <p>The server writes this metric itself, so relabelling cannot drop it.</p> : <DropRule metrics={[name]} job={job} />}
+      {isGenerated ? (
+        <p>The server writes this metric itself, so relabelling cannot drop it.</p>
+      ) : (
+        <DropRule metrics={[name]} job={job} />
+      )}
     </section>
   )
 }

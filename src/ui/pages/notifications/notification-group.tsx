@@ -20,7 +20,13 @@ import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import { clockText, commonLabels, countText, storyLink, webLink, type LabelSet } from '../../text.ts'
 import styles from './notifications.module.css'
 
-export type NextFlush = Readonly<{ group: string; receiver: string; labels: LabelSet; owner?: LabelSet; nextLookAt: string }>
+export type NextFlush = Readonly<{
+  group: string
+  receiver: string
+  labels: LabelSet
+  owner?: LabelSet
+  nextLookAt: string
+}>
 
 const alertsMax = 200
 
@@ -43,7 +49,10 @@ export function Group({ group, alerts, flush, lost, deliveries, known, reload, i
   const [isOpen, setOpen] = useState(isOpenFirst)
   const unreached = lost.get(alerts.find(({ fingerprint }) => lost.has(fingerprint))?.fingerprint ?? '')
   const sent = deliveries.find(
-    (one) => one.decision === 'sent' && one.group === flush?.group && one.receiver?.startsWith(`${group.receiver.name}/`) === true,
+    (one) =>
+      one.decision === 'sent' &&
+      one.group === flush?.group &&
+      one.receiver?.startsWith(`${group.receiver.name}/`) === true,
   )
   const sentAt = sent?.lastAt ?? sent?.at
   const common = { ...commonLabels(alerts.map(({ labels }) => labels)), ...group.labels }
@@ -62,9 +71,17 @@ export function Group({ group, alerts, flush, lost, deliveries, known, reload, i
           <CommonToAll labels={common} without={['alertname', 'severity', ...Object.keys(group.labels)]} />
           <AlertList isFlush>
             {alerts.slice(0, alertsMax).map((alert) => (
-              <OneAlert key={alert.fingerprint} alert={alert} known={known} reload={reload} without={Object.keys(common)} />
+              <OneAlert
+                key={alert.fingerprint}
+                alert={alert}
+                known={known}
+                reload={reload}
+                without={Object.keys(common)}
+              />
             ))}
-            {alerts.length > alertsMax && <MoreRows>{countText(alerts.length - alertsMax)} more: filter to see them.</MoreRows>}
+            {alerts.length > alertsMax && (
+              <MoreRows>{countText(alerts.length - alertsMax)} more: filter to see them.</MoreRows>
+            )}
           </AlertList>
         </>
       )}
@@ -98,7 +115,17 @@ const CommonToAll = ({ labels, without }: Readonly<{ labels: LabelSet; without: 
     </p>
   )
 
-function OneAlert({ alert, known, reload, without }: { alert: SentAlert; known: Known; reload: () => void; without: readonly string[] }) {
+function OneAlert({
+  alert,
+  known,
+  reload,
+  without,
+}: {
+  alert: SentAlert
+  known: Known
+  reload: () => void
+  without: readonly string[]
+}) {
   const { labels, annotations } = alert
   const isAcknowledged = acknowledgementOfAlert(alert, known.silences) !== null
   const source = webLink(alert.generatorURL)
@@ -114,7 +141,14 @@ function OneAlert({ alert, known, reload, without }: { alert: SentAlert; known: 
         <>
           <RunbookButton annotations={annotations} isSmall />
           {source !== null && (
-            <LinkButton icon={ChartLine} label="Source" data-action="source" isSmall href={source} rel="noopener noreferrer" />
+            <LinkButton
+              icon={ChartLine}
+              label="Source"
+              data-action="source"
+              isSmall
+              href={source}
+              rel="noopener noreferrer"
+            />
           )}
           <AcknowledgeButton alert={alert} isAcknowledged={isAcknowledged} isSmall changed={reload} />
           {may('silence') && <SilenceButton labels={labels} isSmall changed={reload} />}
@@ -147,7 +181,9 @@ function DecisionsOfGroup({ group, receiver, known }: WhyProps) {
     .filter((one) => one.receiver === undefined || one.receiver.startsWith(`${receiver}/`))
   return (
     <>
-      {answer !== null && decisions.length === 0 && <p class="hint">Nothing was decided since this Alertmanager started.</p>}
+      {answer !== null && decisions.length === 0 && (
+        <p class="hint">Nothing was decided since this Alertmanager started.</p>
+      )}
       <DecisionList decisions={newestFirst(decisions)} known={known} names />
     </>
   )

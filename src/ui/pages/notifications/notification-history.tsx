@@ -26,7 +26,11 @@ export function History({ known }: { known: Known }) {
     <>
       <div class="bar">
         <Filter value={search} set={setSearch} what="by receiver, reason or labels" />
-        <Chips chips={kinds.map((value) => ({ value, name: wordOf(value), count: null }))} chosen={chosen} choose={choose} />
+        <Chips
+          chips={kinds.map((value) => ({ value, name: wordOf(value), count: null }))}
+          chosen={chosen}
+          choose={choose}
+        />
       </div>
       {answer !== null && decisions.length === 0 && (
         <Empty icon={Send} title="No notifications">

@@ -5,7 +5,8 @@ import { Problem } from '../../design/notice.tsx'
 import styles from './routes.module.css'
 
 export function exampleParts(destinations: readonly string[]): SavedRoutesParts {
-  const origin = destinations.find((one) => /^https?:[^*]*$/.test(one))?.replace(/\/$/, '') ?? 'https://hooks.example.org'
+  const origin =
+    destinations.find((one) => /^https?:[^*]*$/.test(one))?.replace(/\/$/, '') ?? 'https://hooks.example.org'
   const config = `route:
   receiver: team
   group_by: [alertname]
@@ -17,7 +18,12 @@ receivers:
   return { alertmanager_config: config, template_files: {} }
 }
 
-type Props = Readonly<{ parts: SavedRoutesParts; isReadOnly: boolean; problem: string; change: (parts: SavedRoutesParts) => void }>
+type Props = Readonly<{
+  parts: SavedRoutesParts
+  isReadOnly: boolean
+  problem: string
+  change: (parts: SavedRoutesParts) => void
+}>
 
 export function RoutesFields({ parts, isReadOnly, problem, change }: Props) {
   const area = useRef<HTMLTextAreaElement>(null)
@@ -49,7 +55,9 @@ export function RoutesFields({ parts, isReadOnly, problem, change }: Props) {
           <textarea
             {...common}
             value={text}
-            onInput={({ currentTarget }) => change({ ...parts, template_files: { ...parts.template_files, [name]: currentTarget.value } })}
+            onInput={({ currentTarget }) =>
+              change({ ...parts, template_files: { ...parts.template_files, [name]: currentTarget.value } })
+            }
           />
         </label>
       ))}

@@ -9,7 +9,14 @@ import { alertmanagerPath } from '../../server/where-alertmanagers-are.ts'
 import type { LabelSet } from '../../text.ts'
 import styles from './notifications.module.css'
 
-const settings = ['group_by', 'group_wait', 'group_interval', 'repeat_interval', 'mute_time_intervals', 'active_time_intervals'] as const
+const settings = [
+  'group_by',
+  'group_wait',
+  'group_interval',
+  'repeat_interval',
+  'mute_time_intervals',
+  'active_time_intervals',
+] as const
 
 /** As in the file: a route has only the settings that it does not inherit. */
 type Route = Readonly<
@@ -33,7 +40,9 @@ export function RoutingTree() {
   return (
     <section class={classes('box', styles.tree)} aria-label="Routing tree">
       <h2>Routing tree</h2>
-      <p class="hint small">From the configuration file. An alert takes the first branch that matches, or else stays at the parent.</p>
+      <p class="hint small">
+        From the configuration file. An alert takes the first branch that matches, or else stays at the parent.
+      </p>
       <Branches routes={[root]} inherited="" />
     </section>
   )
@@ -44,7 +53,9 @@ const Branches = ({ routes, inherited }: Readonly<{ routes: readonly Route[]; in
     {routes.map((route, i) => {
       const matchers = matchersOf(route)
       const receiver = route.receiver ?? inherited
-      const own = settings.flatMap((name) => (route[name] === undefined ? [] : [`${name}: ${[route[name]].flat().join(', ') || '[]'}`]))
+      const own = settings.flatMap((name) =>
+        route[name] === undefined ? [] : [`${name}: ${[route[name]].flat().join(', ') || '[]'}`],
+      )
       return (
         <li key={i}>
           <div class={styles.node}>
@@ -52,7 +63,9 @@ const Branches = ({ routes, inherited }: Readonly<{ routes: readonly Route[]; in
             <b>
               <Icon of={ArrowRight} class="quiet" /> {receiver}
             </b>
-            <span class="quiet small">{[...(route.continue === true ? ['continue: true'] : []), ...own].join(' · ')}</span>
+            <span class="quiet small">
+              {[...(route.continue === true ? ['continue: true'] : []), ...own].join(' · ')}
+            </span>
           </div>
           {route.routes !== undefined && <Branches routes={route.routes} inherited={receiver} />}
         </li>

@@ -10,20 +10,24 @@ const example = `scrape_configs:
 export function AddTarget({ isOpen }: { isOpen: boolean }) {
   const flags = useFlags()
   if (flags === null) return null
-  const isAutomatic = flags['config.auto-reload'] === 'true' || (flags['enable-feature'] ?? '').includes('auto-reload-config')
+  const isAutomatic =
+    flags['config.auto-reload'] === 'true' || (flags['enable-feature'] ?? '').includes('auto-reload-config')
   return (
     <details class="box" open={isOpen}>
       <Summary>
         <b>How to add a target</b>
       </Summary>
-      {flags['kubernetes.monitors'] === 'true' && <p>On Kubernetes, create a ServiceMonitor or PodMonitor for it. For other targets:</p>}
+      {flags['kubernetes.monitors'] === 'true' && (
+        <p>On Kubernetes, create a ServiceMonitor or PodMonitor for it. For other targets:</p>
+      )}
       <p>
         If <code>promhive init</code> has set up this server, run <code>promhive add HOST</code> for a machine, or{' '}
         <code>promhive add URL</code> for a web site.
       </p>
       <p>
         A target is an address that serves <code>/metrics</code>, such as an exporter. Add a job to{' '}
-        <code class="name">{flags['config.file'] ?? 'prometheus.yml'}</code>, or another address to the targets of a job:
+        <code class="name">{flags['config.file'] ?? 'prometheus.yml'}</code>, or another address to the targets of a
+        job:
       </p>
       <pre>{example}</pre>
       <p>
@@ -36,8 +40,8 @@ export function AddTarget({ isOpen }: { isOpen: boolean }) {
         ) : (
           'Then send SIGHUP to the server, or restart it.'
         )}{' '}
-        If there is no such file yet, <code>promhive init</code> writes one with the exporters of this machine; start the server again with
-        it.
+        If there is no such file yet, <code>promhive init</code> writes one with the exporters of this machine; start
+        the server again with it.
       </p>
     </details>
   )

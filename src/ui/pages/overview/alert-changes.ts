@@ -7,7 +7,14 @@ import { rangeParameters } from '../../incidents/ranges.ts'
 import { countText, roughly } from '../../text.ts'
 
 /** Reads as `subject` followed by `text`. */
-export type Change = Readonly<{ atMs: number; level: StateKind; subject: string; text: string; detail: string; link: string }>
+export type Change = Readonly<{
+  atMs: number
+  level: StateKind
+  subject: string
+  text: string
+  detail: string
+  link: string
+}>
 
 /** Events of the same kind within this time are one entry, because one cause often has many of them. */
 const togetherMs = 120_000
@@ -22,7 +29,10 @@ export function alertChanges(incidents: readonly ListedIncident[], range: Range)
       ),
     )
     .sort((a, b) => b.atMs - a.atMs)
-  const kinds = Map.groupBy(events, ({ isEnd, incident }) => `${isEnd ? incident.endReason : 'fired'} ${incident.labels['alertname']}`)
+  const kinds = Map.groupBy(
+    events,
+    ({ isEnd, incident }) => `${isEnd ? incident.endReason : 'fired'} ${incident.labels['alertname']}`,
+  )
   return [...kinds.values()].flatMap((some) => bursts(some).map((group) => changeOf(group, range)))
 }
 
@@ -50,7 +60,9 @@ function changeOf(group: readonly Event[], range: Range): Change {
     const link = listLink({ search: `alertname=${JSON.stringify(subject)}`, ...rangeParameters(range) })
     return { atMs, subject, ...kind, detail: `${countText(group.length)} alerts`, link }
   }
-  const others = Object.entries(labels).flatMap(([name, value]) => (name === 'alertname' || name === 'severity' ? [] : [value]))
+  const others = Object.entries(labels).flatMap(([name, value]) =>
+    name === 'alertname' || name === 'severity' ? [] : [value],
+  )
   const where = labels['instance'] ?? others.join(', ')
   const detail = [where, isEnd ? `after ${roughly(atMs - firedMs!)}` : ''].filter((part) => part !== '').join(' · ')
   return { atMs, subject, ...kind, detail, link: incidentLink(id) }

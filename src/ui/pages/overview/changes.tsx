@@ -1,4 +1,5 @@
-// What has changed in the time range: alerts, failed scrapes, restarts, deployments and configuration reloads, the latest first.
+// What has changed in the time range: alerts, failed scrapes, restarts, deployments and configuration reloads, the
+// latest first.
 import { RefreshCw } from 'lucide'
 import { useState } from 'preact/hooks'
 import type { IncidentList } from '../../../../protocols/http/incidents.ts'
@@ -41,7 +42,9 @@ function ChangeList({ chosen, range }: Props) {
     ...targetChanges([...related, ...elsewhere].filter(({ link }) => link === undefined)),
   ].sort((a, b) => b.atMs - a.atMs)
   const limits = [
-    ...(ofTargets.startMs > range.startMs ? [`Changes of targets cover only the last ${targetHours} hours of the range.`] : []),
+    ...(ofTargets.startMs > range.startMs
+      ? [`Changes of targets cover only the last ${targetHours} hours of the range.`]
+      : []),
     ...(incidents.answer?.data.next ? [`Only the latest ${incidentsMax} incidents are included.`] : []),
     ...notes,
   ]
@@ -54,7 +57,9 @@ function ChangeList({ chosen, range }: Props) {
           ))}
         </ol>
       ) : (
-        isReliable(nearby) && gaps.length === 0 && isReliable(incidents) && <NoRows>No changes in this time range.</NoRows>
+        isReliable(nearby) &&
+        gaps.length === 0 &&
+        isReliable(incidents) && <NoRows>No changes in this time range.</NoRows>
       )}
       <ShowMore count={Math.min(moreRows, all.length - rowsMax)} show={() => setRowsMax(rowsMax + moreRows)} />
       {limits.length > 0 && <p class="hint small">{limits.join(' ')}</p>}

@@ -1,4 +1,5 @@
-// Joins expressions to one query, so that the number of the overview's requests does not depend on the number of its rows.
+// Joins expressions to one query, so that the number of the overview's requests does not depend on the number of its
+// rows.
 import { escapedRegex } from '../../alerts/matchers.ts'
 
 /** The label that says which expression a series of the result comes from. */

@@ -44,7 +44,9 @@ export function Firing(alerts: Alerts) {
           </State>
         </a>
       )}
-      {firing.length > shown.length && <a href="alerts?state=firing">{countText(firing.length - shown.length)} more firing</a>}
+      {firing.length > shown.length && (
+        <a href="alerts?state=firing">{countText(firing.length - shown.length)} more firing</a>
+      )}
       {all.length > firing.length && <a href="alerts?state=pending">{countText(all.length - firing.length)} pending</a>}
       <a href="alerts">All alerts</a>
     </>
@@ -79,7 +81,9 @@ function Lines({ shown, loaded, rules, known, reload, firing }: Alerts & Readonl
           )}
         </NoRows>
       )}
-      {shown.length > 0 && AlertLines && <AlertLines rows={shown} lost={lost} known={known} reload={reload} isGrouped />}
+      {shown.length > 0 && AlertLines && (
+        <AlertLines rows={shown} lost={lost} known={known} reload={reload} isGrouped />
+      )}
     </>
   )
 }

@@ -1,4 +1,5 @@
-// The first sentence of the overview. It is good news only if all data that could contradict it is complete and current.
+// The first sentence of the overview. It is good news only if all data that could contradict it is complete and
+// current.
 import type { StateKind } from '../../design/state.tsx'
 import { countText } from '../../text.ts'
 
@@ -18,7 +19,15 @@ export type Headline = Readonly<{ level: StateKind; text: string }>
 
 export const counted = (count: number, noun: string): string => `${countText(count)} ${noun}${count === 1 ? '' : 's'}`
 
-export function headlineOf({ data, alerts, rules, targets, sites, machinesMissing, nodesUnresponsive }: Health): Headline {
+export function headlineOf({
+  data,
+  alerts,
+  rules,
+  targets,
+  sites,
+  machinesMissing,
+  nodesUnresponsive,
+}: Health): Headline {
   const problems = (
     [
       [alerts.length, 'alert', 'firing', alerts.includes('bad')],
@@ -42,6 +51,7 @@ export function headlineOf({ data, alerts, rules, targets, sites, machinesMissin
   if (targets.unknown > 0) return { level: 'off', text: `${counted(targets.unknown, 'target')} not scraped yet` }
   if (rules.unevaluated > 0) return { level: 'off', text: `${counted(rules.unevaluated, 'rule')} not evaluated yet` }
   const kinds = [...(targets.total > 0 ? ['targets'] : []), ...(sites.total > 0 ? ['sites'] : [])].join(' and ')
-  if (kinds === '') return { level: 'off', text: rules.total > 0 ? 'No targets, and no alerts firing' : 'No targets or alerts yet' }
+  if (kinds === '')
+    return { level: 'off', text: rules.total > 0 ? 'No targets, and no alerts firing' : 'No targets or alerts yet' }
   return { level: 'good', text: rules.total > 0 ? `No alerts firing, all ${kinds} up` : `All ${kinds} up` }
 }

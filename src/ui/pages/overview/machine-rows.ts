@@ -1,5 +1,5 @@
-// The machines of the overview, from one query over the metrics of node_exporter. A query, unlike the list of targets, also finds
-// machines whose samples arrive by remote write, and the server restricts it to the caller's tenants.
+// The machines of the overview, from one query over the metrics of node_exporter. A query, unlike the list of targets,
+// also finds machines whose samples arrive by remote write, and the server restricts it to the caller's tenants.
 import type { WireSample } from '../../../../protocols/http/prometheus-responses.ts'
 import { largest } from '../../graphs/extremes.ts'
 import { levelOf } from '../../alerts/severity.ts'
@@ -27,7 +27,8 @@ export function usageExpressions(matcher: string): Readonly<Record<Resource, str
 const expressions = {
   seen,
   age: `time() - timestamp(${marker})`,
-  // A target that has not responded within the window is recognized by its port, or by its job unless that has other exporters too
+  // A target that has not responded within the window is recognized by its port, or by its job unless that has other
+  // exporters too
   down: `up == 0 and on (job, instance) ${seen} or up{instance=~".+:9100"} == 0
     or (up == 0 and on (job) ${seen} or up{job=~"(.*/)?node(s|.?exporter)?"} == 0)
       unless on (job) (up == 1 unless on (job, instance) ${seen})`,
@@ -44,7 +45,11 @@ const thresholds = { cpu: [0.8, 0.95], memory: [0.8, 0.92], disk: [0.8, 0.9] } a
 export type Resource = keyof typeof thresholds
 export const resources = ['cpu', 'memory', 'disk'] as const
 
-export type Usage = Readonly<{ ratio: number; level: 'good' | 'warning' | 'bad'; /** '' except for a disk. */ mountpoint: string }>
+export type Usage = Readonly<{
+  ratio: number
+  level: 'good' | 'warning' | 'bad'
+  /** '' except for a disk. */ mountpoint: string
+}>
 
 export type Machine = {
   readonly key: string
@@ -61,7 +66,8 @@ export type Machine = {
 }
 
 const otherLabels = new Set([tag, '__name__', '__type__', '__unit__', 'cpu', 'mode', ...diskLabels])
-const targetLabels = (labels: LabelSet): LabelSet => Object.fromEntries(Object.entries(labels).filter(([name]) => !otherLabels.has(name)))
+const targetLabels = (labels: LabelSet): LabelSet =>
+  Object.fromEntries(Object.entries(labels).filter(([name]) => !otherLabels.has(name)))
 export const keyOf = (labels: LabelSet): string => JSON.stringify(targetLabels(labels))
 const instanceOf = (labels: LabelSet): string => labels['instance'] ?? labels['job'] ?? ''
 
@@ -80,11 +86,13 @@ export function machinesOf(samples: readonly MachineSample[], firing: readonly R
   for (const resource of resources)
     for (const sample of resultOf(resource)) {
       const machine = machines.get(keyOf(sample.metric))
-      if (machine?.state === 'up' && Number.isFinite(Number(sample.value[1]))) machine.usage[resource] = usageOf(resource, sample)
+      if (machine?.state === 'up' && Number.isFinite(Number(sample.value[1])))
+        machine.usage[resource] = usageOf(resource, sample)
     }
   const byInstance = Map.groupBy(machines.values(), ({ instance }) => instance)
   const ownersOf = (labels: LabelSet): readonly Machine[] => closest(byInstance.get(instanceOf(labels)) ?? [], labels)
-  for (const { metric } of resultOf('name')) for (const machine of ownersOf(metric)) machine.hostname = metric['nodename'] ?? ''
+  for (const { metric } of resultOf('name'))
+    for (const machine of ownersOf(metric)) machine.hostname = metric['nodename'] ?? ''
   const byHost = Map.groupBy(machines.values(), ({ instance }) => hostOf(instance))
   const byHostname = Map.groupBy(machines.values(), ({ hostname }) => hostname.toLowerCase())
   const hostsOf = (labels: LabelSet): readonly Machine[] => {
@@ -95,13 +103,17 @@ export function machinesOf(samples: readonly MachineSample[], firing: readonly R
   }
   for (const row of firing) {
     const { labels } = row.alert
-    for (const machine of byInstance.has(instanceOf(labels)) ? ownersOf(labels) : hostsOf(labels)) machine.alerts.push(row)
+    for (const machine of byInstance.has(instanceOf(labels)) ? ownersOf(labels) : hostsOf(labels))
+      machine.alerts.push(row)
   }
   for (const namesakes of byInstance.values()) {
     if (namesakes.length === 1) continue
     const common = commonLabels(namesakes.map(({ labels }) => labels))
-    const names = [...new Set(namesakes.flatMap(({ labels }) => Object.keys(labels)))].filter((name) => !(name in common))
-    for (const one of namesakes) one.distinction = Object.fromEntries(names.map((name) => [name, one.labels[name] ?? '']))
+    const names = [...new Set(namesakes.flatMap(({ labels }) => Object.keys(labels)))].filter(
+      (name) => !(name in common),
+    )
+    for (const one of namesakes)
+      one.distinction = Object.fromEntries(names.map((name) => [name, one.labels[name] ?? '']))
   }
   return Array.from(machines.values(), (machine) => ({ machine, urgency: urgencyOf(machine) }))
     .sort((a, b) => b.urgency - a.urgency || byName(a.machine, b.machine))
@@ -117,7 +129,16 @@ function withStates(
   const set = (metric: LabelSet, state: Machine['state']): void => {
     const key = keyOf(metric)
     const labels = targetLabels(metric)
-    machines.set(key, { key, instance: instanceOf(labels), labels, state, usage: {}, alerts: [], hostname: '', distinction: {} })
+    machines.set(key, {
+      key,
+      instance: instanceOf(labels),
+      labels,
+      state,
+      usage: {},
+      alerts: [],
+      hostname: '',
+      distinction: {},
+    })
   }
   // A sender that dies writes no staleness markers, so queries return its last values for another five minutes
   const intervals = new Map(counts.map(({ metric, value }) => [keyOf(metric), windowSeconds / Number(value[1])]))
@@ -127,7 +148,8 @@ function withStates(
   // A machine that has only gained or lost a label is not missing
   const current = Map.groupBy(machines.values(), ({ instance }) => instance)
   for (const { metric } of counts) {
-    const isSame = ({ labels }: Machine): boolean => Object.entries(labels).every(([name, value]) => (metric[name] ?? value) === value)
+    const isSame = ({ labels }: Machine): boolean =>
+      Object.entries(labels).every(([name, value]) => (metric[name] ?? value) === value)
     if (!machines.has(keyOf(metric)) && !(current.get(instanceOf(metric)) ?? []).some(isSame)) set(metric, 'missing')
   }
   return machines
@@ -136,7 +158,11 @@ function withStates(
 function usageOf(resource: Resource, { metric, value }: MachineSample): Usage {
   const ratio = Math.max(0, Math.min(1, Number(value[1])))
   const [warning, bad] = thresholds[resource]
-  return { ratio, level: ratio >= bad ? 'bad' : ratio >= warning ? 'warning' : 'good', mountpoint: metric['mountpoint'] ?? '' }
+  return {
+    ratio,
+    level: ratio >= bad ? 'bad' : ratio >= warning ? 'warning' : 'good',
+    mountpoint: metric['mountpoint'] ?? '',
+  }
 }
 
 /** The machines that fit these labels best. Equality would be too strict, because rules drop and replace labels. */
@@ -149,16 +175,26 @@ function closest(machines: readonly Machine[], labels: LabelSet): readonly Machi
 }
 
 /** Suppressed alerts are neutral. */
-export const alertLevel = ({ alert, fate }: Row): ReturnType<typeof levelOf> => (fate === 'active' ? levelOf(alert.labels) : 'off')
+export const alertLevel = ({ alert, fate }: Row): ReturnType<typeof levelOf> =>
+  fate === 'active' ? levelOf(alert.labels) : 'off'
 
 function urgencyOf({ state, usage, alerts }: Machine): number {
   const hasAlert = (level: string): boolean => alerts.some((row) => alertLevel(row) === level)
   const hasUsage = (level: string): boolean => Object.values(usage).some((one) => one.level === level)
-  const causes = [true, hasUsage('warning'), state === 'missing', hasUsage('bad'), hasAlert('warning'), hasAlert('bad'), state === 'down']
+  const causes = [
+    true,
+    hasUsage('warning'),
+    state === 'missing',
+    hasUsage('bad'),
+    hasAlert('warning'),
+    hasAlert('bad'),
+    state === 'down',
+  ]
   // CPU, or fractions of a percent, would change the order at every refresh
   const fullest = Math.round(100 * Math.max(usage.memory?.ratio ?? 0, usage.disk?.ratio ?? 0))
   return 1000 * causes.lastIndexOf(true) + fullest
 }
 
 const collator = new Intl.Collator('en', { numeric: true })
-export const byName = (a: Machine, b: Machine): number => collator.compare(a.instance, b.instance) || collator.compare(a.key, b.key)
+export const byName = (a: Machine, b: Machine): number =>
+  collator.compare(a.instance, b.instance) || collator.compare(a.key, b.key)

@@ -14,7 +14,16 @@ import { isReliable, useApiState } from '../../server/load.ts'
 import { alertLink, countText, matches } from '../../text.ts'
 import type { Row } from '../alerts/alert-rows.ts'
 import { anyOf } from './combined-query.ts'
-import { alertLevel, byName, hostOf, keyOf, machinesOf, machinesQuery, resources, usageExpressions } from './machine-rows.ts'
+import {
+  alertLevel,
+  byName,
+  hostOf,
+  keyOf,
+  machinesOf,
+  machinesQuery,
+  resources,
+  usageExpressions,
+} from './machine-rows.ts'
 import type { Machine, MachineSample, Usage } from './machine-rows.ts'
 import styles from './overview-machines.module.css'
 import { NoRows, OverviewSection } from './section.tsx'
@@ -28,7 +37,11 @@ const stateNames = { down: 'Down', missing: 'No data', up: 'Up' }
 const percentText = (ratio: number): string => `${Math.round(Math.max(0, ratio) * 100)}%`
 
 export function useMachines(firing: readonly Row[]) {
-  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>('api/v1/query', { query: machinesQuery }, 15_000)
+  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>(
+    'api/v1/query',
+    { query: machinesQuery },
+    15_000,
+  )
   return { loaded, all: useMemo(() => machinesOf(loaded.answer?.data.result ?? [], firing), [loaded.answer, firing]) }
 }
 
@@ -68,11 +81,16 @@ export function Machines({ loaded, all, range }: ReturnType<typeof useMachines> 
 }
 
 const wordsOf = ({ hostname, labels, alerts }: Machine): string =>
-  [hostname, ...Object.entries(labels).map((pair) => pair.join('=')), ...alerts.map(({ alert }) => alert.labels['alertname'])].join(' ')
+  [
+    hostname,
+    ...Object.entries(labels).map((pair) => pair.join('=')),
+    ...alerts.map(({ alert }) => alert.labels['alertname']),
+  ].join(' ')
 
 function sorted(machines: readonly Machine[], order: string): readonly Machine[] {
   const resource = resources.find((one) => one === order)
-  if (resource !== undefined) return machines.toSorted((a, b) => (b.usage[resource]?.ratio ?? -1) - (a.usage[resource]?.ratio ?? -1))
+  if (resource !== undefined)
+    return machines.toSorted((a, b) => (b.usage[resource]?.ratio ?? -1) - (a.usage[resource]?.ratio ?? -1))
   return order === 'name' ? machines.toSorted(byName) : machines
 }
 
@@ -119,10 +137,13 @@ function MachineName({ machine: { instance, hostname, distinction, alerts } }: {
   const filters = Object.entries(distinction).map(([label, value]) => printFilter({ label, operator: '=', value }))
   return (
     <th scope="row" class={styles.machine}>
-      <a href={`dashboard?${formOf({ uid: 'promhive-machine', 'var-instance': instance, 'var-filters': filters }).toString()}`}>
+      <a
+        href={`dashboard?${formOf({ uid: 'promhive-machine', 'var-instance': instance, 'var-filters': filters }).toString()}`}
+      >
         {instance || 'unnamed'}
       </a>{' '}
-      {!instance.startsWith(hostname) && <small>{hostname}</small>} {filters.length > 0 && <Labels labels={distinction} />}
+      {!instance.startsWith(hostname) && <small>{hostname}</small>}{' '}
+      {filters.length > 0 && <Labels labels={distinction} />}
       {alerts.length > 0 && (
         <ul aria-label="Alerts">
           {alerts.slice(0, alertsMax).map((row, i) => (
@@ -138,7 +159,9 @@ function MachineName({ machine: { instance, hostname, distinction, alerts } }: {
           ))}
           {alerts.length > alertsMax && (
             <li>
-              <a href={`alerts?${formOf({ search: hostOf(instance) }).toString()}`}>{countText(alerts.length - alertsMax)} more</a>
+              <a href={`alerts?${formOf({ search: hostOf(instance) }).toString()}`}>
+                {countText(alerts.length - alertsMax)} more
+              </a>
             </li>
           )}
         </ul>

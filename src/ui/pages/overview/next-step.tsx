@@ -12,42 +12,49 @@ const steps = ['Monitor something', 'Add an alert', 'Get notified'] as const
 export function NextStep({ targets, hasRules }: { targets: number; hasRules: boolean }) {
   const flags = useFlags()
   const isEmbedded = hasAlertmanager(flags)
-  const jobs = useApi<readonly string[]>(targets <= 1 ? 'api/v1/label/job/values' : '', { limit: '10' }, 30_000).answer?.data
+  const jobs = useApi<readonly string[]>(targets <= 1 ? 'api/v1/label/job/values' : '', { limit: '10' }, 30_000).answer
+    ?.data
   const external = useApi<{ activeAlertmanagers: readonly unknown[] }>(
     flags === null || isEmbedded ? '' : 'api/v1/alertmanagers',
     {},
     30_000,
   ).answer?.data
-  const routes = useApi<{ receivers: readonly object[] }>(showsAlertmanager(flags) ? 'alertmanager/api/promhive/routes' : '', {}, 60_000)
-    .answer?.data
+  const routes = useApi<{ receivers: readonly object[] }>(
+    showsAlertmanager(flags) ? 'alertmanager/api/promhive/routes' : '',
+    {},
+    60_000,
+  ).answer?.data
   if (targets <= 1 && jobs === undefined) return null
   // Samples may also arrive by remote write, without any target
   if (targets <= 1 && jobs!.every((job) => ownJobs.includes(job)))
     return (
       <Step title="Monitor something">
-        Run <code>promhive init</code> in an empty directory. It finds the exporters on this machine, writes the first alerts, and prints
-        the command to start with. Or <a href="targets">add a target</a> yourself.
+        Run <code>promhive init</code> in an empty directory. It finds the exporters on this machine, writes the first
+        alerts, and prints the command to start with. Or <a href="targets">add a target</a> yourself.
       </Step>
     )
   if (!hasRules)
     return (
       <Step title="Add an alert">
-        <a href={`draft?${new URLSearchParams({ name: 'TargetDown', expr: 'up == 0' }).toString()}`}>Draft one for targets that are down</a>
+        <a href={`draft?${new URLSearchParams({ name: 'TargetDown', expr: 'up == 0' }).toString()}`}>
+          Draft one for targets that are down
+        </a>
         , and see when it would have fired. Any other <a href="query">query</a> can become an alert, too.
       </Step>
     )
   if (external?.activeAlertmanagers.length === 0)
     return (
       <Step title="Get notified">
-        Alerts go to no Alertmanager. Start this server with <code>--alertmanager.config.file=alertmanager.yml</code>, a file that{' '}
-        <code>promhive init</code> writes, or name an Alertmanager under <code>alerting</code> in the configuration.
+        Alerts go to no Alertmanager. Start this server with <code>--alertmanager.config.file=alertmanager.yml</code>, a
+        file that <code>promhive init</code> writes, or name an Alertmanager under <code>alerting</code> in the
+        configuration.
       </Step>
     )
   if (routes?.receivers.every((receiver) => Object.keys(receiver).every((key) => !key.endsWith('_configs'))) === true)
     return (
       <Step title="Get notified">
-        No receiver in <code class="name">{flags!['alertmanager.config.file']}</code> sends anything. Give it an integration, such as{' '}
-        <code>email_configs</code> or <code>slack_configs</code>, and send SIGHUP to the server.
+        No receiver in <code class="name">{flags!['alertmanager.config.file']}</code> sends anything. Give it an
+        integration, such as <code>email_configs</code> or <code>slack_configs</code>, and send SIGHUP to the server.
       </Step>
     )
   return null

@@ -1,4 +1,5 @@
-// The services of the overview: jobs that count the requests which they serve, with the expressions for their rate, errors and latency.
+// The services of the overview: jobs that count the requests which they serve, with the expressions for their rate,
+// errors and latency.
 import { metricsOf } from '../../../../protocols/http/metric-types.ts'
 import type { WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { countSuffix, durationSuffix, failures, requestRank } from '../../../../protocols/http/request-metrics.ts'
@@ -8,7 +9,15 @@ import { ownJobs } from './own-jobs.ts'
 /** Narrows down the list of names. The metrics of `promhttp` count only scrapes. */
 export const namesSelector = '{__name__=~".*(request|response|call|handl|duration).*", __name__!~"promhttp_.*|.*:.*"}'
 
-const statusLabels = ['code', 'status', 'status_code', 'statusCode', 'grpc_code', 'http_status_code', 'http_response_status_code']
+const statusLabels = [
+  'code',
+  'status',
+  'status_code',
+  'statusCode',
+  'grpc_code',
+  'http_status_code',
+  'http_response_status_code',
+]
 const isFailure = (status: string): boolean => new RegExp(`^(${failures})$`).test(status)
 /** These bound the cost. A job with more series in its count of requests gets neither latency nor sparklines. */
 const sourcesMax = 20
@@ -25,7 +34,8 @@ export function sourcesOf(names: readonly string[]): readonly Source[] {
   return metricsOf(names, {})
     .filter(({ name }) => requestRank(name) === 0 && /^[a-zA-Z_]\w*$/.test(name))
     .flatMap(({ name, type }): Source[] => {
-      if (type === 'counter') return countSuffix.test(name) ? [{ name, prefix: name.replace(countSuffix, ''), kind: 'counter' }] : []
+      if (type === 'counter')
+        return countSuffix.test(name) ? [{ name, prefix: name.replace(countSuffix, ''), kind: 'counter' }] : []
       // If a metric without a suffix is no native histogram, the functions for histograms return nothing
       const kind = type === 'histogram' ? 'classic' : type === 'summary' ? type : 'native'
       return durationSuffix.test(name) ? [{ name, prefix: name.replace(durationSuffix, ''), kind }] : []
@@ -63,7 +73,8 @@ export type Service = Readonly<{
 
 /** The worst first. @param samples the result of `servicesQuery`. */
 export function servicesOf(sources: readonly Source[], samples: readonly WireSeries[]): readonly Service[] {
-  const rank = ({ level, job }: Service): number => 2 * ['bad', 'warning', 'good'].indexOf(level) + Number(ownJobs.includes(job))
+  const rank = ({ level, job }: Service): number =>
+    2 * ['bad', 'warning', 'good'].indexOf(level) + Number(ownJobs.includes(job))
   return [...Map.groupBy(samples, ({ metric }) => metric['job']!)]
     .flatMap(([job, own]) => serviceOf(job, sources, own) ?? [])
     .sort((a, b) => rank(a) - rank(b) || a.job.localeCompare(b.job))
@@ -95,7 +106,8 @@ function serviceOf(job: string, sources: readonly Source[], samples: readonly Wi
     expressions: {
       ...(isSmall(count) && { rate }),
       // The series of failures usually appear with the first one
-      ...(isSmall(count) && status && { errors: `(sum(${rateOf(count, `${ofJob}, ${status}=~"${failures}"`)}) or vector(0)) / ${rate}` }),
+      ...(isSmall(count) &&
+        status && { errors: `(sum(${rateOf(count, `${ofJob}, ${status}=~"${failures}"`)}) or vector(0)) / ${rate}` }),
       ...(duration && isSmall(duration) && { latency: latencyOf(duration, ofJob) }),
     },
   }

@@ -19,9 +19,15 @@ const shareText = (share: number): string => `${figureText(share * 100)}%`
 
 export function Services({ range }: { range: SampledRange }) {
   const start = String(Math.floor(useNow(60_000) / 1000) - 600)
-  const names = useApiState<readonly string[]>('api/v1/label/__name__/values', { 'match[]': namesSelector }, 0, { start })
+  const names = useApiState<readonly string[]>('api/v1/label/__name__/values', { 'match[]': namesSelector }, 0, {
+    start,
+  })
   const sources = useMemo(() => sourcesOf(names.answer?.data ?? []), [names.answer])
-  const rates = useApiState<SeriesData>(sources.length === 0 ? '' : 'api/v1/query', { query: servicesQuery(sources) }, everyMs)
+  const rates = useApiState<SeriesData>(
+    sources.length === 0 ? '' : 'api/v1/query',
+    { query: servicesQuery(sources) },
+    everyMs,
+  )
   const all = useMemo(() => servicesOf(sources, rates.answer?.data.result ?? []), [sources, rates.answer])
   const [rowsMax, setRowsMax] = useState(firstRows)
   if (all.length === 0) return <WithoutRows title="Services" loaded={isReliable(names) ? rates : names} />
@@ -36,17 +42,26 @@ export function Services({ range }: { range: SampledRange }) {
 function ServiceTable({ services, range }: { services: readonly Service[]; range: SampledRange }) {
   const expressions = services
     .slice(0, sparklinesMax)
-    .flatMap(({ job, expressions: own }) => Object.entries(own).map(([name, expr]) => [`${name} ${job}`, expr] as const))
+    .flatMap(({ job, expressions: own }) =>
+      Object.entries(own).map(([name, expr]) => [`${name} ${job}`, expr] as const),
+    )
     .sort(([a], [b]) => a.localeCompare(b))
   const trends = useTrends(Object.fromEntries(expressions), range)
   const query = combined(Object.fromEntries(expressions.filter(([name]) => name.startsWith('latency'))))
-  const latencies = useApi<SeriesData>(query === '' ? '' : 'api/v1/query', {}, everyMs, { query }).answer?.data.result ?? []
+  const latencies =
+    useApi<SeriesData>(query === '' ? '' : 'api/v1/query', {}, everyMs, { query }).answer?.data.result ?? []
   return (
     <TrendTable columns={['Job', 'Requests', 'Errors', 'Latency, p90']}>
       {services.map(({ job, metric, perSecond, errorShare, level }) => {
         const seconds = Number(latencies.find((one) => one.metric[tag] === `latency ${job}`)?.value?.[1])
-        const line = (name: string, text: (value: number) => string, more: Readonly<{ high?: number; level?: Service['level'] }> = {}) =>
-          trends(`${name} ${job}`).map(({ values = [] }) => <Sparkline points={values} range={range} text={text} {...more} />)
+        const line = (
+          name: string,
+          text: (value: number) => string,
+          more: Readonly<{ high?: number; level?: Service['level'] }> = {},
+        ) =>
+          trends(`${name} ${job}`).map(({ values = [] }) => (
+            <Sparkline points={values} range={range} text={text} {...more} />
+          ))
         return (
           <tr key={job}>
             <th scope="row">
@@ -63,7 +78,9 @@ function ServiceTable({ services, range }: { services: readonly Service[]; range
               </Trend>
             </td>
             <td>
-              <Trend value={Number.isFinite(seconds) ? secondsText(seconds) : '–'}>{line('latency', secondsText)}</Trend>
+              <Trend value={Number.isFinite(seconds) ? secondsText(seconds) : '–'}>
+                {line('latency', secondsText)}
+              </Trend>
             </td>
           </tr>
         )

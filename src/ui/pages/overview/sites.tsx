@@ -22,7 +22,14 @@ const levels = { down: 'bad', 'no data': 'off', up: 'good' } as const
 const firstRows = 12
 const moreRows = 500
 
-export type Site = Readonly<{ labels: LabelSet; selector: string; name: string; state: keyof typeof levels; detail: string; link: string }>
+export type Site = Readonly<{
+  labels: LabelSet
+  selector: string
+  name: string
+  state: keyof typeof levels
+  detail: string
+  link: string
+}>
 
 const selectorOf = ({ __name__: _, [tag]: __, ...labels }: LabelSet): string => seriesText(labels)
 
@@ -43,7 +50,11 @@ function siteOf([selector, samples]: readonly [string, readonly MachineSample[]]
 }
 
 export function useSites(isWanted = true) {
-  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>(isWanted ? 'api/v1/query' : '', { query }, 10_000)
+  const loaded = useApiState<Readonly<{ result: readonly MachineSample[] }>>(
+    isWanted ? 'api/v1/query' : '',
+    { query },
+    10_000,
+  )
   const all = useMemo(() => {
     const probes = Map.groupBy(loaded.answer?.data.result ?? [], ({ metric }) => selectorOf(metric))
     const rank = ({ state }: Site): number => Object.keys(levels).indexOf(state)

@@ -1,5 +1,10 @@
 // The top of the overview: the headline, and the numbers behind it with their sparklines.
-import type { AlertCounts, SeriesData, TargetsOverview, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
+import type {
+  AlertCounts,
+  SeriesData,
+  TargetsOverview,
+  WireSeries,
+} from '../../../../protocols/http/prometheus-responses.ts'
 import { levelOf } from '../../alerts/severity.ts'
 import { Icon } from '../../design/icon.tsx'
 import { stateIcons, type StateKind } from '../../design/state.tsx'
@@ -59,7 +64,10 @@ export function Summary(props: Props) {
           title="Alerts firing"
           link={health.alerts.length > 0 ? 'alerts?state=firing' : 'alerts'}
           count={health.alerts.length}
-          note={[suppressed > 0 && `(${countText(suppressed)} suppressed)`, pending > 0 && `+${countText(pending)} pending`]
+          note={[
+            suppressed > 0 && `(${countText(suppressed)} suppressed)`,
+            pending > 0 && `+${countText(pending)} pending`,
+          ]
             .filter(Boolean)
             .join(' ')}
           level={health.alerts.includes('bad') ? 'bad' : 'warning'}
@@ -88,7 +96,14 @@ export function Summary(props: Props) {
           />
         )}
         {scraped > 0 && (
-          <Tile title="Series scraped" link="tsdb-status" count={scraped} source={totals} points={sumOf(trends('series'))} range={range} />
+          <Tile
+            title="Series scraped"
+            link="tsdb-status"
+            count={scraped}
+            source={totals}
+            points={sumOf(trends('series'))}
+            range={range}
+          />
         )}
       </div>
     </section>
@@ -96,28 +111,51 @@ export function Summary(props: Props) {
 }
 
 /** Leaves unchecked targets or sites out of the total, because "0 of 2" would say that both are up. */
-function downAmong(all: Readonly<{ down: number; total: number }>, unchecked: number, reason: string): Pick<TileProps, 'count' | 'note'> {
+function downAmong(
+  all: Readonly<{ down: number; total: number }>,
+  unchecked: number,
+  reason: string,
+): Pick<TileProps, 'count' | 'note'> {
   const checked = Math.max(all.down, all.total - unchecked)
   if (unchecked === 0) return { count: all.down, note: `of ${countText(checked)}` }
   const rest = `${countText(unchecked)} ${reason}`
-  return checked === 0 ? { count: null, note: `(${rest})` } : { count: all.down, note: `of ${countText(checked)} (+${rest})` }
+  return checked === 0
+    ? { count: null, note: `(${rest})` }
+    : { count: all.down, note: `of ${countText(checked)} (+${rest})` }
 }
 
 const totalOf = ({ answer }: LoadedApi<SeriesData>, name: string): number =>
   Number(answer?.data.result.find(({ metric }) => metric[tag] === name)?.value?.[1] ?? 0)
 
-/** The page of targets lacks those of agents. The query has a range, or it would be evaluated at the end of the chosen one. */
+/**
+ * The page of targets lacks those of agents. The query has a range, or it would be evaluated at the end of the chosen
+ * one.
+ */
 function targetsLink(count: number, { answer }: LoadedApi<TargetsOverview>): string {
   if (count === 0) return 'targets'
-  return count > (answer?.data.counts.down ?? 0) ? `${queryLink('up == 0', 'table')}&g0.range_input=1h` : 'targets?health=down'
+  return count > (answer?.data.counts.down ?? 0)
+    ? `${queryLink('up == 0', 'table')}&g0.range_input=1h`
+    : 'targets?health=down'
 }
 
-function healthOf({ alerts, targets, sites, machines }: Props, totals: LoadedApi<SeriesData>, hive: LoadedApi<AlertCounts>): Health {
-  const unreliable = [alerts.loaded, targets, sites.loaded, machines.loaded, totals, hive].filter((one) => one.isWanted && !isReliable(one))
-  const count = <T,>(all: readonly T[], name: keyof T, value: string): number => all.filter((one) => one[name] === value).length
+function healthOf(
+  { alerts, targets, sites, machines }: Props,
+  totals: LoadedApi<SeriesData>,
+  hive: LoadedApi<AlertCounts>,
+): Health {
+  const unreliable = [alerts.loaded, targets, sites.loaded, machines.loaded, totals, hive].filter(
+    (one) => one.isWanted && !isReliable(one),
+  )
+  const count = <T,>(all: readonly T[], name: keyof T, value: string): number =>
+    all.filter((one) => one[name] === value).length
   const { up = 0, down: failed = 0, unknown = 0 } = targets.answer?.data.counts ?? {}
   return {
-    data: unreliable.length === 0 ? 'reliable' : unreliable.every(({ state }) => state === 'loading') ? 'loading' : 'uncertain',
+    data:
+      unreliable.length === 0
+        ? 'reliable'
+        : unreliable.every(({ state }) => state === 'loading')
+          ? 'loading'
+          : 'uncertain',
     // A heartbeat such as `Watchdog` fires while everything works
     alerts: alerts.firing.filter(({ alert }) => levelOf(alert.labels) !== 'off').map(alertLevel),
     rules: {
@@ -131,15 +169,25 @@ function healthOf({ alerts, targets, sites, machines }: Props, totals: LoadedApi
       down: Math.max(failed, totalOf(totals, 'down')),
       unknown,
     },
-    sites: { total: sites.all.length, down: count(sites.all, 'state', 'down'), missing: count(sites.all, 'state', 'no data') },
+    sites: {
+      total: sites.all.length,
+      down: count(sites.all, 'state', 'down'),
+      missing: count(sites.all, 'state', 'no data'),
+    },
     machinesMissing: count(machines.all, 'state', 'missing'),
     nodesUnresponsive: hive.answer?.data.nodesSilent ?? 0,
   }
 }
 
 function sumOf(all: readonly WireSeries[]): readonly Point[] {
-  const byTime = Map.groupBy(all.flatMap(({ values = [] }) => values), ([time]) => time) // prettier-ignore
-  return Array.from(byTime, ([time, points]) => [time, String(points.reduce((sum, [, value]) => sum + Number(value), 0))])
+  const byTime = Map.groupBy(
+    all.flatMap(({ values = [] }) => values),
+    ([time]) => time,
+  )
+  return Array.from(byTime, ([time, points]) => [
+    time,
+    String(points.reduce((sum, [, value]) => sum + Number(value), 0)),
+  ])
 }
 
 type TileProps = Readonly<{
@@ -161,7 +209,12 @@ function Tile({ title, link, count, note, level, source, points, range }: TilePr
   // A zero is good news, which needs reliable data
   const isKnown = isPositive || isReliable(source)
   return (
-    <a class={styles.tile} href={link} data-state={state} data-stale={(source.state === 'outdated' && source.problem !== '') || undefined}>
+    <a
+      class={styles.tile}
+      href={link}
+      data-state={state}
+      data-stale={(source.state === 'outdated' && source.problem !== '') || undefined}
+    >
       <span>{title}</span>
       <span>
         <b>{isKnown && count !== null ? countText(count) : source.state === 'loading' ? '–' : '?'}</b> {isKnown && note}

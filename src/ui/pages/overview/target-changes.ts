@@ -24,5 +24,12 @@ const targetsLink = (search: string): string => `targets?${new URLSearchParams({
 function changeOf({ atMs, text, labels: { instance = '', job = '' }, level }: NearbyEvent): Change {
   const subject = instance || job
   // The text of an event begins with its target
-  return { atMs, level, subject, text: text.replace(`${instance} (${job})`.trim(), '').trim(), detail: job, link: targetsLink(subject) }
+  return {
+    atMs,
+    level,
+    subject,
+    text: text.replace(`${instance} (${job})`.trim(), '').trim(),
+    detail: job,
+    link: targetsLink(subject),
+  }
 }

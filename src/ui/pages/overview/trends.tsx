@@ -1,4 +1,5 @@
-// Current values with sparklines of the time range: their query, and the table in which services and machines show them.
+// Current values with sparklines of the time range: their query, and the table in which services and machines show
+// them.
 import type { ComponentChildren } from 'preact'
 import type { SeriesData, WireSeries } from '../../../../protocols/http/prometheus-responses.ts'
 import { Button } from '../../design/button.tsx'
@@ -17,7 +18,11 @@ export const sparklinesMax = 30
 export function useTrends(expressions: Readonly<Record<string, string>>, range: SampledRange | undefined) {
   const query = combined(expressions)
   const { step, ...times } = range === undefined ? { step: '' } : timesOfQuery(range)
-  const { answer } = useApi<SeriesData>(query === '' || step === '' ? '' : 'api/v1/query_range', {}, 0, { query, step, ...times })
+  const { answer } = useApi<SeriesData>(query === '' || step === '' ? '' : 'api/v1/query_range', {}, 0, {
+    query,
+    step,
+    ...times,
+  })
   const byName = Map.groupBy(answer?.data.result ?? [], ({ metric }) => metric[tag])
   return (name: string): readonly WireSeries[] => byName.get(name) ?? []
 }
@@ -27,7 +32,12 @@ export const TrendTable = ({ columns, children }: { columns: readonly string[]; 
   <Table class={styles.table} columns={columns} children={children} />
 )
 
-type TrendProps = Readonly<{ value: string; level?: StateKind | undefined; note?: string | undefined; children?: ComponentChildren }>
+type TrendProps = Readonly<{
+  value: string
+  level?: StateKind | undefined
+  note?: string | undefined
+  children?: ComponentChildren
+}>
 
 /** The child is the sparkline. */
 export const Trend = ({ value, level = 'good', note, children }: TrendProps) => (
@@ -52,4 +62,5 @@ export const figureText = (value: number): string =>
       ? '<0.01'
       : String(Number(value.toFixed(value < 1 ? 2 : value < 100 ? 1 : 0)))
 
-export const secondsText = (seconds: number): string => (seconds < 1 ? `${figureText(seconds * 1000)} ms` : `${figureText(seconds)} s`)
+export const secondsText = (seconds: number): string =>
+  seconds < 1 ? `${figureText(seconds * 1000)} ms` : `${figureText(seconds)} s`

@@ -1,5 +1,16 @@
-// What can be done with the expressions of a panel. The frequent actions are buttons where there is room, and the others are in a menu.
-import { BellPlus, Bookmark, Ellipsis, LayoutDashboard, ListTree, Plus, Trash2, WandSparkles, type IconNode } from 'lucide'
+// What can be done with the expressions of a panel. The frequent actions are buttons where there is room, and the
+// others are in a menu.
+import {
+  BellPlus,
+  Bookmark,
+  Ellipsis,
+  LayoutDashboard,
+  ListTree,
+  Plus,
+  Trash2,
+  WandSparkles,
+  type IconNode,
+} from 'lucide'
 import { useState } from 'preact/hooks'
 import { Button, LinkButton } from '../../design/button.tsx'
 import { Menu, MenuItem } from '../../design/menu.tsx'
@@ -25,19 +36,31 @@ const narrow = '(width < 72rem)'
 export function Actions({ exprs, showsTree, set, format, remove }: Props) {
   const [dialog, setDialog] = useState<'saved' | 'dashboard' | null>(null)
   const Saved = useLater(dialog === 'saved', async () => (await import('../../parts/saved-queries.tsx')).SavedQueries)
-  const AddPanel = useLater(dialog === 'dashboard', async () => (await import('../../dashboard/editing/add-panel.tsx')).AddPanel)
+  const AddPanel = useLater(
+    dialog === 'dashboard',
+    async () => (await import('../../dashboard/editing/add-panel.tsx')).AddPanel,
+  )
   const given = exprs.filter((expr) => expr.trim() !== '')
   const [expr] = given
   const edits = editsDashboards(useFlags())
   const frequent = possible(
     { text: 'Add expression', icon: Plus, act: () => set({ expr: [...exprs, ''] }) },
     { text: 'Saved queries', icon: Bookmark, act: () => setDialog('saved') },
-    expr !== undefined && edits && { text: 'Add to dashboard', icon: LayoutDashboard, act: () => setDialog('dashboard') },
-    expr !== undefined && { text: 'Draft an alert', icon: BellPlus, href: `draft?${new URLSearchParams({ expr }).toString()}` },
+    expr !== undefined &&
+      edits && { text: 'Add to dashboard', icon: LayoutDashboard, act: () => setDialog('dashboard') },
+    expr !== undefined && {
+      text: 'Draft an alert',
+      icon: BellPlus,
+      href: `draft?${new URLSearchParams({ expr }).toString()}`,
+    },
   )
   const rare = possible(
     expr !== undefined && { text: 'Format', icon: WandSparkles, act: format },
-    { text: `${showsTree ? 'Hide' : 'Show'} query tree`, icon: ListTree, act: () => set({ show_tree: showsTree ? '0' : '1' }) },
+    {
+      text: `${showsTree ? 'Hide' : 'Show'} query tree`,
+      icon: ListTree,
+      act: () => set({ show_tree: showsTree ? '0' : '1' }),
+    },
     remove !== null && { text: 'Remove panel', icon: Trash2, act: remove },
   )
   return (
@@ -58,7 +81,9 @@ export function Actions({ exprs, showsTree, set, format, remove }: Props) {
           ))
         }
       </Menu>
-      {dialog === 'saved' && Saved !== null && <Saved exprs={exprs} open={(saved) => set({ expr: saved })} close={() => setDialog(null)} />}
+      {dialog === 'saved' && Saved !== null && (
+        <Saved exprs={exprs} open={(saved) => set({ expr: saved })} close={() => setDialog(null)} />
+      )}
       {dialog === 'dashboard' && AddPanel !== null && <AddPanel exprs={given} close={() => setDialog(null)} />}
     </>
   )

@@ -1,4 +1,5 @@
-// Runs the expressions of a panel, and repeats them if the server is unavailable; the previous results are kept until then.
+// Runs the expressions of a panel, and repeats them if the server is unavailable; the previous results are kept until
+// then.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { againMs, callApi, isPassing, messageOf } from '../../server/api.ts'
 import { nowMs, useClockOffset } from '../../server/clock.ts'
@@ -43,7 +44,10 @@ const rowsMax = 50_000
 
 export function useQueries(asked: Asked, isOff: boolean) {
   const { exprs, isRange, rangeMs, endMs, stepMs: step, compareMs } = asked
-  const [state, setState] = useState<Readonly<{ answers: readonly Answered[]; problems: readonly string[] }>>({ answers: [], problems: [] })
+  const [state, setState] = useState<Readonly<{ answers: readonly Answered[]; problems: readonly string[] }>>({
+    answers: [],
+    problems: [],
+  })
   const key = JSON.stringify(asked)
   /** What the answers belong to; '' if they were kept after a failure. */
   const [answeredKey, setAnsweredKey] = useState('')
@@ -62,7 +66,12 @@ export function useQueries(asked: Asked, isOff: boolean) {
     setRunning(true)
     // the last point is at the end of the range, independent of the step
     const end = endMs ?? Math.floor(nowMs() / 1000) * 1000
-    const range = { startMs: end - Math.floor(rangeMs / step) * step, endMs: isRange ? end : (endMs ?? nowMs()), stepMs: step, isRange }
+    const range = {
+      startMs: end - Math.floor(rangeMs / step) * step,
+      endMs: isRange ? end : (endMs ?? nowMs()),
+      stepMs: step,
+      isRange,
+    }
     const one = async (expr: string, agoMs: number): Promise<Answered> => {
       const seconds = (ms: number): string => String(ms / 1000)
       const { data, warnings, infos, tookMs } = isRange
@@ -91,7 +100,9 @@ export function useQueries(asked: Asked, isOff: boolean) {
       const series =
         isRange && data.resultType === 'matrix'
           ? found.map((one) =>
-              one.values === undefined ? one : { ...one, column: columnOf(one.values, range.startMs - agoMs, step, count) },
+              one.values === undefined
+                ? one
+                : { ...one, column: columnOf(one.values, range.startMs - agoMs, step, count) },
             )
           : found
       const scalar = isSeries ? null : String(data.result[1])

@@ -28,7 +28,14 @@ const otherAggregations = table({
   group: 'Returns 1 in place of the series',
 })
 
-const comparisons = table({ '>': 'above', '>=': 'at least', '<': 'below', '<=': 'at most', '==': 'equal to', '!=': 'not equal to' })
+const comparisons = table({
+  '>': 'above',
+  '>=': 'at least',
+  '<': 'below',
+  '<=': 'at most',
+  '==': 'equal to',
+  '!=': 'not equal to',
+})
 
 const operators = table({
   '+': 'Adds the right side to the left side',
@@ -106,7 +113,8 @@ function aggregationText(word: string, name: string): string | undefined {
 }
 
 function operatorText(word: string, { name, text, parts }: QueryPart): string | undefined {
-  const isUnary = name === word && parts.length === 1 && text.replace(/[()]/g, '') === word + parts[0]!.text.replace(/[()]/g, '')
+  const isUnary =
+    name === word && parts.length === 1 && text.replace(/[()]/g, '') === word + parts[0]!.text.replace(/[()]/g, '')
   if (isUnary && (word === '-' || word === '+')) return word === '-' ? 'Negates each value' : undefined
   const relation = comparisons.get(word)
   const action =
@@ -117,6 +125,7 @@ function operatorText(word: string, { name, text, parts }: QueryPart): string | 
         : `Keeps the series where the left side is ${relation} the right side`
   if (action === undefined || parts.filter(({ type }) => type === 'vector').length < 2) return action
   const [, kind, labels = ''] = / (on|ignoring) \((.*?)\)/.exec(name) ?? []
-  if (kind === 'on') return `${action}. ${labels === '' ? 'All series match' : `Series match if they agree in ${labels}`}`
+  if (kind === 'on')
+    return `${action}. ${labels === '' ? 'All series match' : `Series match if they agree in ${labels}`}`
   return `${action}. Series match if they have the same labels${labels === '' ? '' : `, apart from ${labels}`}`
 }

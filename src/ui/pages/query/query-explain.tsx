@@ -1,4 +1,5 @@
-// The parts of an expression, with the number of series in each result: the first part without series explains an empty result.
+// The parts of an expression, with the number of series in each result: the first part without series explains an empty
+// result.
 import type { QueryPart, QueryParts } from '../../../../protocols/http/query-parts.ts'
 import { callApi } from '../../server/api.ts'
 import { useApi, useLoadState } from '../../server/load.ts'
@@ -11,7 +12,9 @@ import { LoadBoundary } from '../../parts/load-boundary.tsx'
 import styles from './query-tree.module.css'
 
 export function Explain({ exprs, timeMs }: { exprs: readonly string[]; timeMs: number | null }) {
-  return exprs.filter((expr) => expr.trim() !== '').map((expr) => <OneExpression key={expr} expr={expr} timeMs={timeMs} />)
+  return exprs
+    .filter((expr) => expr.trim() !== '')
+    .map((expr) => <OneExpression key={expr} expr={expr} timeMs={timeMs} />)
 }
 
 function OneExpression({ expr, timeMs }: { expr: string; timeMs: number | null }) {
@@ -42,9 +45,17 @@ function Part({ part, timeMs }: { part: QueryPart; timeMs: number | null }) {
       { query: `count(${vector})`, partial_response: 'false', ...time },
       signal,
     )
-    const some = callApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: vector, limit: String(sampledMax), ...time }, signal)
+    const some = callApi<{ result: readonly WireSeries[] }>(
+      'api/v1/query',
+      { query: vector, limit: String(sampledMax), ...time },
+      signal,
+    )
     const [counted, { data }] = await Promise.all([count, some])
-    return { count: Number(counted.data.result[0]?.value?.[1] ?? 0), tookMs: counted.tookMs, labels: labelsOf(data.result) }
+    return {
+      count: Number(counted.data.result[0]?.value?.[1] ?? 0),
+      tookMs: counted.tookMs,
+      labels: labelsOf(data.result),
+    }
   }
   const loaded = useLoadState(type === 'scalar' || type === 'string' ? null : `${timeMs} ${text}`, load)
   const found = loaded.answer

@@ -1,4 +1,5 @@
-// Links in notifications lead to an alert's expression, as in Prometheus. This adds the incidents of its rule, which are more useful.
+// Links in notifications lead to an alert's expression, as in Prometheus. This adds the incidents of its rule, which
+// are more useful.
 import type { IncidentList } from '../../../../protocols/http/incidents.ts'
 import type { RulesData } from '../../../../protocols/http/prometheus-responses.ts'
 import { escapedRegex } from '../../alerts/matchers.ts'
@@ -14,7 +15,9 @@ const days = 30
 
 export function OfAlert({ expr }: { expr: string }) {
   const groups = useApi<RulesData>('api/v1/rules', { type: 'alert', exclude_alerts: 'true' }).answer?.data.groups ?? []
-  const names = [...new Set(groups.flatMap((group) => group.rules).flatMap(({ query, name }) => (query === expr ? [name] : [])))]
+  const names = [
+    ...new Set(groups.flatMap((group) => group.rules).flatMap(({ query, name }) => (query === expr ? [name] : []))),
+  ]
   const search = `{alertname=~${JSON.stringify(names.map(escapedRegex).join('|'))}}`
   const now = useNow(30_000)
   const start = String(Math.floor(now / 1000) - days * 86_400)
@@ -27,7 +30,9 @@ export function OfAlert({ expr }: { expr: string }) {
       <Notice kind="info">
         The alert <b class="name">{names.join(', ')}</b> has this expression.{' '}
         {list.total === 0 && `It has no incidents in the last ${days} days.`}
-        {list.total > shownMax && <a href={listLink({ search, last: `${days}d` })}>All {countText(list.total)} incidents</a>}
+        {list.total > shownMax && (
+          <a href={listLink({ search, last: `${days}d` })}>All {countText(list.total)} incidents</a>
+        )}
       </Notice>
       <IncidentRows incidents={firingFirst.slice(0, shownMax)} now={now} />
     </>

@@ -32,12 +32,21 @@ export function GraphOptions({ read, set }: Props) {
   const lowest = lowestOf(read)
   const compare = read('compare')
   const showsExemplars = read('show_exemplars') === '1'
-  const changed = [isStacked, lowest !== null, compare !== '', showsExemplars, resolutionText(readResolution(read)) !== ''].filter(
-    Boolean,
-  ).length
+  const changed = [
+    isStacked,
+    lowest !== null,
+    compare !== '',
+    showsExemplars,
+    resolutionText(readResolution(read)) !== '',
+  ].filter(Boolean).length
   const text = [<span class={styles.text}>Options</span>, changed > 0 && <b class={styles.count}>{changed}</b>]
   return (
-    <Dropdown label="Graph options" align="end" button={{ icon: SlidersHorizontal, 'aria-label': 'Graph options' }} text={text}>
+    <Dropdown
+      label="Graph options"
+      align="end"
+      button={{ icon: SlidersHorizontal, 'aria-label': 'Graph options' }}
+      text={text}
+    >
       {() => (
         <div class={styles.options}>
           <div>
@@ -45,7 +54,9 @@ export function GraphOptions({ read, set }: Props) {
             <Segments
               label="Display"
               value={isStacked ? 'stacked' : 'lines'}
-              choose={(mode) => set({ stacked: null, display_mode: mode, ...(mode === 'stacked' && { compare: null }) }, true)}
+              choose={(mode) =>
+                set({ stacked: null, display_mode: mode, ...(mode === 'stacked' && { compare: null }) }, true)
+              }
               options={[
                 ['lines', 'Lines'],
                 ['stacked', 'Stacked'],
@@ -58,15 +69,27 @@ export function GraphOptions({ read, set }: Props) {
             <Choice
               value={compare}
               choose={(ago) => set({ compare: ago || null }, true)}
-              options={comparisons.some(([ago]) => ago === compare) ? comparisons : [...comparisons, [compare, `${compare} earlier`]]}
+              options={
+                comparisons.some(([ago]) => ago === compare)
+                  ? comparisons
+                  : [...comparisons, [compare, `${compare} earlier`]]
+              }
             />
           </label>
           <label class={styles.check}>
-            <input type="checkbox" checked={lowest !== null} onChange={() => set({ y_axis_min: lowest === null ? '0' : null }, true)} />
+            <input
+              type="checkbox"
+              checked={lowest !== null}
+              onChange={() => set({ y_axis_min: lowest === null ? '0' : null }, true)}
+            />
             Start the Y axis at {lowest ?? 0}
           </label>
           <label class={styles.check}>
-            <input type="checkbox" checked={showsExemplars} onChange={() => set({ show_exemplars: showsExemplars ? '0' : '1' }, true)} />
+            <input
+              type="checkbox"
+              checked={showsExemplars}
+              onChange={() => set({ show_exemplars: showsExemplars ? '0' : '1' }, true)}
+            />
             Show exemplars
           </label>
         </div>

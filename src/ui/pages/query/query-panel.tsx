@@ -58,7 +58,9 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const isEmpty = exprs.every((expr) => expr.trim() === '')
   const tab = tabOf(read('tab'), isEmpty)
   const { typed, version, write, replace, submit } = useTypedExpressions(prefix, exprs)
-  const [chosenRange, setRange] = useCarriedRange(readRange(read), (next, isReplaced) => set(rangeValues(next, nowMs()), isReplaced))
+  const [chosenRange, setRange] = useCarriedRange(readRange(read), (next, isReplaced) =>
+    set(rangeValues(next, nowMs()), isReplaced),
+  )
   const range = chosenRange ?? defaultRange
   const [runs, setRuns] = useState(0)
   // A range such as Today grows with the clock, which must not start a query at each rendering
@@ -67,7 +69,14 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
     [range.from, range.to, tab, exprs.join(), runs, useClockOffset()],
   )
   const stepMs = stepOf(readResolution(read), rangeMs)
-  const asked: Asked = { exprs, isRange: tab === 'graph', rangeMs, endMs, stepMs, compareMs: readDuration(read('compare')) ?? 0 }
+  const asked: Asked = {
+    exprs,
+    isRange: tab === 'graph',
+    rangeMs,
+    endMs,
+    stepMs,
+    compareMs: readDuration(read('compare')) ?? 0,
+  }
   const queries = useQueries(asked, tab === 'explain')
   const isAnswered = queries.answers.length > 0 || queries.problems.length > 0
   const run = (): void => {
@@ -82,7 +91,9 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   const format = (): void => {
     setRemark('')
     Promise.all(
-      typed.map(async (query) => (query.trim() === '' ? '' : (await callApi<string>('api/v1/format_query', { query })).data)),
+      typed.map(async (query) =>
+        query.trim() === '' ? '' : (await callApi<string>('api/v1/format_query', { query })).data,
+      ),
     ).then(replace, (thrown: unknown) => setRemark(messageOf(thrown)))
   }
   return (
@@ -114,7 +125,11 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
       <div class={styles.controls} data-undimmed>
         <Actions exprs={typed} set={(values) => set({ tab, ...values })} {...{ showsTree, format, remove }} />
         <span class={styles.run}>
-          {tab === 'graph' ? <TimePicker range={range} set={setRange} /> : <InstantPicker range={range} endMs={endMs} set={setRange} />}
+          {tab === 'graph' ? (
+            <TimePicker range={range} set={setRange} />
+          ) : (
+            <InstantPicker range={range} endMs={endMs} set={setRange} />
+          )}
           {queries.isRunning ? (
             <Button icon={CircleStop} onClick={queries.cancel} children="Cancel" />
           ) : (
@@ -125,7 +140,11 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
       <div class={styles.views}>
         <Segments label="Show as" isTabs value={tab} choose={(next) => set({ tab: next })} options={tabs} />
         <span class={styles.status} aria-live="polite">
-          {queries.isRunning ? 'Running …' : isAnswered && queries.problems.length === 0 && tab !== 'explain' ? answeredText(queries) : ''}
+          {queries.isRunning
+            ? 'Running …'
+            : isAnswered && queries.problems.length === 0 && tab !== 'explain'
+              ? answeredText(queries)
+              : ''}
         </span>
         {tab === 'graph' && <GraphOptions read={read} set={set} />}
       </div>
@@ -144,7 +163,9 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
           isStacked={isStackedIn(read)}
           lowest={lowestOf(read)}
           showsExemplars={read('show_exemplars') === '1'}
-          zoom={(fromMs, toMs) => setRange(rangeBetween(Math.floor(fromMs / 1000) * 1000, Math.ceil(toMs / 1000) * 1000))}
+          zoom={(fromMs, toMs) =>
+            setRange(rangeBetween(Math.floor(fromMs / 1000) * 1000, Math.ceil(toMs / 1000) * 1000))
+          }
         />
       )}
       {showsTree && tab !== 'explain' && !isEmpty && (
@@ -158,14 +179,20 @@ export function Panel({ parameters, prefix, set, remove }: PanelProps) {
   )
 }
 
-/** The expressions as the user has typed them, which are kept as a draft until they run. @param exprs those in the URL. */
+/**
+ * The expressions as the user has typed them, which are kept as a draft until they run.
+ * @param exprs those in the URL.
+ */
 function useTypedExpressions(prefix: string, exprs: readonly string[]) {
   const shown = exprs.join('\0')
   /** The key of the draft that belongs to these expressions in this panel. */
   const draftKey = `${prefix}${shown}`
   const [typed, setTyped] = useState<readonly string[]>(() => draft(draftKey)?.split('\0') ?? exprs)
   const [version, setVersion] = useState(0)
-  /** The last expressions that this panel wrote into the URL. The URL changes after this, when the user may already have typed more. */
+  /**
+   * The last expressions that this panel wrote into the URL. The URL changes after this, when the user may already have
+   * typed more.
+   */
   const known = useRef(shown)
   const latest = useRef(typed)
   latest.current = typed

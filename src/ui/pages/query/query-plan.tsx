@@ -16,8 +16,8 @@ export function WhereItRuns({ expr, timeMs }: { expr: string; timeMs: number | n
       <h3>Where it runs</h3>
       <p class="hint small">
         {workers === 1 ? 'One storage worker' : `${countText(workers)} storage workers`} in{' '}
-        {stages === 1 ? 'one stage' : `${stages} stages`}: {bytesText(bytesToShards)} to the shards, {bytesText(bytesToCoordinator)} to the
-        coordinator.
+        {stages === 1 ? 'one stage' : `${stages} stages`}: {bytesText(bytesToShards)} to the shards,{' '}
+        {bytesText(bytesToCoordinator)} to the coordinator.
       </p>
       <ul class={styles.tree}>
         <Operation node={root} />

@@ -1,5 +1,5 @@
-// The time range of a panel in its parameters. Prometheus has a length and an end, `range_input` and `end_input`. They cannot express a
-// range such as Today, which therefore has `from` and `to` as well.
+// The time range of a panel in its parameters. Prometheus has a length and an end, `range_input` and `end_input`. They
+// cannot express a range such as Today, which therefore has `from` and `to` as well.
 import { rangeBetween, rangeOfLength, resolveRange, type TimeRange } from '../../time/range.ts'
 import { durationOf, inputTime } from '../../time/times.ts'
 
@@ -19,7 +19,8 @@ export function readRange(read: (name: string) => string): TimeRange | null {
 }
 
 /** The length of a range that ends now, as it is written; undefined for other ranges. */
-const lengthOf = ({ from, to }: TimeRange): string | undefined => (to === 'now' ? /^now-([1-9]\d*[smhdw])$/.exec(from)?.[1] : undefined)
+const lengthOf = ({ from, to }: TimeRange): string | undefined =>
+  to === 'now' ? /^now-([1-9]\d*[smhdw])$/.exec(from)?.[1] : undefined
 
 /** Both ends in whole seconds, as Prometheus' parameters have them. */
 function endsOf(range: TimeRange, nowMs: number): readonly [startMs: number, endMs: number] {
@@ -41,8 +42,15 @@ export function rangeValues(range: TimeRange, nowMs: number): PanelValues {
   }
 }
 
-/** What a panel queries. `endMs` is null if the time of each request will do; without a graph, it is the evaluation time. */
-export function queriedTimes(range: TimeRange, isGraph: boolean, nowMs: number): Readonly<{ rangeMs: number; endMs: number | null }> {
+/**
+ * What a panel queries. `endMs` is null if the time of each request will do; without a graph, it is the evaluation
+ * time.
+ */
+export function queriedTimes(
+  range: TimeRange,
+  isGraph: boolean,
+  nowMs: number,
+): Readonly<{ rangeMs: number; endMs: number | null }> {
   const [startMs, endMs] = endsOf(range, nowMs)
   const followsClock = isGraph ? lengthOf(range) !== undefined : range.to === 'now'
   return { rangeMs: endMs - startMs, endMs: followsClock ? null : endMs }

@@ -57,7 +57,10 @@ export function Results(props: {
       {now.map((answer) => (
         <Rest key={answer.expr} answer={answer} zoom={zoom} isNamed={now.length > 1} Table={Table} />
       ))}
-      {showsExemplars && first.isRange && Exemplars !== null && now.map((answer) => <Exemplars key={answer.expr} answer={answer} />)}
+      {showsExemplars &&
+        first.isRange &&
+        Exemplars !== null &&
+        now.map((answer) => <Exemplars key={answer.expr} answer={answer} />)}
       {!first.isRange && <p class="hint small">Evaluated at {timeText(first.endMs)}</p>}
     </>
   )
@@ -84,17 +87,22 @@ function Remarks({ answer: { expr, series, scalar, warnings, infos, isCut, endMs
 }
 
 function Cut({ expr, timeMs, shown }: { expr: string; timeMs: number; shown: number }) {
-  const { answer } = useApi<{ result: readonly WireSeries[] }>('api/v1/query', { query: `count(${expr}\n)`, time: String(timeMs / 1000) })
+  const { answer } = useApi<{ result: readonly WireSeries[] }>('api/v1/query', {
+    query: `count(${expr}\n)`,
+    time: String(timeMs / 1000),
+  })
   const count = answer === null ? 'the' : countText(Number(answer.data.result[0]?.value?.[1] ?? shown))
   return (
     <Notice>
-      Showing {countText(shown)} of {count} series. Use <code>topk(10, …)</code> or <code>sum by (…) (…)</code> to get fewer.
+      Showing {countText(shown)} of {count} series. Use <code>topk(10, …)</code> or <code>sum by (…) (…)</code> to get
+      fewer.
     </Notice>
   )
 }
 
 function NoData({ expr, timeMs, gaps }: { expr: string; timeMs: number; gaps: readonly string[] }) {
-  const explain = async (signal: AbortSignal) => (await import('../../queries/why-empty.ts')).whyEmpty(expr, timeMs, gaps, signal)
+  const explain = async (signal: AbortSignal) =>
+    (await import('../../queries/why-empty.ts')).whyEmpty(expr, timeMs, gaps, signal)
   const reason = useLoad(`${timeMs} ${expr}`, explain).answer
   return (
     <Empty icon={SearchX} title="No data">
@@ -104,16 +112,29 @@ function NoData({ expr, timeMs, gaps }: { expr: string; timeMs: number; gaps: re
 }
 
 /** Displays results other than lines. */
-function Rest({ answer, zoom, isNamed, Table }: { answer: Answered; zoom: Zoom; isNamed: boolean; Table: typeof ResultTable | null }) {
+function Rest({
+  answer,
+  zoom,
+  isNamed,
+  Table,
+}: {
+  answer: Answered
+  zoom: Zoom
+  isNamed: boolean
+  Table: typeof ResultTable | null
+}) {
   const { series, scalar, isRange, expr } = answer
   if (scalar !== null) return <p class={styles.scalar}>{scalar}</p>
   if (series.length === 0) return null
-  if (isRange) return series.some(({ histograms }) => histograms !== undefined) ? <Heat answer={answer} zoom={zoom} /> : null
+  if (isRange)
+    return series.some(({ histograms }) => histograms !== undefined) ? <Heat answer={answer} zoom={zoom} /> : null
   const histograms = series.filter(({ histogram }) => histogram !== undefined)
   return (
     <>
       {isNamed && <pre class={styles.expression}>{expr}</pre>}
-      {Table !== null && <Table key={expr} series={series} isOrdered={/\b(sort\w*\s*\(|topk\b|bottomk\b)/i.test(expr)} />}
+      {Table !== null && (
+        <Table key={expr} series={series} isOrdered={/\b(sort\w*\s*\(|topk\b|bottomk\b)/i.test(expr)} />
+      )}
       {histograms.length > 0 && <Bars series={histograms} />}
     </>
   )

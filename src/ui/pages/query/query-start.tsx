@@ -15,7 +15,8 @@ export function Start({ open }: Readonly<{ open: (expr: string) => void }>) {
   return (
     <>
       <Empty icon={ChartLine} title="Type an expression">
-        <kbd>Enter</kbd> runs it, and <kbd>Shift Enter</kbd> adds a line. To find a metric, use <a href="explore">Explore</a>.
+        <kbd>Enter</kbd> runs it, and <kbd>Shift Enter</kbd> adds a line. To find a metric, use{' '}
+        <a href="explore">Explore</a>.
       </Empty>
       <div class={styles.suggestions}>
         <span class="quiet small">{recent.length > 0 ? 'Recent queries' : 'Examples'}</span>

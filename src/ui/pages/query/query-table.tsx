@@ -34,17 +34,24 @@ const restPx = 450
 export function ResultTable({ series, isOrdered }: { series: readonly WireSeries[]; isOrdered: boolean }) {
   const [filter, setFilter] = useState('')
   const [chosenOrder, setOrder] = useState<Order | null>(null)
-  const order: Order | null = chosenOrder ?? (isOrdered || series.length > presortedMax ? null : { by: 'series', direction: 'up' })
+  const order: Order | null =
+    chosenOrder ?? (isOrdered || series.length > presortedMax ? null : { by: 'series', direction: 'up' })
   const rows = useMemo(
     () => sorted(filter === '' ? series : series.filter((one) => matches(filter, nameOf(one))), order),
     [series, filter, chosenOrder],
   )
   const common = useMemo(() => commonOf(series), [series])
   const hidden = new Set(Object.keys(common))
-  const first = useMemo(() => (series.length > fewRows ? tellingLabels(series.slice(0, 1000).map(({ metric }) => metric)) : []), [series])
+  const first = useMemo(
+    () => (series.length > fewRows ? tellingLabels(series.slice(0, 1000).map(({ metric }) => metric)) : []),
+    [series],
+  )
   const labels = useMemo(() => labelLengths(series).filter(([name]) => !hidden.has(name)), [series])
   const valueLength = useMemo(() => largest(series.map(({ value }) => value?.[1].length ?? Infinity)), [series])
-  const sortable = (by: Order['by'], atFirst: Order['direction'] = 'up'): Pick<Column<WireSeries>, 'order' | 'sort'> => ({
+  const sortable = (
+    by: Order['by'],
+    atFirst: Order['direction'] = 'up',
+  ): Pick<Column<WireSeries>, 'order' | 'sort'> => ({
     order: order?.by === by ? order.direction : '',
     sort: () => setOrder({ by, direction: order?.by !== by ? atFirst : order.direction === 'up' ? 'down' : 'up' }),
   })
@@ -122,7 +129,8 @@ function commonOf(series: readonly WireSeries[]): LabelSet {
 /** The name of each label and the length of its longest value, the metric's name first. */
 function labelLengths(series: readonly WireSeries[]): (readonly [name: string, length: number])[] {
   const lengths = new Map<string, number>()
-  for (const { metric } of series) for (const name in metric) lengths.set(name, Math.max(lengths.get(name) ?? 0, metric[name]!.length))
+  for (const { metric } of series)
+    for (const name in metric) lengths.set(name, Math.max(lengths.get(name) ?? 0, metric[name]!.length))
   return [...lengths].sort(([a], [b]) => Number(b === '__name__') - Number(a === '__name__') || compareTexts(a, b))
 }
 
@@ -131,7 +139,8 @@ const labelOf = ({ metric }: WireSeries, name: string): string => (Object.hasOwn
 function sorted(rows: readonly WireSeries[], order: Order | null): readonly WireSeries[] {
   if (order === null) return rows
   const { by, direction } = order
-  const textOf = by === 'series' ? nameOf : by === 'value' ? valueText : (one: WireSeries) => labelOf(one, by.slice('label '.length))
+  const textOf =
+    by === 'series' ? nameOf : by === 'value' ? valueText : (one: WireSeries) => labelOf(one, by.slice('label '.length))
   const sign = direction === 'up' ? 1 : -1
   return rows.toSorted((a, b) => sign * compareTexts(textOf(a), textOf(b)))
 }
@@ -143,5 +152,8 @@ const numberOf = (text: string): number => Number(text.replace('Inf', 'Infinity'
 /** CSV with a column for each label. */
 function csvOf(rows: readonly WireSeries[]): string {
   const labels = [...new Set(rows.flatMap(({ metric }) => Object.keys(metric)))].sort()
-  return csvText([[...labels, 'value'], ...rows.map((one) => [...labels.map((name) => one.metric[name] ?? ''), valueText(one)])])
+  return csvText([
+    [...labels, 'value'],
+    ...rows.map((one) => [...labels.map((name) => one.metric[name] ?? ''), valueText(one)]),
+  ])
 }

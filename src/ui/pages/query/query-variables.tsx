@@ -1,4 +1,5 @@
-// Explains the variables in an expression that was copied from a dashboard, and offers durations in place of Grafana's own.
+// Explains the variables in an expression that was copied from a dashboard, and offers durations in place of Grafana's
+// own.
 import { durationOf } from '../../time/times.ts'
 import { Button } from '../../design/button.tsx'
 import { Notice } from '../../design/notice.tsx'
@@ -9,7 +10,12 @@ const variable = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`[^`]*`|#.*|\$(?:\{(\w+)(?
 /** Covers four scrapes at Prometheus' default interval. */
 const rateMsMin = 300_000
 
-type Props = Readonly<{ exprs: readonly string[]; rangeMs: number; stepMs: number; set: (exprs: readonly string[]) => void }>
+type Props = Readonly<{
+  exprs: readonly string[]
+  rangeMs: number
+  stepMs: number
+  set: (exprs: readonly string[]) => void
+}>
 
 export function DashboardVariables({ exprs, rangeMs, stepMs, set }: Props) {
   const rateMs = Math.max(rateMsMin, 2 * stepMs)
@@ -22,15 +28,19 @@ export function DashboardVariables({ exprs, rangeMs, stepMs, set }: Props) {
     ['__range_s', String(rangeMs / 1000)],
     ['__range_ms', String(rangeMs)],
   ])
-  const names = [...new Set(exprs.flatMap((expr) => [...expr.matchAll(variable)].flatMap(([, braced, bare]) => braced ?? bare ?? [])))]
+  const names = [
+    ...new Set(
+      exprs.flatMap((expr) => [...expr.matchAll(variable)].flatMap(([, braced, bare]) => braced ?? bare ?? [])),
+    ),
+  ]
   if (names.length === 0) return null
   const known = names.filter((name) => values.has(name))
   const replaced = (expr: string): string =>
     expr.replace(variable, (whole, braced?: string, bare?: string) => values.get(braced ?? bare ?? '') ?? whole)
   return (
     <Notice kind="info">
-      {names.map((name) => `$${name}`).join(', ')} {names.length === 1 ? 'is a variable' : 'are variables'} of dashboards, and not part of
-      PromQL.{' '}
+      {names.map((name) => `$${name}`).join(', ')} {names.length === 1 ? 'is a variable' : 'are variables'} of
+      dashboards, and not part of PromQL.{' '}
       {known.length === 0 ? (
         'Write a value instead.'
       ) : (

@@ -24,7 +24,13 @@ export function DraftSave({ rule, tenant, parameters, isTested }: Props) {
   const save = async (): Promise<void> => {
     const saved = await saveRule(address, ruleGroup({ ...rule, group: name }), replaced)
     const next = new URLSearchParams(parameters)
-    for (const [key, value] of Object.entries({ tenant, namespace: address.namespace, group: name, ...saved, saved: 1 }))
+    for (const [key, value] of Object.entries({
+      tenant,
+      namespace: address.namespace,
+      group: name,
+      ...saved,
+      saved: 1,
+    }))
       next.set(key, String(value))
     discard()
     go('draft', next, true)
@@ -43,7 +49,12 @@ export function DraftSave({ rule, tenant, parameters, isTested }: Props) {
       </label>
       <label>
         Group
-        <input required disabled={replaced !== null} value={name} onInput={(event) => change({ name: event.currentTarget.value })} />
+        <input
+          required
+          disabled={replaced !== null}
+          value={name}
+          onInput={(event) => change({ name: event.currentTarget.value })}
+        />
       </label>
       <span class="hint small">{replaced === null ? 'Adds the rule to this group.' : 'Replaces the saved rule.'}</span>
       <Problem text={problem} />

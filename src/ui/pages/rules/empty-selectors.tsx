@@ -3,7 +3,9 @@ import type { EmptySelectorData } from '../../../../protocols/http/prometheus-re
 import { Notice } from '../../design/notice.tsx'
 import { diagnosisText } from '../../queries/why-empty.ts'
 
-export function hasVanished({ emptySelectors = [] }: Readonly<{ emptySelectors?: readonly EmptySelectorData[] }>): boolean {
+export function hasVanished({
+  emptySelectors = [],
+}: Readonly<{ emptySelectors?: readonly EmptySelectorData[] }>): boolean {
   return emptySelectors.some(({ vanished }) => vanished !== undefined)
 }
 

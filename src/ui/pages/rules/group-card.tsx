@@ -27,7 +27,8 @@ export type Group = RulesData['groups'][number]
 export type Rule = Group['rules'][number]
 
 export const isBroken = (rule: Rule): boolean => rule.health === 'err' || hasVanished(rule)
-export const isInState = (rule: Rule, state: 'firing' | 'pending'): boolean => rule.type === 'alerting' && rule.state === state
+export const isInState = (rule: Rule, state: 'firing' | 'pending'): boolean =>
+  rule.type === 'alerting' && rule.state === state
 
 type Props = Readonly<{
   group: Group
@@ -50,10 +51,20 @@ export function GroupCard({ group, rules, opens, ordered }: Props) {
   const actions = (isEditable || takesOrders(flags)) && (
     <>
       {isEditable && (
-        <LinkButton kind="plain" isSmall icon={Pencil} label="Edit or delete the group" href={groupLink({ ...saved, name })} />
+        <LinkButton
+          kind="plain"
+          isSmall
+          icon={Pencil}
+          label="Edit or delete the group"
+          href={groupLink({ ...saved, name })}
+        />
       )}
       {takesOrders(flags) && (
-        <Menu label={`Actions for the group ${name}`} button={{ kind: 'plain', isSmall: true, icon: Ellipsis }} align="end">
+        <Menu
+          label={`Actions for the group ${name}`}
+          button={{ kind: 'plain', isSmall: true, icon: Ellipsis }}
+          align="end"
+        >
           {(close) => (
             <OrderItems
               runText="Evaluate now"
@@ -136,7 +147,9 @@ function RuleRow({ group, rule }: Readonly<{ group: Group; rule: Rule }>) {
       </span>
       <span class={styles.title}>
         <b class="name">{rule.name}</b>
-        {rule.type === 'alerting' && rule.duration > 0 && <code class="quiet">for: {durationOf(rule.duration * 1000)}</code>}
+        {rule.type === 'alerting' && rule.duration > 0 && (
+          <code class="quiet">for: {durationOf(rule.duration * 1000)}</code>
+        )}
         <Labels labels={rule.labels} />
         {rule.emptySelectors !== undefined && (
           <State of={hasVanished(rule) ? 'bad' : 'off'} isBadge>
@@ -230,6 +243,7 @@ function backtestLink(group: Group, rule: AlertingRuleData): string {
   const { saved, rules } = group
   const parameters = draftOfRule(group, rule)
   if (saved !== undefined)
-    for (const [key, value] of Object.entries({ ...saved, index: rules.indexOf(rule) })) parameters.set(key, String(value))
+    for (const [key, value] of Object.entries({ ...saved, index: rules.indexOf(rule) }))
+      parameters.set(key, String(value))
   return `draft?${parameters.toString()}`
 }

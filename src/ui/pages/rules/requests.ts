@@ -24,7 +24,8 @@ const ruler = (...names: string[]): string => `config/v1/rules/${names.map(encod
 const own = (...names: string[]): string => `api/promhive/saved_rules/${names.map(encodeURIComponent).join('/')}`
 const dataOf = <T>(text: string): T => (JSON.parse(text) as Readonly<{ data: T }>).data
 /** @param version '' for a new group. */
-const replacing = (version: string): Record<string, string> => (version === '' ? { 'If-None-Match': '*' } : { 'If-Match': `"${version}"` })
+const replacing = (version: string): Record<string, string> =>
+  version === '' ? { 'If-None-Match': '*' } : { 'If-Match': `"${version}"` }
 
 export const versionsOf = async ({ tenant, namespace, name }: GroupAddress): Promise<readonly VersionData[]> =>
   dataOf(await exchange('GET', own(namespace, name), null, tenantHeader(tenant)))
@@ -39,7 +40,11 @@ export const deleteGroup = ({ tenant, namespace, name }: GroupAddress, version: 
   exchange('DELETE', ruler(namespace, name), null, { ...tenantHeader(tenant), ...replacing(version) })
 
 /** @param text a group with one rule. @param replaced null adds the rule. */
-export async function saveRule({ tenant, namespace }: Namespace, text: string, replaced: SavedRuleData | null): Promise<SavedRuleData> {
+export async function saveRule(
+  { tenant, namespace }: Namespace,
+  text: string,
+  replaced: SavedRuleData | null,
+): Promise<SavedRuleData> {
   const headers = { ...tenantHeader(tenant), ...(replaced !== null && replacing(replaced.version)) }
   return dataOf(await exchange('POST', `${own(namespace)}?index=${replaced?.index ?? ''}`, text, headers))
 }

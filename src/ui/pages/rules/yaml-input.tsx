@@ -1,4 +1,5 @@
-// A text area for YAML, with line numbers and highlighting. Its own text is transparent, and lies over a highlighted copy.
+// A text area for YAML, with line numbers and highlighting. Its own text is transparent, and lies over a highlighted
+// copy.
 import { useId } from 'preact/hooks'
 import { Highlighted } from '../../parts/source-code.tsx'
 import styles from './rule-group.module.css'

@@ -13,7 +13,9 @@ const weekMs = 7 * 86_400_000
 
 /** '' if nothing was sent. */
 export const pastNotifications = (matchers: readonly Matcher[], signal: AbortSignal): Promise<string> =>
-  serves === 'alertmanager' ? lastNotification(matchers.map(matcherText), signal) : recordedNotifications(matchers, signal)
+  serves === 'alertmanager'
+    ? lastNotification(matchers.map(matcherText), signal)
+    : recordedNotifications(matchers, signal)
 
 async function recordedNotifications(matchers: readonly Matcher[], signal: AbortSignal): Promise<string> {
   const filter = { 'match[]': selectorText(matchers), start: String((nowMs() - weekMs) / 1000) }

@@ -16,7 +16,9 @@ export function SilenceDialog({ labels, close }: { labels: LabelSet; close: () =
   const [problem, setProblem] = useState('')
   const filter = matchersText(equalMatchers(labels))
   const undo = (): void => {
-    sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)).then(close, (thrown: unknown) => setProblem(messageOf(thrown)))
+    sendChange('DELETE', alertmanagerPath(`api/v2/silence/${made}`)).then(close, (thrown: unknown) =>
+      setProblem(messageOf(thrown)),
+    )
   }
   return (
     <RowDialog title="New silence" close={close}>

@@ -74,8 +74,19 @@ export function SilenceForm({
     try {
       remember('author', author)
       const id = edited?.id ?? ''
-      const body = { ...(id !== '' && { id }), matchers, ...current, createdBy: author, comment: why, annotations: edited?.annotations }
-      const { silenceID } = await sendChange<Readonly<{ silenceID: string }>>('POST', alertmanagerPath('api/v2/silences'), body)
+      const body = {
+        ...(id !== '' && { id }),
+        matchers,
+        ...current,
+        createdBy: author,
+        comment: why,
+        annotations: edited?.annotations,
+      }
+      const { silenceID } = await sendChange<Readonly<{ silenceID: string }>>(
+        'POST',
+        alertmanagerPath('api/v2/silences'),
+        body,
+      )
       leave(id === '' ? silenceID : '')
     } catch (thrown) {
       setProblem(messageOf(thrown))
@@ -100,7 +111,12 @@ export function SilenceForm({
       }}
     >
       <MatchersInput text={text} startsAsText={text !== given} set={(next) => change({ text: next })} />
-      <TimeInputs start={start} span={span} times={times} change={(some) => change({ timeChanges: { ...timeChanges, ...some } })} />
+      <TimeInputs
+        start={start}
+        span={span}
+        times={times}
+        change={(some) => change({ timeChanges: { ...timeChanges, ...some } })}
+      />
       <div class={styles.fields}>
         <label>
           Your name
@@ -124,7 +140,9 @@ export function SilenceForm({
       </div>
       <Matches {...matches} />
       {critical > 0 && (
-        <Notice>This silence stops the notifications of {critical === 1 ? 'a critical alert' : `${critical} critical alerts`}.</Notice>
+        <Notice>
+          This silence stops the notifications of {critical === 1 ? 'a critical alert' : `${critical} critical alerts`}.
+        </Notice>
       )}
       <Problem text={problem} />
       <DialogActions>
@@ -173,7 +191,13 @@ function MatchersInput({ text, startsAsText, set }: MatchersProps) {
           {matchers.map((one, i) => (
             <span key={i}>
               <Label name={one.name} operator={operatorOf(one)} value={one.value} />
-              <Button kind="plain" isSmall icon={X} label={`Remove ${matcherText(one)}`} onClick={() => keep(matchers.toSpliced(i, 1))} />
+              <Button
+                kind="plain"
+                isSmall
+                icon={X}
+                label={`Remove ${matcherText(one)}`}
+                onClick={() => keep(matchers.toSpliced(i, 1))}
+              />
             </span>
           ))}
           <Button kind="plain" isSmall icon={Pencil} onClick={() => keep(matchers, true)}>
@@ -181,7 +205,9 @@ function MatchersInput({ text, startsAsText, set }: MatchersProps) {
           </Button>
         </div>
       )}
-      {matchers === null && <p class="hint">Write matchers as alertname="DiskFull", with =, !=, =~ or !~, and commas between them.</p>}
+      {matchers === null && (
+        <p class="hint">Write matchers as alertname="DiskFull", with =, !=, =~ or !~, and commas between them.</p>
+      )}
     </div>
   )
 }
@@ -208,7 +234,11 @@ function TimeInputs({ start, span, times, change }: TimeProps) {
         </label>
         <label>
           Duration
-          <input value={span} aria-invalid={times === 'duration'} onInput={(event) => change({ duration: event.currentTarget.value })} />
+          <input
+            value={span}
+            aria-invalid={times === 'duration'}
+            onInput={(event) => change({ duration: event.currentTarget.value })}
+          />
         </label>
         <Segments
           label="Usual lengths"

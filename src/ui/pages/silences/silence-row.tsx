@@ -56,7 +56,11 @@ export function SilenceRow({
           ))}
       </div>
       <div class={styles.time} title={`${timeText(Date.parse(startsAt))} – ${timeText(Date.parse(endsAt))}`}>
-        {state === 'expired' ? agoText(endsAt) : state === 'pending' ? `starts in ${untilText(startsAt)}` : `${untilText(endsAt)} left`}
+        {state === 'expired'
+          ? agoText(endsAt)
+          : state === 'pending'
+            ? `starts in ${untilText(startsAt)}`
+            : `${untilText(endsAt)} left`}
         <span>until {clockText(endsAt)}</span>
       </div>
       <div class={styles.actions}>
@@ -69,7 +73,9 @@ export function SilenceRow({
             {state === 'expired' ? 'Recreate' : 'Edit'}
           </LinkButton>
         )}
-        {state !== 'expired' && may('silence') && <Button icon={CircleStop} isSmall onClick={expire} children="Expire" />}
+        {state !== 'expired' && may('silence') && (
+          <Button icon={CircleStop} isSmall onClick={expire} children="Expire" />
+        )}
       </div>
     </li>
   )

@@ -12,16 +12,24 @@ export function timeFieldsOf(stored: SilenceTimes | null, nowMs: number): TimeFi
   const startMs = Date.parse(stored.startsAt)
   const minutes = Math.max(1, Math.ceil((Date.parse(stored.endsAt) - Math.max(startMs, nowMs)) / 60_000))
   const parts = [`${Math.floor(minutes / 1440)}d`, `${Math.floor(minutes / 60) % 24}h`, `${minutes % 60}m`]
-  return { start: startMs > nowMs ? timeText(startMs) : '', duration: parts.filter((part) => !part.startsWith('0')).join('') }
+  return {
+    start: startMs > nowMs ? timeText(startMs) : '',
+    duration: parts.filter((part) => !part.startsWith('0')).join(''),
+  }
 }
 
 /** The times to save, or the name of the invalid field. @param changes only the fields that the user has edited. */
-export function silenceTimes(stored: SilenceTimes | null, changes: Partial<TimeFields>, nowMs: number): SilenceTimes | keyof TimeFields {
+export function silenceTimes(
+  stored: SilenceTimes | null,
+  changes: Partial<TimeFields>,
+  nowMs: number,
+): SilenceTimes | keyof TimeFields {
   if (stored !== null && changes.start === undefined && changes.duration === undefined)
     return { startsAt: stored.startsAt, endsAt: stored.endsAt }
   const { start, duration } = { ...timeFieldsOf(stored, nowMs), ...changes }
   const storedMs = stored === null ? nowMs : Date.parse(stored.startsAt)
-  const wantedMs = changes.start === undefined ? Math.max(storedMs, nowMs) : /^\s*(now)?\s*$/.test(start) ? nowMs : readTime(start)
+  const wantedMs =
+    changes.start === undefined ? Math.max(storedMs, nowMs) : /^\s*(now)?\s*$/.test(start) ? nowMs : readTime(start)
   // `02:00`, typed in the evening, is a time of today, and must not silence at once. The current minute is accepted
   if (wantedMs === null || wantedMs <= nowMs - 60_000) return 'start'
   const end = new Date(Math.max(wantedMs, nowMs) + (readDuration(duration) ?? NaN))

@@ -1,4 +1,5 @@
-// Forms for deleting samples, and for freeing the space that deleted samples take. Only for servers with --web.enable-admin-api.
+// Forms for deleting samples, and for freeing the space that deleted samples take. Only for servers with
+// --web.enable-admin-api.
 import { Trash2 } from 'lucide'
 import { useState } from 'preact/hooks'
 import { callApi, formOf, gapsIn, messageOf } from '../../server/api.ts'
@@ -17,7 +18,8 @@ type Order = Readonly<{ question: string; action: string; path: string; done: st
 const countedMax = 1000
 
 const cleaning: Order = {
-  question: 'Blocks with deleted samples are rewritten without them. This can take minutes, and needs free space for the largest block.',
+  question:
+    'Blocks with deleted samples are rewritten without them. This can take minutes, and needs free space for the largest block.',
   action: 'Free the space',
   path: 'api/v1/admin/tsdb/clean_tombstones',
   done: 'No block has deleted samples any more.',
@@ -40,7 +42,10 @@ export function DeleteSamples() {
   const prepare = async (): Promise<void> => {
     const chosen = deletionOf(selector, from, until)
     if (typeof chosen === 'string') return setProblem(chosen)
-    const { data, warnings } = await callApi<readonly unknown[]>('api/v1/series', { ...chosen.parameters, limit: String(countedMax) })
+    const { data, warnings } = await callApi<readonly unknown[]>('api/v1/series', {
+      ...chosen.parameters,
+      limit: String(countedMax),
+    })
     const [gap] = gapsIn(warnings)
     if (data.length === 0 && gap === undefined) return setRemark('No series matches this selector in this time range.')
     const count = `${data.length === countedMax ? 'At least ' : ''}${countText(data.length)} series`
@@ -57,7 +62,9 @@ export function DeleteSamples() {
     <section data-undimmed>
       <h2>Delete samples</h2>
       <div class="box">
-        <p class="hint">Deleted samples cannot be restored. You will see how many series match before anything is deleted.</p>
+        <p class="hint">
+          Deleted samples cannot be restored. You will see how many series match before anything is deleted.
+        </p>
         <form class={styles.fields} onSubmit={(event) => (event.preventDefault(), attempt(prepare))}>
           <label>
             Series
@@ -71,11 +78,19 @@ export function DeleteSamples() {
           </label>
           <label>
             From
-            <input placeholder="the oldest sample" value={from} onInput={(event) => change({ from: event.currentTarget.value })} />
+            <input
+              placeholder="the oldest sample"
+              value={from}
+              onInput={(event) => change({ from: event.currentTarget.value })}
+            />
           </label>
           <label>
             Until
-            <input placeholder="the newest sample" value={until} onInput={(event) => change({ until: event.currentTarget.value })} />
+            <input
+              placeholder="the newest sample"
+              value={until}
+              onInput={(event) => change({ until: event.currentTarget.value })}
+            />
           </label>
           <Button type="submit" kind="danger" icon={Trash2} disabled={isUnderWay}>
             Delete …

@@ -4,9 +4,20 @@ import { nowMs } from '../../server/clock.ts'
 import { readTime, timeText } from '../../text.ts'
 
 /** The parameters of a deletion and what it deletes in words, or what is wrong. */
-export function deletionOf(selector: string, from: string, until: string): Readonly<{ parameters: Parameters; what: string }> | string {
-  const [start, end] = [from, until].map((text) => (text.trim() === '' ? null : readTime(text))) as [number | null, number | null]
-  for (const [text, ms] of [[from, start], [until, end]] as const) if (text.trim() !== '' && ms === null) return `“${text}” is not a time such as ${timeText(nowMs())}.` // prettier-ignore
+export function deletionOf(
+  selector: string,
+  from: string,
+  until: string,
+): Readonly<{ parameters: Parameters; what: string }> | string {
+  const [start, end] = [from, until].map((text) => (text.trim() === '' ? null : readTime(text))) as [
+    number | null,
+    number | null,
+  ]
+  for (const [text, ms] of [
+    [from, start],
+    [until, end],
+  ] as const)
+    if (text.trim() !== '' && ms === null) return `“${text}” is not a time such as ${timeText(nowMs())}.`
   if (start !== null && end !== null && start > end) return 'The end is before the beginning.'
   const parameters = {
     'match[]': selector.trim(),

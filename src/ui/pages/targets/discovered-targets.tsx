@@ -13,14 +13,20 @@ import { countText, matches, type LabelSet } from '../../text.ts'
 import styles from './discovered-targets.module.css'
 
 /** Loads the targets of one pool, because all pools together may have a hundred thousand. */
-export function DiscoveredTargets({ pool, search, state }: Readonly<{ pool: string; search: string; state: readonly string[] }>) {
+export function DiscoveredTargets({
+  pool,
+  search,
+  state,
+}: Readonly<{ pool: string; search: string; state: readonly string[] }>) {
   const { answer } = useApi<TargetsData>('api/v1/targets', { scrapePool: pool }, 30_000)
   const wants = (kind: string): boolean => state.length === 0 || state.includes(kind)
   const found = answer?.data
   const all = [
     ...(wants('dropped') ? (found?.droppedTargets ?? []).map((one) => ({ ...one, labels: null })) : []),
     ...(wants('active') ? (found?.activeTargets ?? []) : []),
-  ].filter(({ discoveredLabels, labels }) => matches(search, `${pool} ${textOf(discoveredLabels)} ${textOf(labels ?? {})}`))
+  ].filter(({ discoveredLabels, labels }) =>
+    matches(search, `${pool} ${textOf(discoveredLabels)} ${textOf(labels ?? {})}`),
+  )
   const [shown, more] = useFirst(all, 50, 200)
   return (
     <>
@@ -29,7 +35,9 @@ export function DiscoveredTargets({ pool, search, state }: Readonly<{ pool: stri
           <Row key={JSON.stringify(discoveredLabels)} pool={pool} discovered={discoveredLabels} labels={labels} />
         ))}
       </List>
-      {answer !== null && all.length === 0 && <CardNote>No target was found{search === '' ? '' : ' that matches the filter'}.</CardNote>}
+      {answer !== null && all.length === 0 && (
+        <CardNote>No target was found{search === '' ? '' : ' that matches the filter'}.</CardNote>
+      )}
       {more !== null && (
         <CardNote>
           {more} {countText(shown.length)} of {countText(all.length)} targets are shown.
@@ -40,7 +48,10 @@ export function DiscoveredTargets({ pool, search, state }: Readonly<{ pool: stri
 }
 
 /** The text that the filter searches, the same as on the server. */
-const textOf = (labels: LabelSet): string => Object.entries(labels).map((pair) => pair.join('=')).join(' ') // prettier-ignore
+const textOf = (labels: LabelSet): string =>
+  Object.entries(labels)
+    .map((pair) => pair.join('='))
+    .join(' ')
 
 /** Removes labels that every target has. */
 const informativeLabels = (labels: LabelSet): LabelSet =>
@@ -58,7 +69,13 @@ function Row({ pool, discovered, labels }: Readonly<{ pool: string; discovered: 
       </span>
       <code class="name">{discovered['__address__']}</code>
       <Labels labels={labels ?? informativeLabels(discovered)} />
-      <Button kind="plain" isSmall icon={isOpen ? ChevronDown : ChevronRight} aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+      <Button
+        kind="plain"
+        isSmall
+        icon={isOpen ? ChevronDown : ChevronRight}
+        aria-expanded={isOpen}
+        onClick={() => setOpen(!isOpen)}
+      >
         {labels === null ? 'Why was it dropped?' : 'Relabeling'}
       </Button>
       {isOpen && (
@@ -86,7 +103,10 @@ function Row({ pool, discovered, labels }: Readonly<{ pool: string; discovered: 
 type Step = Readonly<{ rule: Readonly<Record<string, unknown>>; output: LabelSet; keep: boolean }>
 
 function Steps({ pool, labels }: { pool: string; labels: LabelSet }) {
-  const { answer } = useApi<Readonly<{ steps: readonly Step[] }>>('api/v1/targets/relabel_steps', { scrapePool: pool, labels: JSON.stringify(labels) }) // prettier-ignore
+  const { answer } = useApi<Readonly<{ steps: readonly Step[] }>>('api/v1/targets/relabel_steps', {
+    scrapePool: pool,
+    labels: JSON.stringify(labels),
+  })
   const steps = answer?.data.steps ?? []
   return (
     <section>

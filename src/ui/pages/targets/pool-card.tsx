@@ -54,7 +54,9 @@ export function PoolCard({ pool, deadSites, opens, showAlone, ordered }: Props) 
     (site) => site.name,
   )
   const isDead = ({ labels }: Target): boolean =>
-    dead.get(labels['instance'] ?? '')?.some((site) => Object.keys(labels).every((key) => labels[key] === site.labels[key])) === true
+    dead
+      .get(labels['instance'] ?? '')
+      ?.some((site) => Object.keys(labels).every((key) => labels[key] === site.labels[key])) === true
   return (
     <FoldCard
       title={name}
@@ -179,14 +181,23 @@ function TargetRow({ pool, target, isSiteDown, ordered }: RowProps) {
                 </MenuItem>
               )}
               {webLink(scrapeUrl) !== null && (
-                <MenuItem icon={ExternalLink} href={scrapeUrl} target="_blank" rel="noopener noreferrer" onClick={close}>
+                <MenuItem
+                  icon={ExternalLink}
+                  href={scrapeUrl}
+                  target="_blank"
+                  rel="noopener noreferrer"
+                  onClick={close}
+                >
                   Open endpoint
                 </MenuItem>
               )}
               <MenuItem icon={Copy} onClick={() => (close(), void copyText(scrapeUrl))}>
                 Copy URL
               </MenuItem>
-              <MenuItem icon={Radar} href={`service-discovery?${formOf({ pool, search: labels['instance'] ?? '' }).toString()}`}>
+              <MenuItem
+                icon={Radar}
+                href={`service-discovery?${formOf({ pool, search: labels['instance'] ?? '' }).toString()}`}
+              >
                 Discovered labels
               </MenuItem>
               {ordered !== null && (

@@ -1,4 +1,5 @@
-// Recognizes two common mistakes from a failed scrape: a web site as a target, and a machine without the port of its exporter.
+// Recognizes two common mistakes from a failed scrape: a web site as a target, and a machine without the port of its
+// exporter.
 
 /** `command` checks the address and adds it in the right way. */
 export type TargetHint = Readonly<{ text: string; command: string }>

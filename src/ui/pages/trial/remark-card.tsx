@@ -7,7 +7,12 @@ import { FoldCard } from '../../parts/fold-card.tsx'
 import { clockText, countText } from '../../text.ts'
 import styles from './trial.module.css'
 
-type Props = Readonly<{ title: string; all: readonly (Remark & Partial<Comparison>)[]; theirUrl?: string; opens?: boolean }>
+type Props = Readonly<{
+  title: string
+  all: readonly (Remark & Partial<Comparison>)[]
+  theirUrl?: string
+  opens?: boolean
+}>
 
 export function RemarkCard({ title, all, theirUrl = '', opens = false }: Props) {
   const [shownMax, showAtMost] = useState(6)
@@ -20,7 +25,11 @@ export function RemarkCard({ title, all, theirUrl = '', opens = false }: Props) 
             <li key={i}>
               <div>
                 {name}
-                {subject && <div class="quiet small">{[subjects[subject], basisText(basis, clockText)].filter(Boolean).join(' · ')}</div>}
+                {subject && (
+                  <div class="quiet small">
+                    {[subjects[subject], basisText(basis, clockText)].filter(Boolean).join(' · ')}
+                  </div>
+                )}
               </div>
               <div>
                 <span class="quiet">{detail}</span>

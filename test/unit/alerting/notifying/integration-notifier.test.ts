@@ -22,17 +22,25 @@ describe('retries', () => {
   it.each([
     [8_599, ['0 +a', '8999 +a'], 8_999],
     [8_600, ['0 +a'], 8_600],
-  ])('need a second before the end, which is at least ten seconds away: failure after %i ms', async (afterMs, sent, endedMs) => {
-    const rig = flushRig(brief)
-    rig.responses.push({ ...busy, afterMs })
-    const flush = await rig.flush('+a', 10_000)
-    expect([rig.sent, flush.endedMs]).toEqual([sent, endedMs])
-  })
+  ])(
+    'need a second before the end, which is at least ten seconds away: failure after %i ms',
+    async (afterMs, sent, endedMs) => {
+      const rig = flushRig(brief)
+      rig.responses.push({ ...busy, afterMs })
+      const flush = await rig.flush('+a', 10_000)
+      expect([rig.sent, flush.endedMs]).toEqual([sent, endedMs])
+    },
+  )
 
   it('count as one notification, and log each error once', async () => {
     const rig = flushRig()
     await rig.clock.advance(1_000)
-    rig.responses.push(busy, busy, { ...busy, message: 'other' }, { afterMs: 2_000, fallback: { reason: 'refused', message: 'too long' } })
+    rig.responses.push(
+      busy,
+      busy,
+      { ...busy, message: 'other' },
+      { afterMs: 2_000, fallback: { reason: 'refused', message: 'too long' } },
+    )
     await rig.flush('+a', 10_000)
     const counts = [
       'notifications_total',
@@ -88,7 +96,11 @@ describe('the end of a request', () => {
     const flush = await rig.flush('+a', 100)
     rig.pipeline.cut()
     await rig.clock.advance(1_000)
-    expect([flush.endedMs, rig.sent, rig.decisions.ofGroup(rig.group.key)]).toMatchObject([100, ['0 +a'], [{ times: 1 }]])
+    expect([flush.endedMs, rig.sent, rig.decisions.ofGroup(rig.group.key)]).toMatchObject([
+      100,
+      ['0 +a'],
+      [{ times: 1 }],
+    ])
   })
 
   it('no request begins after a stop, at whichever step of the flush it comes', async () => {
@@ -227,7 +239,7 @@ describe('while an earlier peer is sending', () => {
     await first.flush('+a')
     await second.flush('+a', 60_000)
     await first.flush('', 30_000)
-    expect([first.sent, second.sent]).toEqual([['0 +a', '60000 +a'], ['15000 +a']]) // prettier-ignore
+    expect([first.sent, second.sent]).toEqual([['0 +a', '60000 +a'], ['15000 +a']])
   })
 
   it('the next one also waits for the cluster to settle', async () => {
@@ -284,21 +296,28 @@ describe('the notification log', () => {
     const flush = await rig.flush(alerts)
     expect(flush.endedMs).toBe(null)
     await rig.writes.finishOne(rig.clock)
-    expect([flush.endedMs, rig.decided().at(-1), rig.entry().expiresAtMs - rig.clock.nowMs()]).toEqual([afterMs, decided, 7_200_000])
+    expect([flush.endedMs, rig.decided().at(-1), rig.entry().expiresAtMs - rig.clock.nowMs()]).toEqual([
+      afterMs,
+      decided,
+      7_200_000,
+    ])
   })
 
   it.each([
     ['+a', 6_000_000, 0],
     ['+a', 6_000_001, null],
     ['-a', 6_000_001, 0],
-  ])('an entry of %s is extended if a step of %i ms would let it expire before the next flush', async (alerts, stepMs, endedMs) => {
-    const rig = flushRig(hourly)
-    await rig.flush('+a')
-    await rig.flush(alerts)
-    rig.clock.jumpWall(stepMs)
-    rig.writes.isHolding = true
-    expect(await rig.flush(alerts)).toEqual({ endedMs })
-  })
+  ])(
+    'an entry of %s is extended if a step of %i ms would let it expire before the next flush',
+    async (alerts, stepMs, endedMs) => {
+      const rig = flushRig(hourly)
+      await rig.flush('+a')
+      await rig.flush(alerts)
+      rig.clock.jumpWall(stepMs)
+      rig.writes.isHolding = true
+      expect(await rig.flush(alerts)).toEqual({ endedMs })
+    },
+  )
 
   it("keeps the receiver's data for the notifications of one incident", async () => {
     const rig = flushRig()
@@ -328,8 +347,17 @@ it.each([
   const rig = flushRig({ sendResolved })
   await rig.silence('c')
   await rig.flush('+a-b+c')
-  const { firingAlerts, resolvedAlerts = [], mutedAlerts } = rig.events.find((event) => 'notification' in event).notification
-  expect([rig.sent, firingAlerts.length, resolvedAlerts.length, mutedAlerts.length]).toEqual([[`0 ${alerts}`], 1, resolved, 1])
+  const {
+    firingAlerts,
+    resolvedAlerts = [],
+    mutedAlerts,
+  } = rig.events.find((event) => 'notification' in event).notification
+  expect([rig.sent, firingAlerts.length, resolvedAlerts.length, mutedAlerts.length]).toEqual([
+    [`0 ${alerts}`],
+    1,
+    resolved,
+    1,
+  ])
 })
 
 // `!` marks a flush whose response is lost

@@ -13,11 +13,22 @@ const startMs = 1e12
 const dayMs = 24 * hourMs
 const { receiver } = notification('g')
 
-function peerOf({ clock = simulatedClock(startMs, promisesOnly()), disk = simulatedDisk(seededRng(1)), loadsExpired } = {}) {
+function peerOf({
+  clock = simulatedClock(startMs, promisesOnly()),
+  disk = simulatedDisk(seededRng(1)),
+  loadsExpired,
+} = {}) {
   const peer = { clock, disk, broadcasts: [], warnings: 0 }
   const logger = { ...silentLogger, warn: () => peer.warnings++ }
   const metrics = new MetricsRegistry()
-  const options = { clock, logger, metrics, file: { disk, path: '/data/nflog' }, retentionMs: dayMs, maintenanceMs: 1_000 }
+  const options = {
+    clock,
+    logger,
+    metrics,
+    file: { disk, path: '/data/nflog' },
+    retentionMs: dayMs,
+    maintenanceMs: 1_000,
+  }
   const log = new NotificationStore(options, loadsExpired)
   log.broadcast = (data) => peer.broadcasts.push(data)
   const metric = (name, filter) => metricOf(metrics, `alertmanager_nflog_${name}`, filter)
@@ -41,7 +52,8 @@ it('an amendment keeps the time of the notification, also on a peer whose clock 
   here.clock.jumpWall(60_000)
   await here.log.amend(notification('g', [2n]), hourMs)
   there.log.merge(here.broadcasts[1], false)
-  for (const { entry } of [here, there]) expect(entry()).toMatchObject({ firing: BigUint64Array.of(2n), sentMonotonicMs: 100 })
+  for (const { entry } of [here, there])
+    expect(entry()).toMatchObject({ firing: BigUint64Array.of(2n), sentMonotonicMs: 100 })
 })
 
 it('an amendment without an entry is a new one', async () => {
@@ -70,7 +82,11 @@ it.each([true, false])('a new entry of a peer is stored, and passed on if reques
   await clock.settle()
   disk.crash()
   expect([...disk.read('/data/nflog')]).toEqual([...message])
-  expect([broadcasts.length, metric('gossip_messages_propagated_total'), peer.entry().sentAtMs]).toEqual([+passOn, +passOn, startMs])
+  expect([broadcasts.length, metric('gossip_messages_propagated_total'), peer.entry().sentAtMs]).toEqual([
+    +passOn,
+    +passOn,
+    startMs,
+  ])
 })
 
 it.each([
@@ -107,7 +123,9 @@ it('takes nothing from peers after it was closed', async () => {
 
 it('counts failed writes, and queries with their durations', async () => {
   let readings = 0
-  const { log, disk, metric, entry } = peerOf({ clock: { ...simulatedClock(startMs), monotonicMs: () => 250 * ++readings } })
+  const { log, disk, metric, entry } = peerOf({
+    clock: { ...simulatedClock(startMs), monotonicMs: () => 250 * ++readings },
+  })
   await log.record(notification('g'), hourMs)
   expect(metric('maintenance_errors_total')).toBe(0)
   disk.setFree(0)

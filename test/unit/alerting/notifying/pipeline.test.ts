@@ -1,4 +1,5 @@
-// One flush of a group: what it waits for, and what it leaves in the group, the notification log and the records of decisions.
+// One flush of a group: what it waits for, and what it leaves in the group, the notification log and the records of
+// decisions.
 import { describe, expect, it } from 'vitest'
 import { readMatchers } from '../../../../src/alerting/matching/matchers.ts'
 import { acknowledgementDraft } from '../../../../src/alerting/muting/acknowledgements.ts'
@@ -10,7 +11,9 @@ const minutes = (startMinute, endMinute) => [
 ]
 const intervals = new Map([['night', minutes(0, 10)], ['day', minutes(20, 60)]]) // prettier-ignore
 const matchers = (text) => readMatchers(text, 'fallback').matchers
-const inhibitRules = [{ name: '', sourceMatchers: matchers('alertname=s'), targetMatchers: matchers('alertname=i'), equal: [] }]
+const inhibitRules = [
+  { name: '', sourceMatchers: matchers('alertname=s'), targetMatchers: matchers('alertname=i'), equal: [] },
+]
 const namesIn = (group) => Array.from(group.alerts(), ({ identity }) => identity.name).join('')
 
 describe('waiting', () => {
@@ -122,9 +125,15 @@ describe('muted alerts', () => {
     await rig.silence('q')
     await rig.flush('+s+i+q', 15_000)
     expect(rig.decided()).toEqual(['inhibited i', 'silenced q', 'waiting s', 'sent s'])
-    expect(['inhibition', 'silence'].map((label) => rig.metric('notifications_suppressed_total', { label }))).toEqual([1, 1])
+    expect(['inhibition', 'silence'].map((label) => rig.metric('notifications_suppressed_total', { label }))).toEqual([
+      1, 1,
+    ])
     expect(rig.events.flatMap(Object.keys)).toEqual(['inhibitionMutedAlert', 'silenceMutedAlert', 'notification'])
-    expect(Array.from(rig.group.alerts(), ({ identity }) => rig.group.stateOf(identity))).toEqual(['active', 'suppressed', 'suppressed'])
+    expect(Array.from(rig.group.alerts(), ({ identity }) => rig.group.stateOf(identity))).toEqual([
+      'active',
+      'suppressed',
+      'suppressed',
+    ])
   })
 
   it.each([
@@ -206,7 +215,9 @@ describe('an acknowledged alert', () => {
   async function acknowledge(rig, alerts) {
     await rig.flush(alerts, 20_000)
     const [alert] = rig.group.alerts()
-    await rig.silences.set(acknowledgementDraft(alert, { name: 'Ada', note: '', endsAtMs: rig.clock.nowMs() + 3_600_000 }))
+    await rig.silences.set(
+      acknowledgementDraft(alert, { name: 'Ada', note: '', endsAtMs: rig.clock.nowMs() + 3_600_000 }),
+    )
     return rig
   }
 
@@ -231,7 +242,10 @@ describe('an acknowledged alert', () => {
     for (const alerts of ['-b', '-c', '', '-a']) await rig.flush(alerts)
     const reasons = rig.notifications.map(({ reason }) => reason.split(' ')[0])
     expect(rig.sent.slice(1)).toEqual(['20000 -b+c', '20000 +a-c', '20000 -a'])
-    expect([reasons, rig.decided().filter((one) => one.startsWith('dedup'))]).toEqual([['first', 'some', 'some', 'all'], []])
+    expect([reasons, rig.decided().filter((one) => one.startsWith('dedup'))]).toEqual([
+      ['first', 'some', 'some', 'all'],
+      [],
+    ])
   })
 
   it('counts as silenced until it ends, and new alerts are sent as usual', async () => {

@@ -23,7 +23,13 @@ function diskWith(...bytes) {
 
 /** Entries are numbers, and 0 is invalid. */
 function stateOn(disk) {
-  const state = { clock: simulatedClock(0, promisesOnly()), entries: new Set(), problems: [], errors: 0, openFiles: new Set() }
+  const state = {
+    clock: simulatedClock(0, promisesOnly()),
+    entries: new Set(),
+    problems: [],
+    errors: 0,
+    openFiles: new Set(),
+  }
   const open = disk.open.bind(disk)
   disk.open = (...request) => {
     const file = open(...request)
@@ -106,18 +112,21 @@ describe('writes', () => {
     [0, 16 * mebibyte, false],
     [0, 16 * mebibyte + 1, true],
     [4 * mebibyte + 1, 16 * mebibyte + 4, false],
-  ])('a file of %i bytes that grows to %i is rewritten above four times its size and 16 MiB', async (before, after, isRewritten) => {
-    const disk = newDisk()
-    // Only the sizes matter
-    disk.open = () => ({ writeSynced: async () => {}, sync: async () => {}, close: () => {} })
-    Object.assign(disk, { read: () => new Uint8Array(), rename: () => {} })
-    let rewrites = 0
-    const file = new StateFile({ disk, path }, null, () => (rewrites++, [{ length: before }]))
-    await file.compact()
-    await file.append({ length: after - before })
-    await file.close()
-    expect(rewrites).toBe(isRewritten ? 2 : 1)
-  })
+  ])(
+    'a file of %i bytes that grows to %i is rewritten above four times its size and 16 MiB',
+    async (before, after, isRewritten) => {
+      const disk = newDisk()
+      // Only the sizes matter
+      disk.open = () => ({ writeSynced: async () => {}, sync: async () => {}, close: () => {} })
+      Object.assign(disk, { read: () => new Uint8Array(), rename: () => {} })
+      let rewrites = 0
+      const file = new StateFile({ disk, path }, null, () => (rewrites++, [{ length: before }]))
+      await file.compact()
+      await file.append({ length: after - before })
+      await file.close()
+      expect(rewrites).toBe(isRewritten ? 2 : 1)
+    },
+  )
 })
 
 describe('a disk that fails', () => {
@@ -196,7 +205,9 @@ describe('a start', () => {
     ['is damaged', diskWith(1, 0), 'create', 2],
     ['cannot be read', diskWith(1, 1), 'read', 2],
   ])('that cannot write reports a second error only if entries are lost: the file %s', (_, original, verb, errors) => {
-    const disk = Object.assign(original.copy(seededRng(1)), { failing: (one) => (one === verb ? 'input/output error' : null) })
+    const disk = Object.assign(original.copy(seededRng(1)), {
+      failing: (one) => (one === verb ? 'input/output error' : null),
+    })
     expect(stateOn(disk).errors).toBe(errors)
   })
 })
@@ -212,7 +223,11 @@ it('a rewrite takes large entries as it writes them, and keeps what is appended 
       yield encodeDelimited(new Uint8Array(2 * mebibyte).fill(entry))
     }
   }
-  const file = new StateFile({ clock: simulatedClock(0, promisesOnly()), logger: silentLogger, disk, path }, () => {}, all)
+  const file = new StateFile(
+    { clock: simulatedClock(0, promisesOnly()), logger: silentLogger, disk, path },
+    () => {},
+    all,
+  )
   await file.compact()
   expect([writtenMib, await appended]).toEqual([[0, 0, 4, 4, 8], true])
   disk.crash()

@@ -24,7 +24,11 @@ it.each([
   ],
 ])('with %j, the group waits: %s', ({ resumedMs = 25, endsAtMs = 20, muteTimeIntervals = [], others = [] }, waits) => {
   const alert = { ...posted, origin: { seenAtMs: 10 } }
-  const group = { route: { activeTimeIntervals: [], muteTimeIntervals }, resumedMs, isNotified: (one) => one.isNotified }
+  const group = {
+    route: { activeTimeIntervals: [], muteTimeIntervals },
+    resumedMs,
+    isNotified: (one) => one.isNotified,
+  }
   const muting = {
     silences: { matching: (_, withExpired) => (withExpired ? [{ endsAtMs }] : []) },
     intervals: { holding: (names, atMs) => (atMs === 10 ? names : []) },

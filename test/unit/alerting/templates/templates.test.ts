@@ -19,7 +19,11 @@ const data = templateData(
   notification({
     routeLabels: ['team', 'ops {{ x }}'],
     alerts: [
-      notifiedAlert({ labels: { instance: 'b', zone: 'ü' }, annotations: { n: '1', same: 's' }, startsAt: '2026-01-02T08:34:05.5+05:30' }),
+      notifiedAlert({
+        labels: { instance: 'b', zone: 'ü' },
+        annotations: { n: '1', same: 's' },
+        startsAt: '2026-01-02T08:34:05.5+05:30',
+      }),
       notifiedAlert({
         status: 'resolved',
         labels: { instance: 'a', zone: 'ü' },
@@ -67,7 +71,9 @@ it.each([
 ])('%s', (template, expected) => expect(text(template)).toBe(expected)) // prettier-ignore
 
 // Results of Go 1.26, with a row for each method of Time, Duration, *Location, Month and Weekday. Null: Go fails too.
-const methods = JSON.parse(readFileSync(new URL('../../../golden/template/time-methods.json', import.meta.url), 'utf8')) as {
+const methods = JSON.parse(
+  readFileSync(new URL('../../../golden/template/time-methods.json', import.meta.url), 'utf8'),
+) as {
   variables: string
   rows: [template: string, text: string | null][]
 }
@@ -89,10 +95,12 @@ it('definitions of files replace the defaults, empty ones do not', () => {
     { path: '/a/one.tmpl', text: '{{ define "__subject" }}own{{ end }}{{ define "x" }}1{{ end }}' },
     { path: '/a/two.tmpl', text: '{{ define "__subject" }} {{ end }}{{ define "x" }}2{{ end }}' },
   ])
-  expect(own.text('{{ template "slack.default.title" . }} {{ template "x" }} {{ template "two.tmpl" }}', data)).toEqual({
-    kind: 'ok',
-    text: 'own 2 ',
-  })
+  expect(own.text('{{ template "slack.default.title" . }} {{ template "x" }} {{ template "two.tmpl" }}', data)).toEqual(
+    {
+      kind: 'ok',
+      text: 'own 2 ',
+    },
+  )
   expect(openTemplates([{ path: '/a/b.tmpl', text: 'a\n{{ en }}' }], simulatedClock(0))).toEqual({
     kind: 'failed',
     path: '/a/b.tmpl',

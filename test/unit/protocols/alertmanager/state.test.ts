@@ -3,8 +3,17 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { decodeFullState, decodePart, encodeFullState, encodePart } from '../../../../protocols/alertmanager/cluster.ts'
 import { splitDelimited } from '../../../../protocols/alertmanager/delimited.ts'
-import { decodeNotification, encodeNotification, notificationKey } from '../../../../protocols/alertmanager/notification.ts'
-import { decodeSilence, encodeSilence, silenceBytes, type MeshSilence } from '../../../../protocols/alertmanager/silence.ts'
+import {
+  decodeNotification,
+  encodeNotification,
+  notificationKey,
+} from '../../../../protocols/alertmanager/notification.ts'
+import {
+  decodeSilence,
+  encodeSilence,
+  silenceBytes,
+  type MeshSilence,
+} from '../../../../protocols/alertmanager/silence.ts'
 import { msToNs, nsToMs } from '../../../../protocols/alertmanager/timestamp.ts'
 import { ProtoWriter } from '../../../../protocols/remote/protobuf.ts'
 import { xxhash64 } from '../../../../src/base/xxhash64.ts'
@@ -62,7 +71,11 @@ it('reads a silence from before 0.15, whose comments were a list', () => {
       })
     }
   })
-  expect(decodeSilence(old.written()).silence).toMatchObject({ createdBy: 'first author', comment: 'first', matcherSets: [] })
+  expect(decodeSilence(old.written()).silence).toMatchObject({
+    createdBy: 'first author',
+    comment: 'first',
+    matcherSets: [],
+  })
 })
 
 it('keeps what newer peers add to a silence', () => {
@@ -92,7 +105,9 @@ it('reads and writes an entry of the notification log as Alertmanager does', () 
 
 it('notifications come back as they were written', () => {
   const text = fc.string({ unit: 'grapheme' })
-  const hashes = fc.array(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), { maxLength: 5 }).map((list) => BigUint64Array.from(list))
+  const hashes = fc
+    .array(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), { maxLength: 5 })
+    .map((list) => BigUint64Array.from(list))
   const time = fc.bigInt({ min: -(10n ** 18n), max: 4n * 10n ** 18n })
   const value = fc.oneof(text, fc.double({ noNaN: true }), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }))
   fc.assert(
@@ -116,7 +131,11 @@ it('notifications come back as they were written', () => {
 
 it('silences come back as they were written', () => {
   const text = fc.string({ unit: 'grapheme' })
-  const matcher = fc.record({ name: text, kind: fc.constantFrom('=' as const, '!=' as const, '=~' as const, '!~' as const), value: text })
+  const matcher = fc.record({
+    name: text,
+    kind: fc.constantFrom('=' as const, '!=' as const, '=~' as const, '!~' as const),
+    value: text,
+  })
   const ms = fc.integer({ min: 0, max: 4e12 })
   fc.assert(
     fc.property(
@@ -126,7 +145,11 @@ it('silences come back as they were written', () => {
       fc.dictionary(text, text, { noNullPrototype: true }),
       (id, matcherSets, [startsAtMs, endsAtMs, updatedAtMs, createdBy, comment], annotations) => {
         const silence = { id, matcherSets, startsAtMs, endsAtMs, updatedAtMs, createdBy, comment, annotations }
-        const [startsAtNs, endsAtNs, updatedAtNs] = [startsAtMs, endsAtMs, updatedAtMs].map(msToNs) as [bigint, bigint, bigint]
+        const [startsAtNs, endsAtNs, updatedAtNs] = [startsAtMs, endsAtMs, updatedAtMs].map(msToNs) as [
+          bigint,
+          bigint,
+          bigint,
+        ]
         const mesh: MeshSilence = {
           silence,
           startsAtNs,

@@ -4,10 +4,20 @@ import { expect, it } from 'vitest'
 import { parseIp, printIp } from '../../../../protocols/memberlist/ip.ts'
 import { expandLzw } from '../../../../protocols/memberlist/lzw.ts'
 import {
-  decodeMessage, decodePacket, encodeMessage, encodePacket, versions, type Message,
-} from '../../../../protocols/memberlist/messages.ts' // prettier-ignore
+  decodeMessage,
+  decodePacket,
+  encodeMessage,
+  encodePacket,
+  versions,
+  type Message,
+} from '../../../../protocols/memberlist/messages.ts'
 import { writeFields } from '../../../../protocols/memberlist/msgpack.ts'
-import { decodeStreamMessage, encodePushPull, encodeStreamMessage, type StreamMessage } from '../../../../protocols/memberlist/streams.ts'
+import {
+  decodeStreamMessage,
+  encodePushPull,
+  encodeStreamMessage,
+  type StreamMessage,
+} from '../../../../protocols/memberlist/streams.ts'
 import { ByteWriter } from '../../../../src/base/bytes.ts'
 import { compressLzw } from '../../../support/alertmanager/lzw.ts'
 
@@ -15,9 +25,9 @@ import { compressLzw } from '../../../support/alertmanager/lzw.ts'
 const goDigest = 'f488ab87376cf914c8b4922613856d265ada3e8ab3a66423b0f7a74489f237bb'
 
 it('expands what Go compressed', () => {
-  expect(Buffer.from(expandLzw(Buffer.from('AKk8EVLkiRQnT6gIJGhwYcGDCUGEmUixosWLGAMC', 'base64'), 1000)).toString()).toBe(
-    'TOBEORNOTTOBEORTOBEORNOT aaaaaaaaaaaaaaaaaaaaaaaaaaaa',
-  )
+  expect(
+    Buffer.from(expandLzw(Buffer.from('AKk8EVLkiRQnT6gIJGhwYcGDCUGEmUixosWLGAMC', 'base64'), 1000)).toString(),
+  ).toBe('TOBEORNOTTOBEORTOBEORNOT aaaaaaaaaaaaaaaaaaaaaaaaaaaa')
   expect(expandLzw(Buffer.from('AAMC', 'base64'), 0)).toHaveLength(0)
   let x = 1
   const large = new Uint8Array(100_000)
@@ -48,10 +58,21 @@ it('expands anything or says that it is broken', () => {
 })
 
 it('addresses', () => {
-  for (const text of ['10.0.0.1', '::1', '::', 'fe80::1:0:0:2', '1:2:3:4:5:6:7:8', '2001:db8::']) expect(printIp(parseIp(text))).toBe(text)
+  for (const text of ['10.0.0.1', '::1', '::', 'fe80::1:0:0:2', '1:2:3:4:5:6:7:8', '2001:db8::'])
+    expect(printIp(parseIp(text))).toBe(text)
   expect(printIp(parseIp('::ffff:10.1.2.3'))).toBe('10.1.2.3')
   expect(parseIp('FE80::1')).toHaveLength(16)
-  for (const text of ['', '1.2.3', '1.2.3.256', 'host', '1::2::3', ':::', '1:2:3:4:5:6:7', '1:2:3:4:5:6:7:8:9', '12345::'])
+  for (const text of [
+    '',
+    '1.2.3',
+    '1.2.3.256',
+    'host',
+    '1::2::3',
+    ':::',
+    '1:2:3:4:5:6:7',
+    '1:2:3:4:5:6:7:8:9',
+    '12345::',
+  ])
     expect(() => parseIp(text), text).toThrow(expect.objectContaining({ code: 'BAD_REQUEST' }))
 })
 
@@ -59,7 +80,15 @@ const address = { host: '10.0.0.1', port: 9094 }
 const messages: Message[] = [
   { kind: 'ping', sequence: 70_000, node: 'b', source: address, sourceNode: 'a' },
   { kind: 'ping', sequence: 1, node: 'b', source: null, sourceNode: '' },
-  { kind: 'indirectPing', sequence: 7, node: 'c', target: { host: 'fe80::1', port: 1 }, nack: true, source: address, sourceNode: 'a' },
+  {
+    kind: 'indirectPing',
+    sequence: 7,
+    node: 'c',
+    target: { host: 'fe80::1', port: 1 },
+    nack: true,
+    source: address,
+    sourceNode: 'a',
+  },
   { kind: 'ack', sequence: 7 },
   { kind: 'nack', sequence: 200 },
   { kind: 'alive', node: 'ü'.repeat(100), incarnation: 3, address, meta: Uint8Array.of(1), versions },
@@ -84,12 +113,26 @@ it('messages come back from packets, alone and together, with a label', () => {
 
 it('reads a ping as memberlist 0.3 wrote it', () => {
   // the fields of a Go struct in order, texts and bytes raw, numbers as short as they go
-  const hex = '0085a55365714e6fcd0101a44e6f6465a162aa536f7572636541646472a47f000001aa536f75726365506f7274cd2386aa536f757263654e6f6465a161'
-  expect(decodeMessage(Buffer.from(hex, 'hex'))).toEqual({ kind: 'ping', sequence: 257, node: 'b', source: { host: '127.0.0.1', port: 9094 }, sourceNode: 'a' }) // prettier-ignore
+  const hex =
+    '0085a55365714e6fcd0101a44e6f6465a162aa536f7572636541646472a47f000001aa536f75726365506f7274cd2386aa536f757263654e6f6465a161'
+  expect(decodeMessage(Buffer.from(hex, 'hex'))).toEqual({
+    kind: 'ping',
+    sequence: 257,
+    node: 'b',
+    source: { host: '127.0.0.1', port: 9094 },
+    sourceNode: 'a',
+  })
 })
 
 const state = new Uint8Array(70_000).fill(7)
-const nodes = ['alive', 'left'].map((nodeState, i) => ({ name: `n${i}`, state: nodeState as 'alive', incarnation: i, address, meta: new Uint8Array(0), versions })) // prettier-ignore
+const nodes = ['alive', 'left'].map((nodeState, i) => ({
+  name: `n${i}`,
+  state: nodeState as 'alive',
+  incarnation: i,
+  address,
+  meta: new Uint8Array(0),
+  versions,
+}))
 
 it('streams are read as soon as they are whole, and never before', () => {
   const compressed = (message: Uint8Array): Uint8Array => {

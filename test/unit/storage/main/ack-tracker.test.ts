@@ -12,8 +12,15 @@ it('takes an ack for all earlier records, and its rejections only for its own', 
   await ack(3, null, { shard: 1 - shard })
   expect([states, appender.recordsWaiting]).toEqual([['waiting', 'waiting', 'waiting'], 3])
   await ack(2, [0, counted.outOfOrder], { shard })
-  expect([states, appender.recordsWaiting, outstandingBytes()]).toEqual([['applied', 'applied', 'waiting'], 1, bytes.length])
-  expect(results).toMatchObject([{ appended: 1, outOfOrder: 0 }, { appended: 0, outOfOrder: 1 }]) // prettier-ignore
+  expect([states, appender.recordsWaiting, outstandingBytes()]).toEqual([
+    ['applied', 'applied', 'waiting'],
+    1,
+    bytes.length,
+  ])
+  expect(results).toMatchObject([
+    { appended: 1, outOfOrder: 0 },
+    { appended: 0, outOfOrder: 1 },
+  ])
 })
 
 it('keeps an ack that overtakes the confirmation of its record', async () => {
@@ -40,8 +47,23 @@ it('passes each rejection to the append that has the sample', async () => {
   const { begin, clock, ack, results, handle, open } = scriptedAppender()
   const spans = []
   const buckets = new Float64Array(0)
-  const counts = { isFloat: false, schema: 0, zeroThreshold: 0, zeroCount: 0, count: 0, sum: 0, customBounds: null, counterReset: 0 }
-  const histogram = { ...counts, positiveSpans: spans, negativeSpans: spans, positiveBuckets: buckets, negativeBuckets: buckets }
+  const counts = {
+    isFloat: false,
+    schema: 0,
+    zeroThreshold: 0,
+    zeroCount: 0,
+    count: 0,
+    sum: 0,
+    customBounds: null,
+    counterReset: 0,
+  }
+  const histogram = {
+    ...counts,
+    positiveSpans: spans,
+    negativeSpans: spans,
+    positiveBuckets: buckets,
+    negativeBuckets: buckets,
+  }
   const other = open('other')
   for (let i = 0; i < 3; i++) begin({ handles: [handle, other], histograms: [{ handle, timeMs: 1, histogram }] })
   await clock.settle()
@@ -55,7 +77,10 @@ it('passes each rejection to the append that has the sample', async () => {
   for (let i = 0; i < 2; i++) begin({ handles: [], histograms: [{ handle, timeMs: 2, histogram }] })
   await clock.settle()
   await ack(2, [0, overLimit, 0, 1, counted.tooOld])
-  expect(results.slice(3)).toMatchObject([{ overLimit: 1, histogramsRefused: 1 }, { tooOld: 1, histogramsRefused: 1 }]) // prettier-ignore
+  expect(results.slice(3)).toMatchObject([
+    { overLimit: 1, histogramsRefused: 1 },
+    { tooOld: 1, histogramsRefused: 1 },
+  ])
 })
 
 it('stops waiting for each overdue ack in time, with one timer that ends with the last wait', async () => {
@@ -92,7 +117,11 @@ it('stops waiting for the records of a lost log, but not for those of the new on
   await append()
   appender.replaced(0, 100)
   await clock.settle()
-  expect([states, appender.recordsWaiting, outstandingBytes()]).toEqual([['durable', 'waiting'], 1, sent[1].bytes.length])
+  expect([states, appender.recordsWaiting, outstandingBytes()]).toEqual([
+    ['durable', 'waiting'],
+    1,
+    sent[1].bytes.length,
+  ])
 })
 
 it.each([
@@ -129,9 +158,11 @@ it('fails appends whose series a replica does not know, and announces them again
   const { append, ack, clock, states } = scriptedAppender({ announceAgain: () => announced++ })
   const announcedAfter = (offset, outcome) => ack(offset, [0, outcome]).then(() => announced)
   for (let i = 0; i < 3; i++) await append()
-  expect([await announcedAfter(1, counted.duplicate), await announcedAfter(2, unannounced), await announcedAfter(3, unannounced)]).toEqual([
-    0, 1, 1,
-  ])
+  expect([
+    await announcedAfter(1, counted.duplicate),
+    await announcedAfter(2, unannounced),
+    await announcedAfter(3, unannounced),
+  ]).toEqual([0, 1, 1])
   await append()
   await clock.advance(2_000)
   expect(await announcedAfter(4, unannounced)).toBe(2)

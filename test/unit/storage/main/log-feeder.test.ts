@@ -28,9 +28,11 @@ const splitting = () => markModulus(new WriteBatchBuilder().encode(0), 2)
 const ownCopyUpTo =
   (last, splitsAt = 0) =>
   (_, from) =>
-    Array.from({ length: last }, (_, i) => ({ offset: i + 1, publisher: 1, bytes: i + 1 === splitsAt ? splitting() : bodyOf(i) })).slice(
-      from - 1,
-    )
+    Array.from({ length: last }, (_, i) => ({
+      offset: i + 1,
+      publisher: 1,
+      bytes: i + 1 === splitsAt ? splitting() : bodyOf(i),
+    })).slice(from - 1)
 
 /** Shard 0 has a log of `records` records, and a snapshot up to `applied`. With `others`, it is in a hive. */
 async function feeding({ records = 0, applied = 0, others }) {
@@ -220,7 +222,10 @@ describe('a gap in the log', () => {
 
 describe('while NATS is down, a replica', () => {
   it('replays its own copy after the log is trimmed up to its snapshot, and continues behind that copy', async () => {
-    const { catchUp, received, apply, log, congest } = await feeding({ applied: 1, others: { received: ownCopyUpTo(3) } })
+    const { catchUp, received, apply, log, congest } = await feeding({
+      applied: 1,
+      others: { received: ownCopyUpTo(3) },
+    })
     const trim = Promise.withResolvers<void>()
     const trims = []
     log.trim = (_, before) => (trims.push(before), trim.promise)
@@ -264,7 +269,11 @@ describe('a replica whose log is lost', () => {
     const found = Promise.withResolvers()
     const reported = []
     const continueLog = (_, position) => (reported.push(position), found.promise)
-    const world = await feeding({ records, applied: 2, others: { isInUse: () => isInUse, received: ownCopyUpTo(3), continueLog } })
+    const world = await feeding({
+      records,
+      applied: 2,
+      others: { isInUse: () => isInUse, received: ownCopyUpTo(3), continueLog },
+    })
     await world.catchUp()
     expect([await world.received(), reported, world.held.state.kind]).toEqual([['caughtUp', '3'], [], 'joining'])
     return { ...world, reported, continueAt: found.resolve }
@@ -293,14 +302,17 @@ describe('a replica whose log is lost', () => {
     expect(reported).toEqual([{ log: 1, offset: 3 }])
   })
 
-  it.each([false, true])('does not continue if it is dropped meanwhile, having applied its copy: %s', async (isApplied) => {
-    const { apply, reported, continueAt, received, drop } = await joining(6, false)
-    if (isApplied) apply(3)
-    await nextTurn()
-    drop()
-    continueAt({ log: 5, offset: 4 })
-    expect([await received(), reported.length]).toEqual([[], Number(isApplied)])
-  })
+  it.each([false, true])(
+    'does not continue if it is dropped meanwhile, having applied its copy: %s',
+    async (isApplied) => {
+      const { apply, reported, continueAt, received, drop } = await joining(6, false)
+      if (isApplied) apply(3)
+      await nextTurn()
+      drop()
+      continueAt({ log: 5, offset: 4 })
+      expect([await received(), reported.length]).toEqual([[], Number(isApplied)])
+    },
+  )
 
   it('ends a replay that the log cannot complete', async () => {
     const { catchUp, log, received } = await feeding({ records: 2, others: { continueLog: async () => null } })
@@ -313,21 +325,36 @@ describe('a record with a larger modulus', () => {
   /** The second of three records splits the shard. */
   async function atSplit(source) {
     const splits = []
-    const world = await feeding({ others: { received: ownCopyUpTo(3, 2), hasSplit: () => splits.push(world.held.modulus) } })
+    const world = await feeding({
+      others: { received: ownCopyUpTo(3, 2), hasSplit: () => splits.push(world.held.modulus) },
+    })
     if (source === 'log')
-      for (const bytes of [bodyOf(1), splitting(), bodyOf(3)]) await world.log.append(0, bytes, { publisher: 1, sequence: 1 })
+      for (const bytes of [bodyOf(1), splitting(), bodyOf(3)])
+        await world.log.append(0, bytes, { publisher: 1, sequence: 1 })
     void world.catchUp()
-    expect([await world.received(), world.feeder.splits, world.held.splitsFrom]).toEqual([['1', 'split'], { begun: 1, running: 1 }, 1])
+    expect([await world.received(), world.feeder.splits, world.held.splitsFrom]).toEqual([
+      ['1', 'split'],
+      { begun: 1, running: 1 },
+      1,
+    ])
     return { ...world, splits }
   }
 
-  it.each(['log', 'own copy'])('in the %s holds back later records until the shard has split and is saved', async (source) => {
-    const { received, respond, feeder, held, splits } = await atSplit(source)
-    respond()
-    expect([await received(), splits]).toEqual([['2', 'saveSplit'], []])
-    respond()
-    expect([await received(), feeder.splits, held.splitsFrom, splits]).toEqual([['open 1', '3'], { begun: 1, running: 0 }, null, [2]])
-  })
+  it.each(['log', 'own copy'])(
+    'in the %s holds back later records until the shard has split and is saved',
+    async (source) => {
+      const { received, respond, feeder, held, splits } = await atSplit(source)
+      respond()
+      expect([await received(), splits]).toEqual([['2', 'saveSplit'], []])
+      respond()
+      expect([await received(), feeder.splits, held.splitsFrom, splits]).toEqual([
+        ['open 1', '3'],
+        { begun: 1, running: 0 },
+        null,
+        [2],
+      ])
+    },
+  )
 
   it.each([
     ['the shard is dropped', ({ drop }) => drop(), ['open 1']],

@@ -6,7 +6,10 @@ import { decodeLabels } from '../../../../src/model/label-bytes.ts'
 import { hasSettled } from '../../../support/storage/settling.ts'
 import { scriptedAppender } from '../../../support/storage/scripted-appender.ts'
 
-const [ambiguous, unavailable, spooled] = ['ambiguous', 'unavailable', 'spooled'].map((kind) => ({ kind, why: 'a test' }))
+const [ambiguous, unavailable, spooled] = ['ambiguous', 'unavailable', 'spooled'].map((kind) => ({
+  kind,
+  why: 'a test',
+}))
 const inHive = { resendsFrom: () => Infinity }
 const sizeOf = (records) => records.reduce((sum, { bytes }) => sum + bytes.length, 0)
 
@@ -24,8 +27,15 @@ it('has one record of a shard in flight, and collects the next appends in one', 
   for (let i = 0; i < 3; i++) await append()
   expect([sent.length, appender.recordsAppended, outstandingBytes()]).toEqual([1, 0, sizeOf(sent)])
   await confirm()
-  expect(sent).toMatchObject([{ sequence: 11, length: 1 }, { sequence: 12, length: 2 }]) // prettier-ignore
-  expect([appender.recordsAppended, appender.bytesAppended, outstandingBytes()]).toEqual([2, sizeOf(sent), sizeOf(sent)])
+  expect(sent).toMatchObject([
+    { sequence: 11, length: 1 },
+    { sequence: 12, length: 2 },
+  ])
+  expect([appender.recordsAppended, appender.bytesAppended, outstandingBytes()]).toEqual([
+    2,
+    sizeOf(sent),
+    sizeOf(sent),
+  ])
 })
 
 it('ends an append that fills several records when the last one is acked', async () => {
@@ -67,7 +77,10 @@ describe('scrapes', () => {
       if (sent.length === 0) expect(clock.pending).toBe(1)
     }
     await clock.advance(500)
-    expect(sent).toMatchObject([{ atMs: 100, length: 2 }, { atMs: 200, length: 1 }]) // prettier-ignore
+    expect(sent).toMatchObject([
+      { atMs: 100, length: 2 },
+      { atMs: 200, length: 1 },
+    ])
   })
 
   it('keep lingering when the record before them is confirmed', async () => {
@@ -112,13 +125,16 @@ it.each([
   [1, [0, 100], 'durable'],
   [5, [0, 100, 300, 700, 1_500, 3_100], 'durable'],
   [6, [0, 100, 300, 700, 1_500, 3_100], 'UNAVAILABLE'],
-])('after %i ambiguous outcomes, the same record was sent at %j ms, and its append is %s', async (count, timesMs, state) => {
-  const { append, clock, responses, sent, states } = scriptedAppender()
-  responses.push(...Array(count).fill(ambiguous))
-  await append()
-  await clock.advance(10_000)
-  expect([sent, states]).toMatchObject([timesMs.map((atMs) => ({ atMs, sequence: 1 })), [state]])
-})
+])(
+  'after %i ambiguous outcomes, the same record was sent at %j ms, and its append is %s',
+  async (count, timesMs, state) => {
+    const { append, clock, responses, sent, states } = scriptedAppender()
+    responses.push(...Array(count).fill(ambiguous))
+    await append()
+    await clock.advance(10_000)
+    expect([sent, states]).toMatchObject([timesMs.map((atMs) => ({ atMs, sequence: 1 })), [state]])
+  },
+)
 
 describe('a record that the log refuses', () => {
   it.each([
@@ -142,7 +158,11 @@ describe('a record that the log refuses', () => {
     const barrier = appender.barrier().catch(({ code }) => code)
     await append()
     await respond(unavailable)
-    expect([await barrier, states, outstandingBytes()]).toEqual(['UNAVAILABLE', ['UNAVAILABLE', 'waiting'], sent[1].bytes.length])
+    expect([await barrier, states, outstandingBytes()]).toEqual([
+      'UNAVAILABLE',
+      ['UNAVAILABLE', 'waiting'],
+      sent[1].bytes.length,
+    ])
   })
 
   it.each([
@@ -150,7 +170,10 @@ describe('a record that the log refuses', () => {
     [5, [5, 1, 0]],
     [8, [5, 4, 0]],
   ])('passes on its series and %i large ones in records of %j series', async (count, expected) => {
-    const { appender, append, ack, open, hold, sent, outstandingBytes } = scriptedAppender({ ...inHive, recordBytesMax: 2_000 })
+    const { appender, append, ack, open, hold, sent, outstandingBytes } = scriptedAppender({
+      ...inHive,
+      recordBytesMax: 2_000,
+    })
     const respond = hold()
     await append()
     const names = Array.from({ length: count }, (_, i) => `${i}`.repeat(250))
@@ -158,10 +181,15 @@ describe('a record that the log refuses', () => {
     await respond(unavailable)
     await append()
     const records = sent.slice(1)
-    expect([records.map((record) => namesIn(record).length), namesIn(...records)]).toEqual([expected, ['first', ...names]])
+    expect([records.map((record) => namesIn(record).length), namesIn(...records)]).toEqual([
+      expected,
+      ['first', ...names],
+    ])
     expect(records.map(({ sequence }) => sequence - records[0].sequence)).toEqual([...records.keys()])
     // A new log gets the announcements of these records again
-    expect(appender.openSeries(0).entries.at(-1).sequence).toBe(records.findLast(({ announcements }) => announcements.length > 0).sequence)
+    expect(appender.openSeries(0).entries.at(-1).sequence).toBe(
+      records.findLast(({ announcements }) => announcements.length > 0).sequence,
+    )
     await ack(records.length)
     expect(outstandingBytes()).toBe(0)
   })
@@ -212,7 +240,10 @@ describe('a released ref', () => {
     appender.release(handle)
     begin()
     await clock.settle()
-    expect(sent.map(({ length, released }) => [length, released.length])).toEqual([[1, 0], [0, 1]]) // prettier-ignore
+    expect(sent.map(({ length, released }) => [length, released.length])).toEqual([
+      [1, 0],
+      [0, 1],
+    ])
   })
 
   it('waits for 16 records while samples keep coming', async () => {
@@ -232,8 +263,13 @@ describe('a released ref', () => {
   it('is forgotten in a hive once its series cannot be sent again', async () => {
     let resendsFrom = 1
     const { appender, append, clock, open } = scriptedAppender({ resendsFrom: () => resendsFrom })
-    const rememberedKib = () => appender.openSeries(0).entries.reduce((sum, { announced }) => sum + announced.length, 0) >> 10
-    const churn = async (name, kib) => (appender.release(open(name.repeat(kib << 10))), await append(), clock.advance(100))
+    const rememberedKib = () =>
+      appender.openSeries(0).entries.reduce((sum, { announced }) => sum + announced.length, 0) >> 10
+    const churn = async (name, kib) => (
+      appender.release(open(name.repeat(kib << 10))),
+      await append(),
+      clock.advance(100)
+    )
     await churn('a', 70)
     expect(rememberedKib()).toBe(70)
     resendsFrom = Infinity
@@ -283,7 +319,11 @@ describe('a split', () => {
 
   it('marks the later records of parent and child with their modulus', async () => {
     const { appender, clock, sent, ack } = scriptedAppender({ ...inHive, shards: 2 })
-    const moduli = async () => (void appender.barrier(), await clock.settle(), sent.splice(0).map(({ bytes }) => modulusOfRecord(bytes)))
+    const moduli = async () => (
+      void appender.barrier(),
+      await clock.settle(),
+      sent.splice(0).map(({ bytes }) => modulusOfRecord(bytes))
+    )
     expect(await moduli()).toEqual([1, 1])
     await ack(1)
     expect(appender.split()).toBe(2)

@@ -1,12 +1,26 @@
 import { describe, expect, it } from 'vitest'
 import { equals } from '../../../../src/model/matcher.ts'
-import { deletionsFor, distinct, implies, precedes, readLedgers, reapplying } from '../../../../src/storage/shared/ledger.ts'
+import {
+  deletionsFor,
+  distinct,
+  implies,
+  precedes,
+  readLedgers,
+  reapplying,
+} from '../../../../src/storage/shared/ledger.ts'
 import { recordOnly, repeatOf, requestsOf, resolved, withoutImplied } from '../../../../src/storage/shared/ledger.ts'
 
 const matchers = [equals('job', 'a')]
 const request = (id, more = {}) => ({ id, startMs: 10, endMs: 20, ofAllServers: false, ...more })
 /** The deletion of a request without an end, which arrived at time 20. */
-const entry = (id, offset, more = {}) => ({ matchers, startMs: 10, endMs: Infinity, request: request(id), offset, ...more })
+const entry = (id, offset, more = {}) => ({
+  matchers,
+  startMs: 10,
+  endMs: Infinity,
+  request: request(id),
+  offset,
+  ...more,
+})
 const withoutRequest = (offset, more = {}) => ({ matchers, startMs: 10, endMs: 20, offset, ...more })
 const spansOf = (deletions) => deletions.map(({ startMs, endMs }) => [startMs, endMs])
 
@@ -85,13 +99,22 @@ it.each([
   ['a damaged block gets the deletions since it was found', undefined, [0, 1, 3, 4]],
   ['a foreign block gets the deletions since it arrived', 5, [0, 1, 4]],
 ])('%s', (_, arrivedMs, offsets) => {
-  const ledger = [entry('1', 1, { imports: ['key'] }), entry('2', 2), entry('3', 3), entry('4', 4, { arrivedBeforeMs: 6 })]
+  const ledger = [
+    entry('1', 1, { imports: ['key'] }),
+    entry('2', 2),
+    entry('3', 3),
+    entry('4', 4, { arrivedBeforeMs: 6 }),
+  ]
   const loss = { id: 'key', arrivedMs, ledgerLength: 2, deletions: [withoutRequest(0)] }
   expect(deletionsFor(loss, ledger).map(({ offset }) => offset)).toEqual(offsets)
 })
 
 it('reads each deletion once from the ledgers of all shards', async () => {
-  const ledgers = [[entry('1', 1), withoutRequest(2)], undefined, [entry('1', 7), withoutRequest(8), withoutRequest(9, { endMs: 30 })]]
+  const ledgers = [
+    [entry('1', 1), withoutRequest(2)],
+    undefined,
+    [entry('1', 7), withoutRequest(8), withoutRequest(9, { endMs: 30 })],
+  ]
   const requestAll = async (_, { withLedger }) => ledgers.map((ledger) => (withLedger ? { ledger } : {}))
   expect(await readLedgers({ requestAll })).toEqual(ledgers[2])
   expect(distinct([entry('1', 1), entry('2', 1)])).toHaveLength(2)

@@ -31,7 +31,11 @@ describe('a start', () => {
   it('uses the older snapshot if the newer one is damaged, which can be taken back for good', () => {
     const disk = saved()
     // Only the checksum shows this damage
-    disk.damage(`${directory}/${nameOf(10)}`, disk.stat(`${directory}/${nameOf(10)}`).sizeBytes - 3, Uint8Array.of(1, 2, 3))
+    disk.damage(
+      `${directory}/${nameOf(10)}`,
+      disk.stat(`${directory}/${nameOf(10)}`).sizeBytes - 3,
+      Uint8Array.of(1, 2, 3),
+    )
     const { shard, logged } = startParts(disk)
     expect([timesOf(shard), logged.length, files.newestSnapshotOffset(disk, '/data', 0)]).toEqual([{ a: [1] }, 1, 9])
     expect(files.setAsideNames(disk, '/data', 0)).toEqual([`damaged-${nameOf(10)}`])
@@ -50,7 +54,8 @@ describe('a start', () => {
       if (verb === 'read' && path.includes('snapshot')) throw new PromhiveError('INTERNAL', 'cannot read', { errno })
       return null
     }
-    if (errno === 'EIO') expect(startParts(disk).logged.map(({ problem }) => problem)).toEqual(['cannot read', 'cannot read'])
+    if (errno === 'EIO')
+      expect(startParts(disk).logged.map(({ problem }) => problem)).toEqual(['cannot read', 'cannot read'])
     else expect(() => startParts(disk)).toThrow('cannot read')
     expect([snapshotsOn(disk), openFiles()]).toEqual([names, []])
   })
@@ -108,8 +113,13 @@ it('a snapshot that takes several writes is read back whole', () => {
 
 it('lists the files of decisions by their first offset', () => {
   const disk = simulatedDisk(seededRng(1))
-  for (const name of ['decisions-10-12', 'decisions-9-9', 'decisions-100-200', 'decisions.tmp']) disk.write(`/${name}`, Uint8Array.of(1))
-  expect(files.decisionFiles(disk, '/').map(({ from, until }) => `${from}-${until}`)).toEqual(['9-9', '10-12', '100-200'])
+  for (const name of ['decisions-10-12', 'decisions-9-9', 'decisions-100-200', 'decisions.tmp'])
+    disk.write(`/${name}`, Uint8Array.of(1))
+  expect(files.decisionFiles(disk, '/').map(({ from, until }) => `${from}-${until}`)).toEqual([
+    '9-9',
+    '10-12',
+    '100-200',
+  ])
 })
 
 it.each([
@@ -133,7 +143,9 @@ const blockOf = (disk, number, shard) =>
 it('removes the blocks of a replica, but none of other shards, hives or programs, nor unreadable ones', () => {
   const disk = saved()
   const own = { shard: 0, generation: 1, hive: 'own' }
-  const names = [own, { ...own, shard: 1 }, { ...own, hive: 'other' }, null, own].map((shard, i) => blockOf(disk, i, shard).ulid)
+  const names = [own, { ...own, shard: 1 }, { ...own, hive: 'other' }, null, own].map(
+    (shard, i) => blockOf(disk, i, shard).ulid,
+  )
   disk.remove(`/data/${names[4]}/meta.json`)
   files.removeReplicaFiles(disk, '/data', 0, 'own')
   for (const one of [disk, ...afterCrashes(disk)]) expect(blockNames(one, '/data')).toEqual(names.slice(1))

@@ -12,7 +12,10 @@ import { deletionOf, startParts } from '../../../support/storage/worker-parts.ts
 import { readAll, writeBlock } from '../../../support/tsdb/blocks.ts'
 
 const open = (disk) => openBlocks(disk, new PageCache(0), '/data').blocks
-const timesIn = (block) => Object.values(readAll(block.select({ matchers: [], startMs: 0, endMs: 100 }))).flatMap((samples) => samples.map(([ms]) => ms)) // prettier-ignore
+const timesIn = (block) =>
+  Object.values(readAll(block.select({ matchers: [], startMs: 0, endMs: 100 }))).flatMap((samples) =>
+    samples.map(([ms]) => ms),
+  )
 const at = (timeMs, more) => [deletionOf('a', timeMs, timeMs, more)]
 
 /** A worker with blocks that each have the samples 1, 2 and 3 of the series `a`. */
@@ -22,7 +25,11 @@ function started({ kinds = [{}], isInHive = false, deletedUntil = 0 } = {}) {
   kinds.forEach(({ isForeign, hints }, i) => {
     const ulid = ulidFrom(i, 'block')
     const rows = [{ labels: { __name__: 'a' }, samples: [1, 2, 3].map((timeMs) => [timeMs, 0]) }]
-    writeBlock(disk, '/data', rows, { ulid, compaction: newCompaction(ulid, hints), shard: isForeign ? null : { shard: 0, generation: 1 } })
+    writeBlock(disk, '/data', rows, {
+      ulid,
+      compaction: newCompaction(ulid, hints),
+      shard: isForeign ? null : { shard: 0, generation: 1 },
+    })
   })
   const blocks = open(disk)
   const ofShard = (isOwn) => () => blocks.filter(({ meta }) => (meta.shard !== null) === isOwn)
@@ -54,7 +61,14 @@ it.each([
   ['an old block, and a new deletion', {}, null, 10, true],
   ['a block that was cut before the record', {}, 4, 5, true],
   ['a block that was cut after the record', {}, 12, 12, false],
-  ['a block that an earlier replay cut before the record', { hints: ['other', 'replayed-until-14'] }, null, 15, true, 20],
+  [
+    'a block that an earlier replay cut before the record',
+    { hints: ['other', 'replayed-until-14'] },
+    null,
+    15,
+    true,
+    20,
+  ],
   ['a block that an earlier replay cut after the record', { hints: ['replayed-until-15'] }, null, 15, false, 20],
   ['a foreign block with the hint of another log', { hints: ['replayed-until-4'], isForeign: true }, null, 5, false],
 ])('%s', (_, kind, cutAt, offset, isDeleted, deletedUntil = 10) => {
@@ -63,7 +77,9 @@ it.each([
   deletions.apply(0, offset, at(2), 0)
   expect(timesIn(blocks[0])).toEqual(isDeleted ? [1, 3] : [1, 2, 3])
   const isNew = offset >= deletedUntil
-  expect([manifests.of(0).deletedUntil, manifests.of(0).ledger.length]).toEqual(isNew ? [offset + 1, 1] : [deletedUntil, 0])
+  expect([manifests.of(0).deletedUntil, manifests.of(0).ledger.length]).toEqual(
+    isNew ? [offset + 1, 1] : [deletedUntil, 0],
+  )
 })
 
 it('a block gets a hint only if the replay has yet to reach deletions that count as done', () => {
@@ -83,7 +99,12 @@ it.each([
 it('a deletion does not cover foreign blocks that arrive later, whatever the clock of its writer says', async () => {
   const { deletions, manifests, clock } = started({ kinds: [] })
   await clock.advance(100)
-  deletions.apply(0, 1, [50, 5_000, undefined].flatMap((arrivedBeforeMs) => at(2, { arrivedBeforeMs })), 0) // prettier-ignore
+  deletions.apply(
+    0,
+    1,
+    [50, 5_000, undefined].flatMap((arrivedBeforeMs) => at(2, { arrivedBeforeMs })),
+    0,
+  )
   expect(manifests.of(0).ledger.map(({ arrivedBeforeMs }) => arrivedBeforeMs)).toEqual([50, 101, 101])
 })
 
@@ -91,7 +112,10 @@ it('a deletion counts as done when the windows that were closed before it are cu
   const { deletions, cuts, durable } = started({ kinds: [] })
   cuts.pendingFromMs = 0
   for (const offset of [1, 2, 3]) deletions.apply(0, offset, at(offset), offset * 100)
-  const progress = (pendingFromMs) => (Object.assign(cuts, { pendingFromMs }), [deletions.retry(0), durable().deletedUntil])
+  const progress = (pendingFromMs) => (
+    Object.assign(cuts, { pendingFromMs }),
+    [deletions.retry(0), durable().deletedUntil]
+  )
   expect([100, 200, 300, 400].map(progress)).toEqual([[false, 0], [false, 2], [false, 3], [true, 4]]) // prettier-ignore
 })
 
@@ -102,7 +126,10 @@ it('a retry does not repeat written deletions in a block that was compacted mean
   deletions.apply(0, 1, at(2), 0)
   blocks.push(compacted)
   deletions.retry(0)
-  expect(blocks.map(timesIn)).toEqual([[1, 3], [1, 2, 3]]) // prettier-ignore
+  expect(blocks.map(timesIn)).toEqual([
+    [1, 3],
+    [1, 2, 3],
+  ])
 })
 
 describe('on a failing disk', () => {
@@ -147,7 +174,11 @@ describe('on a failing disk', () => {
       throw corrupt(`${blocks[0].path}/index`, 0, 'checksum does not match')
     }
     deletions.apply(0, 1, at(2), 0)
-    expect([seen.discarded.map(({ path }) => path), timesIn(blocks[1]), durable().deletedUntil]).toEqual([[blocks[0].path], [1, 3], 2])
+    expect([seen.discarded.map(({ path }) => path), timesIn(blocks[1]), durable().deletedUntil]).toEqual([
+      [blocks[0].path],
+      [1, 3],
+      2,
+    ])
   })
 })
 

@@ -24,11 +24,23 @@ it('the child of a split is whole once it appears, and never mixed with an earli
   shards.get(1).follow(100)
   for (const one of shards.values()) snapshots.now(one)
   writeBlock(disk, '/data', rows, { shard: { shard: 0, generation: 1 } })
-  const parent = { shard: 0, blocks: openBlocks(disk, new PageCache(0), '/data').blocks, manifest: manifests.of(0), hive: undefined }
-  const stateOf = (crashed) => `snapshot ${newestSnapshotOffset(crashed, '/data', 1)}, ${blockNames(crashed, '/data').length} blocks`
+  const parent = {
+    shard: 0,
+    blocks: openBlocks(disk, new PageCache(0), '/data').blocks,
+    manifest: manifests.of(0),
+    hive: undefined,
+  }
+  const stateOf = (crashed) =>
+    `snapshot ${newestSnapshotOffset(crashed, '/data', 1)}, ${blockNames(crashed, '/data').length} blocks`
   const states = new Set((await crashesDuring(disk, () => linkChild(disk, '/data', parent, 1))).map(stateOf))
-  expect([...states]).toEqual(['snapshot 99, 1 blocks', 'snapshot 0, 1 blocks', 'snapshot 0, 2 blocks', 'snapshot 1, 2 blocks'])
-  for (const crashed of afterCrashes(disk)) expect(timesOf(startParts(crashed, { ids: [1], shardsTotal: 2 }).shard)).toEqual({ a: times })
+  expect([...states]).toEqual([
+    'snapshot 99, 1 blocks',
+    'snapshot 0, 1 blocks',
+    'snapshot 0, 2 blocks',
+    'snapshot 1, 2 blocks',
+  ])
+  for (const crashed of afterCrashes(disk))
+    expect(timesOf(startParts(crashed, { ids: [1], shardsTotal: 2 }).shard)).toEqual({ a: times })
 })
 
 it('the progress of deletions in the file of release 0.3 does not return once the manifest has replaced it', () => {
@@ -43,7 +55,9 @@ it('the progress of deletions in the file of release 0.3 does not return once th
   expect(afterCrashes(disk).map((crashed) => startParts(crashed).manifests.of(0).deletedUntil)).toEqual([9, 9])
 })
 
-/** Runs a storage with one block, and returns the names of the blocks in a directory after a crash that follows `work`. */
+/**
+ * Runs a storage with one block, and returns the names of the blocks in a directory after a crash that follows `work`.
+ */
 async function blocksAfter(directory, work) {
   const disk = simulatedDisk(seededRng(1))
   for (const path of ['/data', directory]) makeDurableDirectory(disk, path)

@@ -26,7 +26,17 @@ function start(...windows: number[]) {
   }
   const deletions = { retry: () => true, areAhead: () => false, wasCut: () => {}, hintsFor: () => [] }
   const setup = { dataDirectory: '/data', chunkRangeMs: windowMs, blockSegmentBytesMax: 1 << 20, blocks: {} }
-  const cuts = new HeadCuts({ disk, clock, jobs: new WorkerJobs(clock, 10), setup, log: silentLogger, metrics, blocks, deletions, onCut })
+  const cuts = new HeadCuts({
+    disk,
+    clock,
+    jobs: new WorkerJobs(clock, 10),
+    setup,
+    log: silentLogger,
+    metrics,
+    blocks,
+    deletions,
+    onCut,
+  })
   const runJobs = async () => {
     for (let i = 0; i < 50; i++) await clock.advance(1).then(() => new Promise(setImmediate))
   }
@@ -42,7 +52,12 @@ it('cuts passed windows in the background', async () => {
   cuts.startCut(shard, done)
   expect([cuts.isCutting(0), awaitsCut(shard, windowMs - 1), awaitsCut(shard, windowMs)]).toEqual([true, false, true])
   await runJobs()
-  expect([durable(), timesOf(shard), cuts.isCutting(0), awaitsCut(shard, Infinity)]).toEqual([[1], { a: [2 * windowMs] }, false, false])
+  expect([durable(), timesOf(shard), cuts.isCutting(0), awaitsCut(shard, Infinity)]).toEqual([
+    [1],
+    { a: [2 * windowMs] },
+    false,
+    false,
+  ])
   expect([done.mock.calls.length, onCut.mock.calls.length, metrics.compactionsTriggered]).toEqual([1, 1, 1])
 })
 
@@ -99,7 +114,12 @@ it('keeps stale series in the head if their block cannot be written', () => {
   disk.failing = () => 'broken'
   cuts.startStaleCut(shard, 2, true)
   cuts.removeUnused(shard, false, [shard])
-  expect([timesOf(shard).ended, metrics.staleFailures, shard.retiring, cuts.isCutting(0)]).toEqual([[1, 2], 1, null, false])
+  expect([timesOf(shard).ended, metrics.staleFailures, shard.retiring, cuts.isCutting(0)]).toEqual([
+    [1, 2],
+    1,
+    null,
+    false,
+  ])
 })
 
 it.each([
@@ -144,7 +164,10 @@ function withRetiredSeries(spareBytes = 0) {
   const { shard } = parts
   applyNext(shard, { names: ['b'], samples: [[0, windowMs]] }, 2)
   const retired = shard.members()[1]
-  Object.assign(shard.limiter.usage, { isRetired: (series) => series === retired, isKept: (series) => series !== retired })
+  Object.assign(shard.limiter.usage, {
+    isRetired: (series) => series === retired,
+    isKept: (series) => series !== retired,
+  })
   Object.defineProperty(shard.limiter, 'spareBytes', { value: spareBytes })
   return parts
 }
@@ -161,7 +184,12 @@ it.each([
   cuts.removeUnused(shard, isReplay, [shard, { limiter: { spareBytes } }])
   expect(durable()).toEqual(atOnce)
   await runJobs()
-  expect([durable(), timesOf(shard), shard.retiring, shard.limiter.unusedBytes]).toEqual([[1], { a: [windowMs] }, null, 0])
+  expect([durable(), timesOf(shard), shard.retiring, shard.limiter.unusedBytes]).toEqual([
+    [1],
+    { a: [windowMs] },
+    null,
+    0,
+  ])
 })
 
 it.each([

@@ -33,8 +33,15 @@ function start() {
   const manifest = { losses: [loss, { id: 'other' }], ledger: [], blocks: [] }
   const shard = { id: 0, modulus: 1, minTime: 300, head: { outOfOrder: { oldestTime: () => Infinity } } }
   const write = (directory, times, { series = 1, ...meta } = {}) => {
-    const rows = Array.from({ length: series }, (_, i) => ({ labels: { i: String(i) }, samples: times.map((timeMs) => [timeMs, 1]) }))
-    return writeBlock(disk, directory, rows, { ulid: ulidFrom(1, String(times)), shard: { shard: 0, generation: 1 }, ...meta }).ulid
+    const rows = Array.from({ length: series }, (_, i) => ({
+      labels: { i: String(i) },
+      samples: times.map((timeMs) => [timeMs, 1]),
+    }))
+    return writeBlock(disk, directory, rows, {
+      ulid: ulidFrom(1, String(times)),
+      shard: { shard: 0, generation: 1 },
+      ...meta,
+    }).ulid
   }
   const addWritten = (ulid) => open.push(BlockReader.open(disk, new PageCache(1 << 20), `/data/${ulid}`))
   const state = {
@@ -44,7 +51,12 @@ function start() {
     blocks: { of: () => open, foreign: () => open, isOpen: (block) => open.includes(block), addWritten },
     cuts: { writeHeads: vi.fn(async (directory) => [write(directory, [300])]) },
     scrub: { run: (steps) => Promise.resolve(steps).then(finishSteps) },
-    manifests: { losses: [], of: () => manifest, change: (_, change) => Object.assign(manifest, change), save: vi.fn() },
+    manifests: {
+      losses: [],
+      of: () => manifest,
+      change: (_, change) => Object.assign(manifest, change),
+      save: vi.fn(),
+    },
     damage: { found: 0, note: () => false, end: vi.fn() },
     compaction: { options: {}, start: vi.fn() },
   }
@@ -74,7 +86,9 @@ it.each([
   add([160], { shard: null })
   const openFiles = watchOpenFiles(disk)
   await extractFromReplica(state, shard, requestFor({ startMs, endMs }))
-  expect(extracted()).toMatchObject([{ minTime: Math.max(startMs, 100), maxTime: endMs + 1, stats: { numSamples: ofBlocks + ofHead } }])
+  expect(extracted()).toMatchObject([
+    { minTime: Math.max(startMs, 100), maxTime: endMs + 1, stats: { numSamples: ofBlocks + ofHead } },
+  ])
   expect([count({ startMs, endMs }), state.cuts.writeHeads.mock.calls.length]).toEqual([ofBlocks, ofHead])
   expect(openFiles().filter((path) => path.startsWith('/out'))).toEqual([])
 })
@@ -95,7 +109,9 @@ it.each([
   add([100], { shard: null, series: 16, compaction: newCompaction(ulidFrom(1, '100'), hints) })
   const extract = (key) => finishSteps(extractFromForeign(state, key, { ...requestFor(always), modulus }))
   expect(extract(importKey(open[0].meta))).toEqual([])
-  expect(extracted().map(({ ulid, shard }) => [ulid === open[0].meta.ulid, shard.generation])).toEqual([[hints.length > 0, modulus]])
+  expect(extracted().map(({ ulid, shard }) => [ulid === open[0].meta.ulid, shard.generation])).toEqual([
+    [hints.length > 0, modulus],
+  ])
   expect(extract('unknown')).toEqual([always])
 })
 
@@ -188,5 +204,7 @@ it.each([
 })
 
 it.each([false, true])('an import is marked as a repair if overlapping blocks are merged: %s', (mergeOverlapping) => {
-  expect(hintsOfAdded({ compaction: { options: { mergeOverlapping } } }, true).includes(repairHint)).toBe(mergeOverlapping)
+  expect(hintsOfAdded({ compaction: { options: { mergeOverlapping } } }, true).includes(repairHint)).toBe(
+    mergeOverlapping,
+  )
 })

@@ -14,7 +14,10 @@ const namesOf = (shard, modulus) =>
     return (hashOfLabelBytes(bytes, 0, bytes.length) & (modulus - 1)) === shard
   })
 
-/** A disk with a snapshot of one shard that has all `names`, like the snapshot that the child of a split gets from its parent. */
+/**
+ * A disk with a snapshot of one shard that has all `names`, like the snapshot that the child of a split gets from its
+ * parent.
+ */
 function saved(id, modulus = 1) {
   const { shard, snapshots, manifests, disk } = startParts(undefined, { ids: [id] })
   shard.modulus = 1
@@ -43,16 +46,20 @@ it.each(Object.keys(loads))('a shard that is loaded %s can be queried, and repor
 })
 
 it.each([
-  // when, shard, shards at first, modulus in the snapshot, requested modulus, resulting modulus, whether series are removed
+  // when, shard, shards at first, modulus in the snapshot, requested modulus, resulting modulus, whether series are
+  // removed
   ['at the start', 2, 2, 1, 1, 4, true],
   ['at the start', 0, 2, 1, 1, 2, false],
   ['at the start', 0, 2, 4, 1, 4, false],
   ['later', 0, 2, 1, 4, 4, true],
   ['later', 0, 1, 2, 4, 4, true],
-])('%s, shard %i of %i with modulus %i, at least %i, gets modulus %i', (when, id, total, stored, least, modulus, isNarrowed) => {
-  const { shard, sent } = loads[when](saved(id, stored), id, total, least)
-  expect([sent[0].modulus, Object.keys(timesOf(shard))]).toEqual([modulus, isNarrowed ? namesOf(id, modulus) : names])
-})
+])(
+  '%s, shard %i of %i with modulus %i, at least %i, gets modulus %i',
+  (when, id, total, stored, least, modulus, isNarrowed) => {
+    const { shard, sent } = loads[when](saved(id, stored), id, total, least)
+    expect([sent[0].modulus, Object.keys(timesOf(shard))]).toEqual([modulus, isNarrowed ? namesOf(id, modulus) : names])
+  },
+)
 
 it('counts a damaged snapshot, and removes unfinished files of chunks', () => {
   const disk = saved(0)

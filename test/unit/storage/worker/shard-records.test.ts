@@ -56,8 +56,15 @@ describe('publishers', () => {
     const { shard } = startParts()
     applyNext(shard, { names: ['a', 'b'] })
     applyNext(shard, { names: ['c'], released: [1, 1, 7] })
-    expect([holdersOf(shard), shard.limiter.unusedBytes]).toEqual([[0, 0, 1], 2 * seriesCost.series]) // prettier-ignore
-    expect(applyNext(shard, { samples: [[0, 1], [1, 1]] }).counts[counted.unknownRef]).toBe(1) // prettier-ignore
+    expect([holdersOf(shard), shard.limiter.unusedBytes]).toEqual([[0, 0, 1], 2 * seriesCost.series])
+    expect(
+      applyNext(shard, {
+        samples: [
+          [0, 1],
+          [1, 1],
+        ],
+      }).counts[counted.unknownRef],
+    ).toBe(1)
     expect(timesOf(shard)).toEqual({ a: [], b: [], c: [1] })
   })
 
@@ -96,7 +103,11 @@ it('a record without samples changes only offset and sequence in a snapshot, whi
   applyNext(shard, first)
   const { state } = shard.state()
   applyNext(shard, {})
-  expect(shard.state().state).toEqual({ ...state, applied: 2, publishers: [{ ...state.publishers[0], lastSequence: 2 }] })
+  expect(shard.state().state).toEqual({
+    ...state,
+    applied: 2,
+    publishers: [{ ...state.publishers[0], lastSequence: 2 }],
+  })
   expect(['lacksUntilMs', 'rewoundAt', 'modulus', 'limiter'].filter((key) => key in state)).toEqual([])
 })
 
@@ -124,9 +135,13 @@ describe('records that the log has lost', () => {
     const { counts } = applyNext(shard, first)
     for (const gap of [2, 6]) {
       if (gap > 2) shard.skip(gap)
-      for (const [i, ref] of [0, 7, 7].entries()) shard.apply(gap + i + 1, 1, gap + i, recordOf({ samples: [[ref, gap]] }), counts, [])
+      for (const [i, ref] of [0, 7, 7].entries())
+        shard.apply(gap + i + 1, 1, gap + i, recordOf({ samples: [[ref, gap]] }), counts, [])
     }
-    expect(logged.map(({ offset, samples }) => [offset, samples])).toEqual([[4, 1], [8, 1]]) // prettier-ignore
+    expect(logged.map(({ offset, samples }) => [offset, samples])).toEqual([
+      [4, 1],
+      [8, 1],
+    ])
   })
 
   it('after a lost tail, the shard lacks samples until the next record, and forgets the decisions on the tail', () => {
@@ -167,16 +182,33 @@ describe('exemplars', () => {
   it.each([
     [10, 1, 1, [stored, stored, dropped, dropped, dropped]],
     [0, 0, 0, [stored, stored, stored, stored, dropped]],
-  ])('with room for %i, remote write gets neither repeated nor late ones, nor those without a series', (exemplarsMax, size, late, all) => {
-    const { shard, exemplars } = startParts(undefined, { exemplarsMax })
-    const { counts } = applyNext(shard, { ...first, exemplars: [[0, 5], [0, 5], [0, 4], [7, 6]] }) // prettier-ignore
-    expect([exemplars.size, counts[counted.exemplarsOutOfOrder], lastDecisions(shard)]).toEqual([size, late, all])
-  })
+  ])(
+    'with room for %i, remote write gets neither repeated nor late ones, nor those without a series',
+    (exemplarsMax, size, late, all) => {
+      const { shard, exemplars } = startParts(undefined, { exemplarsMax })
+      const { counts } = applyNext(shard, { ...first, exemplars: [[0, 5], [0, 5], [0, 4], [7, 6]] }) // prettier-ignore
+      expect([exemplars.size, counts[counted.exemplarsOutOfOrder], lastDecisions(shard)]).toEqual([size, late, all])
+    },
+  )
 
   it('of an HA pair come only from the server whose samples are stored', () => {
     const { shard, exemplars } = startParts()
-    applyNext(shard, { names: [tagged(11), tagged(12), 'a'], samples: [[0, 1], [1, 2]], exemplars: [[0, 1], [1, 2], [2, 3]] }) // prettier-ignore
-    expect([timesOf(shard), [...exemplars.entries()].map(({ exemplar }) => exemplar.timeMs)]).toEqual([{ a: [1] }, [1, 3]])
+    applyNext(shard, {
+      names: [tagged(11), tagged(12), 'a'],
+      samples: [
+        [0, 1],
+        [1, 2],
+      ],
+      exemplars: [
+        [0, 1],
+        [1, 2],
+        [2, 3],
+      ],
+    })
+    expect([timesOf(shard), [...exemplars.entries()].map(({ exemplar }) => exemplar.timeMs)]).toEqual([
+      { a: [1] },
+      [1, 3],
+    ])
   })
 
   it('follow the histograms in the decisions on their record', () => {
@@ -225,7 +257,11 @@ describe('a clock check', () => {
   it('cancels cuts, keeps the samples of the future, and takes those of the present in order', () => {
     const { shard, exemplars, cancelledAt, logged } = checked(setBackMsMax)
     expect([cancelledAt, shard.collections, exemplars.size]).toEqual([[nowMs + setBackMsMax], 1, 0])
-    expect([shard.minTime, shard.minValidMs, logged.map(({ aheadHours }) => aheadHours)]).toEqual([Infinity, -Infinity, [24]])
+    expect([shard.minTime, shard.minValidMs, logged.map(({ aheadHours }) => aheadHours)]).toEqual([
+      Infinity,
+      -Infinity,
+      [24],
+    ])
     expect(applyNext(shard, { samples: [[0, nowMs]] }).isAllStored).toBe(true)
     expect(timesOf(shard)).toEqual({ a: [nowMs, nowMs + setBackMsMax] })
     // The cut of stale series in the future must not retire those that end now
@@ -238,14 +274,18 @@ describe('a clock check', () => {
 it.each([
   ['damage', 1],
   ['partialReplica', 0],
-])('after a skip for %s, samples of unknown series are logged %i times, and not again after a restart', (cause, errors) => {
-  const parts = startParts()
-  parts.shard.skip(5, cause)
-  for (const timeMs of [1, 2]) expect(applyNext(parts.shard, { samples: [[0, timeMs]] }).counts[counted.unknownRef]).toBe(1)
-  expect(parts.logged).toHaveLength(errors)
-  const { shard, logged } = restarted(parts)
-  expect([applyNext(shard, { samples: [[0, 3]] }).counts[counted.unknownRef], logged]).toEqual([1, []])
-})
+])(
+  'after a skip for %s, samples of unknown series are logged %i times, and not again after a restart',
+  (cause, errors) => {
+    const parts = startParts()
+    parts.shard.skip(5, cause)
+    for (const timeMs of [1, 2])
+      expect(applyNext(parts.shard, { samples: [[0, timeMs]] }).counts[counted.unknownRef]).toBe(1)
+    expect(parts.logged).toHaveLength(errors)
+    const { shard, logged } = restarted(parts)
+    expect([applyNext(shard, { samples: [[0, 3]] }).counts[counted.unknownRef], logged]).toEqual([1, []])
+  },
+)
 
 it.each([
   ['the log is replaced', 2, true],

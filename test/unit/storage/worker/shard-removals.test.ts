@@ -11,25 +11,58 @@ it.each([
   [170_001, true, false],
   [180_000, true, false],
   [180_001, true, true],
-])('with samples that span %i ms of windows of two minutes, a cut is near: %s, and due: %s', (spanMs, isNear, isDue) => {
-  const { shard } = startParts()
-  applyNext(shard, { names: ['a'], samples: [[0, 250_000], [0, 250_000 + spanMs]] }) // prettier-ignore
-  expect([shard.cutIsNear, shard.windowPassed, shard.windowStart, shard.minValidMs]).toEqual([isNear, isDue, 240_000, 190_000 + spanMs])
-})
+])(
+  'with samples that span %i ms of windows of two minutes, a cut is near: %s, and due: %s',
+  (spanMs, isNear, isDue) => {
+    const { shard } = startParts()
+    applyNext(shard, {
+      names: ['a'],
+      samples: [
+        [0, 250_000],
+        [0, 250_000 + spanMs],
+      ],
+    })
+    expect([shard.cutIsNear, shard.windowPassed, shard.windowStart, shard.minValidMs]).toEqual([
+      isNear,
+      isDue,
+      240_000,
+      190_000 + spanMs,
+    ])
+  },
+)
 
 it.each([
   [1e6, 119_999, false],
   [500, 119_999, true],
   [500, 120_000, false],
-])('with %i bytes of memory, the window of a sample at %i is cut as soon as it is closed: %s', (headBytesMax, oldestMs, isDue) => {
-  const { shard } = startParts()
-  applyNext(shard, { names: ['a'], samples: [[0, oldestMs], [0, 180_000]], limits: { headBytesMax } }) // prettier-ignore
-  expect(shard.windowPassed).toBe(isDue)
-})
+])(
+  'with %i bytes of memory, the window of a sample at %i is cut as soon as it is closed: %s',
+  (headBytesMax, oldestMs, isDue) => {
+    const { shard } = startParts()
+    applyNext(shard, {
+      names: ['a'],
+      samples: [
+        [0, oldestMs],
+        [0, 180_000],
+      ],
+      limits: { headBytesMax },
+    })
+    expect(shard.windowPassed).toBe(isDue)
+  },
+)
 
 it('a cut drops old samples and the series that nobody uses, and its window stays closed after a restart', () => {
   const { shard, exemplars, snapshots, disk } = startParts()
-  applyNext(shard, { names: ['a', 'b', 'c'], samples: [[0, 1], [1, 1], [2, 1], [0, windowMs + 1]], exemplars: [[1, 1]] }) // prettier-ignore
+  applyNext(shard, {
+    names: ['a', 'b', 'c'],
+    samples: [
+      [0, 1],
+      [1, 1],
+      [2, 1],
+      [0, windowMs + 1],
+    ],
+    exemplars: [[1, 1]],
+  })
   applyNext(shard, { released: [0, 1] })
   for (const endMs of [windowMs, 0]) finishSteps(shard.dropUntil(endMs))
   expect([timesOf(shard), exemplars.size]).toEqual([{ a: [windowMs + 1], c: [] }, 0])
@@ -42,7 +75,10 @@ it('stale series leave on request, unless they return meanwhile', () => {
   const { shard } = startParts()
   const requests = []
   shard.onCutStaleSeries = (offset) => requests.push(offset)
-  applyNext(shard, { names: 'abcde'.split(''), samples: [0, 1, 2, 3, 4].map((ref) => [ref, 5, ref === 3 ? 1 : staleNaN]) })
+  applyNext(shard, {
+    names: 'abcde'.split(''),
+    samples: [0, 1, 2, 3, 4].map((ref) => [ref, 5, ref === 3 ? 1 : staleNaN]),
+  })
   applyNext(shard, { released: [0, 1, 2, 3] })
   expect([shard.endedSeries(), shard.limiter.usage.count()]).toEqual([[0, 1, 2], 5])
   applyNext(shard, { cutsStaleSeries: true })

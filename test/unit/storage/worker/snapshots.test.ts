@@ -23,7 +23,10 @@ function started(given = {}) {
       while (!disk.list(directory).some((name) => name.endsWith('.tmp')) && (await clock.step()));
     },
     /** The offsets of the snapshot files; NaN for an unfinished one. */
-    files: () => disk.list(directory).flatMap((name) => (name.startsWith('snapshot-') ? Number(name.slice('snapshot-'.length)) : [])),
+    files: () =>
+      disk
+        .list(directory)
+        .flatMap((name) => (name.startsWith('snapshot-') ? Number(name.slice('snapshot-'.length)) : [])),
     trims: () => sent.flatMap(({ kind, applied, trimBefore }) => (kind === 'snapshot' ? [[applied, trimBefore]] : [])),
   }
   return worker
@@ -73,14 +76,22 @@ describe.each([
 
 it('a snapshot in the background goes before a compaction, syncs its file once, and frees its buffer', async () => {
   const { disk, jobs, start, finish, trims } = started()
-  jobs.start('compaction', range(0, 1000).map(() => undefined).values(), { urgent: false }) // prettier-ignore
+  jobs.start(
+    'compaction',
+    range(0, 1000)
+      .map(() => undefined)
+      .values(),
+    { urgent: false },
+  )
   const open = disk.open.bind(disk)
   const calls = []
   const buffers = new Set()
   disk.onOperation = (operation, path) => path.includes('/snapshot-') && calls.push(operation)
   disk.open = (path, mode) => {
     const file = open(path, mode)
-    return path.includes('/snapshot-') ? { ...file, write: (bytes, at) => (buffers.add(bytes.buffer), file.write(bytes, at)) } : file
+    return path.includes('/snapshot-')
+      ? { ...file, write: (bytes, at) => (buffers.add(bytes.buffer), file.write(bytes, at)) }
+      : file
   }
   start()
   await finish()
@@ -142,7 +153,10 @@ describe('no snapshot is written', () => {
   it.each([
     ['while stale series are being cut', ({ shard }) => (shard.retiring = new Set())],
     ['while a deletion waits for a cut', ({ deletions }) => deletions.apply(0, 1, [deletionOf('a', 0, 1)], 0)],
-    ['while the manifest cannot be saved', (worker) => (failManifest(worker), worker.manifests.change(0, { expiredMs: 1 }))],
+    [
+      'while the manifest cannot be saved',
+      (worker) => (failManifest(worker), worker.manifests.change(0, { expiredMs: 1 })),
+    ],
   ])('%s', async (_, prevent) => {
     const worker = started({ deletionDependencies: { hasCutsAhead: () => true } })
     await worker.begin()
@@ -157,7 +171,11 @@ describe('no snapshot is written', () => {
 describe('a snapshot in progress', () => {
   it.each([
     ['ignores later samples', (worker) => worker.append(41), '1,40,0'],
-    ['begins again after a deletion', ({ shard }) => applyNext(shard, { deletions: [deletionOf('a', 1, 30)] }), '2,10,0'],
+    [
+      'begins again after a deletion',
+      ({ shard }) => applyNext(shard, { deletions: [deletionOf('a', 1, 30)] }),
+      '2,10,0',
+    ],
     ['begins again after series were removed', (worker) => (worker.append(41), worker.shard.dropUnused()), '2,41,0'],
   ])('%s', async (_, meanwhile, expected) => {
     const worker = started()

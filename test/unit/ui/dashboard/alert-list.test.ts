@@ -4,7 +4,11 @@ import { ruleOf, selectAlerts } from '../../../../src/ui/dashboard/panels/alert-
 
 const alerts = [
   { labels: { alertname: 'Slow', job: 'web' }, state: 'pending', activeAt: '2026-01-01T00:00:00Z' },
-  { labels: { alertname: 'WebDown', job: 'web', severity: 'critical' }, state: 'firing', activeAt: '2026-01-03T00:00:00Z' },
+  {
+    labels: { alertname: 'WebDown', job: 'web', severity: 'critical' },
+    state: 'firing',
+    activeAt: '2026-01-03T00:00:00Z',
+  },
   { labels: { alertname: 'NodeDown', job: 'node.1' }, state: 'firing', activeAt: '2026-01-02T00:00:00Z' },
 ]
 

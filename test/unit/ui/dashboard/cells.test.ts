@@ -11,7 +11,9 @@ it.each([
 })
 
 it('short numbers have one size, and only long texts are smaller', () => {
-  expect([1, 4, 7, 12, 100].map((length) => fontSizeOf({ width: 180, height: 105 }, length))).toEqual([32, 32, 32, 20, 10])
+  expect([1, 4, 7, 12, 100].map((length) => fontSizeOf({ width: 180, height: 105 }, length))).toEqual([
+    32, 32, 32, 20, 10,
+  ])
 })
 
 it('keeps the end of a name that is too long for its cell', () => {

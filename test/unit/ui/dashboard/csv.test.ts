@@ -4,7 +4,10 @@ import { csvOf } from '../../../../src/ui/dashboard/csv.ts'
 import { itemsOf } from '../../../../src/ui/dashboard/fields.ts'
 
 const field = (name, kind, values, legend = '') => ({ name, kind, values, labels: {}, legend })
-const series = (legend, times, values) => ({ ref: 'A', fields: [field('Time', 'time', times), field('Value', 'number', values, legend)] })
+const series = (legend, times, values) => ({
+  ref: 'A',
+  fields: [field('Time', 'time', times), field('Value', 'number', values, legend)],
+})
 const csv = (...frames) => csvOf(itemsOf({ field: { unit: 'bytes' }, overrides: [] }, frames)).split('\r\n')
 
 it('joins series by time, with exact numbers', () => {

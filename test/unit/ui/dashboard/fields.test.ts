@@ -39,9 +39,19 @@ it.each([
   ['below the first threshold', 10, { thresholds: { isPercentage: false, steps } }, { text: '10', color: '#000001' }],
   ['at a threshold', 80, { thresholds: { isPercentage: false, steps } }, { text: '80', color: '#000003' }],
   ['a share of the range', 15, { thresholds: { isPercentage: true, steps } }, { text: '15', color: '#000002' }],
-  ['a mapped value', 1, { mappings: [mapping({ match: '1', text: 'up', color: '#000009' })] }, { text: 'up', color: '#000009' }],
+  [
+    'a mapped value',
+    1,
+    { mappings: [mapping({ match: '1', text: 'up', color: '#000009' })] },
+    { text: 'up', color: '#000009' },
+  ],
   ['a mapped range', 7, { mappings: [mapping({ kind: 'range', from: 5, to: 9, text: 'some' })] }, { text: 'some' }],
-  ['nothing, mapped', null, { mappings: [mapping({ kind: 'special', match: 'null+nan', text: 'none' })] }, { text: 'none' }],
+  [
+    'nothing, mapped',
+    null,
+    { mappings: [mapping({ kind: 'special', match: 'null+nan', text: 'none' })] },
+    { text: 'none' },
+  ],
   ['nothing', null, { noValue: '–' }, { text: '–' }],
 ])('%s', (_, value, display, expected) => {
   expect(shownValue(value, display, { min: 0, max: 30 }, 0, 'light', 1)).toMatchObject(expected)
@@ -54,7 +64,10 @@ it.each(['light', 'dark'])('the colours of series need no correction in the %s t
 it('every colour can be read in both themes', () => {
   for (const color of ['yellow', 'super-light-green', 'dark-blue', '#73BF69', 'rgb(250, 250, 10)', '#fff', 'black']) {
     for (const theme of ['light', 'dark'])
-      expect(contrast(readColor(visible(color, theme, 4.5)), grounds[theme]), `${color} ${theme}`).toBeGreaterThanOrEqual(4.5)
+      expect(
+        contrast(readColor(visible(color, theme, 4.5)), grounds[theme]),
+        `${color} ${theme}`,
+      ).toBeGreaterThanOrEqual(4.5)
   }
   expect(['transparent', 'url(x)', 'javascript:1'].map((color) => visible(color, 'light', 3))).toEqual(['', '', ''])
 })
@@ -72,13 +85,20 @@ it.each([
 it('a stat has the newest value, or one for each row', () => {
   const frames = [frame('a', [1, 2, null]), frame('b', [3, 4, 5])]
   const of = (options) => singlesOf(panel({ options }), frames).singles.map(({ name, value }) => [name, value])
-  expect(of({})).toEqual([['a', 2], ['b', 5]]) // prettier-ignore
+  expect(of({})).toEqual([
+    ['a', 2],
+    ['b', 5],
+  ])
   expect(of({ calcs: ['mean'], fields: '/^b$/' })).toEqual([['b', 4]])
   expect(of({ showsRows: true, limit: 2 })).toEqual([['a', 1], ['a', 2]]) // prettier-ignore
 })
 
 it('lines stand on each other, some below zero, and each unit has a scale', () => {
-  const overrides = [override('byName', 'out', { isNegative: true }), override('byName', 'other', { unit: 's', stacking: 'none' }), override('byName', 'total', { stackGroup: 'false' })] // prettier-ignore
+  const overrides = [
+    override('byName', 'out', { isNegative: true }),
+    override('byName', 'other', { unit: 's', stacking: 'none' }),
+    override('byName', 'total', { stackGroup: 'false' }),
+  ]
   const items = itemsOf(panel({ field: { stacking: 'normal' }, overrides }), [
     frame('a', [1, null]),
     frame('b', [2, 2]),
@@ -87,7 +107,10 @@ it('lines stand on each other, some below zero, and each unit has a scale', () =
     frame('total', [7, 7]),
     frame('below', [-1, -2]),
   ])
-  const { lines, scales } = linesOf(items.filter(({ field }) => field.kind === 'number'), 'light') // prettier-ignore
+  const { lines, scales } = linesOf(
+    items.filter(({ field }) => field.kind === 'number'),
+    'light',
+  )
   expect(lines.map(({ column, below }) => [column, below])).toEqual([
     [[1, null], -1],
     [[3, 2], 0],
@@ -126,7 +149,11 @@ it('the range of values ignores NaN and infinities', () => {
 })
 
 it('a NaN does not change the percentages of other lines', () => {
-  const items = itemsOf(panel({ field: { stacking: 'percent' } }), [frame('a', [1]), frame('b', [NaN]), frame('c', [3])])
+  const items = itemsOf(panel({ field: { stacking: 'percent' } }), [
+    frame('a', [1]),
+    frame('b', [NaN]),
+    frame('c', [3]),
+  ])
   expect(linesOf(items, 'light').lines.map(({ column }) => column[0])).toEqual([25, null, 100])
 })
 
@@ -174,10 +201,26 @@ function bucket(pod, le, ...values) {
 }
 
 it.each([
-  ['several histograms', [bucket('a', '+Inf', 12), bucket('a', '1', 10), bucket('b', '+Inf', 4), bucket('b', '1', 1)], '1: 11; +Inf: 5'],
-  ['different bounds', [bucket('a', '1', 10), bucket('a', '5', 12), bucket('b', '2', 1), bucket('b', '5', 4)], '1: 10; 2: 1; 5: 5'],
-  ['a new bucket', [bucket('a', '1', 3, 3), bucket('a', '2', null, 4), bucket('a', '5', 6, 6)], '1: 3,3; 2: 0,1; 5: 3,2'],
-  ['two spellings of a bound', [bucket('a', '1', 3, 3), bucket('a', '1.0', null, 2), bucket('a', '+Inf', 4, 7)], '1: 3,5; +Inf: 1,2'],
+  [
+    'several histograms',
+    [bucket('a', '+Inf', 12), bucket('a', '1', 10), bucket('b', '+Inf', 4), bucket('b', '1', 1)],
+    '1: 11; +Inf: 5',
+  ],
+  [
+    'different bounds',
+    [bucket('a', '1', 10), bucket('a', '5', 12), bucket('b', '2', 1), bucket('b', '5', 4)],
+    '1: 10; 2: 1; 5: 5',
+  ],
+  [
+    'a new bucket',
+    [bucket('a', '1', 3, 3), bucket('a', '2', null, 4), bucket('a', '5', 6, 6)],
+    '1: 3,3; 2: 0,1; 5: 3,2',
+  ],
+  [
+    'two spellings of a bound',
+    [bucket('a', '1', 3, 3), bucket('a', '1.0', null, 2), bucket('a', '+Inf', 4, 7)],
+    '1: 3,5; +Inf: 1,2',
+  ],
   ['names that begin with a number', [frame('10.0.0.1', [1]), frame('2xx', [2])], '2xx: 2; 10.0.0.1: 1'],
 ])('a heat map of %s', (_, frames, expected) => {
   const heat = panel({ queries: [{ format: 'heatmap' }] })

@@ -26,12 +26,19 @@ it('every selector of any expression has it', () => {
     fc.property(promqlTree(4), (tree) => {
       const text = printExpr(tree)
       const { expr } = parseExpr(text, allFeatures)
-      fc.pre(expr !== null && !selectorsOf(expr).flat().some(({ name, value }) => name === '__name__' && odd.test(value))) // prettier-ignore
+      fc.pre(
+        expr !== null &&
+          !selectorsOf(expr)
+            .flat()
+            .some(({ name, value }) => name === '__name__' && odd.test(value)),
+      )
       const after = parseExpr(withMatchers(text, 'extra="b"'), allFeatures).expr
       expect([text, after === null]).toEqual([text, false])
       const without = selectorsOf(after).map((matchers) => matchers.filter(({ name }) => name !== 'extra'))
       expect(without).toEqual(selectorsOf(expr))
-      expect(selectorsOf(after).every((matchers) => matchers.some(({ name, value }) => name === 'extra' && value === 'b'))).toBe(true)
+      expect(
+        selectorsOf(after).every((matchers) => matchers.some(({ name, value }) => name === 'extra' && value === 'b')),
+      ).toBe(true)
     }),
     { seed: 28, numRuns: 300 },
   )

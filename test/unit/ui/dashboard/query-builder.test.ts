@@ -16,8 +16,15 @@ const names = [
   'free_bytes',
   'cpu.load',
 ]
-const metrics = new Map(metricsOf(names, { size_bytes: [{ type: 'histogram', help: '' }] }).map((one) => [one.name, one]))
-const recipe = (name, calculation, filters = '', ...by) => ({ metric: metrics.get(name), calculation, filters: readMatchers(filters), by })
+const metrics = new Map(
+  metricsOf(names, { size_bytes: [{ type: 'histogram', help: '' }] }).map((one) => [one.name, one]),
+)
+const recipe = (name, calculation, filters = '', ...by) => ({
+  metric: metrics.get(name),
+  calculation,
+  filters: readMatchers(filters),
+  by,
+})
 
 it.each([
   [
@@ -38,7 +45,12 @@ it.each([
     'HTTP error rate (a)',
     'percentunit',
   ],
-  [recipe('http_requests_total', 'increase'), 'sum(increase(http_requests_total[$__range]))', 'HTTP requests, increase', ''],
+  [
+    recipe('http_requests_total', 'increase'),
+    'sum(increase(http_requests_total[$__range]))',
+    'HTTP requests, increase',
+    '',
+  ],
   [
     recipe('took_seconds', 'p99', '', 'job'),
     'histogram_quantile(0.99, sum by (le, job) (rate(took_seconds_bucket[I])))',
@@ -46,10 +58,25 @@ it.each([
     's',
   ],
   [recipe('took_seconds', 'heatmap'), 'sum by (le) (rate(took_seconds_bucket[I]))', 'Took', 's'],
-  [recipe('took_seconds', 'mean'), 'sum(rate(took_seconds_sum[I])) / sum(rate(took_seconds_count[I]))', 'Took, average', 's'],
+  [
+    recipe('took_seconds', 'mean'),
+    'sum(rate(took_seconds_sum[I])) / sum(rate(took_seconds_count[I]))',
+    'Took, average',
+    's',
+  ],
   [recipe('size_bytes', 'p50'), 'histogram_quantile(0.5, sum(rate(size_bytes[I])))', 'Size, p50', 'bytes'],
-  [recipe('size_bytes', 'observations'), 'histogram_count(sum(rate(size_bytes[I])))', 'Size, observations per second', 'count:/s'],
-  [recipe('free_bytes', 'value', 'path!="} by (x) \\""'), 'free_bytes{path!="} by (x) \\""}', 'Free (not } by (x) ")', 'bytes'],
+  [
+    recipe('size_bytes', 'observations'),
+    'histogram_count(sum(rate(size_bytes[I])))',
+    'Size, observations per second',
+    'count:/s',
+  ],
+  [
+    recipe('free_bytes', 'value', 'path!="} by (x) \\""'),
+    'free_bytes{path!="} by (x) \\""}',
+    'Free (not } by (x) ")',
+    'bytes',
+  ],
   [
     recipe('cpu.load', 'max', '"host.name"="a"', 'host.name'),
     'max by ("host.name") ({"cpu.load", "host.name"="a"})',
@@ -57,16 +84,24 @@ it.each([
     '',
   ],
 ])('writes and reads again: %#', (one, expr, title, unit) => {
-  expect([promqlOf(one), titleOf(one), unitFor(one)]).toEqual([expr.replaceAll('[I]', '[$__rate_interval]'), title, unit])
+  expect([promqlOf(one), titleOf(one), unitFor(one)]).toEqual([
+    expr.replaceAll('[I]', '[$__rate_interval]'),
+    title,
+    unit,
+  ])
   expect(recipeOf(promqlOf(one), metrics)).toEqual(one)
 })
 
-it.each(['', 'other', 'free_bytes * 2', 'sum(rate(http_requests_total[5m]))', 'sum without (job) (free_bytes)', 'free_bytes{a="'])(
-  'leaves %j to its author',
-  (expr) => {
-    expect(recipeOf(expr, metrics)).toBeNull()
-  },
-)
+it.each([
+  '',
+  'other',
+  'free_bytes * 2',
+  'sum(rate(http_requests_total[5m]))',
+  'sum without (job) (free_bytes)',
+  'free_bytes{a="',
+])('leaves %j to its author', (expr) => {
+  expect(recipeOf(expr, metrics)).toBeNull()
+})
 
 it('replaces a calculation that no longer fits', () => {
   expect(consistent(recipe('free_bytes', 'value', '', 'job')).calculation).toBe('sum')

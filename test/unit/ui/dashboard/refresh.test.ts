@@ -30,7 +30,10 @@ function open(expr: string) {
   function Probe({ seconds, time = 'from=now-1h', job = 'a' }) {
     clock.mockReturnValue(seconds * 1000)
     const shown = { startMs: (seconds - 3600) * 1000, endMs: seconds * 1000, isRelative: true }
-    state.current = usePanelAnswer({ panel, shown, time, widthPx: 100, scrapeMs: 15_000, scope: { job, __to: String(shown.endMs) } }, true)
+    state.current = usePanelAnswer(
+      { panel, shown, time, widthPx: 100, scrapeMs: 15_000, scope: { job, __to: String(shown.endMs) } },
+      true,
+    )
     return null
   }
   return { sent, state, show: (props) => act(() => render(h(Probe, props), root)) }

@@ -22,7 +22,8 @@ const series = (labels, times, values, ref = 'A') => ({
     { name: 'Value', kind: 'number', values, labels, legend: Object.values(labels).join(' ') },
   ],
 })
-const shown = (frames) => frames.map((one) => Object.fromEntries(one.fields.map((field) => [nameOf(field, one), field.values])))
+const shown = (frames) =>
+  frames.map((one) => Object.fromEntries(one.fields.map((field) => [nameOf(field, one), field.values])))
 const apply = (frames, ...steps) =>
   shown(
     transformed(
@@ -67,7 +68,15 @@ it.each([
     'joinByField keeps columns of equal names apart',
     [cpu, memory],
     [['joinByField', { byField: 'pod', mode: 'outer' }]],
-    [{ pod: ['a', 'b', 'c'], 'Time 1': [1, 1, null], 'Value #A': [1, 2, null], 'Time 2': [null, 1, 1], 'Value #B': [null, 20, 30] }],
+    [
+      {
+        pod: ['a', 'b', 'c'],
+        'Time 1': [1, 1, null],
+        'Value #A': [1, 2, null],
+        'Time 2': [null, 1, 1],
+        'Value #B': [null, 20, 30],
+      },
+    ],
   ],
   [
     'joinByField may keep common rows alone',
@@ -78,7 +87,12 @@ it.each([
   [
     'organize leaves out, orders and renames',
     [cpu],
-    [['organize', { excludeByName: { Time: true }, indexByName: { 'Value #A': 0, pod: 1 }, renameByName: { pod: 'Pod' } }]],
+    [
+      [
+        'organize',
+        { excludeByName: { Time: true }, indexByName: { 'Value #A': 0, pod: 1 }, renameByName: { pod: 'Pod' } },
+      ],
+    ],
     [{ 'Value #A': [1, 2], Pod: ['a', 'b'] }],
   ],
   [
@@ -87,7 +101,12 @@ it.each([
     [
       [
         'groupBy',
-        { fields: { node: { operation: 'groupby', aggregations: [] }, used: { operation: 'aggregate', aggregations: ['sum', 'max'] } } },
+        {
+          fields: {
+            node: { operation: 'groupby', aggregations: [] },
+            used: { operation: 'aggregate', aggregations: ['sum', 'max'] },
+          },
+        },
       ],
     ],
     [{ node: ['x', 'y'], 'used (sum)': [3, 4], 'used (max)': [2, 4] }],
@@ -143,13 +162,22 @@ it.each([
     [
       [
         'filterByValue',
-        { type: 'include', match: 'any', filters: [{ fieldName: 'Value #A', config: { id: 'greater', options: { value: 1 } } }] },
+        {
+          type: 'include',
+          match: 'any',
+          filters: [{ fieldName: 'Value #A', config: { id: 'greater', options: { value: 1 } } }],
+        },
       ],
     ],
     [{ Time: [1], pod: ['b'], 'Value #A': [2] }],
   ],
   ['limit', [cpu], [['limit', { limitField: 1 }]], [{ Time: [1], pod: ['a'], 'Value #A': [1] }]],
-  ['seriesToRows', [series({ pod: 'a' }, [1, 2], [5, 6])], [['seriesToRows']], [{ Time: [2, 1], Metric: ['a', 'a'], Value: [6, 5] }]],
+  [
+    'seriesToRows',
+    [series({ pod: 'a' }, [1, 2], [5, 6])],
+    [['seriesToRows']],
+    [{ Time: [2, 1], Metric: ['a', 'a'], Value: [6, 5] }],
+  ],
   [
     'one that is meant for some queries',
     [cpu, memory],
@@ -166,12 +194,21 @@ it.each([
 const lastColumn = (frames, id, options) => transformed(frames, [{ id, options }]).at(-1)?.fields.at(-1).values
 
 it('sorts NaN after all numbers', () => {
-  expect(lastColumn([frame({ v: [1, NaN, 3, 2] })], 'sortBy', { sort: [{ field: 'v', desc: true }] })).toEqual([3, 2, 1, NaN])
+  expect(lastColumn([frame({ v: [1, NaN, 3, 2] })], 'sortBy', { sort: [{ field: 'v', desc: true }] })).toEqual([
+    3,
+    2,
+    1,
+    NaN,
+  ])
 })
 
 it('calculates with values of the same time if queries have different steps', () => {
   const frames = [series({ l: 'a' }, [1, 2, 3], [1, 2, 3]), series({ l: 'b' }, [1, 3], [10, 30], 'B')]
-  expect(lastColumn(frames, 'calculateField', { mode: 'binary', binary: { left: 'a', right: 'b' } })).toEqual([11, null, 33])
+  expect(lastColumn(frames, 'calculateField', { mode: 'binary', binary: { left: 'a', right: 'b' } })).toEqual([
+    11,
+    null,
+    33,
+  ])
 })
 
 it.each(['A|B', '/^(?:A|B)$/'])('selects queries by %s', (pattern) => {
@@ -191,9 +228,9 @@ it.each([
 
 it('converts a label with milliseconds to a time', () => {
   const conversions = [{ targetField: 'built', destinationType: 'time' }]
-  expect(apply([frame({ built: ['1700000000000', '2023-11-14T22:13:20Z'] })], ['convertFieldType', { conversions }])).toEqual([
-    { built: [1.7e12, 1.7e12] },
-  ])
+  expect(
+    apply([frame({ built: ['1700000000000', '2023-11-14T22:13:20Z'] })], ['convertFieldType', { conversions }]),
+  ).toEqual([{ built: [1.7e12, 1.7e12] }])
 })
 
 it('joins by a label that is named "at"', () => {
@@ -202,7 +239,9 @@ it('joins by a label that is named "at"', () => {
 })
 
 it('seriesToRows has no rows for steps without a sample', () => {
-  expect(apply([series({ pod: 'a' }, [1, 2], [5, null])], ['seriesToRows'])).toEqual([{ Time: [1], Metric: ['a'], Value: [5] }])
+  expect(apply([series({ pod: 'a' }, [1, 2], [5, null])], ['seriesToRows'])).toEqual([
+    { Time: [1], Metric: ['a'], Value: [5] },
+  ])
 })
 
 const long = frame({ Time: [1, 1, 2], pod: ['a', 'b', 'a'], Value: [5, 6, 7] })
@@ -225,5 +264,7 @@ it('a graph keeps its gaps after a transformation', () => {
 
 it('refuses a join that would freeze the page', () => {
   const same = frame({ job: Array(1_001).fill('a') })
-  expect(() => apply([same, same], ['joinByField', { byField: 'job', mode: 'inner' }])).toThrow('more than 1000000 rows')
+  expect(() => apply([same, same], ['joinByField', { byField: 'job', mode: 'inner' }])).toThrow(
+    'more than 1000000 rows',
+  )
 })

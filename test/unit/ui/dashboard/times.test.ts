@@ -65,7 +65,10 @@ it.each([
 
 it('a panel has a time of its own only while the page shows the present', () => {
   const page = { startMs: now - 3_600_000, endMs: now, isRelative: true }
-  expect(timeOfPanel({ timeFrom: '2h', timeShift: '1h' }, page, {})).toMatchObject({ startMs: now - 3 * 3_600_000, endMs: now - 3_600_000 })
+  expect(timeOfPanel({ timeFrom: '2h', timeShift: '1h' }, page, {})).toMatchObject({
+    startMs: now - 3 * 3_600_000,
+    endMs: now - 3_600_000,
+  })
   expect(timeOfPanel({ timeFrom: '2h', timeShift: '' }, { ...page, isRelative: false }, {}).startMs).toBe(page.startMs)
 })
 
@@ -79,6 +82,13 @@ it.each([
 
 it.each([1, 2, 7, 30, 365])('%i days have no more points than the server allows', (days) => {
   const rangeMs = days * 86_400_000
-  const { stepMs } = stepsOf({ rangeMs, points: 50_000, panelInterval: '', queryInterval: '', factor: 1, scrapeMs: 15_000 })
+  const { stepMs } = stepsOf({
+    rangeMs,
+    points: 50_000,
+    panelInterval: '',
+    queryInterval: '',
+    factor: 1,
+    scrapeMs: 15_000,
+  })
   expect(rangeMs / stepMs).toBeLessThanOrEqual(11_000)
 })

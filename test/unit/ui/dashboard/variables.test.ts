@@ -1,7 +1,13 @@
 // Which value a variable has, and how it is written where it stands.
 import { describe, expect, it } from 'vitest'
 import { optionsOf, optionsRequestOf, valuesForLabels } from '../../../../src/ui/dashboard/variables/options.ts'
-import { chosenOf, inExpression, inOrder, inPattern, readable } from '../../../../src/ui/dashboard/variables/variables.ts'
+import {
+  chosenOf,
+  inExpression,
+  inOrder,
+  inPattern,
+  readable,
+} from '../../../../src/ui/dashboard/variables/variables.ts'
 
 const variable = (more = {}) => ({
   name: 'x',
@@ -26,7 +32,13 @@ describe('in an expression', () => {
   it.each([
     ['one value as it is', 'm{l="$x"}', ['a.1'], {}, 'm{l="a.1"}'],
     ['one of several after =', 'm{l="$x"}', ['a.1'], { isMulti: true }, 'm{l="a.1"}'],
-    ['several after =', 'm{l="$x", k!="${x}"}', ['a.1', 'b'], { isMulti: true }, 'm{l=~"(a\\\\.1|b)", k!~"(a\\\\.1|b)"}'],
+    [
+      'several after =',
+      'm{l="$x", k!="${x}"}',
+      ['a.1', 'b'],
+      { isMulti: true },
+      'm{l=~"(a\\\\.1|b)", k!~"(a\\\\.1|b)"}',
+    ],
     ['several after =~', 'm{l=~"$x"}', ['a.1', 'b'], { isMulti: true }, 'm{l=~"(a\\\\.1|b)"}'],
     ['all as the file says it', 'm{l=~"$x"}', ['$__all'], { hasAll: true, allValue: '.+' }, 'm{l=~".+"}'],
     ['all after =', 'm{l="$x"}', ['$__all'], { hasAll: true, allValue: '.+' }, 'm{l=~".+"}'],
@@ -96,7 +108,10 @@ it('are loaded after those that they ask for, also in a circle', () => {
 
 it('take the labels of an alert by what they ask for', async () => {
   const found = await valuesForLabels(
-    [variable({ name: 'node', query: 'label_values(up{a="b"}, instance)' }), variable({ name: 'job', query: 'label_values(job)' })],
+    [
+      variable({ name: 'node', query: 'label_values(up{a="b"}, instance)' }),
+      variable({ name: 'job', query: 'label_values(job)' }),
+    ],
     { instance: 'h:9', other: 'x' },
   )
   expect(found).toEqual([['node', 'h:9']])
@@ -109,7 +124,11 @@ it.each([
   const variables = [
     variable({ name: 'job', query: 'label_values(info, job)' }),
     variable({ name: 'name', query: 'label_values(info{job="$job"}, nodename)' }),
-    variable({ name: 'node', query: 'label_values(info{job="$job", nodename="$name"}, instance)', pattern: '/([^:]+):.*/' }),
+    variable({
+      name: 'node',
+      query: 'label_values(info{job="$job", nodename="$name"}, instance)',
+      pattern: '/([^:]+):.*/',
+    }),
   ]
   const requests = []
   const found = await valuesForLabels(
@@ -128,7 +147,9 @@ it('are escaped once in the pattern of another variable', () => {
 it('formats the ends of the time range as dates', () => {
   const range = { __from: '1594671549254', __to: '1594672349254' }
   expect(inExpression('up @ ${__to:date:seconds} > $__from', range)).toBe('up @ 1594672349 > 1594671549254')
-  expect(inExpression('${__from:date} ${__to:date:iso}', range)).toBe('2020-07-13T20:19:09.254Z 2020-07-13T20:32:29.254Z')
+  expect(inExpression('${__from:date} ${__to:date:iso}', range)).toBe(
+    '2020-07-13T20:19:09.254Z 2020-07-13T20:32:29.254Z',
+  )
 })
 
 it.each([

@@ -16,7 +16,9 @@ function wordsOf({ name }: Metric): string {
 }
 
 function filterText({ value, isEqual, isRegex }: Matcher): string {
-  const text = isRegex ? value.replace(/\b(\d)\.\./g, '$1xx').replace(/\\(.)|\|/g, (_, sign?: string) => sign ?? ', ') : value
+  const text = isRegex
+    ? value.replace(/\b(\d)\.\./g, '$1xx').replace(/\\(.)|\|/g, (_, sign?: string) => sign ?? ', ')
+    : value
   return isEqual ? text : `not ${text}`
 }
 
@@ -33,7 +35,8 @@ const suffixes: Readonly<Partial<Record<Calculation, string>>> = {
 }
 
 function subjectOf(words: string, calculation: Calculation, isErrors: boolean): string {
-  if (calculation === 'ratio') return isErrors ? `${words.replace(/\brequests$|s$/, '').trim()} error rate`.trim() : `share of ${words}`
+  if (calculation === 'ratio')
+    return isErrors ? `${words.replace(/\brequests$|s$/, '').trim()} error rate`.trim() : `share of ${words}`
   return isErrors ? `${words.replace(/s$/, '')} errors` : words
 }
 
@@ -54,7 +57,9 @@ export function unitFor({ metric: { name }, calculation }: Recipe): string {
   if (calculation === 'ratio') return 'percentunit'
   const leaf = { name, text: name, type: 'vector', parts: [] } as const
   const unit =
-    calculation === 'observations' ? 'count:/s' : unitOf(calculation === 'rate' ? { ...leaf, name: 'rate', parts: [leaf] } : leaf)
+    calculation === 'observations'
+      ? 'count:/s'
+      : unitOf(calculation === 'rate' ? { ...leaf, name: 'rate', parts: [leaf] } : leaf)
   // Grafana has no unit for seconds since 1970
   return unit === 'count:/s' && /request/.test(name) ? 'reqps' : unit === 'time' ? '' : unit
 }
@@ -87,17 +92,29 @@ export function editsFor(
   if (index > 0) return [query]
   const title = following(panel.title === newPanelTitle || panel.title === textPanelTitle ? '' : panel.title, titleOf)
   const wantedType =
-    next.calculation === 'heatmap' ? 'heatmap' : before?.calculation === 'heatmap' && type === 'heatmap' ? 'timeseries' : type
+    next.calculation === 'heatmap'
+      ? 'heatmap'
+      : before?.calculation === 'heatmap' && type === 'heatmap'
+        ? 'timeseries'
+        : type
   return [query, { kind: 'panel', path, title, type: wantedType, unit: following(unitIn(panel), unitFor) }]
 }
 
-/** The edits that change the selected panel's kind. A built query of a histogram changes between buckets and a percentile with it. */
+/**
+ * The edits that change the selected panel's kind. A built query of a histogram changes between buckets and a
+ * percentile with it.
+ */
 export function editsForType(data: DraftData, type: string, metrics: ReadonlyMap<string, Metric>): DashboardEdit[] {
   if (data.panel === null) return []
   const recipe = recipeOf(data.panel.queries[0]?.expr ?? '', metrics)
   const { path } = data.panel
-  const isNewText = type === 'text' && data.dashboard.panels.some((one) => one.path === path && one.title === newPanelTitle)
+  const isNewText =
+    type === 'text' && data.dashboard.panels.some((one) => one.path === path && one.title === newPanelTitle)
   const change = { kind: 'panel', path, type, title: isNewText ? textPanelTitle : undefined } as const
-  if (recipe?.metric.type !== 'histogram' || (recipe.calculation === 'heatmap') === (type === 'heatmap')) return [change]
-  return [...editsFor(data, 0, { ...recipe, by: [], calculation: type === 'heatmap' ? 'heatmap' : 'p90' }, metrics), change]
+  if (recipe?.metric.type !== 'histogram' || (recipe.calculation === 'heatmap') === (type === 'heatmap'))
+    return [change]
+  return [
+    ...editsFor(data, 0, { ...recipe, by: [], calculation: type === 'heatmap' ? 'heatmap' : 'p90' }, metrics),
+    change,
+  ]
 }

@@ -10,7 +10,11 @@ import { matches } from '../../../text.ts'
 import { Picker } from './picker.tsx'
 import { isOutcome } from './recipe.ts'
 
-const statusClasses = Object.entries({ '5..': '5xx (server errors)', '4..': '4xx (client errors)', '2..': '2xx (successes)' })
+const statusClasses = Object.entries({
+  '5..': '5xx (server errors)',
+  '4..': '4xx (client errors)',
+  '2..': '2xx (successes)',
+})
 const loadedMax = 5_000
 const listedMax = 100
 const unfilteredMax = 10
@@ -54,7 +58,13 @@ export function LabelFilter({ label, selector, variables, filter, set }: Props) 
   // Enter chooses the first match
   found.sort(([, a], [, b]) => Number(b === search.trim()) - Number(a === search.trim()))
   const toggle = (pattern: string): void =>
-    set(matcherOf(label, chosen.includes(pattern) ? chosen.filter((one) => one !== pattern) : [...chosen, pattern], isEqual))
+    set(
+      matcherOf(
+        label,
+        chosen.includes(pattern) ? chosen.filter((one) => one !== pattern) : [...chosen, pattern],
+        isEqual,
+      ),
+    )
   return (
     <Picker>
       {filter !== null && (

@@ -1,4 +1,5 @@
-// The list from which a metric is chosen. Many metrics are grouped by their first word, so that nothing has to be typed.
+// The list from which a metric is chosen. Many metrics are grouped by their first word, so that nothing has to be
+// typed.
 import { ChevronLeft } from 'lucide'
 import { useMemo, useState } from 'preact/hooks'
 import { metricsOf, type Metadata, type Metric } from '../../../../../protocols/http/metric-types.ts'
@@ -56,7 +57,9 @@ export function MetricList({ metrics, choose }: Readonly<{ metrics: Metrics; cho
             </span>
           </MenuItem>
         ))}
-        {items.length > count && <MenuItem onClick={() => setCount(count + 5 * itemsStep)}>{items.length - count} more</MenuItem>}
+        {items.length > count && (
+          <MenuItem onClick={() => setCount(count + 5 * itemsStep)}>{items.length - count} more</MenuItem>
+        )}
       </MenuItems>
     </Picker>
   )

@@ -30,7 +30,8 @@ type Props = Readonly<{
 export function QueryBuilder({ metrics, recipe, isEmpty, wantsBuckets, variables, set }: Props) {
   const begin = (metric: Metric): void => {
     if (metric === recipe?.metric) return
-    const calculation = wantsBuckets && metric.type === 'histogram' ? 'heatmap' : calculationsFor({ metric, filters: [] })[0]!
+    const calculation =
+      wantsBuckets && metric.type === 'histogram' ? 'heatmap' : calculationsFor({ metric, filters: [] })[0]!
     set({ metric, calculation, filters: [], by: [] })
   }
   const text = recipe?.metric.name ?? (isEmpty ? 'Choose a metric' : 'Replace with a metric')
@@ -45,7 +46,9 @@ export function QueryBuilder({ metrics, recipe, isEmpty, wantsBuckets, variables
           {(close) => <MetricList metrics={metrics} choose={(metric) => (close(), begin(metric))} />}
         </Dropdown>
       </Setting>
-      {recipe !== null && <Choices recipe={recipe} variables={variables} change={(some) => set(consistent({ ...recipe, ...some }))} />}
+      {recipe !== null && (
+        <Choices recipe={recipe} variables={variables} change={(some) => set(consistent({ ...recipe, ...some }))} />
+      )}
     </>
   )
 }
@@ -60,7 +63,8 @@ function Choices({ recipe, variables, change }: ChoicesProps) {
   const unfiltered = labels.filter((label) => !filters.some(({ name }) => name === label))
   const setFilter = (i: number, filter: Matcher | null): void =>
     change({ filters: filter === null ? filters.toSpliced(i, 1) : filters.toSpliced(i, 1, filter) })
-  const choose = (chosen: string): void => change({ calculation: chosen as Calculation, ...(chosen === 'value' && { by: [] }) })
+  const choose = (chosen: string): void =>
+    change({ calculation: chosen as Calculation, ...(chosen === 'value' && { by: [] }) })
   return (
     <>
       <Setting label="Show">
@@ -89,7 +93,12 @@ function Choices({ recipe, variables, change }: ChoicesProps) {
                 />
               )}
             </Dropdown>
-            <Button isSmall icon={X} label={`Remove the filter for ${filter.name}`} onClick={() => setFilter(i, null)} />
+            <Button
+              isSmall
+              icon={X}
+              label={`Remove the filter for ${filter.name}`}
+              onClick={() => setFilter(i, null)}
+            />
           </Joined>
         ))}
         {unfiltered.length > 0 && (

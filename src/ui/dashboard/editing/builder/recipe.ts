@@ -1,4 +1,5 @@
-// The choices of the query builder, and the PromQL for them. Only the expression is saved: the choices are read from it again.
+// The choices of the query builder, and the PromQL for them. Only the expression is saved: the choices are read from it
+// again.
 import type { Metric } from '../../../../../protocols/http/metric-types.ts'
 import { matchersText, readMatchers, type Matcher } from '../../../alerts/matchers.ts'
 
@@ -21,7 +22,12 @@ export const calculationNames = {
 } as const
 export type Calculation = keyof typeof calculationNames
 
-export type Recipe = Readonly<{ metric: Metric; calculation: Calculation; filters: readonly Matcher[]; by: readonly string[] }>
+export type Recipe = Readonly<{
+  metric: Metric
+  calculation: Calculation
+  filters: readonly Matcher[]
+  by: readonly string[]
+}>
 
 const ofGauge = ['value', 'sum', 'avg', 'min', 'max'] as const
 const ofType: Readonly<Record<Metric['type'], readonly Calculation[]>> = {
@@ -35,7 +41,9 @@ const ofType: Readonly<Record<Metric['type'], readonly Calculation[]>> = {
 /** Whether a label usually says how a request has ended. */
 export const isOutcome = (label: string): boolean => /(^|[_.])(code|status|result|outcome)$/.test(label)
 
-/** The calculations that fit, with the suggested one first. A ratio compares the filtered outcomes with all outcomes. */
+/**
+ * The calculations that fit, with the suggested one first. A ratio compares the filtered outcomes with all outcomes.
+ */
 export const calculationsFor = ({ metric, filters }: Pick<Recipe, 'metric' | 'filters'>): readonly Calculation[] =>
   ofType[metric.type].filter((one) => one !== 'ratio' || filters.some(({ name }) => isOutcome(name)))
 

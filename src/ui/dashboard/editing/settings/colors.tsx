@@ -44,14 +44,26 @@ export function Colors({ draft, panel, result, isBusy, apply }: SettingsProps) {
   const automatic = new Map(
     items.map(({ field, frame, display, index }) => [
       nameOf(field, frame),
-      colorFor(reduced(field.values, 'lastNotNull'), { colorMode: scheme, ...display }, rangeOf(display, [field]), index, theme),
+      colorFor(
+        reduced(field.values, 'lastNotNull'),
+        { colorMode: scheme, ...display },
+        rangeOf(display, [field]),
+        index,
+        theme,
+      ),
     ]),
   )
   // A series that has a colour is listed also while it has no data
   const names = [...new Set([...automatic.keys(), ...fixed.keys()])]
   return (
     <Group title="Colours" summary={fixed.size > 0 ? `${fixed.size} chosen` : ''}>
-      <ChoiceField label="Scheme" value={scheme} options={schemes} isBusy={isBusy} set={(colorScheme) => apply({ colorScheme })} />
+      <ChoiceField
+        label="Scheme"
+        value={scheme}
+        options={schemes}
+        isBusy={isBusy}
+        set={(colorScheme) => apply({ colorScheme })}
+      />
       {coloring !== null && (
         <SegmentsField
           label="Apply to"

@@ -17,7 +17,12 @@ export function Columns({ draft, panel, result, isBusy, apply }: SettingsProps) 
   return (
     <Group title="Columns" summary={hidden > 0 ? `${hidden} hidden` : ''} isOpenAtFirst>
       {(queries.length > 1 || isMerged) && (
-        <CheckField label="Merge the queries into one table" value={isMerged} isBusy={isBusy} set={(next) => apply({ isMerged: next })} />
+        <CheckField
+          label="Merge the queries into one table"
+          value={isMerged}
+          isBusy={isBusy}
+          set={(next) => apply({ isMerged: next })}
+        />
       )}
       {hasSeries ? (
         <p class="hint small">

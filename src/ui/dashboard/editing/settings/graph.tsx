@@ -9,7 +9,10 @@ import { reducers } from './values.tsx'
 const styleNames = [['lines', 'Lines'], ['area', 'Area'], ['bars', 'Bars'], ['points', 'Points']] as const // prettier-ignore
 const stackings = [['none', 'Off'], ['normal', 'Stacked'], ['percent', '100 %']] as const // prettier-ignore
 const modes = [['hidden', 'Hidden'], ['list', 'List'], ['table', 'Table']] as const // prettier-ignore
-const placements = [['bottom', 'Bottom'], ['right', 'Right']] as const // prettier-ignore
+const placements = [
+  ['bottom', 'Bottom'],
+  ['right', 'Right'],
+] as const
 
 const styleOf = ({ drawStyle, fillOpacity = 0 }: FieldData) =>
   drawStyle === 'bars' || drawStyle === 'points' ? drawStyle : fillOpacity > 0 ? 'area' : 'lines'
@@ -19,8 +22,20 @@ export function GraphStyle({ panel: { field }, isBusy, apply }: SettingsProps) {
   const summary = styleNames.find(([style]) => style === styleOf(field))![1] + (stacking === 'none' ? '' : ', stacked')
   return (
     <Group title="Graph" summary={summary}>
-      <SegmentsField label="Style" value={styleOf(field)} options={styleNames} isBusy={isBusy} set={(style) => apply({ style })} />
-      <SegmentsField label="Stacking" value={stacking} options={stackings} isBusy={isBusy} set={(next) => apply({ stacking: next })} />
+      <SegmentsField
+        label="Style"
+        value={styleOf(field)}
+        options={styleNames}
+        isBusy={isBusy}
+        set={(style) => apply({ style })}
+      />
+      <SegmentsField
+        label="Stacking"
+        value={stacking}
+        options={stackings}
+        isBusy={isBusy}
+        set={(next) => apply({ stacking: next })}
+      />
     </Group>
   )
 }

@@ -9,7 +9,14 @@ import { useEntries } from './entry-list.ts'
 import type { SettingsProps } from './props.ts'
 
 const kindNames = { value: 'Value', range: 'Range', regex: 'Regex', special: 'Special value' }
-const specials = Object.entries({ null: 'Null', nan: 'NaN', 'null+nan': 'Null or NaN', true: 'True', false: 'False', empty: 'Empty' })
+const specials = Object.entries({
+  null: 'Null',
+  nan: 'NaN',
+  'null+nan': 'Null or NaN',
+  true: 'True',
+  false: 'False',
+  empty: 'Empty',
+})
 
 export function Mappings({ panel, isBusy, type }: SettingsProps) {
   const { entries, set, focusEvents } = useEntries(panel.field.mappings ?? [], isBusy, (mappings) => type({ mappings }))
@@ -46,7 +53,12 @@ export function Mappings({ panel, isBusy, type }: SettingsProps) {
                   isBusy={isBusy}
                   set={(text) => change({ text })}
                 />
-                <ColorChoice label="Colour" value={mapping.color} none={['', 'Automatic']} set={(color) => change({ color })} />
+                <ColorChoice
+                  label="Colour"
+                  value={mapping.color}
+                  none={['', 'Automatic']}
+                  set={(color) => change({ color })}
+                />
               </Setting>
             </Card>
           )
@@ -75,7 +87,13 @@ function Condition({ mapping: { kind, match, from, to }, isBusy, change }: Condi
   if (kind !== 'range') return <TextField {...field} />
   return (
     <Setting label="Range" isGroup>
-      <NumberInput label="From" placeholder="From" value={from} isBusy={isBusy} set={(value) => change({ from: value })} />
+      <NumberInput
+        label="From"
+        placeholder="From"
+        value={from}
+        isBusy={isBusy}
+        set={(value) => change({ from: value })}
+      />
       <NumberInput label="To" placeholder="To" value={to} isBusy={isBusy} set={(value) => change({ to: value })} />
     </Setting>
   )

@@ -25,7 +25,10 @@ export function Position({ draft, panel: { path }, place, sections, isBusy }: Pr
         <ChoiceField
           label="Row"
           value={String(own.index)}
-          options={sections.map((section) => [String(section.index), rows.includes(section) ? rowTitleOf(section) : 'None'])}
+          options={sections.map((section) => [
+            String(section.index),
+            rows.includes(section) ? rowTitleOf(section) : 'None',
+          ])}
           isBusy={isBusy}
           set={moveToEnd}
         />

@@ -31,7 +31,13 @@ export function Queries(props: Props) {
   )
 }
 
-function Query({ draft, source: { path, type, queries }, isBusy, metrics, index }: Props & Readonly<{ index: number }>) {
+function Query({
+  draft,
+  source: { path, type, queries },
+  isBusy,
+  metrics,
+  index,
+}: Props & Readonly<{ index: number }>) {
   const { ref, expr, legend } = queries[index]!
   const name = ref || String(index + 1)
   const [typed, setTyped] = useState({ text: expr, version: 0 })
@@ -50,7 +56,11 @@ function Query({ draft, source: { path, type, queries }, isBusy, metrics, index 
     draft.derive((data) => editsFor(data, index, recipe, metrics!))
   }
   return (
-    <Card title={`Query ${name}`} removeLabel={`Remove query ${name}`} remove={() => draft.apply({ kind: 'removeQuery', path, index })}>
+    <Card
+      title={`Query ${name}`}
+      removeLabel={`Remove query ${name}`}
+      remove={() => draft.apply({ kind: 'removeQuery', path, index })}
+    >
       {metrics !== null && (
         <QueryBuilder
           metrics={metrics}
@@ -62,7 +72,14 @@ function Query({ draft, source: { path, type, queries }, isBusy, metrics, index 
         />
       )}
       <div class={styles.expression}>
-        <Expression {...typed} set={set} run={() => void draft.settled()} cancel={() => {}} wantsEditor label={`Expression ${name}`} />
+        <Expression
+          {...typed}
+          set={set}
+          run={() => void draft.settled()}
+          cancel={() => {}}
+          wantsEditor
+          label={`Expression ${name}`}
+        />
       </div>
       {type !== 'table' && (
         <TextField

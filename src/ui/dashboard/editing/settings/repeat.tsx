@@ -8,12 +8,22 @@ import type { SettingsProps } from './props.ts'
 const directions = Object.entries({ h: 'Across', v: 'Down' })
 const countsPerLine = ['2', '3', '4', '6', '8', '12'].map((count) => [count, count] as const)
 
-export function RepeatChoice({ draft, value, set }: Readonly<{ draft: Draft; value: string; set: (variable: string) => void }>) {
+export function RepeatChoice({
+  draft,
+  value,
+  set,
+}: Readonly<{ draft: Draft; value: string; set: (variable: string) => void }>) {
   const variables = draft.data!.dashboard.variables.filter(({ isMulti, hasAll }) => isMulti || hasAll)
   const options = variables.map(({ name }) => [name, `$${name}`] as const)
   return (
     <>
-      <ChoiceField label="Repeat for" value={value} options={[['', 'None'], ...options]} isBusy={draft.isBusy} set={set} />
+      <ChoiceField
+        label="Repeat for"
+        value={value}
+        options={[['', 'None'], ...options]}
+        isBusy={draft.isBusy}
+        set={set}
+      />
       {value !== '' && <p class="hint small">Use ${value} in titles and queries. The copies appear after saving.</p>}
       {value === '' && options.length === 0 && (
         <p class="hint small">Repeating needs a variable with several values. Add one in Settings.</p>

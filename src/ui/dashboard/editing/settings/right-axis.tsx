@@ -20,7 +20,8 @@ const overriddenFor = ({ overrides }: PanelData, ref: string): FieldData =>
 export function RightAxis({ draft, panel, isBusy }: SettingsProps) {
   const queries = panel.queries.map(({ ref }) => ({ ref, ...overriddenFor(panel, ref) }))
   const moved = queries.filter(({ axis }) => axis === 'right').map(({ ref }) => ref)
-  const set = (name: string, isOn: boolean, unit?: string): void => draft.apply({ kind: 'rightAxis', path: panel.path, name, isOn, unit })
+  const set = (name: string, isOn: boolean, unit?: string): void =>
+    draft.apply({ kind: 'rightAxis', path: panel.path, name, isOn, unit })
   return (
     <Group title="Right axis" summary={moved.join(', ')}>
       {queries.map(({ ref, axis, unit = '' }) => (
@@ -32,7 +33,13 @@ export function RightAxis({ draft, panel, isBusy }: SettingsProps) {
             set={(isOn) => set(ref, isOn)}
           />
           {axis === 'right' && (
-            <ChoiceField label={`Unit of ${ref}`} value={unit} options={units} isBusy={isBusy} set={(next) => set(ref, true, next)} />
+            <ChoiceField
+              label={`Unit of ${ref}`}
+              value={unit}
+              options={units}
+              isBusy={isBusy}
+              set={(next) => set(ref, true, next)}
+            />
           )}
         </Fragment>
       ))}

@@ -17,7 +17,10 @@ export type Column = Readonly<{
 export function columnsOf(panel: PanelData, untransformed: readonly Frame[]): readonly Column[] {
   const last = panel.transformations.at(-1)
   const organize = last?.id === 'organize' && !('frames' in last.options) ? [last] : []
-  const frames = transformed(untransformed, panel.transformations.slice(0, panel.transformations.length - organize.length))
+  const frames = transformed(
+    untransformed,
+    panel.transformations.slice(0, panel.transformations.length - organize.length),
+  )
   const shared = { ...panel, overrides: panel.overrides.filter(({ matcher }) => matcher !== 'byName') }
   const columns = frames.flatMap((frame) =>
     frame.fields.map((field): Column => {

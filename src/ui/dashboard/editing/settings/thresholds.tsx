@@ -10,14 +10,19 @@ import type { SettingsProps } from './props.ts'
 
 export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
   const { thresholds, unit } = panel.field
-  const { entries: steps, set, focusEvents } = useEntries(thresholds?.steps ?? [], isBusy, (next) => type({ thresholds: next }))
+  const {
+    entries: steps,
+    set,
+    focusEvents,
+  } = useEntries(thresholds?.steps ?? [], isBusy, (next) => type({ thresholds: next }))
   const isPercentage = thresholds?.isPercentage === true
   const add = (): void => {
     const base = steps.every(({ color }, i) => i === 0 && color === 'text') ? [{ color: 'green', value: null }] : steps
     const step = unit === 'percentunit' && !isPercentage ? 0.1 : 10
     set([...base, { color: 'red', value: Number(((base.at(-1)!.value ?? 7 * step) + step).toPrecision(12)) }])
   }
-  const isUnused = panel.kind !== 'graph' && steps.length > 1 && (schemeOf(panel) !== 'thresholds' || coloringOf(panel) === 'none')
+  const isUnused =
+    panel.kind !== 'graph' && steps.length > 1 && (schemeOf(panel) !== 'thresholds' || coloringOf(panel) === 'none')
   const summary = steps.flatMap(({ value }, i) => (i === 0 ? [] : [`${value}${isPercentage ? ' %' : ''}`])).join(', ')
   return (
     <Group title="Thresholds" summary={summary}>
@@ -40,7 +45,12 @@ export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
                   set={(value) => set(steps.with(i, { ...step, value }))}
                 />
                 {isPercentage && <span class="quiet">% of the range</span>}
-                <Button kind="plain" icon={X} label={`Remove threshold ${i}`} onClick={() => set(steps.toSpliced(i, 1))} />
+                <Button
+                  kind="plain"
+                  icon={X}
+                  label={`Remove threshold ${i}`}
+                  onClick={() => set(steps.toSpliced(i, 1))}
+                />
               </>
             )}
           </Entry>
@@ -51,7 +61,9 @@ export function Thresholds({ panel, isBusy, apply, type }: SettingsProps) {
           The settings under Colours hide these thresholds.{' '}
           <Button
             kind="link"
-            onClick={() => apply({ colorScheme: 'thresholds', ...(coloringOf(panel) === 'none' && { coloring: 'text' }) })}
+            onClick={() =>
+              apply({ colorScheme: 'thresholds', ...(coloringOf(panel) === 'none' && { coloring: 'text' }) })
+            }
           >
             Show them
           </Button>

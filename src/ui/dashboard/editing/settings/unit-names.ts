@@ -12,4 +12,6 @@ export const unitGroups: Readonly<Record<string, Readonly<Record<string, string>
   Boolean: { bool: 'True or false', bool_yes_no: 'Yes or no', bool_on_off: 'On or off' },
 } // prettier-ignore
 
-export const unitNames: ReadonlyMap<string, string> = new Map(Object.values(unitGroups).flatMap((units) => Object.entries(units)))
+export const unitNames: ReadonlyMap<string, string> = new Map(
+  Object.values(unitGroups).flatMap((units) => Object.entries(units)),
+)

@@ -39,9 +39,23 @@ export function Values(props: SettingsProps) {
       )}
       {['graph', 'gauge', 'bars', 'stat'].includes(kind) && (
         <>
-          <NumberField label="Minimum" placeholder="Auto" value={field.min ?? null} isBusy={isBusy} set={(min) => type({ min })} />
-          <NumberField label="Maximum" placeholder="Auto" value={field.max ?? null} isBusy={isBusy} set={(max) => type({ max })} />
-          {(field.min ?? -Infinity) >= (field.max ?? Infinity) && <Problem text="The minimum must be below the maximum." />}
+          <NumberField
+            label="Minimum"
+            placeholder="Auto"
+            value={field.min ?? null}
+            isBusy={isBusy}
+            set={(min) => type({ min })}
+          />
+          <NumberField
+            label="Maximum"
+            placeholder="Auto"
+            value={field.max ?? null}
+            isBusy={isBusy}
+            set={(max) => type({ max })}
+          />
+          {(field.min ?? -Infinity) >= (field.max ?? Infinity) && (
+            <Problem text="The minimum must be below the maximum." />
+          )}
         </>
       )}
     </Group>
@@ -76,7 +90,13 @@ function Unit({ panel, isBusy, apply, type }: SettingsProps) {
           ))}
         </select>
       )}
-      <Button kind="plain" icon={Pencil} label="Type a unit" aria-pressed={isTyping} onClick={() => setTyping(!isTyping)} />
+      <Button
+        kind="plain"
+        icon={Pencil}
+        label="Type a unit"
+        aria-pressed={isTyping}
+        onClick={() => setTyping(!isTyping)}
+      />
     </Setting>
   )
 }

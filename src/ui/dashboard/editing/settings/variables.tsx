@@ -13,7 +13,12 @@ import { CheckField, Setting, TextField } from '../fields.tsx'
 import { Card, Group } from '../sheet.tsx'
 
 const types = {
-  query: { title: 'Values of a label', field: 'Query', placeholder: 'All, or such as up{job="node"}', allowsSeveral: true },
+  query: {
+    title: 'Values of a label',
+    field: 'Query',
+    placeholder: 'All, or such as up{job="node"}',
+    allowsSeveral: true,
+  },
   custom: { title: 'Custom list', field: 'Values', placeholder: 'eu, us, Asia : ap', allowsSeveral: true },
   interval: { title: 'Interval', field: 'Intervals', placeholder: '1m, 5m, 1h', allowsSeveral: false },
   text: { title: 'Text', field: 'Default', placeholder: 'None', allowsSeveral: false },
@@ -21,7 +26,9 @@ const types = {
 
 export const Variables = ({ draft, variables }: Readonly<{ draft: Draft; variables: readonly VariableData[] }>) => (
   <Group title="Variables" isOpenAtFirst>
-    {variables.map((variable) => variable.kind !== 'source' && <Variable key={variable.name} draft={draft} variable={variable} />)}
+    {variables.map(
+      (variable) => variable.kind !== 'source' && <Variable key={variable.name} draft={draft} variable={variable} />,
+    )}
     <NewVariable draft={draft} taken={variables.map(({ name }) => name)} />
   </Group>
 )
@@ -45,7 +52,12 @@ function Variable({ draft, variable }: Readonly<{ draft: Draft; variable: Variab
       {type === undefined ? (
         <p class="hint">This kind of variable is edited in the tab JSON.</p>
       ) : (
-        <TextField label={types[type].field} value={edit.query} isBusy={isBusy} set={(query) => draft.type({ ...edit, query })} />
+        <TextField
+          label={types[type].field}
+          value={edit.query}
+          isBusy={isBusy}
+          set={(query) => draft.type({ ...edit, query })}
+        />
       )}
       {invalid !== undefined && <Problem text={`"${invalid.value}" is not a duration such as 5m.`} />}
       {type !== undefined && types[type].allowsSeveral && (
@@ -76,7 +88,10 @@ function NewVariable({ draft, taken }: Readonly<{ draft: Draft; taken: readonly 
     draft.apply({ kind: 'variable', name, type, query, isMulti: types[type].allowsSeveral })
     discard()
   }
-  const usage = type === 'interval' ? `rate(…[$${name || 'interval'}])` : `{${(isQuery ? label : name) || 'job'}=~"$${name || 'job'}"}`
+  const usage =
+    type === 'interval'
+      ? `rate(…[$${name || 'interval'}])`
+      : `{${(isQuery ? label : name) || 'job'}=~"$${name || 'job'}"}`
   return (
     <form onSubmit={add}>
       <Card title="New variable">
