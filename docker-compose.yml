@@ -30,12 +30,10 @@ x-node: &node
 x-alertmanager: &alertmanager
   <<: *promhive
   healthcheck:
-    {
-      test: [CMD, promhive, tool, check, ready, '--url=http://localhost:9093'],
-      interval: 10s,
-      timeout: 15s,
-      start_period: 1m,
-    }
+    test: [CMD, promhive, tool, check, ready, '--url=http://localhost:9093']
+    interval: 10s
+    timeout: 15s
+    start_period: 1m
 
 services:
   nats-1:
@@ -105,10 +103,8 @@ services:
     restart: unless-stopped
     ports: ['127.0.0.1:3000:3000']
     volumes:
-      [
-        'grafana:/var/lib/grafana',
-        './examples/compose/grafana.yml:/etc/grafana/provisioning/datasources/promhive.yml:ro',
-      ]
+      - grafana:/var/lib/grafana
+      - ./examples/compose/grafana.yml:/etc/grafana/provisioning/datasources/promhive.yml:ro
 
 volumes:
   nats-1: {}

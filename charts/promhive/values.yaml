@@ -328,11 +328,9 @@ alertmanager:
         - { receiver: 'null', matchers: ['alertname =~ "Watchdog|InfoInhibitor"'] }
     receivers: [{ name: default }]
     inhibit_rules:
-      - {
-          source_matchers: [severity = critical],
-          target_matchers: ['severity =~ "warning|info"'],
-          equal: [namespace, alertname],
-        }
+      - source_matchers: [severity = critical]
+        target_matchers: ['severity =~ "warning|info"']
+        equal: [namespace, alertname]
       - { source_matchers: [severity = warning], target_matchers: [severity = info], equal: [namespace, alertname] }
       # alerts with the severity info are only sent while there is another problem in their namespace
       - { source_matchers: [alertname = InfoInhibitor], target_matchers: [severity = info], equal: [namespace] }
@@ -359,15 +357,13 @@ alertmanager:
   sidecarContainers: {}
   extraInitContainers: []
   persistence:
-    {
-      enabled: true,
-      existingClaim: '',
-      subPath: '',
-      size: 1Gi,
-      storageClass: '',
-      accessModes: [ReadWriteOnce],
-      annotations: {},
-    }
+    enabled: true
+    existingClaim: ''
+    subPath: ''
+    size: 1Gi
+    storageClass: ''
+    accessModes: [ReadWriteOnce]
+    annotations: {}
   resources:
     requests: { cpu: 50m, memory: 128Mi }
   service: { type: ClusterIP, nodePort: null, annotations: {} }

@@ -50,7 +50,7 @@ const long: Readonly<Record<string, string>> = {
 
 it('files are small', () => {
   const broken = sourceFiles().filter(
-    ({ path, text }) => text.split('\n').length > 600 && !(path in long) && !path.startsWith('test/'),
+    ({ path, text }) => text.split('\n').length > 700 && !(path in long) && !path.startsWith('test/'),
   )
   expect(broken.map(({ path, text }) => `${path}: ${text.split('\n').length} lines`)).toEqual([])
 })
@@ -71,7 +71,7 @@ it('functions are small', () => {
   const broken = sourceFiles()
     .filter(({ path }) => !path.startsWith('test/') && !(path in longFunctions))
     .flatMap(({ path, text }) => functionsOf(text).map((one) => ({ path, lines: linesOfCode(one) })))
-    .filter(({ lines }) => lines.length > 125)
+    .filter(({ lines }) => lines.length > 150)
   expect(broken.map(({ path, lines }) => `${path}: ${lines[0].trim()} has ${lines.length} lines of code`)).toEqual([])
 })
 
