@@ -91,7 +91,9 @@ describe.skipIf(siteMissing !== '')(`the layout of all pages ${siteMissing}`, { 
       for (let i = 0, quiet = 0; i < 400 && quiet < 3; i++) {
         await sleep(40)
         await page.evaluate(() => document.fonts.ready.then(() => new Promise(requestAnimationFrame)))
-        quiet = pending.size === 0 ? quiet + 1 : 0
+        // The hint "Loading …" floats above the page on purpose, also in the pause between two requests
+        const hints = await page.locator('main > .late').count()
+        quiet = pending.size === 0 && hints === 0 ? quiet + 1 : 0
       }
     }
     /**
