@@ -175,7 +175,8 @@ export class WorkerShards {
     const { id } = shard
     snapshots.opened(id, shard.applied)
     this.#deps.hinted.load(shard)
-    shard.ingester.onLate = (behindMs) => late.observe(behindMs / 1000)
+    const lateSeconds = late.labels()
+    shard.ingester.onLate = (behindMs) => lateSeconds.observe(behindMs / 1000)
     shard.ledger = () => this.#deps.manifests.of(id).ledger
     shard.onDeletions = (offset, given) => {
       deletions.apply(id, offset, given, shard.minValidMs)

@@ -1,6 +1,6 @@
 // A start whose log is much larger than what may wait for a storage worker.
 import { expect, it } from 'vitest'
-import { unappliedBytesMax } from '../../src/storage/main/worker-outbox.ts'
+import { unappliedBytesMax } from '../../src/storage/main/record-backlog.ts'
 import { seededRng } from '../../src/base/rng.ts'
 import { simulatedCompute } from '../../src/ports/simulated/compute.ts'
 import { simulatedDisk } from '../../src/ports/simulated/disk.ts'

@@ -188,7 +188,7 @@ export class LogFeeder {
     const { promise: replayed, resolve: done } = Promise.withResolvers<void>()
     held.replay = { end: Infinity, done }
     for await (const record of this.#options.others!.received(shard, offset + 1)) {
-      await owner.outbox.room()
+      await owner.outbox.backlog.room()
       if (isOver()) return offset
       if (this.#splitsAt(held, record)) await this.#split(owner, held, shard, record)
       else this.#forward(owner, shard, record)
@@ -267,7 +267,7 @@ export class LogFeeder {
         send(owner, { kind: 'skip', shard, until, cause: 'damage' })
         this.#follow(owner, log, shard, until + 1)
       },
-      () => outbox.room(),
+      () => outbox.backlog.room(),
     )
     held.cancelFollow = cancel
   }

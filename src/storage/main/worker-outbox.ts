@@ -1,9 +1,9 @@
 // Batches the records for a storage worker, because a message between threads costs more than applying a record.
-// Records that nobody waits for are deferred for some seconds, or until a request needs them. Readers of the log wait
-// while the worker is behind.
+// Records that nobody waits for are deferred for some seconds, or until a request needs them.
 import type { Clock } from '../../ports/clock.ts'
 import type { WorkerRecord } from '../shared/worker-protocol.ts'
 import { hasDeletions } from '../../../protocols/bus/write-batch.ts'
+import { RecordBacklog } from './record-backlog.ts'
 
 /** The size of a message with replayed records. */
 const replayBytes = 256 << 10
@@ -13,15 +13,13 @@ const replayBytes = 256 << 10
  */
 const waitMs = 10_000
 const waitBytesMax = 4 << 20
-/**
- * Reading a log is much faster than applying it. Without this limit, a whole backlog would wait in the worker's port.
- */
-export const unappliedBytesMax = 8 << 20
 
 /** Passing a buffer to a thread costs more than copying this many bytes. */
 export const smallBytesMax = 4 << 10
 
 export class WorkerOutbox {
+  /** The records that have been sent. */
+  readonly backlog: RecordBacklog
   readonly #clock: Clock
   readonly #send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void
   #records: WorkerRecord[] = []
@@ -31,11 +29,9 @@ export class WorkerOutbox {
   readonly #waiting = new Map<number, WorkerRecord[]>()
   #waitingBytes = 0
   #willHurry = false
-  /** The size of the records that the worker has been sent, and has yet to apply. */
-  #unappliedBytes = 0
-  #room: PromiseWithResolvers<void> | null = null
 
   constructor(clock: Clock, send: (records: readonly WorkerRecord[], transfer: readonly ArrayBuffer[]) => void) {
+    this.backlog = new RecordBacklog(clock)
     this.#clock = clock
     this.#send = send
   }
@@ -91,7 +87,7 @@ export class WorkerOutbox {
     this.#isFlushing = false
     if (this.#records.length === 0) return
     const records = joinSmall(this.#records)
-    this.#unappliedBytes += this.#bytes
+    this.backlog.sent(this.#bytes)
     this.#records = []
     this.#bytes = 0
     // a record with its own buffer is transferred, one in a larger buffer is copied
@@ -99,21 +95,6 @@ export class WorkerOutbox {
       bytes.byteLength === bytes.buffer.byteLength ? [bytes.buffer as ArrayBuffer] : [],
     )
     this.#send(records, transfer)
-  }
-
-  /** Resolves when the worker can take more records. */
-  room(): Promise<void> {
-    return this.#unappliedBytes > unappliedBytesMax
-      ? (this.#room ??= Promise.withResolvers()).promise
-      : Promise.resolve()
-  }
-
-  /** Must be called when the worker has applied records of this size. */
-  applied(bytes: number): void {
-    this.#unappliedBytes -= bytes
-    if (this.#unappliedBytes > unappliedBytesMax) return
-    this.#room?.resolve()
-    this.#room = null
   }
 
   /** Drops the deferred records of a shard. */
@@ -126,7 +107,7 @@ export class WorkerOutbox {
     this.#bytes = 0
     this.#waiting.clear()
     this.#waitingBytes = 0
-    this.applied(this.#unappliedBytes)
+    this.backlog.clear()
   }
 
   #queue(record: WorkerRecord): void {

@@ -443,7 +443,7 @@ export class StorageWorkers {
       case 'applied': {
         const { offsets, refusals, areStored, recordBytes } = message
         if (recordBytes !== undefined) running.applying.shift()?.()
-        running.outbox.applied(recordBytes ?? 0)
+        running.outbox.backlog.applied(recordBytes ?? 0)
         for (let i = 0; i < offsets.length; i += 3) {
           const shard = offsets[i]!
           const offset = offsets[i + 1]!
@@ -559,7 +559,12 @@ export class StorageWorkers {
       // the worker charges the reservation until it responds, even if the query has failed elsewhere
       const release = reservation.retain()
       const endTask = this.load.begin(worker, 'query')
-      const end = (): void => (endTask(), release())
+      const endQuery = running.outbox.backlog.beginQuery()
+      const end = (): void => {
+        endTask()
+        endQuery()
+        release()
+      }
       response.then(end, end)
     }
     return response

@@ -22,6 +22,11 @@ import { PageCache } from '../../tsdb/block/pages.ts'
 const cutRetryMs = 60_000
 /** If the head spans more windows than this, the cut is finished synchronously, to limit memory. */
 const windowsBehindMax = 4
+/**
+ * A backlog of days is cut in portions, even if it fits into memory, because finishing one large cut would hold up
+ * rules. At 15 s, these chunks of a series are about four hours.
+ */
+const lateChunksMax = { perSeries: 32, least: 500_000 }
 const cutJobs = ['cut', 'stale cut', 'late cut']
 
 export type HeadCutsDependencies = Readonly<{
@@ -161,10 +166,12 @@ export class HeadCuts {
     jobs.finish(name)
   }
 
-  /** Writes late samples to blocks when they take half of their memory, and synchronously when they take all of it. */
+  /** Writes late samples to blocks at half of their limit of memory or chunks, and synchronously at the limit. */
   limitLateSamples(shard: Shard): void {
     const { jobs, deletions } = this.#deps
-    const used = shard.head.outOfOrder.bytesOf(shard.id) / shard.limiter.lateBytesMax
+    const late = shard.head.outOfOrder
+    const chunksMax = Math.max(lateChunksMax.least, lateChunksMax.perSeries * late.size)
+    const used = Math.max(late.bytesOf(shard.id) / shard.limiter.lateBytesMax, late.newChunksOf(shard.id) / chunksMax)
     if (used < 0.5 || this.#hasJustFailed(shard) || deletions.areAhead(shard.id, shard.applied)) return
     jobs.start(`late cut ${shard.id}`, this.#lateSteps(shard), { urgent: true })
     if (used >= 1) jobs.finish(`late cut ${shard.id}`)

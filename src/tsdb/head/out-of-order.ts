@@ -47,6 +47,8 @@ export class OutOfOrder {
   readonly #lists = new LateLists()
   /** By shard. */
   readonly #bytes: number[] = []
+  /** By shard: the chunks that have been added since the last `freeze`. */
+  readonly #newChunks: number[] = []
   readonly #scratch = new SampleColumns()
   readonly #sorted = new SampleColumns()
   readonly #before = new SampleColumns()
@@ -94,6 +96,11 @@ export class OutOfOrder {
    */
   bytesOf(shard: number): number {
     return this.#bytes[shard] ?? 0
+  }
+
+  /** The number of a shard's chunks that no cut has frozen yet. */
+  newChunksOf(shard: number): number {
+    return this.#newChunks[shard] ?? 0
   }
 
   #charge(late: Late, bytes: number): void {
@@ -182,23 +189,27 @@ export class OutOfOrder {
       if (late.open !== 0) this.#close(late)
       if (late.newest !== 0) out.set(series, late.newest)
     }
+    this.#newChunks[shard] = 0
     return out
   }
 
   /** Starts of the aligned windows of this length that have frozen samples, ascending. */
   windowsOf(frozen: FrozenChunks, windowMs: number): number[] {
     const starts = new Set<number>()
-    const always = { startMs: -Infinity, endMs: Infinity }
-    for (const newest of frozen.values()) {
-      const { times, length } = this.#read(newest, 0, always)
-      let end = -Infinity
-      for (let i = 0; i < length; i++) {
-        if (times[i]! < end) continue
-        const start = Math.floor(times[i]! / windowMs) * windowMs
-        starts.add(start)
-        end = start + windowMs
+    const startOf = (timeMs: number): number => Math.floor(timeMs / windowMs) * windowMs
+    for (const newest of frozen.values())
+      for (let link = newest; link !== 0; link = this.#chunks.previous[link - 1]!) {
+        const first = startOf(this.#chunks.minTimes[link - 1]!)
+        const last = startOf(this.#chunks.maxTime(link - 1))
+        starts.add(first).add(last)
+        if (last - first <= windowMs) continue
+
+        // Only the samples show which of the windows in between are used
+        const samples = this.#scratch
+        samples.clear()
+        decodeChunk(this.#chunks.encoding(link - 1), this.#chunks.data(link - 1), -Infinity, Infinity, samples)
+        for (let i = 0; i < samples.length; i++) starts.add(startOf(samples.times[i]!))
       }
-    }
     return [...starts].sort((a, b) => a - b)
   }
 
@@ -298,6 +309,7 @@ export class OutOfOrder {
       for (const { encoding, minTime, maxTime, bytes } of encodeChunks(open, from, to)) {
         late.newest = this.#chunks.add(late.shard, encoding, bytes, minTime, maxTime, late.newest)
         this.#charge(late, lateCost.chunk)
+        this.#newChunks[late.shard] = this.newChunksOf(late.shard) + 1
       }
     }
     for (let i = 0; i < length; i++) this.#charge(late, -sampleBytes(open.histograms?.[i] ?? null))

@@ -1,6 +1,7 @@
 // Which records go to a storage worker in one message, and when.
 import { expect, it } from 'vitest'
-import { unappliedBytesMax, WorkerOutbox } from '../../../src/storage/main/worker-outbox.ts'
+import { unappliedBytesMax } from '../../../src/storage/main/record-backlog.ts'
+import { WorkerOutbox } from '../../../src/storage/main/worker-outbox.ts'
 import { simulatedClock } from '../../../src/ports/simulated/clock.ts'
 
 function outbox() {
@@ -54,17 +55,17 @@ it('keeps the order of a shard, and sends early where much waits', async () => {
 })
 
 it.each([
-  ['has applied some', (box) => box.applied(1)],
+  ['has applied some', (box) => box.backlog.applied(1)],
   ['has ended', (box) => box.clear()],
 ])('has no room beyond its limit of unapplied records, until the worker %s', async (_, makeRoom) => {
   const { box, clock, record } = outbox()
   box.add(record(0, 1, unappliedBytesMax), false)
   box.flush()
-  await box.room()
+  await box.backlog.room()
   box.add(record(0, 2, 1), false)
   box.flush()
   let woken = 0
-  for (let reader = 0; reader < 2; reader++) void box.room().then(() => woken++)
+  for (let reader = 0; reader < 2; reader++) void box.backlog.room().then(() => woken++)
   await clock.settle()
   expect(woken).toBe(0)
   makeRoom(box)

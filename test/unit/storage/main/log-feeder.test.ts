@@ -6,7 +6,8 @@ import { nextTurn } from '../../../../src/ports/node/turn.ts'
 import { simulatedClock } from '../../../../src/ports/simulated/clock.ts'
 import { close, newShard, noteApplied } from '../../../../src/storage/main/held-shard.ts'
 import { LogFeeder } from '../../../../src/storage/main/log-feeder.ts'
-import { unappliedBytesMax, WorkerOutbox } from '../../../../src/storage/main/worker-outbox.ts'
+import { unappliedBytesMax } from '../../../../src/storage/main/record-backlog.ts'
+import { WorkerOutbox } from '../../../../src/storage/main/worker-outbox.ts'
 import { publisherEpochs } from '../../../../src/storage/shared/publishers.ts'
 import { hasSettled } from '../../../support/storage/settling.ts'
 import { append, bodyOf, filledLog, segmentPath } from '../../../support/storage/watched-log.ts'
@@ -84,7 +85,7 @@ async function feeding({ records = 0, applied = 0, others }) {
       outbox.add({ shard: 1, offset: 0, bytes: new Uint8Array(unappliedBytesMax + 1) }, true)
       outbox.flush()
       got.pop()
-      return () => outbox.applied(unappliedBytesMax + 1)
+      return () => outbox.backlog.applied(unappliedBytesMax + 1)
     },
   }
 }

@@ -149,6 +149,31 @@ it.each([
   expect([durable(), onCut.mock.calls.length]).toEqual([later, later.length])
 })
 
+it.each([
+  { name: 'stay below half of the limit', chunks: 249_999, atOnce: [], later: [] },
+  { name: 'are cut in the background from half of the limit on', chunks: 250_000, atOnce: [], later: [1] },
+  { name: 'are cut at once at the limit', chunks: 500_000, atOnce: [1], later: [1] },
+])('late chunks that fit into memory $name', async ({ chunks, atOnce, later }) => {
+  const { shard, cuts, runJobs, durable } = start(1)
+  applyNext(shard, { samples: [[0, windowMs - 1]], lateMs: 1e8 })
+  shard.head.outOfOrder.newChunksOf = () => chunks
+
+  cuts.limitLateSamples(shard)
+  expect(durable()).toEqual(atOnce)
+  await runJobs()
+  expect(durable()).toEqual(later)
+})
+
+it('counts the late chunks since the last cut', () => {
+  const { shard, cuts } = start(0, 2)
+  const samples = Array.from({ length: 65 }, (_, i) => [0, windowMs + i])
+  applyNext(shard, { samples, lateMs: 1e8 })
+  expect(shard.head.outOfOrder.newChunksOf(0)).toBe(2)
+
+  cuts.finish(shard)
+  expect(shard.head.outOfOrder.newChunksOf(0)).toBe(0)
+})
+
 it('writes heads alone, or with all blocks as a snapshot', async () => {
   const { shard, cuts, runJobs, durable } = start(0, 2)
   cuts.finish(shard)
