@@ -5,7 +5,7 @@ import { Cancel } from '../base/cancel.ts'
 import type { Logger } from '../base/logger.ts'
 import { encodeSnappy } from '../../protocols/remote/snappy.ts'
 import { encodeWriteV1, type SentMetadata } from '../../protocols/remote/write-encode.ts'
-import type { EndpointMetrics } from './metrics.ts'
+import type { EndpointMetrics } from './endpoint-metrics.ts'
 import { post, type PostDependencies } from './post.ts'
 import { Wake } from './wake.ts'
 

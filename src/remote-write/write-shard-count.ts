@@ -2,7 +2,7 @@
 // from its backlog.
 // Source: prometheus storage/remote/queue_manager.go (calculateDesiredShards), ewma.go.
 import type { RemoteWriteOptions } from '../config/remote-config.ts'
-import type { EndpointMetrics } from './metrics.ts'
+import type { EndpointMetrics } from './endpoint-metrics.ts'
 
 export const ratesEveryMs = 10_000
 const weight = 0.2

@@ -2,7 +2,8 @@
 // everything at once. Small by default; BENCH=1 for steadier figures.
 import { expect, it } from 'vitest'
 import { Endpoint } from '../../src/remote-write/endpoint.ts'
-import { EndpointMetrics, RemoteWriteMetrics } from '../../src/remote-write/metrics.ts'
+import { RemoteWriteMetrics } from '../../src/remote-write/metrics.ts'
+import { EndpointMetrics } from '../../src/remote-write/endpoint-metrics.ts'
 import { WriteBatchBuilder } from '../../protocols/bus/write-batch.ts'
 import { silentLogger } from '../../src/base/logger.ts'
 import { MetricsRegistry } from '../../src/base/metrics.ts'

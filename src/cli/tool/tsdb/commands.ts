@@ -16,6 +16,7 @@ import { newUlid, progressOf, textFile, toolPorts, type ToolIo } from '../tool-i
 import { defaultUrl } from '../../init/local-service.ts'
 
 const { clock, disk } = toolPorts
+const defaultDirectory = 'data/'
 
 export function tsdbCommands(
   tsdb: Command,
@@ -24,29 +25,40 @@ export function tsdbCommands(
   features: () => PromqlFeatures,
   io: ToolIo,
 ): void {
-  const path = 'data/'
+  blockCommands(tsdb, verb, io)
+  dumpCommands(tsdb, verb, io)
+  exportCommand(tsdb, verb, io)
+  benchCommands(group(tsdb, 'bench', 'Measures the storage.'), verb, io)
+  createCommands(group(tsdb, 'create-blocks-from', 'Creates blocks from samples of other sources.'), verb, features, io)
+}
+
+function blockCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
   verb(tsdb, 'list', 'Lists blocks.', async (directory: string | undefined, flags: { humanReadable: boolean }) => {
     const { listBlocks } = await import('./list.ts')
-    listBlocks(disk, directory ?? path, flags, io.print)
+    listBlocks(disk, directory ?? defaultDirectory, flags, io.print)
     return exitCodes.success
   })
-    .argument('[directory]', `data directory, default ${path}`)
+    .argument('[directory]', `data directory, default ${defaultDirectory}`)
     .option('-r, --human-readable', 'print times and sizes in a readable format', false)
+
   verb(
     tsdb,
     'analyze',
     'Shows churn, cardinality and the utilization of chunks.',
     async (directory: string | undefined, blockId: string | undefined, flags: AnalyzeFlags) => {
       const { analyzeTsdb } = await import('./analyze.ts')
-      analyzeTsdb(disk, directory ?? path, { ...flags, blockId: blockId ?? '' }, io.print)
+      analyzeTsdb(disk, directory ?? defaultDirectory, { ...flags, blockId: blockId ?? '' }, io.print)
       return exitCodes.success
     },
   )
-    .argument('[directory]', `data directory, default ${path}`)
+    .argument('[directory]', `data directory, default ${defaultDirectory}`)
     .argument('[block]', 'default: the last one')
     .option('--limit <count>', 'number of items in each list', readInteger, 20)
     .option('--extended', 'also analyze the chunks', false)
     .option('--match <selector>', 'only series that match', '')
+}
+
+function dumpCommands(tsdb: Command, verb: Verb, io: ToolIo): void {
   for (const name of ['dump', 'dump-openmetrics'] as const) {
     const command = verb(
       tsdb,
@@ -63,17 +75,17 @@ export function tsdbCommands(
         if (name === 'dump')
           await dumpTsdb(
             disk,
-            directory ?? path,
+            directory ?? defaultDirectory,
             { ...options, format: flags.format },
             decompressors,
             io.print,
             io.printError,
           )
-        else await dumpOpenMetrics(disk, directory ?? path, options, decompressors, io.print, io.printError)
+        else await dumpOpenMetrics(disk, directory ?? defaultDirectory, options, decompressors, io.print, io.printError)
         return exitCodes.success
       },
     )
-      .argument('[directory]', `data directory, default ${path}`)
+      .argument('[directory]', `data directory, default ${defaultDirectory}`)
       .option('--min-time <ms>', 'Unix milliseconds', readInteger, -Infinity)
       .option('--max-time <ms>', 'Unix milliseconds', readInteger, Infinity)
       .addOption(matchOption().default([], 'all series'))
@@ -85,6 +97,9 @@ export function tsdbCommands(
         new Option('--format <format>', 'output format').choices(['prom', 'seriesjson']).default('prom'),
       )
   }
+}
+
+function exportCommand(tsdb: Command, verb: Verb, io: ToolIo): void {
   const exportAction = async (directory: string, target: string | undefined): Promise<number> => {
     const { exportForPrometheus } = await import('./export.ts')
     await exportForPrometheus(directory, target ?? directory, io)
@@ -93,7 +108,9 @@ export function tsdbCommands(
   verb(tsdb, 'export', 'Makes all samples of a stopped server readable for Prometheus.', exportAction)
     .argument('<directory>', 'data directory of Promhive')
     .argument('[target]', 'a new directory, or that of a stopped Prometheus; default: the same directory')
-  const bench = group(tsdb, 'bench', 'Measures the storage.')
+}
+
+function benchCommands(bench: Command, verb: Verb, io: ToolIo): void {
   verb(
     bench,
     'write',
@@ -122,7 +139,10 @@ export function tsdbCommands(
     .option('--out <directory>', 'directory of the new storage; files of an earlier run are deleted', 'benchout')
     .option('--metrics <count>', 'number of series to read', readInteger, 10_000)
     .option('--scrapes <count>', 'number of scrapes to simulate', readInteger, 3_000)
-  const create = group(tsdb, 'create-blocks-from', 'Creates blocks from samples of other sources.')
+}
+
+function createCommands(create: Command, verb: Verb, features: () => PromqlFeatures, io: ToolIo): void {
+  create
     .option('-r, --human-readable', 'print times and sizes in a readable format', false)
     .option('-q, --quiet', 'do not print the blocks', false)
     .addOption(new Option('--max-block-duration <duration>').argParser(readDuration).default(0).hideHelp())
@@ -137,23 +157,29 @@ export function tsdbCommands(
     const { humanReadable, quiet, maxBlockDuration, allowIncompatibleBlockDuration } = create.opts<Given>()
     return { humanReadable, quiet, maxBlockMs: maxBlockDuration, asGiven: allowIncompatibleBlockDuration }
   }
+
   verb(
     create,
     'openmetrics <file>',
     'Reads an OpenMetrics text.',
     async (file: string, directory: string | undefined, flags: { label: string[] }) => {
       const { createBlocksFromOpenMetrics, readLabelFlag } = await import('./create-blocks.ts')
-      const options = { ...shared(), outputDirectory: directory ?? path, labels: flags.label.map(readLabelFlag) }
+      const options = {
+        ...shared(),
+        outputDirectory: directory ?? defaultDirectory,
+        labels: flags.label.map(readLabelFlag),
+      }
       createBlocksFromOpenMetrics(textFile(file), options, { disk, newUlid, print: io.print, progress: progressOf(io) })
       return exitCodes.success
     },
   )
-    .argument('[directory]', `directory for the blocks, default ${path}`)
+    .argument('[directory]', `directory for the blocks, default ${defaultDirectory}`)
     .addOption(
       new Option('--label <name=value>', 'label of every series; may be repeated')
         .argParser(gather)
         .default([], 'none'),
     )
+
   verb(
     create,
     'rules <files...>',
@@ -171,9 +197,10 @@ export function tsdbCommands(
     .option('--http.config.file <file>', httpConfigHelp, '')
     .requiredOption('--start <time>', 'RFC 3339 or Unix seconds')
     .option('--end <time>', 'RFC 3339 or Unix seconds, default three hours ago', '')
-    .option('--output-dir <directory>', 'directory for the blocks', path)
+    .option('--output-dir <directory>', 'directory for the blocks', defaultDirectory)
     .option('--eval-interval <duration>', 'interval of groups without one', readDuration, 60_000)
 }
+
 const benchSeriesFile = '../../tsdb/testdata/20kseries.json'
 type BenchFlags = { out: string; metrics: number; scrapes: number }
 type AnalyzeFlags = { limit: number; extended: boolean; match: string }
