@@ -1,5 +1,5 @@
 // Random lives of up to four storages in two buckets, with changes of labels, copies, restores and an operator, against
-// a Map for each. It judges by docs/history.md alone. RUNS=50 runs more seeds, SEED=7 begins with another one, and
+// a Map for each. It judges by the manual alone. RUNS=50 runs more seeds, SEED=7 begins with another one, and
 // SHRINK=1 shortens a story that fails.
 import { expect, it } from 'vitest'
 import { seededRng } from '../../src/base/rng.ts'
