@@ -10,6 +10,12 @@ COPY protocols protocols
 COPY cluster cluster
 COPY actors actors
 COPY src src
+# The manual, and the files that it links to
+COPY *.md ./
+COPY docs docs
+COPY examples examples
+COPY charts charts
+COPY test test
 # Without the other sources, the program runs its build (src/cli/build/inputs.js)
 RUN node src/cli/build/main.js && mkdir /program \
   && cp -r --parents package.json LICENSE dist src/cli/*.js src/cli/build/inputs.js src/ports/node/*.js /program

@@ -10,6 +10,7 @@ groups:
           severity: critical
         annotations:
           summary: 'The node {{ $labels.member }} does not respond: bring it back, or replace it'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#a-node-is-down'
 
       - alert: HiveNatsDown
         expr: max(promhive_cluster_cut_off) == 1
@@ -18,6 +19,7 @@ groups:
           severity: critical
         annotations:
           summary: 'NATS does not work, so nodes spool new samples on their own disks'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#nats-is-down'
 
       - alert: HiveRedundancyLost
         expr: max(promhive_cluster_shards_short_of_copies) > 0 or count(promhive_cluster_nats_server{state!="current"})
@@ -26,6 +28,7 @@ groups:
           severity: warning
         annotations:
           summary: 'A replica or a NATS server is missing, so the hive may not survive the next failure'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#redundancy-is-lost'
           promhive_check_selectors: 'false' # a single NATS server has no such metric
 
       - alert: HiveSpoolFillingUp
@@ -39,6 +42,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} can spool only {{ $value | humanize1024 }}B more, and then loses samples: bring NATS back'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#a-spool-is-filling-up'
 
       - alert: HiveConfigurationsDiffer
         expr: max(promhive_cluster_configurations) > 1
@@ -47,6 +51,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The nodes have different configurations: run "sudo promhive cluster pull NODE" on the outdated ones'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#configurations-differ'
 
       - alert: HiveSplit
         expr: max(promhive_cluster_conflicting_nodes) > 0
@@ -55,3 +60,4 @@ groups:
           severity: critical
         annotations:
           summary: 'A machine with the secret of this hive belongs to another hive'
+          runbook_url: '{{ $externalURL }}/manual?page=runbook#the-hive-is-split'

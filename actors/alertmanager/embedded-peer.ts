@@ -5,6 +5,7 @@
 //
 // If --alertmanager.cluster.listen-address is set too, a node has the same name in both clusters, and their members
 // form one order.
+import { manualTopics } from '../../protocols/http/manual-topics.ts'
 import { HivePeer, type GossipHive } from '../../cluster/shared-state/hive-peer.ts'
 import { gossipGauges } from '../../cluster/gossip/metrics.ts'
 import { newName } from '../../cluster/gossip/peer.ts'
@@ -172,7 +173,7 @@ export class EmbeddedPeer implements Peer {
     this.#absent = nodes.join()
     const { logger, notices } = this.#deps
     if (nodes.length === 0) return notices?.remove(absentNotice)
-    notices?.add(absentNotice, nodes)
+    notices?.add(absentNotice, nodes, manualTopics.alertmanagerInHive)
     logger.warn({ nodes: this.#absent }, absentNotice)
   }
 

@@ -45,6 +45,7 @@ export const pagesOfPrometheus: Pages = {
   'alertmanager-discovery': { title: 'Alertmanagers', group: 'Server' },
   config: { title: 'Configuration', group: 'Server', wholeServer: true },
   flags: { title: 'Flags', group: 'Server', wholeServer: true },
+  manual: { title: 'Manual', group: 'Server' },
   account: { title: 'Account' },
 }
 
@@ -55,6 +56,7 @@ export const pagesOfAlertmanager: Pages = {
   notifications: { title: 'Notifications', group: '' },
   silences: { title: 'Silences', group: '' },
   status: { title: 'Status', group: '', file: 'alertmanager-status' },
+  manual: { title: 'Manual', group: '' },
   account: { title: 'Account' },
 }
 

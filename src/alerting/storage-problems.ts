@@ -1,9 +1,10 @@
 // Reports state files that cannot be written, in a metric and in a notice of the web application.
+import { manualTopics, type ManualTopic } from '../../protocols/http/manual-topics.ts'
 import type { MetricsRegistry } from '../base/metrics.ts'
 
 /** Messages that the web application shows above every page. */
 export type Notices = Readonly<{
-  add: (text: string, details?: readonly string[]) => void
+  add: (text: string, details?: readonly string[], manual?: ManualTopic) => void
   remove: (text: string) => void
 }>
 
@@ -28,7 +29,7 @@ export function storageProblems(metrics: MetricsRegistry, notices: Notices | und
       gauge.set(problem === null ? 0 : 1)
       if (shown !== null) notices?.remove(shown)
       shown = problem === null ? null : `${consequences[file]}: ${problem}`
-      if (shown !== null) notices?.add(shown)
+      if (shown !== null) notices?.add(shown, [], manualTopics.alertmanagerFiles)
     }
   }
 }

@@ -1,5 +1,6 @@
 // Completes a configuration with what teams have written: it restricts their PrometheusRules to their tenants, and adds
 // the saved groups.
+import { manualTopics } from '../../protocols/http/manual-topics.ts'
 import type { MonitorsStatus, MonitorStatus } from '../../protocols/http/monitor-responses.ts'
 import type { Notifications } from '../api/prometheus/notifications.ts'
 import type { Logger } from '../base/logger.ts'
@@ -114,9 +115,10 @@ export class TeamRules {
     if (this.#warnedNamespaces.has(namespace)) return
     this.#warnedNamespaces.add(namespace)
     this.#deps.logger.warn({ namespace }, unrestrictedWarning)
-    this.#deps.notices.add(unrestrictedNotice, [
-      unrestrictedWarning,
-      'In the chart, this is monitors.unrestrictedRuleNamespaces',
-    ])
+    this.#deps.notices.add(
+      unrestrictedNotice,
+      [unrestrictedWarning, 'In the chart, this is monitors.unrestrictedRuleNamespaces'],
+      manualTopics.rulesOfNamespaces,
+    )
   }
 }

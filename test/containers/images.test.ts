@@ -61,6 +61,7 @@ describe.skipIf(skipped !== '')(`images ${skipped}`, { timeout: 120_000 }, () =>
     expect(JSON.parse(await get('api/promhive/trial')).data).toMatchObject({ progress: '', problems: [] })
     expect(await get('trial')).toContain('data-trial')
     expect(await get('api/promhive/trial/migration.md')).toContain('# Migration')
+    expect(await get('manual?page=web')).toContain('(manual/files/docs/images/web-query.png)')
     await server.output('ls -d /tmp/promhive-try-* && kill $(cat /tmp/pid)')
     await until('its directory is gone', () => server.output('! ls -d /tmp/promhive-try-*'), 30_000, 300)
   })

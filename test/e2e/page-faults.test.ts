@@ -22,13 +22,14 @@ const views = {
   silences: ['', '?new=1&filter=job="node"'],
   draft: ['?expr=up==0&last=5m'],
   'rule-group': ['?namespace=alerts&name=saved'],
+  manual: ['?page=upgrades', '?search=backup'],
 }
 const paths = [
   ...Object.keys(pagesOfPrometheus).flatMap((name) => (views[name] ?? ['']).map((view) => name + view)),
   ...Object.keys(pagesOfAlertmanager).map((name) => `am/${name}`),
 ]
 const alertPath = `alert${views.alert[0]}`
-const api = /\/api\//
+const api = /\/(api|manual)\//
 const ofHeader = /v1\/notifications|promhive\/notices|alert_counts|status\/flags/
 /** A request without its times and ranges. */
 const idOf = (request) => request.url().replace(/\d{10}(\.\d+)?|%5B\d+s%5D|step=\d+/g, '')

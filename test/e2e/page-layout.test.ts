@@ -27,6 +27,7 @@ const views = {
   silences: ['', '?new=1&filter=job="node"'],
   draft: ['?expr=up==0&last=RANGE'],
   'rule-group': ['?namespace=layout&name=saved'],
+  manual: ['?page=upgrades', '?search=backup'],
 }
 const paths = [
   ...Object.keys(pagesOfPrometheus).flatMap((name) => (views[name] ?? ['']).map((view) => name + view)),

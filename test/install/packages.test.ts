@@ -64,6 +64,9 @@ async function expectServer(promhive, folder, env = {}, flags = []) {
       commonAnnotations: { job: 'a' },
     })
     expect(await get('/overview')).toContain('<script type="module"')
+    expect(await get('/manual?page=migration')).toContain('# Migration')
+    expect(await get('/manual/search.json')).toContain('runbook#a-node-is-down')
+    expect(await get('/manual/files/charts/promhive/rules/promhive.yaml')).toContain('alert:')
     return JSON.parse(await get('/api/v1/status/buildinfo')).data
   } finally {
     await server.stop('SIGKILL')

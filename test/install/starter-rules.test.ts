@@ -45,6 +45,12 @@ const cases = [
   [{ up: '0+0x30' }, { SitesNotProbed: 'The blackbox exporter cannot be scraped, so web sites are not checked' }],
 ]
 
+const runbooks = {
+  SiteDown: '/manual?page=runbook-targets#a-site-is-down',
+  CertificateExpiresSoon: '/manual?page=runbook-targets#a-certificate-expires',
+  SitesNotProbed: '/manual?page=runbook-targets#sites-are-not-probed',
+  MetricVanished: '/manual?page=runbook-server#a-metric-has-vanished',
+}
 const missing = skipReason('promtool')
 
 it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
@@ -62,7 +68,10 @@ it.skipIf(missing)(`alerts for sites say what is wrong ${missing}`, () => {
     alert_rule_test: Object.entries(labels).map(([alertname, exp_labels]) => ({
       eval_time: '30m',
       alertname,
-      exp_alerts: alertname in summaries ? [{ exp_labels, exp_annotations: { summary: summaries[alertname] } }] : [],
+      exp_alerts:
+        alertname in summaries
+          ? [{ exp_labels, exp_annotations: { summary: summaries[alertname], runbook_url: runbooks[alertname] } }]
+          : [],
     })),
   }))
   writeFileSync(join(path, 'test.yml'), JSON.stringify({ rule_files: ['machines.yml', 'sites.yml'], tests }))
@@ -90,7 +99,10 @@ it('the alert for a vanished metric names it and its rule, and outlasts a restar
   ]
   const summary = 'load has vanished, so the rule Busy has no result: the page Rules says more'
   const exp_alerts = [
-    { exp_labels: { rule: 'Busy', metric: 'load', severity: 'warning' }, exp_annotations: { summary } },
+    {
+      exp_labels: { rule: 'Busy', metric: 'load', severity: 'warning' },
+      exp_annotations: { summary, runbook_url: runbooks.MetricVanished },
+    },
   ]
   const alert_rule_test = ['11m', '18m', '20m'].map((eval_time) => ({
     eval_time,

@@ -12,7 +12,11 @@ const below = (folder: string): string[] =>
 
 /** For tests in a browser. The build does not record the inputs of the web application, so times are compared. */
 export async function buildUiIfStale(): Promise<void> {
-  const inputs = ['package-lock.json', 'src/cli/build/ui.ts', ...below('src/ui'), ...below('protocols/http')]
+  const inputs = [
+    'package-lock.json',
+    'README.md',
+    ...['src/cli/build', 'src/ui', 'protocols/http', 'docs'].flatMap(below),
+  ]
   const builtMs = changedMs('dist/ui/index.html')
   if (inputs.every((path) => changedMs(path) < builtMs)) return
   const { buildUi } = await import('../../src/cli/build/ui.ts')

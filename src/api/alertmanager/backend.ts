@@ -1,4 +1,5 @@
 // The functions of an Alertmanager that API v2 and the other endpoints use.
+import type { ManualTopic } from '../../../protocols/http/manual-topics.ts'
 import type { Alert } from '../../alerting/alerts/alert.ts'
 import type { PostedAlert } from '../../alerting/alerts/posted-alert.ts'
 import type { MatcherMode } from '../../alerting/matching/matchers.ts'
@@ -33,7 +34,7 @@ export interface AlertmanagerBackend {
   readonly peer: Peer
   readonly decisions: Pick<Decisions, 'groups'>
   /** Current problems that the web application shows above every page. */
-  readonly notices: ReadonlyMap<string, readonly string[]>
+  readonly notices: ReadonlyMap<string, Readonly<{ details: readonly string[]; manual: ManualTopic | undefined }>>
   /** All unresolved alerts, in no particular order. */
   alerts(): Iterable<Alert>
   /** Sorted as in responses. */

@@ -1,23 +1,23 @@
 // Pages for browsers. Alertmanager's own URLs contain the page after `#`, so all of them request `/`.
 import { pagesOfAlertmanager } from '../../../protocols/http/pages.ts'
 import { applicationFile, applicationPage, wellKnownFiles, type AssetsBackend } from '../edge/application.ts'
-import { plain } from '../edge/envelope.ts'
-import type { Route } from '../edge/routes.ts'
+import { plain, type ApiResponse } from '../edge/envelope.ts'
+import { manualRoutes } from '../edge/manual-routes.ts'
+import type { ApiRequest, Route } from '../edge/routes.ts'
 
 export function pageRoutes(application: AssetsBackend | null): Route[] {
   const get = { methods: ['GET'], compress: true }
+  const page = async ({ caller }: ApiRequest): Promise<ApiResponse> =>
+    (await applicationPage(application, 'alertmanager.html', caller)) ??
+    plain(
+      200,
+      'Promhive Alertmanager. The web application is not built: npm run build makes it. The API is at api/v2/.\n',
+    )
+  const names = Object.keys(pagesOfAlertmanager).filter((name) => name !== 'manual')
+
   return [
-    ...['', ...Object.keys(pagesOfAlertmanager)].map((name): Route => ({
-      ...get,
-      path: `/${name}`,
-      right: 'login',
-      handler: async ({ caller }) =>
-        (await applicationPage(application, 'alertmanager.html', caller)) ??
-        plain(
-          200,
-          'Promhive Alertmanager. The web application is not built: npm run build makes it. The API is at api/v2/.\n',
-        ),
-    })),
+    ...['', ...names].map((name): Route => ({ ...get, path: `/${name}`, right: 'login', handler: page })),
+    ...manualRoutes(application, page),
     // the path of Alertmanager's newer pages
     {
       ...get,

@@ -47,10 +47,11 @@ export function statusRoutes(backend: AlertmanagerBackend, versionInfo: VersionI
       forTenants: true,
       handler: ({ caller }) =>
         json(
-          Array.from(backend.notices, ([text, details]) => ({
+          Array.from(backend.notices, ([text, { details, manual }]) => ({
             text,
             active: true,
             ...(details.length > 0 && (caller?.may('admin') ?? true) && { details }),
+            ...(manual !== undefined && { manual }),
           })),
         ),
     },

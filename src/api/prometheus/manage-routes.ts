@@ -6,6 +6,7 @@ import { pathOf } from '../../base/url-path.ts'
 import { applicationFile, applicationPage, safePath, wellKnownFiles } from '../edge/application.ts'
 import { countedScrapes } from '../edge/counted-scrapes.ts'
 import { type ApiResponse, plain, plainError } from '../edge/envelope.ts'
+import { manualRoutes } from '../edge/manual-routes.ts'
 import { profileResponse } from '../edge/profiles.ts'
 import type { ApiRequest, Route } from '../edge/routes.ts'
 import type { Edge } from './backend.ts'
@@ -193,14 +194,17 @@ function pageRoutes(edge: Edge, pages: readonly string[]): Route[] {
       label: '/consoles/*filepath',
       handler: (request) => consolePage(edge, request),
     },
-    ...pages.map((path): Route => ({
-      methods: get,
-      path,
-      right: 'login',
-      needsReady: false,
-      compress: true,
-      handler: (request) => page(edge, request, externalPath),
-    })),
+    ...manualRoutes(backend.ui, (request) => page(edge, request, externalPath)),
+    ...pages
+      .filter((path) => path !== '/manual')
+      .map((path): Route => ({
+        methods: get,
+        path,
+        right: 'login',
+        needsReady: false,
+        compress: true,
+        handler: (request) => page(edge, request, externalPath),
+      })),
     ...wellKnownFiles.map((path): Route => ({
       methods: get,
       path,

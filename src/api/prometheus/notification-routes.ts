@@ -34,6 +34,7 @@ export function notificationRoutes(edge: Edge): ApiRoute[] {
             .map((one) => ({
               ...notificationData(one),
               ...(one.details.length > 0 && (caller?.may('admin') ?? true) && { details: one.details }),
+              ...(one.manual !== undefined && { manual: one.manual }),
             })),
         ),
     },

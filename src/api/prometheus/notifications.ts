@@ -1,5 +1,6 @@
 // Notifications for users of the web application: a short list, and a limited number of live subscribers.
 // Source: prometheus util/notifications.
+import type { ManualTopic } from '../../../protocols/http/manual-topics.ts'
 import type { MetricsRegistry, Numbers } from '../../base/metrics.ts'
 
 export const notices = {
@@ -15,8 +16,14 @@ export const notices = {
     `To store them once, set --web.remote-write-receiver.replica-label=${label}`,
 } as const
 
-/** `details`: lines that only administrators see. */
-export type Notification = Readonly<{ text: string; dateMs: number; active: boolean; details: readonly string[] }>
+/** `details`: lines that only administrators see. `manual`: the section that says what to do. */
+export type Notification = Readonly<{
+  text: string
+  dateMs: number
+  active: boolean
+  details: readonly string[]
+  manual: ManualTopic | undefined
+}>
 
 export class Notifications {
   readonly #nowMs: () => number
@@ -45,8 +52,8 @@ export class Notifications {
   }
 
   /** Adds a notification, or updates the date of an existing one. */
-  add(text: string, details: readonly string[] = []): void {
-    const notification = { text, dateMs: this.#nowMs(), active: true, details }
+  add(text: string, details: readonly string[] = [], manual?: ManualTopic): void {
+    const notification = { text, dateMs: this.#nowMs(), active: true, details, manual }
     const at = this.#list.findIndex((known) => known.text === text)
     if (at < 0) this.#list.push(notification)
     else this.#list[at] = notification

@@ -290,7 +290,7 @@ export const parts: Readonly<Record<string, Schema>> = {
   StatusTSDBBlocksData: record({ blocks: listOf(ref('BlockMeta')) }),
   StatusWALReplayData: record({ min: integer, max: integer, current: integer }),
   DataStruct: record({ name: text }),
-  Notification: record({ text, date: dateTime, active: flag, 'details?': listOf(text) }),
+  Notification: record({ text, date: dateTime, active: flag, 'details?': listOf(text), 'manual?': text }),
 }
 
 /** The body of a successful response. */

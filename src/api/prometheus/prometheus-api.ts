@@ -1,4 +1,5 @@
 // Prometheus' HTTP interface: its routes, readiness, request metrics and errors.
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { refusedRetryMs } from '../../model/appender.ts'
 import { WriteReceiver } from '../../write-receiver/remote-write.ts'
 import { errorCodes, messageOf, PromhiveError } from '../../base/errors.ts'
@@ -68,7 +69,7 @@ export async function startApi(options: ApiOptions, backend: ApiBackend, tools: 
           clock,
           onUnexpected(label) {
             logger.warn({}, notices.replicaLabel(label))
-            tools.notifications.add(notices.replicaLabel(label))
+            tools.notifications.add(notices.replicaLabel(label), [], manualTopics.sendingPair)
           },
         },
         seed: options.seed,

@@ -1,10 +1,11 @@
 // Builds the web application in dist/ui: files with hashes in their names, each also in a compressed form, and the page
-// that loads them.
+// that loads them. The manual is part of it.
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { rolldown } from 'rolldown'
 import { viteDynamicImportVarsPlugin, viteImportGlobPlugin } from 'rolldown/experimental'
+import { writeManual } from './manual/write.ts'
 import { componentStyles, globalStyles, hashedName } from './styles.ts'
 
 /** Files that browsers request with these names. */
@@ -45,6 +46,7 @@ export async function buildUi(sources: string, target: string): Promise<void> {
   const main = output.find((chunk) => chunk.type === 'chunk' && chunk.isEntry)!.fileName
   // Addresses are relative. So pages work behind any prefix or proxy, as long as they are one level below the root
   for (const name of icons) copyFileSync(join(sources, 'ui/icons', name), join(target, name))
+  writeManual(join(sources, '..'), join(target, 'manual'))
   const page = (serves: string): string =>
     `<!doctype html><html lang="en" data-serves="${serves}"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Promhive</title><link rel="icon" href="favicon.svg"><link rel="preload" href="assets/${font}" as="font" crossorigin><link rel="stylesheet" href="assets/${styleName}"><script type="module" src="assets/${main}"></script></head><body></body></html>\n`
   writeFileSync(join(target, 'index.html'), page('prometheus'))

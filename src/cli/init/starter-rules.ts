@@ -1,11 +1,15 @@
 // The alerting rules that `promhive init` writes. Each summary says where and what is wrong, because it is the title of
 // a notification.
+import { manualLink } from '../../../protocols/http/manual.ts'
 import { printDuration } from '../../model/duration.ts'
 import { checkAnnotation } from '../../rules/selectors/needs.ts'
 import { knownExporters, type Exporter } from './exporters.ts'
 import { sitesJob } from './prometheus-file.ts'
 
 export type Thresholds = Readonly<{ diskPercent: number; downAfterMs: number }>
+
+/** A link to the manual of the server that evaluates the rule, as a YAML value. */
+const runbook = (target: string): string => `'{{ $externalURL }}/${manualLink(target)}'`
 
 const writableDisks = 'and node_filesystem_readonly{fstype!~"tmpfs|ramfs"} == 0'
 
@@ -31,6 +35,7 @@ export function machineRules(
           severity: critical
         annotations:
           summary: 'The exporter at {{ $labels.instance }} cannot reach ${job}'${optional(job)}
+          runbook_url: ${runbook('runbook-targets#a-service-is-down')}
 `,
     )
   return `# Alerting rules. An alert fires when its expression has had a result for the time in "for".
@@ -46,6 +51,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.mountpoint }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full'
+          runbook_url: ${runbook('runbook-targets#a-disk-is-filling-up')}
 
       - alert: DiskFullSoon
         expr: >-
@@ -57,6 +63,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.mountpoint }} on {{ $labels.instance }} will be full within four hours'
+          runbook_url: ${runbook('runbook-targets#a-disk-is-filling-up')}
 
       - alert: MemoryAlmostFull
         expr: 1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes > 0.9
@@ -65,6 +72,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory'
+          runbook_url: ${runbook('runbook-targets#a-machine-is-overloaded')}
 
       - alert: CpuBusy
         expr: >-
@@ -75,6 +83,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The CPUs of {{ $labels.instance }} are {{ $value | humanizePercentage }} busy'
+          runbook_url: ${runbook('runbook-targets#a-machine-is-overloaded')}
 
   - name: services
     rules:
@@ -85,6 +94,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} is down: its {{ $labels.job }} metrics cannot be scraped'
+          runbook_url: ${runbook('runbook-targets#a-target-is-down')}
 ${serviceRules.join('')}
   - name: monitoring
     rules:
@@ -95,6 +105,7 @@ ${serviceRules.join('')}
           severity: warning
         annotations:
           summary: '{{ $labels.job }} still uses its previous configuration: the web application says why'
+          runbook_url: ${runbook('runbook-server#a-reload-has-failed')}
 
       - alert: RuleFailing
         expr: increase(prometheus_rule_evaluation_failures_total[5m]) > 0
@@ -103,6 +114,7 @@ ${serviceRules.join('')}
           severity: warning
         annotations:
           summary: 'A rule in {{ $labels.rule_group }} fails, so its alerts cannot fire'
+          runbook_url: ${runbook('runbook-server#a-rule-fails')}
 
       - alert: MetricVanished
         expr: max by (rule, metric) (promhive_rule_metric_vanished)
@@ -112,6 +124,7 @@ ${serviceRules.join('')}
           severity: warning
         annotations:
           summary: '{{ $labels.metric }} has vanished, so the rule {{ $labels.rule }} has no result: the page Rules says more'
+          runbook_url: ${runbook('runbook-server#a-metric-has-vanished')}
 `
 }
 
@@ -126,6 +139,7 @@ groups:
           severity: none
         annotations:
           summary: Alerting works
+          runbook_url: ${runbook('runbook-server#the-heartbeat-has-stopped')}
 `
 
 export function siteRules({ downAfterMs }: Thresholds): string {
@@ -143,6 +157,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} is down: {{ if $value }}HTTP status {{ $value }}{{ else }}no response, or an invalid certificate{{ end }}'
+          runbook_url: ${runbook('runbook-targets#a-site-is-down')}
 
       - alert: CertificateExpiresSoon
         expr: floor((${secondsLeft}) / 86400) < 14 and up
@@ -151,6 +166,7 @@ groups:
           severity: warning
         annotations:
           summary: 'The certificate of {{ $labels.instance }} {{ if lt $value 0.0 }}has expired{{ else if lt $value 2.0 }}expires within two days{{ else }}expires in {{ $value }} days{{ end }}'
+          runbook_url: ${runbook('runbook-targets#a-certificate-expires')}
 
       - alert: SitesNotProbed
         expr: count(up{job="${sitesJob}"} == 0)
@@ -159,5 +175,6 @@ groups:
           severity: critical
         annotations:
           summary: 'The blackbox exporter cannot be scraped, so web sites are not checked'
+          runbook_url: ${runbook('runbook-targets#sites-are-not-probed')}
 `
 }

@@ -1,9 +1,10 @@
 // The report of a trial for the terminal.
+import { manualLink } from '../../../protocols/http/manual.ts'
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import {
   basisText,
   costRows,
   listsOf,
-  migrationGuidePath,
   nextStepOf,
   readingText,
   scopeText,
@@ -60,7 +61,7 @@ export function reportText(report: TrialReport, url: string | null, shownMax: nu
     ),
     ...section('Next step', [
       `  ${nextStepOf(report)}`,
-      `  See ${url === null ? 'docs/migration.md' : url + migrationGuidePath}`,
+      `  See ${url === null ? 'docs/migration.md' : `${url}/${manualLink(manualTopics.migration)}`}`,
     ]),
   ]
     .map(oneLine)

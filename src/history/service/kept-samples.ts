@@ -1,5 +1,6 @@
 // Reports local samples that match a deletion which the storage has missed. They may have been written after that
 // deletion, so only the operator may delete them.
+import { manualTopics, type ManualTopic } from '../../../protocols/http/manual-topics.ts'
 import type { Deletion } from '../../../protocols/bus/history-messages.ts'
 import { PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -10,7 +11,9 @@ import { deletionsPrefix } from '../deletions.ts'
 
 export type KeptSamplesDependencies = Readonly<{
   logger: Logger
-  notices?: Readonly<{ add(text: string, details: readonly string[]): void; remove(text: string): void }> | undefined
+  notices?:
+    | Readonly<{ add(text: string, details: readonly string[], manual: ManualTopic): void; remove(text: string): void }>
+    | undefined
   externalUrl: string
 }>
 
@@ -52,7 +55,7 @@ export class KeptSamples {
     this.#deletions = deletions
     const requests = deletions.map((deletion) => this.#requestOf(deletion))
     if (requests.length === 0) this.#deps.notices?.remove(message)
-    else this.#deps.notices?.add(message, requests)
+    else this.#deps.notices?.add(message, requests, manualTopics.keptSamples)
   }
 
   #requestOf({ matchers, startMs, endMs }: Deletion): string {

@@ -1,4 +1,5 @@
 // Runs the Alertmanager configurations that users have saved, on this node or on another, and checks new ones.
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { SavedRoutesData } from '../../../protocols/http/saved-routes.ts'
 import type { Destinations } from '../../alerting/receivers/destinations.ts'
 import { openTemplates } from '../../alerting/templates/templates.ts'
@@ -92,7 +93,7 @@ export class SavedRoutes implements SavedRoutesBackend {
     }
     const problems = [...this.#tried.values()].flatMap(({ problem }) => problem ?? [])
     if (problems.length === 0) notices.remove(invalidNotice)
-    else notices.add(invalidNotice, problems)
+    else notices.add(invalidNotice, problems, manualTopics.savedRoutes)
   }
 
   /**

@@ -3,6 +3,7 @@
 //   start: configuration ─▶ silences and notification log ─▶ cluster ─▶ accepts alerts (notifications wait until the cluster has settled) ─▶ listens
 //   stop:  listeners ─▶ running notifications ─▶ files ─▶ cluster
 import { availableParallelism, hostname } from 'node:os'
+import { manualTopics, type ManualTopic } from '../../../protocols/http/manual-topics.ts'
 import type { GossipHive } from '../../../cluster/shared-state/hive-peer.ts'
 import { alertmanagerSurface } from '../../api/alertmanager/alertmanager-api.ts'
 import { hostHandlers } from '../../api/alertmanager/host-handlers.ts'
@@ -98,10 +99,13 @@ export class AlertmanagerServer {
   /** The configuration at the start. */
   readonly #first: AlertmanagerConfig
   /** The texts of the current notices, with their details. */
-  readonly #shown = new Map<string, readonly string[]>()
+  readonly #shown = new Map<string, Readonly<{ details: readonly string[]; manual: ManualTopic | undefined }>>()
   #hostNotices: Notices | undefined
   readonly #notices: Notices = {
-    add: (text, details = []) => (this.#shown.set(text, details), this.#hostNotices?.add(text, details)),
+    add: (text, details = [], manual) => {
+      this.#shown.set(text, { details, manual })
+      this.#hostNotices?.add(text, details, manual)
+    },
     remove: (text) => (this.#shown.delete(text), this.#hostNotices?.remove(text)),
   }
   #open: OpenAlertmanager | null = null
@@ -150,7 +154,10 @@ export class AlertmanagerServer {
   async start(host?: Host): Promise<void> {
     this.#hostNotices = host?.notices
     if (this.#trial !== undefined)
-      this.#shown.set('This is a trial. It notifies nobody, and keeps nothing when it ends.', [])
+      this.#shown.set('This is a trial. It notifies nobody, and keeps nothing when it ends.', {
+        details: [],
+        manual: manualTopics.trial,
+      })
     const { options, flags, routePrefix } = this.#settings
     const clock = this.#clock
     const logger = this.#logger
@@ -289,7 +296,7 @@ export class AlertmanagerServer {
       this.#logger.info({ file }, 'Completed loading of configuration file')
     } catch (thrown) {
       this.#reload.successful.set(0)
-      if (this.#open !== null) this.#notices.add(reloadFailed, reloadProblems(thrown))
+      if (this.#open !== null) this.#notices.add(reloadFailed, reloadProblems(thrown), manualTopics.reloadFailed)
       this.#logger.error({ file, err: messageOf(thrown) }, 'Loading configuration file failed')
       throw thrown
     }

@@ -4,6 +4,7 @@
 //   waiting ──begin──▶ inUse ──end──▶ ended        Reloads wait until `begin`, and are refused after `end`.
 //
 // Files are read in slices, and nothing changes until all are valid. `end` abandons a reload that has not come so far.
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { messageOf, PromhiveError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MetricsRegistry } from '../../base/metrics.ts'
@@ -189,7 +190,7 @@ export class ConfigurationInUse {
     } catch (thrown) {
       if (this.#hasEnded) throw thrown
       this.#reloadSuccessful.set(0)
-      notifications.add(notices.reloadFailed, reloadProblems(thrown))
+      notifications.add(notices.reloadFailed, reloadProblems(thrown), manualTopics.reloadFailed)
       logger.error({ err: messageOf(thrown) }, 'Error reloading config')
       throw thrown
     }

@@ -1,5 +1,6 @@
 // The documents that users have saved on this node. In a hive, every node shares all kinds, also one that does not
 // allow editing.
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { DocumentReplication, ReplicationDependencies } from '../../replication/documents.ts'
 import type { Notifications } from '../../api/prometheus/notifications.ts'
 import type { DocumentData, DocumentsBackend } from '../../api/prometheus/rules/saved-document-routes.ts'
@@ -115,7 +116,7 @@ export class SavedDocuments implements DocumentsBackend {
       if (files.length === 0) notices.remove(unreadableNotice)
       else if (files.join() !== this.#unreadable?.join()) {
         logger.error({ files: files.join(', ') }, unreadableNotice)
-        notices.add(unreadableNotice, files)
+        notices.add(unreadableNotice, files, manualTopics.savedDocuments)
       }
       this.#unreadable = files
       for (const kind of ownedKinds) this.store(kind).prune(clock.nowMs())

@@ -1,6 +1,7 @@
 // Compares the protection of the server with that of the embedded Alertmanager and Pushgateway, which have their own
 // addresses and flags. Warns if --web.config.file restricts access only to the server.
 import { isDeepStrictEqual } from 'node:util'
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { EdgeClock } from '../../api/edge/routes.ts'
 import type { WebOptions } from '../../api/edge/web-options.ts'
 import { WebConfigFile, WebGuard } from '../../api/edge/web-security.ts'
@@ -49,7 +50,7 @@ export function unprotectedPartsCheck(
       if (!restrictsAccess(serverFile) || (file !== null && restrictsAccess(file))) notifications.remove(warning)
       else if (!notifications.list().some(({ text }) => text === warning)) {
         logger.warn({}, warning)
-        notifications.add(warning)
+        notifications.add(warning, [], manualTopics.users)
       }
     }
   }

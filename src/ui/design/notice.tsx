@@ -1,6 +1,8 @@
 // Messages within a page: errors, warnings and information.
 import { CircleAlert, CircleCheck, Info, TriangleAlert } from 'lucide'
 import type { ComponentChildren } from 'preact'
+import { manualLink } from '../../../protocols/http/manual.ts'
+import type { ManualTopic } from '../../../protocols/http/manual-topics.ts'
 import { unreachable } from '../server/api.ts'
 import { classes } from './classes.ts'
 import { Icon } from './icon.tsx'
@@ -12,11 +14,13 @@ type Props = Readonly<{
   kind?: keyof typeof icons
   /** It says that the server cannot be reached, which a page should say only once. */
   isOutage?: boolean
+  /** The section of the manual that says what to do. */
+  manual?: ManualTopic | undefined
   class?: string | undefined
   children: ComponentChildren
 }>
 
-export const Notice = ({ kind = 'warning', isOutage = false, class: own, children }: Props) => (
+export const Notice = ({ kind = 'warning', isOutage = false, manual, class: own, children }: Props) => (
   <div
     class={classes(styles.notice, own)}
     role={kind === 'bad' ? 'alert' : undefined}
@@ -25,6 +29,7 @@ export const Notice = ({ kind = 'warning', isOutage = false, class: own, childre
   >
     <Icon of={icons[kind]} />
     <div>{children}</div>
+    {manual !== undefined && <a href={manualLink(manual)}>Manual</a>}
   </div>
 )
 

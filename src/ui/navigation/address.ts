@@ -33,19 +33,16 @@ export function followOldLink(): void {
 }
 
 export function go(page: string, parameters: URLSearchParams = new URLSearchParams(), replace = false): void {
-  isTraversed = false
   const search = parameters.toString()
-  const url = search === '' ? page : `${page}?${search}`
-  if (replace) history.replaceState(null, '', url)
-  else history.pushState(null, '', url)
-  changed.dispatchEvent(new Event('change'))
+  goTo(search === '' ? page : `${page}?${search}`, replace)
 }
 
 /** Follows a link within this application. @param replace replaces the present entry in the browser's history. */
-export function goTo(link: string, replace = false): void {
-  const at = link.indexOf('?')
-  if (at < 0) go(link, new URLSearchParams(), replace)
-  else go(link.slice(0, at), new URLSearchParams(link.slice(at + 1)), replace)
+export function goTo(url: string, replace = false): void {
+  isTraversed = false
+  if (replace) history.replaceState(null, '', url)
+  else history.pushState(null, '', url)
+  changed.dispatchEvent(new Event('change'))
 }
 
 export function useAddress(): Address {

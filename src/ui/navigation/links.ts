@@ -14,11 +14,13 @@ export function followLink(event: MouseEvent): void {
     return
   const anchor = (event.target as Element).closest('a')
   const link = anchor?.getAttribute('href') ?? ''
-  if (anchor?.target !== '' || link.includes('#') || !Object.hasOwn(pages, link.split('?')[0]!)) return
+  if (anchor?.target !== '' || !Object.hasOwn(pages, link.split('?')[0]!)) return
   const isInNavigation = anchor.closest('body > header') !== null
   // A page may keep state for the subject in its address, so a link to the same page loads it afresh, unless it is in
   // the navigation
-  if (anchor.pathname === location.pathname && !isInNavigation) return
+  const needsLoad = link.includes('#') || (anchor.pathname === location.pathname && !isInNavigation)
+  // The manual keeps no such state, and scrolls to its anchors itself
+  if (needsLoad && !link.startsWith('manual?')) return
   event.preventDefault()
   history.replaceState({ ...history.state, scrollY }, '')
   goTo(link)

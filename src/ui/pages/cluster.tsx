@@ -1,6 +1,7 @@
 // /cluster: the members of a hive with their data and work, shards that are being copied, and how far replicas are
 // behind the log.
 import { Hexagon } from 'lucide'
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { currentNodes } from '../../../protocols/http/node-states.ts'
 import {
   natsFullText,
@@ -9,7 +10,7 @@ import {
   type ReplicaStatus,
 } from '../../../protocols/http/cluster-responses.ts'
 import { Empty } from '../design/empty.tsx'
-import { Notice, Problem } from '../design/notice.tsx'
+import { Notice } from '../design/notice.tsx'
 import { PageHeader } from '../design/page-header.tsx'
 import { State } from '../design/state.tsx'
 import { KeyFigure, KeyFigures } from '../parts/key-figures.tsx'
@@ -65,10 +66,23 @@ export default function ClusterPage() {
           )
         }
       />
-      {status.natsFull !== null && <Problem text={natsFullText(status.natsFull)} />}
-      {status.cutOff && <Problem text="This node is partitioned from the others: its data may be outdated." />}
+      {status.natsFull !== null && (
+        <Notice kind="bad" manual={manualTopics.natsFull}>
+          {natsFullText(status.natsFull)}
+        </Notice>
+      )}
+      {status.cutOff && (
+        <Notice kind="bad" manual={manualTopics.natsDown}>
+          This node is partitioned from the others: its data may be outdated.
+        </Notice>
+      )}
       {down.length + lost + short > 0 && (
-        <Notice kind={down.length + lost > 0 ? 'bad' : 'warning'}>
+        <Notice
+          kind={down.length + lost > 0 ? 'bad' : 'warning'}
+          manual={
+            lost > 0 ? manualTopics.shardsLost : down.length > 0 ? manualTopics.nodeDown : manualTopics.redundancyLost
+          }
+        >
           <b>
             {down.length > 0 ? `No response from ${down.map(({ name }) => name).join(', ')}.` : 'Replicas are missing.'}
           </b>{' '}
@@ -79,10 +93,14 @@ export default function ClusterPage() {
         </Notice>
       )}
       {status.warnings?.map((text) => (
-        <Notice key={text}>Warning: {sentence(text)}</Notice>
+        <Notice key={text} manual={manualTopics.hiveProblems}>
+          Warning: {sentence(text)}
+        </Notice>
       ))}
       {machineLoss && (
-        <Notice kind={machineLoss.survives === 'no' ? 'warning' : 'info'}>{sentence(machineLoss.text)}</Notice>
+        <Notice kind={machineLoss.survives === 'no' ? 'warning' : 'info'} manual={manualTopics.machineLoss}>
+          {sentence(machineLoss.text)}
+        </Notice>
       )}
       <KeyFigures>
         <KeyFigure name="Nodes up" value={members.length - down.length} suffix={`of ${members.length}`}>

@@ -1,5 +1,6 @@
 // /status: information about this server, its running queries and its slowest ones.
 import { AppWindow, CircleStop } from 'lucide'
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { BuildInfoData, RuntimeInfoData } from '../../../protocols/http/prometheus-responses.ts'
 import type { QueriesOfServer, QueryOfServer } from '../../../protocols/http/query-parts.ts'
 import { Button } from '../design/button.tsx'
@@ -29,12 +30,14 @@ export default function StatusPage() {
     <>
       <PageHeader title="Status" />
       {info?.reloadConfigSuccess === false && (
-        <Notice kind="bad">
+        <Notice kind="bad" manual={manualTopics.reloadFailed}>
           The configuration file could not be loaded: an older one is in use. The log says why.
         </Notice>
       )}
       {info !== undefined && info.corruptionCount > 0 && (
-        <Notice kind="bad">Damaged files in the write-ahead log: {info.corruptionCount}.</Notice>
+        <Notice kind="bad" manual={manualTopics.damage}>
+          Damaged files in the write-ahead log: {info.corruptionCount}.
+        </Notice>
       )}
       {info !== undefined && (
         <KeyFigures>

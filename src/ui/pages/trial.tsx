@@ -1,8 +1,9 @@
 // /trial: the report of `promhive try`.
+import { manualLink } from '../../../protocols/http/manual.ts'
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import {
   costRows,
   listsOf,
-  migrationGuidePath,
   nextStepOf,
   readingText,
   scopeText,
@@ -64,7 +65,7 @@ export default function TrialPage() {
       ))}
       <h2>Next step</h2>
       <p>
-        {nextStepOf(report)} See <WebLink to={addressOf(migrationGuidePath)}>docs/migration.md</WebLink>.
+        {nextStepOf(report)} See <a href={manualLink(manualTopics.migration)}>Migration</a> in the manual.
       </p>
     </div>
   )

@@ -1,4 +1,5 @@
 // Describes the decisions of an Alertmanager in sentences: who was notified, who was not, and why.
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { parseAcknowledgementComment } from '../../../protocols/http/acknowledgements.ts'
 import type { DecisionResponse, HistoryResponse } from '../../../protocols/http/decision-responses.ts'
 import { deadReceivers, type SentAlert } from '../alerts/alerts-of-alertmanager.ts'
@@ -49,7 +50,7 @@ export function Unreached({ decision: { receiver = '', why = '' } }: { decision:
 /** Shows one line for each receiver that cannot be reached, instead of one for each notification. */
 export function DeadReceivers({ history }: { history: HistoryResponse | undefined }) {
   return deadReceivers(history).map(({ receiver, why, since, alerts, isMore }) => (
-    <Notice key={receiver} kind="bad">
+    <Notice key={receiver} kind="bad" manual={manualTopics.nobodyNotified}>
       <b>{integrationText(receiver)} cannot be reached</b> since {sinceText(since)}: {why}.{' '}
       {alerts === 1 && !isMore ? 'One alert is' : `${isMore ? 'More than ' : ''}${countText(alerts)} alerts are`} not
       delivered.

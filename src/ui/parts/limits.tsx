@@ -1,4 +1,5 @@
 // Shows the memory budget of this node, and the limits of its series with what they have refused.
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { LimitsResponse, LimitUse, TenantLimitsResponse } from '../../../protocols/http/limit-responses.ts'
 import { useApi } from '../server/load.ts'
 import { agoText, bytesText, countText, durationText, quoted } from '../text.ts'
@@ -65,7 +66,7 @@ export function SeriesLimits() {
     <section>
       <h2>Series limits</h2>
       {refusals.slice(0, limitsShown).map(({ by, value, samples, lastMs, message, metric }) => (
-        <Notice key={`${by} ${value}`}>
+        <Notice key={`${by} ${value}`} manual={manualTopics.seriesRefused}>
           <b>{countText(samples)} samples refused</b>, most recently {agoText(lastMs)}: <Long text={message} />.{' '}
           {metric !== '' && (
             <ScopeLink to={{ job: by === 'job' ? value : '', metric, label: '' }}>Show {metric}</ScopeLink>

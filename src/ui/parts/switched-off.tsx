@@ -1,4 +1,6 @@
 // Names the flag that a feature needs, to users who would have the right to use it.
+import { manualLink } from '../../../protocols/http/manual.ts'
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { may } from '../server/caller.ts'
 import { useFlags } from '../server/flags.ts'
 import { isTrial } from '../navigation/address.ts'
@@ -15,7 +17,8 @@ export function SwitchedOff({ feature }: { feature: keyof typeof features }) {
   if (isTrial || flags === null || flags[flag] === 'true' || !may(right)) return null
   return (
     <p class="hint small">
-      {feature} is off. Start the server with <code>--{flag}</code> to switch it on.
+      {feature} is off. Start the server with <code>--{flag}</code> to{' '}
+      <a href={manualLink(manualTopics.features)}>switch it on</a>.
     </p>
   )
 }

@@ -1,4 +1,5 @@
 // Sections of service discovery that fail.
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import type { DiscoveryTroublesData } from '../../../protocols/http/prometheus-responses.ts'
 import { Notice } from '../design/notice.tsx'
 import { agoText, sentence } from '../text.ts'
@@ -7,7 +8,7 @@ export type Trouble = DiscoveryTroublesData[number]
 
 export const Troubles = ({ all }: { all: readonly Trouble[] }) =>
   all.map(({ scrapePool, mechanism, reason, since }) => (
-    <Notice key={`${scrapePool} ${mechanism} ${reason}`} kind="bad">
+    <Notice key={`${scrapePool} ${mechanism} ${reason}`} kind="bad" manual={manualTopics.discovery}>
       <b>
         Discovery by {mechanism} is failing{scrapePool !== '' && ` for ${scrapePool}`}:
       </b>{' '}

@@ -39,9 +39,7 @@ export function Navigation({ links, here, openPalette, openPreferences, account 
   return (
     <header class={styles.navigation} data-open={isMenuOpen || undefined} data-collapsed={isCollapsed || undefined}>
       <Brand />
-      <span class={styles.problems}>
-        <Counts of="alerts" counts={counts} />
-      </span>
+      <span class={styles.problems}>{serves === 'prometheus' && <Counts of="alerts" counts={counts} />}</span>
       <Button class={styles.search} icon={Search} label="Go to" aria-keyshortcuts="Control+K" onClick={openPalette}>
         <span>Go to …</span> <kbd />
       </Button>

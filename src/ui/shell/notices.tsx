@@ -1,5 +1,6 @@
 // Messages about the server: its own notices, the progress of its start, and that it cannot be reached.
 import { useEffect } from 'preact/hooks'
+import { manualTopics, type ManualTopic } from '../../../protocols/http/manual-topics.ts'
 import { useApi, useApiState } from '../server/load.ts'
 import { unreachable } from '../server/api.ts'
 import { late } from '../server/loader.ts'
@@ -8,7 +9,7 @@ import { LoadBoundary } from '../parts/load-boundary.tsx'
 import { Notice } from '../design/notice.tsx'
 import styles from './notices.module.css'
 
-type ServerNotice = Readonly<{ text: string; active: boolean; details?: readonly string[] }>
+type ServerNotice = Readonly<{ text: string; active: boolean; details?: readonly string[]; manual?: ManualTopic }>
 type Replay = Readonly<{ min: number; max: number; current: number }>
 
 export function Notices({ path }: Readonly<{ path: string }>) {
@@ -22,15 +23,11 @@ export function Notices({ path }: Readonly<{ path: string }>) {
     <div role="status" class={problem === '' ? '' : styles.outage}>
       {problem !== '' && <Notice isOutage>{problem}</Notice>}
       {problem === '' &&
-        notices.map(({ text, details }) => (
-          <Notice key={text}>
+        notices.map(({ text, details, manual }) => (
+          <Notice key={text} manual={manual}>
             {text}
-            {details !== undefined && (
-              <>
-                {' '}
-                The previous configuration stays in use.<pre>{details.join('\n')}</pre>
-              </>
-            )}
+            {manual === manualTopics.reloadFailed && ' The previous configuration stays in use.'}
+            {details !== undefined && <pre>{details.join('\n')}</pre>}
           </Notice>
         ))}
       {isStarting && (

@@ -3,6 +3,7 @@ import {
   Archive,
   Bell,
   BellOff,
+  BookOpen,
   ChartLine,
   Compass,
   Crosshair,
@@ -47,4 +48,5 @@ export const pageIcons: Readonly<Record<string, IconNode>> = {
   'alertmanager-discovery': Megaphone,
   config: FileCode,
   flags: Flag,
+  manual: BookOpen,
 }

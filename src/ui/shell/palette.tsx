@@ -1,5 +1,6 @@
-// Ctrl+K opens one search field for pages, earlier queries, alerts and metrics.
-import { useMemo, useState } from 'preact/hooks'
+// Ctrl+K opens one search field for pages, earlier queries, alerts, metrics and the manual.
+import { useEffect, useMemo, useState } from 'preact/hooks'
+import { manualLink } from '../../../protocols/http/manual.ts'
 import type { DashboardList } from '../../../protocols/http/dashboards.ts'
 import type { AlertsData } from '../../../protocols/http/prometheus-responses.ts'
 import { goTo, serves } from '../navigation/address.ts'
@@ -11,6 +12,7 @@ import { pastQueries } from '../queries/query-history.ts'
 import { isOn } from '../browser/settings.ts'
 import { alertLink, queryLink, seriesText, matches } from '../text.ts'
 import type { Silence } from '../pages/silences/silence-row.tsx'
+import { useManualSearch } from '../pages/manual/use-search.ts'
 import { LoadBoundary } from '../parts/load-boundary.tsx'
 import { Dialog } from '../design/dialog.tsx'
 import styles from './palette.module.css'
@@ -18,6 +20,10 @@ import styles from './palette.module.css'
 export type Command = Readonly<{ kind: string; text: string; link: string }>
 
 const shownMax = 12
+/** Sections of the manual follow the other results. */
+const sectionsMax = 4
+/** The manual is loaded after such a pause in typing, so that a quick jump to a page does not download it. */
+const manualAfterMs = 400
 
 export function Palette({ pages, close }: { pages: readonly Command[]; close: () => void }) {
   const [typed, setTyped] = useState('')
@@ -35,6 +41,15 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
   const dashboards = sources.dashboards.answer?.data.dashboards ?? []
   const metrics = sources.metrics.answer?.data ?? []
   const silences = sources.silences.answer?.data ?? []
+
+  const [searchesManual, setSearchesManual] = useState(false)
+  useEffect(() => {
+    if (typed.trim() === '') return
+    const timer = window.setTimeout(() => setSearchesManual(true), manualAfterMs)
+    return () => window.clearTimeout(timer)
+  }, [typed])
+  const manual = useManualSearch(searchesManual)
+
   const found = useMemo(() => {
     const all: Command[] = [
       ...pages,
@@ -69,12 +84,16 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
       if (matches(typed, text))
         some.push({ kind: 'Metric', text, link: `explore?${new URLSearchParams({ metric: text }).toString()}` })
     }
-    return some.slice(0, shownMax)
-  }, [typed, alerts, dashboards, metrics, silences])
+
+    const hits = manual.answer?.(typed, { hitsMax: sectionsMax, needsAllWords: true }) ?? []
+    const sections = hits.map(({ title, target }) => ({ kind: 'Manual', text: title, link: manualLink(target) }))
+    return [...some.slice(0, shownMax), ...sections]
+  }, [typed, alerts, dashboards, metrics, silences, manual.answer])
   const open = (command: Command | undefined): void => {
     if (command === undefined) return
     close()
     goTo(command.link)
+    scrollTo(0, 0)
   }
   return (
     <Dialog title="Go to" isBare class={styles.palette} close={close}>
@@ -85,8 +104,8 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
         aria-expanded="true"
         aria-controls="commands"
         aria-activedescendant={found.length > 0 ? `command-${at}` : undefined}
-        aria-label="Page, query, dashboard, alert, silence or metric"
-        placeholder="Page, query, dashboard, alert, silence or metric"
+        aria-label="Page, query, dashboard, alert, silence, metric or manual"
+        placeholder="Page, query, dashboard, alert, silence, metric or manual"
         value={typed}
         onInput={(event) => (setTyped(event.currentTarget.value), setAt(0))}
         onKeyDown={(event) => {
@@ -103,7 +122,7 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
       <ul id="commands" role="listbox" aria-label="Found">
         {found.map((command, i) => (
           <li
-            key={command.kind + command.text}
+            key={command.kind + command.text + command.link}
             id={`command-${i}`}
             role="option"
             aria-selected={i === at}
@@ -114,8 +133,8 @@ export function Palette({ pages, close }: { pages: readonly Command[]; close: ()
           </li>
         ))}
       </ul>
-      {found.length === 0 && <p class="quiet">No results.</p>}
-      <LoadBoundary of={Object.values(sources)} />
+      {found.length === 0 && manual.answer !== null && <p class="quiet">No results.</p>}
+      <LoadBoundary of={[...Object.values(sources), manual]} />
     </Dialog>
   )
 }

@@ -1,5 +1,6 @@
 // When an embedded Alertmanager trusts its alerts, and when its turn comes.
 import { expect, it, vi } from 'vitest'
+import { manualTopics } from '../../../protocols/http/manual-topics.ts'
 import { EmbeddedPeer } from '../../../actors/alertmanager/embedded-peer.ts'
 import { confirmationMsMax } from '../../../src/alerting/notifying/unconfirmed.ts'
 import { lonePeer } from '../../../src/alerting/shared-state.ts'
@@ -116,7 +117,9 @@ it('names the nodes without an Alertmanager once, until they have one', async ()
   expect(await waitMs()).toBe(1_000)
   start(world, 1)
   await waitMs()
-  expect(notices.add.mock.calls).toEqual([[expect.stringContaining('--alertmanager.config.file'), ['n2']]])
+  expect(notices.add.mock.calls).toEqual([
+    [expect.stringContaining('--alertmanager.config.file'), ['n2'], manualTopics.alertmanagerInHive],
+  ])
   expect(notices.remove.mock.calls).toEqual([[notices.add.mock.calls[0][0]]])
 })
 

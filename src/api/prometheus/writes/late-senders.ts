@@ -1,5 +1,6 @@
 // Shows in the web application whose samples are refused as too old or out of order. Senders drop such samples, and
 // only log it themselves.
+import { manualTopics } from '../../../../protocols/http/manual-topics.ts'
 import type { ApiRequest, EdgeClock } from '../../edge/routes.ts'
 import { notices, type Notifications } from '../notifications.ts'
 
@@ -49,6 +50,6 @@ export class LateSenders {
 
   #show(): void {
     if (this.#refusedMs.size === 0) this.#notifications.remove(notices.lateSamples)
-    else this.#notifications.add(notices.lateSamples, [...this.#refusedMs.keys()])
+    else this.#notifications.add(notices.lateSamples, [...this.#refusedMs.keys()], manualTopics.lateSamples)
   }
 }

@@ -1,0 +1,38 @@
+// The manual, as the build writes it to dist/ui/manual/ and every server offers it below /manual/:
+//
+//   contents.json      the navigation
+//   search.json        the sections of all pages as plain text
+//   pages/NAME.json    a rendered page
+//   pages/NAME.md      the same page for clients without a browser
+//   files/PATH         images and examples, by their paths in the repository
+//
+// A page is named like its file below docs/, without the extension: `hive`, `reference/alerts`.
+
+/** The name of the list of all pages, with which the manual opens. */
+export const contentsPage = 'contents'
+
+export type ManualEntry = Readonly<{ name: string; title: string; about: string }>
+export type ManualGroup = Readonly<{ title: string; entries: readonly ManualEntry[] }>
+export type ManualContents = Readonly<{ version: string; groups: readonly ManualGroup[] }>
+
+export type ManualBlock =
+  Readonly<{ kind: 'html'; html: string }> | Readonly<{ kind: 'code'; text: string; language: string }>
+export type ManualHeading = Readonly<{ text: string; anchor: string; depth: number }>
+export type ManualPage = Readonly<{ title: string; headings: readonly ManualHeading[]; blocks: readonly ManualBlock[] }>
+
+/** The text from one heading to the next. `heading` is '' for the text below the page's title. */
+export type ManualSection = Readonly<{
+  /** `NAME` or `NAME#ANCHOR`. */
+  target: string
+  title: string
+  heading: string
+  text: string
+  /** Whether the page is for operators. Internals and the changelog are not, and rank lower in a search. */
+  isGuide: boolean
+}>
+
+/**
+ * An address relative to the pages of the web application.
+ * @param target `NAME` or `NAME#ANCHOR`.
+ */
+export const manualLink = (target: string): string => `manual?page=${target}`

@@ -1,0 +1,62 @@
+// Serves the manual. Each request reads one of the files that the build has rendered, so nothing stays in memory.
+import { contentsPage } from '../../../protocols/http/manual.ts'
+import { applicationFile, type AssetsBackend } from './application.ts'
+import { plainError, type ApiResponse } from './envelope.ts'
+import type { ApiRequest, Route } from './routes.ts'
+
+/** @param application responds with the page of the web application. */
+export function manualRoutes(
+  assets: AssetsBackend | null,
+  application: (request: ApiRequest) => Promise<ApiResponse>,
+): Route[] {
+  // The manual is needed most while the server is not ready
+  const common = { methods: ['GET'], right: 'login', needsReady: false } as const
+
+  return [
+    {
+      ...common,
+      path: '/manual',
+      // The same link gives a browser the application, and curl the text
+      handler: async (request) => {
+        const name = request.form.first('page') || contentsPage
+        const response = request.header('accept').includes('text/html')
+          ? await application(request)
+          : await manualFile(assets, `pages/${name.replace(/\.md$/, '')}.md`)
+        return { ...response, headers: { ...response.headers, Vary: 'Accept' } }
+      },
+    },
+    {
+      ...common,
+      path: '/manual/*',
+      label: '/manual/*filepath',
+      handler: ({ parameters, header, form }) => {
+        const path = parameters['*'] ?? ''
+        if (path !== '') return manualFile(assets, path, header('accept-encoding'))
+
+        const page = encodeURIComponent(form.first('page') || contentsPage)
+        return { status: 302, contentType: '', body: '', headers: { Location: `../manual?page=${page}` } }
+      },
+    },
+  ]
+}
+
+async function manualFile(assets: AssetsBackend | null, path: string, encodings = ''): Promise<ApiResponse> {
+  if (assets === null) return plainError(404, 'The manual is not built: npm run build makes it.')
+
+  const file = await applicationFile(assets, `manual/${path}`, encodings)
+  if (file.status !== 200) return plainError(404, 'The manual of this version has no such page.')
+
+  // Browsers should show an example, and neither download nor run it
+  const keepsType = /^(image\/|application\/json)/.test(file.contentType)
+  return {
+    ...file,
+    contentType: keepsType ? file.contentType : 'text/plain; charset=utf-8',
+    // The names of the files stay the same in an upgrade
+    headers: {
+      ...file.headers,
+      'Cache-Control': 'no-cache',
+      'X-Content-Type-Options': 'nosniff',
+      Vary: 'Accept-Encoding',
+    },
+  }
+}

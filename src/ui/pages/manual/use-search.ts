@@ -1,0 +1,18 @@
+// Loads the manual's text and the search library at the first search, and keeps the index until the tab is closed.
+import type { ManualSection } from '../../../../protocols/http/manual.ts'
+import { callApi } from '../../server/api.ts'
+import { useLoadState, type Loaded } from '../../server/load.ts'
+import type { Search } from './search-index.ts'
+
+let search: Search | null = null
+
+async function loadSearch(signal: AbortSignal): Promise<Search> {
+  const [{ searchOf }, sections] = await Promise.all([
+    import('./search-index.ts'),
+    callApi<readonly ManualSection[]>('manual/search.json', {}, signal),
+  ])
+  return searchOf(sections.data)
+}
+
+export const useManualSearch = (isWanted: boolean): Loaded<Search> =>
+  useLoadState(isWanted ? 'manual' : null, async (signal) => (search ??= await loadSearch(signal)))

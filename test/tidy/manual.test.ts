@@ -1,0 +1,85 @@
+// The served manual is complete, every link into it has its page and anchor, and its search finds the right pages.
+import { readFileSync } from 'node:fs'
+import { join, matchesGlob } from 'node:path'
+import { expect, it } from 'vitest'
+import { parse } from 'yaml'
+import { manualTopics } from '../../protocols/http/manual-topics.ts'
+import { groupsOf } from '../../src/cli/build/manual/contents.ts'
+import { collectPages } from '../../src/cli/build/manual/pages.ts'
+import { sectionsOf } from '../../src/cli/build/manual/write.ts'
+import { heartbeatRules, machineRules, siteRules } from '../../src/cli/init/starter-rules.ts'
+import { searchOf } from '../../src/ui/pages/manual/search-index.ts'
+import { root } from './source.ts'
+
+const read = (path: string): string => readFileSync(join(root, path), 'utf8')
+const { pages, files, deadLinks } = collectPages(root)
+const targets = new Set(
+  [...pages].flatMap(([name, { page }]) => [name, ...page.headings.map(({ anchor }) => `${name}#${anchor}`)]),
+)
+const deadOf = (links: readonly string[]): string[] => links.filter((link) => !targets.has(link))
+
+it('no link within the manual is dead', () => {
+  const links = [...pages].flatMap(([name, { page }]) => {
+    const html = page.blocks.map((block) => (block.kind === 'html' ? block.html : '')).join('')
+    const found = html.matchAll(/href="(?:manual\?page=([^"]*)|(#[^"]*))"/g)
+    return Array.from(found, ([, target, anchor]) => target ?? name + anchor)
+  })
+
+  expect(links.length).toBeGreaterThan(500)
+  expect([...deadLinks, ...deadOf(links)]).toEqual([])
+})
+
+it('the navigation has all pages of docs/', () => {
+  const names = groupsOf(read('README.md'), pages).flatMap(({ entries }) => entries.map(({ name }) => name))
+
+  expect(names).toEqual(expect.arrayContaining(['quick-start', 'runbook', 'security', 'internals/glossary']))
+  expect([...pages].filter(([name, { path }]) => path.startsWith('docs/') && !names.includes(name))).toEqual([])
+  expect(deadOf(names)).toEqual([])
+})
+
+it('notices and the trial link to sections that exist', () => {
+  expect(deadOf(Object.values(manualTopics))).toEqual([])
+})
+
+const thresholds = { diskPercent: 90, downAfterMs: 300_000 }
+
+it.each([
+  { name: 'machines', text: machineRules(thresholds, '') },
+  { name: 'sites', text: siteRules(thresholds) },
+  { name: 'the heartbeat', text: heartbeatRules },
+  { name: 'a hive', text: read('examples/hive-rules.yml') },
+])('each alert for $name links to a section that exists', ({ text }) => {
+  const links = parse(text)
+    .groups.flatMap(({ rules }) => rules)
+    .map(({ alert, annotations }) => annotations.runbook_url?.split('{{ $externalURL }}/manual?page=')[1] ?? alert)
+
+  expect(deadOf(links)).toEqual([])
+})
+
+it('the build of the image gets every file of the manual', () => {
+  const paths = [...Array.from(pages.values(), ({ path }) => path), ...files]
+  const outside = (patterns: readonly string[]): string[] =>
+    paths.filter((path) => !patterns.some((pattern) => path.startsWith(`${pattern}/`) || matchesGlob(path, pattern)))
+  const beforeBuild = read('Dockerfile').split('RUN node src/cli/build/main.js')[0]
+  const copied = beforeBuild.match(/^COPY .*/gm).flatMap((line) => line.split(' ').slice(1, -1))
+
+  expect(outside(read('.dockerignore').match(/(?<=^!).*/gm))).toEqual([])
+  expect(outside(copied)).toEqual([])
+})
+
+const search = await searchOf(sectionsOf(pages))
+
+it.each([
+  { name: 'a question', query: 'how do I delete series?', page: 'storage' },
+  { name: 'a symptom', query: 'NATS is down', page: 'runbook' },
+  { name: 'the beginning of a word', query: 'pushgat', page: 'pushgateway' },
+  { name: 'a typo', query: 'opentelemtry', page: 'opentelemetry' },
+])('the search understands $name', ({ query, page }) => {
+  const hits = search(query, { hitsMax: 3, needsAllWords: true })
+
+  expect(hits.map(({ target }) => target.split('#')[0])).toContain(page)
+})
+
+it.each(['', '([*\\', 'zzqqzzqq'])('the search finds nothing for "%s"', (query) => {
+  expect(search(query, { hitsMax: 3, needsAllWords: false })).toEqual([])
+})
